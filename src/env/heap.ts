@@ -12,6 +12,14 @@ const CORES_FOR_HELPERS = 4;
 const IDLE = 0.1;
 /** Size of the young generation that an idle program may keep. */
 const YOUNG_BYTES = 4 << 20;
+/** Part of the time in which a program without requests works, at most. */
+const AT_REST = 0.03;
+/** Rest before the heap is compacted. Not sooner, since that also discards optimized code, which the next burst would miss. */
+const REST_MS = 20_000;
+/** Growth of the heap and its buffers that is worth it. */
+const GROWN_BYTES = 16 << 20;
+/** Largest heap to compact: the program stops meanwhile, 50 ms for that of a member. */
+const COMPACT_BYTES_MAX = 64 << 20;
 
 /**
  * Makes full collections rarer. Most memory of a member is outside its heap of some 20 MB. V8 lets such a small heap only
@@ -23,20 +31,40 @@ const YOUNG_BYTES = 4 << 20;
 export function growHeapFreely(): void {
   if (availableParallelism() < CORES_FOR_HELPERS) setFlagsFromString('--no-parallel-scavenge');
   let before = performance.eventLoopUtilization();
+  let restMs = 0;
+  let smallest = Number.POSITIVE_INFINITY;
   const set = (): void => {
     const { used_heap_size: used } = getHeapStatistics();
     const percent = Math.min(GROWTH_PERCENT_MAX, Math.floor((100 * GARBAGE_BYTES) / used));
     // 0 selects V8's own rule, which allows at least 30 %.
     setFlagsFromString(`--heap-growing-percent=${percent < 30 ? 0 : percent}`);
     const now = performance.eventLoopUtilization();
-    if (performance.eventLoopUtilization(now, before).utilization < IDLE) shrinkYoungGeneration();
+    const { utilization } = performance.eventLoopUtilization(now, before);
     before = now;
+    if (utilization < IDLE) shrinkYoungGeneration();
+    restMs = utilization < AT_REST ? restMs + EVERY_MS : 0;
+    smallest = Math.min(smallest, footprint());
+    if (restMs >= REST_MS && used < COMPACT_BYTES_MAX && footprint() > smallest + GROWN_BYTES) {
+      compactHeap();
+      // Buffers are freed in the background, so the next look takes the new size.
+      smallest = Number.POSITIVE_INFINITY;
+    }
   };
   set();
   setInterval(set, EVERY_MS).unref();
 }
 
-let collect: ((options: { type: 'minor' }) => void) | null = null;
+function footprint(): number {
+  const { total_physical_size: heap, external_memory: buffers } = getHeapStatistics();
+  return heap + buffers;
+}
+
+/** Frees all garbage and gives its pages back. V8's usual collections keep most pages, each with a few live objects. */
+export function compactHeap(): void {
+  setFlagsFromString('--compact-on-every-full-gc');
+  collect();
+  setFlagsFromString('--no-compact-on-every-full-gc');
+}
 
 /**
  * Gives back what the young generation grew by under load, up to 30 MB. V8 does so only when that is full, which takes an
@@ -44,10 +72,16 @@ let collect: ((options: { type: 'minor' }) => void) | null = null;
  */
 export function shrinkYoungGeneration(): void {
   const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
-  if (young === undefined || young.space_size <= YOUNG_BYTES) return;
-  if (collect === null) {
+  if (young !== undefined && young.space_size > YOUNG_BYTES) collect({ type: 'minor' });
+}
+
+let gc: typeof collect | undefined;
+
+/** Collects garbage; all generations only if there is no argument at all. */
+function collect(...options: [] | [{ type: 'minor' }]): void {
+  if (gc === undefined) {
     setFlagsFromString('--expose-gc');
-    collect = runInNewContext('globalThis.gc') as typeof collect;
+    gc = runInNewContext('globalThis.gc') as typeof gc;
   }
-  collect?.({ type: 'minor' });
+  gc?.(...options);
 }

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { getHeapSpaceStatistics } from 'node:v8';
 import { expect, test } from 'vitest';
-import { shrinkYoungGeneration } from '../../src/env/heap.js';
+import { compactHeap, shrinkYoungGeneration } from '../../src/env/heap.js';
 
 const young = (): number => getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')?.space_size ?? 0;
 
@@ -17,4 +17,15 @@ test('an idle program gives back what its young generation grew by under load', 
   await delay(7000);
   shrinkYoungGeneration();
   expect(young()).toBeLessThanOrEqual(4 << 20);
+});
+
+test('compacting the heap gives back pages that have few live objects', () => {
+  const old = (): number => getHeapSpaceStatistics().find((space) => space.space_name === 'old_space')!.space_size;
+  const all: (object | null)[] = Array.from({ length: 1_000_000 }, (_, n) => ({ n }));
+  compactHeap();
+  const before = old();
+  for (let i = 0; i < all.length; i++) if (i % 100 !== 0) all[i] = null;
+  compactHeap();
+  expect(old()).toBeLessThan(before - (20 << 20));
+  expect(all[100]).toEqual({ n: 100 });
 });
