@@ -14,6 +14,10 @@ import type { BackendOptions } from './options.js';
 import type { Overlay } from './overlay.js';
 import { rowCrc } from './row.js';
 
+/** Bytes in LevelDB's log, and so in its memory, that are moved to a table after REST_MS without a flush. */
+const REST_BYTES = 4 << 20;
+const REST_MS = 2000;
+
 export type Done = (err: BackendError | null) => void;
 
 /** State as of the last closed apply, which a flush makes durable with the rows. */
@@ -53,6 +57,9 @@ export class Flusher {
   /** Last flush known to be in LevelDB's tables, not only in its log. */
   #tableFlush: number;
   #movingLog = false;
+  /** Bytes flushed since the log was last moved. */
+  #logBytes = 0;
+  #restTimer: TimerHandle | null = null;
 
   /** Whether an apply was closed since the last freeze. */
   #dirty = false;
@@ -155,7 +162,7 @@ export class Flusher {
     this.#tableFlush = loaded.counters.flush;
     this.#dirty = false;
     this.#wanted = false;
-    this.#clearTimer();
+    this.#clearTimers();
     const waiters = this.#nextWaiters;
     this.#nextWaiters = [];
     return waiters;
@@ -164,7 +171,7 @@ export class Flusher {
   /** Refuses further calls of `flush`. Those before it are still done. */
   close(): void {
     this.#closed = true;
-    this.#clearTimer();
+    this.#clearTimers();
   }
 
   #continue(): void {
@@ -180,9 +187,11 @@ export class Flusher {
     });
   }
 
-  #clearTimer(): void {
+  #clearTimers(): void {
     if (this.#timer !== null) this.#timers.clear(this.#timer);
+    if (this.#restTimer !== null) this.#timers.clear(this.#restTimer);
     this.#timer = null;
+    this.#restTimer = null;
   }
 
   #maybeFlush(): void {
@@ -190,11 +199,12 @@ export class Flusher {
       return;
     this.#wanted = false;
     this.#dirty = false;
-    this.#clearTimer();
+    this.#clearTimers();
     const { counters: state, confState } = this.#owner.state();
     const { mayFlush } = this.#options;
     assert(mayFlush === undefined || mayFlush(state.index), () => `index ${state.index} is not in the WAL yet`);
 
+    this.#logBytes += this.#overlay.activeBytes;
     const layer = this.#overlay.freeze();
     this.#inFlightWaiters = this.#nextWaiters;
     this.#nextWaiters = [];
@@ -229,7 +239,7 @@ export class Flusher {
     this.#overlay.thaw();
     this.#flushed = counters;
     this.#flushedConfState = confState;
-    this.#moveLogToTables();
+    this.#maybeMoveLog();
     this.#runIdle();
     this.#owner.onFlushed(counters.index, counters.term);
     for (const cb of waiters) cb(null);
@@ -247,7 +257,7 @@ export class Flusher {
   /** Ends flushing after a failure. There is no retry: the kernel may have marked lost pages as clean. */
   #fail(err: BackendError, waiters: Done[]): void {
     this.#failed = err;
-    this.#clearTimer();
+    this.#clearTimers();
     const all = waiters.concat(this.#nextWaiters);
     this.#nextWaiters = [];
     this.#log.error('backend flush failed', { error: err.message });
@@ -258,12 +268,24 @@ export class Flusher {
 
   /**
    * Makes LevelDB write its log to a table once many flush numbers have accumulated: only numbers of flushes that are in
-   * tables can be removed.
+   * tables can be removed. So does a rest after much writing, which frees memory and shortens the next start.
    */
-  #moveLogToTables(): void {
+  #maybeMoveLog(): void {
     const { flush, window } = this.#flushed;
-    if (this.#movingLog || flush - Math.max(window, this.#tableFlush + 1) < this.#options.numbersMax) return;
+    if (flush - Math.max(window, this.#tableFlush + 1) >= this.#options.numbersMax) this.#moveLog();
+    else if (this.#logBytes >= REST_BYTES && !this.#closed) {
+      this.#restTimer = this.#timers.set(REST_MS, () => {
+        this.#restTimer = null;
+        if (!this.#paused) this.#moveLog();
+      });
+    }
+  }
+
+  #moveLog(): void {
+    if (this.#movingLog) return;
     this.#movingLog = true;
+    this.#logBytes = 0;
+    const { flush } = this.#flushed;
     const store = this.#store;
     store.compactRange(NOWHERE_GTE, NOWHERE_LT, (err) => {
       this.#movingLog = false;

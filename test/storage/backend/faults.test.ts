@@ -273,6 +273,20 @@ describe('the backend', () => {
     expect(() => backend.del(Bucket.key, b('a'), 3)).toThrow(/size of/);
   });
 
+  test('moves its log to a table at a rest after much writing, but not after little', () => {
+    const world = new SimWorld(3);
+    const backend = open(world);
+    const writeAndRest = (key: string): void => {
+      put(backend, key);
+      flush(world, backend);
+      world.runFor(3_000_000);
+    };
+    for (const key of ['a', 'b', 'c'.repeat(5 << 20)]) writeAndRest(key);
+    expect(numbers(world, backend)).toBeGreaterThanOrEqual(3);
+    writeAndRest('d');
+    expect(numbers(world, backend)).toBe(1);
+  });
+
   test('keeps a bounded number of flush numbers', () => {
     const world = new SimWorld(3);
     let backend = open(world, { numbersMax: 10 });
