@@ -12,6 +12,9 @@ import { Replay } from './replay.js';
 import { SegmentReader } from './segment-reader.js';
 import type { WalCut, WalPoint } from './types.js';
 
+/** Bytes of older segments after which no further one is read for lagging members: a member keeps no more in memory. */
+const EARLIER_BYTES = 64_000_000;
+
 /** A log that was read, with its tail repaired, ready for appends. */
 export interface Found {
   readonly metadata: Metadata;
@@ -36,7 +39,7 @@ export interface Found {
 export function readLog(disk: Disk, dir: string, from: WalPoint, keep = 0): Found {
   const segments = segmentsAmong(disk.list(dir));
   const mark = readMark(disk, dir);
-  const start = earlier(segments, startAt(dir, segments, from, mark), from.index - keep);
+  const start = earlier(disk, dir, segments, startAt(dir, segments, from, mark), from.index - keep);
   const first = segments[start]!;
   const last = segments[segments.length - 1]!;
   const log = new LogReader(disk, dir, from, first, mark, keep);
@@ -98,9 +101,12 @@ function startAt(dir: string, segments: SegmentName[], from: WalPoint, mark: Mar
 }
 
 /** Moves `start` back to cover entries after `index` too, as far as the segments are contiguous. */
-function earlier(segments: SegmentName[], start: number, index: number): number {
+function earlier(disk: Disk, dir: string, segments: SegmentName[], start: number, index: number): number {
   let i = start;
-  while (i > 0 && segments[i]!.index > index + 1 && segments[i - 1]!.sequence === segments[i]!.sequence - 1) i--;
+  for (let bytes = 0; i > 0 && bytes < EARLIER_BYTES; i--) {
+    if (segments[i]!.index <= index + 1 || segments[i - 1]!.sequence !== segments[i]!.sequence - 1) break;
+    bytes += disk.size(join(dir, segments[i - 1]!.name));
+  }
   return i;
 }
 

@@ -43,7 +43,7 @@ export interface WalContent {
   readonly entries: Entry[];
   /**
    * Entries without gaps that end with the one at `from.index`, for members that lag: at most `keepEntries`, fewer if
-   * the log begins later.
+   * the log begins later or they are large.
    */
   readonly older: Entry[];
   /** All snapshot records that were read, oldest first. */
