@@ -52,6 +52,7 @@ const DRAIN_MS = 3000;
 export async function startMember(given: StartOptions = {}): Promise<RunningMember> {
   const options = withMoved(given);
   const env = new RealEnv({
+    inlineSync: options.inlineSync ?? false,
     ...(options.logger === undefined ? {} : { log: options.logger }),
     ...(options.onFatal === undefined ? {} : { fatal: options.onFatal }),
   });

@@ -57,6 +57,11 @@ export interface StartOptions {
   readonly authRecheckWatches?: boolean;
   /** Unary calls that take longer are logged, ms. Default 300. */
   readonly warningUnaryMs?: number;
+  /**
+   * --inline-sync: under light load on a fast disk, the main thread syncs the log itself. Writes get faster, but the whole
+   * program waits for the disk meanwhile. Default false; true in `keel server`.
+   */
+  readonly inlineSync?: boolean;
   /** File of the audit log. Default '': none. */
   readonly auditLogPath?: string;
   /** Rotation of the audit log. Default: none. */

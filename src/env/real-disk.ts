@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import type { Disk, DiskFile, IoCallback } from '../util/env.js';
 import { DiskQueue } from './disk-queue.js';
+import type { InlinePolicy } from './inline-policy.js';
 import { RealFile } from './real-file.js';
 
 export interface RealDiskOptions {
@@ -10,20 +11,18 @@ export interface RealDiskOptions {
    * names, nor writes to closed files. Default: whether KEEL_TEST_LOSSY_DISK is 1.
    */
   readonly lossy?: boolean;
+  /** Lets the main thread run small queued operations itself, when this policy agrees. Default: never. */
+  readonly inline?: InlinePolicy | null;
 }
 
-/**
- * The machine's file system. Queued operations of all files run in one worker thread (disk-worker.ts), which the first
- * operation starts and stop() ends.
- */
+/** The machine's file system. Queued operations of all files share one DiskQueue, whose thread stop() ends. */
 export class RealDisk implements Disk {
   readonly #queue: DiskQueue;
   readonly #lossy: boolean;
-  #files = 0;
 
   constructor(options: RealDiskOptions = {}) {
     this.#lossy = options.lossy ?? process.env.KEEL_TEST_LOSSY_DISK === '1';
-    this.#queue = new DiskQueue({ lossy: this.#lossy });
+    this.#queue = new DiskQueue({ lossy: this.#lossy, policy: options.inline ?? null });
   }
 
   mkdirp(dir: string): void {
@@ -100,7 +99,7 @@ export class RealDisk implements Disk {
 
   open(path: string, options: { create: boolean }): DiskFile {
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
-    return new RealFile(this.#queue, fs.openSync(path, flags, 0o600), ++this.#files, path, this.#lossy);
+    return new RealFile(this.#queue, fs.openSync(path, flags, 0o600), path, this.#lossy);
   }
 
   free(dir: string): number {

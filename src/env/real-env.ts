@@ -4,6 +4,7 @@ import type { Logger } from '../util/log.js';
 import { Rng } from '../util/rng.js';
 import { setLongTimeout } from '../util/timeout.js';
 import { BcryptThread } from './bcrypt.js';
+import { InlinePolicy } from './inline-policy.js';
 import { JsonLogger } from './json-logger.js';
 import type { LevelOptions } from './level-store.js';
 import { LevelStores } from './level-store.js';
@@ -19,6 +20,8 @@ export interface RealEnvOptions {
   readonly level?: Partial<LevelOptions>;
   /** Default: whether KEEL_TEST_LOSSY_DISK is 1. */
   readonly lossyDisk?: boolean;
+  /** Whether the main thread may wait for a fast disk (inline-policy.ts). Default false. */
+  readonly inlineSync?: boolean;
   /** Seed of `rng`. Default: random. */
   readonly seed?: number;
 }
@@ -57,7 +60,10 @@ export class RealEnv implements Env {
       tokenSigner: makeTokenSigner,
     };
     this.rng = new Rng(options.seed ?? randomInt(2 ** 48 - 1));
-    this.disk = new RealDisk(options.lossyDisk === undefined ? {} : { lossy: options.lossyDisk });
+    this.disk = new RealDisk({
+      ...(options.lossyDisk === undefined ? {} : { lossy: options.lossyDisk }),
+      inline: options.inlineSync ? new InlinePolicy() : null,
+    });
     this.stores = new LevelStores(options.level);
     const log = options.log ?? new JsonLogger();
     this.log = log;

@@ -1,18 +1,9 @@
-import { closeSync, fdatasyncSync, fstatSync, ftruncateSync, writeSync } from 'node:fs';
+import { close, closeSync, fdatasyncSync, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { assert } from '../util/assert.js';
 import type { DiskFile, IoCallback, SyncNote } from '../util/env.js';
 import type { DiskQueue } from './disk-queue.js';
-import {
-  OP_AFTER,
-  OP_CLOSE,
-  OP_FLUSHED,
-  OP_OPEN,
-  OP_RENAME,
-  OP_SYNC,
-  OP_SYNC_DIR,
-  OP_TRUNCATE,
-} from './disk-worker.js';
+import { OP_AFTER, OP_CLOSE, OP_FLUSHED, OP_RENAME, OP_SYNC, OP_SYNC_DIR, OP_TRUNCATE } from './disk-runner.js';
 
 /** An operation kept until the sync of a lossy disk. `bytes` is null for a truncation to `offset`. */
 interface Held {
@@ -20,24 +11,21 @@ interface Held {
   readonly bytes: Buffer | null;
 }
 
-/** A file of the real disk. Queued operations run in the disk's worker thread. */
+/** A file of the real disk. */
 export class RealFile implements DiskFile {
   readonly #queue: DiskQueue;
   readonly #fd: number;
-  /** Unique number of the file on its disk, from 1. */
-  readonly #id: number;
   readonly #lossy: boolean;
   #path: string;
   #size: number;
   #closed = false;
-  /** Whether OP_OPEN was queued. */
-  #announced = false;
+  /** Bytes written since the last sync. */
+  #unsynced = 0;
   #held: Held[] = [];
 
-  constructor(queue: DiskQueue, fd: number, id: number, path: string, lossy: boolean) {
+  constructor(queue: DiskQueue, fd: number, path: string, lossy: boolean) {
     this.#queue = queue;
     this.#fd = fd;
-    this.#id = id;
     this.#path = path;
     this.#lossy = lossy;
     this.#size = fstatSync(fd).size;
@@ -53,60 +41,66 @@ export class RealFile implements DiskFile {
 
   write(offset: number, chunks: readonly Buffer[]): void {
     this.#ready();
-    this.#queue.write(this.#id, offset, chunks);
+    this.#queue.write(this.#fd, offset, chunks);
     let end = offset;
     for (const chunk of chunks) end += chunk.length;
+    this.#unsynced += end - offset;
     if (end > this.#size && end > offset) this.#size = end;
   }
 
   truncate(length: number): void {
     this.#ready();
-    this.#queue.push(OP_TRUNCATE, this.#id, length, 0, null, null);
+    this.#queue.push(OP_TRUNCATE, this.#fd, length, 0, null, null);
     this.#size = length;
   }
 
-  sync(cb: IoCallback, note?: SyncNote): void {
+  sync(cb: IoCallback, note?: SyncNote, requests = 1): void {
     this.#ready();
     if (note === undefined) {
-      this.#queue.push(OP_SYNC, this.#id, 0, 0, null, cb);
+      this.#queue.push(OP_SYNC, this.#fd, -1, 0, null, cb);
     } else {
       const file = note.file as RealFile;
       assert(file instanceof RealFile && file.#queue === this.#queue, 'a note goes to a file of the same disk');
       file.#ready();
-      this.#queue.pushBytes(OP_SYNC, this.#id, file.#id, note.offset, note.bytes, cb);
+      this.#queue.push(OP_SYNC, this.#fd, file.#fd, note.offset, note.bytes, cb);
       file.#size = Math.max(file.#size, note.offset + note.bytes.length);
     }
-    this.#queue.publish();
+    this.#queue.publish(this.#unsynced, requests);
+    this.#unsynced = 0;
   }
 
   flushed(cb: IoCallback): void {
     this.#ready();
-    this.#queue.push(OP_FLUSHED, this.#id, 0, 0, null, cb);
+    this.#queue.push(OP_FLUSHED, this.#fd, 0, 0, null, cb);
     this.#queue.publish();
   }
 
   rename(to: string): void {
     this.#ready();
     assert(dirname(to) === dirname(this.#path), () => `rename out of the directory: ${this.#path} to ${to}`);
-    this.#queue.push(OP_RENAME, this.#id, 0, 0, [this.#path, to], null);
+    // Freeing a large file can take 100 ms. Kept open, a replaced one is freed in libuv's pool and not ahead of the log's writes.
+    const replaced = openIfPossible(to);
+    this.#queue.pushJson(OP_RENAME, this.#fd, [this.#path, to]);
+    if (replaced >= 0) this.flushed(() => close(replaced, () => {}));
     this.#path = to;
   }
 
   syncDir(): void {
     this.#ready();
-    this.#queue.push(OP_SYNC_DIR, this.#id, 0, 0, dirname(this.#path), null);
+    this.#queue.pushJson(OP_SYNC_DIR, this.#fd, dirname(this.#path));
   }
 
   after(other: DiskFile): void {
     const file = other as RealFile;
     assert(file instanceof RealFile && file.#queue === this.#queue, 'files of one disk fail together');
     this.#ready();
-    this.#queue.push(OP_AFTER, this.#id, file.#id, 0, null, null);
+    // The descriptor of a closed file may be another file's by now.
+    if (!file.#closed) this.#queue.push(OP_AFTER, this.#fd, file.#fd, 0, null, null);
   }
 
   close(cb?: IoCallback): void {
     this.#ready();
-    this.#queue.push(OP_CLOSE, this.#id, 0, 0, null, (err) => {
+    this.#queue.push(OP_CLOSE, this.#fd, 0, 0, null, (err) => {
       closeSync(this.#fd);
       cb?.(err);
     });
@@ -134,13 +128,10 @@ export class RealFile implements DiskFile {
     fdatasyncSync(this.#fd);
   }
 
-  /** Queues OP_OPEN before the first other operation. */
+  /** Prepares for a queued operation, which must follow the synchronous ones. */
   #ready(): void {
     assert(!this.#closed, () => `${this.#path} is closed`);
-    if (this.#announced) return;
-    this.#announced = true;
-    this.#release();
-    this.#queue.push(OP_OPEN, this.#id, this.#fd, 0, null, null);
+    if (this.#held.length > 0) this.#release();
   }
 
   #release(): void {
@@ -153,5 +144,15 @@ export class RealFile implements DiskFile {
 
   #writeAll(offset: number, chunk: Buffer): void {
     for (let at = 0; at < chunk.length; ) at += writeSync(this.#fd, chunk, at, chunk.length - at, offset + at);
+  }
+}
+
+/** @returns a file descriptor, or -1 */
+function openIfPossible(path: string): number {
+  try {
+    // Windows does not replace an open file.
+    return process.platform === 'win32' ? -1 : openSync(path, 'r');
+  } catch {
+    return -1;
   }
 }

@@ -76,7 +76,7 @@ export interface Disk {
 }
 
 /**
- * An open file. Queued operations of all files of a Disk run off the main thread, one at a time in the order of the calls,
+ * An open file. Queued operations of all files of a Disk run after the call returns, one at a time in the order of the calls,
  * and call back in this order. A sync may wait for further queued operations of the same file, so that one fdatasync
  * serves several.
  * After a failed operation all later ones of the file fail with the same error: an fsync is never retried.
@@ -93,8 +93,9 @@ export interface DiskFile {
    * Queued. Calls back when all earlier operations of this file are durable (fdatasync), or with the first error. After a
    * success the note is written before the callback, without its own sync. If one fdatasync serves several syncs, only
    * the last note may be written.
+   * @param requests number of requests that wait for this sync, default 1: a hint of the load
    */
-  sync(cb: IoCallback, note?: SyncNote): void;
+  sync(cb: IoCallback, note?: SyncNote, requests?: number): void;
   /** Queued. Calls back when earlier writes have reached the system, not necessarily the disk. */
   flushed(cb: IoCallback): void;
   /** Queued. Renames the file within its directory. */

@@ -1,9 +1,11 @@
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import fs, { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { diskRunner } from '../../src/env/disk-runner.js';
 import { diskWorker } from '../../src/env/disk-worker.js';
+import { InlinePolicy } from '../../src/env/inline-policy.js';
 import { RealDisk } from '../../src/env/real-disk.js';
 import type { DiskFile } from '../../src/util/env.js';
 import { Rng } from '../../src/util/rng.js';
@@ -15,12 +17,18 @@ beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'keel-disk-'));
 });
 afterEach(async () => {
+  vi.restoreAllMocks();
   for (const disk of disks.splice(0)) await new Promise<void>((done) => disk.stop(done));
   rmSync(dir, { recursive: true, force: true });
 });
 
-function makeDisk(lossy = false): RealDisk {
-  const disk = new RealDisk({ lossy });
+/** A policy that does not depend on this machine's disk and load. */
+function inlineIf(agrees: () => boolean): InlinePolicy {
+  return Object.defineProperties(new InlinePolicy(), { diskIsFast: { get: agrees }, loadIsLight: { value: true } });
+}
+
+function makeDisk(lossy = false, inline: InlinePolicy | null = null): RealDisk {
+  const disk = new RealDisk({ lossy, inline });
   disks.push(disk);
   return disk;
 }
@@ -76,9 +84,15 @@ describe('synchronous calls of the disk', () => {
   });
 });
 
-describe('queued calls of a file', () => {
+const coin = new Rng(3);
+
+describe.each([
+  ['the worker', null],
+  ['the main thread', inlineIf(() => true)],
+  ['either thread', inlineIf(() => coin.chance(3, 4))],
+])('queued calls of a file, in %s,', (_, policy) => {
   test('call back later and in order, with the bytes written', async () => {
-    const disk = makeDisk();
+    const disk = makeDisk(false, policy);
     const file = disk.open(join(dir, 'f'), { create: true });
     const order: number[] = [];
     file.write(0, [Buffer.from('ab'), Buffer.from('cd')]);
@@ -97,7 +111,7 @@ describe('queued calls of a file', () => {
   });
 
   test('rename, sync the folder and write a note in order', async () => {
-    const disk = makeDisk();
+    const disk = makeDisk(false, policy);
     const mark = disk.open(join(dir, 'mark'), { create: true });
     const file = disk.open(join(dir, '0.tmp'), { create: true });
     file.write(0, [Buffer.from('x')]);
@@ -120,8 +134,17 @@ describe('queued calls of a file', () => {
     await closed(mark);
   });
 
+  test('replace a file by a rename', async () => {
+    writeFileSync(join(dir, 'final'), 'old');
+    const file = makeDisk(false, policy).open(join(dir, 'part'), { create: true });
+    file.write(0, [Buffer.from('new')]);
+    file.rename(join(dir, 'final'));
+    await closed(file);
+    expect(readFileSync(join(dir, 'final'), 'latin1')).toBe('new');
+  });
+
   test('may exceed the size of the rings, in number and in bytes', async () => {
-    const disk = makeDisk();
+    const disk = makeDisk(false, policy);
     const file = disk.open(join(dir, 'f'), { create: true });
     const rng = new Rng(7);
     const want = Buffer.alloc(12_000_000);
@@ -155,7 +178,7 @@ describe('queued calls of a file', () => {
   });
 
   test('all fail after a failed operation of the file, but not those of other files', async () => {
-    const disk = makeDisk();
+    const disk = makeDisk(false, policy);
     const file = disk.open(join(dir, 'f'), { create: true });
     const other = disk.open(join(dir, 'g'), { create: true });
     file.write(0, [Buffer.from('x')]);
@@ -173,7 +196,7 @@ describe('queued calls of a file', () => {
   });
 
   test('fail after another file, if told so by after()', async () => {
-    const disk = makeDisk();
+    const disk = makeDisk(false, policy);
     const file = disk.open(join(dir, 'f'), { create: true });
     const next = disk.open(join(dir, '1.tmp'), { create: true });
     next.after(file);
@@ -186,7 +209,7 @@ describe('queued calls of a file', () => {
   });
 
   test('write no note after a failed sync', async () => {
-    const disk = makeDisk();
+    const disk = makeDisk(false, policy);
     const mark = disk.open(join(dir, 'mark'), { create: true });
     const file = disk.open(join(dir, 'f'), { create: true });
     file.rename(`${dir}/${'n'.repeat(300)}`);
@@ -198,12 +221,92 @@ describe('queued calls of a file', () => {
     await closed(mark);
   });
 
-  test('run in a worker that uses nothing from outside its function', () => {
-    // Its text is all that the thread gets. Names of this module would be undefined there.
-    const text = diskWorker.toString();
-    for (const name of ['OP_', 'SLOT_', 'TAIL', 'HEAD', 'WANT', '__vite', '__name', 'import'])
-      expect(text).not.toContain(name);
+  test('keep their order over many turns, also if callbacks queue more', async () => {
+    const disk = makeDisk(false, policy);
+    const file = disk.open(join(dir, 'f'), { create: true });
+    const rng = new Rng(11);
+    const want = Buffer.alloc(100_000);
+    file.truncate(want.length);
+    const order: number[] = [];
+    let calls = 0;
+    const overwrite = (): void => {
+      const bytes = Buffer.alloc(rng.below(rng.chance(1, 30) ? 90_000 : 9000), calls);
+      const at = rng.below(want.length - bytes.length);
+      want.set(bytes, at);
+      file.write(at, [bytes]);
+      const call = calls++;
+      file.flushed(() => {
+        order.push(call);
+        if (rng.chance(1, 3)) overwrite();
+      });
+    };
+    for (let round = 0; round < 500; round++) {
+      do {
+        overwrite();
+        if (rng.chance(1, 2)) await new Promise(setImmediate);
+      } while (rng.chance(1, 2));
+      while (order.length < calls) await flushed(file);
+      expect(readFileSync(file.path).equals(want)).toBe(true);
+    }
+    expect(order).toEqual(Array.from({ length: calls }, (_, i) => i));
+    await closed(file);
   });
+
+  test('do not fail for a closed file that had the same descriptor', async () => {
+    const disk = makeDisk(false, policy);
+    const file = disk.open(join(dir, 'f'), { create: true });
+    file.rename(`${dir}/${'n'.repeat(300)}`);
+    await expect(synced(file)).rejects.toMatchObject({ code: 'ENAMETOOLONG' });
+    await expect(closed(file)).rejects.toMatchObject({ code: 'ENAMETOOLONG' });
+    await expect(closed(disk.open(join(dir, 'g'), { create: true }))).resolves.toBeUndefined();
+  });
+});
+
+describe('the main thread', () => {
+  const open = (): DiskFile =>
+    makeDisk(
+      false,
+      inlineIf(() => true),
+    ).open(join(dir, 'f'), { create: true });
+
+  test('syncs a small write before its callback, and leaves a large one to the worker', async () => {
+    const sync = vi.spyOn(fs, 'fdatasyncSync');
+    const file = open();
+    file.write(0, [Buffer.alloc(100)]);
+    expect(await new Promise((done) => file.sync(() => done(sync.mock.calls.length)))).toBe(1);
+    file.write(0, [Buffer.alloc(300_000)]);
+    await flushed(file);
+    await synced(file);
+    expect(sync).toHaveBeenCalledTimes(1);
+    await synced(file);
+    expect(sync).toHaveBeenCalledTimes(2);
+  });
+
+  test('tells the worker of a failed fdatasync, so that none is retried', async () => {
+    vi.spyOn(fs, 'fdatasyncSync').mockImplementationOnce(() => {
+      throw Object.assign(new Error('i/o error'), { code: 'EIO' });
+    });
+    const file = open();
+    await expect(synced(file)).rejects.toMatchObject({ code: 'EIO' });
+    file.write(0, [Buffer.alloc(300_000)]);
+    await expect(synced(file)).rejects.toMatchObject({ code: 'EIO' });
+    expect(statSync(file.path).size).toBe(0);
+  });
+
+  test('lets the event loop turn during a chain of syncs', async () => {
+    const file = open();
+    let turned = false;
+    setImmediate(() => (turned = true));
+    await new Promise<void>((done) => file.sync(() => file.sync(() => done())));
+    expect(turned).toBe(true);
+  });
+});
+
+test('the disk thread uses nothing from outside its functions', () => {
+  // Their text is all that the thread gets. Names of their modules would be undefined there.
+  const text = `${diskWorker}${diskRunner}`;
+  for (const name of ['OP_', 'SLOT_', 'TAIL', 'HEAD', 'WANT', 'FAILED', 'SYNC_US', '__vite', '__name', 'import'])
+    expect(text).not.toContain(name);
 });
 
 describe('a lossy disk', () => {
@@ -244,11 +347,11 @@ test('the disk thread keeps the process alive only while a callback is pending',
       data: new Uint8Array(new SharedArrayBuffer(1024)),
       lossy: false,
     };
-    const worker = new Worker(${JSON.stringify(`(${diskWorker.toString()})(require);`)}, { eval: true, workerData: shared });
+    const worker = new Worker(${JSON.stringify(`(${diskWorker.toString()})(require, ${diskRunner.toString()});`)}, { eval: true, workerData: shared });
     const fd = fs.openSync(process.argv[1] + '/out', 'w+');
     shared.data.set(Buffer.from('hi'), 0);
-    shared.slots.set([1, 1, fd, 0, 0, 0,  2, 1, 0, 0, 0, 2,  4, 1, 0, 0, 0, 0]);
-    Atomics.store(shared.control, 0, 3);
+    shared.slots.set([2, fd, 0, 0, 0, 2,  4, fd, -1, 0, 0, 0]);
+    Atomics.store(shared.control, 0, 2);
     Atomics.notify(shared.control, 0);
     worker.on('message', (m) => { console.log('done ' + m); worker.unref(); });`;
   const path = join(dir, 'script.cjs');

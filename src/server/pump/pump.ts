@@ -198,6 +198,8 @@ export class Pump {
       this.walSync.observe((clock.now() - start) / 1000);
       // gofail: raftAfterSave
       this.#durable(flight);
+      // Acknowledgements leave in this turn, unless others are about to follow.
+      if (this.#inFlight.length === 0) this.#hub.flush();
       this.#parts.waker.wake();
     });
   }

@@ -291,7 +291,7 @@ export class Wal {
       }
       this.#append();
     }
-    this.#finish(sync, cb, promised);
+    this.#finish(sync, cb, promised, entries.length);
   }
 
   /**
@@ -411,7 +411,7 @@ export class Wal {
   }
 
   /** @param promised term or vote changed: both slots of the mark must be durable before the callback */
-  #finish(sync: boolean, cb: IoCallback, promised = false): void {
+  #finish(sync: boolean, cb: IoCallback, promised = false, entries = 0): void {
     if (sync && promised) {
       this.#expect(null);
       this.#file.sync(this.#onDone, this.#noteTwice());
@@ -419,7 +419,7 @@ export class Wal {
       this.#mark.sync(this.#onDone);
     } else {
       this.#expect(cb);
-      if (sync) this.#file.sync(this.#onDone, this.#note());
+      if (sync) this.#file.sync(this.#onDone, this.#note(), entries);
       else this.#file.flushed(this.#onDone);
     }
     if (this.#offset >= this.#segmentBytes) this.#cut();

@@ -75,6 +75,13 @@ export const OWN = group('Keel', [
     "On damaged data, 'repair' moves it aside and rebuilds it from the log or the peers; 'stop' changes nothing and ends.",
   ],
   [
+    'inline-sync',
+    'bool',
+    'true',
+    'Under light load on a fast disk, sync the log in the main thread: faster writes, but reads wait if the disk hangs.',
+    { option: 'inlineSync' },
+  ],
+  [
     'cluster-version-max',
     'string',
     '',
