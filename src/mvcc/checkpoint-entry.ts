@@ -3,7 +3,7 @@
  *
  *   | key length | key | flags | main | sub? | size | version?, created? | lease?, 8 bytes | older? |
  *
- * with numbers as varints. `older` is the number of older revisions, then their numbers as in Histories.list.
+ * with numbers as varints. `older` is the number of older revisions, then main, mark and size of each, oldest first.
  */
 export const TOMBSTONE = 1;
 /** Version 1, created at this revision: most keys of a freshly filled store. */

@@ -1,5 +1,5 @@
 import { EntryReader, FIRST, HAS_LEASE, HAS_OLDER, HAS_SUB, SUPERSEDED, TOMBSTONE } from './checkpoint-entry.js';
-import { STRIDE } from './histories.js';
+import type { Span } from './histories.js';
 import type { Keyspace } from './keyspace.js';
 import type { Leaf } from './leaf.js';
 import { PackedLeaf } from './packed-leaf.js';
@@ -22,6 +22,8 @@ export class CheckpointWalk implements CheckpointFacts {
   #after: string | null = null;
   #buf: Buffer = Buffer.allocUnsafeSlow(1 << 16);
   #at = 0;
+  /** Older revisions of the last key that are not written yet, the oldest last. */
+  #older: Span[] = [];
 
   constructor(space: Keyspace, leases: LeaseKeeper | null, onClose: () => void) {
     this.#space = space;
@@ -36,9 +38,13 @@ export class CheckpointWalk implements CheckpointFacts {
     return this.#space.retired;
   }
 
-  /** @returns the next block, of about this size, valid until the next call; null at the end */
+  /**
+   * Encodes about so many bytes. A block has whole entries, so a key with a long history takes several calls.
+   * @returns the next block, valid until the next call; an empty one if it is not complete yet; null at the end
+   */
   next(bytes: number): Buffer | null {
-    this.#at = 0;
+    if (this.#older.length === 0) this.#at = 0;
+    else this.#writeOlder(this.#at + bytes);
     while (this.#at < bytes) {
       const { index } = this.#space;
       const leaf: Leaf | PackedLeaf | undefined = this.#after === null ? index.firstLeaf : index.leafAfter(this.#after);
@@ -51,9 +57,14 @@ export class CheckpointWalk implements CheckpointFacts {
         continue;
       }
       let position = this.#after === null ? 0 : leaf.after(this.#after);
-      while (position < leaf.count && this.#at < bytes) this.#write(leaf, position++);
+      while (position < leaf.count && this.#at < bytes) {
+        this.#write(leaf, position++);
+        // A short history may exceed the size, which saves a call.
+        this.#writeOlder(2 * bytes);
+      }
       this.#after = leaf.key(position - 1);
     }
+    if (this.#older.length > 0) return this.#buf.subarray(0, 0);
     return this.#at === 0 ? null : this.#buf.subarray(0, this.#at);
   }
 
@@ -82,11 +93,15 @@ export class CheckpointWalk implements CheckpointFacts {
       tombstone = (mark & 1) === 1;
       size = histories.sizeAt(before);
     }
-    const older = history === 0 ? NONE : histories.list(history, before);
+    let older = 0;
+    if (history !== 0) {
+      this.#older = histories.spans(history, before);
+      for (const { from, to } of this.#older) older += to - from;
+    }
     const leases = this.#leases !== null && this.#leases.attachedCount > 0 ? this.#leases : null;
     const lease = leases === null || tombstone || superseded ? 0n : leases.leaseOf(leaf.key(position));
     const first = !tombstone && !superseded && version === 1 && leaf.created(position) === main;
-    this.#reserve(leaf.keyLength(position) + ENTRY_BYTES_MAX + older.length * VARINT_BYTES_MAX);
+    this.#reserve(leaf.keyLength(position) + ENTRY_BYTES_MAX + 3 * older * VARINT_BYTES_MAX);
     this.#varint(leaf.keyLength(position));
     this.#at += leaf.copyKey(position, this.#buf, this.#at);
     this.#buf[this.#at++] =
@@ -95,7 +110,7 @@ export class CheckpointWalk implements CheckpointFacts {
       (superseded && !tombstone ? SUPERSEDED : 0) |
       (sub !== 0 ? HAS_SUB : 0) |
       (lease !== 0n ? HAS_LEASE : 0) |
-      (older.length > 0 ? HAS_OLDER : 0);
+      (older > 0 ? HAS_OLDER : 0);
     this.#varint(main);
     if (sub !== 0) this.#varint(sub);
     this.#varint(size);
@@ -104,9 +119,20 @@ export class CheckpointWalk implements CheckpointFacts {
       this.#varint(leaf.created(position));
     }
     if (lease !== 0n) this.#at = this.#buf.writeBigInt64LE(lease, this.#at);
-    if (older.length === 0) return;
-    this.#varint(older.length / STRIDE);
-    for (const number of older) this.#varint(number);
+    if (older > 0) this.#varint(older);
+  }
+
+  /** Writes older revisions until none is left or the block has `bytes`. */
+  #writeOlder(bytes: number): void {
+    const { histories } = this.#space.index;
+    while (this.#older.length > 0 && this.#at < bytes) {
+      const { from, to } = this.#older.pop() as Span;
+      for (let unit = from; unit < to; unit++) {
+        this.#varint(histories.mainAt(unit));
+        this.#varint(histories.markAt(unit));
+        this.#varint(histories.sizeAt(unit));
+      }
+    }
   }
 
   #reserve(bytes: number): void {
@@ -123,8 +149,6 @@ export class CheckpointWalk implements CheckpointFacts {
     this.#buf[this.#at++] = n;
   }
 }
-
-const NONE: readonly number[] = [];
 
 /** Fills an empty index from the blocks of a walk, in their order. */
 export class CheckpointReader {

@@ -1,11 +1,17 @@
 /** Numbers per revision in lists: main, mark, size. */
-export const STRIDE = 3;
+const STRIDE = 3;
 
 /** A unit is 16 bytes: a revision, or the head of a block. */
 const CHUNK_UNITS = 1 << 16;
 const FIRST_CHUNK_UNITS = 64;
 /** Blocks have 2, 4, ... 512 units. */
 const CLASSES = 9;
+
+/** Units of consecutive revisions, oldest first; `to` is excluded. */
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+}
 
 interface Chunk {
   readonly f64: Float64Array;
@@ -72,19 +78,22 @@ export class Histories {
     return 0;
   }
 
-  /** Lists revisions as STRIDE numbers each, oldest first. @param before only revisions older than this one; 0: all */
-  list(history: number, before = 0): number[] {
-    const blocks: number[] = [];
-    for (let block = history; block !== 0; block = this.#word(block, NEXT)) blocks.push(block);
-    const out: number[] = [];
-    for (let block = blocks.pop(); block !== undefined; block = blocks.pop()) {
-      const end = block + 1 + this.#word(block, TO);
-      for (let unit = block + 1 + this.#word(block, FROM); unit < end; unit++) {
-        if (unit === before) return out;
-        out.push(this.mainAt(unit), this.markAt(unit), this.sizeAt(unit));
+  /**
+   * Lists the units of a history block by block, the newest block first. They stay valid until the history is cut.
+   * @param before only revisions older than this one; 0: all
+   */
+  spans(history: number, before = 0): Span[] {
+    const spans: Span[] = [];
+    for (let block = history; block !== 0; block = this.#word(block, NEXT)) {
+      const from = block + 1 + this.#word(block, FROM);
+      let to = block + 1 + this.#word(block, TO);
+      if (before >= from && before < to) {
+        spans.length = 0;
+        to = before;
       }
+      if (from < to) spans.push({ from, to });
     }
-    return out;
+    return spans;
   }
 
   /** Removes all revisions of a history. */

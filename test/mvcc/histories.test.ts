@@ -51,12 +51,12 @@ describe('the history of older revisions', () => {
             if (unit === 0) continue;
             const found = [histories.mainAt(unit), histories.markAt(unit), histories.sizeAt(unit)];
             expect(found).toEqual(twin[index]);
-            expect(histories.list(heads[key]!, unit)).toEqual(twin.slice(0, index).flat());
+            expect(list(histories, heads[key]!, unit)).toEqual(twin.slice(0, index).flat());
             const cut = histories.cut(heads[key]!, unit, step.keeps);
             heads[key] = cut.history;
             expect(read(cut)).toEqual(twin.splice(0, step.keeps ? index : index + 1));
           }
-          for (const [i, head] of heads.entries()) expect(histories.list(head)).toEqual(twins[i]!.flat());
+          for (const [i, head] of heads.entries()) expect(list(histories, head)).toEqual(twins[i]!.flat());
         }
       }),
       { runs: 60 },
@@ -83,3 +83,12 @@ describe('the history of older revisions', () => {
       expect(histories.mainAt(histories.find(history, main))).toBe(main);
   });
 });
+
+/** Main, mark and size of each revision, oldest first. */
+function list(histories: Histories, history: number, before = 0): number[] {
+  const numbers: number[] = [];
+  for (const { from, to } of histories.spans(history, before).reverse())
+    for (let unit = from; unit < to; unit++)
+      numbers.push(histories.mainAt(unit), histories.markAt(unit), histories.sizeAt(unit));
+  return numbers;
+}

@@ -11,7 +11,7 @@ import type { Disk, Env } from '../../util/env.js';
  * Written as index.part and renamed once durable. A damaged file is ignored.
  */
 export const BLOCKS_AT = 4096;
-const FRAME_BYTES = 8;
+export const FRAME_BYTES = 8;
 /** Format 2: a compaction keeps the tombstones written after the checkpoint. */
 const FORMAT = 2;
 const READ_BYTES = 1 << 20;
@@ -37,12 +37,12 @@ export function partPath(dir: string): string {
   return `${dir}/index.part`;
 }
 
-export function frameOf(block: Buffer): Buffer {
-  const frame = Buffer.allocUnsafe(FRAME_BYTES + block.length);
-  frame.writeUInt32BE(block.length, 0);
-  frame.writeUInt32BE(crc32c(block), 4);
-  block.copy(frame, FRAME_BYTES);
-  return frame;
+/** Bytes that stand before a block of this length and CRC. */
+export function frameHead(length: number, crc: number): Buffer {
+  const head = Buffer.allocUnsafe(FRAME_BYTES);
+  head.writeUInt32BE(length, 0);
+  head.writeUInt32BE(crc, 4);
+  return head;
 }
 
 export function headerBytes(header: CheckpointHeader): Buffer {

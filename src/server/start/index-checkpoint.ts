@@ -1,13 +1,10 @@
-import type { CheckpointWalk, MvccStore } from '../../mvcc/index.js';
+import type { MvccStore } from '../../mvcc/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import type { Disk, DiskFile, Env, TimerHandle } from '../../util/env.js';
 import type { Logger } from '../../util/log.js';
-import type { CheckpointHeader } from './checkpoint-file.js';
-import { BLOCKS_AT, checkpointPath, frameOf, headerBytes, partPath } from './checkpoint-file.js';
+import { checkpointPath, headerBytes, partPath } from './checkpoint-file.js';
+import { CheckpointWriter } from './checkpoint-writer.js';
 
-/** Bytes written and synced at a time. Small, since writes of the log wait in the same disk queue. */
-const SLICE_BYTES = 64 << 10;
-const SLICE_PAUSE_MS = 5;
 const CHECK_MS = 1000;
 /** Time between checks of a member that has been idle for longer. */
 const REST_MS = 5000;
@@ -15,6 +12,10 @@ const REST_MS = 5000;
 const IDLE_ROWS = 200;
 /** Idle checks in a row before a checkpoint is written. */
 const IDLE_CHECKS = 2;
+/** A busy member writes a checkpoint ahead of its interval from so many times `checkpointRows`, a second of a restart. */
+const MANY_ROWS = 10;
+/** Bytes of checkpoint that a new row pays for then: a large index is written less often, at a fixed part of the CPU time. */
+const BYTES_PER_ROW = 160;
 
 export interface CheckpointTuning {
   /** Rows written since the last checkpoint before another is worth it. */
@@ -24,8 +25,9 @@ export interface CheckpointTuning {
 }
 
 /**
- * Writes a checkpoint of the key index when the member is idle, else at an interval, so that a restart reads only the newer
- * rows. Checkpoints are optional: a crash leaves the last one or none, and a failure is logged and retried later.
+ * Writes a checkpoint of the key index when the member is idle, after many rows, or at an interval, so that a restart reads
+ * only the newer rows. Checkpoints are optional: a crash leaves the last one or none, and a failure is logged and retried
+ * later.
  */
 export class IndexCheckpoint {
   readonly #env: Env;
@@ -41,6 +43,9 @@ export class IndexCheckpoint {
   #rowsBefore: number;
   #idleChecks = 0;
   #lastAt: number;
+  /** Size of the last checkpoint that this process wrote. */
+  #lastBytes = 0;
+  #lastFailed = false;
 
   /** @param storeName returns the name of the current store */
   constructor(
@@ -82,7 +87,8 @@ export class IndexCheckpoint {
     this.#idleChecks = idle ? this.#idleChecks + 1 : 0;
     if (this.#busy || rows < this.#tuning.checkpointRows) return;
     const due = this.#env.clock.now() - this.#lastAt >= this.#tuning.checkpointIntervalMs;
-    if (due || this.#idleChecks >= IDLE_CHECKS) this.#begin();
+    const many = rows >= Math.max(MANY_ROWS * this.#tuning.checkpointRows, this.#lastBytes / BYTES_PER_ROW);
+    if (due || (many && !this.#lastFailed) || this.#idleChecks >= IDLE_CHECKS) this.#begin();
   }
 
   #begin(): void {
@@ -99,7 +105,7 @@ export class IndexCheckpoint {
       walk.close();
       return this.#finish((err as Error).message);
     }
-    new BlockWriter(this.#env, file, walk, this.#mvcc, this.#backend, (header, done) => {
+    new CheckpointWriter(this.#env, file, walk, this.#mvcc, this.#backend, (header, done) => {
       if (header === null) return this.#finish(done);
       const whole = { ...header, store };
       const failed = (problem: string): void => {
@@ -117,6 +123,7 @@ export class IndexCheckpoint {
           if (nameError !== null) return this.#finish(nameError.message);
           if (!walk.abandoned) this.#mvcc.checkpointed(header.revision);
           this.#rowsBefore = this.#mvcc.newRows;
+          this.#lastBytes = header.bytes;
           this.#finish(null);
           this.#log.info('wrote an index checkpoint', { revision: header.revision, bytes: header.bytes });
         });
@@ -135,66 +142,8 @@ export class IndexCheckpoint {
 
   #finish(problem: string | null): void {
     this.#busy = false;
+    this.#lastFailed = problem !== null;
     this.#lastAt = this.#env.clock.now();
     if (problem !== null) this.#log.warn('could not write an index checkpoint', { reason: problem });
-  }
-}
-
-type Written = Omit<CheckpointHeader, 'store'>;
-
-/** Writes the blocks of a checkpoint. */
-class BlockWriter {
-  readonly #env: Env;
-  readonly #file: DiskFile;
-  readonly #walk: CheckpointWalk;
-  readonly #mvcc: MvccStore;
-  readonly #backend: StoredBackend;
-  readonly #cb: (written: Written | null, problem: string | null) => void;
-  #at = BLOCKS_AT;
-
-  constructor(
-    env: Env,
-    file: DiskFile,
-    walk: CheckpointWalk,
-    mvcc: MvccStore,
-    backend: StoredBackend,
-    cb: (written: Written | null, problem: string | null) => void,
-  ) {
-    this.#env = env;
-    this.#file = file;
-    this.#walk = walk;
-    this.#mvcc = mvcc;
-    this.#backend = backend;
-    this.#cb = cb;
-  }
-
-  next(): void {
-    if (this.#mvcc.closed || this.#walk.abandoned) return this.#fail(null);
-    const block = this.#walk.next(SLICE_BYTES);
-    if (block === null) return this.#flush();
-    const frame = frameOf(block);
-    this.#file.write(this.#at, [frame]);
-    this.#at += frame.length;
-    this.#file.sync((err) => {
-      if (err !== null) return this.#fail(err.message);
-      this.#env.timers.set(SLICE_PAUSE_MS, () => this.next());
-    });
-  }
-
-  /** Flushes the store, which must hold every row that the checkpoint covers. */
-  #flush(): void {
-    const { appliedIndex: applied, appliedTerm: term } = this.#backend;
-    this.#walk.close();
-    this.#backend.flush((err) => {
-      if (err !== null || this.#walk.abandoned || this.#mvcc.closed) return this.#fail(null);
-      const { revision, compacted } = this.#walk;
-      this.#cb({ applied, term, revision, compacted, bytes: this.#at - BLOCKS_AT }, null);
-    });
-  }
-
-  #fail(problem: string | null): void {
-    this.#walk.close();
-    this.#file.close();
-    this.#cb(null, problem);
   }
 }

@@ -35,6 +35,25 @@ describe('an index checkpoint beside the store', () => {
     expect(said(it, UNUSED)).toBe(0);
   });
 
+  test('is written after many rows, before the member is idle or the interval is over', () => {
+    const it = new DiskLab({ seed: 5, tuning: { checkpointRows: 1, checkpointIntervalMs: 120_000 } });
+    it.start();
+    it.load(1000);
+    expect(said(it, WROTE)).toBeGreaterThan(0);
+  });
+
+  test('is usable if a block was written in several pieces', () => {
+    const it = lab(6);
+    it.put(it.leader as SimNode, 'x'.repeat(300_000));
+    it.load(1500);
+    for (const node of it.nodes) {
+      expect(node.disk.size(path(node))).toBeGreaterThan(300_000);
+      node.crash('process');
+    }
+    it.settle();
+    expect(said(it, UNUSED)).toBe(0);
+  });
+
   test('stays usable after a later compaction', () => {
     const it = new DiskLab({ seed: 4, tuning: { checkpointRows: 50, checkpointIntervalMs: 200 } });
     it.start();

@@ -97,8 +97,8 @@ export class DiskLab {
     }
   }
 
-  put(node: SimNode): void {
-    const key = `k${String(this.#next++).padStart(5, '0')}`;
+  put(node: SimNode, suffix = ''): void {
+    const key = `k${String(this.#next++).padStart(5, '0')}${suffix}`;
     const req = { ...makePutRequest(), key, value: valueFor(key) };
     const done: Completion<{ revision: number }> = {
       ok: ({ revision }) => this.acked.set(key, revision),
@@ -242,7 +242,7 @@ export class DiskLab {
 }
 
 export function valueFor(key: string): Buffer {
-  return Buffer.from(`${key} `.repeat(12));
+  return Buffer.from(`${key.slice(0, 20)} `.repeat(12));
 }
 
 function checkRow(node: SimNode, kv: Buffer): [string, number] {
