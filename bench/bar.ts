@@ -69,7 +69,7 @@ const BARS: readonly Bar[] = [
     bound: 'least',
     limit: 2,
   },
-  { work: 'fill of 1 M keys', round: /^fill of/, of: 'rate', bound: 'least', limit: 1 },
+  { work: 'fill of 1 M keys', round: /^fill of 1,000,000/, of: 'rate', bound: 'least', limit: 1 },
   {
     work: 'memory per member after it',
     round: /^memory per member after the fill$/,
@@ -87,7 +87,14 @@ const BARS: readonly Bar[] = [
     aim: 0.1,
   },
   { work: 'CPU of an idle cluster', round: /^idle$/, of: 'cpu', bound: 'most', limit: 1 },
-  { work: 'memory of an idle, small cluster', round: /^idle$/, of: 'amount', bound: 'most', limit: 1 },
+  { work: 'memory of an idle, small cluster after load', round: /^idle$/, of: 'amount', bound: 'most', limit: 1 },
+  {
+    work: 'memory of an idle cluster that was never used',
+    round: /^idle, never used$/,
+    of: 'amount',
+    bound: 'most',
+    limit: 1,
+  },
   {
     work: 'kill -9 of the leader to the next acknowledged put',
     round: /^kill -9 of the leader/,

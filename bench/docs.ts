@@ -9,6 +9,8 @@ import { barRows, cells, HEAD, headLines } from './report.js';
 export interface Run {
   readonly command: string;
   readonly reports: readonly Report[];
+  /** Steps of a put, as a table in Markdown. */
+  readonly hops?: string | undefined;
 }
 
 const path = (extension: string): string => join(REPO_ROOT, `docs/benchmarks.${extension}`);
@@ -23,13 +25,14 @@ export function writeDocs(run: Run): void {
 
 export function mergeRuns(older: readonly Run[], run: Run): Run[] {
   const names = new Set(run.reports.flatMap(({ rounds }) => rounds.map(({ name }) => name)));
-  const kept = older.map(({ command, reports }) => ({
+  const kept = older.map(({ command, reports, hops }) => ({
     command,
+    hops: run.hops === undefined ? hops : undefined,
     reports: reports
       .map((report) => ({ ...report, rounds: report.rounds.filter(({ name }) => !names.has(name)) }))
       .filter(({ rounds }) => rounds.length > 0),
   }));
-  return [...kept.filter(({ reports }) => reports.length > 0), run];
+  return [...kept.filter(({ reports, hops }) => reports.length > 0 || hops !== undefined), run];
 }
 
 function markdown(runs: readonly Run[]): string {
@@ -49,6 +52,9 @@ function markdown(runs: readonly Run[]): string {
     '',
     '![ratios](benchmarks.svg)',
     '',
+    ...runs.flatMap(({ command, hops }) =>
+      hops === undefined ? [] : ['## One put, step by step', '', '```text', command, '```', '', hops, ''],
+    ),
     '## All figures',
     '',
     ...runs.flatMap(({ command, reports }) =>

@@ -7,11 +7,13 @@ import { renameSync, writeFileSync } from 'node:fs';
 import { createRequire, syncBuiltinESMExports } from 'node:module';
 import { Socket } from 'node:net';
 
-const threads = createRequire(import.meta.url)('node:worker_threads');
-const SYNCS_MAX = 1 << 16;
-const seen = { syncs: [] };
+const require = createRequire(import.meta.url);
+const threads = require('node:worker_threads');
+const SYNCS_MAX = 1 << 20;
+const seen = { syncing: [], synced: [] };
+/** Number of syncs, then start and end of each. Only one thread syncs at a time. */
+const syncTimes = new Float64Array(new SharedArrayBuffer(8 * (1 + 2 * SYNCS_MAX)));
 let recording = false;
-let syncTimes = null;
 
 function now() {
   const [seconds, nanos] = process.hrtime();
@@ -33,9 +35,8 @@ function spy(owner, method, before) {
 
 spy(Socket.prototype, 'push', (socket) => note(`in:${socket.localPort}`));
 spy(Socket.prototype, '_writeGeneric', (socket) => note(`out:${socket.localPort}`));
-spy(Atomics, 'notify', () => note('logged'));
 
-/** Runs in the disk's thread ahead of its program. */
+/** Runs in this thread, and in the disk's ahead of its program. */
 function timeSyncs(times, max) {
   const fs = require('node:fs');
   const sync = fs.fdatasyncSync;
@@ -49,14 +50,12 @@ function timeSyncs(times, max) {
   };
 }
 
+timeSyncs(syncTimes, SYNCS_MAX);
 threads.Worker = new Proxy(threads.Worker, {
   construct(Worker, [program, options]) {
     if (options?.workerData?.control === undefined) return new Worker(program, options);
-    syncTimes = new Float64Array(new SharedArrayBuffer(8 * (1 + 2 * SYNCS_MAX)));
     const prefix = `(${timeSyncs.toString()})(require('node:worker_threads').workerData.syncTimes, ${SYNCS_MAX});`;
-    const worker = new Worker(prefix + program, { ...options, workerData: { ...options.workerData, syncTimes } });
-    worker.on('message', () => note('synced'));
-    return worker;
+    return new Worker(prefix + program, { ...options, workerData: { ...options.workerData, syncTimes } });
   },
 });
 syncBuiltinESMExports();
@@ -69,7 +68,10 @@ process.on('SIGURG', () => {
   }
   recording = false;
   const count = Math.min(SYNCS_MAX, syncTimes[0]);
-  for (let i = 0; i < count; i++) seen.syncs.push([syncTimes[1 + 2 * i], syncTimes[2 + 2 * i]]);
+  for (let i = 0; i < count; i++) {
+    seen.syncing.push(syncTimes[1 + 2 * i]);
+    seen.synced.push(syncTimes[2 + 2 * i]);
+  }
   const file = `${process.env.KEEL_BENCH_HOPS}.${process.pid}`;
   writeFileSync(`${file}.tmp`, JSON.stringify(seen));
   renameSync(`${file}.tmp`, file);

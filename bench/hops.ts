@@ -10,21 +10,24 @@ import type { BenchOptions } from './options.js';
 const PROBE = new URL('./hops-probe.mjs', import.meta.url).href;
 const FILE = join(tmpdir(), `keel-bench-hops-${process.pid}`);
 
-/** Times of a member's events, microseconds, as bench/hops-probe.mjs writes them: `in:` and `out:` with the socket's port. */
-type Times = Record<string, number[]> & { syncs: [from: number, to: number][] };
+/**
+ * Times of a member's events, microseconds, as bench/hops-probe.mjs writes them: `in:` and `out:` with the socket's port,
+ * `syncing` and `synced`.
+ */
+type Times = Record<string, number[]>;
 
-/** Steps of a put, in order. The last but two is in parallel with those of a follower. */
+/** Puts before the measurement, for the compiler. */
+const WARM_PUTS = 10_000;
+
+/** Steps of a put, in order. The leader syncs its own log in parallel with those of a follower. */
 const STEPS = [
   'client to leader: socket, wake',
   'leader: decode, check, propose, send',
   'leader to follower: socket, wake',
-  'follower: decode, append, hand to the disk thread',
-  'disk thread: wake, write',
-  'disk thread: fdatasync',
-  'disk thread to main thread: wake',
-  'follower: acknowledge',
-  'follower to leader: socket, wake',
-  "leader: wait for its own log's fdatasync",
+  'follower: decode, append, write',
+  'follower: fdatasync',
+  'follower: mark, acknowledge',
+  "follower to leader: socket, wake, the rest of the leader's own fdatasync",
   'leader: commit, apply, answer',
   'leader to client: socket, wake',
 ] as const;
@@ -43,13 +46,15 @@ export async function measureHops(options: BenchOptions): Promise<string> {
     const leader = cluster.member(await cluster.leader());
     const members = [leader, ...cluster.members.filter((member) => member !== leader)];
     const pids = members.map((member) => member.process.pid!);
-    await putOneByOne(leader.clientPort, options.durationMs / 4);
+    const warmBy = performance.now() + 5 * options.durationMs;
+    for (let n = 0; n < WARM_PUTS && performance.now() < warmBy; )
+      n += (await putOneByOne(leader.clientPort, 500)).length;
     for (const pid of pids) process.kill(pid, 'SIGURG');
     const puts = await putOneByOne(leader.clientPort, options.durationMs);
     for (const pid of pids) process.kill(pid, 'SIGURG');
     const [own, ...others] = await Promise.all(pids.map(timesOf));
     const rows = puts.map((put) => stepsOf(put, leader.clientPort, own!, others)).filter((row) => row !== null);
-    return tableOf(rows, puts);
+    return tableOf(rows);
   } finally {
     await cluster.dispose();
   }
@@ -111,37 +116,29 @@ function stepsOf([sent, answered]: Put, port: number, leader: Times, followers: 
   const proposed = afterOnPeers(leader, 'out', received, port);
   const paths = followers.map((follower) => {
     const arrived = afterOnPeers(follower, 'in', proposed);
-    const handed = after(follower.logged, arrived);
-    const [from, to] = follower.syncs.find(([begin]) => begin >= handed) ?? [Number.POSITIVE_INFINITY, 0];
-    const synced = after(follower.synced, to);
-    return [arrived, handed, from, to, synced, afterOnPeers(follower, 'out', synced)];
+    const syncing = after(follower.syncing, arrived);
+    const synced = after(follower.synced, syncing);
+    return [arrived, syncing, synced, afterOnPeers(follower, 'out', synced)];
   });
   const path = paths.reduce((a, b) => (a.at(-1)! <= b.at(-1)! ? a : b));
   const acknowledged = afterOnPeers(leader, 'in', path.at(-1)!, port);
-  const ownSync = leader.syncs.find(([begin]) => begin >= received)?.[1] ?? Number.POSITIVE_INFINITY;
-  const complete = Math.max(acknowledged, after(leader.synced, ownSync));
+  const complete = Math.max(acknowledged, after(leader.synced, after(leader.syncing, received)));
   const answer = after(leader[`out:${port}`], complete);
-  const times = [sent, received, proposed, ...path, acknowledged, complete, answer, answered];
+  const times = [sent, received, proposed, ...path, complete, answer, answered];
   const steps = times.slice(1).map((time, i) => time - times[i]!);
   return steps.every((step) => step >= 0 && Number.isFinite(step)) ? steps : null;
 }
 
-function tableOf(rows: readonly number[][], puts: readonly Put[]): string {
-  const at = (values: number[], part: number): string =>
-    String(Math.round(values.sort((a, b) => a - b)[Math.floor(part * (values.length - 1))] ?? 0));
-  const line = (name: string, values: number[]): string => `| ${name} | ${at(values, 0.1)} | ${at(values, 0.5)} |`;
+function tableOf(steps: readonly number[][]): string {
+  const rows = steps.map((row) => [...row, row.reduce((a, b) => a + b)]).sort((a, b) => a.at(-1)! - b.at(-1)!);
+  const line = (name: string, i: number): string => {
+    const values = rows.map((row) => row[i]!).sort((a, b) => a - b);
+    const at = (part: number) => values[Math.floor(part * (values.length - 1))];
+    return `| ${name} | ${[at(0.1), at(0.5), at(0.99), rows.at(-1)?.[i]].map((us) => Math.round(us ?? 0)).join(' | ')} |`;
+  };
   return [
-    '| step of a put, one client with one in flight | fastest tenth, us | median |',
-    '|---|---|---|',
-    ...STEPS.map((name, i) =>
-      line(
-        name,
-        rows.map((row) => row[i]!),
-      ),
-    ),
-    line(
-      'all',
-      puts.map(([sent, answered]) => answered - sent),
-    ),
+    `| step of a put, one client with one in flight | fastest tenth, us | median | p99 | slowest of ${rows.length.toLocaleString('en')} puts |`,
+    '|---|---|---|---|---|',
+    ...[...STEPS, 'all'].map(line),
   ].join('\n');
 }

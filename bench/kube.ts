@@ -106,7 +106,8 @@ function kubeRounds(options: BenchOptions): KubeRound[] {
     list('list 500 Pods, a page', '?limit=500'),
     {
       name: `watch, ${WRITES_PER_SECOND} writes/s to ${WATCHERS} watchers`,
-      run: (system) => watch(system, durationMs),
+      // The 99th percentile of fewer than 100 writes would be the slowest one.
+      run: (system) => watch(system, 5 * durationMs),
     },
     {
       name: 'memory of server and store after it',

@@ -41,19 +41,18 @@ async function main(): Promise<number> {
   }
   if (!options.etcd)
     console.error('bench: no etcd is named (--etcd PATH or KEEL_BENCH_ETCD), so there is nothing to compare with');
-  const hops = options.groups.has('hops') ? 1 : 0;
-  if (hops > 0) console.log(`${await measureHops(options)}\n`);
-  if (options.groups.size === hops) return 0;
+  const hops = options.groups.has('hops') ? await measureHops(options) : undefined;
+  if (hops !== undefined) console.log(`${hops}\n`);
   const reports: Report[] = [];
   if (options.groups.has('kube')) reports.push(await measureKube(options));
-  if (options.groups.size > reports.length + hops) reports.push(await measure(options));
+  if ([...options.groups].some((group) => group !== 'kube' && group !== 'hops')) reports.push(await measure(options));
   for (const report of reports) console.log(`${table(report)}\n`);
-  const last = reports.at(-1) as Report;
-  if (options.json) writeFileSync(options.json, `${JSON.stringify(last, null, 1)}\n`);
-  if (options.svg) writeFileSync(options.svg, plot([last]));
+  const last = reports.at(-1);
+  if (last && options.json) writeFileSync(options.json, `${JSON.stringify(last, null, 1)}\n`);
+  if (last && options.svg) writeFileSync(options.svg, plot([last]));
   if (options.writeDocs) {
     const shown = args.map((arg, i) => (['--etcd', '--kube-apiserver'].includes(args[i - 1] ?? '') ? 'PATH' : arg));
-    writeDocs({ command: `npm run bench -- ${shown.join(' ')}`, reports });
+    writeDocs({ command: `npm run bench -- ${shown.join(' ')}`, reports, hops });
   }
   return reports.some(hasFailed) ? 1 : 0;
 }

@@ -38,6 +38,8 @@ export interface BenchOptions {
   /** What is measured: `etcd` puts a second etcd in our place, which shows how much of a difference is noise. */
   subject: 'keel' | 'etcd';
   durationMs: number;
+  /** Of each round of the group latency. */
+  tailMs: number;
   loads: Load[];
   /** Clients and connections of the matrix. */
   matrix: Load[];
@@ -65,6 +67,7 @@ export const USAGE = `npm run bench -- [options]
   --only LIST         groups of rounds, comma-separated: ${GROUPS.join(', ')}
   --match REGEXP      only rounds whose name matches
   --duration SECONDS  of each measurement, default 4
+  --tail SECONDS      of each round of the group latency, default three times the duration
   --quick             one second each, 100,000 keys
   --repeat N          rounds of everything, default 1; the median is shown
   --clients LIST      connections x requests in flight on each, default 50x20,500x1
@@ -90,6 +93,7 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
       only: { type: 'string' },
       match: { type: 'string' },
       duration: { type: 'string' },
+      tail: { type: 'string' },
       quick: { type: 'boolean', default: false },
       clients: { type: 'string', default: '50x20,500x1' },
       matrix: { type: 'string', default: '1x1,10x1,100x1,1000x1,1x100,50x20,1000x2' },
@@ -117,6 +121,8 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
     kubeApiserver: values['kube-apiserver'],
     subject,
     durationMs: seconds * 1000,
+    // One answer in a hundred decides: a single hiccup of the disk is more than that of two seconds.
+    tailMs: 1000 * (values.tail === undefined ? 3 * seconds : positive('--tail', values.tail)),
     loads: values.clients.split(',').map((text) => parseLoad('--clients', text)),
     matrix: values.matrix.split(',').map((text) => parseLoad('--matrix', text)),
     watchers: values.watchers.split(',').map((text) => positive('--watchers', text)),

@@ -30,18 +30,16 @@ const VALUE_BYTES = 256;
 const WARM_PUTS = 30_000;
 /** unless that would take longer. */
 const WARM_MS_MAX = 20_000;
-/** Rounds at a fixed rate are so much longer than others. */
-const LATENCY_FACTOR = 3;
-/** Idle is who uses so little of a core for so many seconds, three members together. */
-const QUIET_SECONDS = 2;
-const QUIET_CPU_MICROS = 100_000;
-const QUIET_MS_MAX = 60_000;
+/** Answers to a closed round's own load before it is measured: with one client, the compiler needs seconds for them. */
+const WARM_ANSWERS = 8000;
+/** An idle cluster is left alone for so many times the duration, and then measured for half as long. */
+const REST_FACTOR = 10;
 
 export interface Round {
   group: Group;
   name: string;
   /** Rounds of one phase share a pair of clusters. */
-  phase: 'small' | 'full' | 'many';
+  phase: 'new' | 'small' | 'full' | 'many';
   run(system: System): Promise<Figures>;
 }
 
@@ -99,8 +97,14 @@ export function rounds(options: BenchOptions): Round[] {
     ),
     small('lease', `lease keepalive, ${main.connections} x 4`, (system) => measureKeepAlive(system, options, main)),
     perfRound(),
-    small('idle', 'idle', (system) => measureIdle(system, options)),
+    small('idle', 'idle', (system) => measureIdle(system, REST_FACTOR * options.durationMs)),
     small('failover', 'kill -9 of the leader to the next acknowledged put', (s) => killLeader(s, options.kills)),
+    {
+      group: 'idle',
+      phase: 'new',
+      name: 'idle, never used',
+      run: (system) => measureIdle(system, 2 * options.durationMs),
+    },
     ...fullRounds(options),
     ...manyRounds(options),
     ...scheduleRounds(options),
@@ -154,7 +158,9 @@ async function measureClosed(
   const probe = { host: HOST, port, connections: 1, streams: 1, durationMs: 50, next: () => request };
   const { failed } = await driveClosed(probe);
   if (failed > 0) throw new Error(`${system.label} refuses ${request.path}`);
-  await drive(Math.max(300, options.durationMs / 5));
+  const warmBy = performance.now() + 5 * options.durationMs;
+  for (let done = 0; done < WARM_ANSWERS && performance.now() < warmBy; )
+    done += (await drive(Math.max(300, options.durationMs / 5))).done;
   const revision = writes ? await system.revision() : 0;
   const cpu = system.cpu();
   const result = await drive(options.durationMs);
@@ -197,8 +203,7 @@ async function measureRate(
   const target = { host: HOST, port: system.leaderPort, connections: 10, perSecond, next: () => request };
   await driveAtRate({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
   const cpu = system.cpu();
-  // One answer in a hundred decides: a single hiccup of the disk is more than that of two seconds.
-  const result = await driveAtRate({ ...target, durationMs: LATENCY_FACTOR * options.durationMs });
+  const result = await driveAtRate({ ...target, durationMs: options.tailMs });
   return toFigures(result, system.cpu() - cpu, 'own');
 }
 
@@ -234,19 +239,19 @@ async function measureKeepAlive(system: System, options: BenchOptions, load: Loa
 }
 
 /** Once it has done what the rounds before left it to do. */
-async function measureIdle(system: System, options: BenchOptions): Promise<Figures> {
-  const began = performance.now();
-  for (let quiet = 0; quiet < QUIET_SECONDS && performance.now() - began < QUIET_MS_MAX; ) {
-    const before = system.cpu();
-    await delay(1000);
-    quiet = system.cpu() - before < QUIET_CPU_MICROS ? quiet + 1 : 0;
-  }
+async function measureIdle(system: System, restMs: number): Promise<Figures> {
+  await delay(restMs);
   const cpu = system.cpu();
-  await delay(options.durationMs);
-  const perSecond = (system.cpu() - cpu) / (options.durationMs / 1000);
+  await delay(restMs / 2);
+  const perSecond = (system.cpu() - cpu) / (restMs / 2000);
+  const files = Math.round(Math.max(...system.memory().map(({ files }) => files)) / 2 ** 20);
   const memory = system.resident().map((bytes) => Math.round(bytes / 2 ** 20));
   return {
-    ...amountOf(Math.max(...memory), 'MiB', `CPU per second; memory ${memory.join(' / ')}`),
+    ...amountOf(
+      Math.max(...memory),
+      'MiB',
+      `after ${restMs / 1000} s; CPU per second; memory ${memory.join(' / ')}, of it program and mapped files ${files}`,
+    ),
     cpuMicros: perSecond,
   };
 }
