@@ -12,7 +12,7 @@ import type { Proposals } from '../requests/proposals.js';
 import { MemberRecord } from './member-record.js';
 import type { Membership } from './membership.js';
 import type { ClusterHealth, StrictRule } from './strict-reconfig.js';
-import { strictRefusal } from './strict-reconfig.js';
+import { HEALTH_MS, strictRefusal } from './strict-reconfig.js';
 
 /** Fraction of the leader's log that a learner needs for its promotion (etcd: readyPercentThreshold). */
 const READY_FRACTION = 0.9;
@@ -119,9 +119,9 @@ export class Reconfiguration implements ClusterHealth {
     return learner.match < READY_FRACTION * leader.match ? refusal('ERR_LEARNER_NOT_READY') : null;
   }
 
-  #refusal(rule: StrictRule, id: bigint): ServerError | null {
+  #refusal(rule: StrictRule, id: bigint, connectedMs = HEALTH_MS): ServerError | null {
     const { env } = this.#parts;
-    const refused = strictRefusal(rule, this, id, env.clock.now());
+    const refused = strictRefusal(rule, this, id, env.clock.now() - connectedMs);
     if (refused !== null) {
       env.log.warn(`rejecting member ${rule} request; the cluster might lose its quorum`, {
         caller: 'server/members/reconfiguration.ts',
@@ -175,7 +175,8 @@ export class Reconfiguration implements ClusterHealth {
   #append(change: ConfChange, rule: StrictRule): { readonly code: string; readonly message: string } | null {
     const { raft } = this.#parts;
     if (raft.confChangeRefusal() !== null) return NOT_TAKEN;
-    const refused = this.#refusal(rule, change.nodeId);
+    // The age of the connections was checked by the member that was asked. A leader that has just started has only new ones.
+    const refused = this.#refusal(rule, change.nodeId, 0);
     if (refused !== null) return refused;
     raft.proposeConfChange(change);
     this.#parts.wake();

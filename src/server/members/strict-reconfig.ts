@@ -18,14 +18,15 @@ export type StrictRule = 'add' | 'add-learner' | 'remove' | 'promote' | 'any';
 /**
  * --strict-reconfig-check: refuses a change that might cost the cluster its quorum, as etcd does. Counts only the connections
  * that this member sees; raft itself would accept the change.
+ * @param before time before which a connection must have been made to count
  */
-export function strictRefusal(rule: StrictRule, view: ClusterHealth, id: bigint, now: number): ServerError | null {
+export function strictRefusal(rule: StrictRule, view: ClusterHealth, id: bigint, before: number): ServerError | null {
   switch (rule) {
     case 'add':
     case 'add-learner':
-      return mayAdd(view, rule === 'add-learner', now);
+      return mayAdd(view, rule === 'add-learner', before);
     case 'remove':
-      return mayRemove(view, id, now);
+      return mayRemove(view, id, before);
     case 'promote':
       return mayPromote(view);
     default:
@@ -33,14 +34,14 @@ export function strictRefusal(rule: StrictRule, view: ClusterHealth, id: bigint,
   }
 }
 
-function mayAdd(view: ClusterHealth, isLearner: boolean, now: number): ServerError | null {
+function mayAdd(view: ClusterHealth, isLearner: boolean, before: number): ServerError | null {
   const voters = voterIds(view);
   if (!isLearner && !canGrow(voters.length, started(view, voters))) return refusal('ERR_NOT_ENOUGH_STARTED');
   if (voters.length === 1) return null;
-  return connected(view, voters, now) < quorum(voters.length + 1) ? refusal('ERR_UNHEALTHY') : null;
+  return connected(view, voters, before) < quorum(voters.length + 1) ? refusal('ERR_UNHEALTHY') : null;
 }
 
-function mayRemove(view: ClusterHealth, id: bigint, now: number): ServerError | null {
+function mayRemove(view: ClusterHealth, id: bigint, before: number): ServerError | null {
   if (view.membership.get(id)?.isLearner === true) return null;
   const voters = voterIds(view);
   const left = voters.filter((voter) => voter !== id);
@@ -48,7 +49,7 @@ function mayRemove(view: ClusterHealth, id: bigint, now: number): ServerError | 
   // Removing a disconnected voter cannot cost the quorum a connected one.
   if (id !== view.memberId && view.activeSince(id) < 0) return null;
   const needed = 1 + Math.floor((voters.length - 1) / 2);
-  return connected(view, voters, now) - 1 < needed ? refusal('ERR_UNHEALTHY') : null;
+  return connected(view, voters, before) - 1 < needed ? refusal('ERR_UNHEALTHY') : null;
 }
 
 /** The learner counts as started: it has caught up. */
@@ -75,9 +76,9 @@ function started({ membership }: ClusterHealth, ids: readonly bigint[]): number 
   return ids.filter((id) => membership.get(id)?.name !== '').length;
 }
 
-function connected(view: ClusterHealth, ids: readonly bigint[], now: number): number {
+function connected(view: ClusterHealth, ids: readonly bigint[], before: number): number {
   return ids.filter((id) => {
     const since = view.activeSince(id);
-    return id === view.memberId || (since >= 0 && since < now - HEALTH_MS);
+    return id === view.memberId || (since >= 0 && since < before);
   }).length;
 }
