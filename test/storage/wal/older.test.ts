@@ -7,8 +7,8 @@ import { VirtualTime } from '../../support/virtual-time.js';
 
 const DIR = '/m/wal';
 
-function entry(term: number, index: number): Entry {
-  const e = new Entry(0, term, index, Buffer.from(`${term}.${index}`));
+function entry(term: number, index: number, data = Buffer.from(`${term}.${index}`)): Entry {
+  const e = new Entry(0, term, index, data);
   entryWire(e);
   return e;
 }
@@ -40,6 +40,13 @@ describe('entries before the point from which a log is opened', () => {
   test('are fewer than keepEntries if the log has no more', () => {
     expect(open(written(hundred), 3, 1, 50).older).toHaveLength(3);
     expect(open(written(hundred), 0, 0, 50).older).toHaveLength(0);
+  });
+
+  test('are fewer than keepEntries if they take more than 64 MB', () => {
+    const data = Buffer.alloc(8 << 20, 'large');
+    const log = hundred.slice(0, 12).map((e) => entry(1, e.index, data));
+    // Each has its own segment: that of entry 12, and eight before it.
+    expect(names(open(written(log), 12, 1, 50).older)).toEqual(names(log.slice(3)));
   });
 
   test('exclude those that were overwritten', () => {
