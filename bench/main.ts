@@ -52,9 +52,14 @@ async function main(): Promise<number> {
   if (last && options.svg) writeFileSync(options.svg, plot([last]));
   if (options.writeDocs) {
     const shown = args.map((arg, i) => (['--etcd', '--kube-apiserver'].includes(args[i - 1] ?? '') ? 'PATH' : arg));
-    writeDocs({ command: `npm run bench -- ${shown.join(' ')}`, reports, hops });
+    writeDocs({ command: `npm run bench -- ${shown.map(quoted).join(' ')}`, reports, hops });
   }
   return reports.some(hasFailed) ? 1 : 0;
+}
+
+/** An argument as it is typed in a shell. */
+function quoted(arg: string): string {
+  return /^[\w,./=-]+$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`;
 }
 
 function hasFailed(report: Report): boolean {

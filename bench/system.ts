@@ -35,12 +35,14 @@ export class System {
     this.cluster = cluster;
   }
 
-  /** Starts it with the defaults that a user of `keel cluster` gets, time-outs included. */
+  /** Starts it with the defaults that a user of `keel cluster` gets, time-outs included, but for the quota. */
   static async start(label: string, kind: StoreKind, dir: string | undefined, nodeArgs: string[]): Promise<System> {
     const cluster = await Cluster.start({
       kind,
       heartbeatMs: 100,
       electionMs: 1000,
+      // Five million keys come close to the default quota.
+      flags: [`--quota-backend-bytes=${8 * 2 ** 30}`],
       nodeArgs: [...nodeArgs, '--import', PROBE],
       env: { KEEL_BENCH_PROBE: PROBE_FILE },
       readyTimeoutMs: 120_000,
