@@ -203,6 +203,8 @@ async function tellEtcd3(url: string): Promise<string[]> {
       const txn = client.if('app/3', 'Version', '>', 0).then(client.get('app/3')).else(client.put('other').value('x'));
       return (await txn.commit()).succeeded;
     });
+    await told('lock', () => client.lock('app/lock').do(async () => 'held'));
+    // The watch is last: it tries a wrong password again and again, and Keel refuses from the eleventh.
     await told('watch', async () => {
       const watcher = await client.watch().key('app/3').create();
       const event = new Promise<string>((resolve) => watcher.on('put', (kv) => resolve(kv.value.toString())));
@@ -211,7 +213,6 @@ async function tellEtcd3(url: string): Promise<string[]> {
       await watcher.cancel();
       return seen;
     });
-    await told('lock', () => client.lock('app/lock').do(async () => 'held'));
     client.close();
   }
   return lines;

@@ -122,8 +122,11 @@ export async function walk(ctl: Etcdctl, prefix: string): Promise<TranscriptEntr
   const short = /lease ([0-9a-f]+)/.exec(await run(['lease', 'grant', '6']))?.[1] ?? '0';
   const alive = ctl.background(['lease', 'keep-alive', short]);
   await alive.seen((text) => text.includes('keepalived'));
-  const list = await run(['lease', 'list']);
-  for (const id of list.split('\n').slice(1)) if (id !== '') await run(['lease', 'revoke', id]);
+  const revokeAll = async (): Promise<void> => {
+    const list = await run(['lease', 'list']);
+    for (const id of list.split('\n').slice(1)) if (id !== '') await run(['lease', 'revoke', id]);
+  };
+  await revokeAll();
   note('lease keep-alive', lastLine(await alive.ended())); // not at once: it asks every third of the TTL
   await run(['get', k('leased'), '--count-only']);
   await run(['lease', 'timetolive', lease]);
@@ -135,6 +138,8 @@ export async function walk(ctl: Etcdctl, prefix: string): Promise<TranscriptEntr
 
   // lock and elect, which are made of the above
   await run(['lock', k('mutex'), '--', 'echo', 'in the lock']);
+  // The lock's lease would expire somewhere in the next run of this script.
+  await revokeAll();
 
   // compaction
   await run(['compaction', from]);

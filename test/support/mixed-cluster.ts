@@ -189,7 +189,10 @@ export class MixedCluster {
   /** The member that leads. */
   async leader(): Promise<MixedMember> {
     for (let tries = 0; tries < 100; tries++) {
-      const { out } = await this.tryCtl(['endpoint', 'status', '-w', 'json']);
+      // etcdctl waits its whole timeout for each stopped member.
+      const running = this.members.filter(({ name, process }) => this.#voters.has(name) && process.running);
+      const endpoints = running.map(({ endpoint }) => endpoint);
+      const { out } = await this.tryCtl(['endpoint', 'status', '-w', 'json'], endpoints);
       const all = (out === '' ? [] : JSON.parse(out.replace(/"(member_id|leader)":(\d+)/g, '"$1":"$2"'))) as {
         Endpoint: string;
         Status: { header: { member_id: string }; leader: string };

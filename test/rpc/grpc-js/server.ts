@@ -62,6 +62,9 @@ export class GrpcJsServer {
     const timer = setTimeout(finish, ms);
     this.#server.tryShutdown(finish);
   }
+
+  /** Does nothing: grpc-js holds no answers back. */
+  flush(): void {}
 }
 
 const asIs = (bytes: Buffer): Buffer => bytes;
