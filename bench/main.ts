@@ -4,6 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { quote } from '../src/kube/node/process/shell.js';
 import { missing } from '../test/support/binaries.js';
 import { writeDocs } from './docs.js';
 import type { Figures } from './figures.js';
@@ -52,14 +53,9 @@ async function main(): Promise<number> {
   if (last && options.svg) writeFileSync(options.svg, plot([last]));
   if (options.writeDocs) {
     const shown = args.map((arg, i) => (['--etcd', '--kube-apiserver'].includes(args[i - 1] ?? '') ? 'PATH' : arg));
-    writeDocs({ command: `npm run bench -- ${shown.map(quoted).join(' ')}`, reports, hops });
+    writeDocs({ command: `npm run bench -- ${shown.map(quote).join(' ')}`, reports, hops });
   }
   return reports.some(hasFailed) ? 1 : 0;
-}
-
-/** An argument as it is typed in a shell. */
-function quoted(arg: string): string {
-  return /^[\w,./=-]+$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`;
 }
 
 function hasFailed(report: Report): boolean {
