@@ -5,6 +5,10 @@ const OVERHEAD_BYTES = 128;
 /** Slots that a row may use. */
 const WAYS = 4;
 const PLACES_MIN = 256;
+/** Bytes of slabs, beyond twice those of the rows, above which rows are repacked. */
+const SLACK_BYTES = 1 << 20;
+/** Slots that repacking looks at for each new row. */
+const REPACK_PLACES = 16;
 
 /**
  * Rows by revision, bounded in bytes. The row of a revision never changes, so that no entry is stale. Each row has four
@@ -23,6 +27,11 @@ export class RowCache {
   #hot = new Uint8Array(PLACES_MIN);
   /** Copies of the rows: their own memory is shared with rows that are not cached. */
   readonly #slab = new Slab();
+  /** Bytes of cached rows in each slab that has any. */
+  readonly #liveBytes = new Map<ArrayBufferLike, number>();
+  /** Size of these slabs. */
+  #slabBytes = 0;
+  #repackHand = 0;
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
@@ -44,9 +53,8 @@ export class RowCache {
     if (cost > this.bytesMax || this.#find(main, sub) >= 0) return;
     while (this.#bytes + cost > this.bytesMax) this.#advance();
     if (this.#length * 2 >= this.#rows.length) this.#grow();
-    const kept = this.#slab.take(row.length);
-    kept.set(row);
-    this.#put(main, sub, kept, 0);
+    if (this.#slabBytes > 2 * this.#bytes + SLACK_BYTES) this.#repack();
+    this.#put(main, sub, this.#copy(row), 0);
   }
 
   delete(main: number, sub: number): void {
@@ -81,9 +89,39 @@ export class RowCache {
   }
 
   #clear(place: number): void {
-    this.#bytes -= (this.#rows[place] as Buffer).length + OVERHEAD_BYTES;
+    const row = this.#rows[place] as Buffer;
+    this.#count(row.buffer, -row.length);
+    this.#bytes -= row.length + OVERHEAD_BYTES;
     this.#rows[place] = null;
     this.#length--;
+  }
+
+  #copy(row: Buffer): Buffer {
+    const copy = this.#slab.take(row.length);
+    copy.set(row);
+    this.#count(copy.buffer, copy.length);
+    return copy;
+  }
+
+  #count(slab: ArrayBufferLike, change: number): void {
+    const before = this.#liveBytes.get(slab) ?? 0;
+    if (before === 0) this.#slabBytes += slab.byteLength;
+    if (before + change > 0) this.#liveBytes.set(slab, before + change);
+    else {
+      this.#liveBytes.delete(slab);
+      this.#slabBytes -= slab.byteLength;
+    }
+  }
+
+  /** Moves some rows out of slabs that are mostly garbage: one row keeps its whole slab alive. */
+  #repack(): void {
+    for (let i = 0; i < REPACK_PLACES; i++) {
+      this.#repackHand = (this.#repackHand + 1) % this.#rows.length;
+      const row = this.#rows[this.#repackHand] as Buffer | null;
+      if (row === null || 2 * (this.#liveBytes.get(row.buffer) ?? 0) >= row.buffer.byteLength) continue;
+      this.#count(row.buffer, -row.length);
+      this.#rows[this.#repackHand] = this.#copy(row);
+    }
   }
 
   #advance(): void {

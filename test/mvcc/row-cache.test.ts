@@ -53,6 +53,24 @@ describe('the row cache', () => {
     expect(cache.bytes).toBe(1000);
   });
 
+  it('frees the memory of a key that is written all the time, between rows that stay', () => {
+    const cache = new RowCache(64 << 20);
+    const rowOf = (sub: number) => Buffer.alloc(500, `${sub} `);
+    let main = 3;
+    for (let sub = 0; sub < 2000; sub++) {
+      cache.set(2, sub, rowOf(sub));
+      for (let i = 0; i < 40; i++) {
+        cache.delete(main, 0);
+        cache.set(++main, 0, ROW);
+      }
+    }
+    const rows = Array.from({ length: 2000 }, (_, sub) => cache.get(2, sub));
+    expect(rows.filter((row, sub) => row !== null && !row.equals(rowOf(sub)))).toEqual([]);
+    expect(rows.filter((row) => row !== null).length).toBeGreaterThan(1500);
+    const slabs = new Set(rows.flatMap((row) => row?.buffer ?? []));
+    expect([...slabs].reduce((sum, slab) => sum + slab.byteLength, 0)).toBeLessThan(4 * cache.bytes);
+  });
+
   it('does not take a row that is larger than the whole cache', () => {
     const cache = new RowCache(500);
     cache.set(2, 0, ROW);
