@@ -89,6 +89,13 @@ const BARS: readonly Bar[] = [
   { work: 'CPU of an idle cluster', round: /^idle$/, of: 'cpu', bound: 'most', limit: 1 },
   { work: 'memory of an idle, small cluster after load', round: /^idle$/, of: 'amount', bound: 'most', limit: 1 },
   {
+    work: 'CPU of an idle cluster that was never used',
+    round: /^idle, never used$/,
+    of: 'cpu',
+    bound: 'most',
+    limit: 1,
+  },
+  {
     work: 'memory of an idle cluster that was never used',
     round: /^idle, never used$/,
     of: 'amount',

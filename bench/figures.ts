@@ -67,21 +67,22 @@ export const FAILED: Figures = {
   note: 'FAILED, see the notes',
 };
 
-/** @returns the repetition in the middle, by what it was measured for */
-export function median(repetitions: Figures[]): Figures {
-  const key = (figures: Figures) => figures.amount?.value ?? (figures.perSecond || figures.cpuMicros);
-  return [...repetitions].sort((a, b) => key(a) - key(b))[Math.floor(repetitions.length / 2)]!;
+/** @returns the middle repetition by its result, with the CPU time and each quantile replaced by their own medians */
+export function medianOf(repetitions: Figures[]): Figures {
+  const result = (figures: Figures) => figures.amount?.value ?? (figures.perSecond || figures.cpuMicros);
+  const { cpuMicros } = middle(repetitions, (figures) => figures.cpuMicros);
+  const latencies = repetitions.flatMap(({ latency }) => latency ?? []);
+  const of = (name: 'p50' | 'p99' | 'p999' | 'max') => middle(latencies, (latency) => latency[name])[name];
+  const median = middle(repetitions, result);
+  return {
+    ...median,
+    cpuMicros,
+    latency: median.latency && { p50: of('p50'), p99: of('p99'), p999: of('p999'), max: of('max') },
+    // A failure in any repetition counts.
+    failed: repetitions.reduce((sum, { failed }) => sum + failed, 0),
+  };
 }
 
-/**
- * As `median`, but of a latency each quantile's own: rounds at one rate have nothing else to be ordered by.
- */
-export function medianOf(repetitions: Figures[]): Figures {
-  const middle = median(repetitions);
-  const all = repetitions.flatMap(({ latency }) => (latency === null ? [] : [latency]));
-  if (middle.latency === null || all.length < 2) return middle;
-  const of = (pick: (latency: NonNullable<Figures['latency']>) => number) =>
-    all.map(pick).sort((a, b) => a - b)[Math.floor(all.length / 2)]!;
-  const latency = { p50: of((l) => l.p50), p99: of((l) => l.p99), p999: of((l) => l.p999), max: of((l) => l.max) };
-  return { ...middle, latency };
+function middle<T>(items: T[], key: (item: T) => number): T {
+  return [...items].sort((a, b) => key(a) - key(b))[Math.floor(items.length / 2)]!;
 }

@@ -97,13 +97,13 @@ export function rounds(options: BenchOptions): Round[] {
     ),
     small('lease', `lease keepalive, ${main.connections} x 4`, (system) => measureKeepAlive(system, options, main)),
     perfRound(),
-    small('idle', 'idle', (system) => measureIdle(system, REST_FACTOR * options.durationMs)),
+    small('idle', 'idle', (system) => measureIdle(system, options)),
     small('failover', 'kill -9 of the leader to the next acknowledged put', (s) => killLeader(s, options.kills)),
     {
       group: 'idle',
       phase: 'new',
       name: 'idle, never used',
-      run: (system) => measureIdle(system, 2 * options.durationMs),
+      run: (system) => measureIdle(system, options),
     },
     ...fullRounds(options),
     ...manyRounds(options),
@@ -239,7 +239,8 @@ async function measureKeepAlive(system: System, options: BenchOptions, load: Loa
 }
 
 /** Once it has done what the rounds before left it to do. */
-async function measureIdle(system: System, restMs: number): Promise<Figures> {
+async function measureIdle(system: System, options: BenchOptions): Promise<Figures> {
+  const restMs = REST_FACTOR * options.durationMs;
   await delay(restMs);
   const cpu = system.cpu();
   await delay(restMs / 2);
