@@ -131,6 +131,8 @@ describeStores('client, three members', (kind) => {
     const watch = client.watch('behind');
     await watch.created();
     await cluster.kill9(away.name);
+    // A put that etcd forwards to a dead leader times out.
+    await cluster.leader();
     let revision = 0;
     for (let i = 0; i < 5; i++) revision = (await writer.put('behind', String(i))).header.revision;
     await writer.compact(revision);

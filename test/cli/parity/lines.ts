@@ -398,6 +398,8 @@ export const LINES: readonly Line[] = [
   { args: 'get n/ --prefix' },
   { args: 'lock t -w table true' },
   { args: 'lock t -w table' },
+  // The failed command leaves its key, whose expiry would change the revision during some later line.
+  { args: 'del t/ --prefix' },
 
   { args: 'elect' },
   { args: 'elect -h', as36: moreFlags },
