@@ -150,11 +150,10 @@ export class Wal {
       setMark();
       disk.fsyncDir(dirname(dir));
     }
-    if (cut !== null) {
-      const size = file.size;
-      file.truncateSync(offset);
-      file.truncateSync(size);
-    }
+    // Zero the tail even if it reads as zeros: the fsync of an earlier repair may have failed.
+    const size = file.size;
+    file.truncateSync(offset);
+    file.truncateSync(size);
     if (fresh) {
       const encoder = new WalEncoder(crc);
       const bytes = WalSnapshotCodec.encode({ index: from.index, term: Math.max(from.term, 1) });
@@ -165,7 +164,7 @@ export class Wal {
       offset += frame.length;
       crc = encoder.crc;
     }
-    if (cut !== null || fresh) file.syncSync();
+    file.syncSync();
     setMark();
     disk.fsyncDir(dirname(dir));
 

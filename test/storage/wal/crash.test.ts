@@ -183,6 +183,20 @@ describe('a log after a crash has every acknowledged entry, and nothing that was
       { runs: 100 },
     );
   });
+
+  test('when the fsync that repairs a torn tail fails, and the same entries come again', () => {
+    for (let seed = 0; seed < 500; seed++) {
+      const s = new Scenario(seed, { segmentBytes: 1 << 14 }, { syncErrorPpm: 300_000 });
+      const { term } = s;
+      s.save(6, 0, false, false);
+      s.time.run(1000);
+      s.crash('sectors');
+      s.term = term;
+      s.save(2, 0, false, true);
+      s.time.run(1000);
+      s.crash('none');
+    }
+  });
 });
 
 describe('a crash at every step', () => {
