@@ -100,8 +100,13 @@ export interface PeerHandlers {
   onRequest(from: bigint, kind: string, body: unknown, reply: PeerAnswer): void;
   /** @returns null to refuse the snapshot */
   onSnapshot(from: bigint): SnapshotSink | null;
-  /** An etcd leader sends its database. @param term the leader's. @returns null to refuse it */
-  onDatabase(from: bigint, term: number, meta: SnapshotMeta): SnapshotSink | null;
+  /**
+   * An etcd leader sends its database.
+   * @param term the leader's
+   * @param v2Store JSON of etcd's v2 store; may be empty
+   * @returns null to refuse it
+   */
+  onDatabase(from: bigint, term: number, meta: SnapshotMeta, v2Store: string): SnapshotSink | null;
   /** The connection to a peer failed or was lost. @param evidence it was refused or reset: the process is gone */
   onPeerDown(id: bigint, evidence: boolean): void;
   onPeerUp(id: bigint): void;

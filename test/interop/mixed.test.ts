@@ -91,6 +91,24 @@ describe.skipIf(reason !== undefined)('a cluster of Keel and etcd', { timeout: 1
     await cluster.add('m3', 'etcd');
     expect(await cluster.hashes()).toHaveLength(1);
   });
+  test('a Keel that gets the database of an etcd knows the names and promotions of earlier members', async () => {
+    const flags = [
+      '--snapshot-count=50',
+      '--experimental-snapshot-catchup-entries=10',
+      '--strict-reconfig-check=false',
+    ];
+    cluster = await MixedCluster.start(['etcd'], { flags });
+    await cluster.add('m2', 'etcd', { learner: true });
+    await cluster.promote('m2');
+    await cluster.fill('a', 200);
+    const keel = await cluster.add('k1', 'keel');
+    expect(keel.process.log()).toContain('applied snapshot');
+    const there = await cluster.ctlAt(cluster.member('m1'), 'member', 'list');
+    expect(await cluster.ctlAt(keel, 'member', 'list')).toBe(there);
+    // A Keel that took m2 for a learner would refuse the next one, and send it nothing.
+    await cluster.lead('k1');
+    await cluster.add('k2', 'keel', { learner: true });
+  });
   test('a member that was away catches up from a leader that joined meanwhile', async () => {
     cluster = await MixedCluster.start(['etcd', 'etcd', 'keel'], { flags: ['--strict-reconfig-check=false'] });
     for (const [away, kind] of [

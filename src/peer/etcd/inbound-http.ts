@@ -114,8 +114,8 @@ export class InboundHttp {
     this.#room = isMember ? BODY_BYTES_MAX : STRANGER_BODY_BYTES_MAX;
     if (isMember && path === '/raft/snapshot') {
       const { codec, handlers } = this.#owner;
-      this.#snapshot = new SnapshotBody(codec, this.#conn, ({ from, term, meta }) =>
-        this.#owner.isRemoved(from) ? null : handlers.onDatabase(from, term, meta),
+      this.#snapshot = new SnapshotBody(codec, this.#conn, ({ from, term, meta, v2Store }) =>
+        this.#owner.isRemoved(from) ? null : handlers.onDatabase(from, term, meta, v2Store),
       );
     }
   }

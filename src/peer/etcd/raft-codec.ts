@@ -31,6 +31,7 @@ export interface EtcdSnapshot {
   /** Term of the leader. */
   readonly term: number;
   readonly meta: SnapshotMeta;
+  readonly v2Store: string;
 }
 
 /**
@@ -120,7 +121,8 @@ export class RaftCodec {
     const metadata = snapshot?.metadata;
     if (type !== MessageKind.Snap || metadata?.confState == null) return null;
     const { voters, learners } = metadata.confState;
-    return { from, term, meta: { index: metadata.index, term: metadata.term, confState: { voters, learners } } };
+    const meta = { index: metadata.index, term: metadata.term, confState: { voters, learners } };
+    return { from, term, meta, v2Store: snapshot?.data.toString() ?? '' };
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { ConfState } from '../../raft/index.js';
 import type { MemberInfo } from '../api.js';
 
 /**
@@ -27,6 +28,12 @@ export class MemberRecord implements MemberInfo {
 
   promoted(): MemberRecord {
     return new MemberRecord(this.id, this.peerUrls, false, this.name, this.clientUrls);
+  }
+
+  /** Takes the role from raft's configuration. Rows that came from an etcd may lack a promotion, or have one too many. */
+  withRoleIn({ voters, learners }: ConfState): MemberRecord {
+    const isLearner = this.isLearner ? !voters.includes(this.id) : learners.includes(this.id);
+    return new MemberRecord(this.id, this.peerUrls, isLearner, this.name, this.clientUrls);
   }
 
   withPeerUrls(urls: readonly string[]): MemberRecord {

@@ -1,3 +1,4 @@
+import type { ConfState } from '../../raft/index.js';
 import type { Backend } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
 import type { MemberInfo } from '../api.js';
@@ -30,12 +31,12 @@ export class Membership {
   }
 
   /** Loads the rows, at open and after the install of a snapshot. */
-  load(backend: Backend, rows: { members: Iterable<Buffer>; removed: Iterable<string> }): void {
+  load(backend: Backend, rows: { members: Iterable<Buffer>; removed: Iterable<string>; confState: ConfState }): void {
     this.#backend = backend;
     this.#members.clear();
     this.#removed.clear();
     for (const row of rows.members) {
-      const record = MemberRecord.parse(row.toString());
+      const record = MemberRecord.parse(row.toString()).withRoleIn(rows.confState);
       this.#members.set(record.id, record);
     }
     for (const hex of rows.removed) this.#removed.add(BigInt(`0x${hex}`));

@@ -71,8 +71,8 @@ export class PeerInbox implements PeerHandlers {
     return this.#parts.snapshots.receive(from);
   }
 
-  onDatabase(from: bigint, term: number, meta: SnapshotMeta): SnapshotSink | null {
-    return this.#parts.snapshots.receiveDatabase(from, term, meta);
+  onDatabase(from: bigint, term: number, meta: SnapshotMeta, v2Store: string): SnapshotSink | null {
+    return this.#parts.snapshots.receiveDatabase(from, term, meta, v2Store);
   }
 
   onPeerDown(id: bigint, evidence: boolean): void {

@@ -4,6 +4,10 @@ import { BboltReader, FilePin } from '../../storage/bbolt/index.js';
 import { exportSnapshot } from '../../storage/snapshot/index.js';
 import type { Disk, DiskFile, Env } from '../../util/env.js';
 import { confStateJson } from '../members/conf-changes.js';
+import { memberRowsOf } from './v2-store.js';
+
+/** Contents of an etcd leader's MsgSnap. */
+type DatabaseMeta = SnapshotMeta & { readonly v2Store: string };
 
 /** Bytes that are read of the file at once. */
 const READ_BYTES = 256 << 10;
@@ -15,13 +19,13 @@ const READ_BYTES = 256 << 10;
 export class DatabaseSink implements SnapshotSink {
   readonly #env: Env;
   readonly #path: string;
-  readonly #meta: SnapshotMeta;
+  readonly #meta: DatabaseMeta;
   readonly #rows: SnapshotSink;
   readonly #file: DiskFile;
   #isOver = false;
 
   /** @param path of the file, which is removed at the end */
-  constructor(env: Env, path: string, meta: SnapshotMeta, rows: SnapshotSink) {
+  constructor(env: Env, path: string, meta: DatabaseMeta, rows: SnapshotSink) {
     this.#env = env;
     this.#path = path;
     this.#meta = meta;
@@ -40,11 +44,12 @@ export class DatabaseSink implements SnapshotSink {
       this.#discard();
       cb(err);
     };
-    const { index, term, confState } = this.#meta;
+    const { index, term, confState, v2Store } = this.#meta;
     let pin: FilePin;
     try {
       const reader = new BboltReader(readerOf(this.#env.disk, this.#path));
-      pin = new FilePin(reader, { index, term, confState: Buffer.from(confStateJson(confState)) }, this.#env.timers);
+      const position = { index, term, confState: Buffer.from(confStateJson(confState)) };
+      pin = new FilePin(reader, position, this.#env.timers, memberRowsOf(v2Store));
     } catch (err) {
       return finish(err as Error);
     }

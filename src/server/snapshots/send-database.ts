@@ -31,10 +31,11 @@ export function sendDatabase(
         const file = new BboltExport(pin, env.timers, isNew ? [STORAGE_VERSION_ROW] : []);
         file.measure((err) => {
           if (err !== null) return cb(err);
+          const confState = parseConfState(pin.confState);
           const database = {
-            meta: { index: pin.index, term: pin.term, confState: parseConfState(pin.confState) },
+            meta: { index: pin.index, term: pin.term, confState },
             v2Store: v2StoreJson(
-              members.map(([, json]) => MemberRecord.parse(json.toString())),
+              members.map(([, json]) => MemberRecord.parse(json.toString()).withRoleIn(confState)),
               removed.map(([id]) => id.toString()),
               version,
             ),

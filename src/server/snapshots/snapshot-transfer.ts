@@ -116,11 +116,11 @@ export class SnapshotTransfer {
   };
 
   /** As `receive`, for the database of an etcd leader. */
-  readonly receiveDatabase = (from: bigint, term: number, meta: SnapshotMeta): SnapshotSink | null => {
+  readonly receiveDatabase = (from: bigint, term: number, meta: SnapshotMeta, v2Store: string): SnapshotSink | null => {
     const rows = this.receive(from);
     if (rows === null) return null;
     rows.write(termChunk(term), () => {});
-    return new DatabaseSink(this.#env, this.#backend.sidePath(), meta, rows);
+    return new DatabaseSink(this.#env, this.#backend.sidePath(), { ...meta, v2Store }, rows);
   };
 
   #offer(arrived: Arrived, from: bigint, term: number): void {

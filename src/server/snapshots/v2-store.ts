@@ -1,4 +1,6 @@
-import type { MemberRecord } from '../members/member-record.js';
+import { Bucket } from '../../storage/backend/index.js';
+import type { KvRow } from '../../util/env.js';
+import { MemberRecord } from '../members/member-record.js';
 
 /** Node of etcd's v2 store. A file has no children. */
 interface V2Node {
@@ -30,6 +32,31 @@ export function v2StoreJson(
     '1': {},
   };
   return JSON.stringify({ Root: nodeOf('/', tree), CurrentIndex: 0, CurrentVersion: 2 });
+}
+
+/**
+ * Reads the members of a v2 store, as rows of their buckets. etcd 3.5 takes its members from there, and its database may be wrong:
+ * before 3.5.20 a member's row never changes, so it lacks the name, a promotion and new URLs.
+ * @returns no bucket if the store lists no members
+ * @throws SyntaxError
+ */
+export function memberRowsOf(v2Store: string): Map<Bucket, KvRow[]> {
+  const root = v2Store === '' ? undefined : (JSON.parse(v2Store) as { Root?: V2Node }).Root;
+  const cluster = root?.Children?.['0']?.Children;
+  const rowsOf = (folder: string, value: (id: string, node: V2Node) => string): KvRow[] =>
+    Object.entries(cluster?.[folder]?.Children ?? {})
+      .map(([id, node]): KvRow => [Buffer.from(id), Buffer.from(value(id, node))])
+      .sort(([a], [b]) => a.compare(b));
+  const members = rowsOf('members', (id, { Children }) => {
+    const { peerUrls, isLearner } = MemberRecord.parse(Children?.raftAttributes?.Value ?? '{}');
+    const { name, clientUrls } = MemberRecord.parse(Children?.attributes?.Value ?? '{}');
+    return new MemberRecord(BigInt(`0x${id}`), peerUrls, isLearner, name, clientUrls).json();
+  });
+  if (members.length === 0) return new Map();
+  return new Map([
+    [Bucket.members, members],
+    [Bucket.membersRemoved, rowsOf('removed_members', () => 'removed')],
+  ]);
 }
 
 function attributesOf({ peerUrls, isLearner, name, clientUrls }: MemberRecord): Tree {

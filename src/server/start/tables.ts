@@ -1,6 +1,7 @@
 import type { AuthStore } from '../../auth/index.js';
 import type { Backend } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
+import { parseConfState } from '../members/conf-changes.js';
 import type { Membership } from '../members/membership.js';
 import { CLUSTER_VERSION_KEY } from '../pump/applier.js';
 import type { Alarms } from '../upkeep/alarms.js';
@@ -23,6 +24,7 @@ export function loadTables(
         membership.load(backend, {
           members: members.map((row) => row[1]),
           removed: removed.map((row) => row[0].toString()),
+          confState: parseConfState(backend.confState),
         });
         alarms.load(
           backend,

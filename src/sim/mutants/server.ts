@@ -55,6 +55,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
         from: 'this.#put(known.promoted());',
         to: 'this.#members.set(known.id, known.promoted());',
       },
+      { file: 'server/members/membership.js', from: '.withRoleIn(rows.confState)', to: '' },
     ],
   },
 ];

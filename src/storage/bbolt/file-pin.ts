@@ -31,10 +31,20 @@ export class FilePin implements BackendPin {
   rowCount = 0;
   readonly #timers: Timers;
   readonly #buckets: ReadonlyMap<number, FileBucket>;
+  readonly #replaced: ReadonlyMap<Bucket, readonly KvRow[]>;
   readonly #own: readonly KvRow[];
 
-  /** @throws BboltError for a damaged file */
-  constructor(reader: BboltReader, { index, term, confState }: FilePosition, timers: Timers) {
+  /**
+   * @param replaced rows, in order of their keys, that take the place of whole buckets of the file
+   * @throws BboltError for a damaged file
+   */
+  constructor(
+    reader: BboltReader,
+    { index, term, confState }: FilePosition,
+    timers: Timers,
+    replaced: ReadonlyMap<Bucket, readonly KvRow[]> = new Map(),
+  ) {
+    this.#replaced = replaced;
     this.index = index;
     this.term = term;
     this.confState = confState;
@@ -73,7 +83,7 @@ export class FilePin implements BackendPin {
   }
 
   *#rows(bucket: Bucket): Generator<KvRow> {
-    const rows = this.#buckets.get(bucket)?.rows() ?? [];
+    const rows = this.#replaced.get(bucket) ?? this.#buckets.get(bucket)?.rows() ?? [];
     if (bucket !== Buckets.meta) {
       const name = BUCKET_NAMES[bucket] as string;
       for (const row of rows) {
