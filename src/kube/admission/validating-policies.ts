@@ -13,6 +13,7 @@ import type {
 } from '../machinery/api-types.js';
 import { labelSelectorOf, matchesLabels } from '../machinery/label-selector.js';
 import type { JsonObject, KubeObject } from '../machinery/object.js';
+import { parseApiVersion } from '../machinery/object.js';
 import type { AdmissionPlugin, AdmissionRequest } from '../rest/admission.js';
 import type { ExpressionTools } from './expressions.js';
 import { conditionsHold, Evaluation, expressionOf, valuesFor } from './expressions.js';
@@ -128,7 +129,7 @@ export class ValidatingPolicies implements AdmissionPlugin {
   ): Promise<(KubeObject | null)[]> {
     if (paramKind === undefined || ref === undefined) return [null];
     const { apiVersion = '', kind: kindName = '' } = paramKind;
-    const [version = '', group = ''] = apiVersion.split('/').reverse();
+    const { group, version } = parseApiVersion(apiVersion);
     const kind = this.#kinds.findKind(group, version, kindName);
     if (kind === undefined) throw new PolicyError(`paramKind kind \`${apiVersion}, Kind=${kindName}\` not known`);
     if (ref.namespace && !kind.namespaced) {

@@ -12,6 +12,7 @@ import {
   authorizationReviews,
   bootstrapRbac,
   NodeAuthorizer,
+  policyParamsGuard,
   RbacAuthorizer,
   RbacEscalation,
   signerGuard,
@@ -177,7 +178,11 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
   const agents = options.agents ?? localAgents;
   const reach = new Reach(objects, agents, ways);
   const addresses = new ServiceAddresses(objects, reach);
-  const guards = [signerGuard(authorizer), ...(roles === null ? [] : [new RbacEscalation(roles)])];
+  const guards = [
+    signerGuard(authorizer),
+    policyParamsGuard(authorizer, kinds, objects),
+    ...(roles === null ? [] : [new RbacEscalation(roles)]),
+  ];
   const services = webhookServices(addresses, reach);
   const webhooks = new WebhookClient(services);
   const disabled = options.disableAdmission ?? [];

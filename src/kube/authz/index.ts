@@ -4,6 +4,7 @@ export { bootstrapRbac } from './bootstrap.js';
 export { RbacEscalation } from './escalation.js';
 export { forbiddenFor, mustBeAllowed } from './forbidden.js';
 export { NodeAuthorizer } from './node.js';
+export { policyParamsGuard } from './policy-params.js';
 export { PRIVILEGED_GROUP, RbacAuthorizer } from './rbac.js';
 export { WatchedRbac } from './rbac-source.js';
 export { authorizationReviews } from './reviews.js';
