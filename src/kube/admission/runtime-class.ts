@@ -1,7 +1,7 @@
 /** Sets a pod's overhead, node selector and tolerations from its RuntimeClass. Source: Kubernetes runtime classes. */
 import type { ObjectReader } from '../kinds/kind.js';
 import { forbidden } from '../machinery/api-error.js';
-import { copyJson, equalJson } from '../machinery/json-value.js';
+import { copyJson, equalJson, getMember } from '../machinery/json-value.js';
 import type { AdmissionPlugin } from '../rest/admission.js';
 import { isPod } from './pod.js';
 
@@ -30,7 +30,7 @@ export function runtimeClass(cached: ObjectReader, live: ObjectReader) {
       if (overhead !== undefined) spec.overhead = copyJson(overhead);
       const { nodeSelector = {}, tolerations = [] } = found.scheduling ?? {};
       for (const [key, value] of Object.entries(nodeSelector)) {
-        const wanted = spec.nodeSelector?.[key];
+        const wanted = getMember<string>(spec.nodeSelector, key);
         if (wanted !== undefined && wanted !== value) {
           throw refuse(
             `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${value}; pod.spec.nodeSelector[${key}] = ${wanted}`,

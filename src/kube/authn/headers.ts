@@ -16,13 +16,13 @@ export function firstOf(headers: Headers, name: string): string {
 
 /** Collects headers by prefix. The rest of the name is a percent-encoded key: `x-remote-extra-acme%2fproject`. */
 export function prefixed(headers: Headers, prefix: string): Record<string, string[]> {
-  const found: Record<string, string[]> = {};
+  const found = new Map<string, string[]>();
   for (const name of Object.keys(headers)) {
     if (!name.startsWith(prefix) || name.length === prefix.length) continue;
     const key = unescaped(name.slice(prefix.length)).toLowerCase();
-    found[key] = [...(found[key] ?? []), ...valuesOf(headers, name)];
+    found.set(key, [...(found.get(key) ?? []), ...valuesOf(headers, name)]);
   }
-  return found;
+  return Object.fromEntries(found);
 }
 
 function unescaped(text: string): string {

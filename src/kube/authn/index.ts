@@ -22,6 +22,7 @@ export { ANONYMOUS, AUTHENTICATED, UNAUTHENTICATED } from './chain.js';
 export { impersonate } from './impersonation.js';
 export { nodeOf } from './node.js';
 export { userInfoJson } from './reviews.js';
+export { serviceAccountOf } from './service-account.js';
 export { DEFAULT_ISSUER, TokenIssuer } from './token-issuer.js';
 export { newTokenKey, TokenKeys } from './token-keys.js';
 

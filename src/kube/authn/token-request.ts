@@ -4,6 +4,7 @@ import { badRequest, conflict, notFound } from '../machinery/api-error.js';
 import type { BoundObjectReference, Pod, TokenRequest } from '../machinery/api-types.js';
 import type { FieldError } from '../machinery/field-error.js';
 import { invalid, invalidObject } from '../machinery/field-error.js';
+import { getMember } from '../machinery/json-value.js';
 import type { KubeObject } from '../machinery/object.js';
 import { parseApiVersion } from '../machinery/object.js';
 import { timeText } from '../machinery/time-text.js';
@@ -95,7 +96,7 @@ async function boundTo(
 ): Promise<{ bound: BoundObject; node?: NamedUid | undefined }> {
   const { group, version } = parseApiVersion(reference.apiVersion ?? '');
   const { kind = '', name = '', uid = '' } = reference;
-  const plural = group === '' && version === 'v1' ? BINDABLE[kind] : undefined;
+  const plural = group === '' && version === 'v1' ? getMember(BINDABLE, kind) : undefined;
   if (plural === undefined) throw badRequest(`cannot bind token to object of type ${group}/${version}, Kind=${kind}`);
   const resource = { group: '', plural };
   const object = await objects.get('', plural, plural === 'nodes' ? '' : namespace, name);

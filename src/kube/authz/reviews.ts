@@ -22,7 +22,7 @@ export function authorizationReviews(authorizer: Authorizer): VirtualHandlers {
     async (object, request) => {
       const { namespace } = request;
       const placed = namespace === '' ? object : { ...object, metadata: { ...object.metadata, namespace } };
-      const errors = kind.validate!(placed);
+      const errors = kind.validate!({ spec: {}, ...placed });
       if (errors.length > 0) throw invalidObject(GROUP, kind.kind, object.metadata?.name ?? '', errors);
       const { allowed, reason } = await authorizer.authorize(attributesOf(object.spec, userOf(object, request)));
       return { ...object, status: { allowed, ...(reason === '' ? {} : { reason }) } };

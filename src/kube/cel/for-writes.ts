@@ -77,7 +77,7 @@ export function compileVariables(
   variables: readonly { readonly name: string; readonly expression: string }[],
   more: Readonly<Record<string, CelType>>,
 ): PolicyVariables {
-  const members: Record<string, CelType> = {};
+  const members: Record<string, CelType> = Object.create(null);
   const programs = new Map<string, Program>();
   const problems = new Map<number, string>();
   const types = () => ({ ...more, variables: struct('kubernetes.variables', members) });

@@ -4,6 +4,7 @@ import type { ApiClient, ControllerContext, EventRecorder, StartController } fro
 import { controllerOf, DISRUPTION_BUDGETS, keyOf, orNull, PODS } from '../kit/index.js';
 import type { LabelSelector, Pod, PodDisruptionBudget } from '../machinery/api-types.js';
 import { withCondition } from '../machinery/conditions.js';
+import { getMember } from '../machinery/json-value.js';
 import { labelSelectorOf, matchesLabels } from '../machinery/label-selector.js';
 import type { OwnerReference } from '../machinery/object.js';
 import { parseApiVersion } from '../machinery/object.js';
@@ -175,7 +176,7 @@ async function expectedPods(
 async function scaleOf(client: ApiClient, pod: Pod, ref: OwnerReference): Promise<{ uid: string; replicas: number }> {
   const namespace = pod.metadata.namespace ?? '';
   const { group, version } = parseApiVersion(ref.apiVersion);
-  const plural = PLURALS[ref.kind];
+  const plural = getMember(PLURALS, ref.kind);
   const found =
     plural === undefined ? await discoverKind(client, group, ref.kind) : { gvr: { group, version, plural } };
   if (found === undefined) throw new NoScale(`no matches for kind "${ref.kind}" in version "${ref.apiVersion}"`);

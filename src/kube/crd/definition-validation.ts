@@ -139,7 +139,7 @@ function validateSchema(version: VersionField): void {
 export async function checkDefinitionRules({ spec }: Definition, errors: readonly FieldError[]): Promise<FieldError[]> {
   const found: FieldError[] = [];
   if (errors.some(({ field }) => field.includes('openAPIV3Schema'))) return found;
-  const schemas = spec.versions.map(({ schema }) => schema?.openAPIV3Schema);
+  const schemas = (spec.versions ?? []).map(({ schema }) => schema?.openAPIV3Schema);
   const same = schemas.every((schema) => equalJson(schema, schemas[0]));
   for (const [i, schema] of (same ? schemas.slice(0, 1) : schemas).entries()) {
     const at = same ? 'spec.validation' : `spec.versions[${i}].schema`;

@@ -3,7 +3,7 @@
  * immutable.
  */
 import { quoted } from '../machinery/field-error.js';
-import { equalJson, isJsonObject } from '../machinery/json-value.js';
+import { equalJson, getMember, isJsonObject } from '../machinery/json-value.js';
 
 const MOST = 10;
 
@@ -20,6 +20,6 @@ function* changes(field: string, then: unknown, now: unknown): Generator<string>
     for (const [i, item] of then.entries()) yield* changes(`${field}[${i}]`, item, now[i]);
   } else if (isJsonObject(then) && isJsonObject(now)) {
     const names = new Set([...Object.keys(then), ...Object.keys(now)]);
-    for (const name of names) yield* changes(`${field}.${name}`, then[name], now[name]);
+    for (const name of names) yield* changes(`${field}.${name}`, getMember(then, name), getMember(now, name));
   } else yield `${field}: ${quoted(then)} -> ${quoted(now)}`;
 }

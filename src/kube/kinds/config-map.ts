@@ -1,5 +1,5 @@
 import type { ConfigMap, Secret } from '../machinery/api-types.js';
-import { equalJson } from '../machinery/json-value.js';
+import { equalJson, getMember } from '../machinery/json-value.js';
 import { AGE, NAME, text } from './columns.js';
 import { defineKind } from './define.js';
 import type { Field } from './field.js';
@@ -18,7 +18,7 @@ export const configMapKind = defineKind<ConfigMap>({
     let bytes = 0;
     for (const [key, text] of object.at('data').entries()) {
       text.with(key).matches(checkConfigKey);
-      if (binaryData[key] !== undefined) text.invalid('duplicate of key present in binaryData', key);
+      if (getMember(binaryData, key) !== undefined) text.invalid('duplicate of key present in binaryData', key);
       bytes += Buffer.byteLength(text.value);
     }
     for (const [key, data] of object.at('binaryData').entries()) {

@@ -13,7 +13,7 @@ import {
   tooLong,
   tooMany,
 } from '../machinery/field-error.js';
-import { equalJson } from '../machinery/json-value.js';
+import { equalJson, getMember } from '../machinery/json-value.js';
 
 export const IMMUTABLE = 'field is immutable';
 export const NOT_NEGATIVE = 'must be greater than or equal to 0';
@@ -60,7 +60,7 @@ export class Field<T = unknown> {
 
   /** Value in a map. */
   entry<V>(this: Field<Readonly<Record<string, V>> | null | undefined>, name: string): Field<V | undefined> {
-    return new Field(this.value?.[name], this.#errors, this, `[${name}]`);
+    return new Field(getMember(this.value, name), this.#errors, this, `[${name}]`);
   }
 
   entries<V>(this: Field<Readonly<Record<string, V>> | null | undefined>): [name: string, value: Field<V>][] {

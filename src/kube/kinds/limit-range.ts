@@ -1,4 +1,5 @@
 import type { LimitRange, LimitRangeItem } from '../machinery/api-types.js';
+import { getMember } from '../machinery/json-value.js';
 import { checkQualifiedName } from '../machinery/names.js';
 import { CREATED_AT, NAME } from './columns.js';
 import { defineKind } from './define.js';
@@ -11,7 +12,7 @@ import { checkContainerResourceName, checkResourceName } from './resource-names.
  */
 function setItemDefaults(item: LimitRangeItem): void {
   const fill = (member: 'default' | 'defaultRequest', amounts: Readonly<Record<string, string>> = {}) => {
-    for (const [name, quantity] of Object.entries(amounts)) (item[member] ??= {})[name] ??= quantity;
+    if (Object.keys(amounts).length > 0) item[member] = { ...amounts, ...item[member] };
   };
   if (item.type !== 'Container') return;
   fill('default', item.max);
@@ -36,7 +37,7 @@ const MEMBERS = ['max', 'min', 'default', 'defaultRequest', 'maxLimitRequestRati
 function validateOrder(item: Field<LimitRangeItem>, name: string): void {
   const { value } = item;
   for (const [lower, higher, less, more, at, told] of ORDER) {
-    const [a, b] = [value[lower]?.[name], value[higher]?.[name]];
+    const [a, b] = [getMember(value[lower], name), getMember(value[higher], name)];
     if (a === undefined || b === undefined || compareQuantities(a, b) <= 0) continue;
     item.at(at).entry(name).invalid(`${less} ${a} is greater than ${more} ${b}`, value[told]?.[name]);
   }
@@ -45,9 +46,9 @@ function validateOrder(item: Field<LimitRangeItem>, name: string): void {
 function validateRatio({ min, max }: LimitRangeItem, name: string, ratio: Field<string | undefined>): void {
   if (ratio.value === undefined) return;
   if (compareQuantities(ratio.value, '1') < 0) return ratio.invalid(`ratio ${ratio.value} is less than 1`);
-  const least = Number(nanosOf(min?.[name]));
-  if (least === 0 || max?.[name] === undefined) return;
-  const most = Number(nanosOf(max[name])) / least;
+  const least = Number(nanosOf(getMember(min, name)));
+  if (least === 0 || getMember(max, name) === undefined) return;
+  const most = Number(nanosOf(getMember(max, name))) / least;
   if (Number(nanosOf(ratio.value)) / 1e9 <= most) return;
   ratio.invalid(`ratio ${ratio.value} is greater than max/min = ${most.toFixed(6)}`);
 }

@@ -1,5 +1,6 @@
 /** Defaults of pods and pod templates that depend on other members. They only set absent ones, so they are idempotent. */
 import type { PodSpec, PodTemplateSpec, Volume } from '../machinery/api-types.js';
+import { getMember } from '../machinery/json-value.js';
 
 /** Sets the defaults of a controller's `spec.template`. */
 export function setTemplateDefaults(template: PodTemplateSpec | undefined): void {
@@ -27,7 +28,7 @@ export function setPodDefaults(spec: PodSpec): void {
   for (const { resources, ports = [] } of [...initContainers, ...containers]) {
     for (const [name, quantity] of Object.entries(resources.limits ?? {})) {
       resources.requests ??= {};
-      resources.requests[name] ??= quantity;
+      resources.requests[name] = getMember(resources.requests, name) ?? quantity;
     }
     if (spec.hostNetwork) for (const port of ports) port.hostPort ||= port.containerPort;
   }

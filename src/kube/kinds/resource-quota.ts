@@ -1,5 +1,5 @@
 import type { ResourceQuota, ResourceQuotaSpec } from '../machinery/api-types.js';
-import { equalJson } from '../machinery/json-value.js';
+import { equalJson, getMember } from '../machinery/json-value.js';
 import { AGE, NAME, text } from './columns.js';
 import { defineKind } from './define.js';
 import type { Field } from './field.js';
@@ -56,7 +56,7 @@ function usageText({ status: { hard = {}, used = {} } }: ResourceQuota, ofLimits
   return Object.keys(hard)
     .filter((name) => name.startsWith('limits.') === ofLimits)
     .sort()
-    .map((name) => `${name}: ${used[name] ?? '0'}/${hard[name]}`)
+    .map((name) => `${name}: ${getMember(used, name) ?? '0'}/${hard[name]}`)
     .join(', ');
 }
 

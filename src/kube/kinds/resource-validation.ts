@@ -1,5 +1,6 @@
 /** Validates a container's requests and limits. */
 import type { ContainerResizePolicy, ResourceRequirements } from '../machinery/api-types.js';
+import { getMember } from '../machinery/json-value.js';
 import type { Field } from './field.js';
 import { compareQuantities, isWhole, validateNotNegative } from './quantities.js';
 import { checkContainerResourceName, isExtended, isHugePages } from './resource-names.js';
@@ -44,7 +45,7 @@ export function validateResources(resources: Field<ResourceRequirements>): void 
   }
   const { limits = {}, requests = {} } = resources.value;
   for (const [name, request] of Object.entries(requests)) {
-    const limit = limits[name];
+    const limit = getMember(limits, name);
     const field = resources.at('requests');
     if (limit === undefined) {
       if (isExtended(name)) resources.at('limits').forbidden('Limit must be set for non overcommitable resources');

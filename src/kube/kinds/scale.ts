@@ -1,6 +1,7 @@
 /** The subresource /scale: an object of its own that stands for a part of its parent. Source: autoscaling/v1 Scale. */
 import { badRequest } from '../machinery/api-error.js';
-import type { KubeObject } from '../machinery/object.js';
+import { getMember, setMember } from '../machinery/json-value.js';
+import type { JsonObject, KubeObject } from '../machinery/object.js';
 import type { Kind } from './kind.js';
 
 export function scaleOf(kind: Kind, parent: KubeObject): KubeObject {
@@ -29,14 +30,18 @@ export function scaleOf(kind: Kind, parent: KubeObject): KubeObject {
 
 function at(object: KubeObject, path: string): unknown {
   let value: unknown = object;
-  for (const part of path.split('.')) value = (value as Record<string, unknown> | undefined | null)?.[part];
+  for (const part of path.split('.')) value = getMember(value as JsonObject | undefined | null, part);
   return value;
 }
 
 export function setReplicas({ scale }: Kind, parent: KubeObject, replicas: number): void {
   const parts = scale!.specReplicas.split('.');
   const last = parts.pop() as string;
-  let inside: Record<string, unknown> = parent;
-  for (const part of parts) inside = (inside[part] ??= {}) as Record<string, unknown>;
-  inside[last] = replicas;
+  let inside: JsonObject = parent;
+  for (const part of parts) {
+    const next = (getMember(inside, part) ?? {}) as JsonObject;
+    setMember(inside, part, next);
+    inside = next;
+  }
+  setMember(inside, last, replicas);
 }

@@ -12,9 +12,9 @@ export function setMember(object: JsonObject, name: string, value: JsonValue | u
   } else object[name] = value;
 }
 
-/** Reads an own member, never an inherited one. */
-export function getMember(object: JsonObject, name: string): JsonValue | undefined {
-  return Object.hasOwn(object, name) ? object[name] : undefined;
+/** Reads an own member, never an inherited one. For all names from outside: `constructor` is a valid label. */
+export function getMember<T>(object: Readonly<Record<string, T>> | null | undefined, name: string): T | undefined {
+  return object != null && Object.hasOwn(object, name) ? object[name] : undefined;
 }
 
 /** Deep copy without undefined members. */

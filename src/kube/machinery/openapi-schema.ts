@@ -1,6 +1,8 @@
 /**
  * Converts schemas to OpenAPI v3: structs as references, with the extensions that patches and `kubectl explain` need.
  */
+
+import { getMember } from './json-value.js';
 import type { Schema } from './schema.js';
 import { groupOf, isTopLevel } from './types/groups.js';
 import { schemaOf } from './types/index.js';
@@ -129,7 +131,7 @@ function scalar(schema: Schema): OpenApiSchema {
   const { type, format } = schema;
   if (schema.enum !== undefined) return { type, enum: schema.enum };
   if (format === undefined || format === 'duration') return { type };
-  return { type, format: FORMATS[format] ?? format };
+  return { type, format: getMember(FORMATS, format) ?? format };
 }
 
 function marksOf(schema: Schema): OpenApiSchema {

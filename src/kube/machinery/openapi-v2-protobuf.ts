@@ -1,4 +1,6 @@
 /** Encodes an OpenAPI v2 document as protobuf, which kubectl asks for. Field numbers: openapi.v2 of Google's gnostic. */
+
+import { getMember } from './json-value.js';
 import type { JsonObject, JsonValue } from './object.js';
 
 /** Encodes the content of a length-delimited field. */
@@ -38,9 +40,11 @@ function message(fields: () => Fields, extensions = 0): Encode {
     const parts: Buffer[] = [];
     for (const [name, member] of Object.entries(value as JsonObject)) {
       const field =
-        fields()[name] ?? (name.startsWith('x-') && extensions > 0 ? ([extensions, named(any)] as const) : null);
+        getMember(fields(), name) ??
+        (name.startsWith('x-') && extensions > 0 ? ([extensions, named(any)] as const) : null);
       if (field === null || member === undefined || member === false) continue;
-      const values = fields()[name] === undefined ? [[name, member]] : Array.isArray(member) ? member : [member];
+      const values =
+        getMember(fields(), name) === undefined ? [[name, member]] : Array.isArray(member) ? member : [member];
       for (const one of values) parts.push(...encodeField(field, one));
     }
     return Buffer.concat(parts);

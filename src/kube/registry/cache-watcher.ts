@@ -100,6 +100,16 @@ export class CacheWatcher implements StoreWatch {
   pump(): void {
     if (this.#pumping || this.#turn !== null) return;
     this.#pumping = true;
+    try {
+      this.#deliver();
+    } catch (err) {
+      // The caller feeds all other watches of the folder too.
+      this.end(err as Error);
+    }
+    this.#pumping = false;
+  }
+
+  #deliver(): void {
     let left = TURN_EVENTS;
     while (!this.#over && !this.#paused) {
       if (left-- === 0) {
@@ -114,7 +124,6 @@ export class CacheWatcher implements StoreWatch {
       else if (this.#next < this.#host.ring.end) this.#giveEvent(this.#host.ring.at(this.#next++));
       else break;
     }
-    this.#pumping = false;
   }
 
   #giveInitial(initial: InitialState): void {

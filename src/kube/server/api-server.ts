@@ -1,5 +1,5 @@
 /**
- * Pipeline of every request: parse the path, authenticate, impersonate, authorise, handle. Connections are in
+ * Pipeline of every request: parse the path, authenticate, impersonate, authorise, count, handle. Connections are in
  * listener.ts.
  */
 import type { IncomingMessage } from 'node:http';
@@ -7,14 +7,17 @@ import type { Logger } from '../../util/log.js';
 import type { PeerCertificate } from '../authn/index.js';
 import { impersonate } from '../authn/index.js';
 import { mustBeAllowed } from '../authz/index.js';
-import { ApiError, methodNotAllowed, tooManyRequests, unknownResource } from '../machinery/api-error.js';
+import { ApiError, methodNotAllowed, unknownResource } from '../machinery/api-error.js';
+import type { UserInfo } from '../machinery/request.js';
 import { joinTurn } from '../machinery/turn.js';
 import type { Aggregation } from './aggregation.js';
 import { dropCredentials } from './drop-credentials.js';
 import { EncodedEvents } from './encoded-events.js';
 import type { ApiResponse, Upgrade } from './exchange.js';
 import { Exchange } from './exchange.js';
+import { InflightLimit, isExempt } from './inflight-limit.js';
 import { browserPage } from './pages/browser-page.js';
+import { isHealthPath } from './pages/health.js';
 import type { PageSet } from './pages/index.js';
 import type { ServerMetrics } from './pages/metrics.js';
 import type { ServerParts } from './parts.js';
@@ -48,6 +51,7 @@ export class ApiServer {
   readonly #resources: ResourceHandler;
   readonly #options: ApiServerOptions;
   readonly #log: Logger;
+  readonly #limits: Readonly<Record<'readOnly' | 'mutating', InflightLimit>>;
   readonly #endings = new Set<() => void>();
   readonly #open = new Set<Promise<void>>();
   #stopping = false;
@@ -66,6 +70,10 @@ export class ApiServer {
     this.#aggregation = aggregation;
     this.#options = options;
     this.#log = options.log.with({ caller: 'kube/server/api-server.ts' });
+    this.#limits = {
+      readOnly: new InflightLimit(options.maxInflight),
+      mutating: new InflightLimit(options.maxMutatingInflight),
+    };
     this.#resources = new ResourceHandler(parts, subresources, new EncodedEvents(), {
       now: parts.now,
       onStop: (end) => {
@@ -87,10 +95,20 @@ export class ApiServer {
     this.#open.add(work);
     try {
       await work;
+    } catch (err) {
+      // Even the error could not be sent.
+      response.destroy();
+      this.connectionFailed(err);
     } finally {
       this.#open.delete(work);
       this.#metrics.done(exchange, response.statusCode, this.#parts.now(), this.#isKnown(exchange));
     }
+  }
+
+  /** Logs and counts an exception for which a connection or stream was reset. */
+  connectionFailed(err: unknown): void {
+    this.#metrics.exceptions.inc();
+    this.#log.warn('connection reset after an exception', { error: String(err), stack: (err as Error | null)?.stack });
   }
 
   /** Ends watches cleanly and waits up to `graceMs` for other requests. */
@@ -107,25 +125,21 @@ export class ApiServer {
 
   async #serve(exchange: Exchange, peer: Peer): Promise<void> {
     const { request } = exchange;
-    const inflight = READ_ONLY.has(request.method ?? '') ? 'readOnly' : 'mutating';
-    let counted = false;
+    let leave: (() => void) | undefined;
     try {
       exchange.info = parseRequestInfo(request.method ?? 'GET', request.url ?? '/');
       if (this.#options.ui && browserPage(exchange)) return;
-      counted = this.#enter(exchange, inflight);
-      await this.#admit(exchange, peer);
-      if (isLong(exchange) && counted) {
-        this.#metrics.inflight[inflight]--;
-        counted = false;
-      }
+      const sender = await this.#admit(exchange, peer);
+      if (!isLong(exchange)) leave = this.#enter(exchange, sender);
       if (await this.#aggregation.serve(exchange)) return;
       if (exchange.info.isResource) await this.#watched(exchange);
       else if (!(await this.#pages.handle(exchange))) throw unknownResource();
     } catch (err) {
       const known = respondError(exchange, err);
+      if (!(err instanceof ApiError)) this.#metrics.exceptions.inc();
       if (known.code >= 500) this.#log.warn('request failed', failureOf(exchange, known, err));
     } finally {
-      if (counted) this.#metrics.inflight[inflight]--;
+      leave?.();
       // Discard an unread body, or it would precede the connection's next request.
       if (!request.readableEnded) request.resume();
     }
@@ -141,8 +155,8 @@ export class ApiServer {
     }
   }
 
-  /** Authenticates, impersonates and authorises. @throws ApiError 401, 403 */
-  async #admit(exchange: Exchange, { certificate }: Peer): Promise<void> {
+  /** Authenticates, impersonates and authorises. @returns the authenticated user @throws ApiError 401, 403 */
+  async #admit(exchange: Exchange, { certificate }: Peer): Promise<UserInfo> {
     const { request, info } = exchange;
     if (!METHODS.has(request.method ?? '')) throw methodNotAllowed();
     // Repeated headers stay separate: joined group names would be one wrong group.
@@ -151,20 +165,23 @@ export class ApiServer {
     exchange.user = await impersonate(user, headers, this.#parts.authorizer);
     dropCredentials(request);
     await mustBeAllowed(this.#parts.authorizer, { ...info, user: exchange.user });
+    return user;
   }
 
   /**
-   * @returns whether the request counts against the limit
-   * @throws ApiError 429 if the limit is reached
+   * Counts a request as in flight.
+   * @param sender its user before impersonation, who could otherwise take the places of many
+   * @returns function to call at its end
+   * @throws ApiError 429
    */
-  #enter(exchange: Exchange, inflight: 'readOnly' | 'mutating'): boolean {
-    if (isLong(exchange)) return false;
-    const max = inflight === 'readOnly' ? this.#options.maxInflight : this.#options.maxMutatingInflight;
-    if (max > 0 && this.#metrics.inflight[inflight] >= max) {
-      throw tooManyRequests('Too many requests, please try again later.', 1);
-    }
-    this.#metrics.inflight[inflight]++;
-    return true;
+  #enter({ request, info, user }: Exchange, sender: UserInfo): () => void {
+    const kind = READ_ONLY.has(request.method ?? '') ? 'readOnly' : 'mutating';
+    const leave = isExempt(user) || isHealthPath(info.path) ? undefined : this.#limits[kind].enter(sender);
+    this.#metrics.inflight[kind]++;
+    return () => {
+      leave?.();
+      this.#metrics.inflight[kind]--;
+    };
   }
 
   #isKnown({ info }: Exchange): boolean {

@@ -87,13 +87,15 @@ class Http2Request extends IncomingMessage {
     this.method = request.method;
     this.url = request.target;
     this.httpVersion = '2.0';
-    const distinct: NodeJS.Dict<string[]> = { host: [request.authority] };
+    // No prototype: a header may be named `constructor`.
+    const distinct: NodeJS.Dict<string[]> = Object.create(null);
+    distinct.host = [request.authority];
     for (const [name, value] of request.headers()) {
       const values = distinct[name];
       if (values === undefined) distinct[name] = [value];
       else values.push(value);
     }
-    const headers: IncomingHttpHeaders = {};
+    const headers: IncomingHttpHeaders = Object.create(null);
     for (const name of Object.keys(distinct)) {
       headers[name] = distinct[name]!.join(name === 'cookie' ? '; ' : ', ');
     }

@@ -7,6 +7,7 @@ import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { readAsStream } from '../../util/http-over-tls.js';
 import type { CertificateAuthorities } from '../authn/index.js';
+import { containExceptions } from '../machinery/contain.js';
 import type { ApiServer, Peer } from './api-server.js';
 import { Http2 } from './http2.js';
 import { memorySockets } from './memory-socket.js';
@@ -91,6 +92,7 @@ export class Listener {
     });
     const http1 = this.#server.listeners('secureConnection');
     this.#server.removeAllListeners('secureConnection').on('secureConnection', (socket) => {
+      containExceptions(socket, (err) => api.connectionFailed(err));
       if (socket.alpnProtocol === 'h2') return this.#http2.accept(socket);
       for (const serve of http1) serve.call(this.#server, socket);
       readAsStream(socket);

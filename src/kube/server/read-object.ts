@@ -5,6 +5,7 @@ import { duplicateText, mediaTypeOf, readObject as readObjectBody } from '../mac
 import { badRequest, unknownResource, unsupportedMediaType } from '../machinery/api-error.js';
 import { forbiddenField, invalidObject, required } from '../machinery/field-error.js';
 import { TextError } from '../machinery/json-text.js';
+import { getMember } from '../machinery/json-value.js';
 import type { JsonObject, JsonValue, KubeObject } from '../machinery/object.js';
 import { letOthersIn } from '../machinery/turn.js';
 import { schemaOfKind } from '../machinery/types/index.js';
@@ -72,7 +73,7 @@ export async function readDeleteOptions(exchange: Exchange): Promise<JsonObject 
 /** @throws ApiError 400, 413, 415, 422 */
 export async function readPatch(exchange: Exchange, kind: Kind, context?: WriteContext): Promise<Patch> {
   const { query } = exchange.info;
-  const type = PATCH_TYPES[mediaTypeOf(exchange.request.headers['content-type'] ?? 'none')];
+  const type = getMember(PATCH_TYPES, mediaTypeOf(exchange.request.headers['content-type'] ?? 'none'));
   const served = patchTypesOf(kind);
   if (type === undefined || (type === 'strategic' && kind.noStrategicPatch === true))
     throw unsupportedMediaType(served);

@@ -68,7 +68,7 @@ export function respondError(exchange: Exchange, error: unknown): ApiError {
   const known = error instanceof ApiError ? error : internalError((error as Error)?.message ?? String(error));
   const { response } = exchange;
   if (response.headersSent || response.destroyed) {
-    response.destroy();
+    if (!response.writableEnded) response.destroy();
     return known;
   }
   let form = PLAIN_JSON;

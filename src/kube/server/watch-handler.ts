@@ -81,6 +81,7 @@ class WatchStream {
   #watch: StoreWatch | null = null;
   #stalled: ReturnType<typeof setTimeout> | null = null;
   #output: Writable | null = null;
+  #exception: Error | null = null;
 
   constructor(exchange: Exchange, kind: Kind, view: ViewOptions, encoded: EncodedEvents, now: () => number) {
     this.#exchange = exchange;
@@ -90,7 +91,7 @@ class WatchStream {
     this.#now = now;
   }
 
-  /** Resolves when the watch ends, by the store, the client, its timeout or the server. */
+  /** Resolves when the watch ends, by the store, the client, its timeout or the server. Rejects with an exception. */
   async run(watch: StoreWatch): Promise<void> {
     this.#watch = watch;
     const output = this.#open();
@@ -101,6 +102,7 @@ class WatchStream {
     this.#ended = true;
     output.removeListener('drain', this.#onDrain);
     if (this.#stalled !== null) clearTimeout(this.#stalled);
+    if (this.#exception !== null) throw this.#exception;
   }
 
   event(event: StoreEvent): boolean {
@@ -117,6 +119,7 @@ class WatchStream {
     const output = this.#open();
     if (error === null) output.end();
     else {
+      if (!(error instanceof ApiError)) this.#exception = error;
       const known = error instanceof ApiError ? error : new ApiError(500, 'InternalError', error.message);
       output.end(this.#event('ERROR', known.toStatus()));
     }

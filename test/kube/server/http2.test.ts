@@ -24,7 +24,10 @@ afterEach(async () => {
   for (const end of ended.splice(0)) await end();
 });
 
-async function connected(handle: Handle): Promise<{ session: ClientHttp2Session; listener: Listener }> {
+async function connected(
+  handle: Handle,
+  connectionFailed = (_: unknown) => {},
+): Promise<{ session: ClientHttp2Session; listener: Listener }> {
   const root = makeCertificate({ commonName: 'root', isCa: true });
   const own = makeCertificate({ commonName: 'kube', hosts: ['127.0.0.1'], issuer: root });
   const jane = makeCertificate({ commonName: 'jane', issuer: root });
@@ -33,7 +36,7 @@ async function connected(handle: Handle): Promise<{ session: ClientHttp2Session;
     response.on('error', () => {});
     await handle(request, response, peer);
   };
-  const api = { handle: serve, stop: async () => {} } as unknown as ApiServer;
+  const api = { handle: serve, connectionFailed, stop: async () => {} } as unknown as ApiServer;
   const authorities = new CertificateAuthorities({ client: root.cert });
   const where = { host: '127.0.0.1', port: 0, maxConnections: 10 };
   const listener = new Listener(api, { ...own, ...where, clientCa: root.cert, authorities });
@@ -75,6 +78,30 @@ test('a request and its answer are those of HTTP/1.1', async () => {
   expect(seen).toEqual(['POST', '/api/v1/pods?a=b', '127.0.0.1', ['a', 'b,c'], 'jane']);
   expect(answer.headers).toMatchObject({ ':status': 201, 'audit-id': 'a', warning: 'one, two' });
   expect(answer.body === body).toBe(true);
+});
+
+test('a header may have the name of a member of all objects', async () => {
+  const { session } = await connected(({ headers }, response) => void response.end(String(headers.constructor)));
+  expect((await answerOf(ask(session, '/', { constructor: 'x' } as OutgoingHttpHeaders))).body).toBe('x');
+});
+
+test('an exception while a connection is read closes that connection and is reported', async () => {
+  const failures: unknown[] = [];
+  const fault = new TypeError('a fault');
+  const { session } = await connected(
+    (request, response) => {
+      request.socket.on('data', () => {
+        throw fault;
+      });
+      response.end();
+    },
+    (err) => void failures.push(err),
+  );
+  const closed = new Promise((resolve) => session.once('close', resolve));
+  await answerOf(ask(session, '/'));
+  if (!session.destroyed) ask(session, '/');
+  await closed;
+  expect(failures).toEqual([fault]);
 });
 
 test('hundreds of open answers share a connection with requests', async () => {

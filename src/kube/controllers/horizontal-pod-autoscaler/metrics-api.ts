@@ -4,6 +4,7 @@ import { discoverKind, versionsOf } from '../../kit/discovery.js';
 import type { ApiClient } from '../../kit/index.js';
 import { ApiStatusError, POD_METRICS } from '../../kit/index.js';
 import type { MetricIdentifier } from '../../machinery/api-types.js';
+import { getMember } from '../../machinery/json-value.js';
 import { labelSelectorOf, printLabelSelector } from '../../machinery/label-selector.js';
 import type { Loose } from '../../machinery/object.js';
 import { parseApiVersion, qualifiedResource } from '../../machinery/object.js';
@@ -46,8 +47,8 @@ export async function resourceSamples(
     if (container !== undefined && counted.length === 0) {
       throw new Error(`container ${container} not present in metrics for pod ${namespace}/${metadata.name}`);
     }
-    if (counted.length === 0 || counted.some((one) => one.usage?.[resource] === undefined)) continue;
-    const value = counted.reduce((sum, one) => sum + millisOf(one.usage?.[resource]), 0);
+    if (counted.length === 0 || counted.some((one) => getMember(one.usage, resource) === undefined)) continue;
+    const value = counted.reduce((sum, one) => sum + millisOf(getMember(one.usage, resource)), 0);
     samples.set(metadata.name ?? '', {
       value,
       at: Date.parse(timestamp),

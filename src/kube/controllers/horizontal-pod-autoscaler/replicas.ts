@@ -5,6 +5,7 @@
  */
 import type { Pod } from '../../machinery/api-types.js';
 import { conditionOf } from '../../machinery/conditions.js';
+import { getMember } from '../../machinery/json-value.js';
 import { parseQuantity, quantityMillis } from '../../machinery/quantity.js';
 import { isTerminating, podPhase } from '../pods.js';
 
@@ -94,7 +95,7 @@ export function requestsOf(pods: readonly Pod[], resource: string, container: st
     if (counted.length === 0) throw new NoCount(`container ${container} not found in Pod ${metadata.name}`);
     let total = 0;
     for (const { name, resources } of counted) {
-      const request = resources?.requests?.[resource];
+      const request = getMember(resources?.requests, resource);
       if (request === undefined) {
         throw new NoCount(`missing request for ${resource} in container ${name} of Pod ${metadata.name}`);
       }

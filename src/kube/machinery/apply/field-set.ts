@@ -6,6 +6,8 @@
  * A node without children is in the set. A node with children is in the set only if it has the child `.`. The root is
  * never in the set, so an empty root is the empty set. Nodes are immutable and shared between sets.
  */
+
+import { getMember } from '../json-value.js';
 import type { JsonValue } from '../object.js';
 import type { Schema } from '../schema.js';
 
@@ -201,7 +203,7 @@ export function itemElement(list: Schema, item: JsonValue): string | undefined {
   if (typeof item !== 'object' || item === null || Array.isArray(item)) return undefined;
   let text = '';
   for (const { key, text: name } of keysOf(list)) {
-    const value = item[key] ?? keyDefault(list, key);
+    const value = getMember(item, key) ?? keyDefault(list, key);
     if (value === undefined || value === null) continue;
     if (typeof value === 'object') return undefined;
     text += `${text === '' ? '' : ','}${name}:${JSON.stringify(value)}`;

@@ -92,7 +92,7 @@ export function withImageEnv(env: Record<string, string>, image: Image, containe
   const all = { ...env };
   for (const [name, value] of Object.entries(image.env)) {
     // For these two the image's value overrides the machine's.
-    if (!(name in env) || (!own.has(name) && ['PATH', 'HOME'].includes(name))) all[name] = value;
+    if (!Object.hasOwn(env, name) || (!own.has(name) && ['PATH', 'HOME'].includes(name))) all[name] = value;
   }
   return all;
 }

@@ -4,6 +4,7 @@
 import type { ControllerContext } from '../../kit/index.js';
 import { NODES, orNull } from '../../kit/index.js';
 import type { Container, Pod, ResourceFieldSelector } from '../../machinery/api-types.js';
+import { getMember } from '../../machinery/json-value.js';
 import { parseQuantity } from '../../machinery/quantity.js';
 
 export interface PodAddresses {
@@ -28,8 +29,8 @@ const FIELDS: Readonly<Record<string, (pod: Pod, addresses: PodAddresses) => str
 /** @throws Error for an unsupported path */
 export function fieldValue(pod: Pod, path: string, addresses: PodAddresses): string {
   const [, map, key = ''] = /^metadata\.(labels|annotations)\['(.*)'\]$/.exec(path) ?? [];
-  if (map !== undefined) return pod.metadata[map as 'labels' | 'annotations']?.[key] ?? '';
-  const read = FIELDS[path];
+  if (map !== undefined) return getMember(pod.metadata[map as 'labels' | 'annotations'], key) ?? '';
+  const read = getMember(FIELDS, path);
   if (read === undefined) throw new Error(`unsupported fieldPath: ${path}`);
   return read(pod, addresses) ?? '';
 }

@@ -29,7 +29,7 @@ export async function environmentOf(
   for (const name of FROM_MACHINE) if (process.env[name] !== undefined) base[name] = process.env[name];
   try {
     const services = await servicesOf(pod, context);
-    const own: Record<string, string> = {};
+    const own: Record<string, string> = Object.create(null);
     await addAll(own, request, context);
     for (const variable of request.container.env ?? []) {
       const value = await variableValue(variable, request, context, { ...services, ...own });

@@ -1,4 +1,5 @@
 import { NAMESPACES } from '../../kit/index.js';
+import { getMember } from '../../machinery/json-value.js';
 import { matchesLabels } from '../../machinery/selectors.js';
 import type { Snapshot } from '../cache.js';
 import type { NodeInfo } from '../node-info.js';
@@ -84,7 +85,7 @@ export const interPodPreference: ScorePlugin = {
 
 /** Topology domain of a node, as `label=value`. */
 function domainOf({ labels }: NodeInfo, topologyKey: string): string | null {
-  const value = labels[topologyKey];
+  const value = getMember(labels, topologyKey);
   return value === undefined ? null : `${topologyKey}=${value}`;
 }
 

@@ -16,6 +16,10 @@ export interface HealthCheck {
 const PATIENCE_MS = 5000;
 const ENDPOINTS = ['healthz', 'livez', 'readyz'];
 
+export function isHealthPath(path: string): boolean {
+  return ENDPOINTS.includes(path.split('/', 2)[1] ?? '');
+}
+
 export class HealthPages {
   readonly #checks: readonly HealthCheck[];
   readonly #now: () => number;

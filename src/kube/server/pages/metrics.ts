@@ -11,6 +11,8 @@ export class ServerMetrics {
   readonly registry = new Registry();
   /** Requests in flight, except long-running ones. */
   readonly inflight = { readOnly: 0, mutating: 0 };
+  /** Faults of the server itself, each of which ended a request or a connection. */
+  readonly exceptions: Counter;
   readonly #requests: Counter;
   readonly #seconds: Histogram;
   readonly #longRunning: Gauge;
@@ -25,6 +27,11 @@ export class ServerMetrics {
       name: 'apiserver_request_total',
       help: 'Requests by verb, group, version, resource, scope and code of the answer.',
       labelNames: [...labelNames, 'code'],
+      registers,
+    });
+    this.exceptions = new Counter({
+      name: 'apiserver_exceptions_total',
+      help: 'Unexpected errors, each of which ended one request or connection.',
       registers,
     });
     this.#seconds = new Histogram({

@@ -3,6 +3,7 @@ import type { Socket as DatagramSocket } from 'node:dgram';
 import { createSocket } from 'node:dgram';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { createServer, isIPv6 } from 'node:net';
+import { containExceptions } from '../../../machinery/contain.js';
 import { FrameReader, frame } from './frames.js';
 
 export type Respond = (message: Buffer, transport: 'udp' | 'tcp') => Promise<Buffer | undefined>;
@@ -87,6 +88,7 @@ export class DnsServer {
 
   #serve(socket: Socket): void {
     this.#streams.add(socket);
+    containExceptions(socket, (err) => this.#onError(err as Error));
     let underWay = 0;
     const reader = new FrameReader((message) => {
       if (++underWay >= UNDER_WAY_MAX) socket.pause();

@@ -3,6 +3,7 @@
 import type { KeyAndCertificate } from '../../../../util/certificate.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { ensureIngressClass } from './ingress-class.js';
+import type { Incoming } from './ingress-proxy.js';
 import { IngressProxy } from './ingress-proxy.js';
 import { IngressRules } from './ingress-rules.js';
 import { IngressServer } from './ingress-server.js';
@@ -29,8 +30,15 @@ export async function startIngress(context: ControllerContext, options: IngressO
   const { httpPorts, httpsPorts, makeCertificate } = options;
   const rules = new IngressRules(context, makeCertificate);
   const proxy = new IngressProxy((request) => rules.find(request));
-  const plain = new IngressServer((incoming) => void proxy.handle(incoming));
-  const secure = new IngressServer((incoming) => void proxy.handle(incoming), {
+  const failed = (err: unknown): void =>
+    context.log.warn('ingress connection reset after an exception', { error: (err as Error).stack });
+  const handle = (incoming: Incoming): void =>
+    void proxy.handle(incoming).catch((err: unknown) => {
+      incoming.request.socket.destroy();
+      failed(err);
+    });
+  const plain = new IngressServer(handle, failed);
+  const secure = new IngressServer(handle, failed, {
     fallback: makeCertificate('localhost'),
     contextFor: (host) => rules.contextFor(host),
   });

@@ -7,6 +7,7 @@ import type { Duplex } from 'node:stream';
 import type { SecureContext } from 'node:tls';
 import type { KeyAndCertificate } from '../../../../util/certificate.js';
 import { readAsStream } from '../../../../util/http-over-tls.js';
+import { containExceptions } from '../../../machinery/contain.js';
 import type { Incoming } from './ingress-proxy.js';
 
 /** Timeout of idle client connections, as in other ingress controllers. */
@@ -26,7 +27,7 @@ export class IngressServer {
   readonly #sockets = new Set<Duplex>();
 
   /** @param tls absent for plain HTTP */
-  constructor(handle: (incoming: Incoming) => void, tls?: ServerTls) {
+  constructor(handle: (incoming: Incoming) => void, onException: (error: unknown) => void, tls?: ServerTls) {
     this.#handle = handle;
     this.#secure = tls !== undefined;
     this.#server =
@@ -52,7 +53,10 @@ export class IngressServer {
       this.#sockets.add(socket);
       socket.on('close', () => this.#sockets.delete(socket));
     });
-    this.#server.on('secureConnection', readAsStream);
+    this.#server.on(this.#secure ? 'secureConnection' : 'connection', (socket: Duplex) => {
+      containExceptions(socket, onException);
+      readAsStream(socket);
+    });
     this.#server.on('tlsClientError', (_, socket) => socket.destroy());
   }
 
