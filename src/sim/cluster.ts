@@ -24,6 +24,8 @@ export interface ClusterOptions {
   readonly driftPpm?: number;
   /** Settings that differ between members. @param rng the member's own */
   readonly configOf?: (rng: Rng) => Partial<MemberConfig>;
+  /** Gives the initial members a first peer URL whose dials are refused, or get no answer. Default: none. */
+  readonly deadUrl?: 'none' | 'refused' | 'silent';
   /** Whether events due at the same time run in random order. Default: drawn. */
   readonly surpriseOrder?: boolean;
 }
@@ -57,16 +59,22 @@ export class SimCluster {
     this.engine = new Engine(surprise ? root.split('ties') : null);
     this.net = new SimNet(this.engine, root.split('net'), options.net);
     const names = Array.from({ length: options.size ?? 3 }, (_, i) => `m${i + 1}`);
-    const initialCluster = names.map((name) => ({ name, peerUrls: [`http://${name}:2380`] }));
+    const { deadUrl = 'none' } = options;
+    // URLs are sorted, and the last one is listened on.
+    const urlsOf = (name: string): string[] =>
+      (deadUrl !== 'none' && names.includes(name) ? [`dead-${name}`, name] : [name]).map(
+        (host) => `http://${host}:2380`,
+      );
+    if (deadUrl === 'silent') for (const name of names) this.net.vanish(`dead-${name}`);
+    const initialCluster = names.map((name) => ({ name, peerUrls: urlsOf(name) }));
     this.driftPpm = options.driftPpm ?? 500;
     this.#make = (name, joins) => {
-      const own = [`http://${name}:2380`];
       const config: MemberConfig = {
         ...memberDefaults(name),
         dataDir: `/${name}`,
         initialCluster: joins ?? initialCluster,
         initialClusterState: joins === null ? 'new' : 'existing',
-        advertisePeerUrls: own,
+        advertisePeerUrls: urlsOf(name),
         advertiseClientUrls: [`http://${name}:2379`],
         ...options.config,
         ...options.configOf?.(root.split(`config ${name}`)),

@@ -29,16 +29,22 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     surpriseOrder: root.split('order').chance(1, 2),
     driftPpm: root.split('drift').pick([50, 500, 500, calm ? 500 : 100_000]),
     faultKinds: drawKinds(profile, root.split('faults')),
+    progress: false,
     faultEveryMs: root.split('fault rate').pick([300, 800, 1500, 3000]),
     net: drawNet(root.split('net')),
     disk: { syncUsMax: root.split('disk').pick([1_000, 3_000, 10_000]) },
     store: { writeBufferBytes: root.split('store').pick([4, 16, 64]) * 1024 },
     config: { ...drawConfig(root.split('config')), ...drawCare(root.split('care')) },
     mixedConfig: root.split('mixed config').chance(1, 6),
+    deadUrl: 'none',
     tuning: { ...drawTuning(root.split('tuning')), ...drawComparison(root.split('comparison')) },
   };
   const narrow = profile === 'swarm' && root.split('narrow').chance(1, 10);
-  return { ...drawn, ...(narrow ? narrowed(drawn) : {}), ...overrides };
+  const distant = profile === 'swarm' && root.split('distant').chance(1, 25);
+  // Small values do not fill a thin line.
+  const isThin = profile === 'swarm' && drawn.faultKinds.includes('thin-line');
+  const bulk = isThin ? { others: { ...drawn.others, 'bulk-writers': 1 } } : {};
+  return { ...drawn, ...bulk, ...(narrow ? narrowed(drawn) : distant ? spread(drawn) : {}), ...overrides };
 }
 
 /**
@@ -54,6 +60,18 @@ function narrowed(drawn: SimOptions): Partial<SimOptions> {
     faultEveryMs: 300,
     config: { ...drawn.config, snapshotCount: 5, snapshotCatchUpEntries: 0 },
     tuning: { ...drawn.tuning, maxInflightMessages: 1, maxAppendBytes: 100 },
+  };
+}
+
+/** Options for members that are up to a second apart, with the timeouts that an operator would give them. */
+function spread(drawn: SimOptions): Partial<SimOptions> {
+  return {
+    loadMs: 2 * drawn.loadMs,
+    opsPerSecond: 20,
+    faultKinds: ['long-line', ...drawn.faultKinds.filter((kind) => kind !== 'long-line').slice(0, 2)],
+    faultEveryMs: 3000,
+    config: { ...drawn.config, heartbeatMs: 500, electionMs: 5000 },
+    mixedConfig: false,
   };
 }
 

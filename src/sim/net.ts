@@ -1,6 +1,10 @@
-import type { Conn, IoError, Net, NetListener } from '../util/env.js';
+import type { Conn, Net, NetListener } from '../util/env.js';
 import type { Rng } from '../util/rng.js';
 import type { Engine, Life } from './engine.js';
+import type { Routes } from './net-conn.js';
+import { netError, SimConn } from './net-conn.js';
+import type { LineShape } from './net-line.js';
+import { Line } from './net-line.js';
 
 /** Delays in µs. They are drawn as integers, since Math.log and Math.pow may differ between versions of V8. */
 export interface NetOptions {
@@ -21,7 +25,8 @@ export const netDefaults: NetOptions = {
   giveUpUs: 10_000_000,
 };
 
-const HIGH_WATER = 1 << 20;
+/** Interval at which a dial without an answer is repeated. */
+const REDIAL_US = 200_000;
 
 interface Host {
   readonly name: string;
@@ -34,7 +39,7 @@ interface Host {
  * A network of hosts in virtual time. Connections behave like TCP: bytes arrive in order and once, or never after the
  * connection broke. Data held back by a partition is delivered once it heals, unless the connection broke.
  */
-export class SimNet {
+export class SimNet implements Routes {
   readonly #engine: Engine;
   readonly #rng: Rng;
   readonly options: NetOptions;
@@ -46,6 +51,12 @@ export class SimNet {
   readonly #clogged = new Map<string, number>();
   /** Directions whose send buffers report themselves as full, as `from>to`. */
   readonly #swamped = new Set<string>();
+  /** Directions with a bandwidth or a long delay, by `from>to`. */
+  readonly #lines = new Map<string, Line>();
+  /** Hosts that have vanished, each with the closes and resets that wait for its return. */
+  readonly #vanished = new Map<string, (() => void)[]>();
+  /** Duration in µs of the look-up of slow names. */
+  readonly #slowNames = new Map<string, number>();
   #nextPort = 10_000;
 
   constructor(engine: Engine, rng: Rng, options: Partial<NetOptions> = {}) {
@@ -61,7 +72,7 @@ export class SimNet {
     return {
       listen: (address, onConn, cb) => this.#listen(host, life, address, onConn, cb),
       dial: (address) => this.#dial(host, life, address),
-      lookup: (wanted, cb) => void life.schedule(0, () => cb([wanted])),
+      lookup: (wanted, cb) => this.#lookUp(wanted, () => life.schedule(0, () => cb([wanted]))),
     };
   }
 
@@ -95,7 +106,11 @@ export class SimNet {
 
   heal(from: string, to: string): void {
     if (!this.#cut.delete(`${from}>${to}`)) return;
-    for (const conn of this.#hosts.get(from)?.conns ?? []) if (conn.peer?.host === to) conn.pushHeld();
+    this.#sendHeld(from, to);
+  }
+
+  #sendHeld(from: string, to: string): void {
+    for (const conn of this.#hosts.get(from)?.conns ?? []) if (conn.peer?.host === to) conn.send();
   }
 
   healAll(): void {
@@ -107,6 +122,82 @@ export class SimNet {
 
   isCut(from: string, to: string): boolean {
     return this.#cut.has(`${from}>${to}`);
+  }
+
+  hasRoute(from: string, to: string): boolean {
+    return (this.#cut.size === 0 || !this.isCut(from, to)) && this.#arePresent(from, to);
+  }
+
+  /**
+   * Takes a host off the network without a word: nothing arrives, not even a reset, and no connection times out. A real
+   * kernel retransmits for a quarter of an hour.
+   */
+  vanish(name: string): void {
+    if (!this.#vanished.has(name)) this.#vanished.set(name, []);
+  }
+
+  reappear(name: string): void {
+    const waiting = this.#vanished.get(name);
+    if (waiting === undefined) return;
+    this.#vanished.delete(name);
+    for (const other of this.#hosts.keys()) {
+      this.#sendHeld(name, other);
+      this.#sendHeld(other, name);
+    }
+    for (const fn of waiting) fn();
+  }
+
+  hasVanished(name: string): boolean {
+    return this.#vanished.has(name);
+  }
+
+  #arePresent(a: string, b: string): boolean {
+    return this.#vanished.size === 0 || !(this.#vanished.has(a) || this.#vanished.has(b));
+  }
+
+  whenPresent(a: string, b: string, fn: () => void): void {
+    const waiting = this.#vanished.get(a) ?? this.#vanished.get(b);
+    if (waiting === undefined) fn();
+    else waiting.push(() => this.whenPresent(a, b, fn));
+  }
+
+  /** Gives one direction a bandwidth, a queue and a delay; null takes them away. */
+  shape(from: string, to: string, shape: LineShape | null): void {
+    const line = this.lineOf(from, to);
+    if (shape === null) {
+      line?.close();
+      this.#lines.delete(`${from}>${to}`);
+    } else if (line === undefined) this.#lines.set(`${from}>${to}`, new Line(this.#engine, shape));
+    else line.shape = shape;
+    this.#sendHeld(from, to);
+  }
+
+  lineOf(from: string, to: string): Line | undefined {
+    return this.#lines.size === 0 ? undefined : this.#lines.get(`${from}>${to}`);
+  }
+
+  /** Returns the longest usual time in µs that a small message takes, when the line's queue is full. */
+  worstDelayUs(from: string, to: string): number {
+    const shape = this.lineOf(from, to)?.shape;
+    const clogUs = this.#clogged.get(`${from}>${to}`) ?? 0;
+    return this.options.maxDelayUs + clogUs + (shape === undefined ? 0 : shape.delayUs + shape.queueUs);
+  }
+
+  /** Lets each look-up of a name take `us`, also that of a dial. Infinity: until this is called again; 0: no time. */
+  delayName(name: string, us: number): void {
+    if (us === 0) this.#slowNames.delete(name);
+    else this.#slowNames.set(name, us);
+  }
+
+  nameDelayUs(name: string): number {
+    return this.#slowNames.get(name) ?? 0;
+  }
+
+  #lookUp(name: string, then: () => void, abandoned = (): boolean => false): void {
+    const us = this.nameDelayUs(name);
+    if (us === 0) then();
+    else if (us !== Number.POSITIVE_INFINITY) this.#engine.schedule(us, then);
+    else if (!abandoned()) this.#engine.schedule(REDIAL_US, () => this.#lookUp(name, then, abandoned));
   }
 
   /** Delays all data from one host to another by up to `extraUs`. */
@@ -138,6 +229,7 @@ export class SimNet {
 
   /** Breaks every connection between two hosts. Data in flight is lost. */
   breakConns(a: string, b: string): void {
+    if (!this.#arePresent(a, b)) return;
     for (const conn of [...(this.#hosts.get(a)?.conns ?? [])]) {
       if (conn.peer?.host === b) conn.break('ECONNRESET');
     }
@@ -146,15 +238,18 @@ export class SimNet {
   #giveUpLater(from: string, to: string): void {
     const conns = [...(this.#hosts.get(from)?.conns ?? [])].filter((conn) => conn.peer?.host === to);
     this.#engine.schedule(this.options.giveUpUs, () => {
-      if (!this.isCut(from, to)) return;
+      if (!this.isCut(from, to) || !this.#arePresent(from, to)) return;
       for (const conn of conns) conn.break('ETIMEDOUT');
     });
   }
 
-  /** Draws the delay of the next chunk from one host to another. */
   linkDelayUs(from: string, to: string): number {
     const extra = this.#clogged.size === 0 ? undefined : this.#clogged.get(`${from}>${to}`);
     return this.delayUs() + (extra === undefined ? 0 : this.#rng.below(extra + 1));
+  }
+
+  packetDelayUs(from: string, to: string): number {
+    return this.delayUs() + (this.lineOf(from, to)?.latencyUs ?? 0);
   }
 
   delayUs(): number {
@@ -192,20 +287,23 @@ export class SimNet {
     const near = new SimConn(this, this.#engine, host.name, life, address);
     host.conns.add(near);
     near.onGone = () => host.conns.delete(near);
-    this.#connect(near, host, address);
+    this.#lookUp(
+      hostOf(address),
+      () => this.#connect(near, host, address),
+      () => near.closed,
+    );
     return near;
   }
 
   /** Sends the first packet of a connection. Without a route it is retried, as in TCP, until the dialer gives up. */
   #connect(near: SimConn, host: Host, address: string): void {
-    this.#engine.schedule(this.delayUs(), () => {
+    const again = (): void => void this.#engine.schedule(REDIAL_US, () => this.#connect(near, host, address));
+    this.#engine.schedule(this.packetDelayUs(host.name, hostOf(address)), () => {
       if (near.closed) return;
+      if (!this.#arePresent(host.name, hostOf(address))) return again();
       const target = this.#addresses.get(address);
       if (target === undefined) return near.break('ECONNREFUSED');
-      if (this.isCut(host.name, target.name) || this.isCut(target.name, host.name)) {
-        this.#engine.schedule(200_000, () => this.#connect(near, host, address));
-        return;
-      }
+      if (this.isCut(host.name, target.name) || this.isCut(target.name, host.name)) return again();
       const onConn = target.listeners.get(address);
       if (onConn === undefined || target.life === null) return near.break('ECONNREFUSED');
       const far = new SimConn(this, this.#engine, target.name, target.life, host.name);
@@ -213,151 +311,12 @@ export class SimNet {
       far.onGone = () => target.conns.delete(far);
       near.peer = far;
       far.peer = near;
-      far.opened = true;
       target.life.run(() => onConn(far));
-      near.open();
+      near.open(far);
     });
   }
 }
 
-interface Flight {
-  readonly at: number;
-  readonly chunk: Buffer;
-}
-
-/** End of a connection. */
-class SimConn implements Conn {
-  onOpen: (() => void) | null = null;
-  onData: ((chunk: Buffer) => void) | null = null;
-  onClose: ((err: IoError | null) => void) | null = null;
-  onDrain: (() => void) | null = null;
-  onGone: (() => void) | null = null;
-  peer: SimConn | null = null;
-  opened = false;
-  closed = false;
-  #pendingBytes = 0;
-  readonly remote: string;
-  readonly host: string;
-  readonly #net: SimNet;
-  readonly #engine: Engine;
-  readonly #life: Life;
-  /** Arrival time of the last chunk. Later chunks must not overtake it or arrive at the same time. */
-  #lastAt = 0;
-  readonly #held: Flight[] = [];
-  #waitsForDrain = false;
-  /** Chunks that arrived while the owner does not read; null while it does. */
-  #paused: Buffer[] | null = null;
-
-  constructor(net: SimNet, engine: Engine, host: string, life: Life, remote: string) {
-    this.#net = net;
-    this.#engine = engine;
-    this.host = host;
-    this.#life = life;
-    this.remote = remote;
-  }
-
-  get pendingBytes(): number {
-    const full = this.peer !== null && this.#net.isSwamped(this.host, this.peer.host);
-    return full ? Number.MAX_SAFE_INTEGER : this.#pendingBytes;
-  }
-
-  open(): void {
-    this.opened = true;
-    this.#engine.schedule(this.#net.delayUs(), () => {
-      if (!this.closed) this.#life.run(() => this.onOpen?.());
-    });
-  }
-
-  write(chunks: Buffer[]): boolean {
-    if (this.closed) return false;
-    // Copy the chunks: the sender may reuse its buffers.
-    const chunk = Buffer.concat(chunks);
-    this.#pendingBytes += chunk.length;
-    this.#send({ at: 0, chunk });
-    if (this.#pendingBytes < HIGH_WATER) return true;
-    this.#waitsForDrain = true;
-    return false;
-  }
-
-  #send(flight: Flight): void {
-    const to = this.peer;
-    if (to === null) return;
-    if (this.#held.length > 0 || this.#net.isCut(this.host, to.host)) {
-      this.#held.push(flight);
-      return;
-    }
-    const at = Math.max(this.#engine.now + this.#net.linkDelayUs(this.host, to.host), this.#lastAt + 1);
-    this.#lastAt = at;
-    this.#engine.schedule(at - this.#engine.now, () => {
-      this.#pendingBytes -= flight.chunk.length;
-      to.deliver(flight.chunk);
-      if (this.#waitsForDrain && this.#pendingBytes < HIGH_WATER / 2 && !this.closed) {
-        this.#waitsForDrain = false;
-        this.#life.run(() => this.onDrain?.());
-      }
-    });
-  }
-
-  pushHeld(): void {
-    for (const flight of this.#held.splice(0)) this.#send(flight);
-  }
-
-  deliver(chunk: Buffer): void {
-    if (this.closed) return;
-    if (this.#paused !== null) return void this.#paused.push(chunk);
-    this.#life.run(() => {
-      if (!this.closed) this.onData?.(chunk);
-    });
-  }
-
-  pause(): void {
-    this.#paused ??= [];
-  }
-
-  resume(): void {
-    const chunks = this.#paused ?? [];
-    this.#paused = null;
-    for (const chunk of chunks) this.#engine.schedule(0, () => this.deliver(chunk));
-  }
-
-  destroy(): void {
-    if (this.closed) return;
-    this.#end();
-    const far = this.peer;
-    if (far === null) return;
-    // Close after the data written before.
-    const at = Math.max(this.#engine.now + this.#net.delayUs(), this.#lastAt + 1);
-    this.#engine.schedule(at - this.#engine.now, () => far.closeWith(null));
-  }
-
-  /** Breaks the connection: both ends get an error. */
-  break(code: string): void {
-    const far = this.peer;
-    this.closeWith(netError(code, this.remote));
-    far?.closeWith(netError(code, far.remote));
-  }
-
-  /** Ends this side without a callback, as its process died. The other end gets an error. */
-  die(code: string): void {
-    if (this.closed) return;
-    this.#end();
-    const far = this.peer;
-    if (far !== null) this.#engine.schedule(this.#net.delayUs(), () => far.closeWith(netError(code, far.remote)));
-  }
-
-  closeWith(err: IoError | null): void {
-    if (this.closed) return;
-    this.#end();
-    this.#life.run(() => this.onClose?.(err));
-  }
-
-  #end(): void {
-    this.closed = true;
-    this.#held.length = 0;
-    this.onGone?.();
-  }
-}
-
-function netError(code: string, what: string): IoError {
-  return Object.assign(new Error(`${code}: ${what}`), { code });
+function hostOf(address: string): string {
+  return address.slice(0, address.lastIndexOf(':'));
 }

@@ -24,6 +24,9 @@ export interface NodeOptions {
   readonly store?: Partial<SimLevelOptions>;
 }
 
+/** Duration from which an operation of the disk counts as a stall. */
+const STALL_US = 100_000;
+
 /** Callbacks for observers of a node. */
 export interface NodeWatcher {
   /** Called when a process has opened its folder, before it applies anything. */
@@ -78,6 +81,9 @@ export class SimNode {
   #crashAtAck: CrashMode | null = null;
   #whenBusy: (() => void) | null = null;
   #crashAtBusy: { events: number; mode: CrashMode } | null = null;
+  /** Operations of disk and store that wait while the disk hangs; null while it works. */
+  #hung: (() => void)[] | null = null;
+  #stalledUntil = 0;
 
   constructor(engine: Engine, net: SimNet, rng: Rng, options: NodeOptions) {
     this.#engine = engine;
@@ -88,7 +94,8 @@ export class SimNode {
     this.name = options.config.name;
     this.#logger = options.logger ?? nullLogger;
     const schedule = (delayUs: number, fn: () => void): void => {
-      engine.schedule(delayUs, () => this.#life?.run(fn));
+      if (delayUs >= STALL_US) this.#stalledUntil = Math.max(this.#stalledUntil, engine.now + delayUs);
+      engine.schedule(delayUs, () => (this.#hung === null ? this.#life?.run(fn) : this.#hung.push(fn)));
     };
     this.disk = new SimDisk({ schedule, rng: rng.split('disk'), options: options.disk ?? {} });
     this.stores = new SimLevel({ schedule, rng: rng.split('store'), disk: this.disk, options: options.store ?? {} });
@@ -130,6 +137,23 @@ export class SimNode {
   /** Returns the number of pending events and of connections. */
   held(): { events: number; connections: number } {
     return { events: this.#engine.waiting(this.#life), connections: this.#net.connections(this.name) };
+  }
+
+  /** Holds every queued operation of the disk and the store, until `releaseDisk`. */
+  hangDisk(): void {
+    this.#hung ??= [];
+  }
+
+  releaseDisk(): void {
+    const hung = this.#hung;
+    if (hung === null) return;
+    this.#hung = null;
+    for (const fn of hung) this.#life?.run(fn);
+  }
+
+  /** Whether the disk hangs, or a sync stalls. */
+  get diskHangs(): boolean {
+    return this.#hung !== null || this.#engine.now < this.#stalledUntil;
   }
 
   get paused(): boolean {
@@ -194,7 +218,7 @@ export class SimNode {
       this.onReady?.();
     };
     const { advertisePeerUrls } = this.#options.config;
-    const address = (advertisePeerUrls[0] ?? '').replace(/^https?:\/\//, '');
+    const address = (advertisePeerUrls.at(-1) ?? '').replace(/^https?:\/\//, '');
     member.listen(address, (err) => {
       if (err !== null) return this.#died(life, err);
       member.start();
@@ -233,6 +257,7 @@ export class SimNode {
 
   #end(life: Life, mode: CrashMode): void {
     life.end();
+    this.#stalledUntil = 0;
     this.#life = null;
     this.member = null;
     this.ready = false;

@@ -31,6 +31,8 @@ export interface SimOptions {
   /** Limit of the members' clock drift, in parts per million. */
   readonly driftPpm: number;
   readonly faultKinds: readonly FaultKind[];
+  /** Whether progress is checked while the last faults stay (checks/progress.ts). */
+  readonly progress: boolean;
   /** Mean time between two faults, in ms. */
   readonly faultEveryMs: number;
   readonly net: { readonly maxDelayUs: number; readonly slowOneIn: number };
@@ -56,6 +58,8 @@ export interface SimOptions {
   >;
   /** Whether ticks, pre-vote and snapshot settings differ between members. */
   readonly mixedConfig: boolean;
+  /** A first peer URL of the initial members at which nobody listens: its dials are refused, or get no answer. */
+  readonly deadUrl: 'none' | 'refused' | 'silent';
   readonly tuning: MemberTuning;
 }
 

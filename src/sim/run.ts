@@ -6,6 +6,8 @@ import type { Violation } from './checkers/index.js';
 import { finalChecks } from './checks/final.js';
 import { Hasher } from './checks/hasher.js';
 import { Oracle } from './checks/oracle.js';
+import type { Verdict } from './checks/progress.js';
+import { Progress } from './checks/progress.js';
 import { Settle } from './checks/settle.js';
 import { StoredRows } from './checks/stored-rows.js';
 import { SimCluster } from './cluster.js';
@@ -52,6 +54,8 @@ export interface RunResult {
   readonly watchEvents: number;
   /** Number of entries that auth refused. */
   readonly refused: number;
+  /** Outcome of the check of progress while faults last. */
+  readonly progress: Verdict;
   readonly traceHash: number;
 }
 
@@ -83,6 +87,7 @@ class Run {
   readonly #note: (text: string) => void;
   readonly #root: Rng;
   #failed = false;
+  #progress: Verdict = 'not checked';
 
   constructor({ options, faults, logger, note, timeline }: RunInput) {
     this.#options = options;
@@ -103,10 +108,12 @@ class Run {
       cluster: this.#cluster,
       port,
       history: new History(engine),
+      holding: false,
       stopping: false,
       log: () => this.#oracle.model.log,
       leaderChanges: () => this.#oracle.leaderChanges,
       report: (rule, message) => this.#oracle.report(rule, message),
+      hasLease: (id) => this.#oracle.model.leases.has(id.toString()),
       compactRevision: () => this.#oracle.model.compactRevision,
       seenRevision: 1,
       writeListeners: [],
@@ -169,6 +176,7 @@ class Run {
       snapshots: this.#oracle.snapshotsInstalled,
       watchEvents: this.#watchRecords().reduce((sum, w) => sum + w.batches.reduce((n, b) => n + b.events.length, 0), 0),
       refused: this.#oracle.model.auth.refused,
+      progress: this.#progress,
       traceHash: engine.traceHash,
     };
   }
@@ -191,8 +199,14 @@ class Run {
     this.#injector.start(this.#faults, this.#root.split('fault draws'));
     this.#cluster.run(this.#options.loadMs, () => this.#failed);
     if (this.#failed) return;
+    this.#work.holding = true;
+    if (this.#options.progress) {
+      this.#note('the faults stay as they are; progress is checked');
+      this.#progress = new Progress(this.#cluster, this.#oracle, this.#injector, this.#note).check(() => this.#failed);
+    }
+    if (this.#failed) return;
     this.#work.stopping = true;
-    this.#note('the load ends; everything is healed');
+    this.#note(`progress: ${this.#progress}; the load ends, and everything is healed`);
     this.#injector.healAll();
     if (!settle.afterFaults(() => this.#failed)) return;
     hasher.stop();
@@ -250,6 +264,7 @@ function makeCluster(options: SimOptions, logger: Logger): SimCluster {
     size: options.members,
     config: options.config,
     ...(options.mixedConfig ? { configOf: drawMemberConfig } : {}),
+    deadUrl: options.deadUrl,
     tuning: options.tuning,
     net: options.net,
     disk: { syncUs: [50, options.disk.syncUsMax] },

@@ -10,6 +10,9 @@ import { ReplicaModel } from './replica-model.js';
 
 type RaftEntry = Parameters<Member['inside']['applier']['apply']>[0][number];
 
+/** Bytes of the messages around an entry that is sent alone, and of its row in a snapshot. */
+const ENTRY_OVERHEAD_BYTES = 100;
+
 /**
  * Checks every step of every member during a run:
  *
@@ -40,6 +43,8 @@ export class Oracle {
   readonly #leaders = new Map<number, bigint>();
   #leaderChanges = 0;
   snapshotsInstalled = 0;
+  /** Totals of the entries that leaders have appended, in bytes as a line carries them. */
+  readonly appended = { entries: 0, bytes: 0 };
   /** Members that are installing a snapshot: their store and memory are of different states. */
   readonly installing = new Set<string>();
   /** First HashKV for each revision and compact revision, with the member that returned it. */
@@ -108,6 +113,10 @@ export class Oracle {
     raft.ready = () => {
       const next = ready();
       if (next.entries.length > 0) this.#logs.appended(name, raft, next.entries);
+      if (raft.isLeader) {
+        this.appended.entries += next.entries.length;
+        for (const { data } of next.entries) this.appended.bytes += data.length + ENTRY_OVERHEAD_BYTES;
+      }
       return next;
     };
 

@@ -1,6 +1,7 @@
 import { diskDefaults } from '../disk-faults.js';
 import type { SimNode } from '../node.js';
 import type { FaultSpec } from './kinds.js';
+import { LASTING_MS } from './kinds.js';
 import { rotAtRest } from './rot.js';
 import type { FaultScene } from './scene.js';
 
@@ -13,6 +14,18 @@ export const stall: FaultSpec = {
     // The stall begins with the next fsync.
     scene.stalledUntil = Math.max(scene.stalledUntil, scene.cluster.engine.now + (forMs + 2000) * 1000);
     for (const victim of nodes) victim.disk.inject({ kind: 'stall', path: inLog, us: forMs * 1000 });
+  },
+};
+
+/** Lets the disk hang, for the log and the store alike, while the process runs on. */
+export const diskHang: FaultSpec = {
+  name: 'disk-hang',
+  victims: 'one',
+  durations: [700, 3000, 10_000, LASTING_MS],
+  act(scene, { forMs }, [node]) {
+    if (!scene.mayLose(node)) return;
+    node.hangDisk();
+    scene.later(forMs, () => node.releaseDisk());
   },
 };
 

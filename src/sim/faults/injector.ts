@@ -51,15 +51,11 @@ export class FaultInjector {
     }
   }
 
-  /** Ends all faults and starts members that are down. */
-  healAll(): void {
+  /** Keeps members and lines as they are: faults neither begin nor end any more. */
+  hold(): void {
     this.#scene.over = true;
-    const { net, nodes } = this.#cluster;
-    net.healAll();
-    net.unclogAll();
     this.#scene.cutFromClients.clear();
-    for (const node of nodes) {
-      node.resume();
+    for (const node of this.#cluster.nodes) {
       node.crashAfterEvents(0, 'process');
       node.crashWhenBusy(0, 'process');
       node.crashWhenAnswers(null);
@@ -67,8 +63,38 @@ export class FaultInjector {
       node.disk.clearFaults();
       node.stores.clearFaults();
       for (const fault of FAULTS) fault.heal?.(node);
-      node.start();
     }
+  }
+
+  /** Ends the faults of a machine, and starts its member if it is down. */
+  revive(node: SimNode): void {
+    const { net } = this.#cluster;
+    net.reappear(node.name);
+    net.delayName(node.name, 0);
+    node.resume();
+    node.releaseDisk();
+    node.start();
+  }
+
+  /** Ends the faults of the line between two machines. */
+  reconnect(a: SimNode, b: SimNode): void {
+    const { net } = this.#cluster;
+    for (const [from, to] of this.#scene.pairs([a], [b])) {
+      net.shape(from, to, null);
+      net.heal(from, to);
+      net.unclog(from, to);
+      net.unswamp(from, to);
+    }
+  }
+
+  /** Ends all faults and starts members that are down. */
+  healAll(): void {
+    this.hold();
+    const { net, nodes } = this.#cluster;
+    net.healAll();
+    net.unclogAll();
+    for (const a of nodes) for (const b of nodes) net.shape(a.name, b.name, null);
+    for (const node of nodes) this.revive(node);
   }
 
   #nodes(event: FaultEvent): SimNode[] {

@@ -19,6 +19,9 @@ export interface FaultEvent {
 
 export type FaultKind = string;
 
+/** Duration in ms of a fault that outlasts the load, so that progress is checked under it. */
+export const LASTING_MS = 600_000;
+
 /**
  * Victims of a fault. `one`: a member, in half of the cases the leader. `some`: the same, but several in a quarter of
  * the cases. `all`: all members, in random order. `link`: one as above and a second member.

@@ -1,11 +1,13 @@
 import { confRace } from './conf-race.js';
-import { fullDisk, misdirected, rot, staleSector, stall, syncError } from './disks.js';
+import { diskHang, fullDisk, misdirected, rot, staleSector, stall, syncError } from './disks.js';
 import type { FaultKind, FaultSpec } from './kinds.js';
 import { lateSnapshot } from './late-snapshot.js';
+import { longLine, slowName, thinLine } from './lines.js';
 import { breakLinks, clientCut, clog, flap, isolate, oneWay, split, swamp, swizzle } from './links.js';
 import { clockRate, crash, crashAcked, crashAll, crashBusy, pause, wallJump } from './processes.js';
 import { skew } from './skew.js';
 import { thinQuorum, thinRot } from './thin-quorum.js';
+import { freeze, snapshotCut, vanish } from './vanish.js';
 
 /**
  * All kinds of faults. To add one, write a FaultSpec in this room and list it here: drawing, shrinking, the coverage
@@ -39,6 +41,13 @@ export const FAULTS: readonly FaultSpec[] = [
   clockRate,
   clientCut,
   confRace,
+  thinLine,
+  longLine,
+  slowName,
+  vanish,
+  freeze,
+  snapshotCut,
+  diskHang,
 ];
 
 export const FAULT_KINDS: readonly FaultKind[] = FAULTS.map((fault) => fault.name);

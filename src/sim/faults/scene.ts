@@ -1,5 +1,6 @@
 import type { Rng } from '../../util/rng.js';
 import type { SimCluster } from '../cluster.js';
+import type { LineShape } from '../net-line.js';
 import type { SimNode } from '../node.js';
 
 /** Access of faults to the cluster, with helpers for effects that end by themselves. */
@@ -57,6 +58,31 @@ export class FaultScene {
     this.later(forMs, () => {
       for (const [from, to] of pairs) net.heal(from, to);
     });
+  }
+
+  /** Gives directions a shape for a while. */
+  shape(pairs: readonly [string, string][], shape: LineShape, forMs: number): void {
+    const { net } = this.cluster;
+    for (const [from, to] of pairs) net.shape(from, to, shape);
+    this.later(forMs, () => {
+      // A later fault may have given it another shape.
+      for (const [from, to] of pairs) if (net.lineOf(from, to)?.shape === shape) net.shape(from, to, null);
+    });
+  }
+
+  /** Keeps a member away for a while, and drops the messages to it, so that it has to catch up. */
+  keepAway(node: SimNode, forMs: number): void {
+    const others = this.others([node]);
+    this.cut(this.pairs([node], others), forMs);
+    for (const other of others) this.cluster.net.breakConns(node.name, other.name);
+  }
+
+  /** Whether a majority is left if this member vanishes or loses its disk too. Without one, little else is tested. */
+  mayLose(node: SimNode): boolean {
+    const { net } = this.cluster;
+    const nodes = this.cluster.nodes.filter((other) => !other.gone);
+    const isLost = (other: SimNode): boolean => net.hasVanished(other.name) || other.diskHangs;
+    return !isLost(node) && 2 * (nodes.filter(isLost).length + 1) < nodes.length;
   }
 
   /** Cuts and heals links repeatedly. */

@@ -15,6 +15,7 @@ export class Coverage {
   refused = 0;
   faults = 0;
   readonly #kinds = new Map<string, number>();
+  readonly #verdicts = new Map<string, number>();
   readonly #pairs = new Map<string, number>();
 
   add(result: RunResult): void {
@@ -28,6 +29,7 @@ export class Coverage {
     this.snapshots += result.snapshots;
     this.watchEvents += result.watchEvents;
     this.refused += result.refused;
+    bump(this.#verdicts, result.progress, 1);
     const kinds = [...result.faultCounts];
     for (const [kind, count] of kinds) {
       this.faults += count;
@@ -46,6 +48,7 @@ export class Coverage {
       `${this.seeds} seeds, ${hours(this.virtualMs)} simulated, ${this.events} events, ${this.faults} faults`,
       `${this.acknowledged} of ${this.operations} operations acknowledged, ${this.revisions} revisions, ${this.watchEvents} watch events`,
       `${this.leaderChanges} leaders elected, ${this.snapshots} snapshots installed, ${this.refused} entries refused by auth`,
+      `progress while faults last: ${[...this.#verdicts].map(([verdict, n]) => `${n} ${verdict}`).join(', ')}`,
       'faults by kind',
       ...kinds,
       `pairs in one run: ${all.length - never.length} of ${all.length}; least often: ${least.map(([pair, n]) => `${pair} ${n}`).join(', ')}`,

@@ -1,12 +1,15 @@
 import type { Rng } from '../../util/rng.js';
 import type { Profile } from '../options.js';
 import { authKeepers } from './auth-keeper.js';
+import { bulkWriters } from './bulk-writer.js';
 import { caretakers } from './caretaker.js';
 import { coreClients } from './core-client.js';
 import { lockers } from './core-lock.js';
 import { maintainers } from './maintainer.js';
 import { operators } from './operator.js';
+import { renewers } from './renewer.js';
 import type { ClientKind } from './sim-client.js';
+import { slowReaders } from './slow-reader.js';
 import { verifiers } from './verifier.js';
 
 /**
@@ -21,6 +24,9 @@ export const CLIENT_KINDS: readonly ClientKind[] = [
   caretakers,
   authKeepers,
   lockers,
+  bulkWriters,
+  slowReaders,
+  renewers,
 ];
 
 /** Draws the number of clients of each kind. */

@@ -1,5 +1,6 @@
 import type { Op, OpRecord, Response } from '../checkers/index.js';
 import type { Engine } from '../engine.js';
+import type { Reply } from './client-port.js';
 
 /** Records of all clients for the checkers. Times are virtual µs. */
 export class History {
@@ -36,6 +37,24 @@ export class History {
     record.return = this.#engine.now;
     record.outcome = 'fail';
     record.error = error;
+  }
+
+  /** Returns a reply that records the outcome, and then calls `over`. */
+  reply(record: OpRecord, over: () => void): Reply<Response> {
+    return {
+      ok: (response) => {
+        this.ok(record, response);
+        over();
+      },
+      fail: (error) => {
+        this.fail(record, error);
+        over();
+      },
+      lost: (error) => {
+        this.lost(record, error);
+        over();
+      },
+    };
   }
 
   lost(record: OpRecord, error: string): void {

@@ -10,6 +10,15 @@ import { pickNode } from './workload.js';
 const MEMBERS_MAX = 6;
 const LOOK_MS = 300;
 const CALL_MS = 8000;
+/** Errors that tell the caller that a member was not added. */
+const REFUSALS: ReadonlySet<string> = new Set([
+  'ERR_TOO_MANY_LEARNERS',
+  'ERR_MEMBER_EXIST',
+  'ERR_MEMBER_NOT_FOUND',
+  'ERR_PEER_URL_EXIST',
+  'ERR_NOT_ENOUGH_STARTED',
+  'ERR_UNHEALTHY',
+]);
 
 /**
  * An operator who changes the cluster: adds voters and learners, promotes, removes, replaces, moves the leader, and in
@@ -28,6 +37,8 @@ class Operator implements SimClient {
   readonly #wanted = new Map<string, string>();
   /** Members whose removal was requested. */
   readonly #unwanted = new Set<bigint>();
+  /** Errors of refused additions, by peer URL. */
+  readonly #refused = new Map<string, string>();
   /** Peer URLs of all current and past members. */
   readonly #seen = new Set<string>();
 
@@ -48,7 +59,7 @@ class Operator implements SimClient {
 
   #pause(): void {
     this.#work.port.later(this.#rng.pick([50, 400, 1500, 4000]) * this.#rng.between(500, 1500), () => {
-      if (!this.#work.stopping) this.#change();
+      if (!this.#work.holding) this.#change();
     });
   }
 
@@ -67,7 +78,22 @@ class Operator implements SimClient {
 
   #add(isLearner: boolean): void {
     const { url } = this.#newcomer();
-    this.#call((member, done) => member.memberAdd({ peerUrls: [url], isLearner }, AS_ROOT, done));
+    this.#call((member, done) =>
+      member.memberAdd({ peerUrls: [url], isLearner }, AS_ROOT, {
+        ok: ({ members }) => {
+          if (members.every(({ peerUrls }) => peerUrls[0] !== url)) this.#lied(`${url} was added, and is not listed`);
+          done.ok();
+        },
+        fail: (err) => {
+          if (REFUSALS.has(err.code)) this.#refused.set(url, err.code);
+          done.fail(err as never);
+        },
+      }),
+    );
+  }
+
+  #lied(message: string): void {
+    this.#work.report('I14 configurations', message);
   }
 
   #growAt(leader: SimNode): string {
@@ -145,6 +171,7 @@ class Operator implements SimClient {
     for (const { peerUrls } of members) {
       const url = peerUrls[0] as string;
       this.#seen.add(url);
+      if (this.#refused.has(url)) this.#lied(`${url} is a member, and its add failed with ${this.#refused.get(url)}`);
       const name = this.#wanted.get(url);
       if (name === undefined) continue;
       this.#wanted.delete(url);

@@ -43,20 +43,7 @@ class Verifier implements SimClient {
     const op = { kind: 'range' as const, key, rangeEnd: '', revision: 0, serializable: false };
     const record = history.begin(client, node.name, op);
     const over = (): void => void this.#inFlight.delete(client);
-    port.call<Response>(node, 8000, (member, done) => send(member, op, done), {
-      ok: (response) => {
-        history.ok(record, response);
-        over();
-      },
-      fail: (error) => {
-        history.fail(record, error);
-        over();
-      },
-      lost: (error) => {
-        history.lost(record, error);
-        over();
-      },
-    });
+    port.call<Response>(node, 8000, (member, done) => send(member, op, done), history.reply(record, over));
   }
 }
 

@@ -12,6 +12,8 @@ export interface Workload {
   readonly cluster: SimCluster;
   readonly port: ClientPort;
   readonly history: History;
+  /** Whether the faults are held for the check of progress: the load is steady, and members do not change. */
+  holding: boolean;
   /** Whether clients must not begin new operations. */
   stopping: boolean;
   /** Returns all revisions from 2 on, as the cluster has applied them. */
@@ -20,6 +22,8 @@ export interface Workload {
   leaderChanges(): number;
   /** Reports a violation. */
   report(rule: string, message: string): void;
+  /** Whether a lease exists, as the cluster has applied it. */
+  hasLease(id: bigint): boolean;
   /** Returns the current compact revision. */
   compactRevision(): number;
   /** Newest revision that any client has seen. */
