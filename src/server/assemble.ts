@@ -12,6 +12,7 @@ import { ConfChanges } from './members/conf-changes.js';
 import { PeerList } from './members/peer-list.js';
 import { Reconfiguration } from './members/reconfiguration.js';
 import { Removal } from './members/removal.js';
+import { Stalls } from './members/stalls.js';
 import type { MemberParts } from './parts.js';
 import { Applier } from './pump/applier.js';
 import { LogCompactor } from './pump/log-compactor.js';
@@ -77,8 +78,11 @@ export function makeMember(opened: MemberParts): Member {
 
   // Members
   const peers = new PeerList(opened);
-  const removal = new Removal(env.timers, log, raft, () => member.stop(() => member.onEnded?.()));
   const changes = new Reconfiguration({ ...base, ids, proposals, proposer });
+  const removal = new Removal(env.timers, log, raft, () => {
+    changes.removed();
+    member.stop(() => member.onEnded?.());
+  });
   const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal }, config.maxLearners);
   const versions = new ClusterVersionMonitor({ ...base, proposer }, config.clusterVersionMax);
   const leadership = new Leadership({ ...base, leases, versions, proposer, reads: indexer });
@@ -120,8 +124,9 @@ export function makeMember(opened: MemberParts): Member {
   const early = new EarlyCampaign(opened, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
   const withheld = new WithheldVote(opened, log);
   const promoters = config.autoPromote ? [new AutoPromoter(raft, changes, log)] : [];
+  const stalls = new Stalls({ ...base, publisher });
   const requests = [proposer, reads, leases, tokens, gate];
-  const state = [mvcc.watch, mvcc, upkeep, withheld, ...promoters, versions];
+  const state = [mvcc.watch, mvcc, upkeep, withheld, ...promoters, versions, stalls];
   const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers

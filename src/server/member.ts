@@ -272,12 +272,23 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   #promote(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void {
+    const wasLearner = this.inside.membership.get(id)?.isLearner === true;
+    let mayBeDone = false;
     this.#services.calls.call(
       'member-promote',
       { id: id.toString() },
       this.#services.deadlines.of(ctx),
       (cb) => this.#services.changes.promote(id, { ok: (members) => cb(null, members), fail: (err) => cb(err, null) }),
-      (err, members) => (err === null ? done.ok((members as unknown[]).map(memberFromWire)) : done.fail(err)),
+      (err, members) => {
+        if (err === null) done.ok((members as unknown[]).map(memberFromWire));
+        // An earlier attempt has promoted it, and its answer was lost.
+        else if (mayBeDone && err.code === 'ERR_MEMBER_NOT_LEARNER')
+          this.#reads.whenCurrent(done, () => done.ok(this.members()));
+        else done.fail(err);
+      },
+      () => {
+        mayBeDone = wasLearner;
+      },
     );
   }
 

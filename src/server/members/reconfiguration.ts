@@ -59,6 +59,8 @@ export class Reconfiguration implements ClusterHealth {
   readonly #parts: ReconfigurationParts;
   readonly #ids: RequestIds;
   readonly #proposals: Proposals;
+  /** Proposals of this member's own removal. */
+  #leaving: number[] = [];
 
   constructor(parts: ReconfigurationParts) {
     this.#parts = parts;
@@ -93,7 +95,15 @@ export class Reconfiguration implements ClusterHealth {
   }
 
   update(id: bigint, peerUrls: readonly string[], done: Completion<MemberInfo[]>): void {
-    this.#configure('any', ConfChangeType.UPDATE_NODE, id, new MemberRecord(id, peerUrls).json(), done);
+    // An etcd before 3.5.31 takes the member's role from the change too.
+    const member = new MemberRecord(id, peerUrls, this.membership.get(id)?.isLearner);
+    this.#configure('any', ConfChangeType.UPDATE_NODE, id, member.json(), done);
+  }
+
+  /** Answers those who asked this member to remove itself. The leader may drop it before it learns of the commit. */
+  removed(): void {
+    const others = this.membership.list().filter(({ id }) => id !== this.memberId);
+    for (const low48 of this.#leaving) this.#proposals.applied(low48)?.done.ok(others as never);
   }
 
   /** Leader: promotes a learner. Fails with ERR_NOT_LEADER on followers. */
@@ -138,6 +148,9 @@ export class Reconfiguration implements ClusterHealth {
     if (refused !== null) return done.fail(refused);
     const low48 = this.#ids.next();
     this.#proposals.track(low48, done as Completion<never>, this.#parts.env.clock.now());
+    if (type === ConfChangeType.REMOVE_NODE && nodeId === this.memberId) {
+      this.#leaving = [...this.#leaving.filter((id) => this.#proposals.has(id)), low48];
+    }
     const change = { id: this.#ids.full(low48), type, nodeId, context: Buffer.from(context) } as ConfChange;
     this.#submit(low48, change, rule);
   }

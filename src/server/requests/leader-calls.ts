@@ -49,6 +49,7 @@ export class LeaderCalls {
   /**
    * @param local answers if this member leads; fails with ERR_NOT_LEADER if it loses leadership meanwhile
    * @param until ms on the monotonic clock
+   * @param onRetry called when an attempt has failed that a leader may have executed
    */
   call(
     kind: string,
@@ -56,11 +57,12 @@ export class LeaderCalls {
     until: number,
     local: (cb: (err: ServerError | null, answer: unknown) => void) => void,
     cb: (err: ServerError | null, answer: unknown) => void,
+    onRetry?: () => void,
   ): void {
     const { env, raft, hub } = this.#parts;
     const { leader } = raft;
     const retry = (): void => {
-      env.timers.set(RETRY_MS, () => this.call(kind, body, until, local, cb));
+      env.timers.set(RETRY_MS, () => this.call(kind, body, until, local, cb, onRetry));
     };
     const left = until - env.clock.now();
     if (left <= 0) return cb(refusal(leader === 0n ? 'ERR_NO_LEADER' : 'ERR_TIMEOUT'), null);
@@ -71,8 +73,10 @@ export class LeaderCalls {
     }
     hub.request(leader, kind, body, left, (err, answer) => {
       if (err === null) cb(null, answer);
-      else if (RETRIABLE.has(err.code)) retry();
-      else if (isServerCode(err.code)) cb(refusal(err.code), null);
+      else if (RETRIABLE.has(err.code)) {
+        onRetry?.();
+        retry();
+      } else if (isServerCode(err.code)) cb(refusal(err.code), null);
       // Code of another version, or a bug of the leader.
       else cb(new ServerError('ERR_INTERNAL', err.message), null);
     });

@@ -55,8 +55,10 @@ export function joinExisting(
       const fetch = `cannot fetch cluster info from peer urls: ${urls.join(',')}${urls.length === 0 ? '' : ': '}${unreachable}`;
       return cb(unknown ?? new ConfigError(fetch), null);
     }
+    env.log.info('asking a member of the cluster for the id of this one', { address: url });
     ask(env, ANONYMOUS, [url], { kind: 'members', body: {}, timeoutMs: TIMEOUT_MS }, (err, body) => {
       if (err !== null) {
+        env.log.warn('failed to get cluster response', { address: url, error: err.message });
         unreachable = err.message;
         return tryNext(i + 1);
       }
