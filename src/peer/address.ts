@@ -3,3 +3,14 @@ export function addressOf(url: string): string | null {
   const match = /^http(s?):\/\/(\[[0-9a-fA-F:.]+\]|[^/:[\]]+):(\d{1,5})\/?$/.exec(url);
   return match === null ? null : `${match[1] === 's' ? 'tls://' : ''}${match[2]}:${match[3]}`;
 }
+
+/** @returns the addresses of the valid URLs, beginning with number `first` and going round */
+export function addressesOf(urls: readonly string[], first = 0): string[] {
+  const addresses = urls.map(addressOf).filter((address) => address !== null);
+  return [...addresses.splice(first % Math.max(1, addresses.length)), ...addresses];
+}
+
+/** @returns an address as the header Host has it */
+export function hostOf(address: string): string {
+  return address.replace(/^tls:\/\//, '');
+}

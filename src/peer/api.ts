@@ -13,8 +13,8 @@ export interface PeerHub {
   /** Sets the other members. Closes connections to all others, and refuses the ids in `removed` from now on. */
   setPeers(peers: PeerAddress[], removed: bigint[]): void;
   /**
-   * Queues a raft message, except MsgSnap. Messages may be lost or duplicated; their order is kept while a connection
-   * lasts. `flush()` sends all queued messages of a peer in one frame.
+   * Queues a raft message, except MsgSnap. Messages may be lost or duplicated; appends keep their order among
+   * themselves while a connection lasts, and so do the others. `flush()` sends what is queued.
    */
   send(message: Message): void;
   /** Forwards marshalled InternalRaftRequests to the leader, in one frame. False if there is no connection now. */
@@ -22,9 +22,9 @@ export interface PeerHub {
   flush(): void;
   /** Sends a small request. Calls back once; without a reply, with `ERR_PEER_UNREACHABLE` or `ERR_PEER_TIMEOUT`. */
   request(to: bigint, kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
-  /** As `request`, to addresses of members whose id is unknown (joining a cluster). Tries them in turn. */
+  /** As `request`, to addresses of members whose id is unknown (joining a cluster). The first answer counts. */
   requestAt(addresses: string[], kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
-  /** Streams a snapshot. Pulls chunks from `source` as the receiver stores them. */
+  /** Streams a snapshot. Pulls chunks from `source` as the receiver stores them. Fails if the link to the peer is lost. */
   sendSnapshot(to: bigint, source: SnapshotSource, cb: (err: Error | null) => void): void;
   /** Whether a peer is an etcd member, which takes snapshots by `sendDatabase`. */
   isEtcd(id: bigint): boolean;

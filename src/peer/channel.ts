@@ -1,20 +1,22 @@
-import type { Conn, Env, IoError, TimerHandle } from '../util/env.js';
+import type { Env, IoError } from '../util/env.js';
 import type { PeerIdentity } from './api.js';
+import { Dial } from './dial.js';
 import { packr } from './envelope.js';
 import { FrameReader, FrameType, frameHeader } from './frame.js';
 import type { Purpose, Refuse, Welcome } from './handshake.js';
 import { decodeRefuse, decodeWelcome, encodeHello } from './handshake.js';
+import { isMalformed } from './malformed.js';
+import { peerError } from './pending-requests.js';
+import { Watchdog } from './watchdog.js';
 
 export interface ChannelHandlers {
   /** The peer accepted our hello. */
   onWelcome(welcome: Welcome): void;
+  /** May throw for a malformed payload, which closes the connection. */
   onFrame(type: number, payload: Buffer): void;
   /** Called once. `refused` is the reason given by the peer, `err` the network's error. */
   onClose(refused: Refuse | null, err: IoError | null): void;
 }
-
-/** Error code of a connection without a welcome in time. */
-export const DIAL_TIMEOUT = 'ERR_PEER_DIAL_TIMEOUT';
 
 /** Error code of a connection whose other end answers in HTTP, as an etcd member does. */
 export const SPEAKS_HTTP = 'ERR_PEER_SPEAKS_HTTP';
@@ -27,41 +29,47 @@ export interface Traffic {
   receivedBytes: number;
 }
 
+export interface ChannelOptions {
+  readonly identity: PeerIdentity;
+  /** The expected member; 0n for any. */
+  readonly to: bigint;
+  readonly purpose: Purpose;
+  /** Time without a byte from the peer after which an established connection is closed. */
+  readonly silenceMs: number;
+  readonly traffic?: Traffic;
+}
+
 /** A connection that we dialed. Sends the hello, then frames. */
 export class Channel {
-  readonly #conn: Conn;
-  readonly #timers: Env['timers'];
+  readonly #conn: Dial;
   readonly #reader = new FrameReader();
   readonly #handlers: ChannelHandlers;
+  readonly #silence: Watchdog;
+  readonly #traffic: Traffic;
   #welcomed = false;
   #closed = false;
   #refused: Refuse | null = null;
-  #timer: TimerHandle | null;
-  /** Called when there is room again after `write` returned false. */
-  onDrain: (() => void) | null = null;
-  readonly #traffic: Traffic;
 
-  /** @param to the expected member; 0n for any */
-  constructor(
-    env: Env,
-    address: string,
-    options: { identity: PeerIdentity; to: bigint; purpose: Purpose; dialTimeoutMs: number; traffic?: Traffic },
-    handlers: ChannelHandlers,
-  ) {
-    this.#timers = env.timers;
+  constructor(env: Env, addresses: readonly string[], options: ChannelOptions, handlers: ChannelHandlers) {
+    const { identity, to, purpose, silenceMs } = options;
     this.#handlers = handlers;
     this.#traffic = options.traffic ?? { sentBytes: 0, receivedBytes: 0 };
-    const conn = env.net.dial(address);
+    const conn = new Dial(env, addresses);
     this.#conn = conn;
-    conn.onOpen = () => this.write(FrameType.Hello, [encodeHello(options.identity, options.to, options.purpose)]);
+    this.#silence = new Watchdog(env.timers, () =>
+      this.#giveUp(peerError('ERR_PEER_TIMEOUT', `nothing from ${conn.remote} for ${silenceMs} ms`)),
+    );
+    conn.onOpen = () => {
+      this.#silence.start(silenceMs);
+      this.write(FrameType.Hello, [encodeHello(identity, to, purpose)]);
+    };
     conn.onData = (chunk) => this.#data(chunk);
     conn.onClose = (err) => this.#over(err);
-    conn.onDrain = () => this.onDrain?.();
-    const { dialTimeoutMs } = options;
-    this.#timer = env.timers.set(dialTimeoutMs, () => {
-      const message = `no answer from ${address} within ${dialTimeoutMs} ms`;
-      this.#giveUp(Object.assign(new Error(message), { code: DIAL_TIMEOUT }));
-    });
+  }
+
+  /** The address that answered. */
+  get address(): string {
+    return this.#conn.remote;
   }
 
   get open(): boolean {
@@ -72,28 +80,34 @@ export class Channel {
     return this.#conn.pendingBytes;
   }
 
-  /** @returns false if the caller should wait for `onDrain` */
-  write(type: number, payload: Buffer[]): boolean {
-    if (this.#closed) return false;
+  write(type: number, payload: Buffer[]): void {
+    if (this.#closed) return;
     let bytes = 0;
     for (const chunk of payload) bytes += chunk.length;
     this.#traffic.sentBytes += bytes;
-    return this.#conn.write([frameHeader(type, bytes), ...payload]);
+    this.#conn.write([frameHeader(type, bytes), ...payload]);
   }
 
-  pack(type: number, value: unknown): boolean {
-    return this.write(type, [Buffer.from(packr.pack(value))]);
+  pack(type: number, value: unknown): void {
+    this.write(type, [Buffer.from(packr.pack(value))]);
   }
 
   #data(chunk: Buffer): void {
     if (this.#closed) return;
+    this.#silence.progress();
     this.#traffic.receivedBytes += chunk.length;
-    const wrong = this.#reader.push(chunk, (type, payload) => {
-      if (!this.#closed) this.#frame(type, payload);
-    });
+    let wrong: string | null;
+    try {
+      wrong = this.#reader.push(chunk, (type, payload) => {
+        if (!this.#closed) this.#frame(type, payload);
+      });
+    } catch (err) {
+      if (!isMalformed(err)) throw err;
+      wrong = (err as Error).message;
+    }
     if (wrong === null) return;
     const isHttp = !this.#welcomed && wrong === HTTP_FRAME;
-    this.#giveUp(isHttp ? Object.assign(new Error('the peer speaks HTTP'), { code: SPEAKS_HTTP }) : null);
+    this.#giveUp(isHttp ? peerError(SPEAKS_HTTP, 'the answer is HTTP') : peerError('ERR_PEER_MALFORMED', wrong));
   }
 
   #frame(type: number, payload: Buffer): void {
@@ -105,19 +119,13 @@ export class Channel {
     const welcome = type === FrameType.Welcome ? decodeWelcome(payload) : null;
     if (welcome === null) return this.close();
     this.#welcomed = true;
-    this.#clearTimer();
     this.#handlers.onWelcome(welcome);
-  }
-
-  #clearTimer(): void {
-    if (this.#timer !== null) this.#timers.clear(this.#timer);
-    this.#timer = null;
   }
 
   #over(err: IoError | null): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#clearTimer();
+    this.#silence.stop();
     this.#handlers.onClose(this.#refused, err);
   }
 

@@ -6,6 +6,44 @@ import { decodeEntry, entryWire } from '../wire/index.js';
 /** MessagePack without records, whose definitions would have to be kept between frames. */
 export const packr = new Packr({ useRecords: false, int64AsType: 'number', largeBigIntToString: true });
 
+/** @throws RangeError for invalid MessagePack */
+export function unpack(bytes: Buffer): unknown {
+  try {
+    return packr.unpack(bytes);
+  } catch (cause) {
+    throw new RangeError('invalid MessagePack', { cause });
+  }
+}
+
+/** @throws RangeError */
+export function decodeRequest(payload: Buffer): [id: number, kind: string, body: unknown] {
+  const request = unpack(payload);
+  if (!Array.isArray(request) || !isCount(request[0]) || typeof request[1] !== 'string') {
+    throw new RangeError('not a request');
+  }
+  return [request[0], request[1], request[2]];
+}
+
+/** @throws RangeError */
+export function decodeReply(payload: Buffer): [id: number, { code: string; message: string } | null, body: unknown] {
+  const reply = unpack(payload);
+  if (!Array.isArray(reply) || !isCount(reply[0])) throw new RangeError('not a reply');
+  const [id, error, body] = reply;
+  if (error === null) return [id, null, body];
+  if (typeof error?.code !== 'string' || typeof error.message !== 'string') throw new RangeError('not an error');
+  return [id, error, body];
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+function isRow(row: unknown): row is Row {
+  if (!Array.isArray(row) || !Array.isArray(row[8])) return false;
+  for (let i = 0; i < 8; i++) if (!isCount(row[i])) return false;
+  return row[8].every(isCount);
+}
+
 type Row = [
   kind: number,
   term: number,
@@ -44,11 +82,12 @@ export function encodeMessages(messages: readonly Message[]): { chunks: Buffer[]
   return { chunks, bytes: bytes + envelope.length };
 }
 
-/** @throws WireError, RangeError or an error of msgpackr for an invalid payload */
+/** @throws WireError or RangeError for an invalid payload */
 export function decodeMessages(payload: Buffer, from: bigint, to: bigint): Message[] {
   const envelopeEnd = 4 + payload.readUInt32LE(0);
   if (envelopeEnd > payload.length) throw new RangeError('envelope is longer than its frame');
-  const rows = packr.unpack(payload.subarray(4, envelopeEnd)) as Row[];
+  const rows = unpack(payload.subarray(4, envelopeEnd));
+  if (!Array.isArray(rows) || !rows.every(isRow)) throw new RangeError('not a list of messages');
   let at = envelopeEnd;
   return rows.map((row) => {
     const m = new Message(row[0] as MessageKind, to, from, row[1]);

@@ -32,6 +32,8 @@ export const FrameType = {
   ChunkDone: 11,
   Ping: 12,
   Pong: 13,
+  /** Bytes are arriving. On a thin line a ping, or the end of a frame, may be far behind them. */
+  Alive: 14,
 } as const;
 
 export const FRAME_HEADER_BYTES = 5;

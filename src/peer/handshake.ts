@@ -58,14 +58,15 @@ export function decodeHello(payload: Buffer): Hello | null {
   const [protocol, cluster, from, to, version, minClusterVersion, purpose, peerUrls] = fields;
   const ids = [cluster, from, to].map((id) => (typeof id === 'string' ? parseHex(id) : undefined));
   if (typeof protocol !== 'number' || ids.includes(undefined)) return null;
+  if (typeof version !== 'string' || typeof minClusterVersion !== 'string') return null;
   if (purpose !== 'link' && purpose !== 'snapshot' && purpose !== 'ask') return null;
   return {
     protocol,
     clusterId: ids[0] as bigint,
     from: ids[1] as bigint,
     to: ids[2] as bigint,
-    version: String(version),
-    minClusterVersion: String(minClusterVersion),
+    version,
+    minClusterVersion,
     purpose,
     peerUrls: Array.isArray(peerUrls) ? peerUrls.filter((url) => typeof url === 'string') : [],
   };
@@ -120,7 +121,7 @@ export function encodeWelcome(identity: PeerIdentity): Buffer {
 export function decodeWelcome(payload: Buffer): Welcome | null {
   const fields = unpackArray(payload, 2);
   const id = typeof fields?.[0] === 'string' ? parseHex(fields[0]) : undefined;
-  return id === undefined ? null : { memberId: id, version: String(fields?.[1]) };
+  return id === undefined || typeof fields?.[1] !== 'string' ? null : { memberId: id, version: fields[1] };
 }
 
 export function encodeRefuse(refuse: Refuse): Buffer {
@@ -129,7 +130,7 @@ export function encodeRefuse(refuse: Refuse): Buffer {
 
 export function decodeRefuse(payload: Buffer): Refuse | null {
   const fields = unpackArray(payload, 2);
-  return fields === null ? null : { code: fields[0] as Refuse['code'], message: String(fields[1]) };
+  return typeof fields?.[1] === 'string' ? { code: fields[0] as Refuse['code'], message: fields[1] } : null;
 }
 
 function unpackArray(payload: Buffer, length: number): unknown[] | null {

@@ -3,7 +3,6 @@ import type { Conn, Env, NetListener } from '../util/env.js';
 import { hex } from '../util/hex.js';
 import type { Logger } from '../util/log.js';
 import { ConfChange, EntryType } from '../wire/index.js';
-import { addressOf } from './address.js';
 import type {
   Database,
   PeerAddress,
@@ -55,6 +54,8 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
   #removed = new Set<bigint>();
   /** Bytes received on connections that peers dialed. */
   readonly #received = new Map<bigint, number>();
+  /** Snapshots that are being sent, each with the function that gives it up. */
+  readonly #transfers = new Set<{ readonly to: bigint; readonly abort: (why: Error) => void }>();
   #listeners: NetListener[] = [];
   #closed = false;
   /** Made for the first member that speaks etcd's protocol. */
@@ -97,7 +98,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
     }
   }
 
-  /** Dials with frames. An etcd member answers in HTTP, and the link is replaced (onOtherProtocol). */
+  /** Dials with frames. An etcd member or a proxy answers in HTTP, and the link is replaced (onOtherProtocol). */
   #link(peer: PeerAddress, figures = new LinkFigures()): PeerLink {
     const parts = { env: this.#env, log: this.#log, identity: this.identity, figures };
     return new Link(peer, parts, this, this.#times);
@@ -110,7 +111,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
       identity: this.identity,
       codec: this.codec,
       figures,
-      pendingBytesMax: this.#times.pendingBytesMax,
+      times: this.#times,
       onReceived: (received: Received) => this.onEtcdMessage(received),
     };
     return new EtcdLink(peer, parts, this);
@@ -120,6 +121,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
     this.#links.delete(id);
     this.#unlisted.delete(id);
     link.close();
+    this.#abortTransfers(id);
   }
 
   send(message: Message): void {
@@ -145,13 +147,9 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
   }
 
   sendSnapshot(to: bigint, source: SnapshotSource, cb: (err: Error | null) => void): void {
-    const address = this.#addressOf(to);
-    if (address === null) {
-      source.close();
-      this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', `no address of member ${hex(to)}`)));
-      return;
-    }
-    sendSnapshotStream(this.#env, this.identity, { to, address, source }, cb);
+    this.#transfer(to, source, cb, ({ addresses }, done) =>
+      sendSnapshotStream(this.#env, this.identity, { to, addresses, source }, done),
+    );
   }
 
   isEtcd(id: bigint): boolean {
@@ -159,23 +157,37 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
   }
 
   sendDatabase(message: Message, { meta, v2Store, bytes, source }: Database, cb: (err: Error | null) => void): void {
-    const address = this.#addressOf(message.to);
-    const link = this.#links.get(message.to);
-    if (address === null || link === undefined) {
-      source.close();
-      this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', `no address of member ${hex(message.to)}`)));
-      return;
-    }
     const post = { message: framed(this.codec.encodeSnapshot(message, meta, v2Store)), bytes, source };
-    postSnapshot(this.#env, this.identity, address, post, link.figures.traffic, cb);
+    this.#transfer(message.to, source, cb, ({ addresses, figures }, done) =>
+      postSnapshot(this.#env, this.identity, addresses, post, figures.traffic, done),
+    );
   }
 
-  #addressOf(id: bigint): string | null {
-    for (const url of this.#links.get(id)?.urls ?? []) {
-      const address = addressOf(url);
-      if (address !== null) return address;
+  /** Runs a transfer until it ends or the link to its receiver does, whose pings notice a vanished host sooner. */
+  #transfer(
+    to: bigint,
+    source: SnapshotSource,
+    cb: (err: Error | null) => void,
+    start: (link: PeerLink, done: (err: Error | null) => void) => (why: Error) => void,
+  ): void {
+    const link = this.#links.get(to);
+    if (link === undefined || link.addresses.length === 0 || this.#closed) {
+      source.close();
+      this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', `no address of member ${hex(to)}`)));
+      return;
     }
-    return null;
+    const abort = start(link, (err) => {
+      this.#transfers.delete(transfer);
+      cb(err);
+    });
+    const transfer = { to, abort };
+    this.#transfers.add(transfer);
+  }
+
+  #abortTransfers(to: bigint): void {
+    for (const transfer of this.#transfers) {
+      if (transfer.to === to) transfer.abort(peerError('ERR_PEER_UNREACHABLE', 'lost the connection to the member'));
+    }
   }
 
   figures(): PeerFigures[] {
@@ -202,7 +214,10 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
   close(cb: () => void): void {
     if (this.#closed) return cb();
     this.#closed = true;
-    for (const link of this.#links.values()) link.close();
+    for (const [id, link] of this.#links) {
+      link.close();
+      this.#abortTransfers(id);
+    }
     for (const inbound of [...this.#inbound]) inbound.close();
     let left = this.#listeners.length;
     if (left === 0) return this.#env.timers.defer(cb);
@@ -243,7 +258,9 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
   }
 
   onLinked({ from, peerUrls }: Hello): void {
-    if (this.#mayAdd(from, peerUrls)) this.#links.set(from, this.#link({ id: from, urls: peerUrls }));
+    const link = this.#links.get(from);
+    if (link instanceof Link) link.hurry();
+    else if (this.#mayAdd(from, peerUrls)) this.#links.set(from, this.#link({ id: from, urls: peerUrls }));
   }
 
   /** Whether an unlisted member gets a link of its own. */
@@ -336,6 +353,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
     const link = this.#links.get(id);
     // An unlisted member that speaks frames is dropped with the connections that it dialed.
     if (this.#unlisted.has(id) && link instanceof EtcdLink) this.#drop(id, link);
+    this.#abortTransfers(id);
     this.handlers.onPeerDown(id, evidence);
   }
 

@@ -1,11 +1,14 @@
-import type { Conn, Env, TimerHandle } from '../util/env.js';
+import type { Clock, Conn, Env } from '../util/env.js';
 import type { PeerHandlers, PeerIdentity, SnapshotSink } from './api.js';
-import { decodeForward, decodeMessages, packr } from './envelope.js';
+import { decodeForward, decodeMessages, decodeRequest, packr } from './envelope.js';
 import type { ForeignClient } from './foreign-client.js';
 import { detectForeignClient, isHttp } from './foreign-client.js';
 import { FrameReader, FrameType, frameHeader } from './frame.js';
 import type { Hello, Refuse } from './handshake.js';
 import { checkHello, decodeHello, encodeRefuse, encodeWelcome } from './handshake.js';
+import { isMalformed } from './malformed.js';
+import { SNAPSHOT_STALL_MS } from './snapshot-stream.js';
+import { Watchdog } from './watchdog.js';
 
 export interface InboundOwner {
   readonly identity: PeerIdentity;
@@ -23,26 +26,32 @@ export interface InboundOwner {
 }
 
 /** Timeout for the hello of a dialer. */
-const HELLO_TIMEOUT_MS = 5000;
+const HELLO_TIMEOUT_MS = 10_000;
+/** Time without a byte after which the dialer is taken to be gone, ms. A link pings every 2 s. */
+const SILENCE_MS = 60_000;
+/** Longest time for which bytes arrive without any answer of ours, ms. */
+const ALIVE_MS = 1000;
 
 /** A connection that a peer dialed. We receive its messages and requests, and reply on it. */
 export class Inbound {
   readonly #conn: Conn;
-  readonly #timers: Env['timers'];
+  readonly #clock: Clock;
+  readonly #silence: Watchdog;
   readonly #owner: InboundOwner;
   readonly #reader = new FrameReader();
   /** undefined before the first bytes; null if they may be a member's. */
   #foreign: ForeignClient | null | undefined;
   #hello: Hello | null = null;
   #sink: SnapshotSink | null = null;
-  #timer: TimerHandle | null;
+  #wroteAt = 0;
   #closed = false;
 
   constructor(env: Env, conn: Conn, owner: InboundOwner) {
     this.#conn = conn;
-    this.#timers = env.timers;
+    this.#clock = env.clock;
     this.#owner = owner;
-    this.#timer = env.timers.set(HELLO_TIMEOUT_MS, () => this.close());
+    this.#silence = new Watchdog(env.timers, () => this.close());
+    this.#silence.start(HELLO_TIMEOUT_MS);
     conn.onData = (chunk) => this.#data(chunk);
     conn.onClose = () => this.#over();
   }
@@ -69,10 +78,16 @@ export class Inbound {
       if (!isMalformed(err)) throw err;
       wrong = (err as Error).message;
     }
-    if (wrong === null) return;
+    if (wrong === null) return this.#progress();
     if (this.#hello === null)
       this.#owner.onForeignClient(`not a member of a keel cluster: ${wrong}`, this.#conn.remote);
     this.close();
+  }
+
+  #progress(): void {
+    if (this.#hello === null) return;
+    this.#silence.progress();
+    if (this.#clock.now() - this.#wroteAt >= ALIVE_MS) this.#write(FrameType.Alive, null);
   }
 
   /** Answers a foreign client, which then closes the connection; else the hello timeout does. */
@@ -121,7 +136,7 @@ export class Inbound {
       // The dialer closes the connection when it has read the reason; else the hello timeout does.
       return;
     }
-    this.#clearTimer();
+    this.#silence.start(hello?.purpose === 'snapshot' ? SNAPSHOT_STALL_MS : SILENCE_MS);
     this.#hello = hello;
     if (hello?.purpose === 'snapshot') {
       this.#sink = this.#owner.handlers.onSnapshot(hello.from);
@@ -132,7 +147,7 @@ export class Inbound {
   }
 
   #request(payload: Buffer, from: bigint): void {
-    const [id, kind, body] = packr.unpack(payload) as [number, string, unknown];
+    const [id, kind, body] = decodeRequest(payload);
     let answered = false;
     this.#owner.handlers.onRequest(from, kind, body, (err, answer) => {
       if (answered) return;
@@ -143,6 +158,7 @@ export class Inbound {
 
   #chunk(payload: Buffer): void {
     this.#sink?.write(payload, (err) => {
+      this.#silence.progress();
       if (err === null) this.#write(FrameType.ChunkTaken, null);
       else this.#finish(err);
     });
@@ -162,19 +178,15 @@ export class Inbound {
 
   #write(type: number, payload: Buffer | null): void {
     if (this.#closed) return;
+    this.#wroteAt = this.#clock.now();
     const header = frameHeader(type, payload?.length ?? 0);
     this.#conn.write(payload === null ? [header] : [header, payload]);
-  }
-
-  #clearTimer(): void {
-    if (this.#timer !== null) this.#timers.clear(this.#timer);
-    this.#timer = null;
   }
 
   #over(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#clearTimer();
+    this.#silence.stop();
     this.#sink?.abort();
     this.#sink = null;
     this.#owner.onInboundClosed(this);
@@ -185,17 +197,4 @@ export class Inbound {
     this.#conn.destroy();
     this.#over();
   }
-}
-
-/** Whether an error comes from malformed bytes of the peer. All others are bugs of ours and are thrown. */
-function isMalformed(err: unknown): boolean {
-  return err instanceof RangeError || (err as { code?: unknown } | null)?.code === 'ERR_WIRE' || isUnpackError(err);
-}
-
-function isUnpackError(err: unknown): boolean {
-  return (
-    err instanceof Error &&
-    /msgpack|unpack|end of buffer|Unexpected/i.test(err.message) &&
-    err.name !== 'AssertionError'
-  );
 }

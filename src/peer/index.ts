@@ -14,4 +14,4 @@ export type {
 } from './api.js';
 export { ask } from './ask.js';
 export { NetPeerHub } from './hub.js';
-export { type LinkTimes, linkTimes } from './link.js';
+export { type LinkTimes, linkTimes, linkTimesFor } from './link.js';

@@ -1,10 +1,12 @@
 import type { Message } from '../raft/index.js';
+import { MessageKind } from '../raft/index.js';
 import type { Env, TimerHandle } from '../util/env.js';
 import type { Logger } from '../util/log.js';
-import { addressOf } from './address.js';
+import { addressesOf } from './address.js';
 import type { PeerAddress, PeerIdentity, PeerReply } from './api.js';
-import { Channel, DIAL_TIMEOUT, SPEAKS_HTTP } from './channel.js';
-import { encodeForward, encodeMessages, packr } from './envelope.js';
+import { Channel, SPEAKS_HTTP } from './channel.js';
+import { DIAL_TIMEOUT } from './dial.js';
+import { decodeReply, encodeForward, encodeMessages } from './envelope.js';
 import { FrameType } from './frame.js';
 import type { Refuse, Welcome } from './handshake.js';
 import type { LinkEvents, LinkFigures, PeerLink } from './peer-link.js';
@@ -12,9 +14,6 @@ import { GONE } from './peer-link.js';
 import { PendingRequests, peerError } from './pending-requests.js';
 
 export interface LinkTimes {
-  /** Timeout until the welcome, with TLS. Doubles after each timeout, up to `dialTimeoutMaxMs`. */
-  readonly dialTimeoutMs: number;
-  readonly dialTimeoutMaxMs: number;
   readonly retryMs: number;
   readonly retryMaxMs: number;
   readonly pingMs: number;
@@ -25,16 +24,25 @@ export interface LinkTimes {
 }
 
 export const linkTimes: LinkTimes = {
-  dialTimeoutMs: 1000,
-  dialTimeoutMaxMs: 4000,
   retryMs: 50,
   retryMaxMs: 500,
   pingMs: 2000,
-  silenceMs: 5000,
+  silenceMs: 4500,
   pendingBytesMax: 128 << 20,
 };
 
-/** Our connection to one peer. Reconnects after a loss, and sends the messages of a turn in one frame. */
+/** Times for members that may be as far apart as their election timeout allows. */
+export function linkTimesFor(electionMs: number): LinkTimes {
+  return { ...linkTimes, silenceMs: Math.max(linkTimes.silenceMs, linkTimes.pingMs + 2 * electionMs) };
+}
+
+/** Time after which a dial without an answer is logged, ms. */
+const SLOW_DIAL_MS = 3000;
+
+/**
+ * Our two connections to one peer. Entries have one of their own, so that on a thin line heartbeats, votes and requests do not
+ * wait behind them. The loss of either closes both, and they are dialed again.
+ */
 export class Link implements PeerLink {
   readonly id: bigint;
   readonly #env: Env;
@@ -45,16 +53,17 @@ export class Link implements PeerLink {
   readonly #pending: PendingRequests;
   #urls: readonly string[];
   #nextUrl = 0;
-  #channel: Channel | null = null;
+  #control: Channel | null = null;
+  /** Carries appends and forwarded proposals. Dialed once `#control` is open. */
+  #bulk: Channel | null = null;
   #retryMs: number;
-  /** Never reduced: a distant or slow peer will be so the next time. */
-  #dialTimeoutMs: number;
+  /** The next dial, the warning of a slow one, or the next ping. */
   #timer: TimerHandle | null = null;
-  #pinger: TimerHandle | null = null;
   #closed = false;
   #messages: Message[] = [];
+  /** Appends, which wait here while `#bulk` is dialed. */
+  #appends: Message[] = [];
   #activeSince = -1;
-  #heardAt = 0;
   #pingAt = 0;
   #version: string | null = null;
   /** Last error that was logged, so that retries do not repeat it. */
@@ -79,7 +88,6 @@ export class Link implements PeerLink {
     this.#times = times;
     this.#urls = peer.urls;
     this.#retryMs = times.retryMs;
-    this.#dialTimeoutMs = times.dialTimeoutMs;
     this.#pending = new PendingRequests(env.timers);
     this.#dial();
   }
@@ -96,37 +104,59 @@ export class Link implements PeerLink {
     return this.#urls;
   }
 
+  get addresses(): readonly string[] {
+    const all = addressesOf(this.#urls);
+    return this.#control?.open === true ? [...new Set([this.#control.address, ...all])] : all;
+  }
+
   setUrls(urls: readonly string[]): void {
     if (urls.length === this.#urls.length && urls.every((url, i) => url === this.#urls[i])) return;
     this.#urls = urls;
     this.#nextUrl = 0;
-    this.#channel?.close();
+    this.#control?.close();
+  }
+
+  /** Dials now instead of after the delay of a retry: the peer has just dialed us. */
+  hurry(): void {
+    if (this.#control === null) this.#dial();
+  }
+
+  #after(ms: number, fn: () => void): void {
+    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
+    this.#timer = this.#env.timers.set(ms, fn);
   }
 
   #dial(): void {
-    this.#timer = null;
-    if (this.#closed) return;
-    const url = this.#urls[this.#nextUrl++ % Math.max(1, this.#urls.length)];
-    const address = url === undefined ? null : addressOf(url);
-    if (address === null) return this.#retry();
-    const options = {
-      identity: this.#identity,
-      to: this.id,
-      purpose: 'link' as const,
-      dialTimeoutMs: this.#dialTimeoutMs,
-      traffic: this.figures.traffic,
-    };
-    this.#channel = new Channel(this.#env, address, options, {
-      onWelcome: (welcome) => this.#up(welcome),
-      onFrame: (type, payload) => this.#frame(type, payload),
-      onClose: (refused, err) => this.#down(refused, err),
-    });
+    // Each URL comes first in turn, since something else may accept connections at one of them.
+    const addresses = addressesOf(this.#urls, this.#nextUrl++);
+    if (addresses.length === 0) return this.#retry();
+    this.#control = this.#open(addresses, (welcome) => this.#up(welcome));
+    this.#after(SLOW_DIAL_MS, () => this.#warn(false, `no answer within ${SLOW_DIAL_MS} ms; still dialing`));
+  }
+
+  #open(addresses: readonly string[], onWelcome: (welcome: Welcome) => void): Channel {
+    const { silenceMs } = this.#times;
+    const options = { identity: this.#identity, to: this.id, silenceMs, traffic: this.figures.traffic };
+    const channel: Channel = new Channel(
+      this.#env,
+      addresses,
+      { ...options, purpose: 'link' },
+      {
+        onWelcome,
+        onFrame: (type, payload) => {
+          if (channel === this.#control) this.#frame(type, payload);
+        },
+        onClose: (refused, err) => {
+          if (channel === this.#control || channel === this.#bulk) this.#down(refused, err);
+        },
+      },
+    );
+    return channel;
   }
 
   #retry(): void {
-    if (this.#closed || this.#timer !== null) return;
     const jitter = this.#env.rng.below(Math.ceil(this.#retryMs / 2) + 1);
-    this.#timer = this.#env.timers.set(this.#retryMs + jitter, () => this.#dial());
+    this.#after(this.#retryMs + jitter, () => this.#dial());
     this.#retryMs = Math.min(2 * this.#retryMs, this.#times.retryMaxMs);
   }
 
@@ -134,94 +164,98 @@ export class Link implements PeerLink {
     this.#retryMs = this.#times.retryMs;
     this.#version = welcome.version;
     this.#activeSince = this.#env.clock.now();
-    this.#heardAt = this.#activeSince;
     this.#logged = null;
     this.#log.info('established a connection to a remote peer', { 'remote-peer-id': this.id.toString(16) });
+    this.#bulk = this.#open(this.addresses.slice(0, 1), () => this.flush());
     this.#ping();
     this.#events.onUp(this.id);
   }
 
   #down(refused: Refuse | null, err: { code: string; message: string } | null): void {
-    if (err?.code === SPEAKS_HTTP && !this.#closed) return this.#events.onOtherProtocol(this);
     const wasUp = this.#activeSince >= 0;
+    this.#disconnect();
+    if (err?.code === SPEAKS_HTTP) return this.#events.onOtherProtocol(this);
     if (wasUp) this.figures.disconnects++;
-    this.#activeSince = -1;
-    this.#channel = null;
-    this.#messages = [];
-    if (this.#pinger !== null) this.#env.timers.clear(this.#pinger);
-    this.#pinger = null;
-    const why = refused?.message ?? err?.message ?? 'closed';
-    if (why !== this.#logged) {
-      this.#logged = why;
-      this.#log.warn(wasUp ? 'lost the connection to a remote peer' : 'cannot connect to a remote peer', {
-        'remote-peer-id': this.id.toString(16),
-        urls: this.#urls,
-        error: why,
-      });
-    }
+    if (wasUp || err?.code !== DIAL_TIMEOUT) this.#warn(wasUp, refused?.message ?? err?.message ?? 'closed');
     this.#pending.failAll();
     if (this.#closed) return;
-    if (err?.code === DIAL_TIMEOUT)
-      this.#dialTimeoutMs = Math.min(2 * this.#dialTimeoutMs, this.#times.dialTimeoutMaxMs);
     this.#retry();
     if (refused?.code === 'ERR_REMOVED') this.#events.onRemoved(this.id);
     else this.#events.onDown(this.id, err !== null && GONE.has(err.code) && (wasUp || err.code === 'ECONNREFUSED'));
   }
 
+  #disconnect(): void {
+    const channels = [this.#control, this.#bulk];
+    this.#control = null;
+    this.#bulk = null;
+    this.#activeSince = -1;
+    this.#messages = [];
+    this.#appends = [];
+    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
+    this.#timer = null;
+    for (const channel of channels) channel?.close();
+  }
+
+  #warn(wasUp: boolean, error: string): void {
+    if (error === this.#logged) return;
+    this.#logged = error;
+    this.#log.warn(wasUp ? 'lost the connection to a remote peer' : 'cannot connect to a remote peer', {
+      'remote-peer-id': this.id.toString(16),
+      urls: this.#urls,
+      error,
+    });
+  }
+
   #ping(): void {
-    this.#pinger = this.#env.timers.set(this.#times.pingMs, () => this.#ping());
-    const now = this.#env.clock.now();
-    if (now - this.#heardAt > this.#times.silenceMs) return this.#channel?.close();
-    this.#pingAt = now;
-    this.#channel?.write(FrameType.Ping, []);
+    this.#after(this.#times.pingMs, () => this.#ping());
+    this.#pingAt = this.#env.clock.now();
+    this.#control?.write(FrameType.Ping, []);
+    if (this.#bulk?.open === true) this.#bulk.write(FrameType.Ping, []);
   }
 
   #frame(type: number, payload: Buffer): void {
-    this.#heardAt = this.#env.clock.now();
     if (type === FrameType.Pong) {
-      this.roundTripMs = this.#heardAt - this.#pingAt;
+      this.roundTripMs = this.#env.clock.now() - this.#pingAt;
       this.figures.roundTrips.observe(this.roundTripMs / 1000);
-    } else if (type === FrameType.Reply) {
-      const [id, error, body] = packr.unpack(payload) as [number, { code: string; message: string } | null, unknown];
-      this.#pending.answer(id, error, body);
-    }
+    } else if (type === FrameType.Reply) this.#pending.answer(...decodeReply(payload));
   }
 
   send(message: Message): void {
-    if (this.#channel?.open === true) this.#messages.push(message);
-    else this.figures.sentFailures++;
+    if (this.#activeSince < 0) this.figures.sentFailures++;
+    else (message.kind === MessageKind.App ? this.#appends : this.#messages).push(message);
   }
 
   flush(): void {
-    if (this.#messages.length === 0) return;
-    const messages = this.#messages;
-    this.#messages = [];
-    if (this.#channel === null || this.#channel.pendingBytes > this.#times.pendingBytesMax) {
-      this.figures.sentFailures += messages.length;
-      return;
+    if (this.#appends.length > 0 && this.#bulk?.open === true) {
+      // A frame each: the peer handles none of a frame's messages before its last byte.
+      for (const append of this.#appends.splice(0)) this.#write(this.#bulk, [append]);
     }
-    this.#channel.write(FrameType.Messages, encodeMessages(messages).chunks);
+    if (this.#messages.length > 0 && this.#control !== null) this.#write(this.#control, this.#messages.splice(0));
+  }
+
+  #write(channel: Channel, messages: readonly Message[]): void {
+    if (channel.pendingBytes > this.#times.pendingBytesMax) this.figures.sentFailures += messages.length;
+    else channel.write(FrameType.Messages, encodeMessages(messages).chunks);
   }
 
   forward(proposals: readonly Buffer[]): boolean {
-    if (this.#channel?.open !== true || this.#channel.pendingBytes > this.#times.pendingBytesMax) return false;
-    this.#channel.write(FrameType.Forward, encodeForward(proposals).chunks);
+    const channel = this.#bulk?.open === true ? this.#bulk : this.#control;
+    if (channel?.open !== true || channel.pendingBytes > this.#times.pendingBytesMax) return false;
+    channel.write(FrameType.Forward, encodeForward(proposals).chunks);
     return true;
   }
 
   request(kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void {
-    if (this.#channel?.open !== true) {
+    if (this.#control?.open !== true) {
       this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', 'not connected'), null));
       return;
     }
-    this.#channel.pack(FrameType.Request, [this.#pending.add(timeoutMs, cb), kind, body]);
+    this.#control.pack(FrameType.Request, [this.#pending.add(timeoutMs, cb), kind, body]);
   }
 
   close(): void {
-    if (this.#closed) return;
     this.#closed = true;
-    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
-    this.#channel?.close();
+    this.#disconnect();
     this.#pending.failAll();
   }
 }

@@ -12,6 +12,8 @@ export interface PeerLink {
   readonly activeSince: number;
   /** etcd version that the peer announced; null before the first connection. */
   readonly version: string | null;
+  /** Addresses of the peer, the one that is connected first. */
+  readonly addresses: readonly string[];
   setUrls(urls: readonly string[]): void;
   send(message: Message): void;
   flush(): void;

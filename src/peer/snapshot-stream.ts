@@ -1,48 +1,42 @@
-import type { Env, TimerHandle } from '../util/env.js';
+import type { Env } from '../util/env.js';
+import { RingBuffer } from '../util/ring-buffer.js';
 import type { PeerIdentity, SnapshotSource } from './api.js';
 import { Channel } from './channel.js';
-import { packr } from './envelope.js';
+import { unpack } from './envelope.js';
 import { FrameType } from './frame.js';
 import { peerError } from './pending-requests.js';
 
-/** Maximum number of unacknowledged chunks. */
-const WINDOW = 4;
-const DIAL_TIMEOUT_MS = 5000;
-/** A snapshot without progress for so long fails. */
-const STALL_MS = 30_000;
+/** Bytes of unacknowledged chunks from which the sender waits: 160 MB/s at a round trip of 100 ms. */
+const WINDOW_BYTES = 16 << 20;
+/** Time without progress after which sender and receiver give a snapshot up, ms. */
+export const SNAPSHOT_STALL_MS = 30_000;
 
 /**
  * Streams a snapshot over its own connection, so that it does not delay heartbeats. The receiver acknowledges each
  * stored chunk, and reports the result at the end.
+ * @returns a function that gives the snapshot up
  */
 export function sendSnapshotStream(
   env: Env,
   identity: PeerIdentity,
-  target: { to: bigint; address: string; source: SnapshotSource },
+  { to, addresses, source }: { to: bigint; addresses: readonly string[]; source: SnapshotSource },
   cb: (err: Error | null) => void,
-): void {
-  const { to, address, source } = target;
-  let inFlight = 0;
+): (why: Error) => void {
+  /** Lengths of the unacknowledged chunks. */
+  const inFlight = new RingBuffer<number>();
+  let inFlightBytes = 0;
   let reading = false;
   let ended = false;
   let settled = false;
-  let timer: TimerHandle;
   const settle = (err: Error | null): void => {
     if (settled) return;
     settled = true;
-    env.timers.clear(timer);
     source.close();
     channel.close();
     cb(err);
   };
-  const progress = (): void => {
-    env.timers.clear(timer);
-    timer = env.timers.set(STALL_MS, () =>
-      settle(peerError('ERR_PEER_TIMEOUT', `snapshot made no progress for ${STALL_MS / 1000} s`)),
-    );
-  };
   const pull = (): void => {
-    if (settled || reading || ended || inFlight >= WINDOW) return;
+    if (settled || reading || ended || inFlightBytes >= WINDOW_BYTES) return;
     reading = true;
     source.next((err, chunk) => {
       reading = false;
@@ -53,28 +47,26 @@ export function sendSnapshotStream(
         channel.write(FrameType.ChunkEnd, []);
         return;
       }
-      inFlight++;
+      inFlight.push(chunk.length);
+      inFlightBytes += chunk.length;
       channel.write(FrameType.Chunk, [chunk]);
       pull();
     });
   };
-  const options = { identity, to, purpose: 'snapshot' as const, dialTimeoutMs: DIAL_TIMEOUT_MS };
-  const channel = new Channel(env, address, options, {
+  const options = { identity, to, purpose: 'snapshot' as const, silenceMs: SNAPSHOT_STALL_MS };
+  const channel = new Channel(env, addresses, options, {
     onWelcome: pull,
     onFrame: (type, payload) => {
-      progress();
       if (type === FrameType.ChunkTaken) {
-        inFlight--;
+        inFlightBytes -= inFlight.shift() ?? 0;
         pull();
       } else if (type === FrameType.ChunkDone) {
-        const why = packr.unpack(payload) as string | null;
-        settle(why === null ? null : peerError('ERR_PEER_SNAPSHOT', why));
+        const why = unpack(payload);
+        settle(why === null ? null : peerError('ERR_PEER_SNAPSHOT', String(why)));
       }
     },
     onClose: (refused, err) =>
       settle(peerError('ERR_PEER_UNREACHABLE', refused?.message ?? err?.message ?? 'the connection was closed')),
   });
-  timer = env.timers.set(STALL_MS, () =>
-    settle(peerError('ERR_PEER_TIMEOUT', `snapshot made no progress for ${STALL_MS / 1000} s`)),
-  );
+  return settle;
 }

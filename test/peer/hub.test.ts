@@ -197,13 +197,13 @@ describe('two members', () => {
     expect(a.heard.at(-1)).toBe('up 2');
   });
 
-  test('connect over a slow network, because the handshake timeout grows', () => {
+  test('connect over a slow network, at the first attempt', () => {
     net.breakConns('a', 'b');
     Object.assign(net.options, { minDelayUs: 450_000, maxDelayUs: 450_000 }); // 1.8 s until the answer to a hello
     run(10_000);
     expect(a.heard.at(-1)).toBe('up 2');
     expect(b.heard.at(-1)).toBe('up 1');
-    expect(logs.map(({ fields }) => fields?.['error'])).toContain('no answer from b:1 within 1000 ms');
+    expect(a.heard).toEqual(['up 2', 'down 2 evidence', 'up 2']);
     const answers: unknown[] = [];
     a.hub.requestAt(['http://b:1'], 'k', {}, 5000, (err) => answers.push(err?.code ?? null));
     run(5000);

@@ -8,7 +8,7 @@ import {
   ResponseHeader,
 } from '../../wire/index.js';
 import type { PeerHandlers, PeerIdentity } from '../api.js';
-import { isMalformed } from './malformed.js';
+import { isMalformed } from '../malformed.js';
 import type { ListedMember } from './member-json.js';
 import { memberJson } from './member-json.js';
 import { etcdText } from './texts.js';
@@ -68,7 +68,7 @@ const ENDPOINTS: Readonly<Record<string, (asked: Asked) => void>> = {
   'GET /members/hashkv': ({ ask, answer, call, identity }) => {
     const own = hex(identity.clusterId);
     if ((call.clusterId ?? own) !== own) return answer(text(412, etcdText('ERR_CLUSTER_ID_MISMATCH', '')));
-    const { revision = 0 } = JSON.parse(call.body.toString()) as { revision?: number };
+    const revision = (JSON.parse(call.body.toString()) as { revision?: unknown } | null)?.revision ?? 0;
     ask('hash-kv', { revision }, { other: 400 }, (found: { revision: number; compactRevision: number; hash: number }) =>
       json({ header: { revision: found.revision }, hash: found.hash, compact_revision: found.compactRevision }),
     );

@@ -5,9 +5,9 @@ import {
   LeaseKeepAliveResponse,
 } from '../../wire/index.js';
 import type { PeerReply } from '../api.js';
+import { isMalformed } from '../malformed.js';
 import { peerError } from '../pending-requests.js';
 import type { HttpAnswer, HttpClient, HttpRequest } from './http-client.js';
-import { isMalformed } from './malformed.js';
 import { parseMembers } from './member-json.js';
 import { codeIn } from './texts.js';
 

@@ -4,8 +4,9 @@ import type { Conn, Env, TimerHandle } from '../../util/env.js';
 import { hex } from '../../util/hex.js';
 import type { Logger } from '../../util/log.js';
 import { ConfChange, Entry, EntryType } from '../../wire/index.js';
-import { addressOf } from '../address.js';
+import { addressesOf } from '../address.js';
 import type { PeerAddress, PeerIdentity, PeerReply } from '../api.js';
+import type { LinkTimes } from '../link.js';
 import type { LinkEvents, LinkFigures, PeerLink } from '../peer-link.js';
 import { GONE } from '../peer-link.js';
 import { peerError } from '../pending-requests.js';
@@ -34,8 +35,7 @@ export interface EtcdLinkParts {
   readonly identity: PeerIdentity;
   readonly codec: RaftCodec;
   readonly figures: LinkFigures;
-  /** Unsent bytes of a stream beyond which messages are dropped. */
-  readonly pendingBytesMax: number;
+  readonly times: Pick<LinkTimes, 'silenceMs' | 'pendingBytesMax'>;
   readonly onReceived: (received: Received) => void;
 }
 
@@ -59,6 +59,8 @@ export class EtcdLink implements PeerLink {
   #version: string | null = null;
   /** The peer runs, but does not know us yet: it has our URLs now, and takes posts. */
   #isStranger = false;
+  /** Whether frames were found not to get through, and no dial has failed since: the peer may have been replaced then. */
+  #framesRefused = true;
   #prober: TimerHandle | null = null;
   #closed = false;
   #logged: string | null = null;
@@ -70,7 +72,7 @@ export class EtcdLink implements PeerLink {
     this.#parts = parts;
     this.#events = events;
     this.#headers = identityHeaders(parts.identity);
-    this.#client = new HttpClient(parts.env, () => this.#address(), parts.figures.traffic);
+    this.#client = new HttpClient(parts.env, () => this.addresses, parts.figures.traffic);
     for (const type of TYPES) this.#dial(type);
   }
 
@@ -92,19 +94,22 @@ export class EtcdLink implements PeerLink {
     for (const stream of this.#in.values()) stream.close();
   }
 
-  #address(): string | null {
-    const url = this.#urls[this.#nextUrl % Math.max(1, this.#urls.length)];
-    return url === undefined ? null : addressOf(url);
+  get addresses(): readonly string[] {
+    const all = addressesOf(this.#urls, this.#nextUrl);
+    const connected = this.#activeSince < 0 ? undefined : this.#in.get('message')?.address;
+    return connected === undefined ? all : [...new Set([connected, ...all])];
   }
 
   #dial(type: StreamType): void {
     this.#timers.delete(type);
-    const address = this.#address();
+    const { addresses } = this;
     if (this.#closed) return;
-    if (address === null) return this.#retry(type);
+    if (addresses.length === 0) return this.#retry(type);
     const { env, identity, codec, figures, onReceived } = this.#parts;
-    const peer = { id: this.id, identity, type, codec, traffic: figures.traffic };
-    const stream = new StreamIn(env, address, peer, {
+    const { silenceMs } = this.#parts.times;
+    const framesRefused = this.#framesRefused;
+    const peer = { id: this.id, identity, type, codec, traffic: figures.traffic, silenceMs, framesRefused };
+    const stream = new StreamIn(env, addresses, peer, {
       onOpen: (version) => {
         this.#version = version;
         this.#isStranger = false;
@@ -116,10 +121,8 @@ export class EtcdLink implements PeerLink {
     this.#in.set(type, stream);
   }
 
-  #retry(type: StreamType): void {
-    if (this.#closed) return;
-    const dial = (): void => this.#dial(type);
-    this.#timers.set(type, this.#parts.env.timers.set(RETRY_MS, dial));
+  #retry(type: StreamType, dial = (): void => this.#dial(type)): void {
+    if (!this.#closed) this.#timers.set(type, this.#parts.env.timers.set(RETRY_MS, dial));
   }
 
   #up(): void {
@@ -156,6 +159,7 @@ export class EtcdLink implements PeerLink {
     const wasUp = this.#activeSince >= 0;
     this.#activeSince = -1;
     if (wasUp) this.figures.disconnects++;
+    else this.#framesRefused = false;
     if (message !== this.#logged) {
       this.#logged = message;
       this.#parts.log.warn(wasUp ? 'lost the connection to a remote peer' : 'cannot connect to a remote peer', {
@@ -164,11 +168,10 @@ export class EtcdLink implements PeerLink {
         error: message,
       });
     }
-    this.#retry(type);
+    // The member may have been replaced by one that speaks frames.
+    this.#retry(type, isForeign ? () => this.#events.onOtherProtocol(this) : undefined);
     if (status === 410) this.#events.onRemoved(this.id);
     else if (!this.#isStranger) this.#events.onDown(this.id, GONE.has(code) && (wasUp || code === 'ECONNREFUSED'));
-    // The member may have been replaced by one that speaks frames.
-    if (isForeign) this.#events.onOtherProtocol(this);
   }
 
   /** Takes a stream that the peer has dialed; the owner has accepted it. */
@@ -184,7 +187,7 @@ export class EtcdLink implements PeerLink {
 
   send(message: Message): void {
     const stream = (message.kind === MessageKind.App ? this.#out.get('msgapp') : undefined) ?? this.#out.get('message');
-    if (stream !== undefined && stream.pendingBytes <= this.#parts.pendingBytesMax) return stream.send(message);
+    if (stream !== undefined && stream.pendingBytes <= this.#parts.times.pendingBytesMax) return stream.send(message);
     const bytes = stream === undefined ? this.#parts.codec.encode(message) : null;
     if (bytes === null || !this.#post(bytes)) this.figures.sentFailures++;
   }
@@ -209,10 +212,10 @@ export class EtcdLink implements PeerLink {
   }
 
   #propose(entries: readonly Entry[]): boolean {
-    const { codec, identity, pendingBytesMax } = this.#parts;
+    const { codec, identity, times } = this.#parts;
     const stream = this.#out.get('message');
     if (stream === undefined) return this.#post(codec.encodeProposals(this.id, identity.memberId, entries));
-    if (stream.pendingBytes > pendingBytesMax) return false;
+    if (stream.pendingBytes > times.pendingBytesMax) return false;
     stream.propose(this.id, identity.memberId, entries);
     stream.flush();
     return true;

@@ -4,6 +4,8 @@ import { checkVersions } from '../handshake.js';
 
 /** Present in requests of Keel's members, which speak frames with each other. */
 export const KEEL = 'x-keel-version';
+/** Present if such a member has just tried frames, and a proxy that speaks HTTP did not let them through. */
+export const FRAMES_REFUSED = 'x-keel-frames-refused';
 
 /** Headers by which an etcd member decides whether we belong to its cluster. */
 export function identityHeaders(identity: PeerIdentity): Record<string, string> {

@@ -1,6 +1,8 @@
-import type { Conn, Env, TimerHandle } from '../../util/env.js';
+import type { Env, TimerHandle } from '../../util/env.js';
+import { hostOf } from '../address.js';
 import type { PeerError } from '../api.js';
 import type { Traffic } from '../channel.js';
+import { Dial } from '../dial.js';
 import { peerError } from '../pending-requests.js';
 import type { HttpHead } from './http.js';
 import { HttpReader, httpMessage } from './http.js';
@@ -26,16 +28,16 @@ const IDLE_MS = 2000;
 /** Calls one etcd member over as many connections as calls are open, and keeps them for the next ones. */
 export class HttpClient {
   readonly #env: Env;
-  readonly #address: () => string | null;
+  readonly #addresses: () => readonly string[];
   readonly #traffic: Traffic;
   readonly #idle: Connection[] = [];
   readonly #busy = new Set<Connection>();
   #closed = false;
 
-  /** @param address where to connect now; null for nowhere */
-  constructor(env: Env, address: () => string | null, traffic: Traffic = { sentBytes: 0, receivedBytes: 0 }) {
+  /** @param addresses where to connect now */
+  constructor(env: Env, addresses: () => readonly string[], traffic: Traffic = { sentBytes: 0, receivedBytes: 0 }) {
     this.#env = env;
-    this.#address = address;
+    this.#addresses = addresses;
     this.#traffic = traffic;
   }
 
@@ -46,18 +48,18 @@ export class HttpClient {
 
   /** Calls back once, with ERR_PEER_UNREACHABLE or ERR_PEER_TIMEOUT if there is no answer. */
   call(request: HttpRequest, timeoutMs: number, cb: HttpCallback): void {
-    const address = this.#address();
-    if (this.#closed || address === null) {
+    const addresses = this.#addresses();
+    if (this.#closed || addresses.length === 0) {
       this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', 'not connected'), null));
       return;
     }
-    const connection = this.#idle.pop() ?? this.#connect(address);
+    const connection = this.#idle.pop() ?? this.#connect(addresses);
     this.#busy.add(connection);
-    connection.call(address, request, timeoutMs, cb);
+    connection.call(request, timeoutMs, cb);
   }
 
-  #connect(address: string): Connection {
-    return new Connection(this.#env, address, this.#traffic, (connection, isOver) => {
+  #connect(addresses: readonly string[]): Connection {
+    return new Connection(this.#env, addresses, this.#traffic, (connection, isOver) => {
       this.#busy.delete(connection);
       const at = this.#idle.indexOf(connection);
       if (isOver && at >= 0) this.#idle.splice(at, 1);
@@ -75,13 +77,13 @@ export class HttpClient {
 /** A connection with at most one call at a time. */
 class Connection {
   readonly #env: Env;
-  readonly #conn: Conn;
+  readonly #conn: Dial;
   readonly #traffic: Traffic;
   readonly #released: (connection: Connection, isOver: boolean) => void;
   readonly #reader: HttpReader;
   #isOpen = false;
   #isOver = false;
-  #unsent: Buffer[] | null = null;
+  #unsent: HttpRequest | null = null;
   #timer: TimerHandle | null = null;
   #cb: HttpCallback | null = null;
   #head: HttpHead | null = null;
@@ -90,14 +92,14 @@ class Connection {
   /** @param released called after each call, and when the connection is over */
   constructor(
     env: Env,
-    address: string,
+    addresses: readonly string[],
     traffic: Traffic,
     released: (connection: Connection, isOver: boolean) => void,
   ) {
     this.#env = env;
     this.#traffic = traffic;
     this.#released = released;
-    this.#conn = env.net.dial(address);
+    this.#conn = new Dial(env, addresses);
     this.#reader = new HttpReader({
       onHead: (head) => {
         this.#head = head;
@@ -107,7 +109,7 @@ class Connection {
     });
     this.#conn.onOpen = () => {
       this.#isOpen = true;
-      if (this.#unsent !== null) this.#conn.write(this.#unsent);
+      if (this.#unsent !== null) this.#send(this.#unsent);
       this.#unsent = null;
     };
     this.#conn.onData = (chunk) => {
@@ -125,15 +127,18 @@ class Connection {
     };
   }
 
-  call(address: string, { method, path, headers, body }: HttpRequest, timeoutMs: number, cb: HttpCallback): void {
+  call(request: HttpRequest, timeoutMs: number, cb: HttpCallback): void {
     this.#clearTimer();
     this.#cb = cb;
     this.#timer = this.#env.timers.set(timeoutMs, () => this.#fail('ERR_PEER_TIMEOUT', 'no reply in time'));
-    const host = address.replace(/^tls:\/\//, '');
-    const chunks = httpMessage(`${method} ${path} HTTP/1.1`, { Host: host, ...headers }, body);
+    if (this.#isOpen) this.#send(request);
+    else this.#unsent = request;
+  }
+
+  #send({ method, path, headers, body }: HttpRequest): void {
+    const chunks = httpMessage(`${method} ${path} HTTP/1.1`, { Host: hostOf(this.#conn.remote), ...headers }, body);
     for (const chunk of chunks) this.#traffic.sentBytes += chunk.length;
-    if (this.#isOpen) this.#conn.write(chunks);
-    else this.#unsent = chunks;
+    this.#conn.write(chunks);
   }
 
   #answered(): void {

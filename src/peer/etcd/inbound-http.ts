@@ -1,14 +1,16 @@
-import type { Conn, Env, TimerHandle } from '../../util/env.js';
+import type { Conn, Env } from '../../util/env.js';
 import { hex, parseHex } from '../../util/hex.js';
 import type { PeerHandlers, PeerIdentity } from '../api.js';
 import { FOR_MEMBERS } from '../foreign-client.js';
+import { isMalformed } from '../malformed.js';
+import { SNAPSHOT_STALL_MS } from '../snapshot-stream.js';
+import { Watchdog } from '../watchdog.js';
 import type { EndpointAnswer } from './answer-etcd.js';
 import { answerEtcd, text } from './answer-etcd.js';
 import type { Caller } from './headers.js';
-import { callerOf, KEEL, refusalOf } from './headers.js';
+import { callerOf, FRAMES_REFUSED, KEEL, refusalOf } from './headers.js';
 import type { HttpHead } from './http.js';
 import { HttpReader, httpMessage } from './http.js';
-import { isMalformed } from './malformed.js';
 import type { RaftCodec, Received } from './raft-codec.js';
 import { SnapshotBody } from './snapshot-body.js';
 import type { StreamType } from './streams.js';
@@ -29,7 +31,7 @@ export interface HttpOwner {
   onHttpClosed(client: InboundHttp): void;
 }
 
-/** Time for a request, and between two, ms. */
+/** Time between two requests, and until the head of one is complete, ms. */
 const IDLE_MS = 300_000;
 const BODY_BYTES_MAX = 512 << 20;
 /** Bytes of a request that anybody may send. */
@@ -56,7 +58,7 @@ export class InboundHttp {
   readonly #env: Env;
   readonly #owner: HttpOwner;
   readonly #reader: HttpReader;
-  #timer: TimerHandle | null = null;
+  readonly #silence: Watchdog;
   #head: HttpHead | null = null;
   #body: Buffer[] = [];
   #snapshot: SnapshotBody | null = null;
@@ -80,7 +82,8 @@ export class InboundHttp {
     });
     conn.onData = (chunk) => this.data(chunk);
     conn.onClose = () => this.#over();
-    this.#wait();
+    this.#silence = new Watchdog(env.timers, () => this.close());
+    this.#silence.start(IDLE_MS);
   }
 
   /** Member that sent the last request; 0n for a stranger. */
@@ -98,19 +101,15 @@ export class InboundHttp {
     }
   }
 
-  #wait(): void {
-    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
-    this.#timer = this.#env.timers.set(IDLE_MS, () => this.close());
-  }
-
   #begin(head: HttpHead): void {
     // Answers would get out of order. Nobody sends requests ahead here.
     if (this.#isAsked) return this.close();
-    this.#wait();
+    this.#silence.start(SNAPSHOT_STALL_MS);
     this.#head = head;
     this.#body = [];
     const path = head.line[1];
-    const isMember = path.startsWith('/raft') && refusalOf(head.headers, this.#owner.identity) === null;
+    const isMember =
+      !isOfPage(head) && path.startsWith('/raft') && refusalOf(head.headers, this.#owner.identity) === null;
     this.#room = isMember ? BODY_BYTES_MAX : STRANGER_BODY_BYTES_MAX;
     if (isMember && path === '/raft/snapshot') {
       const { codec, handlers } = this.#owner;
@@ -121,8 +120,8 @@ export class InboundHttp {
   }
 
   #add(chunk: Buffer): void {
+    this.#silence.progress();
     if (this.#snapshot !== null) {
-      this.#wait();
       this.#owner.onReceived(this.#from, chunk.length);
       return this.#snapshot.push(chunk);
     }
@@ -138,6 +137,9 @@ export class InboundHttp {
     const caller = callerOf(head.headers);
     this.#from = caller.from;
     this.#isAsked = true;
+    // The client waits for us now, and a large database takes minutes to store.
+    this.#silence.stop();
+    if (isOfPage(head)) return this.#refuse(403, FOR_MEMBERS, `a web page came: ${FOR_MEMBERS}`);
     const stream = /^\/raft\/stream\/(message|msgapp)\/([0-9a-f]+)$/.exec(path);
     if (stream !== null && method === 'GET') {
       return this.#stream(stream[1] as StreamType, parseHex(stream[2] as string) ?? 0n, caller, head.headers);
@@ -166,7 +168,7 @@ export class InboundHttp {
 
   #stream(type: StreamType, from: bigint, caller: Caller, headers: ReadonlyMap<string, string>): void {
     const { identity } = this.#owner;
-    if (headers.has(KEEL)) {
+    if (headers.has(KEEL) && !headers.has(FRAMES_REFUSED)) {
       // Without our cluster's id, the dialer knows that this is no etcd any more, and returns to frames.
       return this.#answer(text(400, 'this member speaks frames'), {});
     }
@@ -184,10 +186,13 @@ export class InboundHttp {
       return this.#refuse(404, 'error sender not found', `no member ${hex(from)}`);
     }
     this.#isStream = true;
-    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
-    this.#timer = null;
-    // Without a length the body lasts as long as the connection.
-    const head = { ...this.#ownHeaders(), 'X-Server-Version': identity.version, Connection: 'close' };
+    // Without a length the body lasts as long as the connection. nginx would hold it back until its buffer is full.
+    const head = {
+      ...this.#ownHeaders(),
+      'X-Server-Version': identity.version,
+      Connection: 'close',
+      'X-Accel-Buffering': 'no',
+    };
     this.#conn.write(httpMessage('HTTP/1.1 200 OK', head, null));
     this.#owner.onStream(from, type, this.#conn);
     this.#owner.onHttpClosed(this);
@@ -225,6 +230,7 @@ export class InboundHttp {
   #answer({ status, type, body }: EndpointAnswer, headers = this.#ownHeaders()): void {
     if (this.#isOver) return;
     this.#isAsked = false;
+    this.#silence.start(IDLE_MS);
     const line = `HTTP/1.1 ${status} ${REASONS[status] ?? 'Internal Server Error'}`;
     const all = type === '' ? headers : { ...headers, 'Content-Type': type };
     this.#conn.write(httpMessage(line, all, status === 204 ? null : body));
@@ -233,7 +239,7 @@ export class InboundHttp {
   #over(): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
+    this.#silence.stop();
     this.#snapshot?.abort();
     this.#owner.onHttpClosed(this);
   }
@@ -243,4 +249,9 @@ export class InboundHttp {
     this.#conn.destroy();
     this.#over();
   }
+}
+
+/** Whether a browser sent the request for a page. It names the page's site with every POST; members never do. */
+function isOfPage({ headers }: HttpHead): boolean {
+  return headers.has('origin');
 }

@@ -1,13 +1,19 @@
-import type { Env, TimerHandle } from '../../util/env.js';
+import type { Env } from '../../util/env.js';
+import { hostOf } from '../address.js';
 import type { PeerIdentity, SnapshotSource } from '../api.js';
 import type { Traffic } from '../channel.js';
+import { Dial } from '../dial.js';
+import { isMalformed } from '../malformed.js';
 import { peerError } from '../pending-requests.js';
+import { Watchdog } from '../watchdog.js';
 import { identityHeaders } from './headers.js';
 import { HttpReader, httpMessage } from './http.js';
-import { isMalformed } from './malformed.js';
 
-/** A snapshot without progress for so long fails. etcd installs it before it answers. */
-const STALL_MS = 60_000;
+/**
+ * A snapshot without progress for so long fails. Progress shows only as room in the socket, whose last megabytes take minutes on a
+ * thin line, and the receiver stores the database before it answers. A receiver that is gone is noticed by its link.
+ */
+const STALL_MS = 600_000;
 
 /** MsgSnap with the database that follows it in the same request. */
 export interface DatabasePost {
@@ -17,39 +23,35 @@ export interface DatabasePost {
   readonly source: SnapshotSource;
 }
 
-/** Posts a snapshot to an etcd member, on a connection of its own. */
+/** Posts a snapshot to an etcd member, on a connection of its own. @returns a function that gives it up */
 export function postSnapshot(
   env: Env,
   identity: PeerIdentity,
-  address: string,
+  addresses: readonly string[],
   { message, bytes, source }: DatabasePost,
   traffic: Traffic,
   cb: (err: Error | null) => void,
-): void {
-  const conn = env.net.dial(address);
-  let timer: TimerHandle | null = null;
+): (why: Error) => void {
+  const conn = new Dial(env, addresses);
   let isOver = false;
   let status = '';
   let answer = '';
   const settle = (err: Error | null): void => {
     if (isOver) return;
     isOver = true;
-    if (timer !== null) env.timers.clear(timer);
+    stall.stop();
     source.close();
     conn.destroy();
     cb(err);
   };
-  const progress = (): void => {
-    if (timer !== null) env.timers.clear(timer);
-    timer = env.timers.set(STALL_MS, () =>
-      settle(peerError('ERR_PEER_TIMEOUT', `snapshot made no progress for ${STALL_MS / 1000} s`)),
-    );
-  };
+  const stall = new Watchdog(env.timers, () =>
+    settle(peerError('ERR_PEER_TIMEOUT', `snapshot made no progress for ${STALL_MS / 1000} s`)),
+  );
   const pull = (): void =>
     source.next((err, chunk) => {
       if (isOver) return;
       if (err !== null) return settle(err);
-      progress();
+      stall.progress();
       if (chunk === null) return;
       traffic.sentBytes += chunk.length;
       if (conn.write([chunk])) pull();
@@ -68,7 +70,7 @@ export function postSnapshot(
     let length = bytes;
     for (const chunk of message) length += chunk.length;
     const headers = {
-      Host: address.replace(/^tls:\/\//, ''),
+      Host: hostOf(conn.remote),
       ...identityHeaders(identity),
       'Content-Type': 'application/octet-stream',
       'Content-Length': `${length}`,
@@ -86,5 +88,6 @@ export function postSnapshot(
     }
   };
   conn.onClose = (err) => settle(peerError('ERR_PEER_UNREACHABLE', err?.message ?? 'the connection was closed'));
-  progress();
+  stall.start(STALL_MS);
+  return settle;
 }

@@ -1,13 +1,16 @@
-import type { Conn, Env, TimerHandle } from '../../util/env.js';
+import type { Env } from '../../util/env.js';
 import { hex } from '../../util/hex.js';
 import { KEEL_VERSION } from '../../util/versions.js';
+import { hostOf } from '../address.js';
 import type { PeerIdentity } from '../api.js';
 import type { Traffic } from '../channel.js';
+import { Dial } from '../dial.js';
+import { isMalformed } from '../malformed.js';
+import { Watchdog } from '../watchdog.js';
 import { Decoding } from './byte-queue.js';
-import { identityHeaders, KEEL } from './headers.js';
+import { FRAMES_REFUSED, identityHeaders, KEEL } from './headers.js';
 import type { HttpHead } from './http.js';
 import { HttpReader, httpMessage } from './http.js';
-import { isMalformed } from './malformed.js';
 import type { RaftCodec, Received } from './raft-codec.js';
 import type { StreamType } from './streams.js';
 import { streamDecoder } from './streams.js';
@@ -30,15 +33,11 @@ export interface StreamEnd {
   readonly isForeign: boolean;
 }
 
-/** Time without a byte after which a stream is taken for dead, ms. etcd sends something every 5/3 s. */
-const SILENCE_MS = 5000;
-
 /** A stream of messages from an etcd member. It is the body of the answer to a GET, so the reader dials. */
 export class StreamIn {
-  readonly #conn: Conn;
-  readonly #timers: Env['timers'];
+  readonly #conn: Dial;
+  readonly #silence: Watchdog;
   readonly #events: StreamInEvents;
-  #timer: TimerHandle | null = null;
   #isOver = false;
   #status = 0;
   #isForeign = false;
@@ -46,18 +45,20 @@ export class StreamIn {
 
   constructor(
     env: Env,
-    address: string,
+    addresses: readonly string[],
     peer: {
       readonly id: bigint;
       readonly identity: PeerIdentity;
       readonly type: StreamType;
       readonly codec: RaftCodec;
       readonly traffic: Traffic;
+      /** Time without a byte after which the stream is taken for dead, ms. etcd sends something every 5/3 s. */
+      readonly silenceMs: number;
+      readonly framesRefused: boolean;
     },
     events: StreamInEvents,
   ) {
-    const { id, identity, type, codec, traffic } = peer;
-    this.#timers = env.timers;
+    const { id, identity, type, codec, traffic, silenceMs } = peer;
     this.#events = events;
     const ends = { from: id, to: identity.memberId };
     const decoding = new Decoding(
@@ -73,21 +74,24 @@ export class StreamIn {
       },
       onEnd: () => this.close(this.#refusal.trim() || 'the peer has ended the stream'),
     });
-    const conn = env.net.dial(address);
+    const conn = new Dial(env, addresses);
     this.#conn = conn;
+    this.#silence = new Watchdog(env.timers, () => this.close(`nothing from ${conn.remote} for ${silenceMs} ms`));
     conn.onOpen = () => {
+      this.#silence.start(silenceMs);
       const headers = {
-        Host: address.replace(/^tls:\/\//, ''),
+        Host: hostOf(conn.remote),
         ...identityHeaders(identity),
         'X-Raft-To': hex(id),
         [KEEL]: KEEL_VERSION,
+        ...(peer.framesRefused && { [FRAMES_REFUSED]: 'true' }),
       };
       conn.write(httpMessage(`GET /raft/stream/${type}/${hex(identity.memberId)} HTTP/1.1`, headers, null));
     };
     conn.onData = (chunk) => {
       if (this.#isOver) return;
       traffic.receivedBytes += chunk.length;
-      this.#expect(address);
+      this.#silence.progress();
       try {
         reader.push(chunk);
       } catch (err) {
@@ -96,25 +100,24 @@ export class StreamIn {
       }
     };
     conn.onClose = (err) => this.#over(err?.message ?? 'closed', err?.code ?? '');
-    this.#expect(address);
   }
 
-  #expect(address: string): void {
-    if (this.#timer !== null) this.#timers.clear(this.#timer);
-    this.#timer = this.#timers.set(SILENCE_MS, () => this.close(`nothing from ${address} for ${SILENCE_MS} ms`));
+  /** The address that answered. */
+  get address(): string {
+    return this.#conn.remote;
   }
 
   #head({ line, headers }: HttpHead): void {
     this.#status = Number(line[1]);
     this.#isForeign = !headers.has('x-etcd-cluster-id');
-    if (this.#isForeign) this.close('not an etcd member');
+    if (this.#isForeign) this.close(`status ${this.#status}, and not from an etcd member`);
     else if (this.#status === 200) this.#events.onOpen(headers.get('x-server-version') ?? '');
   }
 
   #over(message: string, code: string): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    if (this.#timer !== null) this.#timers.clear(this.#timer);
+    this.#silence.stop();
     this.#events.onClose({ message, code, status: this.#status, isForeign: this.#isForeign });
   }
 

@@ -5,6 +5,7 @@ import { WalError } from '../../storage/wal/index.js';
 import type { Env } from '../../util/env.js';
 import { logFolder, noteDamage } from '../damage/damage.js';
 import type { SnapshotTransfer } from '../snapshots/snapshot-transfer.js';
+import { flawOfRequest } from './peer-request-shapes.js';
 import type { Proposals } from './proposals.js';
 
 export interface PeerInboxParts {
@@ -64,6 +65,8 @@ export class PeerInbox implements PeerHandlers {
 
   onRequest(from: bigint, kind: string, body: unknown, reply: PeerAnswer): void {
     const { upkeep, questions } = this.#parts;
+    const flaw = kind === 'conf-change' && from === 0n ? 'only members change members' : flawOfRequest(kind, body);
+    if (flaw !== null) return reply({ code: 'ERR_BAD_REQUEST', message: flaw }, null);
     if (!upkeep.answer(from, kind, body, reply)) questions.answer(kind, body, reply);
   }
 

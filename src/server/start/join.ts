@@ -22,7 +22,10 @@ export interface MembersAnswer {
   }[];
 }
 
-const TIMEOUT_MS = 5000;
+/** Time for one peer's answer, with the look-up of its name, ms. etcd waits 10 s. */
+export function joinTimeoutMs(config: MemberConfig): number {
+  return Math.max(10_000, 5 * config.electionMs);
+}
 
 /** Returns the reason why this version cannot join a cluster of that version, in etcd's words, or null. */
 function incompatible(clusterVersion: string | null): string | null {
@@ -56,7 +59,7 @@ export function joinExisting(
       return cb(unknown ?? new ConfigError(fetch), null);
     }
     env.log.info('asking a member of the cluster for the id of this one', { address: url });
-    ask(env, ANONYMOUS, [url], { kind: 'members', body: {}, timeoutMs: TIMEOUT_MS }, (err, body) => {
+    ask(env, ANONYMOUS, [url], { kind: 'members', body: {}, timeoutMs: joinTimeoutMs(config) }, (err, body) => {
       if (err !== null) {
         env.log.warn('failed to get cluster response', { address: url, error: err.message });
         unreachable = err.message;
@@ -88,7 +91,7 @@ export function joinExisting(
   env.timers.defer(() => tryNext(0));
 }
 
-/** Timeout of the question, ms. Short, since the members of a new cluster start together and may not answer yet. */
+/** Least timeout of the question, ms. Short, since the members of a new cluster start together and may not answer yet. */
 const REBORN_TIMEOUT_MS = 500;
 
 /**
@@ -98,6 +101,7 @@ const REBORN_TIMEOUT_MS = 500;
 export function refuseReborn(env: Env, config: MemberConfig, memberId: bigint, cb: (err: Error | null) => void): void {
   const urls = urlsOfOthers(config);
   let left = urls.length;
+  const timeoutMs = Math.max(REBORN_TIMEOUT_MS, config.electionMs / 2);
   let settled = false;
   const settle = (err: Error | null): void => {
     if (settled) return;
@@ -106,7 +110,7 @@ export function refuseReborn(env: Env, config: MemberConfig, memberId: bigint, c
   };
   if (left === 0) return settle(null);
   for (const url of urls) {
-    ask(env, ANONYMOUS, [url], { kind: 'members', body: {}, timeoutMs: REBORN_TIMEOUT_MS }, (err, body) => {
+    ask(env, ANONYMOUS, [url], { kind: 'members', body: {}, timeoutMs }, (err, body) => {
       left--;
       const members = err === null ? (body as MembersAnswer).members : [];
       const known = members.find((member) => member.id === hex(memberId));

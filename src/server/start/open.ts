@@ -3,7 +3,7 @@ import { AuthStore, makeTokens } from '../../auth/index.js';
 import { Lessor, readLeases } from '../../lease/index.js';
 import type { MvccStore } from '../../mvcc/index.js';
 import { openMvcc } from '../../mvcc/index.js';
-import { linkTimes, NetPeerHub } from '../../peer/index.js';
+import { linkTimesFor, NetPeerHub } from '../../peer/index.js';
 import { Raft } from '../../raft/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import { BackendError, openBackend, readKeelFile } from '../../storage/backend/index.js';
@@ -307,7 +307,10 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
             minClusterVersion: MIN_CLUSTER_VERSION,
             peerUrls: config.advertisePeerUrls,
           };
-          const hub = new NetPeerHub(env, identity, { ...linkTimes, pendingBytesMax: tuning.peerPendingBytesMax });
+          const hub = new NetPeerHub(env, identity, {
+            ...linkTimesFor(config.electionMs),
+            pendingBytesMax: tuning.peerPendingBytesMax,
+          });
           const hardState = log.hardState ?? { term: 0, vote: 0n, commit: 0 };
           const raft = makeRaft(env, config, opened, hardState, backend);
           const member = makeMember({

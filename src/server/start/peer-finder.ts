@@ -5,6 +5,7 @@ import { hex, parseHex } from '../../util/hex.js';
 import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../util/versions.js';
 import type { MemberConfig } from '../config.js';
 import type { MembersAnswer } from './join.js';
+import { joinTimeoutMs } from './join.js';
 
 /**
  * Finds the peers of a member that does not know the current ones, because it joins, was repaired or lags far behind. Without
@@ -21,6 +22,7 @@ export class PeerFinder {
   #timer: TimerHandle | null = null;
   #next = 0;
   #stopped = false;
+  #timeoutMs: number;
 
   constructor(
     env: Env,
@@ -31,6 +33,7 @@ export class PeerFinder {
   ) {
     this.#env = env;
     this.#config = config;
+    this.#timeoutMs = config.electionMs;
     this.#own = own;
     this.#publisher = publisher;
     this.#peers = peers;
@@ -57,9 +60,12 @@ export class PeerFinder {
     if (this.#stopped || this.#publisher.isDone) return;
     const url = this.#urls[this.#next++ % this.#urls.length] as string;
     const nobody = { ...this.#own, version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
-    const question = { kind: 'members', body: {}, timeoutMs: this.#config.electionMs };
+    const question = { kind: 'members', body: {}, timeoutMs: this.#timeoutMs };
     ask(this.#env, nobody, [url], question, (err, body) => {
       if (this.#stopped || this.#publisher.isDone) return;
+      // A question takes several round trips and the look-up of a name.
+      if (err?.code === 'ERR_PEER_TIMEOUT')
+        this.#timeoutMs = Math.min(2 * this.#timeoutMs, joinTimeoutMs(this.#config));
       const peers = err === null ? this.#peersOf(body as MembersAnswer) : [];
       if (peers.length > 0) this.#peers.found(peers);
       this.#askLater();

@@ -1,0 +1,38 @@
+type Check = (value: unknown) => boolean;
+
+const isInteger: Check = Number.isSafeInteger;
+/** Ids travel as decimal strings, since msgpack has no u64. Those of leases have a sign. */
+const isLeaseId: Check = (value) => isDecimal(value) && BigInt.asIntN(64, BigInt(value)) === BigInt(value);
+const isId: Check = (value) => isDecimal(value) && BigInt.asUintN(64, BigInt(value)) === BigInt(value);
+
+function isDecimal(value: unknown): value is string {
+  return typeof value === 'string' && /^-?\d{1,20}$/.test(value);
+}
+
+/** Fields that the handler of each kind of request relies on. */
+const SHAPES = new Map<string, Readonly<Record<string, Check>>>([
+  ['lease-renew', { id: isLeaseId }],
+  ['lease-ttl', { id: isLeaseId }],
+  ['member-promote', { id: isId }],
+  ['hash-kv', { revision: isInteger }],
+  ['diverged', { index: isInteger, sound: (ids) => Array.isArray(ids) && ids.every(isId) }],
+  [
+    'conf-change',
+    {
+      id: isId,
+      nodeId: isId,
+      type: (type) => type === 0 || type === 1 || type === 2 || type === 3,
+      context: (bytes) => bytes instanceof Uint8Array,
+      rule: (rule) => rule === undefined || typeof rule === 'string',
+    },
+  ],
+]);
+
+/** Checks a request at the peer port, which anybody who reaches the port can send. @returns what is wrong with it, or null */
+export function flawOfRequest(kind: string, body: unknown): string | null {
+  if (typeof body !== 'object' || body === null) return `request ${kind}: the body is not an object`;
+  for (const [field, isValid] of Object.entries(SHAPES.get(kind) ?? {})) {
+    if (!isValid((body as Record<string, unknown>)[field])) return `request ${kind}: invalid ${field}`;
+  }
+  return null;
+}
