@@ -53,7 +53,7 @@ export function makeMember(opened: MemberParts): Member {
   // Requests
   const ids = new RequestIds(opened.memberId, env.clock.wall());
   const proposals = new Proposals(tuning);
-  const indexer = new ReadIndexer((ctx) => raft.readIndex(ctx));
+  const indexer = new ReadIndexer((ctx) => raft.readIndex(ctx), env.rng.below(0x7fff_ffff));
   const transfer = new SnapshotTransfer(base);
   const deadlines = new Deadlines(env.clock, timeoutMs);
   const gate = new AuthGate(opened, deadlines);

@@ -26,12 +26,15 @@ interface Round {
 
 /**
  * Batches linearizable reads into rounds of ReadIndex (Raft thesis 6.4). One round is in flight at a time, and reads added
- * meanwhile share the next. Each retry has a new number, so that a late answer to an earlier attempt cannot confirm it.
+ * meanwhile share the next. Each attempt has a new number. An answer to any attempt of the round confirms it, since all
+ * began after its reads; on a long line every answer comes after the next attempt. An answer to an earlier round does not.
  */
 export class ReadIndexer {
   #waiting: Waiting[] = [];
   #inFlight: Waiting[] = [];
-  #ctx = 0;
+  #ctx: number;
+  /** Number of the round's first attempt. */
+  #firstCtx = 0;
   #attemptedAt = 0;
   #startedAt = 0;
   /** Retried attempts. */
@@ -43,8 +46,12 @@ export class ReadIndexer {
   readonly #confirmed = new RingBuffer<Round>();
   readonly #ask: (ctx: number) => void;
 
-  /** @param ask starts an attempt: raft.readIndex(ctx) */
-  constructor(ask: (ctx: number) => void) {
+  /**
+   * @param ask starts an attempt: raft.readIndex(ctx)
+   * @param lastCtx random, so that an answer meant for this member's previous process confirms nothing
+   */
+  constructor(ask: (ctx: number) => void, lastCtx = 0) {
+    this.#ctx = lastCtx;
     this.#ask = ask;
   }
 
@@ -63,6 +70,7 @@ export class ReadIndexer {
     this.#waiting = [];
     if (this.#inFlight.length === 0) return;
     this.#startedAt = now;
+    this.#firstCtx = this.#ctx + 1;
     this.#attempt(now);
   }
 
@@ -74,7 +82,7 @@ export class ReadIndexer {
 
   /** Called when raft has confirmed attempt `ctx`. Its reads run once `index` is applied. */
   confirmed(ctx: number, index: number): void {
-    if (ctx !== this.#ctx || this.#inFlight.length === 0) return;
+    if (ctx < this.#firstCtx || ctx > this.#ctx || this.#inFlight.length === 0) return;
     this.#confirmed.push({ index, startedAt: this.#startedAt, readers: this.#inFlight });
     this.#inFlight = [];
   }

@@ -5,7 +5,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     name: 'server-late-read-index',
     alias: '5',
     breaks: 'a late answer to a read index confirms reads that came after it',
-    edits: [{ file: 'server/requests/read-index.js', from: 'ctx !== this.#ctx || ', to: '' }],
+    edits: [{ file: 'server/requests/read-index.js', from: 'ctx < this.#firstCtx || ', to: '' }],
   },
   {
     name: 'server-divergence-ignored',

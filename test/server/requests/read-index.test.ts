@@ -75,7 +75,7 @@ describe('rounds of ReadIndex', () => {
     expect(log).toEqual(['a', 'b']);
   });
 
-  test('retry under a new number, and ignore a late answer to the old one', () => {
+  test('take the answer to any attempt of the round, and none to an earlier round', () => {
     const { asked, log, indexer, add } = setup();
     add('a', 0);
     indexer.startRound(0);
@@ -83,10 +83,22 @@ describe('rounds of ReadIndex', () => {
     expect(asked).toEqual([1, 2]);
     indexer.confirmed(1, 5);
     indexer.applied(5);
-    expect(log).toEqual([]);
-    indexer.confirmed(2, 6);
-    indexer.applied(6);
     expect(log).toEqual(['a ready 0']);
+    add('b', 700);
+    indexer.startRound(700);
+    indexer.confirmed(2, 5);
+    indexer.applied(5);
+    expect(log).toEqual(['a ready 0']);
+  });
+
+  test('ignore an answer that was meant for the previous process', () => {
+    const log: string[] = [];
+    const indexer = new ReadIndexer(() => {}, 1000);
+    indexer.add({ ready: () => log.push('ready'), fail: () => {} }, 0);
+    indexer.startRound(0);
+    for (const ctx of [1, 2000]) indexer.confirmed(ctx, 5);
+    indexer.applied(5);
+    expect(log).toEqual([]);
   });
 
   test('are retried under a new number when the leader changes', () => {
