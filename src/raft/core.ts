@@ -6,7 +6,7 @@ import { Message, MessageKind } from './message.js';
 import { Reads } from './reads.js';
 import { ProgressState } from './status.js';
 import { Tracker } from './tracker.js';
-import type { NodeId, ReadState } from './types.js';
+import type { NodeId, OlderLog, ReadState } from './types.js';
 import { NONE, ROLE_NAMES, Role } from './types.js';
 
 const EMPTY = Buffer.alloc(0);
@@ -22,6 +22,7 @@ export class Core {
   readonly log: RaftLog;
   readonly tracker: Tracker;
   readonly reads = new Reads();
+  olderLog: OlderLog | null = null;
 
   // Durable, with log.committed: the hard state.
   term: number;

@@ -11,6 +11,7 @@ export {
   type HardState,
   NONE,
   type NodeId,
+  type OlderLog,
   type ProposeResult,
   type ReadIndexResult,
   type ReadState,

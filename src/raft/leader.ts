@@ -4,7 +4,7 @@ import { name } from './core.js';
 import type { Message } from './message.js';
 import type { Progress } from './progress.js';
 import { confirmReads, leadPostponedReads } from './read-index.js';
-import { bcastHeartbeat, maybeSendAppend, sendTimeoutNow } from './replication.js';
+import { bcastHeartbeat, nudge, sendTimeoutNow } from './replication.js';
 import { ProgressState } from './status.js';
 import { NONE, Role } from './types.js';
 
@@ -77,8 +77,7 @@ export function handleHeartbeatResp(r: Core, m: Message): void {
   } else if (m.rejectHint === 0) p.session = 0; // restarted again without losses
   if (p.nudge) {
     p.nudge = false;
-    p.paused = false;
-    if (p.state === ProgressState.Probe || p.match < r.log.lastIndex) maybeSendAppend(r, p, true);
+    nudge(r, p);
   }
   if (m.context > p.readRound) {
     assert(m.context <= r.reads.round, () => `raft: ${name(m.from)} confirms round ${m.context} of ${r.reads.round}`);

@@ -16,7 +16,7 @@ import { flushAppends, owesNotice, sendTimeoutNow } from './replication.js';
 import type { RaftStatus } from './status.js';
 import { ProgressState } from './status.js';
 import { step } from './step.js';
-import type { ConfState, NodeId, ProposeResult, ReadIndexResult, TransferResult } from './types.js';
+import type { ConfState, NodeId, OlderLog, ProposeResult, ReadIndexResult, TransferResult } from './types.js';
 import { NONE, Role } from './types.js';
 
 /**
@@ -69,6 +69,10 @@ export class Raft {
   }
   get lastIndex(): number {
     return this.#core.log.lastIndex;
+  }
+  /** Index of the last entry on our own disk. */
+  get stableIndex(): number {
+    return this.#core.log.stable;
   }
   /** Index of the oldest entry in memory. */
   get firstIndex(): number {
@@ -164,8 +168,8 @@ export class Raft {
 
   /**
    * Requests a linearizable read. When the leader has confirmed its leadership, `ctx` appears in Ready.readStates with the
-   * index to apply first. It never does if the leader changes or a message is lost: retry with a new `ctx`, since a late
-   * answer to the old one would prove less.
+   * index to apply first. It may never do so if the leader changes or a message is lost: ask again. An answer holds only for
+   * reads that began before its `ctx` was passed here.
    * @param ctx > 0
    */
   readIndex(ctx: number): ReadIndexResult {
@@ -249,6 +253,16 @@ export class Raft {
     p.becomeProbe();
     // Wait for the answer that follows the installation, or for the next heartbeat response.
     p.paused = true;
+  }
+
+  /** Sets where a leader looks for compacted entries before it sends a snapshot. */
+  useOlderLog(log: OlderLog): void {
+    this.#core.olderLog = log;
+  }
+
+  /** Leader: looks again for entries to send, since more of the older log may be at hand. */
+  replicate(): void {
+    this.#core.mustReplicate = true;
   }
 
   // --- notices: empty appends that only carry the commit index ---

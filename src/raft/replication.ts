@@ -1,11 +1,15 @@
 import { assert } from '../util/assert.js';
 import type { Core } from './core.js';
 import { name } from './core.js';
+import type { Entry } from './entry.js';
 import { entryBytes } from './log.js';
 import { MessageKind, NO_ENTRIES } from './message.js';
 import type { Progress } from './progress.js';
 import { ProgressState } from './status.js';
 import { NONE } from './types.js';
+
+/** Bytes of entries up to which a probe is repeated with them. */
+const SMALL_PROBE_BYTES = 1024;
 
 /** Sends each member the entries that it lacks. Called once a turn, when the Ready is taken. */
 export function flushAppends(r: Core): void {
@@ -47,6 +51,24 @@ export function maybeSendAppend(r: Core, p: Progress, evenIfEmpty: boolean): boo
   return sendAppend(r, p, true);
 }
 
+/** Asks a member where its log is, in case an append or its answer was lost. */
+export function nudge(r: Core, p: Progress): void {
+  if (p.state === ProgressState.Probe && p.paused && !lacksLittle(r, p)) {
+    // On a thin line the first probe may still be on its way, and a copy for each heartbeat would fill the line.
+    sendAppend(r, p, false);
+    return;
+  }
+  p.paused = false;
+  if (p.state === ProgressState.Probe || p.match < r.log.lastIndex) maybeSendAppend(r, p, true);
+}
+
+function lacksLittle(r: Core, p: Progress): boolean {
+  if (p.next < r.log.firstIndex) return false;
+  let bytes = 0;
+  for (let i = p.next; i <= r.log.lastIndex && bytes <= SMALL_PROBE_BYTES; i++) bytes += entryBytes(r.log.at(i));
+  return bytes <= SMALL_PROBE_BYTES;
+}
+
 /** Whether a commit is worth an append of its own, instead of waiting for the next entries. */
 function isTold(r: Core, p: Progress): boolean {
   return !r.holdsNotices || r.noticesDue || p.waiting > 0;
@@ -54,13 +76,16 @@ function isTold(r: Core, p: Progress): boolean {
 
 function sendAppend(r: Core, p: Progress, withEntries: boolean): boolean {
   const prev = p.next - 1;
-  const prevTerm = r.log.term(prev);
+  const isOlder = p.next < r.log.firstIndex;
+  const prevTerm = isOlder ? (r.olderLog?.termAt(p.id, prev) ?? -1) : r.log.term(prev);
   if (prevTerm < 0) return maybeSendSnapshot(r, p);
+  const entries = withEntries ? entriesFor(r, p) : NO_ENTRIES;
+  if (isOlder && withEntries && entries.length === 0) return false;
   const m = r.message(MessageKind.App, p.id);
   m.index = prev;
   m.logTerm = prevTerm;
   m.commit = r.log.committed;
-  m.entries = withEntries && p.next <= r.log.lastIndex ? r.log.slice(p.next, r.config.maxAppendBytes) : NO_ENTRIES;
+  m.entries = entries;
   assert(prev === 0 || prevTerm > 0, () => `raft: an append behind ${prev} without its term`);
   let bytes = 0;
   for (let i = 0; i < m.entries.length; i++) bytes += entryBytes(m.entries[i] as (typeof m.entries)[number]);
@@ -71,6 +96,13 @@ function sendAppend(r: Core, p: Progress, withEntries: boolean): boolean {
   p.check();
   r.send(m);
   return true;
+}
+
+function entriesFor(r: Core, p: Progress): readonly Entry[] {
+  const { log, config } = r;
+  if (p.next > log.lastIndex) return NO_ENTRIES;
+  if (p.next >= log.firstIndex) return log.slice(p.next, config.maxAppendBytes);
+  return r.olderLog?.read(p.id, p.next, log.firstIndex - 1, config.maxAppendBytes) ?? NO_ENTRIES;
 }
 
 function maybeSendSnapshot(r: Core, p: Progress): boolean {

@@ -1,3 +1,5 @@
+import type { Entry } from './entry.js';
+
 /** Identity of a member. 0n is no member at all ("no leader", "no vote"). */
 export type NodeId = bigint;
 export const NONE: NodeId = 0n;
@@ -66,4 +68,12 @@ export interface SnapshotMeta {
   readonly term: number;
   /** Configuration as of `index`. */
   readonly confState: ConfState;
+}
+
+/** Entries that were compacted, but that a leader still has elsewhere for a member that got a snapshot. */
+export interface OlderLog {
+  /** @returns -1 unless the entries after `index` are kept for `id` */
+  termAt(id: NodeId, index: number): number;
+  /** @returns the first of the entries `from` to `last`; none if they are not at hand: `Raft.replicate` is called later */
+  read(id: NodeId, from: number, last: number, maxBytes: number): readonly Entry[];
 }

@@ -31,6 +31,7 @@ import { Proposals } from './requests/proposals.js';
 import { Proposer } from './requests/proposer.js';
 import { ReadIndexer } from './requests/read-index.js';
 import { Reads } from './requests/reads.js';
+import { KeptLog } from './snapshots/kept-log.js';
 import { SnapshotInstaller } from './snapshots/snapshot-install.js';
 import { SnapshotTransfer } from './snapshots/snapshot-transfer.js';
 import { EarlyCampaign } from './start/early-campaign.js';
@@ -54,7 +55,9 @@ export function makeMember(opened: MemberParts): Member {
   const ids = new RequestIds(opened.memberId, env.clock.wall());
   const proposals = new Proposals(tuning);
   const indexer = new ReadIndexer((ctx) => raft.readIndex(ctx), env.rng.below(0x7fff_ffff));
-  const transfer = new SnapshotTransfer(base);
+  const kept = new KeptLog(base);
+  raft.useOlderLog(kept);
+  const transfer = new SnapshotTransfer({ ...base, kept });
   const deadlines = new Deadlines(env.clock, timeoutMs);
   const gate = new AuthGate(opened, deadlines);
   const limits = { ...tuning, maxRequestBytes: config.maxRequestBytes, requestTimeoutMs: timeoutMs, electionMs };
@@ -102,12 +105,13 @@ export function makeMember(opened: MemberParts): Member {
   const slowApplies = new SlowApplies(env.clock, env.log, config.warningApplyMs);
   const { quota, divergence } = upkeep;
   const applier = new Applier(opened, { log: env.log, ids, proposals, quota, confChanges, divergence, slowApplies });
-  const compactor = new LogCompactor(base, config);
+  const compactor = new LogCompactor({ ...base, kept }, config);
   const installer = new SnapshotInstaller({ ...base, transfer, peers, divergence });
   const turnEnded = (now: number): void => {
     if (gate.isWaiting) gate.tick(now);
     compactor.check();
     transfer.turnEnded();
+    kept.turnEnded();
   };
   const answered = (): void => member.onAnswered?.();
   const pump = new Pump(
@@ -126,7 +130,7 @@ export function makeMember(opened: MemberParts): Member {
   const promoters = config.autoPromote ? [new AutoPromoter(raft, changes, log)] : [];
   const stalls = new Stalls({ ...base, publisher });
   const requests = [proposer, reads, leases, tokens, gate];
-  const state = [mvcc.watch, mvcc, upkeep, withheld, ...promoters, versions, stalls];
+  const state = [mvcc.watch, mvcc, upkeep, withheld, ...promoters, versions, stalls, kept];
   const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers

@@ -27,6 +27,7 @@ export class LogCompactor {
   readonly #raft: Raft;
   readonly #backend: StoredBackend;
   readonly #wal: Wal;
+  readonly #kept: { readonly neededAfter: number };
   readonly #options: LogCompactorOptions;
   readonly #log: Logger;
   readonly #env: Pick<Env, 'fatal'>;
@@ -35,12 +36,20 @@ export class LogCompactor {
   #stopped = false;
 
   constructor(
-    parts: { raft: Raft; backend: StoredBackend; wal: Wal; log: Logger; env: Pick<Env, 'fatal'> },
+    parts: {
+      raft: Raft;
+      backend: StoredBackend;
+      wal: Wal;
+      kept: { readonly neededAfter: number };
+      log: Logger;
+      env: Pick<Env, 'fatal'>;
+    },
     options: LogCompactorOptions,
   ) {
     this.#raft = parts.raft;
     this.#backend = parts.backend;
     this.#wal = parts.wal;
+    this.#kept = parts.kept;
     this.#options = options;
     this.#log = parts.log;
     this.#env = parts.env;
@@ -86,7 +95,7 @@ export class LogCompactor {
       : this.#options.snapshotCatchUpEntries;
     const to = index - keep;
     if (to >= this.#raft.firstIndex) this.#raft.compact(to);
-    this.#wal.release(index);
+    this.#wal.release(Math.min(index, this.#kept.neededAfter));
     this.#log.info('saved snapshot', { 'snapshot-index': index });
   }
 }

@@ -9,6 +9,7 @@ import { hex } from '../../util/hex.js';
 import type { Logger } from '../../util/log.js';
 import { parseConfState } from '../members/conf-changes.js';
 import { DatabaseSink } from './database-sink.js';
+import type { KeptLog } from './kept-log.js';
 import { sendDatabase } from './send-database.js';
 
 type Done = (err: Error | null) => void;
@@ -34,17 +35,21 @@ export class SnapshotTransfer {
   readonly #raft: Raft;
   readonly #hub: PeerHub;
   readonly #wake: () => void;
-  #receiving = false;
+  readonly #kept: KeptLog;
+  /** Term in which a snapshot was begun, for each member that one is being sent to. */
+  readonly #sending = new Map<bigint, number>();
+  #receiving: SnapshotImport | null = null;
   #arrived: Arrived | null = null;
   #installing = false;
   #readers: (() => void)[] = [];
 
-  constructor(parts: { env: Env; backend: StoredBackend; raft: Raft; hub: PeerHub; wake: () => void }) {
+  constructor(parts: { env: Env; backend: StoredBackend; raft: Raft; hub: PeerHub; kept: KeptLog; wake: () => void }) {
     this.#env = parts.env;
     this.#log = parts.env.log.with({ caller: 'server/snapshots/snapshot-transfer.ts' });
     this.#backend = parts.backend;
     this.#raft = parts.raft;
     this.#hub = parts.hub;
+    this.#kept = parts.kept;
     this.#wake = parts.wake;
   }
 
@@ -53,9 +58,18 @@ export class SnapshotTransfer {
   /** Sends the snapshot of a MsgSnap, and reports the outcome to raft. */
   send(message: Message): void {
     const { to, term } = message;
+    const leads = (): boolean => this.#raft.isLeader && this.#raft.term === term;
+    // The report of a snapshot that is under way stands for this one too.
+    if (!leads() || this.#sending.get(to) === term) return;
+    this.#sending.set(to, term);
+    this.#kept.hold(to, this.#raft.appliedIndex);
+    this.#log.info('sending database snapshot', { to: hex(to), bytes: this.#backend.sizeInUse });
     const report = (err: Error | null): void => {
+      if (this.#sending.get(to) === term) this.#sending.delete(to);
       if (err === null) this.#log.info('sent database snapshot', { to: hex(to) });
       else this.#log.warn('failed to send database snapshot', { to: hex(to), error: err.message });
+      if (!leads()) return;
+      if (err !== null) this.#kept.release(to);
       this.#raft.reportSnapshot(to, err === null);
       this.#wake();
     };
@@ -70,6 +84,7 @@ export class SnapshotTransfer {
           to,
           {
             next: (cb) => {
+              if (!leads()) return cb(new Error('this member no longer leads'), null);
               if (!first) return rows.next(cb);
               first = false;
               this.#env.timers.defer(() => cb(null, termChunk(term)));
@@ -86,12 +101,17 @@ export class SnapshotTransfer {
 
   // --- the receiver ---
 
-  /** Refuses a second snapshot while one is being received or installed: it would replace the rows under the install. */
+  /**
+   * Takes the leader's snapshot in place of one that is being received, whose sender may have vanished without a word. Refuses
+   * it during an install: it would replace the rows under that.
+   */
   readonly receive = (from: bigint): SnapshotSink | null => {
-    if (this.#receiving || this.#installing || this.#arrived !== null) return null;
-    this.#receiving = true;
+    if (this.#installing || this.#arrived !== null) return null;
+    if (this.#receiving !== null && from !== this.#raft.leader) return null;
+    this.#receiving?.abort();
     this.#log.info('receiving database snapshot', { from: hex(from) });
     const rows = new SnapshotImport(this.#env, this.#backend);
+    this.#receiving = rows;
     let term = -1;
     return {
       write: (chunk, cb) => {
@@ -102,14 +122,15 @@ export class SnapshotTransfer {
       },
       end: (cb) => {
         rows.end((err, header) => {
-          this.#receiving = false;
-          if (err !== null || header === null) return cb(err ?? new Error('snapshot: incomplete'));
+          if (this.#receiving !== rows) return cb(new Error('snapshot: a newer one has taken its place'));
+          this.#receiving = null;
+          if (err !== null || header === null) return rows.abort(() => cb(err ?? new Error('snapshot: incomplete')));
           this.#offer({ header, rows }, from, term);
           cb(null);
         });
       },
       abort: () => {
-        this.#receiving = false;
+        if (this.#receiving === rows) this.#receiving = null;
         rows.abort();
       },
     };

@@ -63,8 +63,8 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'raft/replication.js',
-        from: 'const prevTerm = r.log.term(prev);',
-        to: 'const prevTerm = withEntries ? r.log.term(prev) : Math.max(r.log.term(prev), 0);',
+        from: 'r.olderLog?.termAt(p.id, prev) ?? -1',
+        to: 'Math.max(r.olderLog?.termAt(p.id, prev) ?? -1, withEntries ? -1 : 0)',
       },
       { file: 'raft/replication.js', from: 'assert(prev === 0 || prevTerm > 0,', to: 'assert(true,' },
       { file: 'raft/log.js', from: 'this.term(index) === term;', to: 'Math.max(this.term(index), 0) === term;' },
@@ -77,8 +77,8 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
       { file: 'raft/follower.js', from: 'if (r.log.hasPendingSnapshot)', to: 'if (false)' },
       {
         file: 'server/snapshots/snapshot-transfer.js',
-        from: 'this.#receiving || this.#installing || this.#arrived !== null',
-        to: 'this.#receiving',
+        from: 'this.#installing || this.#arrived !== null',
+        to: 'false',
       },
     ],
   },

@@ -6,6 +6,7 @@ import type { Entry, HardState, Metadata, WalSnapshot } from '../../wire/index.j
 import { EMPTY, entryWire, WalRecordType, WalSnapshot as WalSnapshotCodec } from '../../wire/index.js';
 import type { Tail } from './create.js';
 import { createFolder, fsyncUpwards, removeTemporary } from './create.js';
+import { WalCursor } from './cursor.js';
 import { WalEncoder } from './encoder.js';
 import { WalError } from './errors.js';
 import type { SegmentName } from './format.js';
@@ -335,6 +336,21 @@ export class Wal {
       this.#segments.shift();
       this.#settledSegments--;
     }
+  }
+
+  /** Makes a reader of durable entries that are not released. */
+  cursor(): WalCursor {
+    return new WalCursor(this.#disk, this.#dir, this.#segments);
+  }
+
+  /** Estimates the bytes of the full segments that have entries after `index`. */
+  bytesAfter(index: number): number {
+    return this.#segments.filter((segment) => segment.index > index + 1).length * this.#segmentBytes;
+  }
+
+  /** Whether so many more segments fit on the disk. */
+  hasRoomFor(segments: number): boolean {
+    return this.#disk.free(this.#dir) >= segments * this.#segmentBytes;
   }
 
   /** Ends `uncertain`: a leader has caught this member up. */

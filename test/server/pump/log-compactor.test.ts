@@ -20,6 +20,7 @@ function setUp() {
     raft: { logBytes: 0, appliedIndex: 0, firstIndex: 1, compact: () => {} } as never,
     backend: backend as never,
     wal: { saveSnapshot: () => calls.push('saveSnapshot'), release: () => calls.push('release') } as never,
+    kept: { neededAfter: Number.POSITIVE_INFINITY },
     log: nullLogger,
     env: {
       fatal: (err: Error) => {
