@@ -51,6 +51,11 @@ export class InlinePolicy {
     return this.#requests < SHARED && !this.#loopIsBusy;
   }
 
+  /** Leaves syncs to the worker for as long as after a stall. */
+  pause(): void {
+    this.#stalledAt = this.#clock.now();
+  }
+
   /** Notes a new sync, for which so many requests wait. */
   queued(requests: number): void {
     // Capped, so that one large batch among single requests changes nothing.
@@ -69,7 +74,7 @@ export class InlinePolicy {
   /** Notes the duration of a sync of either thread. */
   synced(ms: number, inline: boolean): void {
     this.#syncMs += (ms - this.#syncMs) * WEIGHT;
-    if (ms >= STALL_MS) this.#stalledAt = this.#clock.now();
+    if (ms >= STALL_MS) this.pause();
     if (inline) this.#inlineMs += ms;
   }
 }

@@ -19,10 +19,12 @@ export interface RealDiskOptions {
 export class RealDisk implements Disk {
   readonly #queue: DiskQueue;
   readonly #lossy: boolean;
+  readonly #inline: InlinePolicy | null;
 
   constructor(options: RealDiskOptions = {}) {
     this.#lossy = options.lossy ?? process.env.KEEL_TEST_LOSSY_DISK === '1';
-    this.#queue = new DiskQueue({ lossy: this.#lossy, policy: options.inline ?? null });
+    this.#inline = options.inline ?? null;
+    this.#queue = new DiskQueue({ lossy: this.#lossy, policy: this.#inline });
   }
 
   mkdirp(dir: string): void {
@@ -107,6 +109,10 @@ export class RealDisk implements Disk {
     while (!fs.existsSync(at) && dirname(at) !== at) at = dirname(at);
     const stat = fs.statfsSync(at);
     return stat.bavail * stat.bsize;
+  }
+
+  keepThreadFree(): void {
+    this.#inline?.pause();
   }
 
   /** Ends the worker thread after all queued operations. Close all files before. */

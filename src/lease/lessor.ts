@@ -234,6 +234,27 @@ export class Lessor {
     return lease.ttl;
   }
 
+  /** Restarts the time of a live lease whose renewal has arrived, but cannot be promised yet. */
+  hold(id: bigint, now: number): void {
+    const lease = this.#leases.get(id);
+    if (!this.#primary || lease === undefined) return;
+    this.#scheduleGranted(now);
+    if (lease.expiry > now) this.#schedule(lease, Math.max(lease.expiry, now + lease.ttl * 1000));
+  }
+
+  /** Gives leases back the `ms` in which they could not be renewed, but no time after `limit`. Not if a revoke was proposed. */
+  postpone(ms: number, limit: number): void {
+    const near: Lease[] = [];
+    for (let lease = this.#heap.peek(); lease !== undefined && lease.due < limit; lease = this.#heap.peek()) {
+      near.push(lease);
+      this.#heap.remove(lease);
+    }
+    for (const lease of near) {
+      if (lease.due > lease.expiry) this.#heap.set(lease, lease.due);
+      else this.#schedule(lease, Math.min(lease.expiry + ms, limit));
+    }
+  }
+
   /** Calls back once, when an expired lease is revoked or this member stops leading; at once if that is so already. */
   whenRevoked(id: bigint, cb: (outcome: RevokeOutcome) => void): void {
     if (!this.#leases.has(id) || !this.#primary) {

@@ -15,6 +15,7 @@ import { Removal } from './members/removal.js';
 import { Stalls } from './members/stalls.js';
 import type { MemberParts } from './parts.js';
 import { Applier } from './pump/applier.js';
+import { DiskWatch } from './pump/disk-watch.js';
 import { LogCompactor } from './pump/log-compactor.js';
 import { Pump } from './pump/pump.js';
 import { SlowApplies } from './pump/slow-applies.js';
@@ -88,7 +89,7 @@ export function makeMember(opened: MemberParts): Member {
   });
   const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal }, config.maxLearners);
   const versions = new ClusterVersionMonitor({ ...base, proposer }, config.clusterVersionMax);
-  const leadership = new Leadership({ ...base, leases, versions, proposer, reads: indexer });
+  const leadership = new Leadership({ ...base, leases, versions, proposer, calls, reads: indexer });
 
   // Upkeep, and the start of service
   const upkeep = new Upkeep({ ...base, proposer, reads, refuseRequests });
@@ -130,7 +131,7 @@ export function makeMember(opened: MemberParts): Member {
   const promoters = config.autoPromote ? [new AutoPromoter(raft, changes, log)] : [];
   const stalls = new Stalls({ ...base, publisher });
   const requests = [proposer, reads, leases, tokens, gate];
-  const state = [mvcc.watch, mvcc, upkeep, withheld, ...promoters, versions, stalls, kept];
+  const state = [mvcc.watch, mvcc, upkeep, withheld, ...promoters, versions, stalls, kept, new DiskWatch(base)];
   const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers

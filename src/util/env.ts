@@ -73,6 +73,8 @@ export interface Disk {
   open(path: string, options: { create: boolean }): DiskFile;
   /** Free bytes on the file system of `dir`. */
   free(dir: string): number;
+  /** Says that clients depend on this thread even if the disk hangs: for a while it syncs nothing by itself. */
+  keepThreadFree?(): void;
 }
 
 /**

@@ -41,15 +41,24 @@ const RETRY_MS = 50;
  */
 export class LeaderCalls {
   readonly #parts: LeaderCallsParts;
+  /** For each attempt without an answer, the function that gives it up and makes the next. */
+  readonly #open = new Set<() => void>();
 
   constructor(parts: LeaderCallsParts) {
     this.#parts = parts;
   }
 
+  /** Asks the new leader at once: the old one may have vanished, or wait for its disk, for longer than a lease lasts. */
+  leaderChanged(): void {
+    const open = [...this.#open];
+    this.#open.clear();
+    for (const giveUp of open) this.#parts.env.timers.defer(giveUp);
+  }
+
   /**
    * @param local answers if this member leads; fails with ERR_NOT_LEADER if it loses leadership meanwhile
    * @param until ms on the monotonic clock
-   * @param onRetry called when an attempt has failed that a leader may have executed
+   * @param onRetry called when an attempt is given up that a leader may have executed
    */
   call(
     kind: string,
@@ -61,17 +70,27 @@ export class LeaderCalls {
   ): void {
     const { env, raft, hub } = this.#parts;
     const { leader } = raft;
+    const again = (): void => this.call(kind, body, until, local, cb, onRetry);
     const retry = (): void => {
-      env.timers.set(RETRY_MS, () => this.call(kind, body, until, local, cb, onRetry));
+      env.timers.set(RETRY_MS, again);
     };
     const left = until - env.clock.now();
     if (left <= 0) return cb(refusal(leader === 0n ? 'ERR_NO_LEADER' : 'ERR_TIMEOUT'), null);
     if (leader === 0n) return retry();
+    const giveUp = (): void => {
+      onRetry?.();
+      again();
+    };
+    this.#open.add(giveUp);
     if (leader === raft.id) {
-      local((err, answer) => (err !== null && err.code === 'ERR_NOT_LEADER' ? retry() : cb(err, answer)));
-      return;
+      return local((err, answer) => {
+        if (!this.#open.delete(giveUp)) return;
+        if (err?.code === 'ERR_NOT_LEADER') retry();
+        else cb(err, answer);
+      });
     }
     hub.request(leader, kind, body, left, (err, answer) => {
+      if (!this.#open.delete(giveUp)) return;
       if (err === null) cb(null, answer);
       else if (RETRIABLE.has(err.code)) {
         onRetry?.();

@@ -13,6 +13,7 @@ export interface LeadershipParts {
   readonly versions: { reset(): void };
   /** Told when any member becomes leader. */
   readonly proposer: { leaderChanged(now: number): void };
+  readonly calls: { leaderChanged(): void };
   readonly reads: { leaderChanged(now: number): void };
 }
 
@@ -30,7 +31,7 @@ export class Leadership {
   }
 
   changed({ role, leader }: SoftState): void {
-    const { raft, clock, log, leases, versions, proposer, reads } = this.#parts;
+    const { raft, clock, log, leases, versions, proposer, reads, calls } = this.#parts;
     const leads = role === Role.Leader;
     this.ticker?.hurry();
     if (this.#term !== 0 && (!leads || this.#term !== raft.term)) {
@@ -49,5 +50,6 @@ export class Leadership {
     const now = clock.now();
     proposer.leaderChanged(now);
     reads.leaderChanged(now);
+    calls.leaderChanged();
   }
 }

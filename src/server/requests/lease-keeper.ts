@@ -8,7 +8,7 @@ import type { ReadIndexer } from './read-index.js';
 
 export interface LeaseKeeperParts {
   readonly lessor: Lessor;
-  readonly raft: { readonly isLeader: boolean };
+  readonly raft: { readonly isLeader: boolean; readonly commitIndex: number; readonly appliedIndex: number };
   readonly clock: Clock;
   readonly reads: ReadIndexer;
   readonly log: LeaseLog;
@@ -33,6 +33,8 @@ type Answer<T> = (err: ServerError | null, value: T | null) => void;
  *
  * Both decisions wait for a round of ReadIndex: a leader that was paused may have been deposed without knowing it. It would
  * confirm renewals that the new leader does not know, and revoke leases that were renewed there.
+ *
+ * A lease does not age while it cannot be renewed: while this process is paused, or applies nothing because its disk hangs.
  */
 export class LeaseKeeper {
   /** Leases that expired while this member led. */
@@ -47,6 +49,10 @@ export class LeaseKeeper {
   #term = 0;
   #nextCheck = 0;
   #checking = false;
+  /** Last time at which a renewal could have been answered. */
+  #ableAt = 0;
+  /** Applied index at the last tick. */
+  #applied = 0;
 
   constructor(parts: LeaseKeeperParts, options: LeaseKeeperOptions) {
     this.#lessor = parts.lessor;
@@ -59,6 +65,7 @@ export class LeaseKeeper {
 
   leadershipGained(term: number): void {
     this.#term = term;
+    this.#ableAt = this.#clock.now();
     this.#lessor.promote(this.#clock.now(), this.#options.extendMs);
   }
 
@@ -76,6 +83,9 @@ export class LeaseKeeper {
   tick(): void {
     const now = this.#clock.now();
     const term = this.#leaderTerm;
+    const { commitIndex, appliedIndex } = this.#parts.raft;
+    if (appliedIndex === commitIndex || appliedIndex > this.#applied) this.#noteAble();
+    this.#applied = appliedIndex;
     if (term !== 0 && now >= this.#nextCheck) this.#proposeCheckpoints(now);
     if (term === 0 || now < this.#nextCheck || this.#checking) return;
     this.#nextCheck = now + this.#options.checkMs;
@@ -93,6 +103,15 @@ export class LeaseKeeper {
     );
   }
 
+  /** After a stall, gives the renewals that it held up time to get through. */
+  #noteAble(): void {
+    const now = this.#clock.now();
+    const { extendMs } = this.#options;
+    const stallMs = now - this.#ableAt;
+    this.#ableAt = now;
+    if (stallMs > STALL_TIMEOUTS * extendMs) this.#lessor.postpone(stallMs, now + GRACE_TIMEOUTS * extendMs);
+  }
+
   #proposeCheckpoints(now: number): void {
     const due = this.#lessor.dueCheckpoints(now, CHECKPOINTS_AT_ONCE);
     if (due.length > 0) this.#parts.log.checkpoint(due);
@@ -107,6 +126,8 @@ export class LeaseKeeper {
 
   /** Renews a lease; fails on followers. @param cb value: the TTL in seconds, 0 if the lease does not exist */
   renew(id: bigint, cb: Answer<number>): void {
+    // The renewal counts as in time now, however long the line makes its round. More time is safe even on a deposed leader.
+    this.#lessor.hold(id, this.#clock.now());
     this.#onLeader(cb, (confirmedAt) => {
       // gofail: beforeCheckpointInLeaseRenew
       if (this.#lessor.mustClear(id)) {
@@ -146,6 +167,7 @@ export class LeaseKeeper {
     this.#reads.add(
       {
         ready: (confirmedAt) => {
+          this.#noteAble();
           if (this.#leaderTerm === term) act(confirmedAt);
           else otherwise(refusal('ERR_NOT_LEADER'));
         },
@@ -158,6 +180,10 @@ export class LeaseKeeper {
 }
 
 const CHECKPOINTS_AT_ONCE = 1000;
+/** Election timeouts from which a gap is a stall; ticks come at least five times in one. */
+const STALL_TIMEOUTS = 0.5;
+/** Election timeouts after a stall until which leases are postponed at most. */
+const GRACE_TIMEOUTS = 2;
 
 function renewRefused(why: 'not-found' | 'not-primary', cb: Answer<number>): void {
   if (why === 'not-found') cb(null, 0);
