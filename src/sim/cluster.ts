@@ -46,6 +46,8 @@ export class SimCluster {
    * changes members.
    */
   grow: ((leader: SimNode, count: number) => string[]) | null = null;
+  /** Makes a client write many large values now. Null if no client does that. */
+  burst: (() => void) | null = null;
   /** Whether the state of a member was made to diverge. */
   skewed = false;
   /** Called for each machine that is added later. */

@@ -41,9 +41,8 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   };
   const narrow = profile === 'swarm' && root.split('narrow').chance(1, 10);
   const distant = profile === 'swarm' && root.split('distant').chance(1, 25);
-  // Small values do not fill a thin line.
-  const isThin = profile === 'swarm' && drawn.faultKinds.includes('thin-line');
-  const bulk = isThin ? { others: { ...drawn.others, 'bulk-writers': 1 } } : {};
+  const isThin = profile === 'swarm' && (overrides.faultKinds ?? drawn.faultKinds).includes('thin-line');
+  const bulk = isThin ? loaded(drawn, root.split('wide').chance(2, 3)) : {};
   return { ...drawn, ...bulk, ...(narrow ? narrowed(drawn) : distant ? spread(drawn) : {}), ...overrides };
 }
 
@@ -60,6 +59,21 @@ function narrowed(drawn: SimOptions): Partial<SimOptions> {
     faultEveryMs: 300,
     config: { ...drawn.config, snapshotCount: 5, snapshotCatchUpEntries: 0 },
     tuning: { ...drawn.tuning, maxInflightMessages: 1, maxAppendBytes: 100 },
+  };
+}
+
+/**
+ * Options that fill a thin line.
+ * @param isWide whether windows and quota are the default ones, so that the line alone is the limit
+ */
+function loaded(drawn: SimOptions, isWide: boolean): Partial<SimOptions> {
+  const others = { ...drawn.others, 'bulk-writers': 1 };
+  if (!isWide) return { others };
+  const { maxAppendBytes, maxInflightMessages, peerPendingBytesMax } = defaultTuning;
+  return {
+    others,
+    config: { ...drawn.config, quotaBackendBytes: 0 },
+    tuning: { ...drawn.tuning, maxAppendBytes, maxInflightMessages, peerPendingBytesMax },
   };
 }
 

@@ -14,14 +14,19 @@ export function drawThinLine(rng: Rng): LineShape {
   };
 }
 
-/** Puts a member behind thin lines. In half of the cases it is away first, and has to catch up over them. */
+/** Puts a member behind thin lines, and has large values written. In half of the cases it is away first, and has to catch up over them. */
 export const thinLine: FaultSpec = {
   name: 'thin-line',
   victims: 'one',
   durations: LINE_MS,
   act(scene, { n, forMs }, [node], rng) {
-    scene.shape(scene.pairs([node], scene.others([node])), drawThinLine(rng), forMs);
+    const { cluster } = scene;
+    const others = scene.others([node]);
+    // Mostly the others keep their good lines: clients can then write more than this member takes.
+    if (others.some((a) => others.some((b) => cluster.net.lineOf(a.name, b.name))) && !rng.chance(1, 4)) return;
+    scene.shape(scene.pairs([node], others), drawThinLine(rng), forMs);
     if (n & 1) scene.keepAway(node, rng.pick([500, 1500, 4000]));
+    if (forMs === LASTING_MS) cluster.burst?.();
   },
 };
 

@@ -5,8 +5,9 @@ import type { ClientKind, SimClient } from './sim-client.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';
 
-/** Bytes that a client writes in a run: half a minute of the thinnest line. */
-const TOTAL_BYTES = 1_000_000;
+/** Bytes of a burst: a quarter of a minute on the thinnest line. */
+const BURST_BYTES = 500_000;
+const BURSTS_MAX = 3;
 
 /** A client that writes large values in bursts, so that appends and snapshots take seconds on a thin line. */
 class BulkWriter implements SimClient {
@@ -15,6 +16,9 @@ class BulkWriter implements SimClient {
   readonly #rng: Rng;
   readonly #valueBytes: number;
   #count = 0;
+  #bursts = 0;
+  /** Bytes that are still to be written. */
+  #dueBytes = 0;
 
   constructor(work: Workload, id: number, rng: Rng) {
     this.#work = work;
@@ -24,17 +28,29 @@ class BulkWriter implements SimClient {
   }
 
   start(): void {
-    this.#work.port.later(1000 * this.#rng.below(this.#work.options.loadMs / 2), () => this.#put());
+    const { cluster, options, port } = this.#work;
+    cluster.burst = () => this.#burst();
+    port.later(1000 * this.#rng.below(options.loadMs), () => this.#burst());
+  }
+
+  #burst(): void {
+    if (this.#dueBytes > 0 || ++this.#bursts > BURSTS_MAX) return;
+    this.#dueBytes = BURST_BYTES;
+    this.#put();
   }
 
   #put(): void {
-    const { history, port, holding, stopping } = this.#work;
-    if (holding || stopping || ++this.#count * this.#valueBytes > TOTAL_BYTES) return;
+    const { cluster, history, holding, port } = this.#work;
+    if (holding || this.#dueBytes <= 0) return;
+    this.#count++;
     const value = `${this.#id}.${this.#count}.`.padEnd(this.#valueBytes, 'x');
     const op = { kind: 'put' as const, key: `large/${this.#count}`, value, lease: '0', prev: false };
-    const node = pickNode(this.#work, this.#rng);
+    const node = cluster.leader() ?? pickNode(this.#work, this.#rng);
     const record = history.begin(this.#id, node.name, op);
-    const next = (): void => (this.#rng.chance(this.#valueBytes, TOTAL_BYTES) ? this.start() : this.#put());
+    const next = (): void => {
+      this.#dueBytes -= this.#valueBytes;
+      this.#put();
+    };
     port.call<Response>(node, 1500, (member, done) => send(member, op, done), history.reply(record, next));
   }
 }

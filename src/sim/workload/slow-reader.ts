@@ -10,6 +10,12 @@ import { pickNode } from './workload.js';
 /** Interval between the starts of two lists, ms. Each takes two or three times as long. */
 const EVERY_MS = 500;
 const AT_A_TIME = 8;
+/** Keys from which a transaction is read in slices (mvcc/txn-job.ts). A plain range would need a thousand. */
+const KEYS = 65;
+
+function txn(success: InnerOp[]): TxnOp {
+  return { kind: 'txn', compare: [], success, failure: [] };
+}
 
 /** A client that lists keys at one member and takes the answers slowly, so that some list is always under way. */
 class SlowReader implements SimClient {
@@ -27,11 +33,21 @@ class SlowReader implements SimClient {
   }
 
   start(): void {
+    const { history, port } = this.#work;
+    const put = (_: unknown, i: number): InnerOp => {
+      return { kind: 'put', key: `list/${i}`, value: `${this.#free[0]}.${i}`, lease: '0', prev: false };
+    };
+    const op = txn(Array.from({ length: KEYS }, put));
+    const reply = history.reply(history.begin(this.#free[0] as number, this.#node.name, op), () => this.#next());
+    port.call<Response>(this.#node, 1500, (member, done) => send(member, op, done), reply);
+  }
+
+  #next(): void {
     if (this.#work.stopping) return;
     if (!this.#node.ready) this.#node = pickNode(this.#work, this.#rng);
     const client = this.#free.pop();
     if (client !== undefined) this.#list(client);
-    this.#work.port.later(EVERY_MS * 1000, () => this.start());
+    this.#work.port.later(EVERY_MS * 1000, () => this.#next());
   }
 
   #list(client: number): void {
@@ -39,9 +55,8 @@ class SlowReader implements SimClient {
     const range = (key: string, rangeEnd: string): SimpleOp => {
       return { kind: 'range', key, rangeEnd, revision: 0, serializable: false };
     };
-    const txn = (...success: InnerOp[]): TxnOp => ({ kind: 'txn', compare: [], success, failure: [] });
-    // A nested transaction is read in slices, as a list of thousands of keys is, however few it has.
-    const op = txn(range('k', 'k002'), txn(range('k002', 'l')));
+    // The second range is read late, and must be of the revision of the first.
+    const op = txn([range('list/', 'list0'), range('k', 'l')]);
     const ctx = { ...AS_ROOT, isHeld: true };
     port.later(1000 * this.#rng.between(2 * EVERY_MS, 3 * EVERY_MS), () => {
       ctx.isHeld = false;
