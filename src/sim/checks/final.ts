@@ -70,8 +70,9 @@ function checkResources({ cluster, options, oracle }: FinalInput): void {
     streams: watchers + CORE_STREAMS * core,
     watchers: watchers + CORE_WATCHES * core,
     // Two connections in each direction to each peer, those of the clients, and some that are being replaced.
-    connections: 2 * cluster.nodes.length + 2 * core + 2 * (others.lockers ?? 0) + 2,
-    events: 12 + 2 * cluster.nodes.length,
+    connections: 4 * cluster.nodes.length + 2 * core + 2 * (others.lockers ?? 0) + 2,
+    // Each connection has a timer.
+    events: 12 + 5 * cluster.nodes.length,
   };
   const wrong = (): string | null => {
     const held = cluster.nodes.flatMap((node) => {
