@@ -13,3 +13,10 @@ export function laneArgs<T extends Options>(usage: string, options: T): Values<T
   }
   return parseArgs({ args, options }).values;
 }
+
+/** @throws if the option's text is no number above zero */
+export function positive(name: string, text: string): number {
+  const value = Number(text);
+  if (!(value > 0)) throw new Error(`--${name} ${text}: a number above 0 is needed`);
+  return value;
+}

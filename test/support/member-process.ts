@@ -38,6 +38,8 @@ export interface MemberSpec {
   env?: Record<string, string>;
   /** Arguments for node, before the program (kind keel only). */
   nodeArgs?: string[];
+  /** A command that replaces itself with the member, such as `nsenter`. */
+  wrapper?: string[];
 }
 
 /** One member as a child process that can be killed, paused and started again. */
@@ -70,9 +72,9 @@ export class MemberProcess {
     const { kind, flags, command = 'server', program: keel = KEEL_PROGRAM, logFile, nodeArgs = [] } = this.spec;
     const log = openSync(logFile, 'a');
     this.#logStart = statSync(logFile).size;
-    const [program, args] =
-      kind === 'keel' ? [process.execPath, [...nodeArgs, keel, command, ...flags]] : [requireEtcd(), flags];
-    const child = spawn(...leashed(program, args), {
+    const server = kind === 'keel' ? [process.execPath, ...nodeArgs, keel, command] : [requireEtcd()];
+    const [program, ...args] = [...(this.spec.wrapper ?? []), ...server, ...flags];
+    const child = spawn(...leashed(program!, args), {
       stdio: ['ignore', log, log],
       env: { ...cleanEnv(), ...this.spec.env },
     });
