@@ -51,3 +51,12 @@ test('load is not light while other work fills the event loop; its own syncs do 
   sync(500, { syncMs: 0.8, idleMs: 0 });
   expect(policy.loadIsLight).toBe(true);
 });
+
+test('the main thread syncs nothing for a minute after a pause was asked for', () => {
+  const { time, policy } = setUp();
+  policy.pause();
+  time.now += 59_000;
+  expect(policy.diskIsFast).toBe(false);
+  time.now += 1000;
+  expect(policy.diskIsFast).toBe(true);
+});

@@ -1,6 +1,11 @@
+import { once } from 'node:events';
+import { request } from 'node:http';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
+import { RealEnv } from '../../src/env/real-env.js';
+import { ask } from '../../src/peer/index.js';
+import { nullLogger } from '../../src/util/log.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
 
@@ -80,4 +85,43 @@ test('malformed messages and snapshots of a member are refused, and change nothi
   const client = new KeelClient({ endpoints: member.keel.clientUrls[0] as string });
   await client.put('a', 'b');
   await client.close();
+});
+
+test('a web page is refused at the peer port, even with the headers of a member', async () => {
+  const headers = {
+    Origin: 'http://site.example',
+    'X-Server-Version': '3.6.0',
+    'X-Min-Cluster-Version': '3.0.0',
+    'X-Etcd-Cluster-ID': member.keel.member.clusterId.toString(16),
+  };
+  for (const path of ['/raft', '/raft/snapshot', '/leases', '/members/promote/1']) {
+    const answer = await fetch(`${url}${path}`, { method: 'POST', headers, body: Buffer.alloc(0) });
+    expect([path, answer.status, await answer.text()]).toEqual([path, 403, `${FOR_MEMBERS}\n`]);
+  }
+});
+
+test.each([
+  ['null', 200],
+  ['[]', 200],
+  ['{"revision":"x"}', 400],
+  ['{"revision":{"toString":1}}', 400],
+  ['{"revision":1.5}', 400],
+])('a request for the hash with the body %s is answered with %i', async (body, status) => {
+  const asked = request(`${url}/members/hashkv`, { headers: { 'Content-Length': body.length } }).end(body);
+  const [answer] = await once(asked, 'response');
+  expect(answer.resume().statusCode).toBe(status);
+});
+
+test('requests in frames with odd bodies are refused, and the member serves on', async () => {
+  const env = new RealEnv({ log: nullLogger });
+  const nobody = { clusterId: 0n, memberId: 0n, version: '3.6.0', minClusterVersion: '3.0.0' };
+  const codeOf = (kind: string, body: unknown) =>
+    new Promise((resolve) => ask(env, nobody, [url], { kind, body, timeoutMs: 30_000 }, (err) => resolve(err?.code)));
+  const bodies = [null, 7, {}, { id: 'x' }, { id: '9'.repeat(20) }, { id: {}, revision: {}, sound: 1 }];
+  for (const kind of ['lease-renew', 'lease-ttl', 'member-promote', 'conf-change', 'hash-kv', 'diverged']) {
+    for (const body of bodies) expect([kind, body, await codeOf(kind, body)]).toEqual([kind, body, 'ERR_BAD_REQUEST']);
+  }
+  const removal = { id: '1', type: 1, nodeId: `${member.keel.member.memberId}`, context: Buffer.alloc(0) };
+  expect(await codeOf('conf-change', removal)).toBe('ERR_BAD_REQUEST');
+  expect(await codeOf('members', {})).toBeUndefined();
 });

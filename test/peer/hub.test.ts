@@ -210,6 +210,34 @@ describe('two members', () => {
     expect(answers).toEqual([null]);
   });
 
+  test('connect although each look-up of a name takes 12 s, and log that they wait', () => {
+    net.delayName('b', 12_000_000);
+    net.breakConns('a', 'b');
+    run(13_000);
+    expect(a.heard.at(-1)).toBe('up 2');
+    expect(logs.map(({ fields }) => fields.error)).toContain('no answer within 3000 ms; still dialing');
+  });
+
+  test('find each other within two seconds when a host is back after a minute, with few attempts open', () => {
+    net.vanish('b');
+    run(60_000);
+    expect(net.connections('a')).toBeLessThanOrEqual(7);
+    net.reappear('b');
+    run(2000);
+    expect([a.heard.at(-1), b.heard.at(-1)]).toEqual(['up 2', 'up 1']);
+  });
+
+  test('stay connected while one frame takes a minute, and heartbeats pass it', () => {
+    net.shape('a', 'b', { bytesPerSecond: 10_000, delayUs: 0, queueUs: 0 });
+    a.hub.forward(2n, [Buffer.alloc(600_000)]);
+    a.hub.send(new Message(MessageKind.Heartbeat, 2n, 1n, 1));
+    a.hub.flush();
+    run(500);
+    expect(b.heard.at(-1)).toBe('1: 8 term 1 to 2');
+    run(65_000);
+    expect([a.heard, b.forwarded.length]).toEqual([['up 2'], 1]);
+  });
+
   test('fail pending requests when the connection is lost', () => {
     const answers: unknown[] = [];
     b.silent = true;
@@ -309,6 +337,34 @@ describe('a snapshot between members', () => {
     run(1000);
     expect(b.chunks).toEqual(['1', '2', '3', '4', '5', '6']);
     expect(log).toEqual(['closed', 'null']);
+  });
+
+  test('goes to the URL that answers', () => {
+    const log: string[] = [];
+    a.hub.setPeers([{ id: 2n, urls: ['http://b:9', 'http://b:1'] }], []);
+    run(1000);
+    a.hub.sendSnapshot(2n, source(['1'], log), (err) => log.push(String(err)));
+    run(1000);
+    expect(log).toEqual(['closed', 'null']);
+  });
+
+  test('of 60 MB takes less than two seconds at a round trip of 100 ms', () => {
+    const log: string[] = [];
+    Object.assign(net.options, { minDelayUs: 50_000, maxDelayUs: 50_000, slowOneIn: 0 });
+    a.hub.sendSnapshot(2n, source(new Array(240).fill('x'.repeat(250_000)), log), (err) => log.push(String(err)));
+    run(2000);
+    expect(log).toEqual(['closed', 'null']);
+  });
+
+  test('is given up at both ends if the line is cut without a word', () => {
+    const log: string[] = [];
+    a.hub.sendSnapshot(2n, source(Array.from({ length: 10_000 }, String), log), (err) => log.push(String(err)));
+    run(50);
+    net.vanish('a');
+    run(7000);
+    expect(log).toEqual(['closed', 'Error: peer: lost the connection to the member']);
+    run(35_000);
+    expect(b.chunks.at(-1)).toBe('aborted');
   });
 
   test('fails at the sender with the error of the receiver', () => {
