@@ -165,6 +165,11 @@ class LevelStore implements KvStore {
     this.#children++;
     let open = true;
     return {
+      getMany: (keys, cb) =>
+        void this.#db.getMany(keys, { ...this.#key, snapshot }).then(
+          (values) => later(() => cb(null, values)),
+          (err: unknown) => later(() => cb(ioError(err, 'read'), [])),
+        ),
       scan: (range) => this.#iterate(range, { snapshot }),
       close: () => {
         if (!open) return;

@@ -18,19 +18,6 @@ export interface GatewayContext {
   readonly legacyErrors: boolean;
   readonly bodies: BodyBudget;
   readonly open: OpenCalls;
-  /** Large answers that are not sent completely. */
-  readonly large: LargeAnswers;
-}
-
-/** Bytes of large answers, as protobuf, above which new ones must wait. */
-const LARGE_BYTES_MAX = 64 << 20;
-
-export class LargeAnswers {
-  bytes = 0;
-
-  get isFull(): boolean {
-    return this.bytes > LARGE_BYTES_MAX;
-  }
 }
 
 /** Bytes of JSON per byte of protobuf: base64 adds a third, and names and white space add more. */

@@ -39,6 +39,8 @@ export interface HttpExchange extends HttpRequest {
   end(last?: string | Buffer): void;
   /** Closes the connection after the answer, without reading the rest of the body. */
   hangUp(): void;
+  /** Ends the exchange at once. The client sees an error, not a short answer. */
+  abort(): void;
 }
 
 export interface HttpResponse {

@@ -75,6 +75,10 @@ class H2Exchange implements HttpExchange, HttpListener {
   /** Does nothing: the stream ends with its answer, and the connection also serves other requests. */
   hangUp(): void {}
 
+  abort(): void {
+    this.#request.cancel();
+  }
+
   onData(chunk: Buffer): void {
     this.#listener?.onData(chunk);
   }

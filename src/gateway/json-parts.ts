@@ -1,76 +1,83 @@
+import type { PartListener, PartSink } from '../rpc/index.js';
+import { RingBuffer } from '../util/ring-buffer.js';
 import { RangeResponse } from '../wire/index.js';
-import type { GatewayContext } from './gateway-context.js';
 import type { HttpExchange } from './http.js';
 import { toJson } from './json/encode.js';
 
-/** Time after which a client that reads nothing of an answer gets no more of it, ms. */
-const STALL_MS = 60_000;
+/** Bytes of one write. Node reports a write only when all of it is sent, and a thin line must show progress. */
+const WRITE_BYTES = 64 << 10;
+const ROWS_START = ',"kvs":[';
 
 /**
- * Answer to a large range, converted to JSON piece by piece as the client reads it. Its HTTP head was sent before.
+ * Answer to a large read, converted to JSON piece by piece as the client reads it. Its HTTP head was sent before.
  *
  *   {"header":{...}   ,"kvs":[{...},{...}   ,{...},{...}   ],"count":"2"}
  */
-export class JsonParts {
-  readonly #context: GatewayContext;
+export class JsonParts implements PartSink {
+  sentBytes = 0;
   readonly #exchange: HttpExchange;
-  readonly #parts: readonly Buffer[];
-  readonly #onEnd: () => void;
-  #at = 0;
+  readonly #listener: PartListener;
+  readonly #frames: readonly string[];
+  readonly #unsent = new RingBuffer<Buffer>(4);
   #hasRows = false;
-  #timer: unknown = null;
-  #over = false;
+  #full = false;
+  #ending = false;
 
-  /** @param parts a RangeResponse: the first part is the header, the last one follows the rows */
-  constructor(context: GatewayContext, exchange: HttpExchange, parts: readonly Buffer[], onEnd: () => void) {
-    this.#context = context;
+  /** @param sample the response as JSON, with one empty row in each range */
+  constructor(exchange: HttpExchange, sample: string, listener: PartListener) {
     this.#exchange = exchange;
-    this.#parts = parts;
-    this.#onEnd = onEnd;
+    this.#listener = listener;
+    this.#frames = sample.split(`${ROWS_START}{}]`);
   }
 
-  readonly next = (): void => {
-    if (this.#over) return;
-    const last = this.#at === this.#parts.length - 1;
-    const text = this.#text(last);
-    this.#at++;
-    if (last) {
-      this.#exchange.end(text);
-      this.close();
-    } else if (this.#exchange.write(text)) {
-      this.#context.timers.defer(this.next);
-    } else {
-      this.#timer = this.#context.timers.set(STALL_MS, () => {
-        this.#exchange.end();
-        this.close();
-      });
-    }
-  };
+  get hasUnsent(): boolean {
+    return this.#full || this.#ending;
+  }
+
+  frame(index: number): void {
+    this.#add(`${this.#hasRows ? ']' : ''}${this.#frames[index]}`);
+    this.#hasRows = false;
+  }
+
+  rows(encoded: Buffer): boolean {
+    // {"kvs":[...]}
+    const json = toJson(RangeResponse, RangeResponse.decode(encoded));
+    this.#add(`${this.#hasRows ? ',' : ROWS_START}${json.slice(ROWS_START.length, -2)}`);
+    this.#hasRows = true;
+    return !this.#full;
+  }
+
+  end(): void {
+    this.#ending = true;
+    this.#write();
+  }
+
+  abort(): void {
+    this.#exchange.abort();
+  }
 
   onDrain(): void {
-    if (this.#timer === null) return;
-    this.#context.timers.clear(this.#timer);
-    this.#timer = null;
-    this.next();
+    this.#full = false;
+    this.#write();
+    if (!this.#full) this.#listener.onDrain();
   }
 
-  /** Stops the answer. Idempotent. */
-  close(): void {
-    if (this.#over) return;
-    this.#over = true;
-    if (this.#timer !== null) this.#context.timers.clear(this.#timer);
-    this.#onEnd();
+  onClose(): void {
+    this.#listener.onClose();
   }
 
-  #text(last: boolean): string {
-    const json = toJson(RangeResponse, RangeResponse.decode(this.#parts[this.#at] as Buffer));
-    const inner = json.slice(1, -1);
-    if (this.#at === 0) return `{${inner}`;
-    if (last) return `${this.#hasRows ? ']' : ''}${inner === '' ? '' : `,${inner}`}}`;
-    // {"kvs":[...]}
-    const rows = inner.slice('"kvs":['.length, -1);
-    const text = `${this.#hasRows ? ',' : ',"kvs":['}${rows}`;
-    this.#hasRows = true;
-    return text;
+  #add(text: string): void {
+    const bytes = Buffer.from(text, 'latin1');
+    for (let at = 0; at < bytes.length; at += WRITE_BYTES) this.#unsent.push(bytes.subarray(at, at + WRITE_BYTES));
+    this.#write();
+  }
+
+  #write(): void {
+    while (!this.#full && this.#unsent.length > 0) {
+      const bytes = this.#unsent.shift() as Buffer;
+      this.sentBytes += bytes.length;
+      this.#full = !this.#exchange.write(bytes);
+    }
+    if (this.#ending && this.#unsent.length === 0) this.#exchange.end();
   }
 }

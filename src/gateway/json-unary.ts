@@ -1,4 +1,4 @@
-import type { Status, Tally, UnaryRoute } from '../rpc/index.js';
+import type { Outline, PartListener, PartSink, Status, Tally, UnaryRoute } from '../rpc/index.js';
 import { Code, UnaryCall } from '../rpc/index.js';
 import { refuse } from './gateway-context.js';
 import type { ExchangeListener } from './http.js';
@@ -56,8 +56,8 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
     return this.#over;
   }
 
-  override get isHeld(): boolean {
-    return super.isHeld || this.#call.context.large.isFull;
+  override get delivery(): UnaryCall['delivery'] {
+    return 'streamed';
   }
 
   override get remote(): string {
@@ -80,18 +80,14 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
   }
 
   /** Sends a large answer without a Content-Length. A stop waits until it is complete. */
-  override replyParts(parts: readonly Buffer[]): void {
-    const bytes = parts.reduce((sum, part) => sum + part.length, 0);
-    if (!this.#end(Code.OK, bytes)) return;
+  override replyInParts(outline: Outline, bytes: number, listener: PartListener): PartSink {
+    this.#end(Code.OK, bytes);
     this.#tally.give(bytes);
-    const { context, exchange, cors } = this.#call;
+    const { exchange, cors } = this.#call;
+    const { response: codec } = this.#route.rpc;
     exchange.respond(200, { ...cors, ...FROM_GRPC });
-    context.large.bytes += bytes;
-    this.#parts = new JsonParts(context, exchange, parts, () => {
-      context.large.bytes -= bytes;
-      context.open.delete(this);
-    });
-    this.#parts.next();
+    this.#parts = new JsonParts(exchange, toJson(codec, codec.decode(outline.sample())), listener);
+    return this.#parts;
   }
 
   refuse(status: Status): void {
@@ -110,8 +106,9 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
   }
 
   onClose(): void {
-    if (this.#end(Code.CANCELLED)) this.#call.context.open.delete(this);
-    this.#parts?.close();
+    this.#end(Code.CANCELLED);
+    this.#call.context.open.delete(this);
+    this.#parts?.onClose();
   }
 
   /** @returns whether the call was still open */

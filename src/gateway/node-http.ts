@@ -166,6 +166,10 @@ class NodeExchange implements HttpExchange {
     this.#out.setHeader('Connection', 'close');
   }
 
+  abort(): void {
+    this.#in.socket.destroy();
+  }
+
   get #gone(): boolean {
     return this.#out.destroyed || this.#ended;
   }

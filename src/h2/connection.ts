@@ -34,8 +34,6 @@ export interface ConnectionHost {
   readonly handlers: Handlers;
   readonly slab: Slab;
   readonly inflow: Inflow;
-  /** All connections together hold too much memory. */
-  readonly isOverMemoryLimit: boolean;
   /** Calls `turn` at the end of this turn of the event loop. */
   schedule(connection: Connection): void;
   /** Called with the reason when a client is cut off. */
@@ -96,7 +94,9 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #inbox = NOTHING;
   readonly #awake: Stream[] = [];
   readonly #held = new RingBuffer<UnaryStream>(4);
+  /** Streams that wait for `onDrain`; the paced ones wait for their own bytes alone. */
   readonly #full = new Set<Stream>();
+  readonly #paced = new Set<Stream>();
 
   #state: 'open' | 'closing' | 'closed' = 'open';
   readonly #openedAt: number;
@@ -151,10 +151,6 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   get refusesStreams(): boolean {
     return this.#goaways === 2;
-  }
-
-  get isHeld(): boolean {
-    return this.pendingBytes > this.limits.holdCallsBytes || (this.pendingBytes > 0 && this.#host.isOverMemoryLimit);
   }
 
   /** Bytes held by this connection. */
@@ -258,7 +254,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   awaitDrain(stream: Stream): void {
     if (stream.isFull) return;
     stream.isFull = true;
-    this.#full.add(stream);
+    (stream.isPaced ? this.#paced : this.#full).add(stream);
   }
 
   streamEnded(stream: Stream): void {
@@ -299,7 +295,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     if (stream.closed) return;
     this.streams.delete(stream.id);
     this.wheel.remove(stream);
-    if (stream.isFull) this.#full.delete(stream);
+    if (stream.isFull) (stream.isPaced ? this.#paced : this.#full).delete(stream);
     stream.dispose();
     stream.onClosed();
     if (this.streams.size === 0) this.#streamless();
@@ -404,6 +400,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     this.#pingAnswers.done();
     this.#held.clear();
     this.#full.clear();
+    this.#paced.clear();
     this.#awake.length = 0;
     for (const stream of [...this.streams.values()]) {
       this.streams.delete(stream.id);
@@ -457,10 +454,15 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   /** Lets blocked handlers send again. */
   #notifyDrained(): void {
+    if (this.#paced.size > 0) this.#drainAll(this.#paced, this.limits.streamPendingBytesMax);
     if (this.#full.size === 0 || this.pendingBytes * 2 > this.limits.connectionPendingBytesMax) return;
-    for (const stream of this.#full) {
-      if (stream.pendingBytes * 4 > this.limits.streamPendingBytesMax) continue;
-      this.#full.delete(stream);
+    this.#drainAll(this.#full, this.limits.streamPendingBytesMax / 4);
+  }
+
+  #drainAll(streams: Set<Stream>, pendingBytesMax: number): void {
+    for (const stream of streams) {
+      if (stream.pendingBytes > pendingBytesMax) continue;
+      streams.delete(stream);
       stream.isFull = false;
       stream.onDrain();
     }

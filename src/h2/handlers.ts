@@ -14,17 +14,28 @@ export interface UnaryCall {
   readonly deadline: number;
   /** The call was answered or cancelled. */
   readonly isOver: boolean;
-  /** The client does not read its earlier answers. */
-  readonly isHeld: boolean;
+  /** The answer is compressed. */
+  readonly usesGzip: boolean;
   /** Address and certificate name of the client (Socket). */
   readonly remote: string;
   readonly certificateName: string;
   /** First value of a metadata entry, one character per byte. `name` is in lower case; a `-bin` entry is decoded. */
   metadata(name: string): string | undefined;
   reply(response: Buffer): void;
-  /** Replies with a message in several pieces. */
-  replyParts(parts: readonly Buffer[]): void;
+  /** Begins to reply with a message of `bytes` bytes. The call must not be over. */
+  replyInParts(bytes: number, listener: Pick<StreamListener, 'onDrain' | 'onClose'>): PartedReply;
   refuse(status: Status): void;
+}
+
+/** Reply that is written as the client reads it. Its handler bounds the memory, and judges the progress. */
+export interface PartedReply {
+  readonly sentBytes: number;
+  readonly hasUnsent: boolean;
+  /** Always takes the part. Returns false when full: then wait for `onDrain`. */
+  write(part: Buffer): boolean;
+  end(): void;
+  /** Resets the stream. */
+  abort(isClientsFault: boolean): void;
 }
 
 /** Call in which client, server or both send streams of messages. */

@@ -47,6 +47,8 @@ export class PingAnswers implements Timed {
     const { sender, requestBytes, wheel, clock } = this.#connection;
     if (this.#isOverdue || sender.controlBytes > WAITING_BYTES_MAX) return false;
     const { onlyProbes } = sender;
+    // After a large answer the client sizes its window by the delay of this one.
+    if (onlyProbes && sender.isLastLarge) return false;
     if (requestBytes === 0 && !onlyProbes) return false;
     const now = clock.now();
     const deadline = now + (onlyProbes ? PROBE_WAIT_MS : WAIT_MS);

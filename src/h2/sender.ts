@@ -53,6 +53,8 @@ export class Sender {
   readonly #blocked = new RingBuffer<Stream>(4);
   /** Body bytes that the client accepts on this connection; never negative. */
   window = WINDOW_DEFAULT;
+  /** The last DATA frame was part of a body for which the client's window matters. */
+  isLastLarge = false;
 
   constructor(connection: SenderOwner) {
     this.#connection = connection;
@@ -207,6 +209,7 @@ export class Sender {
   /** Writes a DATA frame of `length` bytes from all the queued buffers needed. @returns whether it ends the stream */
   #data(slab: Slab, stream: Stream, length: number): boolean {
     const { prefixBytes } = stream;
+    const isLarge = stream.isPaced || stream.current!.length > QUANTUM_BYTES || stream.pendingBytes > QUANTUM_BYTES;
     const ends = stream.finished && length === stream.pendingBytes && stream.trailerBlockIsNone;
     slab.ensure(FRAME_HEAD_BYTES + prefixBytes);
     slab.pos = putFrameHead(slab.buf, slab.pos, length, FrameType.DATA, ends ? Flag.END_STREAM : 0, stream.id);
@@ -232,9 +235,11 @@ export class Sender {
       else stream.currentPos = pos;
     }
     stream.pendingBytes -= length;
+    stream.sentBytes += length;
     stream.sendWindow -= length;
     this.window -= length;
-    this.#connection.pendingBytes -= length;
+    if (!stream.isPaced) this.#connection.pendingBytes -= length;
+    this.isLastLarge = isLarge;
     if (stream.pendingBytes === 0) stream.answered = true;
     if (stream.pendingBytes === 0 || length >= PIECE_BYTES) this.#connection.idleFrames.give(CALL_PAYS);
     return ends;

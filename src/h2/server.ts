@@ -32,7 +32,6 @@ export class H2Server implements ConnectionHost {
   readonly slab = new Slab();
   readonly inflow: Inflow;
   readonly onCutOff: (cutOff: CutOff) => void;
-  isOverMemoryLimit = false;
   readonly #timers: Timers;
   readonly #connections = new Set<Connection>();
   #scheduled: Connection[] = [];
@@ -45,7 +44,7 @@ export class H2Server implements ConnectionHost {
     this.#ticker = null;
     const now = this.clock.now();
     for (const connection of this.#connections) connection.tick(now);
-    this.isOverMemoryLimit = enforceMemoryLimit(this.#connections, this.limits.serverBytesMax);
+    enforceMemoryLimit(this.#connections, this.limits.serverBytesMax);
     if (this.#connections.size > 0) this.#ticker ??= this.#timers.set(TICK_MS, this.#tick);
   };
   /** Lets every connection with work write once. */

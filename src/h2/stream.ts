@@ -77,6 +77,7 @@ export abstract class Stream implements Timed {
   #more: RingBuffer<Buffer> | null = null;
   /** Queued bytes that were not sent, including prefixes; part of connection.pendingBytes. */
   pendingBytes = 0;
+  sentBytes = 0;
   headSent = false;
   /** Everything queued was sent at least once. */
   answered = false;
@@ -85,6 +86,8 @@ export abstract class Stream implements Timed {
   closed = false;
   /** The stream is in the sender's ring or waits for the connection's window. */
   isQueued = false;
+  /** Its handler bounds the queued bytes, so they are no part of connection.pendingBytes and hold up no other call. */
+  isPaced = false;
   /** The listener waits for `onDrain`. */
   isFull = false;
 
@@ -136,7 +139,7 @@ export abstract class Stream implements Timed {
     }
     const length = bytes.length + this.prefixBytes;
     this.pendingBytes += length;
-    this.connection.pendingBytes += length;
+    if (!this.isPaced) this.connection.pendingBytes += length;
     this.connection.makeReady(this);
   }
 
@@ -156,8 +159,8 @@ export abstract class Stream implements Timed {
   /** Whether the handler may continue to send; if not, `onDrain` follows. */
   protected hasRoom(): boolean {
     const { limits, pendingBytes } = this.connection;
-    if (this.pendingBytes <= limits.streamPendingBytesMax && pendingBytes <= limits.connectionPendingBytesMax)
-      return true;
+    const fits = this.isPaced || pendingBytes <= limits.connectionPendingBytesMax;
+    if (fits && this.pendingBytes <= limits.streamPendingBytesMax) return true;
     this.connection.awaitDrain(this);
     return false;
   }
@@ -179,7 +182,7 @@ export abstract class Stream implements Timed {
   dispose(): void {
     this.closed = true;
     this.finished = true;
-    this.connection.pendingBytes -= this.pendingBytes;
+    if (!this.isPaced) this.connection.pendingBytes -= this.pendingBytes;
     this.pendingBytes = 0;
     this.current = null;
     this.#more = null;

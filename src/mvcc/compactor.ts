@@ -91,8 +91,12 @@ export class Compactor {
     this.#waiting = [];
   }
 
-  /** Does one slice. @returns whether there is more */
-  step(): boolean {
+  /**
+   * Does one slice.
+   * @param detachBelow makes the readers below a revision independent of index and rows; false: not yet
+   * @returns whether there is more to do at once
+   */
+  step(detachBelow: (revision: number) => boolean): boolean {
     const space = this.#space;
     if (!this.pending) return false;
     // A revision scheduled during a walk gets a walk of its own afterwards.
@@ -100,6 +104,10 @@ export class Compactor {
       this.#target = space.compactRev;
       this.#again = false;
       space.keptDeletions = false;
+    }
+    if (space.cutRev < this.#target) {
+      if (!detachBelow(this.#target)) return false;
+      space.cutRev = this.#target;
     }
     this.#budget = this.#sliceRows;
     this.#deleteCut();

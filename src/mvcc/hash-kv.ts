@@ -3,6 +3,7 @@ import { Bucket } from '../storage/backend/index.js';
 import { crc32c } from '../util/crc32c.js';
 import type { KvRow } from '../util/env.js';
 import { decodeKeyValue } from '../wire/key-value.js';
+import { noHits } from './key-index.js';
 import type { Keyspace } from './keyspace.js';
 import { encodeRevision, isTombstone, mainOf, subOf } from './revision.js';
 import type { HashKvResult, ReadRefusal } from './types.js';
@@ -26,23 +27,48 @@ export class HashKvJob {
   readonly #revision: number;
   readonly #compactRev: number;
   readonly #currentRev: number;
-  readonly #keepsAny: boolean;
   readonly #cursor: BackendCursor;
   readonly #sliceRows: number;
   readonly #cb: HashKvCallback;
+  /** Revision whose states are hashed among the rows <= C. */
+  readonly #keptAt: number;
   #crc = crc32c(BUCKET);
+  /** Main revision of the last hashed row. */
+  #main = 0;
+  /** Copy of these states, in small sets (`shardOf`), since a large one blocks when it grows. */
+  readonly #kept = new Map<number, Set<number>>();
+  /** Key at which the copy continues; undefined: it is complete, and stands in for the index. */
+  #copyFrom: string | undefined = '';
 
-  /** Starts the hash. The compactor must pause meanwhile. @param revision from `hashRevision` */
+  /** Starts the hash. @param revision from `hashRevision` */
   constructor(space: Keyspace, revision: number, sliceRows: number, cb: HashKvCallback) {
     this.#space = space;
     this.#revision = revision;
     this.#compactRev = space.compactRev;
     this.#currentRev = space.currentRev;
-    this.#keepsAny = space.index.someAt(revision);
+    this.#keptAt = space.index.someAt(revision) ? revision : space.compactRev;
     this.#sliceRows = sliceRows;
     this.#cb = cb;
     this.#cursor = space.backend.scan(Bucket.key, encodeRevision(0, 0, false), encodeRevision(revision + 1, 0, false));
     this.#next();
+  }
+
+  /**
+   * Copies a slice of the states that the hash still needs, if a compaction at `revision` would remove them from the
+   * index. The rows are safe: the cursor reads them as they were at its start.
+   * @returns whether the compaction may begin
+   */
+  detachBelow(revision: number): boolean {
+    if (this.#copyFrom === undefined || revision <= this.#keptAt || this.#main > this.#compactRev) return true;
+    const hits = noHits();
+    const all = Number.POSITIVE_INFINITY;
+    this.#copyFrom = this.#space.index.walk(this.#copyFrom, '', this.#keptAt, all, this.#sliceRows, hits);
+    for (const [i, main] of hits.mains.entries()) {
+      if (main < this.#main || main > this.#compactRev) continue;
+      const shard = this.#kept.get(shardOf(main)) ?? new Set();
+      this.#kept.set(shardOf(main), shard.add(placeOf(main, hits.subs[i]!)));
+    }
+    return this.#copyFrom === undefined;
   }
 
   #next(): void {
@@ -66,21 +92,32 @@ export class HashKvJob {
 
   #add([key, value]: KvRow): void {
     const main = mainOf(key);
+    this.#main = main;
     if (main > this.#revision) return;
     if (main <= this.#compactRev) {
       const tombstone = isTombstone(key);
       if (tombstone && main === this.#compactRev) return;
-      const at = this.#keepsAny ? this.#revision : this.#compactRev;
-      if (tombstone || !this.#isNewestAt(at, decodeKeyValue(value).key, main, subOf(key))) return;
+      if (tombstone || !this.#isKept(value, main, subOf(key))) return;
     }
     this.#crc = crc32c(value, crc32c(key, this.#crc));
   }
 
-  /** Whether the row of a put holds the state of its key at a revision. */
-  #isNewestAt(revision: number, key: string, main: number, sub: number): boolean {
-    const state = this.#space.index.get(key)?.at(revision) ?? null;
+  /** Whether the row of a put holds the state of its key at #keptAt. */
+  #isKept(row: Buffer, main: number, sub: number): boolean {
+    if (this.#copyFrom === undefined) return this.#kept.get(shardOf(main))?.has(placeOf(main, sub)) === true;
+    const state = this.#space.index.get(decodeKeyValue(row).key)?.at(this.#keptAt) ?? null;
     return state !== null && state.main === main && state.sub === sub;
   }
+}
+
+const SHARD_REVISIONS = 1 << 14;
+
+function shardOf(main: number): number {
+  return Math.floor(main / SHARD_REVISIONS);
+}
+
+function placeOf(main: number, sub: number): number {
+  return sub * SHARD_REVISIONS + (main % SHARD_REVISIONS);
 }
 
 const BUCKET = Buffer.from('key');

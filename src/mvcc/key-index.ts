@@ -10,12 +10,14 @@ const ALL = Number.POSITIVE_INFINITY;
 export interface Hits {
   readonly mains: number[];
   readonly subs: number[];
+  /** Bytes of their rows, which a walk adds; null: not wanted. */
+  readonly sizes: number[] | null;
   /** Number of all keys that exist in the range at the revision, also beyond the limit. */
   count: number;
 }
 
 export function noHits(): Hits {
-  return { mains: [], subs: [], count: 0 };
+  return { mains: [], subs: [], sizes: null, count: 0 };
 }
 
 /**
@@ -282,11 +284,12 @@ export class KeyIndex {
     for (let i = position; i < stop; i++) {
       let main = leaf.main(i);
       let sub = 0;
+      let unit = 0;
       if (main <= revision) {
         if (leaf.version(i) === 0) continue;
         sub = leaf.sub(i);
       } else {
-        const unit = histories.find(leaf.history(i), revision);
+        unit = histories.find(leaf.history(i), revision);
         if (unit === 0) continue;
         const mark = histories.markAt(unit);
         if ((mark & 1) === 1) continue;
@@ -297,6 +300,7 @@ export class KeyIndex {
       if (hits.mains.length < limit) {
         hits.mains.push(main);
         hits.subs.push(sub);
+        hits.sizes?.push(unit === 0 ? leaf.size(i) : histories.sizeAt(unit));
       }
     }
   }

@@ -19,6 +19,8 @@ export class Keyspace {
   compactRev = -1;
   /** Rows below this revision are deleted; <= compactRev. Local progress, on which nothing replicated may depend. */
   finishedCompactRev = -1;
+  /** Revision of the last compaction that began here: the index may lack states below it. Local too. */
+  cutRev = -1;
 
   /** Lengths of the stored rows of these two revisions, by key. */
   readonly markBytes = new Map<Buffer, number>();
@@ -60,10 +62,10 @@ export class Keyspace {
     return this.cache.get(main, sub) ?? this.backend.peek(Bucket.key, scratchRevision(main, sub)) ?? null;
   }
 
-  /** Whether one key can be read from memory at a revision (<= 0: the current one). */
-  inMemory(key: string, revision: number): boolean {
+  /** Bytes of one key's row at a revision (<= 0: the current one): 0 if there is none, Infinity if it is not in memory. */
+  bytesInMemory(key: string, revision: number): number {
     const state = this.index.get(key)?.at(revision <= 0 ? this.currentRev : revision) ?? null;
-    return state === null || this.rowInMemory(state.main, state.sub) !== null;
+    return state === null ? 0 : (this.rowInMemory(state.main, state.sub)?.length ?? Number.POSITIVE_INFINITY);
   }
 }
 

@@ -8,6 +8,13 @@ import { SliceSort } from './slice-sort.js';
 
 /** Rows per step that lose their value, for keys_only. */
 const STRIP_ROWS = 2000;
+/** Memory of an array element and a Buffer beside a row's bytes. */
+export const ROW_BYTES = 100;
+
+/** Whether rows lose their values as they are read, and not after the sort. */
+export function stripsFirst(req: RangeRequest): boolean {
+  return req.keysOnly && req.sortTarget !== SortTarget.VALUE;
+}
 
 /** Row with its sort key. */
 interface Item {
@@ -17,8 +24,6 @@ interface Item {
 
 /** Rows of a range of many keys. Filters apply to each slice as it arrives; `step` then puts the rest in order. */
 export class RangeRows {
-  /** Bytes of the kept rows, which may be shared with the cache. */
-  bytes = 0;
   readonly #req: RangeRequest;
   readonly #decodes: boolean;
   readonly #sorts: boolean;
@@ -34,7 +39,7 @@ export class RangeRows {
     this.#req = req;
     this.#sorts = req.sortTarget !== SortTarget.KEY;
     this.#decodes = this.#sorts || hasFilter(req);
-    this.#stripsFirst = req.keysOnly && req.sortTarget !== SortTarget.VALUE;
+    this.#stripsFirst = stripsFirst(req);
   }
 
   get length(): number {
@@ -47,7 +52,6 @@ export class RangeRows {
       const kv = this.#decodes ? decodeKeyValue(row) : null;
       if (kv !== null && !passes(this.#req, kv)) continue;
       if (this.#stripsFirst) row = stripValue(row);
-      this.bytes += row.length + ROW_BYTES;
       if (this.#sorts) this.#items.push({ by: keyOf(kv as KeyValue, this.#req.sortTarget), row });
       else this.#rows.push(row);
     }
@@ -95,9 +99,6 @@ export class RangeRows {
     return true;
   }
 }
-
-/** Memory of an array element and a Buffer beside a row's bytes. */
-const ROW_BYTES = 100;
 
 function keyOf(kv: KeyValue, target: number): number | Buffer {
   if (target === SortTarget.VERSION) return kv.version;

@@ -3,7 +3,8 @@ import { assert } from '../util/assert.js';
 import type { DeleteRangeRequest } from '../wire/delete-range.js';
 import type { PutRequest } from '../wire/put.js';
 import type { RangeRequest } from '../wire/range.js';
-import type { TxnRequest } from '../wire/txn.js';
+import type { RequestOp, TxnRequest } from '../wire/txn.js';
+import { rangePart } from '../wire/txn.js';
 import {
   choosePath,
   chooseSimplePath,
@@ -20,21 +21,20 @@ import { HASH_OF_NOTHING, HashKvJob, hashRevision } from './hash-kv.js';
 import type { Keyspace } from './keyspace.js';
 import type { Loaded } from './load.js';
 import { loadKeyspace } from './load.js';
-import type { Caller } from './range-job.js';
-import { LISTENING } from './range-job.js';
-import type { RangeCallback } from './range-queue.js';
-import { RangeQueue } from './range-queue.js';
+import type { Reading } from './read-job.js';
+import { ReadQueue } from './read-queue.js';
 import { readRange } from './read-range.js';
 import type { Slices, Turn } from './slices.js';
-import type { ReadSlices, TxnCallback } from './txn-job.js';
-import { isSmallTxn, TxnJob } from './txn-job.js';
+import { isSmallTxn, readSmallRange, SMALL_BYTES } from './small-read.js';
 import type {
+  Caller,
   DeleteRangeResult,
   HashKvResult,
   LeaseKeeper,
   MvccOptions,
   PutResult,
   RangeResult,
+  ReadCallback,
   ReadRefusal,
   TxnResult,
   WriteRefusal,
@@ -45,6 +45,8 @@ import { WriteTxn } from './write-txn.js';
 type Applied = DeleteRangeResult | TxnResult | WriteRefusal;
 type Attachments = ReadonlyMap<string, bigint>;
 type HashCallback = (err: BackendError | null, result: HashKvResult | ReadRefusal | null) => void;
+
+const LISTENING: Caller = {};
 
 /** Keys put and deleted, bytes put, ranges outside of transactions, and transactions. */
 export interface StoreTraffic {
@@ -72,7 +74,7 @@ export class MvccStore {
   #space: Keyspace;
   #compactor: Compactor;
   #attachments: Attachments;
-  #hashes = 0;
+  readonly #hashes = new Set<HashKvJob>();
   /** Checkpoint walks that run: at most one. */
   #walks = 0;
   #newRows: number;
@@ -83,8 +85,8 @@ export class MvccStore {
   readonly #turn: Turn = { keys: 0 };
   /** Called when that transaction is complete, before any read. */
   #then: (() => void) | null = null;
-  /** Ranges in slices. */
-  readonly #queue: RangeQueue;
+  /** Reads in slices. */
+  readonly #queue: ReadQueue;
   #woken = false;
   /** A compaction pauses between two steps. */
   #resting = false;
@@ -102,11 +104,7 @@ export class MvccStore {
     this.#attachments = loaded.attachments;
     this.#newRows = loaded.rows;
     this.#compactor = this.#newCompactor();
-    this.#queue = new RangeQueue({
-      bytesMax: options.rangeBytes,
-      wake: () => this.#wake(),
-      onEnd: () => this.#wakeCompactor(),
-    });
+    this.#queue = new ReadQueue(options.rangeBytes, () => this.#wake());
     this.watch = new WatchHub(this.#space, {
       eventLogRevisions: options.eventLogRevisions,
       eventLogBytes: options.eventLogBytes,
@@ -166,24 +164,32 @@ export class MvccStore {
    * Like `range`, without blocking. May call back before it returns.
    * @param caller checked between slices; once it is over the result is 'abandoned'
    */
-  rangeLater(req: RangeRequest, cb: RangeCallback, caller: Caller = LISTENING): void {
+  rangeLater(req: RangeRequest, cb: ReadCallback<RangeResult>, caller: Caller = LISTENING): void {
     if (this.#waiting !== null) {
       this.#waiting.push(() => this.rangeLater(req, cb, caller));
       return;
     }
-    if (req.rangeEnd === '' && this.#space.inMemory(req.key, req.revision)) {
+    if (req.rangeEnd === '' && this.#space.bytesInMemory(req.key, req.revision) <= SMALL_BYTES) {
       cb(null, this.range(req));
       return;
     }
     this.#ranges++;
-    this.#queue.read(this.#space, req, caller, (err, result) => {
+    const done: ReadCallback<RangeResult> = (err, result) => {
       if (err === null && result === null) this.rangeLater(req, cb, caller);
       else cb(err, result);
+    };
+    if (readSmallRange(this.#space, req, done)) return;
+    // A negative revision is the current one here, and refused in a transaction.
+    const success = [req.revision < 0 ? { ...req, revision: 0 } : req];
+    this.#queue.read(this.#space, { compare: [], success, failure: [] }, caller, (err, result) => {
+      if (result === null || typeof result === 'string') return done(err, result);
+      const { ranges, large } = result;
+      done(null, { ...ranges[0]!, ...(large && { large }) });
     });
   }
 
   /** Runs a transaction for which isTxnReadonly holds, outside the log and without blocking. See `rangeLater`. */
-  txnLater(req: TxnRequest, cb: TxnCallback, caller: Caller = LISTENING): void {
+  txnLater(req: TxnRequest, cb: ReadCallback<TxnResult>, caller: Caller = LISTENING): void {
     const again = (): void => this.txnLater(req, cb, caller);
     if (this.#waiting !== null) {
       this.#waiting.push(again);
@@ -194,8 +200,16 @@ export class MvccStore {
       cb(null, this.readTxn(req));
       return;
     }
-    const read: ReadSlices = (range, revision, done) => this.#queue.readAt(revision, space, range, caller, done);
-    new TxnJob(space, req, read, again, cb).start();
+    const reading: Reading = { compare: req.compare, success: rangesOf(req.success), failure: rangesOf(req.failure) };
+    this.#queue.read(space, reading, caller, (err, result) => {
+      if (result === null && err === null) return again();
+      if (result === null || typeof result === 'string') return cb(err, result);
+      const { ranges, ...rest } = result;
+      cb(null, {
+        ...rest,
+        parts: ranges.map(({ revision, kvs, more, count }) => rangePart(revision, kvs, more, count)),
+      });
+    });
   }
 
   /** Rows that a restart would have to read now in addition to the last checkpoint. */
@@ -361,7 +375,7 @@ export class MvccStore {
     this.#stepping = true;
     let more = this.watch.step();
     more = this.#queue.step() || more;
-    if (this.#mayCompact && !this.#resting && this.#compactor.step()) {
+    if (this.#mayCompact && !this.#resting && this.#compactor.step(this.#detachBelow)) {
       if (this.#options.compactionPause === null) more = true;
       else this.#rest(this.#options.compactionPause);
     }
@@ -371,10 +385,21 @@ export class MvccStore {
     return this.#woken;
   }
 
-  /** Called now and then, so that ranges that wait for a slow client check again. */
+  /** Called now and then, to end waiting reads whose callers have left. */
   tick(): void {
-    this.#queue.wakeReady();
+    this.#queue.sweep();
   }
+
+  /** A compaction begins once the readers below its revision have copied their part of the index. No client delays that. */
+  readonly #detachBelow = (revision: number): boolean => {
+    for (const hash of this.#hashes) {
+      if (hash.detachBelow(revision)) continue;
+      this.#wake();
+      return false;
+    }
+    // Otherwise a read is at work, and its next slice brings another step.
+    return this.#queue.detachBelow(this.#space, revision);
+  };
 
   #rest(pause: (resume: () => void) => void): void {
     this.#resting = true;
@@ -384,9 +409,9 @@ export class MvccStore {
     });
   }
 
-  /** No compaction while a sliced read, a hash or a checkpoint runs: each needs the rows of its revision. */
+  /** No compaction while a checkpoint is written: it needs the whole index as it was at its start. */
   get #mayCompact(): boolean {
-    return this.#hashes === 0 && this.#queue.size === 0 && this.#walks === 0;
+    return this.#walks === 0;
   }
 
   #wakeCompactor(): void {
@@ -398,7 +423,7 @@ export class MvccStore {
     this.#compactor.whenFinished(cb);
   }
 
-  /** Hashes the store; compaction pauses meanwhile. @param revision 0: the current one */
+  /** Hashes the store. @param revision 0: the current one */
   hashKv(revision: number, cb: HashCallback): void {
     this.whenReadable(() => this.#hashKv(revision, cb));
   }
@@ -415,14 +440,13 @@ export class MvccStore {
       cb(null, { hash: HASH_OF_NOTHING, compactRevision: compactRev, hashRevision: resolved, revision: currentRev });
       return;
     }
-    this.#hashes++;
-    new HashKvJob(space, resolved, this.#options.sliceRows, (err, result) => {
-      this.#hashes--;
-      this.#wakeCompactor();
+    const job = new HashKvJob(space, resolved, this.#options.sliceRows, (err, result) => {
+      this.#hashes.delete(job);
       // A snapshot may have replaced the rows during the hash.
       if ((space !== this.#space || this.#waiting !== null) && !this.#closed) this.hashKv(revision, cb);
       else cb(err, result);
     });
+    this.#hashes.add(job);
   }
 
   /**
@@ -435,7 +459,8 @@ export class MvccStore {
     this.#waiting = [];
     this.#space.retired = true;
     this.watch.suspend();
-    this.#queue.retire();
+    this.#queue.retire(this.#space);
+    this.#hashes.clear();
   }
 
   /**
@@ -467,6 +492,7 @@ export class MvccStore {
   /** Ends all work in slices. The owner closes open streams. */
   close(): void {
     this.#closed = true;
+    this.#queue.close();
     this.onClose?.();
   }
 
@@ -501,6 +527,10 @@ export function openMvcc(
   });
 }
 
+function rangesOf(ops: readonly RequestOp[]): RangeRequest[] {
+  return ops.map((op) => op.request as RangeRequest);
+}
+
 type ResolvedOptions = Required<Omit<MvccOptions, 'leases'>>;
 
 function resolve(options: MvccOptions): ResolvedOptions {
@@ -508,7 +538,7 @@ function resolve(options: MvccOptions): ResolvedOptions {
     valueCacheBytes: options.valueCacheBytes ?? 64 << 20,
     eventLogRevisions: options.eventLogRevisions ?? 4096,
     eventLogBytes: options.eventLogBytes ?? 16 << 20,
-    rangeBytes: options.rangeBytes ?? 64 << 20,
+    rangeBytes: options.rangeBytes ?? 128 << 20,
     sliceRows: options.sliceRows ?? 1000,
     txnSliceKeys: options.txnSliceKeys ?? 2000,
     compactionSliceRows: options.compactionSliceRows ?? 1000,

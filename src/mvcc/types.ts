@@ -7,8 +7,37 @@ export type ReadRefusal = 'compacted' | 'future';
 /** Reason why an applied write changes nothing. */
 export type WriteRefusal = ReadRefusal | 'lease-not-found' | 'key-not-found';
 
-/** Reason why a range of many keys was given up: its caller left, or takes no data while others need the memory. */
-export type Unread = 'abandoned' | 'crowded-out';
+/** Reason why a large read was given up: its caller left, or the answer would not fit into a message. */
+export type Unread = 'abandoned' | 'too-large';
+
+/** Gets an error or a result; with neither, the content was replaced: read again. */
+export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal | Unread | null) => void;
+
+/** Caller that waits for a read. */
+export interface Caller {
+  readonly isOver?: boolean | undefined;
+  /** Address of the client. Clients take turns with their large reads. */
+  readonly remote?: string | undefined;
+  /**
+   * Set by a caller that takes a large answer as `LargeRows`: 'streamed' if it passes each piece on before it asks for
+   * the next, 'buffered' if it keeps them all until it closes them.
+   */
+  readonly delivery?: 'streamed' | 'buffered' | undefined;
+}
+
+export type RowsCallback = (err: BackendError | null, rows: readonly Buffer[]) => void;
+
+/** Rows of a large answer, which are read as they are asked for. Compactions and snapshots do not change them. */
+export interface LargeRows {
+  /** Bytes of the rows of each range, as fields of a RangeResponse. */
+  readonly sizes: readonly number[];
+  /** Other clients wait for the memory that this answer holds. */
+  readonly isWanted: boolean;
+  /** Reads the next rows, all of one range. One call at a time, and none after the last row. */
+  next(cb: RowsCallback): void;
+  /** Gives the memory to the next reader. The receiver must call it, also after the last row. Idempotent. */
+  close(): void;
+}
 
 /** Answer to a range. Rows are marshalled KeyValues, to be spliced into a response; their bytes must not be changed. */
 export interface RangeResult {
@@ -18,6 +47,8 @@ export interface RangeResult {
   readonly more: boolean;
   /** Number of keys in the range at that revision, whatever limit and filters say. */
   readonly count: number;
+  /** Rows of a large answer, in place of `kvs`. See `Caller.delivery`. */
+  readonly large?: LargeRows;
 }
 
 export interface PutResult {
@@ -38,6 +69,8 @@ export interface TxnResult {
   readonly succeeded: boolean;
   /** Results in the order of the operations of the chosen branch. */
   readonly parts: readonly ResponsePart[];
+  /** Rows of a large read-only transaction, in place of the `kvs` of its parts. See `Caller.delivery`. */
+  readonly large?: LargeRows;
 }
 
 export interface HashKvResult {
@@ -85,7 +118,7 @@ export interface MvccOptions {
   readonly eventLogRevisions?: number;
   /** Bound of these events in bytes. Default 16 MiB. */
   readonly eventLogBytes?: number;
-  /** Bytes that all ranges of many keys may hold; beyond that only the oldest is read. Default 64 MiB. */
+  /** Bytes of the plans of all large reads, and again of the rows that they hold whole. Default 128 MiB. */
   readonly rangeBytes?: number;
   /** Rows read in one slice by a catch-up of watchers, a hash or a restart. Default 1000. */
   readonly sliceRows?: number;

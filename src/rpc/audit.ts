@@ -98,7 +98,7 @@ class AuditedCall extends UnaryCall {
     this.#call = call;
     this.#user = audit.nameOf(call);
     this.member = call.member;
-    this.slicer = call.slicer;
+    this.env = call.env;
   }
 
   get request(): Buffer {
@@ -113,8 +113,8 @@ class AuditedCall extends UnaryCall {
     return this.#call.isOver;
   }
 
-  override get isHeld(): boolean {
-    return this.#call.isHeld;
+  override get delivery(): UnaryCall['delivery'] {
+    return this.#call.delivery;
   }
 
   override get remote(): string | undefined {
@@ -134,9 +134,9 @@ class AuditedCall extends UnaryCall {
     this.#call.reply(response);
   }
 
-  override replyParts(parts: readonly Buffer[]): void {
+  override replyInParts(...args: Parameters<UnaryCall['replyInParts']>): ReturnType<UnaryCall['replyInParts']> {
     this.#audit.note(this.#rpc, this.#decoded, this.#call, OK, this.#user);
-    this.#call.replyParts(parts);
+    return this.#call.replyInParts(...args);
   }
 
   refuse(status: Status): void {

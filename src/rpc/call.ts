@@ -1,10 +1,43 @@
 import type { CallContext, Completion, MemberApi, ServerError } from '../server/index.js';
+import type { Timers } from '../util/env.js';
+import type { Logger } from '../util/log.js';
 import type { Status } from './errors.js';
 import { statusOf } from './errors.js';
-import type { Slicer } from './slicer.js';
 
 /** Encodes a response; a static function for each rpc, to save a closure for each call. @returns null if it replies later */
 export type Encode<T> = (member: MemberApi, value: T, call: UnaryCall) => Buffer | null;
+
+export interface AnswerEnv {
+  readonly timers: Timers;
+  readonly log: Logger;
+}
+
+/** Response to a large read, without its rows. */
+export interface Outline {
+  /** Encoded parts before, between and after the rows of its ranges. */
+  readonly frames: readonly Buffer[];
+  /** Encodes it with one empty row in each range, for a transport that has an encoding of its own. */
+  sample(): Buffer;
+}
+
+/** Transport's end of a large response: the frames of its outline, with the rows of one range between two of them. */
+export interface PartSink {
+  /** Measure of progress, and whether the transport waits for the client. */
+  readonly sentBytes: number;
+  readonly hasUnsent: boolean;
+  frame(index: number): void;
+  /** Takes rows as fields of a RangeResponse. @returns false if the next ones should wait for onDrain */
+  rows(encoded: Buffer): boolean;
+  end(): void;
+  /** Breaks the response off, so that the client sees an error. */
+  abort(status: Status): void;
+}
+
+export interface PartListener {
+  onDrain(): void;
+  /** The response is sent, or the call has ended otherwise. */
+  onClose(): void;
+}
 
 /**
  * Unary call, independent of the transport, which implements the abstract members. The transport must ignore an answer after
@@ -17,16 +50,16 @@ export abstract class UnaryCall implements CallContext {
   abstract readonly deadline: number;
   /** Set by the router. */
   member!: MemberApi;
-  slicer!: Slicer;
+  env!: AnswerEnv;
   #encode: Encode<never> | null = null;
 
   get isOver(): boolean {
     return false;
   }
 
-  /** Overridden by a transport that knows that its client reads too slowly. */
-  get isHeld(): boolean {
-    return this.slicer.isFull;
+  /** Overridden, together with `replyInParts`, by a transport that sends a large response as it is read. */
+  get delivery(): 'streamed' | 'buffered' {
+    return 'buffered';
   }
 
   /** First value of a metadata entry; `name` in lower case. */
@@ -48,9 +81,26 @@ export abstract class UnaryCall implements CallContext {
   /** Ends the call with OK. */
   abstract reply(response: Buffer): void;
 
-  /** Ends the call with OK and a large response, given in parts. */
-  replyParts(parts: readonly Buffer[]): void {
-    this.reply(Buffer.concat(parts));
+  /** Begins a large response of `bytes` bytes, which ends the call with OK. The call must not be over. */
+  replyInParts({ frames }: Outline, bytes: number, listener: PartListener): PartSink {
+    const whole = Buffer.allocUnsafe(bytes);
+    let at = 0;
+    const add = (part: Buffer): boolean => {
+      at += part.copy(whole, at);
+      if (this.isOver) listener.onClose();
+      return true;
+    };
+    return {
+      sentBytes: 0,
+      hasUnsent: false,
+      frame: (index) => add(frames[index] as Buffer),
+      rows: add,
+      end: () => {
+        listener.onClose();
+        this.reply(whole);
+      },
+      abort: (status) => this.refuse(status),
+    };
   }
 
   /** Ends the call with an error. */

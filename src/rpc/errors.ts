@@ -50,6 +50,10 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
   ERR_CANCELED: { code: Code.CANCELLED, message: 'context canceled' },
   ERR_TOO_MANY_REQUESTS: etcd(Code.UNKNOWN, 'too many requests'),
   ERR_REQUEST_TOO_LARGE: etcd(Code.INVALID_ARGUMENT, 'request is too large'),
+  ERR_RESPONSE_TOO_LARGE: {
+    code: Code.RESOURCE_EXHAUSTED,
+    message: 'grpc: trying to send message larger than max (2 GiB): read the range in pages, with a limit',
+  },
   ERR_NO_SPACE: etcd(Code.RESOURCE_EXHAUSTED, 'mvcc: database space exceeded'),
   ERR_CORRUPT: etcd(Code.DATA_LOSS, 'corrupt cluster'),
   ERR_NOT_CAPABLE: etcd(Code.FAILED_PRECONDITION, 'not capable'),

@@ -1,4 +1,4 @@
-export { StreamCall, type StreamHandlers, UnaryCall } from './call.js';
+export { type Outline, type PartListener, type PartSink, StreamCall, type StreamHandlers, UnaryCall } from './call.js';
 export { Code, OK, SERVER_STATUS, type Status, statusOf } from './errors.js';
 export { H2GrpcServer } from './h2/server.js';
 export { GRPC_DEFAULTS, type GrpcServerOptions } from './options.js';

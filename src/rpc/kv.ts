@@ -9,7 +9,9 @@ import {
   encodeDeleteRangeRequest,
   encodeDeleteRangeResponse,
   encodePutResponse,
+  encodeRangeFrames,
   encodeRangeResponse,
+  encodeTxnFrames,
   encodeTxnRequest,
   encodeTxnResponse,
   KV,
@@ -17,10 +19,10 @@ import {
 import type { UnaryCall } from './call.js';
 import { CHECK_STATUS } from './errors.js';
 import { headerOf } from './header.js';
+import { LargeAnswer } from './large-answer.js';
 import { OPEN_END, settleTxnEnds } from './range-end.js';
 import type { Route } from './route.js';
 import { unary } from './route.js';
-import { isLarge } from './slicer.js';
 
 /** etcdserverpb.KV, without RangeStream, which is new in etcd 3.7. */
 export const kvRoutes: Route[] = [
@@ -31,6 +33,8 @@ export const kvRoutes: Route[] = [
   unary(KV.Compact, 'by-request', compact),
 ];
 
+const ONE_EMPTY_ROW = [Buffer.alloc(0)];
+
 function range(member: MemberApi, request: RangeRequest, call: UnaryCall): void {
   const refused = checkRange(request);
   if (refused !== null) return call.refuse(CHECK_STATUS[refused]);
@@ -39,11 +43,14 @@ function range(member: MemberApi, request: RangeRequest, call: UnaryCall): void 
 }
 
 function encodeRange(member: MemberApi, result: RangeResult, call: UnaryCall): Buffer | null {
-  if (isLarge(result.kvs)) {
-    call.slicer.reply(member, result, call);
-    return null;
-  }
-  return encodeRangeResponse(headerOf(member, result.revision), result.kvs, result.more, result.count);
+  const { kvs, more, count, large } = result;
+  const header = headerOf(member, result.revision);
+  if (large === undefined) return encodeRangeResponse(header, kvs, more, count);
+  new LargeAnswer(call, large).start({
+    frames: encodeRangeFrames(header, more, count),
+    sample: () => encodeRangeResponse(header, ONE_EMPTY_ROW, more, count),
+  });
+  return null;
 }
 
 function put(member: MemberApi, request: PutRequest, call: UnaryCall): void {
@@ -80,8 +87,20 @@ function txn(member: MemberApi, request: TxnRequest, call: UnaryCall): void {
   member.txn(request, raw, call, call.answer(encodeTxn));
 }
 
-function encodeTxn(member: MemberApi, result: TxnResult): Buffer {
-  return encodeTxnResponse(headerOf(member, result.revision), result.succeeded, result.parts);
+function encodeTxn(member: MemberApi, result: TxnResult, call: UnaryCall): Buffer | null {
+  const { succeeded, parts, large } = result;
+  const header = headerOf(member, result.revision);
+  if (large === undefined) return encodeTxnResponse(header, succeeded, parts);
+  new LargeAnswer(call, large).start({
+    frames: encodeTxnFrames(header, succeeded, parts, large.sizes),
+    sample: () =>
+      encodeTxnResponse(
+        header,
+        succeeded,
+        parts.map((part) => ({ ...part, kvs: ONE_EMPTY_ROW })),
+      ),
+  });
+  return null;
 }
 
 function compact(member: MemberApi, request: CompactionRequest, call: UnaryCall): void {

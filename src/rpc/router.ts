@@ -1,10 +1,11 @@
 import type { MemberApi } from '../server/index.js';
 import type { Env } from '../util/env.js';
+import { nullLogger } from '../util/log.js';
 import type { Rpc } from '../wire/index.js';
 import { RPCS, WireError } from '../wire/index.js';
 import { Audit } from './audit.js';
 import { authRoutes } from './auth.js';
-import type { StreamCall, UnaryCall } from './call.js';
+import type { AnswerEnv, StreamCall, UnaryCall } from './call.js';
 import { clusterRoutes } from './cluster.js';
 import { electionRoutes } from './election.js';
 import type { Status } from './errors.js';
@@ -17,7 +18,6 @@ import { leaseRoutes } from './lease.js';
 import { lockRoutes } from './lock.js';
 import { maintenanceRoutes } from './maintenance.js';
 import type { Route, StreamContext, StreamRoute, UnaryRoute } from './route.js';
-import { Slicer } from './slicer.js';
 import type { SlowCalls } from './slow-calls.js';
 import { ClientVersions, Tally } from './tally.js';
 import { watchRoutes } from './watch.js';
@@ -35,7 +35,7 @@ export interface RouterOptions {
   readonly slowCalls?: SlowCalls;
 }
 
-type RouterEnv = Pick<Env, 'rng' | 'timers' | 'fatal' | 'clock'>;
+type RouterEnv = Pick<Env, 'rng' | 'timers' | 'fatal' | 'clock'> & Partial<Pick<Env, 'log'>>;
 
 /** Rpcs of etcd 3.7. Keel implements the API of 3.6. */
 const NEWER = new Set(['/etcdserverpb.KV/RangeStream']);
@@ -58,7 +58,7 @@ export class Router implements StreamContext {
   readonly #streams = new Set<StreamCall>();
   readonly #leaderCheck: LeaderCheck;
   readonly defer = (fn: () => void): void => this.#env.timers.defer(fn);
-  readonly #slicer = new Slicer(this.defer);
+  readonly #answerEnv: AnswerEnv;
   readonly #onOver = (call: StreamCall): void => {
     this.#streams.delete(call);
     this.#leaderCheck.delete(call);
@@ -70,6 +70,7 @@ export class Router implements StreamContext {
     this.#member = member;
     this.#env = env;
     this.#options = options;
+    this.#answerEnv = { timers: env.timers, log: (env.log ?? nullLogger).with({ caller: 'rpc/router.ts' }) };
     this.#leaderCheck = new LeaderCheck(member, env.timers);
     const { auditSink } = options;
     this.#audit = auditSink === undefined ? null : new Audit(member.guard, env.clock, auditSink);
@@ -122,7 +123,7 @@ export class Router implements StreamContext {
   unary(route: UnaryRoute, call: UnaryCall): void {
     try {
       call.member = this.#member;
-      call.slicer = this.#slicer;
+      call.env = this.#answerEnv;
       const request = route.rpc.request.decode(call.request) as never;
       if (this.#audit !== null) call = this.#audit.unary(route.rpc, request, call);
       const { learner } = route;

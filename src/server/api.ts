@@ -134,8 +134,8 @@ export interface CallContext {
   readonly deadline: number;
   /** The client has cancelled, or was told that its deadline has passed. */
   readonly isOver?: boolean | undefined;
-  /** The client reads too slowly: large answers are postponed. */
-  readonly isHeld?: boolean | undefined;
+  /** Set by a caller that takes a large answer in pieces (mvcc/types.ts). */
+  readonly delivery?: 'streamed' | 'buffered' | undefined;
   /** Auth token: metadata `token`, else `authorization` without `Bearer `. */
   readonly token?: string | undefined;
   /** Common name of the client's verified certificate, if client certificates are required. */

@@ -296,7 +296,10 @@ class SimStore implements KvStore {
 
   getMany(keys: Buffer[], cb: (err: Error | null, values: (Buffer | undefined)[]) => void): void {
     this.#mustBeOpen();
-    const rows = this.#rows;
+    this.#getMany(this.#rows, keys, cb);
+  }
+
+  #getMany(rows: SimRows, keys: Buffer[], cb: Parameters<KvStore['getMany']>[1]): void {
     this.#children++;
     this.#after(this.#sim.options.readUs, () => {
       const err = this.#sim.fault('read');
@@ -396,6 +399,10 @@ class SimStore implements KvStore {
     this.#children++;
     let open = true;
     return {
+      getMany: (keys, cb) => {
+        assert(open, 'the snapshot is closed');
+        this.#getMany(rows, keys, cb);
+      },
       scan: (range) => {
         assert(open, 'the snapshot is closed');
         return this.#scan(rows, range);

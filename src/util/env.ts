@@ -179,6 +179,7 @@ export interface KvScan {
 }
 
 export interface KvSnapshot {
+  readonly getMany: KvStore['getMany'];
   scan(range: KvRange): KvScan;
   close(): void;
 }

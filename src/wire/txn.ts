@@ -11,6 +11,7 @@ import {
 } from './delete-range.js';
 import { PutRequest, PutResponse, readPutRequest, readPutResponse, writePutRequest, writePutResponse } from './put.js';
 import {
+  encodeRangeResponse,
   RangeRequest,
   RangeResponse,
   readRangeRequest,
@@ -317,6 +318,34 @@ export function encodeTxnResponse(
   writeParts(w, succeeded, parts);
   writeHeaderField(w, header);
   return w.finish();
+}
+
+/**
+ * Encodes the parts of a TxnResponse before, between and after the rows of its ranges.
+ * @param parts ranges only
+ * @param sizes bytes of the rows of each, as fields of a RangeResponse
+ */
+export function encodeTxnFrames(
+  header: ResponseHeader | null,
+  succeeded: boolean,
+  parts: readonly ResponsePart[],
+  sizes: readonly number[],
+): Buffer[] {
+  const frames: Buffer[] = [];
+  let before = encodeTxnResponse(header, succeeded, []);
+  for (const [i, part] of parts.entries()) {
+    const { revision, more, count } = part as ResponsePart & { kind: typeof OpKind.RANGE };
+    const after = encodeRangeResponse(null, [], more, count);
+    const w = scratch.reset();
+    // The lengths include the bytes that follow this frame.
+    const mark = -(sizes[i]! + after.length);
+    writeRevisionHeader(w, revision);
+    w.close(OpKind.RANGE * 8 + 2, mark);
+    w.close(26, mark);
+    frames.push(Buffer.concat([before, w.view()]));
+    before = after;
+  }
+  return [...frames, before];
 }
 
 function writeParts(w: Writer, succeeded: boolean, parts: readonly ResponsePart[]): void {

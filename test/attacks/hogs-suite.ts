@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { Header } from '../h2/support/wire.js';
-import { data, E, headers, message, settings, windowUpdate } from '../h2/support/wire.js';
+import { data, headers, message, settings, T, windowUpdate } from '../h2/support/wire.js';
 import { encode } from '../support/etcd-proto.js';
 import { fill } from './support/fill.js';
 import { Honest } from './support/honest.js';
@@ -94,17 +94,16 @@ export function hogSuite(keys: number): void {
     await finish('ranges that nobody reads', attackers, 6000);
   });
 
-  test('they go when they are too many together', async () => {
+  test('sorted ranges that nobody reads are broken off when others wait', async () => {
     // Each connection stays within its bound, and there are many of them.
     const attackers = await attack(60);
-    for (const attacker of attackers) attacker.write(everything(1), everything(3));
+    for (const attacker of attackers) attacker.write(everything(1, { sort_target: 3 }), everything(3));
     await expect
-      .poll(() => attackers.filter((one) => one.goaway?.[0] === E.ENHANCE_YOUR_CALM).length, { timeout: 60_000 })
-      .toBeGreaterThan(10);
+      .poll(() => attackers.filter((one) => one.log.of(T.RST_STREAM).length > 0).length, { timeout: 60_000 })
+      .toBeGreaterThan(1);
     const during = await victim.vitals(false);
     expect(kept(during) - kept(before)).toBeLessThan(900 * MIB);
     await finish('too many that read nothing', attackers, 6000);
-    // Answers of half a gigabyte have to be made before it is too much.
   }, 90_000);
 
   test('watches from the beginning whose events nobody reads', async () => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { UnaryCall } from '../../src/h2/index.js';
 import type { TestClient } from './support/dial.js';
 import { TestServer } from './support/dial.js';
 import { call, data, E, headers, message, request, settings, windowUpdate } from './support/wire.js';
@@ -74,27 +75,14 @@ test('unread answers above the total bound spare clients that read, unless those
   expect(goaways(clients)).toEqual([false, true, true, true]);
 });
 
-test('above the total bound, calls of connections with unread answers are told to wait', () => {
-  const [clients, server] = connect(2, { serverBytesMax: 100_000, holdCallsBytes: 1_000_000 });
-  const [a, b] = clients as [TestClient, TestClient];
-  a.send(hold(1, 'x'), big(3, 150_000), windowUpdate(3, 30_000));
-  b.send(hold(1, 'x'));
-  const held = server.held as unknown as { isHeld: boolean }[];
-  expect(held.map((one) => one.isHeld)).toEqual([false, false]);
-  server.time.advance(LOOK_MS);
-  expect(held.map((one) => one.isHeld)).toEqual([true, false]);
-  a.send(windowUpdate(0, 1_000_000), windowUpdate(3, 1_000_000));
-  server.time.advance(LOOK_MS);
-  expect(held.map((one) => one.isHeld)).toEqual([false, false]);
-});
-
 test('a reply in several pieces is one message', () => {
   const server = new TestServer();
   const client = server.dial();
-  client.send(hold(1, 'x'), call(3, 'y', { ':path': '/t.T/Hold', 'grpc-encoding': 'gzip' }));
-  const held = server.held as unknown as { replyParts(parts: Buffer[]): void }[];
-  for (const one of held)
-    one.replyParts([Buffer.from('ab'), Buffer.alloc(0), Buffer.alloc(20_000, 'c'), Buffer.from('d')]);
+  client.send(hold(1, 'x'));
+  const [one] = server.held as unknown as [UnaryCall];
+  const reply = one.replyInParts(20_003, { onDrain: () => {}, onClose: () => {} });
+  for (const part of ['ab', '', 'c'.repeat(20_000), 'd']) reply.write(Buffer.from(part));
+  reply.end();
   server.time.settle();
   expect(client.body(1).equals(message(`ab${'c'.repeat(20_000)}d`))).toBe(true);
   expect(client.answer(1).code).toBe('0');

@@ -39,7 +39,7 @@ test('a range that is requested again is read from memory', () => {
 test('a range larger than an eighth of the cache leaves the rest of it alone', () => {
   const [first, second] = rowsRead(3000, 8 << 20) as [number, number];
   expect(first).toBe(3000);
-  // A single slice, a thousand rows and the rest of an index leaf, exceeds the megabyte that the range may fill.
-  expect(second).toBeGreaterThan(1900);
-  expect(second).toBeLessThanOrEqual(2000);
+  // The range fills its megabyte, and the rest of a piece.
+  expect((first - second) * ROW_BYTES).toBeGreaterThan(0.9 * 2 ** 20);
+  expect((first - second) * ROW_BYTES).toBeLessThan(1.25 * 2 ** 20);
 });

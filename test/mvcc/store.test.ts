@@ -283,51 +283,6 @@ describe('a big range', () => {
     }
   });
 
-  it('takes turns with others, and if they hold too much memory only the oldest continues', () => {
-    const subject = new TestStore({ rangeBytes: 200_000 });
-    for (let i = 0; i < 100; i++) {
-      const success = Array.from({ length: 100 }, (_, k) => opPut(`${i}-${k}`, 'x'.repeat(50)));
-      subject.apply((store) => store.applyTxn(txn({ success })));
-    }
-    subject.loop.run();
-    subject.store.range(range(ALL));
-    const ended: number[] = [];
-    for (let n = 0; n < 12; n++) subject.store.rangeLater(range(ALL), () => ended.push(n));
-    let steps = 0;
-    while (ended.length < 12 && steps < 1000) {
-      const before = ended.length;
-      subject.store.step();
-      expect(ended.length - before).toBeLessThanOrEqual(1);
-      steps++;
-    }
-    // Each range has a first slice and with it more than the bound, so that each ends before the next continues.
-    expect(ended).toEqual(Array.from({ length: 12 }, (_, n) => n));
-    expect(steps).toBeGreaterThan(12 * 4);
-  });
-
-  it('waits for a client that takes no data, and is given up when memory is short', () => {
-    const subject = new TestStore({ rangeBytes: 100_000 });
-    for (let i = 0; i < 100; i++) {
-      const success = Array.from({ length: 100 }, (_, k) => opPut(`${i}-${k}`, 'x'.repeat(50)));
-      subject.apply((store) => store.applyTxn(txn({ success })));
-    }
-    subject.loop.run();
-    const answers: unknown[] = [];
-    const slow = { isHeld: true };
-    subject.store.rangeLater(range(ALL), (_err, result) => answers.push(plainRange(result!)), slow);
-    for (let i = 0; i < 20; i++) go(subject);
-    expect(answers).toEqual([]);
-    slow.isHeld = false;
-    subject.store.tick();
-    for (let i = 0; i < 20; i++) go(subject);
-    expect(answers).toHaveLength(1);
-    slow.isHeld = true;
-    for (let n = 0; n < 3; n++) subject.store.rangeLater(range(ALL), (_err, result) => answers.push(result), slow);
-    for (let i = 0; i < 20; i++) go(subject);
-    // The third range has not begun.
-    expect(answers.slice(1)).toEqual(['crowded-out']);
-  });
-
   it('starts again when a snapshot replaces the rows', () => {
     const subject = new TestStore({ valueCacheBytes: 0 });
     for (let i = 0; i < 3000; i++) subject.apply((store) => store.applyPut(put(`${i}`, 'old')));
@@ -606,7 +561,7 @@ describe('HashKV', () => {
     expect(hash(subject, 12)).toEqual(first);
   });
 
-  it('ignores writes after its revision, and pauses compaction', () => {
+  it('ignores writes and compactions after its start', () => {
     const subject = new TestStore({ sliceRows: 2 });
     for (let i = 0; i < 10; i++) subject.apply((store) => store.applyPut(put('a', `${i}`)));
     const wanted = hash(subject, 0);

@@ -1,8 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import type { TxnResult } from '../../src/mvcc/index.js';
-import type { Keyspace } from '../../src/mvcc/keyspace.js';
-import type { ReadSlices } from '../../src/mvcc/txn-job.js';
-import { TxnJob } from '../../src/mvcc/txn-job.js';
 import type { Compare, RequestOp } from '../../src/wire/index.js';
 import { plainRange, plainTxn } from './support/answers.js';
 import { TestStore } from './support/harness.js';
@@ -142,17 +139,5 @@ describe('comparisons of a read-only transaction', () => {
       return succeeded!;
     };
     expect([holds('none'), holds('other')]).toEqual([true, false]);
-  });
-
-  it('load values only if they compare them', () => {
-    const kept = [0, 1, 2, 3, 4].map((target) => {
-      let keysOnly: boolean | undefined;
-      const never = () => {};
-      const read: ReadSlices = (req) => void (keysOnly = req.keysOnly);
-      const req = txn({ compare: [compare({ ...ALL, target })] });
-      new TxnJob({ currentRev: 1 } as Keyspace, req, read, never, never).start();
-      return keysOnly === false;
-    });
-    expect(kept).toEqual([false, false, false, true, false]);
   });
 });

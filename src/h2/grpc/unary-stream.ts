@@ -1,5 +1,6 @@
 import { uint32 } from '../../util/uint32.js';
-import type { GrpcHandler, Status, UnaryCall } from '../handlers.js';
+import { ErrorCode } from '../error-code.js';
+import type { GrpcHandler, PartedReply, Status, UnaryCall } from '../handlers.js';
 import type { RequestHead } from '../request-head.js';
 import { MESSAGE_HEAD_BYTES } from '../stream.js';
 import type { GrpcStreamOwner } from './grpc-stream.js';
@@ -10,14 +11,13 @@ import { Texts } from './texts.js';
 
 const EMPTY = Buffer.alloc(0);
 
+type PartListener = Parameters<UnaryCall['replyInParts']>[1];
 type UnaryHandler = GrpcHandler & { kind: 'unary' };
 
 /** Connection as unary calls see it. */
 export interface UnaryStreamOwner extends GrpcStreamOwner {
   /** Bytes of the requests of open unary calls. */
   requestBytes: number;
-  /** Whether large answers should wait: this client does not read, or all clients together hold too much. */
-  readonly isHeld: boolean;
   /** Runs a call whose request is complete. It waits first if too many answers are queued. */
   dispatch(stream: UnaryStream): void;
 }
@@ -31,6 +31,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
   #reader: MessageReader | null = null;
   #waiting = true;
   #answered = false;
+  #listener: PartListener | null = null;
 
   constructor(connection: UnaryStreamOwner, id: number, head: RequestHead, handler: UnaryHandler) {
     super(connection, id, head);
@@ -41,10 +42,6 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     return this.#answered || this.finished;
   }
 
-  get isHeld(): boolean {
-    return this.connection.isHeld;
-  }
-
   reply(response: Buffer): void {
     if (this.#answered || this.finished) return;
     this.#answered = true;
@@ -53,20 +50,40 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     this.finish();
   }
 
-  replyParts(parts: readonly Buffer[]): void {
-    if (this.usesGzip) return this.reply(Buffer.concat(parts));
-    if (this.#answered || this.finished) return;
+  replyInParts(bytes: number, listener: PartListener): PartedReply {
+    const stream = this;
+    const whole = this.usesGzip ? Buffer.allocUnsafe(bytes) : null;
+    let written = 0;
     this.#answered = true;
-    // The head is a piece of its own, and the pieces have no prefix.
-    const head = Buffer.alloc(MESSAGE_HEAD_BYTES);
-    head.writeUInt32BE(
-      parts.reduce((sum, part) => sum + part.length, 0),
-      1,
-    );
-    this.prefixBytes = 0;
-    this.enqueue(head);
-    for (const part of parts) if (part.length > 0) this.enqueue(part);
-    this.finish();
+    this.#listener = listener;
+    this.isPaced = true;
+    if (whole === null) {
+      // The head is a piece of its own, and the pieces have no prefix.
+      const head = Buffer.alloc(MESSAGE_HEAD_BYTES);
+      head.writeUInt32BE(bytes, 1);
+      this.prefixBytes = 0;
+      this.enqueue(head);
+    }
+    return {
+      get sentBytes() {
+        return stream.sentBytes;
+      },
+      get hasUnsent() {
+        return stream.pendingBytes > 0;
+      },
+      write: (part) => {
+        if (this.finished || part.length === 0) return true;
+        if (whole === null) this.enqueue(part);
+        else written += part.copy(whole, written);
+        return this.hasRoom();
+      },
+      end: () => (whole === null ? this.finish() : this.#replyPacked(whole)),
+      abort: (isClientsFault) => this.abort(isClientsFault ? ErrorCode.ENHANCE_YOUR_CALM : ErrorCode.INTERNAL_ERROR),
+    };
+  }
+
+  override onDrain(): void {
+    this.#listener?.onDrain();
   }
 
   refuse(status: Status): void {
@@ -108,6 +125,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     this.#answered = true;
     this.connection.requestBytes -= this.request.length;
     this.#dropPartial();
+    this.#listener?.onClose();
   }
 
   /** Called by the connection once it has room for an answer. */

@@ -1,4 +1,5 @@
 import type { StreamCall as H2StreamCall, UnaryCall as H2UnaryCall, StreamListener } from '../../h2/index.js';
+import type { Outline, PartListener, PartSink } from '../call.js';
 import { StreamCall, UnaryCall } from '../call.js';
 import type { Status } from '../errors.js';
 import { Code } from '../errors.js';
@@ -24,8 +25,9 @@ export class H2Unary extends UnaryCall {
     return this.#call.isOver;
   }
 
-  override get isHeld(): boolean {
-    return super.isHeld || this.#call.isHeld;
+  /** A compressed message must be whole before its length can be sent. */
+  override get delivery(): UnaryCall['delivery'] {
+    return this.#call.usesGzip ? 'buffered' : 'streamed';
   }
 
   metadata(name: string): string | undefined {
@@ -47,11 +49,22 @@ export class H2Unary extends UnaryCall {
     this.#call.reply(response);
   }
 
-  override replyParts(parts: readonly Buffer[]): void {
-    const bytes = parts.reduce((sum, part) => sum + part.length, 0);
+  override replyInParts({ frames }: Outline, bytes: number, listener: PartListener): PartSink {
     this.#tally.give(bytes);
     this.#tally.endUnary(Code.OK, this.#startedAt, this, bytes);
-    this.#call.replyParts(parts);
+    const reply = this.#call.replyInParts(bytes, listener);
+    return {
+      get sentBytes() {
+        return reply.sentBytes;
+      },
+      get hasUnsent() {
+        return reply.hasUnsent;
+      },
+      frame: (index) => reply.write(frames[index] as Buffer),
+      rows: (encoded) => reply.write(encoded),
+      end: () => reply.end(),
+      abort: ({ code }) => reply.abort(code === Code.RESOURCE_EXHAUSTED),
+    };
   }
 
   refuse(status: Status): void {

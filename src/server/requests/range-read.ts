@@ -85,14 +85,22 @@ function answer<T extends object>(result: T | ReadRefusal | Unread, done: Comple
   if (result === 'compacted') done.fail(refusal('ERR_COMPACTED'));
   else if (result === 'future') done.fail(refusal('ERR_FUTURE_REV'));
   else if (result === 'abandoned') done.fail(refusal('ERR_CANCELED'));
-  else if (result === 'crowded-out') done.fail(refusal('ERR_TOO_MANY_REQUESTS'));
+  else if (result === 'too-large') done.fail(refusal('ERR_RESPONSE_TOO_LARGE'));
   else done.ok(result as T);
 }
 
 /** Refuses the answer of a read over several turns if users or roles changed meanwhile. */
-function stillCurrent<T>(done: Completion<T>, gate: AuthGate, who: Identity): Completion<T> {
+function stillCurrent<T extends RangeResult | TxnResult>(
+  done: Completion<T>,
+  gate: AuthGate,
+  who: Identity,
+): Completion<T> {
   return {
-    ok: (value) => (gate.isCurrent(who) ? done.ok(value) : done.fail(authRefusal('old-revision'))),
+    ok: (value) => {
+      if (gate.isCurrent(who)) return done.ok(value);
+      value.large?.close();
+      done.fail(authRefusal('old-revision'));
+    },
     fail: (err) => done.fail(err),
   };
 }

@@ -64,6 +64,8 @@ export interface Backend {
   getMany(bucket: Bucket, keys: Buffer[], cb: (err: BackendError | null, values: (Buffer | undefined)[]) => void): void;
   /** Scans rows with gte <= key < lt in key order, as of this call. The caller closes the cursor. */
   scan(bucket: Bucket, gte: Buffer, lt: Buffer): BackendCursor;
+  /** Keeps the rows of a bucket readable as they are at this call, whatever is deleted later. The caller closes the view. */
+  view(bucket: Bucket): BackendView;
 
   /** Sets the ConfState, as part of the open apply. */
   setConfState(json: Buffer): void;
@@ -98,6 +100,12 @@ export interface Backend {
 export interface BackendCursor {
   /** Reads up to `n` more rows, [key, value]; an empty array is the end. One call at a time. */
   next(n: number, cb: (err: BackendError | null, rows: KvRow[]) => void): void;
+  close(): void;
+}
+
+export interface BackendView {
+  /** Like Backend.getMany, for the bucket of the view. */
+  readonly getMany: Backend['getMany'];
   close(): void;
 }
 

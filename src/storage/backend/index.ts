@@ -1,4 +1,4 @@
-export type { Backend, BackendCursor, BackendPin } from './backend.js';
+export type { Backend, BackendCursor, BackendPin, BackendView } from './backend.js';
 export { BUCKET_MAX, BUCKET_NAMES, Bucket } from './bucket.js';
 export type { BackendErrorCode } from './errors.js';
 export { BackendError } from './errors.js';

@@ -1,6 +1,6 @@
 import { assert } from '../../util/assert.js';
 import type { KvRow } from '../../util/env.js';
-import type { Backend, BackendCursor, BackendPin } from './backend.js';
+import type { Backend, BackendCursor, BackendPin, BackendView } from './backend.js';
 import { Bucket } from './bucket.js';
 import { BackendError } from './errors.js';
 import { UNKNOWN_HASH } from './state-hash.js';
@@ -136,6 +136,17 @@ export class MemoryBackend implements Backend {
   ): void {
     const values = keys.map((key) => this.#rows.get(id(bucket, key))?.value);
     this.#defer(() => cb(null, values));
+  }
+
+  view(): BackendView {
+    const rows = new Map(this.#rows);
+    return {
+      getMany: (bucket, keys, cb) => {
+        const values = keys.map((key) => rows.get(id(bucket, key))?.value);
+        this.#defer(() => cb(null, values));
+      },
+      close: () => rows.clear(),
+    };
   }
 
   scan(bucket: Bucket, gte: Buffer, lt: Buffer): BackendCursor {

@@ -1,4 +1,4 @@
-import type { KvStore, Timers } from '../../util/env.js';
+import type { KvSnapshot, Timers } from '../../util/env.js';
 import type { BackendPin } from './backend.js';
 import type { Counters } from './counters.js';
 import { MergeCursor } from './cursor.js';
@@ -7,17 +7,16 @@ import { rowKey } from './row.js';
 import { UNKNOWN_HASH } from './state-hash.js';
 
 /**
- * Pins a store whose last flush has these counters.
+ * Makes a pin of the snapshot of a store whose last flush has these counters.
  * @param onError called with any read error before the reader is
  */
 export function pinStore(
-  store: KvStore,
+  snapshot: KvSnapshot,
   counters: Counters,
   confState: Buffer | undefined,
   timers: Timers,
   onError: (err: BackendError) => BackendError,
 ): BackendPin {
-  const snapshot = store.snapshot();
   const { index, term, sizeInUse, rowCount, stateHash } = counters;
   return {
     index,

@@ -1,8 +1,8 @@
 import { assert, assertSafe } from '../../util/assert.js';
-import type { Disk, Env, KvStore, Timers } from '../../util/env.js';
+import type { Disk, Env, KvSnapshot, KvStore, Timers } from '../../util/env.js';
 import type { Histogram } from '../../util/histogram.js';
 import type { Logger } from '../../util/log.js';
-import type { Backend, BackendCursor, BackendPin } from './backend.js';
+import type { Backend, BackendCursor, BackendPin, BackendView } from './backend.js';
 import { Bucket } from './bucket.js';
 import { CONF_STATE } from './counters.js';
 import { MergeCursor } from './cursor.js';
@@ -20,6 +20,12 @@ import { Reclaimer } from './reclaimer.js';
 import { CRC_BYTES, rowCrc, rowKey, unsealed } from './row.js';
 import { Sizes } from './sizes.js';
 import { StateHash, UNKNOWN_HASH } from './state-hash.js';
+
+type ValuesCallback = Parameters<Backend['getMany']>[2];
+
+/** Bounds of a bucket whose keys are revisions. */
+const FIRST_KEY = Buffer.alloc(1);
+const PAST_KEYS = Buffer.from([0xff]);
 
 /**
  * The backend over a KvStore.
@@ -231,17 +237,41 @@ export class StoredBackend implements Backend {
     return this.#overlay.find(bucket, key);
   }
 
-  getMany(
+  getMany(bucket: Bucket, keys: Buffer[], cb: ValuesCallback): void {
+    this.#getMany(this.#overlay, this.#store, bucket, keys, cb);
+  }
+
+  view(bucket: Bucket): BackendView {
+    const rows = new Map(this.#overlay.range(bucket, FIRST_KEY, PAST_KEYS).map(({ id, value }) => [id, value]));
+    const overlay = { find: (_: number, key: Buffer) => rows.get(key.latin1Slice(0, key.length)) };
+    const snapshot = this.#snapshot();
+    return { getMany: (_, keys, cb) => this.#getMany(overlay, snapshot, bucket, keys, cb), close: snapshot.close };
+  }
+
+  /** A snapshot keeps deleted rows on disk, so their space is reclaimed again when it is closed. */
+  #snapshot(): KvSnapshot {
+    const snapshot = this.#store.snapshot();
+    const release = this.#reclaimer.hold();
+    const close = (): void => {
+      snapshot.close();
+      release();
+    };
+    return { ...snapshot, close };
+  }
+
+  #getMany(
+    overlay: Pick<Overlay, 'find'>,
+    store: Pick<KvStore, 'getMany'>,
     bucket: Bucket,
     keys: Buffer[],
-    cb: (err: BackendError | null, values: (Buffer | undefined)[]) => void,
+    cb: ValuesCallback,
   ): void {
     const values = new Array<Buffer | undefined>(keys.length).fill(undefined);
     const asked: Buffer[] = [];
     const at: number[] = [];
     for (let i = 0; i < keys.length; i++) {
       const key = keys[i]!;
-      const recent = this.#overlay.find(bucket, key);
+      const recent = overlay.find(bucket, key);
       if (recent !== undefined) {
         values[i] = recent ?? undefined;
       } else {
@@ -257,7 +287,7 @@ export class StoredBackend implements Backend {
       this.#timers.defer(() => cb(new BackendError('ERR_CLOSED', 'backend: closed'), []));
       return;
     }
-    this.#store.getMany(asked, (err, stored) => {
+    store.getMany(asked, (err, stored) => {
       if (err !== null) return cb(this.#reportDamage(BackendError.from(err, 'backend: read')), []);
       try {
         for (let i = 0; i < asked.length; i++) {
@@ -341,7 +371,7 @@ export class StoredBackend implements Backend {
     flusher.whenIdle(() => {
       if (this.#closing !== null) return cb(new BackendError('ERR_CLOSED', 'backend: closed'), null);
       if (flusher.failed !== null) return cb(flusher.failed, null);
-      cb(null, pinStore(this.#store, flusher.flushed, flusher.flushedConfState, this.#timers, this.#reportDamage));
+      cb(null, pinStore(this.#snapshot(), flusher.flushed, flusher.flushedConfState, this.#timers, this.#reportDamage));
     });
   }
 

@@ -67,6 +67,10 @@ export class FakeExchange implements HttpExchange {
     this.#finish({ status: this.#status, headers: this.#answered, body: this.body });
   }
 
+  abort(): void {
+    this.hungUp = true;
+  }
+
   hangUp(): void {
     this.hungUp = true;
   }

@@ -81,6 +81,9 @@ export class H2Stream {
   readonly #waiting: ((message: Buffer | null) => void)[] = [];
   #read = 0;
   #rest: Buffer = Buffer.alloc(0);
+  /** Chunks after #rest that do not complete its message, and their bytes. */
+  #chunks: Buffer[] = [];
+  #chunkBytes = 0;
   #over = false;
 
   constructor(stream: http2.ClientHttp2Stream) {
@@ -158,7 +161,12 @@ export class H2Stream {
   }
 
   #data(chunk: Buffer): void {
-    this.#rest = Buffer.concat([this.#rest, chunk]);
+    this.#chunks.push(chunk);
+    this.#chunkBytes += chunk.length;
+    if (this.#rest.length >= 5 && this.#rest.length + this.#chunkBytes < 5 + this.#rest.readUInt32BE(1)) return;
+    this.#rest = Buffer.concat([this.#rest, ...this.#chunks]);
+    this.#chunks = [];
+    this.#chunkBytes = 0;
     while (this.#rest.length >= 5 && this.#rest.length >= 5 + this.#rest.readUInt32BE(1)) {
       const end = 5 + this.#rest.readUInt32BE(1);
       const body = this.#rest.subarray(5, end);
