@@ -10,7 +10,7 @@ import { decodeReply, encodeForward, encodeMessages } from './envelope.js';
 import { FrameType } from './frame.js';
 import type { Refuse, Welcome } from './handshake.js';
 import type { LinkEvents, LinkFigures, PeerLink } from './peer-link.js';
-import { GONE } from './peer-link.js';
+import { GONE, logFailure } from './peer-link.js';
 import { PendingRequests, peerError } from './pending-requests.js';
 
 export interface LinkTimes {
@@ -66,8 +66,6 @@ export class Link implements PeerLink {
   #activeSince = -1;
   #pingAt = 0;
   #version: string | null = null;
-  /** Last error that was logged, so that retries do not repeat it. */
-  #logged: string | null = null;
   /** Round trip of the last ping, ms; -1 before the first. */
   roundTripMs = -1;
   readonly figures: LinkFigures;
@@ -131,7 +129,9 @@ export class Link implements PeerLink {
     const addresses = addressesOf(this.#urls, this.#nextUrl++);
     if (addresses.length === 0) return this.#retry();
     this.#control = this.#open(addresses, (welcome) => this.#up(welcome));
-    this.#after(SLOW_DIAL_MS, () => this.#warn(false, `no answer within ${SLOW_DIAL_MS} ms; still dialing`));
+    this.#after(SLOW_DIAL_MS, () =>
+      logFailure(this.#log, this, false, `no answer within ${SLOW_DIAL_MS} ms; still dialing`),
+    );
   }
 
   #open(addresses: readonly string[], onWelcome: (welcome: Welcome) => void): Channel {
@@ -164,7 +164,7 @@ export class Link implements PeerLink {
     this.#retryMs = this.#times.retryMs;
     this.#version = welcome.version;
     this.#activeSince = this.#env.clock.now();
-    this.#logged = null;
+    this.figures.loggedError = null;
     this.#log.info('established a connection to a remote peer', { 'remote-peer-id': this.id.toString(16) });
     this.#bulk = this.#open(this.addresses.slice(0, 1), () => this.flush());
     this.#ping();
@@ -176,7 +176,8 @@ export class Link implements PeerLink {
     this.#disconnect();
     if (err?.code === SPEAKS_HTTP) return this.#events.onOtherProtocol(this);
     if (wasUp) this.figures.disconnects++;
-    if (wasUp || err?.code !== DIAL_TIMEOUT) this.#warn(wasUp, refused?.message ?? err?.message ?? 'closed');
+    if (wasUp || err?.code !== DIAL_TIMEOUT)
+      logFailure(this.#log, this, wasUp, refused?.message ?? err?.message ?? 'closed');
     this.#pending.failAll();
     if (this.#closed) return;
     this.#retry();
@@ -194,16 +195,6 @@ export class Link implements PeerLink {
     if (this.#timer !== null) this.#env.timers.clear(this.#timer);
     this.#timer = null;
     for (const channel of channels) channel?.close();
-  }
-
-  #warn(wasUp: boolean, error: string): void {
-    if (error === this.#logged) return;
-    this.#logged = error;
-    this.#log.warn(wasUp ? 'lost the connection to a remote peer' : 'cannot connect to a remote peer', {
-      'remote-peer-id': this.id.toString(16),
-      urls: this.#urls,
-      error,
-    });
   }
 
   #ping(): void {

@@ -1,5 +1,7 @@
 import type { Message } from '../raft/index.js';
+import { hex } from '../util/hex.js';
 import { exponential } from '../util/histogram.js';
+import type { Logger } from '../util/log.js';
 import type { PeerReply } from './api.js';
 import type { Traffic } from './channel.js';
 
@@ -40,6 +42,16 @@ export class LinkFigures {
   /** Raft messages dropped without a connection or room in it. */
   sentFailures = 0;
   disconnects = 0;
+  /** Last error that was logged; null while connected. */
+  loggedError: string | null = null;
   /** Round trips of pings, in seconds. */
   readonly roundTrips = exponential(0.0001, 2, 16);
+}
+
+/** Logs why a peer is not connected, unless a retry has only repeated the error. */
+export function logFailure(log: Logger, { id, urls, figures }: PeerLink, wasUp: boolean, error: string): void {
+  if (error === figures.loggedError) return;
+  figures.loggedError = error;
+  const what = wasUp ? 'lost the connection to a remote peer' : 'cannot connect to a remote peer';
+  log.warn(what, { 'remote-peer-id': hex(id), urls, error });
 }

@@ -8,7 +8,7 @@ import { addressesOf } from '../address.js';
 import type { PeerAddress, PeerIdentity, PeerReply } from '../api.js';
 import type { LinkTimes } from '../link.js';
 import type { LinkEvents, LinkFigures, PeerLink } from '../peer-link.js';
-import { GONE } from '../peer-link.js';
+import { GONE, logFailure } from '../peer-link.js';
 import { peerError } from '../pending-requests.js';
 import { askEtcd } from './ask-etcd.js';
 import { identityHeaders } from './headers.js';
@@ -63,7 +63,6 @@ export class EtcdLink implements PeerLink {
   #framesRefused = true;
   #prober: TimerHandle | null = null;
   #closed = false;
-  #logged: string | null = null;
 
   constructor(peer: PeerAddress, parts: EtcdLinkParts, events: LinkEvents) {
     this.id = peer.id;
@@ -126,7 +125,7 @@ export class EtcdLink implements PeerLink {
   }
 
   #up(): void {
-    this.#logged = null;
+    this.figures.loggedError = null;
     this.#activeSince = this.#parts.env.clock.now();
     this.#parts.log.info('established a connection to a remote peer', {
       'remote-peer-id': hex(this.id),
@@ -160,14 +159,7 @@ export class EtcdLink implements PeerLink {
     this.#activeSince = -1;
     if (wasUp) this.figures.disconnects++;
     else this.#framesRefused = false;
-    if (message !== this.#logged) {
-      this.#logged = message;
-      this.#parts.log.warn(wasUp ? 'lost the connection to a remote peer' : 'cannot connect to a remote peer', {
-        'remote-peer-id': hex(this.id),
-        urls: this.#urls,
-        error: message,
-      });
-    }
+    logFailure(this.#parts.log, this, wasUp, message);
     // The member may have been replaced by one that speaks frames.
     this.#retry(type, isForeign ? () => this.#events.onOtherProtocol(this) : undefined);
     if (status === 410) this.#events.onRemoved(this.id);
