@@ -19,7 +19,7 @@ const RETRY_TIMEOUTS = 3;
  * Hands leadership over if this member's disk hangs and another's does not. Heartbeats need no disk, so nobody would be elected;
  * but such a leader applies nothing, and so answers no client and renews no lease.
  *
- * It counts ticks and not time: after a pause of the process, a tick comes before the news of the disk.
+ * Waits are counted in ticks and not time: after a pause of the process, a tick comes before the news of the disk.
  */
 export class DiskWatch {
   readonly #parts: DiskWatchParts;

@@ -81,7 +81,7 @@ export class KeptLog implements OlderLog {
 
   read(id: bigint, from: number, last: number, maxBytes: number): readonly Entry[] {
     const hold = this.#holds.get(id);
-    // One read a turn, so that clients and heartbeats are served in between.
+    // A turn has one read, so that clients and heartbeats are served in between.
     if (hold === undefined || hold.hasRead) return [];
     hold.hasRead = true;
     try {
