@@ -6,6 +6,7 @@ import { PEER_PROTOCOLS, selfSigned, TlsDialer, TlsError, TlsServer, tlsDefaults
 import { ClientPort } from './gateway/index.js';
 import type { ListenTarget } from './listen-url.js';
 import { bindAddress, ListenError, parseListenUrl } from './listen-url.js';
+import { canonicalUrl, hostOfUrl, isEveryAddress } from './util/addresses.js';
 import type { Logger } from './util/log.js';
 
 /** TLS settings of one side. Paths are of PEM files; changed files are used from the next handshake on. */
@@ -68,8 +69,8 @@ export async function openClientPorts(
   const ports: OpenPort[] = [];
   try {
     for (const { serves, url, target } of wanted) {
-      const place = pastScheme(urlOf(target, target.kind === 'tcp' ? `:${target.port}` : ''));
-      const same = ports.filter((open) => open.serves === serves && pastScheme(open.url) === place);
+      const place = placeOf(urlOf(target, target.kind === 'tcp' ? `:${target.port}` : ''));
+      const same = ports.filter((open) => open.serves === serves && placeOf(open.url) === place);
       if (same.some(({ secure }) => secure === target.secure)) continue;
       const acceptor = target.secure ? clientTls(tls, serves, url, log) : null;
       if (!target.secure && serves !== 'metrics') warnPlain(tls, options, 'client-url', url, log);
@@ -182,7 +183,7 @@ async function listenClients(target: ListenTarget, acceptor: TlsServer | null): 
   }
   const address = bindAddress(target);
   const host = address.slice(0, address.lastIndexOf(':')).replace(/^\[(.*)\]$/, '$1');
-  const where = host === '' ? { port: target.port } : { port: target.port, host };
+  const where = isEveryAddress(host) ? { port: target.port } : { port: target.port, host };
   return ClientPort.listen(where, acceptor).catch((err: Error) => {
     throw new ListenError('tcp', address, err);
   });
@@ -195,6 +196,8 @@ function urlOf(target: ListenTarget, address: string): string {
   return `${target.scheme}://${host === '' ? '0.0.0.0' : host}${address.slice(address.lastIndexOf(':'))}`;
 }
 
-function pastScheme(url: string): string {
-  return url.slice(url.indexOf(':'));
+/** @returns the same text for all URLs of one socket */
+function placeOf(url: string): string {
+  const plain = isEveryAddress(hostOfUrl(url)) ? canonicalUrl(url, '') : canonicalUrl(url);
+  return plain.slice(plain.indexOf(':'));
 }

@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
+import { remoteOf } from '../util/addresses.js';
 import type { ExchangeListener, HttpExchange } from './http.js';
 import type { Pages } from './site.js';
 import { parseTarget } from './target.js';
@@ -97,8 +98,7 @@ class NodeExchange implements HttpExchange {
   }
 
   get remote(): string {
-    const { remoteAddress = '', remotePort = 0 } = this.#in.socket;
-    return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`;
+    return remoteOf(this.#in.socket);
   }
 
   get secure(): boolean {

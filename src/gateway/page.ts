@@ -25,7 +25,7 @@ const ONLY_HERE =
 
 /** Whether the client has, or will be asked for, more than access to the network. */
 function mayLook(member: MemberApi, { remote, certificateName }: HttpRequest): boolean {
-  return member.guard.enabled || certificateName !== '' || /^(?:127\.|\[::1\]|\[::ffff:127\.|:)/.test(remote);
+  return member.guard.enabled || certificateName !== '' || /^(?:127\.|\[::1\]|\[::ffff:127\.|$)/.test(remote);
 }
 
 /** Members on the network. A page asks each for its own state. */

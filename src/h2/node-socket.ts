@@ -1,4 +1,5 @@
 import type { Socket as NetSocket } from 'node:net';
+import { remoteOf } from '../util/addresses.js';
 import type { Socket, SocketListener } from './socket.js';
 
 /** Socket on a net.Socket or tls.TLSSocket. */
@@ -17,8 +18,7 @@ export class NodeSocket implements Socket {
   }
 
   get remote(): string {
-    const { remoteAddress, remotePort } = this.#socket;
-    return remoteAddress === undefined ? '' : `${remoteAddress}:${remotePort}`;
+    return remoteOf(this.#socket);
   }
 
   get full(): boolean {

@@ -1,6 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { createHash, createPublicKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { addressBytes } from './addresses.js';
 import { bitString, der, explicit, integer, oid, pem, readAll, sequence, Tag, time, utf8 } from './der.js';
 
 export interface CertificateSpec {
@@ -118,26 +119,5 @@ function keyId(spki: Buffer): Buffer {
 }
 
 function generalName(host: string): Buffer {
-  switch (isIP(host)) {
-    case 4:
-      return der(0x87, Buffer.from(host.split('.').map(Number)));
-    case 6:
-      return der(0x87, ipv6(host));
-    default:
-      return der(0x82, Buffer.from(host, 'latin1'));
-  }
-}
-
-function ipv6(host: string): Buffer {
-  const [head = '', tail] = host.replace(/%.*$/, '').split('::');
-  const groups = (text: string): number[] =>
-    text.split(':').flatMap((group) => {
-      if (!group.includes('.')) return group === '' ? [] : [Number.parseInt(group, 16)];
-      const [a = 0, b = 0, c = 0, d = 0] = group.split('.').map(Number);
-      return [(a << 8) | b, (c << 8) | d];
-    });
-  const first = groups(head);
-  const last = groups(tail ?? '');
-  const all = [...first, ...new Array<number>(8 - first.length - last.length).fill(0), ...last];
-  return Buffer.from(all.flatMap((group) => [group >> 8, group & 0xff]));
+  return isIP(host) === 0 ? der(0x82, Buffer.from(host, 'latin1')) : der(0x87, addressBytes(host));
 }

@@ -4,6 +4,7 @@ import type { RealEnv } from '../../env/real-env.js';
 import type { InitialMember, Restored, RestoreOptions } from '../../index.js';
 import { asListed, mustBeEmpty, restoreMember } from '../../index.js';
 import { BboltReader } from '../../storage/bbolt/index.js';
+import { canonicalUrl } from '../../util/addresses.js';
 import { hex } from '../../util/hex.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
@@ -54,13 +55,19 @@ export async function runRestore(context: Context, args: string[]): Promise<void
   });
 }
 
-async function restoreOptions({ net }: RealEnv, { flags }: Context, bumpRevision: number): Promise<RestoreOptions> {
+async function restoreOptions(env: RealEnv, { flags }: Context, bumpRevision: number): Promise<RestoreOptions> {
   const name = flags.string('name');
   const text = flags.string('initial-cluster');
   const initialCluster = cluster(text);
   const given = urls(flags.string('initial-advertise-peer-urls').split(','));
-  const { advertisePeerUrls } = await new Promise<Pick<RestoreOptions, 'advertisePeerUrls'>>((resolve) =>
-    asListed(net, { name, initialCluster, advertisePeerUrls: given }, resolve),
+  const { advertisePeerUrls } = await new Promise<Pick<RestoreOptions, 'advertisePeerUrls'>>((resolve, reject) =>
+    asListed(
+      env.net,
+      { name, initialCluster, advertisePeerUrls: given },
+      (listed, unresolved) =>
+        unresolved === null ? resolve(listed) : reject(new Fail(Exit.ERROR, unresolved.message)),
+      env,
+    ),
   );
   mustAgree(name, initialCluster, advertisePeerUrls, text);
   return {
@@ -100,7 +107,7 @@ function mustAgree(name: string, members: readonly InitialMember[], advertised: 
   if (own === undefined) {
     throw new Fail(Exit.ERROR, `couldn't find local name "${name}" in the initial cluster configuration`);
   }
-  const all = members.flatMap((member) => member.peerUrls);
+  const all = members.flatMap((member) => member.peerUrls.map((url) => canonicalUrl(url)));
   if (new Set(all).size < all.length) throw new Fail(Exit.ERROR, `initial cluster ${text} has duplicate url`);
   const ours = [...own.peerUrls].sort();
   const theirs = [...advertised].sort();

@@ -1,5 +1,6 @@
 import type { ConfState, HardState, Entry as RaftEntry } from '../../raft/index.js';
-import type { Net } from '../../util/env.js';
+import { canonicalUrl } from '../../util/addresses.js';
+import type { Env, Net } from '../../util/env.js';
 import { ConfChange, ConfChangeType, Entry, EntryType } from '../../wire/index.js';
 import type { InitialMember, MemberConfig } from '../config.js';
 import { ConfigError } from '../config.js';
@@ -48,17 +49,24 @@ export function bootstrapNew(config: MemberConfig): Bootstrap {
 /**
  * Replaces the advertised peer URLs by those of --initial-cluster if both resolve to the same addresses. Member ids are
  * hashes of the URLs as text, so all members must use the same text.
+ * @param cb also receives an error if the URLs could not be compared, because a name has no address
+ * @param env for waiting until names have addresses
  */
 export function asListed<T extends Pick<MemberConfig, 'name' | 'initialCluster' | 'advertisePeerUrls'>>(
   net: Pick<Net, 'lookup'>,
   config: T,
-  cb: (config: T) => void,
+  cb: (config: T, unresolved: ConfigError | null) => void,
+  env?: Pick<Env, 'timers' | 'log'>,
 ): void {
   const own = config.initialCluster.find((member) => member.name === config.name);
-  if (own === undefined) return cb(config);
-  findSameUrls(net, config.advertisePeerUrls, [own.peerUrls], (index) => {
-    cb(index < 0 ? config : { ...config, advertisePeerUrls: own.peerUrls });
-  });
+  if (own === undefined) return cb(config, null);
+  const compared = (index: number, unresolved: string[]): void => {
+    if (index === 0) return cb({ ...config, advertisePeerUrls: own.peerUrls }, null);
+    const listed = own.peerUrls.map((url) => `${own.name}=${url}`).join();
+    const text = `failed to resolve ${config.advertisePeerUrls.join()} to match --initial-cluster=${listed} (no address for ${unresolved.join(', ')}); correct the name, or write the same URL in both flags`;
+    cb(config, unresolved.length === 0 ? null : new ConfigError(text));
+  };
+  findSameUrls(net, config.advertisePeerUrls, [own.peerUrls], compared, env);
 }
 
 /**
@@ -76,8 +84,8 @@ export function findOwn(config: MemberConfig): InitialMember {
   const urls = new Set<string>();
   for (const member of config.initialCluster) {
     for (const url of member.peerUrls) {
-      if (urls.has(url)) throw new ConfigError(`initial cluster has duplicate URL "${url}"`);
-      urls.add(url);
+      if (urls.has(canonicalUrl(url))) throw new ConfigError(`initial cluster has duplicate URL "${url}"`);
+      urls.add(canonicalUrl(url));
     }
   }
   const advertised = [...config.advertisePeerUrls].sort();
@@ -85,7 +93,7 @@ export function findOwn(config: MemberConfig): InitialMember {
   for (const url of advertised) {
     if (!named.includes(url)) {
       throw new ConfigError(
-        `--initial-cluster must include ${config.name}=${url} given --initial-advertise-peer-urls=${advertised.join(',')}`,
+        `--initial-cluster must include ${config.name}=${url} given --initial-advertise-peer-urls=${advertised.join(',')}; it has ${named.join(',')}`,
       );
     }
   }

@@ -73,10 +73,13 @@ export function joinExisting(
       }
       const wanted = config.advertisePeerUrls;
       const known = members.map(({ peerUrls }) => peerUrls);
-      findSameUrls(env.net, wanted, known, (index) => {
+      const compared = (index: number, unresolved: string[]): void => {
         const own = members[index];
         if (own === undefined) {
-          unknown = new ConfigError(`the cluster has no member with the peer URLs ${wanted.join()}; add it first`);
+          const names = unresolved.length === 0 ? '' : `, or give an address to ${unresolved.join(', ')}`;
+          unknown = new ConfigError(
+            `the cluster has no member with the peer URLs ${wanted.join()}; add it first${names}`,
+          );
           return tryNext(i + 1);
         }
         // Stricter than etcd: this member has run before and its votes are lost (refuseReborn).
@@ -84,7 +87,8 @@ export function joinExisting(
           return cb(new ConfigError(`member ${own.id} has already been bootstrapped`), null);
         }
         cb(null, { nodeId: BigInt(`0x${own.id}`), clusterId: BigInt(`0x${clusterId}`) });
-      });
+      };
+      findSameUrls(env.net, wanted, known, compared, env);
     });
   };
   if (urls.length > 0) return tryNext(0);

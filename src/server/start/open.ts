@@ -9,6 +9,7 @@ import type { StoredBackend } from '../../storage/backend/index.js';
 import { BackendError, openBackend, readKeelFile } from '../../storage/backend/index.js';
 import type { WalOpened, WalOptions, WalPoint } from '../../storage/wal/index.js';
 import { Wal, WalError } from '../../storage/wal/index.js';
+import { canonicalUrl } from '../../util/addresses.js';
 import type { Env } from '../../util/env.js';
 import { hex } from '../../util/hex.js';
 import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../util/versions.js';
@@ -21,6 +22,7 @@ import type { Attempt } from '../damage/repair.js';
 import { mayReplaceLog, openRepairing, othersIn } from '../damage/repair.js';
 import type { Member } from '../member.js';
 import { parseConfState } from '../members/conf-changes.js';
+import type { MemberRecord } from '../members/member-record.js';
 import { Membership } from '../members/membership.js';
 import { Alarms } from '../upkeep/alarms.js';
 import { asListed, bootstrapNew } from './bootstrap.js';
@@ -79,9 +81,11 @@ function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, attem
         fail(error as Error);
       }
     };
-    // Only an empty folder needs the initial cluster.
-    if (backend.appliedIndex > 0) open(config);
-    else asListed(env.net, config, open);
+    // Only the empty folder of a new cluster needs the initial cluster.
+    if (backend.appliedIndex > 0 || config.initialClusterState !== 'new') return open(config);
+    const listed = (known: MemberConfig, unresolved: Error | null): void =>
+      unresolved === null || Wal.exists(env.disk, logFolder(config.dataDir)) ? open(known) : fail(unresolved);
+    asListed(env.net, config, listed, env);
   });
 }
 
@@ -269,11 +273,11 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
       const text = `invalid downgrade; server version is lower than determined cluster version: ${ETCD_VERSION} < ${clusterVersion}`;
       return cb(new ConfigError(text), null);
     }
-    const known = membership.get(log.metadata.nodeId)?.name ?? '';
-    if (known !== '' && known !== config.name) {
+    const known = membership.get(log.metadata.nodeId);
+    if (known !== undefined && isOfAnother(known, membership, config)) {
       const owner = `${hex(log.metadata.nodeId)} of cluster ${hex(log.metadata.clusterId)}`;
       return cb(
-        new ConfigError(`${config.dataDir} belongs to member "${known}" (${owner}), not "${config.name}"`),
+        new ConfigError(`${config.dataDir} belongs to member "${known.name}" (${owner}), not "${config.name}"`),
         null,
       );
     }
@@ -339,6 +343,17 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
       });
     });
   });
+}
+
+/**
+ * Whether the flags are meant for another member than the folder's. As in etcd, a member takes a new name from its flags:
+ * after a restore, when it has not yet published client URLs, or if it keeps a peer URL.
+ */
+function isOfAnother(own: MemberRecord, membership: Membership, { name, advertisePeerUrls }: MemberConfig): boolean {
+  if (own.name === '' || own.name === name) return false;
+  if (membership.all().some((other) => other.name === name)) return true;
+  const advertised = advertisePeerUrls.map((url) => canonicalUrl(url));
+  return own.clientUrls.length > 0 && !own.peerUrls.some((url) => advertised.includes(canonicalUrl(url)));
 }
 
 /** Makes the pause between slices of a compaction; null without one. */

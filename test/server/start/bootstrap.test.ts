@@ -4,9 +4,12 @@ import type { MemberConfig } from '../../../src/server/config.js';
 import { memberDefaults, validate } from '../../../src/server/config.js';
 import { confStateJson, parseConfState } from '../../../src/server/members/conf-changes.js';
 import { MemberRecord, parseMember } from '../../../src/server/members/member-record.js';
+import { findSameUrls } from '../../../src/server/members/peer-urls.js';
 import { asListed, bootstrapNew } from '../../../src/server/start/bootstrap.js';
+import { memoryLogger } from '../../../src/util/log.js';
 import { clusterVersionOf, KEEL_VERSION } from '../../../src/util/versions.js';
 import { ConfChange } from '../../../src/wire/index.js';
+import { VirtualTime } from '../../client/fake.js';
 
 const config = (more: Partial<MemberConfig> = {}): MemberConfig => ({ ...memberDefaults('a'), ...more });
 const three = ['a', 'b', 'c'].map((name, i) => ({ name, peerUrls: [`http://h:${i + 1}`] }));
@@ -63,6 +66,8 @@ describe('advertised peer URLs', () => {
     [['http://both:1'], ['http://localhost:1'], true],
     [['http://[::1]:1'], ['http://both:1'], true],
     [['http://node-1:2380', 'http://localhost:1'], ['http://127.0.0.1:1', 'http://10.0.0.1:2380'], true],
+    [['http://[FD00:0:0::01]:1'], ['http://[fd00::1]:1'], true],
+    [['http://[0::0001]:1'], ['http://both:1'], true],
     [['http://unknown:1'], ['http://unknown:1'], true],
     [['http://unknown:1'], ['http://gone:1'], false],
     [['http://node-1:2380'], ['http://10.0.0.1:2381'], false],
@@ -120,4 +125,42 @@ test('members report the version in package.json', () => {
     version: string;
   };
   expect(KEEL_VERSION).toBe(version);
+});
+
+describe('a member whose own name has no address yet', () => {
+  function compare(knownAtMs: number, answers = true) {
+    const time = new VirtualTime();
+    const { timers } = time.env();
+    const lookup = (host: string, cb: (found: string[]) => void): void => {
+      if (answers) timers.defer(() => cb(host === '10.0.0.1' || time.now >= knownAtMs ? ['10.0.0.1'] : []));
+    };
+    const initialCluster = [{ name: 'a', peerUrls: ['http://10.0.0.1:1'] }];
+    const results: unknown[] = [];
+    asListed(
+      { lookup },
+      config({ initialCluster, advertisePeerUrls: ['http://m.test:1'] }),
+      (known, unresolved) => results.push([time.now, unresolved?.message ?? known.advertisePeerUrls]),
+      { timers, log: memoryLogger([]) },
+    );
+    time.run(60_000);
+    expect(time.pending).toBe(0);
+    return results;
+  }
+
+  test('waits until the name appears', () => {
+    expect(compare(7500)).toEqual([[8000, ['http://10.0.0.1:1']]]);
+  });
+
+  test.each([true, false])('gives up after 30 s and names both URLs (the resolver answers: %s)', (answers) => {
+    const text =
+      'failed to resolve http://m.test:1 to match --initial-cluster=a=http://10.0.0.1:1 (no address for m.test';
+    expect(compare(40_000, answers)).toEqual([[30_000, expect.stringContaining(text)]]);
+  });
+});
+
+test("a joining member finds its URLs although another member's name gets no answer", () => {
+  const lookup = (host: string, cb: (found: string[]) => void): void => void (host === 'dead' || cb(['10.0.0.4']));
+  const found: number[] = [];
+  findSameUrls({ lookup }, ['http://m4:1'], [['http://dead:1'], ['http://10.0.0.4:1']], (index) => found.push(index));
+  expect(found).toEqual([1]);
 });

@@ -1,0 +1,58 @@
+/** Compares IP addresses and URLs, whatever their spelling. */
+
+/** `0:0::01` and `[::1]` become `::1`, and `::ffff:10.0.0.1` becomes `10.0.0.1`. A name is only put in lower case. */
+export function canonicalHost(host: string): string {
+  const [address = '', ...zone] = host.replace(/^\[(.*)\]$/, '$1').split('%');
+  if (!address.includes(':') || !URL.canParse(`http://[${address}]`)) return host.toLowerCase();
+  const short = new URL(`http://[${address}]`).hostname.slice(1, -1);
+  const mapped = /^::ffff:(\w+):(\w+)$/.exec(short);
+  if (mapped === null) return [short, ...zone].join('%');
+  const groups = mapped.slice(1).map((group) => Number.parseInt(group, 16));
+  return groups.flatMap((group) => [group >> 8, group & 0xff]).join('.');
+}
+
+/** @param address a valid one. @returns its 4 or 16 bytes */
+export function addressBytes(address: string): Buffer {
+  const bytes = (text: string): number[] =>
+    text.split(':').flatMap((group) => {
+      if (group.includes('.')) return group.split('.').map(Number);
+      return group === '' ? [] : [Number.parseInt(group, 16) >> 8, Number.parseInt(group, 16) & 0xff];
+    });
+  const [head = [], tail] = address.split('%', 1)[0]!.split('::').map(bytes);
+  if (tail === undefined) return Buffer.from(head);
+  return Buffer.from([...head, ...new Array<number>(16 - head.length - tail.length).fill(0), ...tail]);
+}
+
+/** @returns the canonical text of 4 or 16 bytes */
+export function addressText(bytes: Buffer): string {
+  return bytes.length === 4 ? bytes.join('.') : canonicalHost(bytes.toString('hex').replace(/.{4}(?=.)/g, '$&:'));
+}
+
+/** @returns the canonical host of an http or https URL; '' for other URLs */
+export function hostOfUrl(url: string): string {
+  return canonicalHost(HOST.exec(url)?.[2] ?? '');
+}
+
+/** @returns a URL for comparing, with another host or its own canonical one */
+export function canonicalUrl(url: string, host = hostOfUrl(url)): string {
+  return url.replace(HOST, (_, scheme: string) => scheme.toLowerCase() + (host.includes(':') ? `[${host}]` : host));
+}
+
+const HOST = /^(https?:\/\/)(\[[^\]]*\]|[^:/]*)/i;
+
+/** Whether a listener on this host serves every address of both families, as in Go. */
+export function isEveryAddress(host: string): boolean {
+  return ['', '0.0.0.0', '::'].includes(canonicalHost(host));
+}
+
+/** Formats the remote end of a socket. A listener on both families sees IPv4 clients as `::ffff:10.0.0.1`. */
+export function remoteOf({ remoteAddress, remotePort }: Remote): string {
+  if (remoteAddress === undefined) return '';
+  const host = remoteAddress.replace(/^::ffff:(?=\d+\.)/, '');
+  return host.includes(':') ? `[${host}]:${remotePort}` : `${host}:${remotePort}`;
+}
+
+interface Remote {
+  readonly remoteAddress?: string | undefined;
+  readonly remotePort?: number | undefined;
+}
