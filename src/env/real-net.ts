@@ -1,7 +1,9 @@
-import * as dns from 'node:dns';
 import * as net from 'node:net';
-import * as tls from 'node:tls';
+import { isEveryAddress, remoteOf } from '../util/addresses.js';
+import { trustIn } from '../util/authorities.js';
 import type { Conn, IoError, Net, NetListener } from '../util/env.js';
+import { Names } from '../util/names.js';
+import { connectTls } from '../util/x509/connect.js';
 import type { TlsDialer, TlsServer } from './tls/index.js';
 import { wordsOf } from './tls/index.js';
 
@@ -10,15 +12,23 @@ const PENDING_BYTES_MAX = 1 << 20;
 /** TCP keepalive as in etcd's listeners, to detect a peer whose machine is gone. */
 const TCP_KEEPALIVE_MS = 30_000;
 
+/** Node gives up one address of a name before it tries the next. Its default of 250 ms is less than a long line needs. */
+const NEXT_ADDRESS_MS = 2000;
+
 /** Prefix of an address to dial over TLS. */
 const OVER_TLS = 'tls://';
 
 /** TCP and TLS with node:net and node:tls. */
 export class RealNet implements Net {
   readonly #reserved = new Map<string, Reservation>();
+  readonly #names: Names;
   #dialer: TlsDialer | null = null;
 
-  /** Sets the dialer of `tls://` addresses. Default: no certificate, and Node's own authorities. */
+  constructor(names = new Names()) {
+    this.#names = names;
+  }
+
+  /** Sets the dialer of `tls://` addresses. Default: no certificate, and the system's authorities. */
   dialWith(dialer: TlsDialer): void {
     this.#dialer = dialer;
   }
@@ -42,8 +52,9 @@ export class RealNet implements Net {
     );
   }
 
-  /** Releases reserved addresses that were never listened on. */
+  /** Releases reserved addresses that were never listened on, and ends all look-ups. */
   release(cb: () => void): void {
+    this.#names.close();
     const left = [...this.#reserved.values()];
     this.#reserved.clear();
     let open = left.length;
@@ -75,17 +86,18 @@ export class RealNet implements Net {
   }
 
   lookup(host: string, cb: (addresses: string[]) => void): void {
-    dns.lookup(host, { all: true }, (err, found) => cb(err === null ? found.map(({ address }) => address) : []));
+    void this.#names.lookup(host).then(
+      (addresses) => setImmediate(cb, addresses),
+      () => setImmediate(cb, []),
+    );
   }
 
   dial(address: string): Conn {
-    if (!address.startsWith(OVER_TLS)) {
-      const { host, port } = splitAddress(address);
-      return new TcpConn(net.connect({ host, port, noDelay: true }), 'connect');
-    }
-    const { host = 'localhost', port } = splitAddress(address.slice(OVER_TLS.length));
-    const socket =
-      this.#dialer?.connect(host, port) ?? tls.connect({ host, port, servername: net.isIP(host) === 0 ? host : '' });
+    const isSecure = address.startsWith(OVER_TLS);
+    const { host = 'localhost', port } = splitAddress(isSecure ? address.slice(OVER_TLS.length) : address);
+    const to = { host, port, lookup: this.#names.forSockets, autoSelectFamilyAttemptTimeout: NEXT_ADDRESS_MS };
+    if (!isSecure) return new TcpConn(net.connect({ ...to, noDelay: true }), 'connect');
+    const socket = this.#dialer?.connect(to) ?? connectTls(to, trustIn(undefined));
     return new TcpConn(socket, 'secureConnect');
   }
 }
@@ -147,7 +159,8 @@ function bind(
   const server = net.createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: TCP_KEEPALIVE_MS }, accept);
   const refused = (err: Error): void => cb(err, null);
   server.once('error', refused);
-  server.listen({ host, port }, () => {
+  // Without a host Node listens on both families, or on IPv4 where the machine has no IPv6.
+  server.listen(isEveryAddress(host ?? '') ? { port } : { host, port }, () => {
     server.off('error', refused);
     // An accept fails when file descriptors run out. The listener survives.
     server.on('error', () => {});
@@ -187,15 +200,17 @@ class TcpConn implements Conn {
   /** @param opened event after which bytes can be sent; '' if they already can */
   constructor(socket: net.Socket, opened: '' | 'connect' | 'secureConnect') {
     this.#socket = socket;
-    this.remote = `${socket.remoteAddress ?? ''}:${socket.remotePort ?? ''}`;
+    this.remote = remoteOf(socket);
     let isOpen = opened === '';
     if (opened !== '') {
       socket.on(opened, () => {
+        // The server's certificate was refused.
+        if (socket.destroyed) return;
         isOpen = true;
         this.onOpen?.();
       });
     }
-    socket.on('data', (chunk) => this.onData?.(chunk));
+    socket.on('data', (chunk) => isOpen && this.onData?.(chunk));
     socket.on('drain', () => {
       if (!this.#held) return;
       this.#held = false;

@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { rootCertificates } from 'node:tls';
 import { utf8Of } from './text-file.js';
+import { Trust } from './x509/trust.js';
 
 /** Paths of trusted authorities on common systems, as in Go (crypto/x509/root_linux.go). */
 const FILES = [
@@ -13,12 +15,18 @@ const FILES = [
 ];
 const FOLDERS = ['/etc/ssl/certs', '/etc/pki/tls/certs'];
 
+/** @param ca PEM. Default: the system's authorities */
+export function trustIn(ca: Buffer | undefined): Trust {
+  if (ca !== undefined) return new Trust(String(ca));
+  return new Trust(systemAuthorities().join('\n'));
+}
+
 /**
  * Reads the trusted authorities of this machine, and those of NODE_EXTRA_CA_CERTS. SSL_CERT_FILE (or gRPC's own
  * GRPC_DEFAULT_SSL_ROOTS_FILE_PATH) and SSL_CERT_DIR replace the usual paths. Takes some 30 ms.
- * @returns PEM certificates; null if the system has none, so that the caller uses Node's own list
+ * @returns PEM certificates; Node's own list if the system has none
  */
-export function systemAuthorities(env: NodeJS.ProcessEnv = process.env): string[] | null {
+export function systemAuthorities(env: NodeJS.ProcessEnv = process.env): string[] {
   const { SSL_CERT_DIR, NODE_EXTRA_CA_CERTS } = env;
   const named = env.GRPC_DEFAULT_SSL_ROOTS_FILE_PATH || env.SSL_CERT_FILE;
   // A set, as files and folders often hold the same certificates.
@@ -26,7 +34,7 @@ export function systemAuthorities(env: NodeJS.ProcessEnv = process.env): string[
   for (const path of named ? [named] : FILES) if (all.size === 0) addFile(all, path);
   if (SSL_CERT_DIR) for (const path of SSL_CERT_DIR.split(':')) addFolder(all, path);
   else if (all.size === 0) for (const path of FOLDERS) addFolder(all, path);
-  if (all.size === 0) return null;
+  if (all.size === 0) for (const certificate of rootCertificates) all.add(certificate);
   if (NODE_EXTRA_CA_CERTS) addFile(all, NODE_EXTRA_CA_CERTS);
   return [...all];
 }

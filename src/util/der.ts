@@ -72,6 +72,8 @@ export function pem(label: string, bytes: Buffer): string {
 export interface Element {
   readonly tag: number;
   readonly body: Buffer;
+  /** With tag and length. */
+  readonly raw: Buffer;
   readonly end: number;
 }
 
@@ -90,7 +92,7 @@ export function readElement(bytes: Buffer, at: number): Element {
   }
   const end = start + length;
   if (end > bytes.length) throw new Error('asn1: data truncated');
-  return { tag, body: bytes.subarray(start, end), end };
+  return { tag, body: bytes.subarray(start, end), raw: bytes.subarray(at, end), end };
 }
 
 /** @throws Error for invalid DER */

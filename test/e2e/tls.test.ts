@@ -318,7 +318,7 @@ describe('who is refused', () => {
     expect(bench.refusals()).toEqual([
       "tls: client didn't provide a certificate",
       `${failed} certificate signed by unknown authority`,
-      `${failed} certificate has expired or is not yet valid`,
+      expect.stringContaining(`${failed} certificate has expired or is not yet valid: current time`),
       `${failed} certificate specifies an incompatible key usage`,
       'tls: first record does not look like a TLS handshake',
     ]);

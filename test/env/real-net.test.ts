@@ -1,9 +1,9 @@
-import dns from 'node:dns';
 import { connect } from 'node:net';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { RealNet } from '../../src/env/real-net.js';
 import type { TlsDialer } from '../../src/env/tls/index.js';
 import type { Conn, NetListener } from '../../src/util/env.js';
+import { NameServer } from '../support/name-server.js';
 
 const net = new RealNet();
 const open: { destroy?: () => void; close?: () => void }[] = [];
@@ -105,13 +105,10 @@ test('a refused connection closes with ECONNREFUSED', async () => {
 });
 
 test('a refused connection to a name with two addresses gives the reason of each', async () => {
-  const lookup = vi.spyOn(dns, 'lookup').mockImplementation(((_name: string, _options: unknown, done: any) =>
-    done(null, [
-      { address: '127.0.0.2', family: 4 },
-      { address: '127.0.0.1', family: 4 },
-    ])) as never);
-  const err = await event(dial('localhost:1'), 'onClose');
-  lookup.mockRestore();
+  const server = await NameServer.start();
+  open.push(server);
+  server.known.set('two.test', ['127.0.0.2', '127.0.0.1']);
+  const err = await event(new RealNet(server.names()).dial('two.test:1'), 'onClose');
   expect(err.code).toBe('ECONNREFUSED');
   expect(err.message).toBe('connect ECONNREFUSED 127.0.0.2:1; connect ECONNREFUSED 127.0.0.1:1');
 });
@@ -191,4 +188,19 @@ test('releasing a reserved address frees the port', async () => {
   await new Promise<void>((done) => own.release(done));
   await closed;
   expect((await listen(() => {}, address)).address).toBe(address);
+});
+
+test('dials of silent names share their look-ups, and delay no dial of another name', async () => {
+  const server = await NameServer.start();
+  open.push(server);
+  const own = new RealNet(server.names());
+  const silent = ['a.test', 'b.test', 'c.test', 'd.test', 'e.test'];
+  for (const name of silent) server.silent.add(name);
+  for (const name of [...silent, ...silent]) own.dial(`${name}:1`).destroy();
+  server.known.set('live.test', ['127.0.0.1']);
+  const { address } = await listen(() => {});
+  const conn = own.dial(address.replace('127.0.0.1', 'live.test'));
+  open.push(conn);
+  await event(conn, 'onOpen');
+  expect(server.asked.sort()).toEqual([...silent, 'live.test']);
 });

@@ -13,8 +13,10 @@ import { TlsError } from '../../src/env/tls/settings.js';
 import { Watched } from '../../src/env/tls/watched.js';
 import { wordsOf } from '../../src/env/tls/words.js';
 import { makeCertificate } from '../../src/util/certificate.js';
+import { Certificate } from '../../src/util/x509/parse.js';
 import { Authority } from '../support/certificates.js';
 import { check } from '../support/fc.js';
+import { NameServer } from '../support/name-server.js';
 
 let ca: Authority;
 beforeAll(() => {
@@ -125,16 +127,33 @@ describe('a certificate revocation list', () => {
 
   test('that is missing refuses all certificates', () => {
     const list = new RevokedList(join(ca.dir, 'nowhere.crl'));
-    expect(list.check({} as never)).toBe(`open ${join(ca.dir, 'nowhere.crl')}: no such file or directory`);
-    expect(new RevokedList('').check({} as never)).toBeNull();
+    expect(list.check([])).toBe(`open ${join(ca.dir, 'nowhere.crl')}: no such file or directory`);
+    expect(new RevokedList('').check([])).toBeNull();
   });
 });
 
 describe('the address of a peer', () => {
+  let server: NameServer;
+  beforeAll(async () => {
+    server = await NameServer.start();
+  });
+  afterAll(() => server.close());
   const origin = (hosts: string[], remote: string): Promise<string | null> => {
     const { raw } = x509(ca.issue('peer', { commonName: 'peer', hosts }).cert);
-    return checkOrigin({ raw } as never, remote);
+    return checkOrigin(new Certificate(raw), remote, server.names());
   };
+
+  test('is found although other names in its certificate, and the reverse look-up, get no answer', async () => {
+    server.silent.add('m1.test').add('2.0.0.10.in-addr.arpa');
+    server.known.set('m2.test', ['10.0.0.2']);
+    expect(await origin(['m1.test', 'm2.test'], '10.0.0.2')).toBeNull();
+  });
+
+  test('is compared with a wildcard by its reverse look-up', async () => {
+    server.known.set(`1${'.0'.repeat(23)}.8.b.d.0.1.0.0.2.ip6.arpa`, ['store-0.store']);
+    expect(await origin(['*.store'], '2001:db8::1')).toBeNull();
+    expect(await origin(['*.other'], '2001:db8::1')).toMatch('does not match any of DNSNames');
+  });
 
   test('must be covered by its certificate, if that names addresses or hosts', async () => {
     expect(await origin([], '10.0.0.1')).toBeNull();
@@ -143,7 +162,6 @@ describe('the address of a peer', () => {
     expect(await origin(['10.0.0.1', '10.0.0.2'], '10.0.0.3')).toBe(
       'x509: certificate is valid for 10.0.0.1, 10.0.0.2, not 10.0.0.3',
     );
-    // Without the network's help: this name is in every table of hosts, and the other in no zone.
     expect(await origin(['localhost'], '127.0.0.1')).toBeNull();
     expect(await origin(['10.0.0.1', 'localhost'], '127.0.0.1')).toBeNull();
     expect(await origin(['nowhere.invalid'], '192.0.2.1')).toBe(
@@ -162,15 +180,6 @@ describe('TLS versions and cipher suites', () => {
   });
 
   test("fail with Go's error texts instead of Node's", () => {
-    const message = "Hostname/IP does not match certificate's altnames: ";
-    const said = (text: string): string => wordsOf({ code: 'ERR_TLS_CERT_ALTNAME_INVALID', message: message + text });
-    const failed = 'tls: failed to verify certificate: x509: certificate is valid for';
-    expect(said("IP: 10.0.0.1 is not in the cert's list: 127.0.0.1, ::1")).toBe(
-      `${failed} 127.0.0.1, ::1, not 10.0.0.1`,
-    );
-    expect(said("Host: a.b. is not in the cert's altnames: DNS:c, IP Address:127.0.0.1")).toBe(
-      `${failed} c, 127.0.0.1, not a.b`,
-    );
     expect(wordsOf({ code: 'ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', message: '' })).toBe(
       'remote error: tls: unknown certificate authority',
     );

@@ -1,4 +1,4 @@
-import type { DetailedPeerCertificate } from 'node:tls';
+import type { Certificate } from '../../util/x509/parse.js';
 import { checkRevoked } from './check.js';
 import { read } from './files.js';
 import { revokedSerials } from './revocation.js';
@@ -21,10 +21,10 @@ export class RevokedList {
   }
 
   /** @returns null, or why a certificate is refused. An unreadable list refuses all certificates. */
-  check(cert: DetailedPeerCertificate): string | null {
+  check(chain: readonly Certificate[]): string | null {
     const revoked = this.#list?.get() ?? null;
     if (revoked === null) return null;
-    return revoked instanceof Error ? revoked.message : checkRevoked(revoked, cert);
+    return revoked instanceof Error ? revoked.message : checkRevoked(revoked, chain);
   }
 }
 

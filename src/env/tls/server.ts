@@ -1,14 +1,20 @@
-import { createHash } from 'node:crypto';
 import type { Socket } from 'node:net';
-import type { DetailedPeerCertificate, SecureContextOptions, Server, TLSSocket } from 'node:tls';
-import { createServer } from 'node:tls';
+import type { SecureContextOptions } from 'node:tls';
+import { TLSSocket } from 'node:tls';
+import { canonicalHost, remoteOf } from '../../util/addresses.js';
 import type { Logger } from '../../util/log.js';
-import { altNames, checkAllowed, checkOrigin, commonName } from './check.js';
+import { Names } from '../../util/names.js';
+import { altNames } from '../../util/x509/hosts.js';
+import { Certificate } from '../../util/x509/parse.js';
+import type { Trust } from '../../util/x509/trust.js';
+import { presentedBy } from '../../util/x509/trust.js';
+import { checkAllowed, checkOrigin } from './check.js';
 import { readAuthorities, readPair } from './files.js';
 import { RevokedList } from './revoked-list.js';
 import type { TlsSettings } from './settings.js';
 import { checkSettings, requestsCertificate } from './settings.js';
-import { trustingContext } from './trust.js';
+import type { Credentials } from './trust.js';
+import { credentialsOf } from './trust.js';
 import { Watched } from './watched.js';
 import { wordsOf } from './words.js';
 
@@ -29,13 +35,12 @@ export class TlsServer {
   readonly #settings: TlsSettings;
   readonly #options: TlsServerOptions;
   readonly #log: Logger;
-  readonly #context: Watched<SecureContextOptions>;
+  readonly #credentials: Watched<Credentials>;
   readonly #revoked: RevokedList;
-  readonly #requestsCertificate: boolean;
-  readonly #server: Server;
-  #current: SecureContextOptions;
-  /** Connections within their handshake, by remote address. */
-  readonly #pending = new Map<string, Socket>();
+  readonly #names = new Names();
+  #current: Credentials;
+  /** Connections that are neither accepted nor refused yet. */
+  readonly #pending = new Set<TLSSocket>();
 
   /** @throws TlsError for missing or invalid files */
   constructor(settings: TlsSettings, options: TlsServerOptions) {
@@ -43,104 +48,101 @@ export class TlsServer {
     this.#settings = settings;
     this.#options = options;
     this.#log = options.log.with({ caller: 'tls/server.ts' });
-    this.#requestsCertificate = requestsCertificate(settings);
     const { certFile, keyFile, trustedCaFile, crlFile } = settings;
-    this.#context = new Watched([certFile, keyFile, trustedCaFile], () => serverContext(settings), this.#reloadFailed);
+    this.#credentials = new Watched(
+      [certFile, keyFile, trustedCaFile],
+      () => credentialsOf(serverOptions(settings), requestsCertificate(settings)),
+      (err) => this.#log.warn('failed to reload TLS files; the previous ones stay in use', { error: err.message }),
+    );
     this.#revoked = new RevokedList(crlFile);
-    this.#current = this.#context.get();
-    this.#server = createServer({
-      ...this.#current,
-      // If rejectUnauthorized were false, a client without a certificate would not be told why it is refused.
-      requestCert: this.#requestsCertificate,
-      rejectUnauthorized: this.#requestsCertificate,
-      ALPNCallback: chooseProtocol(options.protocols),
-      handshakeTimeout: HANDSHAKE_MS,
-    });
-    this.#setTrustingContext();
-    this.#server.on('secureConnection', (socket) => this.#secured(socket));
-    this.#server.on('tlsClientError', (err: NodeJS.ErrnoException, socket) => {
-      const reason = socket.authorizationError as Error | string | null | undefined;
-      // A client that disconnects, such as a port probe, was not refused.
-      if (!reason && err.code === 'ECONNRESET') return;
-      this.#refused(socket, wordsOf(reason || err));
-    });
+    this.#current = this.#credentials.get();
   }
-
-  readonly #reloadFailed = (err: Error): void => {
-    this.#log.warn('failed to reload TLS files; the previous ones stay in use', { error: err.message });
-  };
 
   /** Starts the handshake. Nothing may have been read from the socket. */
-  accept(socket: Socket): void {
-    const context = this.#context.get();
-    if (context !== this.#current) {
-      this.#server.setSecureContext(context);
-      this.#current = context;
-      this.#setTrustingContext();
-      this.#log.info('reloaded TLS files', { 'cert-file': this.#settings.certFile });
-    }
-    const remote = remoteOf(socket);
-    this.#pending.set(remote, socket);
+  accept(plain: Socket): void {
+    const credentials = this.#credentials.get();
+    if (credentials !== this.#current) this.#log.info('reloaded TLS files', { 'cert-file': this.#settings.certFile });
+    this.#current = credentials;
+    const { secureContext, trust } = credentials;
+    const remote = remoteOf(plain);
+    // A tls.Server would apply OpenSSL's verdict. Here `rejectUnauthorized` only tells a client that it lacks a certificate.
+    const options = {
+      isServer: true,
+      secureContext,
+      requestCert: trust !== null,
+      rejectUnauthorized: trust !== null,
+      ALPNCallback: (offer: { protocols: string[] }) =>
+        this.#options.protocols.find((protocol) => offer.protocols.includes(protocol)),
+    };
+    const socket = new TLSSocket(plain, options);
+    this.#pending.add(socket);
+    const refuse = (error: string): void => {
+      if (this.#pending.delete(socket)) this.#logRefusal(socket, remote, error);
+      socket.destroy();
+    };
+    const timer = setTimeout(refuse, HANDSHAKE_MS, 'i/o timeout');
+    // A client that disconnects, such as a port probe, was not refused.
+    const failed = (err: NodeJS.ErrnoException): void =>
+      err.code === 'ECONNRESET' ? void socket.destroy() : refuse(wordsOf(err));
+    // Without a tls.Server, Node reports errors of TLS itself by the second event alone.
+    socket.on('error', failed).on('_tlsError', failed);
     socket.once('close', () => {
-      if (this.#pending.get(remote) === socket) this.#pending.delete(remote);
+      clearTimeout(timer);
+      this.#pending.delete(socket);
     });
-    this.#server.emit('connection', socket);
-  }
-
-  /** Sets a private field, because Node 20's server ignores allowPartialTrustChain and accepts no context. */
-  #setTrustingContext(): void {
-    Object.assign(this.#server, { _sharedCreds: trustingContext(this.#current, this.#requestsCertificate) });
+    socket.once('secure', () => {
+      clearTimeout(timer);
+      const accept = (name: string): void => {
+        if (!socket.destroyed && this.#pending.delete(socket)) this.onSecure(socket, name);
+      };
+      if (trust === null) accept('');
+      else this.#verify(socket, trust).then(accept, (err: Error) => refuse(err.message));
+    });
   }
 
   /** Closes connections within their handshake, and all later ones. */
   close(): void {
     this.onSecure = (socket) => socket.destroy();
-    for (const socket of [...this.#pending.values()]) socket.destroy();
+    for (const socket of this.#pending) socket.destroy();
+    this.#pending.clear();
+    this.#names.close();
   }
 
-  #accepted(socket: TLSSocket, certificateName: string): void {
-    this.#pending.delete(remoteOf(socket));
-    this.onSecure(socket, certificateName);
+  /** @returns the name for `onSecure`. @throws Error with the reason for a refusal */
+  async #verify(socket: TLSSocket, trust: Trust): Promise<string> {
+    const settings = this.#settings;
+    const chain = trust.verifyPeer(socket, { usage: 'client' });
+    const leaf = chain[0]!;
+    let why = checkAllowed(settings, leaf) ?? this.#revoked.check(chain);
+    if (this.#options.side === 'peer' && !settings.skipClientSanVerification) {
+      why ??= await checkOrigin(leaf, canonicalHost(socket.remoteAddress ?? ''), this.#names);
+    }
+    if (why !== null) throw new Error(why);
+    socket.authorized = true;
+    return settings.clientCertAuth ? leaf.commonName : '';
   }
 
-  #secured(socket: TLSSocket): void {
-    socket.on('error', () => socket.destroy());
-    if (!this.#requestsCertificate) return this.#accepted(socket, '');
-    const cert = socket.getPeerCertificate(true);
-    // A resumed session may lack the certificate, and then proves nothing.
-    const why = cert.raw === undefined ? "tls: client didn't provide a certificate" : this.#check(cert);
-    if (why !== null) return this.#refused(socket, why);
-    const name = this.#settings.clientCertAuth ? commonName(cert) : '';
-    if (this.#options.side === 'client' || this.#settings.skipClientSanVerification)
-      return this.#accepted(socket, name);
-    checkOrigin(cert, plainAddress(socket.remoteAddress)).then(
-      (foreign) => {
-        if (foreign !== null) this.#refused(socket, foreign);
-        else if (!socket.destroyed) this.#accepted(socket, name);
-      },
-      (err: Error) => this.#refused(socket, err.message),
-    );
-  }
-
-  #check(cert: DetailedPeerCertificate): string | null {
-    const foreign = checkAllowed(this.#settings, cert);
-    return foreign ?? this.#revoked.check(cert);
-  }
-
-  #refused(socket: TLSSocket, error: string): void {
-    const leaf = socket.destroyed ? undefined : socket.getPeerX509Certificate();
-    const names = leaf === undefined ? null : altNames(leaf);
+  #logRefusal(socket: TLSSocket, remote: string, error: string): void {
     this.#log.warn(`rejected connection on ${this.#options.side} endpoint`, {
-      'remote-addr': remoteOf(socket),
+      'remote-addr': remote,
       'server-name': socket.servername || '',
-      ...(names === null ? {} : { 'ip-addresses': names.addresses, 'dns-names': names.names }),
+      ...namesOf(socket),
       error,
     });
-    socket.destroy();
   }
 }
 
-function serverContext(settings: TlsSettings): SecureContextOptions {
+function namesOf(socket: TLSSocket): Record<string, string[]> {
+  try {
+    const { addresses, names } = altNames(new Certificate(presentedBy(socket)[0]!));
+    return { 'ip-addresses': addresses, 'dns-names': names };
+  } catch {
+    // The certificate is missing or malformed, which the refusal says.
+    return {};
+  }
+}
+
+function serverOptions(settings: TlsSettings): SecureContextOptions & { ca?: Buffer } {
   const { certFile, keyFile, trustedCaFile, ciphers, minVersion, maxVersion } = settings;
   return {
     ...readPair(certFile, keyFile),
@@ -149,27 +151,7 @@ function serverContext(settings: TlsSettings): SecureContextOptions {
     maxVersion,
     ...(ciphers === '' ? {} : { ciphers }),
     honorCipherOrder: true,
-    // As Node's default. Required to resume sessions when certificates are requested.
-    sessionIdContext: createHash('sha1').update(certFile).digest('hex').slice(0, 32),
+    // Without it, OpenSSL fails the handshake of a client that offers an old session.
+    sessionIdContext: 'keel',
   };
-}
-
-/**
- * Selects our best protocol that the client offers. Node calls it as a method of the socket. Reading `remoteAddress` here
- * keeps it for the log, as Node drops it when it destroys the socket for an invalid certificate.
- */
-function chooseProtocol(ours: readonly string[]): (offer: { protocols: string[] }) => string | undefined {
-  return function (this: TLSSocket | undefined, { protocols }) {
-    void this?.remoteAddress;
-    return ours.find((protocol) => protocols.includes(protocol));
-  };
-}
-
-function remoteOf({ remoteAddress, remotePort }: Socket): string {
-  return remoteAddress === undefined ? '' : `${remoteAddress}:${remotePort}`;
-}
-
-/** Turns an IPv4-mapped IPv6 address into the IPv4 address. */
-function plainAddress(address: string | undefined): string {
-  return (address ?? '').replace(/^::ffff:(?=\d+\.)/, '');
 }

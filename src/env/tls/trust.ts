@@ -1,12 +1,22 @@
+import { constants } from 'node:crypto';
 import type { SecureContext, SecureContextOptions } from 'node:tls';
 import { createSecureContext } from 'node:tls';
-import { systemAuthorities } from '../../util/authorities.js';
+import { trustIn } from '../../util/authorities.js';
+import type { Trust } from '../../util/x509/trust.js';
 
-/**
- * Creates a context that trusts each certificate of `ca` by itself: an intermediate needs no root.
- * @param verifies whether remote certificates are verified: without `ca`, by the system's authorities
- */
-export function trustingContext(options: SecureContextOptions, verifies: boolean): SecureContext {
-  const ca = options.ca ?? (verifies ? systemAuthorities() : null);
-  return createSecureContext({ ...options, ...(ca === null ? {} : { ca }), allowPartialTrustChain: true });
+/** All that a handshake needs, made from the files at one moment. */
+export interface Credentials {
+  readonly secureContext: SecureContext;
+  /** Null if remote certificates are not verified. */
+  readonly trust: Trust | null;
+}
+
+/** @param verifies whether remote certificates are verified: without `ca`, by the system's authorities */
+export function credentialsOf(options: SecureContextOptions & { ca?: Buffer }, verifies: boolean): Credentials {
+  // A resumed session has lost the peer's intermediate certificates, and a renegotiation could change its certificate.
+  const secureOptions = constants.SSL_OP_NO_RENEGOTIATION | (verifies ? constants.SSL_OP_NO_TICKET : 0);
+  return {
+    secureContext: createSecureContext({ ...options, secureOptions }),
+    trust: verifies ? trustIn(options.ca) : null,
+  };
 }

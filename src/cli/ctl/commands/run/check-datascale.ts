@@ -1,6 +1,10 @@
-import { get as getHttp } from 'node:http';
-import { get as getHttps } from 'node:https';
-import { readPem } from '../../../../util/text-file.js';
+import type { IncomingMessage } from 'node:http';
+import { get } from 'node:http';
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { trustIn } from '../../../../util/authorities.js';
+import { Names } from '../../../../util/names.js';
+import { connectTls } from '../../../../util/x509/connect.js';
 import { PROGRAM } from '../../about.js';
 import type { Context } from '../../context.js';
 import { Exit, Fail } from '../../fail.js';
@@ -58,20 +62,22 @@ async function memoryOf(context: Context, endpoint: string, when: 'before' | 'af
   throw new Fail(Exit.ERROR, null);
 }
 
-async function residentBytes({ flags }: Context, endpoint: string): Promise<number> {
-  const file = (name: string) => (flags.string(name) === '' ? undefined : readPem(flags.string(name)));
-  const tls = { ca: file('cacert'), cert: file('cert'), key: file('key') };
-  const secure = /^https:/.test(endpoint) || Object.values(tls).some((given) => given !== undefined);
-  const url = `${/^https?:/.test(endpoint) ? endpoint : `${secure ? 'https' : 'http'}://${endpoint}`}/metrics`;
-  const rejectUnauthorized = !flags.bool('insecure-skip-tls-verify');
-  const text = await new Promise<string>((resolve, reject) => {
-    const take = (response: import('node:http').IncomingMessage): void => {
-      const chunks: Buffer[] = [];
-      response.on('data', (chunk: Buffer) => chunks.push(chunk));
-      response.on('end', () => resolve(Buffer.concat(chunks).toString('utf8')));
-    };
-    const request = secure ? getHttps(url, { ...tls, rejectUnauthorized }, take) : getHttp(url, take);
-    request.on('error', reject);
+async function residentBytes(context: Context, endpoint: string): Promise<number> {
+  const { tls } = context.clientOptions();
+  const secure = /^https:/.test(endpoint) || (tls !== undefined && !/^http:/.test(endpoint));
+  const url = new URL(`${secure ? 'https' : 'http'}://${endpoint.replace(/^https?:\/\//, '')}/metrics`);
+  const names = new Names();
+  const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
+  const to = { host, port: Number(url.port || (secure ? 443 : 80)), lookup: names.forSockets };
+  const { insecureSkipVerify, ...pem } = tls ?? {};
+  const socket = secure ? connectTls({ ...to, ...pem }, insecureSkipVerify ? null : trustIn(pem.ca)) : connect(to);
+  socket.setTimeout(context.timeoutMs, () => socket.destroy(new Error('i/o timeout')));
+  const response = new Promise<IncomingMessage>((resolve, reject) => {
+    get({ path: url.pathname, headers: { host: url.host }, createConnection: () => socket }, resolve).on(
+      'error',
+      reject,
+    );
   });
-  return Number(MEMORY.exec(text)?.[1] ?? 0);
+  const metrics = await response.then(text).finally(() => names.close());
+  return Number(MEMORY.exec(metrics)?.[1] ?? 0);
 }

@@ -1,0 +1,34 @@
+import { isIP } from 'node:net';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
+import { connect } from 'node:tls';
+import type { Certificate } from './parse.js';
+import type { Trust } from './trust.js';
+
+/**
+ * Connects over TLS and verifies the server. A refused server's socket ends with an error, and does not emit `secureConnect`
+ * alive: a listener for that event checks `destroyed`.
+ * @param trust null to verify nothing
+ * @param check further reasons to refuse the verified certificates
+ */
+export function connectTls(
+  options: ConnectionOptions & { readonly host: string },
+  trust: Trust | null,
+  check: (chain: readonly Certificate[]) => string | null = () => null,
+): TLSSocket {
+  const { host } = options;
+  // A server name is no address, and has no final dot (RFC 6066 section 3).
+  const servername = isIP(host) === 0 ? host.replace(/\.$/, '') : '';
+  const socket = connect({ ...options, servername, rejectUnauthorized: false, checkServerIdentity: () => undefined });
+  if (trust === null) return socket;
+  // Early writes wait for the verdict.
+  socket.cork();
+  return socket.once('secureConnect', () => {
+    try {
+      const why = check(trust.verifyPeer(socket, { usage: 'server', host }));
+      if (why !== null) throw new Error(why);
+      socket.uncork();
+    } catch (err) {
+      socket.destroy(err as Error);
+    }
+  });
+}
