@@ -7,7 +7,7 @@ const OPENSSL = /^\w*:error:\w+:[^:]*:[^:]*:([^:]+):.*$/s;
 
 const PLAINER: readonly (readonly [RegExp, string])[] = [
   [/^Failed to connect$/, 'it was closed before an answer'],
-  [/^Name resolution failed/, 'its name has no address'],
+  [/^Name resolution failed: lookup \S+ (.*)$/, 'its name has no address ($1)'],
 ];
 
 /** Errors of a plain connection to a TLS port, and of a TLS connection to a plain port. */
@@ -15,9 +15,9 @@ const CUT_OFF = /^it was closed|socket hang up|ECONNRESET|Protocol error|Connect
 const NO_TLS = /before secure TLS connection|wrong version number|packet length too long|ECONNRESET/;
 /** Advice for errors over TLS; the first match counts. Names options of the client and flags of keelctl. */
 const OVER_TLS: readonly (readonly [RegExp, string])[] = [
-  [/self[- ]signed certificate|unable to (?:get|verify)/, 'name the authority that signed it: tls.ca, or --cacert'],
+  [/signed by unknown authority/, 'name the authority that signed it: tls.ca, or --cacert'],
   [/certificate required/, "name the client's certificate: tls.cert and tls.key, or --cert and --key"],
-  [/altnames/, 'the endpoint must be a name or address that the certificate is for'],
+  [/is valid for|not valid for any|IP SANs/, 'the endpoint must be a name or address that the certificate is for'],
   [/^it was closed|alert/, 'why the client was refused is in the log of the member'],
   [NO_TLS, 'if no TLS is spoken there, the endpoint begins with http://'],
 ];
@@ -28,7 +28,7 @@ const OVER_TLS: readonly (readonly [RegExp, string])[] = [
  */
 export function connectError(details: string, endpoint: string, secure: boolean): string {
   const given = (REASON.exec(details)?.[1] ?? details).replace(OPENSSL, '$1');
-  const reason = PLAINER.find(([pattern]) => pattern.test(given))?.[1] ?? given;
+  const reason = PLAINER.reduce((text, [pattern, plain]) => text.replace(pattern, plain), given);
   return `no connection to ${endpoint}: ${reason}${hint(reason, secure)}`;
 }
 

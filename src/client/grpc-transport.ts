@@ -1,15 +1,9 @@
+import { constants } from 'node:crypto';
 import { createRequire } from 'node:module';
-import type { SecureContext } from 'node:tls';
 import { createSecureContext } from 'node:tls';
-import type {
-  ChannelCredentials,
-  ClientDuplexStream,
-  ClientOptions,
-  Client as GrpcClient,
-  Metadata as GrpcMetadata,
-  StatusObject,
-} from '@grpc/grpc-js';
-import { systemAuthorities } from '../util/authorities.js';
+import type { ClientDuplexStream, Metadata as GrpcMetadata, StatusObject } from '@grpc/grpc-js';
+import { trustIn } from '../util/authorities.js';
+import { Names } from '../util/names.js';
 import { utf8Of } from '../util/text-file.js';
 import { TIMEOUT_MS_MAX } from '../util/timeout.js';
 import { connectError } from './connect-error.js';
@@ -26,14 +20,13 @@ import type {
   UnaryDone,
 } from './core/transport.js';
 import { parseEndpoint } from './endpoint.js';
+import type { ChannelOptions, Grpc } from './grpc-channel.js';
+import { Channel } from './grpc-channel.js';
 
-type Grpc = typeof import('@grpc/grpc-js');
-
-const INT32_MAX = 2147483647;
 /** Largest request, as in etcd's client (client/v3/options.go). */
 export const REQUEST_BYTES_MAX = 2 * 1024 * 1024;
-/** HTTP/2 window of a connection, in bytes: large enough that snapshots and big ranges do not wait for our updates. */
-const FLOW_CONTROL_WINDOW = 1024 * 1024;
+/** An attempt to connect that has taken this long begins again, with a new look-up. The time is grpc-go's. */
+const CONNECT_MS = 20_000;
 
 export interface TlsOptions {
   /**
@@ -53,7 +46,7 @@ export interface GrpcDialerOptions {
   readonly dialTimeoutMs: number;
   /** Idle time after which a connection with open calls is pinged; etcd refuses less than 5 s. */
   readonly keepaliveTimeMs: number;
-  /** Timeout of a ping; the connection is then dropped. */
+  /** Further silence after which the connection is dropped. */
   readonly keepaliveTimeoutMs: number;
   readonly requestBytesMax: number;
   /** Largest accepted response. Default 2 GiB. */
@@ -64,7 +57,7 @@ export interface GrpcDialerOptions {
 /** Connects over @grpc/grpc-js, which is loaded for the first connection. */
 export class GrpcDialer implements Dialer {
   readonly #options: GrpcDialerOptions;
-  #secureContext: SecureContext | null = null;
+  #tls: ChannelOptions['tls'] = null;
 
   /** @throws TypeError for invalid certificates */
   constructor(options: GrpcDialerOptions) {
@@ -76,17 +69,11 @@ export class GrpcDialer implements Dialer {
     try {
       const { target, secure } = parseEndpoint(endpoint, this.#options.tls !== null);
       const isSecure = secure ?? this.#options.tls !== null;
-      const credentials = isSecure ? this.#overTls() : loadGrpc().credentials.createInsecure();
-      return new GrpcConnection(loadGrpc(), { endpoint, target, isSecure }, credentials, this.#options);
+      const tls = isSecure ? (this.#tls ??= loadTls(this.#options.tls ?? {})) : null;
+      return new GrpcConnection(loadGrpc(), endpoint, { ...this.#options, target, tls, names: new Names() });
     } catch (err) {
       return new FailedConnection(makeStatus(GrpcCode.UNAVAILABLE, (err as Error).message, false));
     }
-  }
-
-  #overTls(): ChannelCredentials {
-    const skip = this.#options.tls?.insecureSkipVerify === true;
-    this.#secureContext ??= makeContext(this.#options.tls ?? {}, skip);
-    return loadGrpc().credentials.createFromSecureContext(this.#secureContext, { rejectUnauthorized: !skip });
   }
 }
 
@@ -118,12 +105,7 @@ function loadGrpc(): Grpc {
   return loaded;
 }
 
-interface Address {
-  /** As configured, for messages. */
-  readonly endpoint: string;
-  readonly target: string;
-  readonly isSecure: boolean;
-}
+type ConnectionOptions = Omit<GrpcDialerOptions, 'tls'> & ChannelOptions;
 
 /** A call that waits for the connection. */
 interface Waiting {
@@ -138,20 +120,23 @@ interface Waiting {
  */
 class GrpcConnection implements Connection {
   readonly #grpc: Grpc;
-  readonly #options: GrpcDialerOptions;
-  readonly #address: Address;
-  readonly #client: GrpcClient;
+  readonly #options: ConnectionOptions;
+  /** As configured, for messages. */
+  readonly #endpoint: string;
+  #channel: Channel;
+  /** Time of the first call that has found this channel unready since it was last ready; null for none. */
+  #unreadyAt: number | null = null;
   readonly #requireLeader: GrpcMetadata;
   readonly #waiting = new Set<Waiting>();
   #dialDeadline = 0;
   #watchingState = false;
   #closed = false;
 
-  constructor(grpc: Grpc, address: Address, credentials: ChannelCredentials, options: GrpcDialerOptions) {
+  constructor(grpc: Grpc, endpoint: string, options: ConnectionOptions) {
     this.#grpc = grpc;
     this.#options = options;
-    this.#address = address;
-    this.#client = new grpc.Client(address.target, credentials, makeClientOptions(options));
+    this.#endpoint = endpoint;
+    this.#channel = new Channel(grpc, options);
     this.#requireLeader = new grpc.Metadata();
     this.#requireLeader.set('hasleader', 'true');
   }
@@ -176,14 +161,15 @@ class GrpcConnection implements Connection {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#client.close();
+    this.#channel.close();
+    this.#options.names.close();
     for (const call of [...this.#waiting]) call.refuse(makeStatus(GrpcCode.CANCELLED, CLOSING, false));
     this.#waiting.clear();
   }
 
   /** @internal for the calls */
-  get client(): GrpcClient {
-    return this.#client;
+  get channel(): Channel {
+    return this.#channel;
   }
 
   /** @internal for the calls */
@@ -202,7 +188,7 @@ class GrpcConnection implements Connection {
       return makeStatus(code, 'context deadline exceeded');
     }
     if (code !== GrpcCode.UNAVAILABLE || !NEVER_SENT.test(details)) return makeStatus(code, details);
-    return makeStatus(code, connectError(details, this.#address.endpoint, this.#address.isSecure), false);
+    return makeStatus(code, connectError(details, this.#endpoint, this.#options.tls !== null), false);
   }
 
   /** @internal removes a cancelled call from the queue */
@@ -222,9 +208,10 @@ class GrpcConnection implements Connection {
       setImmediate(() => call.refuse(makeStatus(GrpcCode.CANCELLED, CLOSING, false)));
       return;
     }
-    const channel = this.#client.getChannel();
-    const state = channel.getConnectivityState(true);
     const { READY, TRANSIENT_FAILURE } = this.#grpc.connectivityState;
+    let state = this.#channel.client.getChannel().getConnectivityState(true);
+    if (state === READY) this.#unreadyAt = null;
+    else if (this.#restartIfStuck()) state = this.#channel.client.getChannel().getConnectivityState(true);
     // In a failed state the channel refuses the call with the reason.
     if (state === READY || state === TRANSIENT_FAILURE) {
       call.start();
@@ -237,19 +224,30 @@ class GrpcConnection implements Connection {
     this.#watchState(state);
   }
 
+  /** grpc-js sets no limit to a dial or a handshake, and a member that vanished in one may be back at another address. */
+  #restartIfStuck(): boolean {
+    this.#unreadyAt ??= performance.now();
+    if (this.#watchingState || performance.now() - this.#unreadyAt < CONNECT_MS) return false;
+    this.#channel.close();
+    this.#channel = new Channel(this.#grpc, this.#options);
+    this.#unreadyAt = performance.now();
+    return true;
+  }
+
   #watchState(state: number): void {
-    this.#client.getChannel().watchConnectivityState(state, this.#dialDeadline, (err) => {
+    this.#channel.client.getChannel().watchConnectivityState(state, this.#dialDeadline, (err) => {
       if (this.#closed) return;
       const { READY, TRANSIENT_FAILURE } = this.#grpc.connectivityState;
-      const now = this.#client.getChannel().getConnectivityState(true);
+      const now = this.#channel.client.getChannel().getConnectivityState(true);
       if (now !== READY && now !== TRANSIENT_FAILURE && !err) {
         this.#watchState(now);
         return;
       }
       this.#watchingState = false;
+      if (now === READY) this.#unreadyAt = null;
       const waiting = [...this.#waiting];
       this.#waiting.clear();
-      const late = `no connection to ${this.#address.endpoint} within ${this.#options.dialTimeoutMs} ms`;
+      const late = `no connection to ${this.#endpoint} within ${this.#options.dialTimeoutMs} ms`;
       for (const call of waiting) {
         if (err) call.refuse(makeStatus(GrpcCode.UNAVAILABLE, late, false));
         else call.start();
@@ -272,6 +270,9 @@ class GrpcUnary implements Call, Waiting {
   readonly #done: UnaryDone;
   readonly #startedAt = Date.now();
   #call: { cancel(): void } | null = null;
+  /** Set once the answer has begun. */
+  #answeredBy: Channel | null = null;
+  #bytesRead = 0;
   #over = false;
 
   constructor(connection: GrpcConnection, path: string, request: Buffer, options: CallOptions, done: UnaryDone) {
@@ -284,7 +285,8 @@ class GrpcUnary implements Call, Waiting {
 
   start(): void {
     const { timeoutMs, metadata } = this.#options;
-    this.#call = this.#connection.client.makeUnaryRequest(
+    const { channel } = this.#connection;
+    const call = channel.client.makeUnaryRequest(
       this.#path,
       identity,
       identity,
@@ -292,12 +294,21 @@ class GrpcUnary implements Call, Waiting {
       this.#connection.metadata(metadata),
       timeoutMs > 0 ? { deadline: this.#startedAt + timeoutMs } : {},
       (err, reply) => {
+        channel.callEnded(this.#request.length);
         if (this.#over) return;
         this.#over = true;
         if (err === null) this.#done(OK, reply ?? EMPTY);
         else this.#done(this.#connection.status(err), null);
       },
     );
+    channel.callStarted(this.#request.length);
+    this.#call = call.on('metadata', () => (this.#answeredBy = channel));
+  }
+
+  isReceiving(): boolean {
+    const before = this.#bytesRead;
+    this.#bytesRead = this.#answeredBy?.bytesRead ?? 0;
+    return this.#bytesRead > before;
   }
 
   refuse(status: Status): void {
@@ -333,7 +344,8 @@ class GrpcStream implements Stream, Waiting {
   }
 
   start(): void {
-    const call = this.#connection.client.makeBidiStreamRequest(
+    const { channel } = this.#connection;
+    const call = channel.client.makeBidiStreamRequest(
       this.#path,
       identity,
       identity,
@@ -346,7 +358,14 @@ class GrpcStream implements Stream, Waiting {
     });
     // An 'error' without a listener would be thrown. The status event reports it.
     call.on('error', () => {});
-    call.on('status', (status: StatusObject) => this.refuse(this.#connection.status(status)));
+    channel.callStarted(0);
+    call.on('status', (given: StatusObject) => {
+      channel.callEnded(0);
+      const status = this.#connection.status(given);
+      // A paused stream still holds its last messages.
+      if (status === OK && call.readableLength > 0) call.once('end', () => this.refuse(status));
+      else this.refuse(status);
+    });
     for (const request of this.#early) call.write(request);
     this.#early = [];
     if (this.#finished) call.end();
@@ -399,34 +418,16 @@ function checkTls({ ca, cert, key }: TlsOptions): void {
   if ((cert === undefined) !== (key === undefined)) throw new TypeError('tls.cert and tls.key belong together');
 }
 
-function makeContext({ ca, cert, key }: TlsOptions, skip: boolean): SecureContext {
-  const trusted = ca === undefined ? (skip ? null : systemAuthorities()) : [Buffer.from(utf8Of(ca))];
-  return createSecureContext({
-    ...(trusted === null ? {} : { ca: trusted }),
-    ...(cert === undefined ? {} : { cert: Buffer.from(utf8Of(cert)) }),
-    ...(key === undefined ? {} : { key: Buffer.from(utf8Of(key)) }),
-    // As grpc-js' own contexts do.
-    ciphers: process.env.GRPC_SSL_CIPHER_SUITES,
-    allowPartialTrustChain: true,
-  });
-}
-
-function makeClientOptions(options: GrpcDialerOptions): ClientOptions {
+function loadTls(given: TlsOptions): ChannelOptions['tls'] {
+  const [ca, cert, key] = [given.ca, given.cert, given.key].map((pem) => pem && Buffer.from(utf8Of(pem)));
   return {
-    'grpc.max_receive_message_length': Math.min(options.receiveBytesMax ?? INT32_MAX, INT32_MAX),
-    'grpc.max_send_message_length': -1,
-    'grpc.keepalive_time_ms': Math.min(options.keepaliveTimeMs, TIMEOUT_MS_MAX),
-    'grpc.keepalive_timeout_ms': Math.min(options.keepaliveTimeoutMs, TIMEOUT_MS_MAX),
-    'grpc.keepalive_permit_without_calls': 0,
-    'grpc.initial_reconnect_backoff_ms': 20,
-    'grpc.max_reconnect_backoff_ms': 1000,
-    // A restarted member may have another address under the same name.
-    'grpc.dns_min_time_between_resolutions_ms': 1000,
-    'grpc.use_local_subchannel_pool': 1,
-    'grpc.enable_http_proxy': 0,
-    'grpc.service_config_disable_resolution': 1,
-    // The core retries; the channel does not know which calls are idempotent.
-    'grpc.enable_retries': 0,
-    'grpc-node.flow_control_window': FLOW_CONTROL_WINDOW,
+    secureContext: createSecureContext({
+      // With `ca`, OpenSSL adds missing intermediates to our own certificate.
+      ...(cert === undefined ? { ca: [] } : { cert, key, ca: ca ?? [] }),
+      // As grpc-js' own contexts do.
+      ciphers: process.env.GRPC_SSL_CIPHER_SUITES,
+      secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+    }),
+    trust: given.insecureSkipVerify === true ? null : trustIn(ca),
   };
 }

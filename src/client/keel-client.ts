@@ -30,7 +30,7 @@ export interface KeelClientOptions {
   readonly requestTimeoutMs?: number;
   /** Idle time after which a connection with open calls is pinged, in ms. Default 6000; etcd refuses less than 5000. */
   readonly keepaliveTimeMs?: number;
-  /** Timeout of a ping, in ms; the connection is then dropped. Default 3000. */
+  /** Time after a ping, in ms, within which something must arrive, or the connection is dropped. Default 3000. */
   readonly keepaliveTimeoutMs?: number;
   /** Largest request, in bytes. Default 2 MiB, as in etcd's client. */
   readonly maxRequestBytes?: number;
@@ -99,7 +99,7 @@ export class KeelClient {
       endpoints,
       balance: options.balance ?? 'round-robin',
       credentials: options.auth ?? null,
-      authTimeoutMs: dialTimeoutMs + 3000,
+      authTimeoutMs: Math.max(dialTimeoutMs + 3000, requestTimeoutMs || 10_000),
       progressRequestMs: options.watchProgressIntervalMs ?? 0,
     });
     const caller = new Caller(this.#core, requestTimeoutMs);

@@ -153,3 +153,18 @@ describe('a lease that is kept alive', () => {
     expect(other.time.pending).toBe(0);
   });
 });
+
+it('a lease is kept although every member needs more than a third of its TTL to answer', () => {
+  const { time, network, core, log, sink } = setUp();
+  const { timers } = time.env();
+  const answer = LeaseKeepAliveResponse.encode({ header: makeResponseHeader(1n, 2n, 3, 4), id: 7n, ttl: 5 });
+  core.leases.keep(7n, 5, sink());
+  while (time.now < 30_000) {
+    time.run(10);
+    for (const stream of network.streams)
+      for (const _ of stream.sent.splice(0)) timers.set(2100, () => stream.push(answer));
+  }
+  expect(log.filter((line) => !line.startsWith('renewed'))).toEqual([]);
+  expect(log.length).toBeGreaterThan(10);
+  expect(network.streams.filter(({ canceled }) => !canceled).length).toBeLessThanOrEqual(2);
+});

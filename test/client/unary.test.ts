@@ -327,3 +327,38 @@ describe('a token', () => {
     expect(wrong.results).toMatchObject([{ status: { code: 3, message: text } }]);
   });
 });
+
+describe('a client on a long or thin line', () => {
+  it('takes the answer of a slow first attempt, and cancels the later one', () => {
+    const { time, network, results, call } = setUp();
+    call('read', 3000);
+    time.run(1500);
+    expect(network.calls.map(({ url }) => url)).toEqual(['a', 'b']);
+    network.calls[0]!.ok(REPLY);
+    time.run(0);
+    expect(results).toMatchObject([{ reply: REPLY, at: 1500 }]);
+    expect(network.calls[1]!.canceled).toBe(true);
+  });
+
+  it('asks no other member while a large answer arrives, but does when it stalls', () => {
+    const { time, network, call } = setUp();
+    call('read', 9000);
+    Object.assign(network.calls[0]!, { isReceiving: () => time.now < 5000 });
+    time.run(5900);
+    expect(network.calls).toHaveLength(1);
+    time.run(200);
+    expect(network.calls).toHaveLength(2);
+  });
+
+  it('waits 20 s for the connection of a snapshot, not ten short attempts', () => {
+    const { time, network, core } = setUp();
+    const ended: number[] = [];
+    core.stream('/svc/Snapshot', REPLY, 'a', { message() {}, end: () => ended.push(time.now) });
+    while (ended.length === 0) {
+      time.run(251);
+      network.last.end(14, 'no connection to a within 250 ms', false);
+      time.run(0);
+    }
+    expect(Math.round(ended[0]! / 1000)).toBe(20);
+  });
+});

@@ -41,6 +41,8 @@ export class KeptLease {
   deadlineAt: number;
   /** Clock time of the oldest unanswered request; Infinity for none. */
   askedAt = Number.POSITIVE_INFINITY;
+  /** The same on the abandoned stream. */
+  slowAskedAt = Number.POSITIVE_INFINITY;
 
   constructor(id: bigint, now: number) {
     this.id = id;
@@ -66,6 +68,7 @@ export class LeaseKeeper {
       opened: () => this.#opened(),
       message: (reply) => this.#message(reply),
       lost: () => this.#forgetAsked(),
+      returned: () => this.#returned(),
       failed: (status) => this.#failed(status),
     });
   }
@@ -148,9 +151,20 @@ export class LeaseKeeper {
       else if (this.#keeper.open && lease.nextAt <= now) this.#renew(lease, now);
     }
     if (late.length > 0) this.#end(late, { kind: 'unreachable' });
-    if (silent && this.#keeper.open && this.#link.endpoints.size > 1) this.#keeper.abandon();
+    if (silent && this.#keeper.open && this.#link.endpoints.size > 1) {
+      if (!this.#keeper.mayReturn) for (const lease of this.#leases.values()) lease.slowAskedAt = lease.askedAt;
+      this.#keeper.abandon();
+    }
     this.#stopIfIdle();
     this.#arm();
+  }
+
+  #returned(): void {
+    for (const lease of this.#leases.values()) {
+      lease.askedAt = lease.slowAskedAt;
+      // Its renewal may have gone to the dropped stream.
+      if (lease.askedAt === Number.POSITIVE_INFINITY) lease.nextAt = 0;
+    }
   }
 
   #forgetAsked(): void {

@@ -6,6 +6,9 @@ import type { Call, Stream, StreamHandlers } from './transport.js';
 
 /** Refused connections until the stream fails. */
 const ATTEMPTS_MAX = 10;
+/** An attempt that took this long was not refused: its connection is still being made, for up to CONNECT_MS in all. */
+const SLOW_MS = 200;
+const CONNECT_MS = 20_000;
 
 /** A server stream with one request. Retried only until a connection succeeds; never resumed. */
 export class OneStream implements Call {
@@ -16,6 +19,7 @@ export class OneStream implements Call {
   readonly #handlers: StreamHandlers;
   #stream: Stream | null = null;
   #attempts = 0;
+  #connectingMs = 0;
   #over = false;
 
   constructor(link: Link, path: string, request: Buffer, endpoint: string | null, handlers: StreamHandlers) {
@@ -68,7 +72,7 @@ export class OneStream implements Call {
       env.timers.set(endpoints.readyInMs(), () => this.#open());
       return;
     }
-    this.#attempts++;
+    const startedAt = env.clock.now();
     const stream = endpoints.connection(endpoint).stream(
       this.#path,
       { timeoutMs: 0, metadata: callMetadata(tokens, false) },
@@ -78,7 +82,10 @@ export class OneStream implements Call {
           if (this.#over) return;
           if (!status.sent) {
             endpoints.lost(endpoint);
-            if (this.#attempts < ATTEMPTS_MAX) {
+            const tookMs = env.clock.now() - startedAt;
+            if (tookMs < SLOW_MS) this.#attempts++;
+            else this.#connectingMs += tookMs;
+            if (this.#connectingMs < CONNECT_MS && this.#attempts < ATTEMPTS_MAX) {
               env.timers.set(endpoints.readyInMs(), () => this.#open());
               return;
             }

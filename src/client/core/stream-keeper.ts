@@ -18,6 +18,8 @@ export interface StreamOwner {
   message(reply: Buffer): void;
   /** The stream ended and will be reopened, if possible on another endpoint. */
   lost(): void;
+  /** The stream that was abandoned has answered first, and is the open one again. Its successor is dropped. */
+  returned?(): void;
   /** The stream ended with an error that is not retried. The keeper stops. */
   failed(status: Status): void;
 }
@@ -36,6 +38,8 @@ export class StreamKeeper {
   #started = false;
   #stream: Stream | null = null;
   #endpoint: Endpoint | null = null;
+  /** An abandoned stream, kept until any stream answers: its member may only be far away. */
+  #slow: Stream | null = null;
   #timer: TimerHandle | null = null;
   /** Counts attempts to open, so that the token for an outdated attempt is ignored. */
   #opening = 0;
@@ -86,9 +90,18 @@ export class StreamKeeper {
     if (this.#started) this.#wait(0);
   }
 
+  /** Whether an abandoned stream may still answer. */
+  get mayReturn(): boolean {
+    return this.#slow !== null;
+  }
+
   /** Moves to another endpoint, because this one does not answer. */
   abandon(): void {
     if (this.#endpoint !== null) this.#link.endpoints.suspect(this.#endpoint);
+    if (this.#slow === null) {
+      this.#slow = this.#stream;
+      this.#stream = null;
+    }
     this.#drop();
     this.#owner.lost();
     if (this.#started) this.#wait(0);
@@ -98,6 +111,7 @@ export class StreamKeeper {
     this.#started = false;
     this.#opening++;
     this.#drop();
+    this.#dropSlow();
     if (this.#timer !== null) this.#link.env.timers.clear(this.#timer);
     this.#timer = null;
   }
@@ -106,6 +120,11 @@ export class StreamKeeper {
     this.#stream?.cancel();
     this.#stream = null;
     this.#endpoint = null;
+  }
+
+  #dropSlow(): void {
+    this.#slow?.cancel();
+    this.#slow = null;
   }
 
   #wait(ms: number): void {
@@ -140,10 +159,20 @@ export class StreamKeeper {
       { timeoutMs: 0, metadata: callMetadata(tokens, this.#requireLeader) },
       {
         message: (reply) => {
-          if (stream === this.#stream) this.#owner.message(reply);
+          if (stream === this.#slow) {
+            this.#drop();
+            this.#stream = stream;
+            this.#endpoint = endpoint;
+            this.#slow = null;
+            this.#owner.returned?.();
+          }
+          if (stream !== this.#stream) return;
+          this.#dropSlow();
+          this.#owner.message(reply);
         },
         end: (status) => {
           if (stream === this.#stream) this.#ended(status);
+          else if (stream === this.#slow) this.#slow = null;
         },
       },
     );
@@ -172,6 +201,7 @@ export class StreamKeeper {
 
   #fail(status: Status): void {
     this.#started = false;
+    this.#dropSlow();
     this.#owner.failed(status);
   }
 

@@ -30,6 +30,8 @@ export type UnaryDone = (status: Status, reply: Buffer | null) => void;
 
 export interface Call {
   cancel(): void;
+  /** Whether the answer has begun, and more has arrived since this was last asked. */
+  isReceiving?(): boolean;
 }
 
 export interface StreamHandlers {

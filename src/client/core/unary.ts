@@ -14,7 +14,7 @@ const ROUND_WAIT_MAX_MS = 1000;
 const ATTEMPTS_MAX = 100;
 /** Token refreshes of one call before it fails. */
 const TOKEN_REFRESH_MAX = 3;
-/** With several endpoints, a read is retried at the next one after this fraction (1/n) of its remaining time. */
+/** With several endpoints, a read without an answer after this fraction (1/n) of its remaining time goes to the next too. */
 const READ_ATTEMPT_SHARE = 3;
 
 export interface UnaryOptions {
@@ -42,6 +42,8 @@ export class UnaryCall implements Call {
   #attempt: Call | null = null;
   #attemptTimer: TimerHandle | null = null;
   #attemptEndpoint: Endpoint | null = null;
+  /** Attempts of a read that were too slow, the first at each endpoint. They may still be the first to answer. */
+  #slow: Map<Endpoint, Call> | null = null;
   #attemptToken = 0;
   #attempts = 0;
   #refreshes = 0;
@@ -116,7 +118,12 @@ export class UnaryCall implements Call {
         metadata: this.#options.anonymous ? null : callMetadata(tokens, this.#options.requireLeader),
       },
       (status, reply) => {
-        if (attempt === this.#attempt) this.#answered(endpoint, status, reply);
+        if (attempt === this.#attempt) return this.#answered(endpoint, status, reply);
+        if (this.#slow?.get(endpoint) !== attempt) return;
+        this.#slow.delete(endpoint);
+        if (status.code !== GrpcCode.OK) return;
+        endpoints.good(endpoint);
+        this.#finish(OK, reply);
       },
     );
     this.#attempt = attempt;
@@ -126,7 +133,7 @@ export class UnaryCall implements Call {
       endpoints.size > 1 &&
       Number.isFinite(remaining)
     ) {
-      this.#attemptTimer = this.#link.env.timers.set(remaining / READ_ATTEMPT_SHARE, () => this.#abandon(endpoint));
+      this.#tryNextAfter(remaining / READ_ATTEMPT_SHARE, endpoint, attempt);
     }
   }
 
@@ -189,12 +196,19 @@ export class UnaryCall implements Call {
     });
   }
 
-  #abandon(endpoint: Endpoint): void {
-    this.#attemptTimer = null;
-    this.#attempt?.cancel();
-    this.#endAttempt();
-    this.#link.endpoints.suspect(endpoint);
-    this.#retry(endpoint);
+  /** A large answer that is arriving is waited for: asking again would only share the line with it. */
+  #tryNextAfter(ms: number, endpoint: Endpoint, attempt: Call): void {
+    this.#attemptTimer = this.#link.env.timers.set(ms, () => {
+      const slow = (this.#slow ??= new Map<Endpoint, Call>());
+      if ([attempt, ...slow.values()].some((call) => call.isReceiving?.())) {
+        return this.#tryNextAfter(ms, endpoint, attempt);
+      }
+      if (slow.has(endpoint)) attempt.cancel();
+      else slow.set(endpoint, attempt);
+      this.#endAttempt();
+      this.#link.endpoints.suspect(endpoint);
+      this.#retry(endpoint);
+    });
   }
 
   #onDeadline(): void {
@@ -213,6 +227,7 @@ export class UnaryCall implements Call {
     if (this.#finished) return;
     this.#finished = true;
     this.#attempt?.cancel();
+    if (this.#slow !== null) for (const attempt of this.#slow.values()) attempt.cancel();
     this.#endAttempt();
     if (this.#deadlineTimer !== null) this.#link.env.timers.clear(this.#deadlineTimer);
     if (this.#waitTimer !== null) this.#link.env.timers.clear(this.#waitTimer);
