@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { SecureVersion } from 'node:tls';
 import { connect, createServer as createTlsServer } from 'node:tls';
-import { afterAll, afterEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import { RealNet } from '../../src/env/real-net.js';
 import { TlsDialer, TlsServer, tlsDefaults } from '../../src/env/tls/index.js';
@@ -89,15 +89,15 @@ async function listenerAccepts({ ca, cert, key }: Chain, maxVersion: SecureVersi
   return accepted;
 }
 
-describe.each(CHAINS)('a certificate with %s', (_, verdict, specs, host) => {
-  test(`is accepted as Go does: ${verdict}`, async () => {
+for (const [what, verdict, specs, host] of CHAINS) {
+  test(`a certificate with ${what} is accepted in the same roles as by Go: ${verdict}`, async () => {
     const chain = makeChain(specs, host);
     expect({ server: await dialerAccepts(chain), client: await listenerAccepts(chain) }).toEqual({
       server: verdict === 'both' || verdict === 'server',
       client: verdict === 'both' || verdict === 'client' ? 2 : 0,
     });
   });
-});
+}
 
 test('a client with an intermediate is accepted again over TLS 1.2 when it offers its old session', async () => {
   expect(await listenerAccepts(makeChain([{}, {}, {}]), 'TLSv1.2')).toBe(2);
