@@ -1,16 +1,20 @@
 import type { Mutant } from './mutant.js';
+import { focus, keepsShortLog } from './mutant.js';
 
 export const AUTH_MUTANTS: readonly Mutant[] = [
   {
     name: 'auth-revision-not-loaded',
     alias: '62',
     breaks: 'a restarted member counts auth revisions from 1 again',
+    settings: focus(['crash'], { others: { auth: 1 } }),
     edits: [{ file: 'auth/auth-tables.js', from: 'if (key.equals(REVISION) && value.length === 8)', to: 'if (false)' }],
   },
   {
     name: 'auth-not-loaded-from-snapshot',
     alias: '63',
     breaks: 'users and roles are not loaded from a snapshot',
+    settings: focus(['isolate'], { others: { auth: 1 } }),
+    needs: keepsShortLog,
     edits: [
       {
         file: 'server/snapshots/snapshot-install.js',

@@ -1,10 +1,12 @@
 import type { Mutant } from './mutant.js';
+import { focus } from './mutant.js';
 
 export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'lease-revoked-by-old-leader',
     alias: '55',
     breaks: 'a deposed leader goes on to revoke leases, which may have been renewed since',
+    settings: focus(['pause', 'isolate'], { leaseHolders: 8, opsPerSecond: 20, loadMs: 16_000, faultEveryMs: 1500 }),
     edits: [
       { file: 'lease/lessor.js', from: 'this.#primary = false;', to: 'return;' },
       {
@@ -34,6 +36,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     name: 'lease-renewed-during-revoke',
     alias: '56',
     breaks: 'an expired lease is renewed while its revoke is under way',
+    settings: focus([], { leaseHolders: 8, opsPerSecond: 20, loadMs: 16_000, driftPpm: 50 }),
     edits: [{ file: 'lease/lessor.js', from: "if (lease.expiry <= now) return 'expired-pending-revoke';", to: '' }],
   },
 ];

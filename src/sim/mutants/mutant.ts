@@ -1,4 +1,5 @@
 import type { FaultKind } from '../faults/kinds.js';
+import type { Overrides, SimOptions } from '../options.js';
 
 /** Replaces code that occurs exactly once in a file of the build. */
 export interface Edit {
@@ -17,8 +18,21 @@ export interface Mutant {
   /** Effect, as `npm run sim:mutants` prints it. */
   readonly breaks: string;
   readonly edits: readonly Edit[];
-  /** Faults that show it, where few of the seeds' own do. */
-  readonly faultKinds?: readonly FaultKind[];
+  /** Options under which one of a few seeds shows it, as `--set` takes them. */
+  readonly settings?: Overrides;
+  /** Whether a seed's other options can show it. `npm run sim:mutants` skips the rest. */
+  readonly needs?: (options: SimOptions) => boolean;
+}
+
+/** Returns settings for short runs of three members, with these faults only and no clients but those of keys. */
+export function focus(faultKinds: readonly FaultKind[], more: Overrides = {}): Overrides {
+  const load = { loadMs: 8000, opsPerSecond: 60, watchers: 0, leaseHolders: 0, others: {} };
+  return { members: 3, ...load, progress: false, faultKinds, faultEveryMs: 800, ...more };
+}
+
+/** Whether a member that was away for a second needs a snapshot. */
+export function keepsShortLog({ config, mixedConfig }: SimOptions): boolean {
+  return !mixedConfig && config.snapshotCount <= 10 && config.snapshotCatchUpEntries <= 5;
 }
 
 /** @throws Error unless `from` occurs exactly once */

@@ -1,4 +1,5 @@
 import type { Edit, Mutant } from './mutant.js';
+import { focus, keepsShortLog } from './mutant.js';
 
 const TOMBSTONE_DROPPED: Edit = { file: 'mvcc/compactor.js', from: 'if (main === this.#target) return true;', to: '' };
 
@@ -7,6 +8,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-compaction-drops-newest-revision',
     alias: '33',
     breaks: 'a compaction deletes the newest row, and a restart goes back to an earlier revision',
+    settings: focus(['crash'], { keys: 4, watchers: 3, clients: 1, faultEveryMs: 1500, loadMs: 16_000 }),
     edits: [
       TOMBSTONE_DROPPED,
       { file: 'mvcc/load.js', from: 'space.currentRev = Math.max(space.currentRev, space.compactRev);', to: '' },
@@ -16,12 +18,15 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-txn-depends-on-compaction-progress',
     alias: '35',
     breaks: "whether a transaction is refused depends on the member's own progress in compaction",
+    settings: focus(['stall'], { opsPerSecond: 200 }),
+    needs: ({ config }) => config.compactionSleepMs > 0 && config.compactionBatchLimit < 20,
     edits: [{ file: 'mvcc/apply-txn.js', from: 'space.compactRev)', to: 'space.finishedCompactRev)' }],
   },
   {
     name: 'mvcc-txn-half-applied',
     alias: '36',
     breaks: 'a transaction fails half way and keeps its first writes',
+    settings: focus([], { opsPerSecond: 200 }),
     edits: [
       {
         file: 'mvcc/apply-txn.js',
@@ -34,6 +39,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-progress-before-events',
     alias: '43',
     breaks: 'a progress notification overtakes events',
+    settings: focus([], { watchers: 8 }),
     edits: [
       {
         file: 'mvcc/watch-hub.js',
@@ -46,6 +52,8 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-watch-repeats-after-snapshot',
     alias: '44',
     breaks: 'a watch starts again from its beginning when a snapshot is installed',
+    settings: focus(['late-snapshot'], { watchers: 8, faultEveryMs: 1500 }),
+    needs: keepsShortLog,
     edits: [
       {
         file: 'mvcc/watch-hub.js',
@@ -58,18 +66,21 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-full-stream-loses-event',
     alias: '45',
     breaks: 'the event that finds a stream full is lost',
+    settings: focus([], { watchers: 8 }),
     edits: [{ file: 'mvcc/watch-hub.js', from: 'watcher.next = main;', to: 'watcher.next = main + 1;' }],
   },
   {
     name: 'mvcc-compaction-drops-tombstone',
     alias: '46',
     breaks: 'a compaction at the revision of a deletion drops its tombstone, and watches miss the event',
+    settings: focus([], { watchers: 8, keys: 4, opsPerSecond: 200 }),
     edits: [TOMBSTONE_DROPPED],
   },
   {
     name: 'mvcc-watch-before-start',
     alias: '47',
     breaks: 'a watch with a future start gets earlier events',
+    settings: focus(['clog', 'isolate'], { watchers: 12 }),
     edits: [
       {
         file: 'mvcc/watch-hub.js',
@@ -87,6 +98,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-new-watch-misses-event',
     alias: '48',
     breaks: 'a watch that starts at the current revision misses its events',
+    settings: focus([], { watchers: 12, keys: 4 }),
     edits: [
       {
         file: 'mvcc/watch-hub.js',
@@ -99,6 +111,8 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-watch-forgotten-at-snapshot',
     alias: '49',
     breaks: 'watches that lag get nothing more after the install of a snapshot',
+    settings: focus(['late-snapshot'], { watchers: 12, faultEveryMs: 1500 }),
+    needs: keepsShortLog,
     edits: [{ file: 'mvcc/watch-hub.js', from: 'else if (watcher.state !== UNSYNCED) {', to: 'else {' }],
   },
 ];

@@ -1,10 +1,12 @@
 import type { Mutant } from './mutant.js';
+import { focus, keepsShortLog } from './mutant.js';
 
 export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'raft-conf-change-before-own-commit',
     breaks: 'a leader appends a configuration change before an entry of its own term is committed',
-    faultKinds: ['conf-race', 'crash'],
+    settings: focus(['conf-race'], { others: { operators: 1 }, loadMs: 12_000, faultEveryMs: 300 }),
+    needs: ({ config }) => !config.strictReconfigCheck,
     edits: [
       { file: 'raft/raft.js', from: "if (!r.hasCommittedInTerm) return 'dropped-term-not-committed';", to: '' },
       { file: 'raft/core.js', from: 'this.pendingConfIndex = this.log.lastIndex;', to: '' },
@@ -14,7 +16,8 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'raft-conf-change-many-pending',
     breaks: 'several configuration changes are in flight, and members campaign with committed ones unapplied',
-    faultKinds: ['conf-race', 'crash'],
+    settings: focus(['conf-race'], { others: { operators: 1 }, loadMs: 12_000, faultEveryMs: 300 }),
+    needs: ({ config }) => !config.strictReconfigCheck,
     edits: [
       {
         file: 'raft/raft.js',
@@ -28,11 +31,13 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'raft-read-index-before-own-commit',
     breaks: 'a new leader answers ReadIndex before it has committed in its term',
+    settings: focus(['crash-acked'], { others: { verifiers: 2 }, loadMs: 20_000, faultEveryMs: 1500 }),
     edits: [{ file: 'raft/read-index.js', from: 'if (!r.hasCommittedInTerm) {', to: 'if (false) {' }],
   },
   {
     name: 'raft-read-index-reuses-round',
     breaks: 'a read joins a round whose heartbeats left before it came',
+    settings: focus(['pause', 'clog'], { others: { verifiers: 1 } }),
     edits: [
       {
         file: 'raft/reads.js',
@@ -44,6 +49,12 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'raft-read-index-no-quorum',
     breaks: 'a leader serves reads without asking a quorum whether it still leads',
+    settings: focus(['isolate', 'pause'], {
+      others: { verifiers: 2 },
+      clients: 12,
+      loadMs: 20_000,
+      faultEveryMs: 1500,
+    }),
     edits: [
       {
         file: 'raft/read-index.js',
@@ -55,11 +66,15 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'raft-committed-page-skips',
     breaks: 'a page of committed entries is taken for all of them',
+    settings: focus(['crash']),
+    needs: ({ tuning }) => tuning.maxCommittedBytesPerReady <= 300,
     edits: [{ file: 'raft/log.js', from: 'this.#applying += page.length;', to: 'this.#applying = this.#applicable;' }],
   },
   {
     name: 'raft-append-term-zero',
     breaks: 'an append behind a compacted entry carries term 0, which matches any missing entry',
+    settings: focus(['swamp'], { faultEveryMs: 300 }),
+    needs: (options) => keepsShortLog(options) && options.tuning.maxInflightMessages <= 2,
     edits: [
       {
         file: 'raft/replication.js',
@@ -73,6 +88,8 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'raft-snapshot-over-snapshot',
     breaks: 'a second snapshot is accepted while the first is installed',
+    settings: focus(['late-snapshot', 'break'], { loadMs: 16_000 }),
+    needs: keepsShortLog,
     edits: [
       { file: 'raft/follower.js', from: 'if (r.log.hasPendingSnapshot)', to: 'if (false)' },
       {
@@ -85,6 +102,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'raft-self-ack-before-fsync',
     breaks: 'a leader counts its own copy of an entry before its fsync',
+    settings: focus(['thin-quorum'], { loadMs: 20_000, faultEveryMs: 3000 }),
     edits: [
       {
         file: 'raft/core.js',

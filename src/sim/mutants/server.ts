@@ -1,16 +1,19 @@
 import type { Mutant } from './mutant.js';
+import { focus, keepsShortLog } from './mutant.js';
 
 export const SERVER_MUTANTS: readonly Mutant[] = [
   {
     name: 'server-late-read-index',
     alias: '5',
     breaks: 'a late answer to a read index confirms reads that came after it',
+    settings: focus(['clog'], { others: { verifiers: 2 }, clients: 12 }),
     edits: [{ file: 'server/requests/read-index.js', from: 'ctx < this.#firstCtx || ', to: '' }],
   },
   {
     name: 'server-divergence-ignored',
     alias: '28',
     breaks: 'a member whose state differs goes on, leads, and sends its state to others',
+    settings: focus(['skew']),
     edits: [
       { file: 'server/upkeep/divergence.js', from: 'this.#off = options.everyMs === 0;', to: 'this.#off = true;' },
     ],
@@ -19,6 +22,8 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     name: 'server-defragment-during-install',
     alias: '30',
     breaks: 'a defragmentation runs while a snapshot is installed',
+    settings: focus(['late-snapshot'], { faultEveryMs: 1500 }),
+    needs: keepsShortLog,
     edits: [
       {
         file: 'server/member.js',
@@ -31,6 +36,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     name: 'server-lease-wall-clock',
     alias: '59',
     breaks: 'leases expire by the wall clock, which may jump',
+    settings: focus(['wall-jump'], { leaseHolders: 3 }),
     edits: [
       {
         file: 'server/requests/lease-keeper.js',
@@ -49,6 +55,8 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     name: 'server-promotion-not-stored',
     alias: '65',
     breaks: 'the promotion of a learner is lost at a restart',
+    settings: focus(['crash'], { others: { operators: 1 }, loadMs: 24_000, opsPerSecond: 20, faultEveryMs: 3000 }),
+    needs: keepsShortLog,
     edits: [
       {
         file: 'server/members/membership.js',

@@ -1,4 +1,5 @@
 import type { Edit, Mutant } from './mutant.js';
+import { focus, keepsShortLog } from './mutant.js';
 
 const UNSYNCED_FLUSH: Edit = {
   file: 'storage/backend/flush-batch.js',
@@ -10,6 +11,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'wal-rot-as-torn',
     breaks: 'damage in the synced log is taken for a torn tail, and acknowledged entries vanish',
+    settings: focus(['thin-rot'], { faultEveryMs: 3000 }),
     edits: [
       { file: 'storage/wal/open.js', from: 'const mark = readMark(disk, dir);', to: 'const mark = null;' },
       { file: 'storage/wal/open.js', from: ' || (cut !== null && mark === null)', to: '' },
@@ -18,6 +20,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'wal-torn-as-rot',
     breaks: 'a torn tail is taken for damage, and a member does not start after a power cut',
+    settings: focus(['crash', 'crash-all', 'stall'], { faultEveryMs: 300, valueBytesMax: 2000 }),
     edits: [
       {
         file: 'storage/wal/open.js',
@@ -29,6 +32,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'wal-no-dir-sync',
     breaks: 'the folder is not synced after a create or rename, and a power cut removes the whole new segment',
+    settings: focus(['crash-all']),
     edits: [
       { file: 'storage/wal/create.js', from: 'fsyncUpwards(disk, dir);', to: '' },
       { file: 'storage/wal/wal.js', from: 'next.syncDir();', to: '' },
@@ -37,11 +41,14 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'wal-sync-retry',
     breaks: 'a failed fsync counts as done, although the kernel has dropped the pages',
+    settings: focus(['sync-error', 'crash-all']),
     edits: [{ file: 'storage/wal/wal.js', from: '#onDone = (err) => {', to: '#onDone = () => { const err = null;' }],
   },
   {
     name: 'backend-index-ahead',
     breaks: 'the applied index is durable before its data',
+    settings: focus(['crash'], { faultEveryMs: 300 }),
+    needs: ({ tuning }) => tuning.flushIntervalMs <= 20,
     edits: [
       {
         file: 'storage/backend/flush-batch.js',
@@ -59,6 +66,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'backend-stale-index',
     breaks: "a snapshot's applied index is overwritten by the member's older one",
+    settings: focus(['isolate']),
+    needs: keepsShortLog,
     edits: [
       { file: 'storage/backend/stored-backend.js', from: 'this.#overlay.drop();', to: 'if (false) {' },
       {
@@ -71,16 +80,19 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'backend-unsynced-flush',
     breaks: 'flushes are not synced: LevelDB may lose one log and keep the next',
+    settings: focus(['crash-all'], { faultEveryMs: 1500 }),
     edits: [UNSYNCED_FLUSH],
   },
   {
     name: 'backend-hole-ignored',
     breaks: 'the same, and missing flushes are ignored at the next open',
+    settings: focus(['crash-all'], { faultEveryMs: 1500 }),
     edits: [UNSYNCED_FLUSH, { file: 'storage/backend/load.js', from: 'checkNumbers(counters, numbers);', to: '' }],
   },
   {
     name: 'backend-deletion-forgotten',
     breaks: 'scans return stored rows that are deleted in the overlay',
+    settings: focus([]),
     edits: [
       { file: 'storage/backend/cursor.js', from: 'if (order === 0)', to: 'if (order === 0 && over.value !== null)' },
     ],
