@@ -139,8 +139,8 @@ class Running implements RunningMember {
     // Plain HTTP/2 requests get the same pages as HTTP/1.1, but like in etcd only over TLS.
     const mixedGrpc = ports.some(isMixed) ? new H2GrpcServer(this.#router, env, grpcOptions, http2Of(site)) : plainGrpc;
     this.#grpc = mixedGrpc === plainGrpc ? [plainGrpc] : [plainGrpc, mixedGrpc];
-    const http1 = httpServerOf(site);
-    const metrics = httpServerOf(metricsPagesOf(site));
+    const http1 = httpServerOf(site, undefined, this.#router.failed);
+    const metrics = httpServerOf(metricsPagesOf(site), undefined, this.#router.failed);
     const serversOf = (port: OpenPort): PortServers => {
       const grpc = isMixed(port) ? mixedGrpc : plainGrpc;
       const { serves } = port;

@@ -67,6 +67,10 @@ export class RealEnv implements Env {
     this.stores = new LevelStores(options.level);
     const log = options.log ?? new JsonLogger();
     this.log = log;
+    if (options.lossyDisk ?? process.env.KEEL_TEST_LOSSY_DISK === '1')
+      log.warn(
+        'KEEL_TEST_LOSSY_DISK is set: this is a test, and a killed process loses what it has not synced; unset it',
+      );
     this.#fatal =
       options.fatal ??
       ((err) => {

@@ -4,11 +4,10 @@ import type { HttpHandler } from './http.js';
 import { onlyGet } from './http.js';
 import { maxFiles } from './metrics/process.js';
 
-/** GET /debug/vars: the values of Go's expvar in etcd, as far as Keel has them. */
+/** GET /debug/vars: the values of Go's expvar in etcd, as far as Keel has them. The command line is left out: anybody may ask. */
 export function varsHandler(member: MemberApi): HttpHandler {
   return onlyGet((_, respond) => {
     const vars = {
-      cmdline: process.argv,
       file_descriptor_limit: finite(maxFiles()),
       memstats: memory(),
       'raft.status': raftStatus(member),

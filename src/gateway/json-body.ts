@@ -1,6 +1,7 @@
 import type { Status, StreamRoute, UnaryRoute } from '../rpc/index.js';
 import { Code } from '../rpc/index.js';
 import type { Rpc } from '../wire/index.js';
+import { BodyTimer } from './body-timer.js';
 import { hangUp, refuse } from './gateway-context.js';
 import type { ExchangeListener } from './http.js';
 import { JsonSplitter } from './json/splitter.js';
@@ -9,14 +10,11 @@ import { encodeRequest } from './json-call.js';
 import { JsonStream } from './json-stream.js';
 import { JsonUnary } from './json-unary.js';
 
-/** Time for a body to be complete, ms. Streams of requests have a limit of their own (json-stream.ts). */
-const BODY_MS = 30_000;
-
 /** Reads the whole body of an rpc with one request, and then makes the call. */
 export class BodyCollector implements ExchangeListener {
   readonly #call: JsonCall;
   readonly #route: UnaryRoute | StreamRoute;
-  readonly #timer: unknown;
+  readonly #timer: BodyTimer;
   #chunks: Buffer[] = [];
   #bytes = 0;
   /** Listener that takes over after the body; null until then. */
@@ -26,7 +24,7 @@ export class BodyCollector implements ExchangeListener {
   constructor(call: JsonCall, route: UnaryRoute | StreamRoute) {
     this.#call = call;
     this.#route = route;
-    this.#timer = call.context.timers.set(BODY_MS, () => this.#hangUp(408, '408 Request Timeout'));
+    this.#timer = new BodyTimer(call.context.timers, () => this.#hangUp(408, '408 Request Timeout'));
   }
 
   start(): void {
@@ -39,6 +37,7 @@ export class BodyCollector implements ExchangeListener {
     const { bodies } = this.#call.context;
     if (this.#bytes + chunk.length > bodies.bytesMax) return this.#hangUp(413, '413 Request Entity Too Large');
     if (!bodies.take(chunk.length)) return this.#hangUp(429, '429 Too Many Requests');
+    this.#timer.received(chunk.length);
     this.#bytes += chunk.length;
     this.#chunks.push(chunk);
     this.#call.exchange.read();
@@ -72,7 +71,7 @@ export class BodyCollector implements ExchangeListener {
   }
 
   #release(): void {
-    this.#call.context.timers.clear(this.#timer);
+    this.#timer.stop();
     this.#call.context.bodies.give(this.#bytes);
     this.#bytes = 0;
     this.#chunks = [];

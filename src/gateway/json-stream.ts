@@ -1,5 +1,6 @@
 import type { Status, StreamRoute, Tally } from '../rpc/index.js';
 import { Code, StreamCall } from '../rpc/index.js';
+import { BodyTimer } from './body-timer.js';
 import { hangUp, refuse } from './gateway-context.js';
 import type { ExchangeListener } from './http.js';
 import { escapeHtml, toJson } from './json/encode.js';
@@ -9,9 +10,6 @@ import { encodeRequest } from './json-call.js';
 import { httpStatusOf, streamErrorJson } from './json-status.js';
 import { DEADLINE, FROM_GRPC } from './json-unary.js';
 import { metadataOf } from './metadata.js';
-
-/** Time for the first message of a body to be complete, ms. Later ones have no limit. */
-const FIRST_MS = 30_000;
 
 /**
  * Streaming call as JSON: messages follow each other in the body, and each response is a line. An unreadable message
@@ -27,7 +25,10 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   /** The request of an rpc that takes a single one. */
   #single: Buffer | null = null;
   #deadlineTimer: unknown = null;
-  #firstTimer: unknown = null;
+  /** Runs until the first message of the body is complete. Later ones have no limit. */
+  #firstTimer: BodyTimer | null = null;
+  /** Bytes of an incomplete message that are taken from the budget of all bodies. */
+  #heldBytes = 0;
   /** Whether the service waits for a message, a piece of the body was requested, and the client has ended its side. */
   #wanted = false;
   #reading = false;
@@ -47,7 +48,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   open(): void {
     const { exchange, context } = this.#call;
     exchange.listen(this);
-    this.#firstTimer = context.timers.set(FIRST_MS, () => this.#hangUp(408, '408 Request Timeout'));
+    this.#firstTimer = new BodyTimer(context.timers, () => this.#hangUp(408, '408 Request Timeout'));
     this.#begin();
   }
 
@@ -83,7 +84,13 @@ export class JsonStream extends StreamCall implements ExchangeListener {
 
   read(): void {
     this.#wanted = true;
-    queueMicrotask(() => this.#give());
+    queueMicrotask(() => {
+      try {
+        this.#give();
+      } catch (err) {
+        this.end(this.#call.context.router.failed(err as Error, this.remote));
+      }
+    });
   }
 
   send(message: Buffer): boolean {
@@ -118,6 +125,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   onData(chunk: Buffer): void {
     this.#reading = false;
     if (this.#ended) return;
+    this.#firstTimer?.received(chunk.length);
     this.#splitter.push(chunk);
     this.#give();
   }
@@ -177,6 +185,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     const piece = this.#splitter.next();
     if (piece.kind === 'more') {
       if (this.#splitter.pendingBytes > context.bodies.bytesMax) this.#hangUp(413, '413 Request Entity Too Large');
+      else if (!this.#hold(this.#splitter.pendingBytes)) this.#hangUp(429, '429 Too Many Requests');
       else if (!this.#reading) {
         this.#reading = true;
         this.#call.exchange.read();
@@ -184,6 +193,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
       return undefined;
     }
     this.#stopWaiting();
+    this.#hold(0);
     if (piece.kind !== 'value') return null;
     const message = encodeRequest(this.#route.rpc, piece.bytes, context.receiveBytesMax);
     if (Buffer.isBuffer(message)) return message;
@@ -202,8 +212,15 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     this.over();
   }
 
+  /** @returns false: the budget has no room for so many bytes */
+  #hold(bytes: number): boolean {
+    if (!this.#call.context.bodies.take(bytes - this.#heldBytes)) return false;
+    this.#heldBytes = bytes;
+    return true;
+  }
+
   #stopWaiting(): void {
-    if (this.#firstTimer !== null) this.#call.context.timers.clear(this.#firstTimer);
+    this.#firstTimer?.stop();
     this.#firstTimer = null;
   }
 
@@ -213,6 +230,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     this.#ended = true;
     const { context } = this.#call;
     this.#stopWaiting();
+    this.#hold(0);
     if (this.#deadlineTimer !== null) context.timers.clear(this.#deadlineTimer);
     context.open.delete(this);
     this.#tally.end(code, this.#startedAt);

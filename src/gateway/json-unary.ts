@@ -69,12 +69,14 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
   }
 
   reply(response: Buffer): void {
-    if (!this.#end(Code.OK, response.length)) return;
-    this.#tally.give(response.length);
-    this.#call.context.open.delete(this);
+    if (this.#over) return;
     const { response: codec } = this.#route.rpc;
     const { exchange, cors } = this.#call;
+    // Encoded first: if that throws, the call can still be refused.
     const body = toJson(codec, codec.decode(response));
+    this.#end(Code.OK, response.length);
+    this.#tally.give(response.length);
+    this.#call.context.open.delete(this);
     exchange.respond(200, { ...cors, ...FROM_GRPC, 'Content-Length': String(Buffer.byteLength(body)) });
     exchange.end(body);
   }

@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { remoteOf } from '../util/addresses.js';
 import type { ExchangeListener, HttpExchange } from './http.js';
+import { httpError } from './http.js';
 import type { Pages } from './site.js';
 import { parseTarget } from './target.js';
 
@@ -18,15 +19,33 @@ export interface HttpTimes {
   readonly checkMs: number;
   /** Time for which a connection without a request stays open. */
   readonly idleMs: number;
+  /** Time after which a client that reads nothing of a complete answer is disconnected. Default 60 s. */
+  readonly stallMs?: number;
 }
 
 const TIMES: HttpTimes = { headMs: 10_000, checkMs: 2_000, idleMs: 120_000 };
-/** Time after which a client that reads nothing of a complete answer is disconnected, ms. */
-const STALL_MS = 60_000;
 const REST_MS = 5_000;
+/** Bytes of one write. Node reports a write only when all of it is sent, and a thin line must show progress. */
+const WRITE_BYTES = 64 << 10;
+
+/** Gets an exception that was thrown while a request was served. The request then ends with 500, or its connection does. */
+type OnError = (err: Error, remote: string) => void;
+
+function rethrow(err: Error): never {
+  throw err;
+}
 
 /** HTTP/1.1 by node:http. It gets its connections from a client port and never listens itself. */
-export function httpServerOf(site: Pages, times: HttpTimes = TIMES): Server {
+export function httpServerOf(site: Pages, times: HttpTimes = TIMES, onError: OnError = rethrow): Server {
+  const serve = (incoming: IncomingMessage, outgoing: ServerResponse): void => {
+    if (incoming.httpVersion === '1.1' && incoming.headers.host === undefined) {
+      return hangUpWith(incoming.socket, '400 Bad Request', ': missing required Host header');
+    }
+    const target = parseTarget(incoming.url ?? '/');
+    if (target === null) return hangUpWith(incoming.socket, '400 Bad Request');
+    const exchange = new NodeExchange(incoming, outgoing, target, times.stallMs ?? 60_000, onError);
+    exchange.guarded(() => site.handle(exchange));
+  };
   const options = {
     requireHostHeader: false,
     maxHeaderSize: HEADER_BYTES_MAX,
@@ -36,9 +55,9 @@ export function httpServerOf(site: Pages, times: HttpTimes = TIMES): Server {
     connectionsCheckingInterval: times.checkMs,
     keepAliveTimeout: times.idleMs,
   };
-  const server = createServer(options, (incoming, outgoing) => serve(site, incoming, outgoing));
+  const server = createServer(options, serve);
   // A client with `Expect: 100-continue` gets its 100 only when the body is wanted.
-  server.on('checkContinue', (incoming: IncomingMessage, outgoing: ServerResponse) => serve(site, incoming, outgoing));
+  server.on('checkContinue', serve);
   server.on('clientError', (err: NodeJS.ErrnoException, socket) => {
     // The bytes are not HTTP, so there is no answer, as with etcd's multiplexer.
     if (err.code === 'HPE_INVALID_METHOD' || !socket.writable) return void socket.destroy();
@@ -61,21 +80,14 @@ function hangUpWith(socket: Duplex, status: string, why = ''): void {
   setTimeout(() => socket.destroy(), REST_MS).unref();
 }
 
-function serve(site: Pages, incoming: IncomingMessage, outgoing: ServerResponse): void {
-  if (incoming.httpVersion === '1.1' && incoming.headers.host === undefined) {
-    return hangUpWith(incoming.socket, '400 Bad Request', ': missing required Host header');
-  }
-  const target = parseTarget(incoming.url ?? '/');
-  if (target === null) return hangUpWith(incoming.socket, '400 Bad Request');
-  site.handle(new NodeExchange(incoming, outgoing, target));
-}
-
 class NodeExchange implements HttpExchange {
   readonly method: string;
   readonly path: string;
   readonly query: URLSearchParams;
   readonly #in: IncomingMessage;
   readonly #out: ServerResponse;
+  readonly #stallMs: number;
+  readonly #onError: OnError;
   #listener: ExchangeListener | null = null;
   #wanted = false;
   #told = false;
@@ -83,7 +95,15 @@ class NodeExchange implements HttpExchange {
   #hangsUp = false;
   #ended = false;
 
-  constructor(incoming: IncomingMessage, outgoing: ServerResponse, target: { path: string; query: string }) {
+  constructor(
+    incoming: IncomingMessage,
+    outgoing: ServerResponse,
+    target: { path: string; query: string },
+    stallMs: number,
+    onError: OnError,
+  ) {
+    this.#stallMs = stallMs;
+    this.#onError = onError;
     this.#in = incoming;
     this.#out = outgoing;
     this.method = incoming.method ?? 'GET';
@@ -123,7 +143,7 @@ class NodeExchange implements HttpExchange {
     if (this.header('expect')?.toLowerCase() === '100-continue') this.#out.writeContinue();
     incoming.on('readable', () => this.#give());
     incoming.on('end', () => this.#give());
-    this.#out.on('drain', () => listener.onDrain());
+    this.#out.on('drain', () => this.guarded(() => listener.onDrain()));
     this.#out.on('close', this.#over);
     incoming.on('error', this.#over);
     // Pipelined requests are not told when their connection closes, so each listens to the socket.
@@ -155,7 +175,8 @@ class NodeExchange implements HttpExchange {
     // Without a socket, answers to earlier requests on the connection are still being sent.
     if (this.#hangsUp && !this.#in.complete && out.socket !== null) return this.#hangUpWith(out.socket, last);
     if (last === undefined) out.end();
-    else out.end(last);
+    else if (last.length <= WRITE_BYTES || !out.headersSent) out.end(last);
+    else this.#endInPieces(typeof last === 'string' ? Buffer.from(last) : last);
     if (!this.#in.complete) this.#dropRest();
     if (out.writableLength > 0) this.#dropStalled();
   }
@@ -170,6 +191,19 @@ class NodeExchange implements HttpExchange {
     this.#in.socket.destroy();
   }
 
+  guarded(work: () => void): void {
+    try {
+      work();
+    } catch (err) {
+      this.#onError(err as Error, this.remote);
+      if (this.#out.headersSent) return this.abort();
+      const { status, headers, body } = httpError(500, '500 Internal Server Error');
+      this.hangUp();
+      this.respond(status, { ...headers, 'Content-Length': String(body.length) });
+      this.end(body);
+    }
+  }
+
   get #gone(): boolean {
     return this.#out.destroyed || this.#ended;
   }
@@ -180,8 +214,7 @@ class NodeExchange implements HttpExchange {
     const chunk = this.#in.read() as Buffer | null;
     if (chunk === null && !this.#in.readableEnded) return;
     this.#wanted = false;
-    if (chunk === null) listener.onEnd();
-    else listener.onData(chunk);
+    this.guarded(() => (chunk === null ? listener.onEnd() : listener.onData(chunk)));
   }
 
   readonly #over = (): void => {
@@ -211,14 +244,27 @@ class NodeExchange implements HttpExchange {
     this.#in.resume();
   }
 
+  #endInPieces(bytes: Buffer): void {
+    const out = this.#out;
+    let at = 0;
+    const write = (): void => {
+      while (at < bytes.length) {
+        at += WRITE_BYTES;
+        if (!out.write(bytes.subarray(at - WRITE_BYTES, at))) return void out.once('drain', write);
+      }
+      out.end();
+    };
+    write();
+  }
+
   #dropStalled(): void {
     const { socket } = this.#in;
-    let left = socket.writableLength + this.#out.writableLength;
+    let written = socket.bytesWritten;
     const timer = setInterval(() => {
-      const now = socket.writableLength + this.#out.writableLength;
-      if (now >= left) socket.destroy();
-      left = now;
-    }, STALL_MS).unref();
+      // The next piece, of this answer or an earlier one, is written only when the last was sent.
+      if (socket.bytesWritten === written) socket.destroy();
+      written = socket.bytesWritten;
+    }, this.#stallMs).unref();
     this.#out.on('close', () => clearInterval(timer));
   }
 }

@@ -69,11 +69,13 @@ export class Site {
     const path = exchange.path.startsWith('/v3beta/') ? `/v3/${exchange.path.slice(8)}` : exchange.path;
     const clean = this.#gateway !== null && path === '/v3' ? '/v3/' : cleanPath(path);
     if (clean !== path) return answer(exchange, cors, moved(exchange, clean));
+    const foreign = path.startsWith('/debug/') ? this.#access.foreignPage(exchange) : null;
+    if (foreign !== null) return answer(exchange, cors, foreign);
     const handler = this.#paths.get(path);
     if (handler !== undefined) return handler(exchange, (response) => answer(exchange, cors, response));
     if (this.#gateway !== null && path.startsWith('/v3/')) {
-      const foreign = this.#access.foreignPage(exchange);
-      return foreign === null ? this.#gateway.handle(exchange, path, cors) : answer(exchange, cors, foreign);
+      const other = this.#access.foreignPage(exchange);
+      return other === null ? this.#gateway.handle(exchange, path, cors) : answer(exchange, cors, other);
     }
     answer(exchange, cors, (this.#hasPage ? toPage(exchange) : null) ?? notFound());
   }

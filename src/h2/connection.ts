@@ -38,6 +38,8 @@ export interface ConnectionHost {
   schedule(connection: Connection): void;
   /** Called with the reason when a client is cut off. */
   onCutOff(cutOff: CutOff): void;
+  /** Called with an exception that was thrown while a connection was served. The connection then ends. */
+  onError(err: Error, remote: string): void;
   /** Called when the connection is closed. */
   closed(connection: Connection): void;
 }
@@ -49,6 +51,8 @@ const NOTHING: Buffer = Buffer.alloc(0);
 /** Time for a client to answer the drain ping, and to close after the last GOAWAY, ms. */
 const DRAIN_PING_MS = 1_000;
 const LINGER_MS = 1_000;
+/** Time for a write from which the line counts as thin, ms. */
+const SLOW_WRITE_MS = 50;
 
 /**
  * HTTP/2 connection from its first byte:
@@ -80,6 +84,8 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   partialBytes = 0;
   requestBytes = 0;
   recvWindow: number;
+  /** Bytes written per tick lately. Halves in a tick without any, since a thin or long line takes them in bursts. */
+  sendRate = 0;
   /** Bytes that the next WINDOW_UPDATE of the connection gives back. */
   #recvCredit = 0;
 
@@ -108,6 +114,8 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #finalStreamId = -1;
   #peerGone = false;
   #closingAt = 0;
+  /** The connection closes at the client's wish, whose last answers may still be on the line. */
+  #isFinishing = false;
   #heard = false;
   #heardAt: number;
   #pingedAt = -1;
@@ -117,7 +125,8 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #stalledSince = -1;
   #movedBytes = 0;
   #movedBefore = 0;
-  #movedAtCheck = 0;
+  /** Time of the write that filled the socket. */
+  #filledAt = 0;
 
   constructor(host: ConnectionHost, socket: Socket) {
     this.#host = host;
@@ -156,13 +165,6 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   /** Bytes held by this connection. */
   get weight(): number {
     return this.partialBytes + this.requestBytes + this.pendingBytes + this.streams.size * STREAM_BYTES;
-  }
-
-  /** Bytes written since the last call. */
-  sentSinceCheck(): number {
-    const moved = this.#movedBytes - this.#movedAtCheck;
-    this.#movedAtCheck = this.#movedBytes;
-    return moved;
   }
 
   closeForMemory(): void {
@@ -204,14 +206,24 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #take(chunk: Buffer): void {
     if (this.#state !== 'open') return;
     this.#heard = true;
-    this.#receiver.feed(chunk);
+    try {
+      this.#receiver.feed(chunk);
+    } catch (err) {
+      return this.broke(err as Error);
+    }
     if (this.sender.controlBytes > this.limits.controlBytesMax && this.#socket.full) {
       this.fail(Code.ENHANCE_YOUR_CALM, 'too many frames to answer and none read', 'unread');
     }
   }
 
   onDrain(): void {
-    if (this.#state !== 'closed') this.schedule();
+    if (this.#state === 'closed') return;
+    const now = this.clock.now();
+    this.sender.isLineThin = now - this.#filledAt >= SLOW_WRITE_MS;
+    // The system had to wait for room, so the client lives, even if our ping is still behind the data.
+    if (this.sender.isLineThin) this.#heard = true;
+    if (this.#isFinishing) this.#closingAt = now;
+    this.schedule();
   }
 
   /** Treats a client that closed its side as gone: it cannot renew a window any more. */
@@ -350,6 +362,13 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     this.#close();
   }
 
+  /** Ends the connection after an exception, which may have left it in any state. */
+  broke(err: Error): void {
+    this.#host.onError(err, this.remote);
+    this.#socket.destroy();
+    if (this.#state === 'open') this.#close();
+  }
+
   peerGoesAway(): void {
     this.#peerGone = true;
     if (this.streams.size === 0) this.schedule();
@@ -450,6 +469,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     if (bytes === 0) return;
     this.#movedBytes += bytes;
     slab.done(this.#socket.write(slab.chunks()));
+    if (this.#socket.full) this.#filledAt = this.clock.now();
   }
 
   /** Lets blocked handlers send again. */
@@ -472,13 +492,15 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #maybeFinish(): void {
     if (this.streams.size > 0 || this.sender.hasWork || this.#state !== 'open') return;
     if (this.#goaways < 2 && !this.#peerGone) return;
+    this.#isFinishing = this.#peerGone;
     this.#close();
   }
 
   /** Called by the server about once a second. */
   tick(now: number): void {
     const { limits } = this;
-    if (this.#state === 'closing' && now - this.#closingAt >= LINGER_MS) return this.#socket.destroy();
+    const lingerMs = this.#isFinishing ? limits.stallMs : LINGER_MS;
+    if (this.#state === 'closing' && now - this.#closingAt >= lingerMs) return this.#socket.destroy();
     if (this.#state !== 'open') return;
     if (this.#goaways === 1 && now - this.#drainAt >= DRAIN_PING_MS) this.#sayLast();
     if (this.#lateBeginning(now) || this.#isStalled(now)) return;
@@ -488,7 +510,9 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   #lateBeginning(now: number): boolean {
     const { limits } = this;
-    if (!this.#settingsAcked && now - this.#openedAt >= limits.settingsTimeoutMs) {
+    // The acknowledgement may be behind a large request.
+    const since = this.partialBytes > 0 ? (this.#heard ? now : this.#heardAt) : this.#openedAt;
+    if (!this.#settingsAcked && now - since >= limits.settingsTimeoutMs) {
       this.fail(Code.SETTINGS_TIMEOUT, 'SETTINGS were not acknowledged', 'silence');
       return true;
     }
@@ -504,9 +528,10 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   }
 
   #isStalled(now: number): boolean {
-    const moved = this.#movedBytes !== this.#movedBefore;
+    const moved = this.#movedBytes - this.#movedBefore;
+    this.sendRate = Math.max(moved, this.sendRate / 2);
     this.#movedBefore = this.#movedBytes;
-    if (moved || this.pendingBytes <= this.limits.holdCallsBytes) {
+    if (moved > 0 || this.pendingBytes <= this.limits.holdCallsBytes) {
       this.#stalledSince = -1;
     } else if (this.#stalledSince < 0) {
       this.#stalledSince = now;

@@ -8,6 +8,7 @@ export const WAYS_OUT = {
   headers: 'send less metadata with a call',
   silence: 'look at the network: the client began and did not go on',
   protocol: 'update the client library: it breaks a rule of HTTP/2',
+  error: 'report this line as a bug of Keel; the member goes on',
 } as const;
 
 export type Reason = keyof typeof WAYS_OUT;

@@ -1,30 +1,37 @@
 import type { Connection } from './connection.js';
 
-/** A client that could read all its answers within this many checks counts as reading. */
+/** A client counts as reading if it could take all its answers within this many checks, or takes this much per check. */
 const CHECKS = 60;
+const THIN_LINE_BYTES = 8 << 10;
+/** Bytes of one reading client's answers that do not count: the largest message, as a deletion with prev_kv may have. */
+const ONE_ANSWER_BYTES = 2 ** 31;
 
 /**
  * Closes connections when all of them together hold too much memory, although each is within its own bounds: the
- * heaviest first, until the rest fits. Clients that read their answers, even slowly, are closed only if they exceed the
- * bound by themselves.
+ * heaviest first, until the rest fits. Clients that read their answers, even slowly, are closed only if they exceed
+ * twice the bound without the heaviest of them.
  *
  * @param bytesMax for incomplete messages, unanswered requests, unread answers and streams of all connections
- * @returns whether it was too much
  */
-export function enforceMemoryLimit(connections: Iterable<Connection>, bytesMax: number): boolean {
+export function enforceMemoryLimit(connections: Iterable<Connection>, bytesMax: number): void {
   let bytes = 0;
   for (const connection of connections) bytes += connection.weight;
-  if (bytes <= bytesMax) {
-    for (const connection of connections) connection.sentSinceCheck();
-    return false;
-  }
+  if (bytes <= bytesMax) return;
   const heaviest = [...connections].filter(({ isOpen }) => isOpen).sort((a, b) => b.weight - a.weight);
-  const moving = new Set(heaviest.filter((connection) => connection.sentSinceCheck() * CHECKS >= connection.weight));
+  const [first] = heaviest;
+  if (first !== undefined && isReading(first) && first.pendingBytes > bytesMax && first.weight <= ONE_ANSWER_BYTES) {
+    bytes -= first.weight;
+    heaviest.shift();
+  }
   for (const connection of heaviest) {
     if (bytes <= bytesMax) break;
-    if (moving.has(connection) && bytes <= 2 * bytesMax) continue;
+    if (isReading(connection) && bytes <= 2 * bytesMax) continue;
     bytes -= connection.weight;
     connection.closeForMemory();
   }
-  return true;
+}
+
+function isReading({ sendRate, weight, sender, socket }: Connection): boolean {
+  // An answer that was made just now has had no turn yet.
+  return sendRate >= Math.min(weight / CHECKS, THIN_LINE_BYTES) || (sender.hasWork && !socket.full);
 }

@@ -13,6 +13,8 @@ import type { Stream } from './stream.js';
 
 /** Body bytes that one connection may write per turn, so that others get their turn too. */
 const TURN_BYTES = 256 << 10;
+/** The same on a thin line, where answers to pings and to small calls wait until the whole write is sent. */
+const THIN_TURN_BYTES = 32 << 10;
 /** Body bytes that a stream may send before the next stream's turn. */
 const QUANTUM_BYTES = FRAME_BYTES_DEFAULT;
 const CONTROL_BYTES_FIRST = 256;
@@ -55,6 +57,8 @@ export class Sender {
   window = WINDOW_DEFAULT;
   /** The last DATA frame was part of a body for which the client's window matters. */
   isLastLarge = false;
+  /** The last write that filled the socket took long. */
+  isLineThin = false;
 
   constructor(connection: SenderOwner) {
     this.#connection = connection;
@@ -162,7 +166,8 @@ export class Sender {
   gather(slab: Slab): void {
     if (this.#ready.length === 0) return;
     this.#connection.pings.forgive();
-    while (slab.bytes < TURN_BYTES) {
+    const bytesMax = this.isLineThin ? THIN_TURN_BYTES : TURN_BYTES;
+    while (slab.bytes < bytesMax) {
       const stream = this.#ready.shift();
       if (stream === undefined) break;
       if (stream.closed) stream.isQueued = false;

@@ -19,9 +19,15 @@ export interface H2ServerOptions {
   readonly timers: Timers;
   /** Called for every connection that is closed because of its client's behaviour. */
   readonly onCutOff?: (cutOff: CutOff) => void;
+  /** Called with an exception that ends its connection. Default: throws it again. */
+  readonly onError?: ConnectionHost['onError'];
 }
 
 const TICK_MS = 1_000;
+
+function rethrow(err: Error): never {
+  throw err;
+}
 
 /** Serves HTTP/2 connections that others accept. Needs no network. */
 export class H2Server implements ConnectionHost {
@@ -32,6 +38,7 @@ export class H2Server implements ConnectionHost {
   readonly slab = new Slab();
   readonly inflow: Inflow;
   readonly onCutOff: (cutOff: CutOff) => void;
+  readonly onError: ConnectionHost['onError'];
   readonly #timers: Timers;
   readonly #connections = new Set<Connection>();
   #scheduled: Connection[] = [];
@@ -53,17 +60,22 @@ export class H2Server implements ConnectionHost {
     this.#scheduled = this.#spare;
     for (const connection of turns) {
       connection.isScheduled = false;
-      connection.turn();
+      try {
+        connection.turn();
+      } catch (err) {
+        connection.broke(err as Error);
+      }
     }
     turns.length = 0;
     this.#spare = turns;
   };
 
-  constructor({ handlers, limits, clock, timers, onCutOff = () => {} }: H2ServerOptions) {
+  constructor({ handlers, limits, clock, timers, onCutOff = () => {}, onError = rethrow }: H2ServerOptions) {
     this.handlers = handlers;
     this.limits = { ...LIMITS, ...limits };
     this.clock = clock;
     this.onCutOff = onCutOff;
+    this.onError = onError;
     this.#timers = timers;
     this.inflow = new Inflow(clock, timers);
     this.wheel = new DeadlineWheel(clock, timers);

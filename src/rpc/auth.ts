@@ -34,6 +34,9 @@ import { headerOf } from './header.js';
 import type { Route } from './route.js';
 import { unary } from './route.js';
 
+/** A user may ask for itself and for its own roles. */
+const OWN_TOO = new Set<number>([InternalKind.AUTH_USER_GET, InternalKind.AUTH_ROLE_GET]);
+
 interface Encoder<M> {
   encode(message: M): Buffer;
 }
@@ -48,7 +51,7 @@ function proposed<Req, T, M>(
 ): Route {
   const encode = (member: MemberApi, value: T): Buffer =>
     response.encode(fields(headerOf(member, member.revision), value));
-  return unary(rpc, 'by-request', (member: MemberApi, _request: Req, call: UnaryCall) =>
+  return unary(rpc, OWN_TOO.has(kind) ? 'by-request' : 'root', (member: MemberApi, _request: Req, call: UnaryCall) =>
     member.auth.ask<T>(kind, call.request, call, call.answer(encode)),
   );
 }
@@ -70,7 +73,7 @@ export const authRoutes: Route[] = [
     (header, { enabled, revision }: AuthAnswers['status']) => ({ header, enabled, authRevision: revision }),
   ),
   unary(Auth.Authenticate, 'anybody', authenticate),
-  unary(Auth.UserAdd, 'by-request', userAdd),
+  unary(Auth.UserAdd, 'root', userAdd),
   proposed(Auth.UserGet, InternalKind.AUTH_USER_GET, AuthUserGetResponse, (header, roles: AuthAnswers['names']) => ({
     header,
     roles: [...roles],
@@ -80,7 +83,7 @@ export const authRoutes: Route[] = [
     users: [...users],
   })),
   change(Auth.UserDelete, InternalKind.AUTH_USER_DELETE, AuthUserDeleteResponse),
-  unary(Auth.UserChangePassword, 'by-request', userChangePassword),
+  unary(Auth.UserChangePassword, 'root', userChangePassword),
   change(Auth.UserGrantRole, InternalKind.AUTH_USER_GRANT_ROLE, AuthUserGrantRoleResponse),
   change(Auth.UserRevokeRole, InternalKind.AUTH_USER_REVOKE_ROLE, AuthUserRevokeRoleResponse),
   change(Auth.RoleAdd, InternalKind.AUTH_ROLE_ADD, AuthRoleAddResponse),

@@ -10,6 +10,8 @@ export type Encode<T> = (member: MemberApi, value: T, call: UnaryCall) => Buffer
 export interface AnswerEnv {
   readonly timers: Timers;
   readonly log: Logger;
+  /** Router.failed. */
+  failed(err: Error, remote?: string): Status;
 }
 
 /** Response to a large read, without its rows. */
@@ -113,8 +115,14 @@ export abstract class UnaryCall implements CallContext {
   }
 
   ok(value: unknown): void {
-    const response = (this.#encode as Encode<unknown>)(this.member, value, this);
-    if (response !== null) this.reply(response);
+    // An answer that cannot be encoded, such as JSON beyond the longest string, must not end the apply that called.
+    try {
+      const response = (this.#encode as Encode<unknown>)(this.member, value, this);
+      if (response !== null) this.reply(response);
+    } catch (err) {
+      (value as { large?: { close(): void } } | undefined)?.large?.close();
+      this.refuse(this.env.failed(err as Error, this.remote));
+    }
   }
 
   fail(err: ServerError): void {

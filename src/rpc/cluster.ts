@@ -14,11 +14,11 @@ import { unary } from './route.js';
 
 /** etcdserverpb.Cluster. */
 export const clusterRoutes: Route[] = [
-  unary(Cluster.MemberAdd, 'by-request', memberAdd),
-  unary(Cluster.MemberRemove, 'by-request', memberRemove),
-  unary(Cluster.MemberUpdate, 'by-request', memberUpdate),
-  unary(Cluster.MemberList, 'by-request', memberList),
-  unary(Cluster.MemberPromote, 'by-request', memberPromote),
+  unary(Cluster.MemberAdd, 'root', memberAdd),
+  unary(Cluster.MemberRemove, 'root', memberRemove),
+  unary(Cluster.MemberUpdate, 'root', memberUpdate),
+  unary(Cluster.MemberList, 'user', memberList),
+  unary(Cluster.MemberPromote, 'root', memberPromote),
 ];
 
 function memberAdd(member: MemberApi, request: MemberAddRequest, call: UnaryCall): void {

@@ -8,7 +8,7 @@ import { unary } from './route.js';
 /** Maintenance.Downgrade. VALIDATE and CANCEL answer as in etcd; ENABLE is always refused (server/members/downgrade.ts). */
 export const downgradeRoute = unary(
   Maintenance.Downgrade,
-  'by-request',
+  'root',
   (member: MemberApi, request: DowngradeRequest, call: UnaryCall) =>
     member.downgrade(request, call, call.answer(encodeDowngrade)),
 );

@@ -30,7 +30,7 @@ export const kvRoutes: Route[] = [
   unary(KV.Put, 'by-request', put),
   unary(KV.DeleteRange, 'by-request', deleteRange),
   unary(KV.Txn, 'by-request', txn),
-  unary(KV.Compact, 'by-request', compact),
+  unary(KV.Compact, 'root', compact),
 ];
 
 const ONE_EMPTY_ROW = [Buffer.alloc(0)];

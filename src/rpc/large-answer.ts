@@ -66,10 +66,14 @@ export class LargeAnswer implements PartListener {
     this.#rows.next((err, rows) => {
       if (this.#closed) return;
       if (err !== null) return this.#abort(Code.INTERNAL, err.message);
-      const encoded = encodeRangeRows(rows, 0, rows.length);
-      this.#left -= encoded.length;
-      this.#awaitsRoom = !this.#sink.rows(encoded);
-      if (!this.#awaitsRoom) this.#goOn();
+      try {
+        const encoded = encodeRangeRows(rows, 0, rows.length);
+        this.#left -= encoded.length;
+        this.#awaitsRoom = !this.#sink.rows(encoded);
+        if (!this.#awaitsRoom) this.#goOn();
+      } catch (thrown) {
+        this.#abort(Code.INTERNAL, this.#env.failed(thrown as Error, this.#call.remote).message);
+      }
     });
   }
 

@@ -19,7 +19,7 @@ import { stream, unary } from './route.js';
 
 /** etcdserverpb.Lease. */
 export const leaseRoutes: Route[] = [
-  unary(Lease.LeaseGrant, 'by-request', grant),
+  unary(Lease.LeaseGrant, 'user', grant),
   unary(Lease.LeaseRevoke, 'by-request', revoke),
   stream(Lease.LeaseKeepAlive, 'by-request', (member, call) => new KeepAliveCall(member, call)),
   unary(Lease.LeaseTimeToLive, 'by-request', timeToLive),

@@ -24,8 +24,8 @@ export const maintenanceRoutes: Route[] = [
   unary(Maintenance.Hash, 'root', hash),
   unary(Maintenance.HashKV, 'root', hashKv),
   downgradeRoute,
-  unary(Maintenance.MoveLeader, 'by-request', moveLeader),
-  stream(Maintenance.Snapshot, 'by-request', (member, call) => new SnapshotCall(member, call), true),
+  unary(Maintenance.MoveLeader, 'root', moveLeader),
+  stream(Maintenance.Snapshot, 'root', (member, call, { timers }) => new SnapshotCall(member, call, timers), true),
 ];
 
 function alarm(member: MemberApi, request: AlarmRequest, call: UnaryCall): void {

@@ -1,12 +1,15 @@
-import type { MemberApi } from '../server/index.js';
+import type { MemberApi, ServerError } from '../server/index.js';
+import { INTERNAL_CALL } from '../server/index.js';
+import type { Timers } from '../util/env.js';
 import type { Rpc } from '../wire/index.js';
+import { makeRangeRequest } from '../wire/index.js';
 import type { Audit } from './audit.js';
 import type { StreamCall, StreamHandlers, UnaryCall } from './call.js';
 import type { Status } from './errors.js';
 
 /**
  * Permission that an rpc requires while auth is enabled. `anybody`, `user` and `root` are checked before the handler runs.
- * With `by-request` the member checks, because the answer depends on the request's keys or follows its validation.
+ * With `by-request` the member checks, because the answer depends on the request's keys or names.
  */
 export type Access = 'anybody' | 'user' | 'root' | 'by-request';
 
@@ -25,7 +28,7 @@ export interface UnaryRoute {
 export interface StreamRoute {
   readonly kind: 'stream';
   readonly rpc: Rpc;
-  readonly access: Exclude<Access, 'user' | 'root'>;
+  readonly access: Exclude<Access, 'user'>;
   readonly learner: boolean;
   readonly open: (member: MemberApi, call: StreamCall, context: StreamContext) => StreamHandlers;
 }
@@ -47,6 +50,7 @@ export interface StreamContext {
   readonly recheckWatches: boolean;
   /** Audit log; null if disabled. */
   readonly audit: Audit | null;
+  readonly timers: Timers;
   /** Calls `fn` at the end of the turn. */
   readonly defer: (fn: () => void) => void;
 }
@@ -64,15 +68,20 @@ export function unary<Req>(
 type Run<Req> = (member: MemberApi, request: Req, call: UnaryCall) => void;
 
 function guarded<Req>(access: Access, run: Run<Req>): Run<Req> {
-  switch (access) {
-    case 'root':
-      return (member, request, call) => member.guard.asRoot(call, call, () => run(member, request, call));
-    case 'user':
-      return (member, request, call) => member.guard.asUser(call, call, () => run(member, request, call));
-    default:
-      return run;
-  }
+  if (access !== 'root' && access !== 'user') return run;
+  return (member, request, call) => {
+    const { guard } = member;
+    const go = (): void => run(member, request, call);
+    const check = (refused: { fail(err: ServerError): void }): void =>
+      guard[access === 'root' ? 'asRoot' : 'asUser'](call, refused, go);
+    // This member may lag behind a grant or an `auth disable` that the caller has seen. Without a leader it cannot learn.
+    const again = { ok: () => check(call), fail: () => check(call) };
+    check({ fail: (err) => (member.hasLeader ? member.range(ANY_READ, INTERNAL_CALL, again) : call.fail(err)) });
+  };
 }
+
+/** Linearizable read that costs nothing else. */
+const ANY_READ = { ...makeRangeRequest(), key: '\0', countOnly: true };
 
 export function stream(
   // biome-ignore lint/suspicious/noExplicitAny: streams decode their messages themselves.

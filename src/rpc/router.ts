@@ -1,5 +1,6 @@
 import type { MemberApi } from '../server/index.js';
-import type { Env } from '../util/env.js';
+import { AssertionError } from '../util/assert.js';
+import type { Env, Timers } from '../util/env.js';
 import { nullLogger } from '../util/log.js';
 import type { Rpc } from '../wire/index.js';
 import { RPCS, WireError } from '../wire/index.js';
@@ -9,7 +10,7 @@ import type { AnswerEnv, StreamCall, UnaryCall } from './call.js';
 import { clusterRoutes } from './cluster.js';
 import { electionRoutes } from './election.js';
 import type { Status } from './errors.js';
-import { notBuilt, RPC_STATUS, SERVER_STATUS, undecodable, unknownPath } from './errors.js';
+import { Code, notBuilt, RPC_STATUS, SERVER_STATUS, statusOf, undecodable, unknownPath } from './errors.js';
 import { CutOffs } from './h2/cut-offs.js';
 import { healthRoutes } from './health.js';
 import { kvRoutes } from './kv.js';
@@ -39,6 +40,10 @@ type RouterEnv = Pick<Env, 'rng' | 'timers' | 'fatal' | 'clock'> & Partial<Pick<
 
 /** Rpcs of etcd 3.7. Keel implements the API of 3.6. */
 const NEWER = new Set(['/etcdserverpb.KV/RangeStream']);
+const INTERNAL_ERROR: Status = {
+  code: Code.INTERNAL,
+  message: 'keel: the request failed; the log of the member says why',
+};
 const PROGRESS_MS_MIN = 100;
 
 /**
@@ -70,7 +75,11 @@ export class Router implements StreamContext {
     this.#member = member;
     this.#env = env;
     this.#options = options;
-    this.#answerEnv = { timers: env.timers, log: (env.log ?? nullLogger).with({ caller: 'rpc/router.ts' }) };
+    this.#answerEnv = {
+      failed: this.failed,
+      timers: env.timers,
+      log: (env.log ?? nullLogger).with({ caller: 'rpc/router.ts' }),
+    };
     this.#leaderCheck = new LeaderCheck(member, env.timers);
     const { auditSink } = options;
     this.#audit = auditSink === undefined ? null : new Audit(member.guard, env.clock, auditSink);
@@ -136,7 +145,7 @@ export class Router implements StreamContext {
       else route.run(this.#member, request, call);
     } catch (err) {
       if (err instanceof WireError) call.refuse(undecodable(err.message));
-      else this.#broken(err as Error);
+      else call.refuse(this.failed(err as Error, call.remote));
     }
   }
 
@@ -151,9 +160,10 @@ export class Router implements StreamContext {
       call.onOver = this.#onOver;
       this.#streams.add(call);
       if (isStreaming(route.rpc) && call.metadata('hasleader') === 'true') this.#leaderCheck.add(call);
-      call.read();
+      if (route.access !== 'root') return call.read();
+      this.#member.guard.asRoot(call, { fail: (err) => call.end(statusOf(err)) }, () => call.read());
     } catch (err) {
-      this.#broken(err as Error);
+      call.end(this.failed(err as Error, call.remote));
     }
   }
 
@@ -166,9 +176,19 @@ export class Router implements StreamContext {
     return null;
   }
 
-  /** Stops the member after an exception in a handler: that is a bug, and the state may be inconsistent. */
-  #broken(err: Error): void {
-    this.#env.fatal(err);
+  /**
+   * Logs and counts an exception that was thrown while a client was served. A failed assertion stops the member instead:
+   * its state may be inconsistent.
+   * @returns the status for the call
+   */
+  readonly failed = (err: Error, remote = ''): Status => {
+    if (err instanceof AssertionError) this.#env.fatal(err);
+    else this.cutOffs.noteError(err, remote, this.#answerEnv.log, this.#env.clock.now());
+    return INTERNAL_ERROR;
+  };
+
+  get timers(): Timers {
+    return this.#env.timers;
   }
 
   get audit(): Audit | null {

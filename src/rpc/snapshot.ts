@@ -1,11 +1,19 @@
 import type { MemberApi, ServerError, SnapshotFile } from '../server/index.js';
+import type { TimerHandle, Timers } from '../util/env.js';
 import { Sha256 } from '../util/sha.js';
 import { SnapshotRequest, SnapshotResponse, WireError } from '../wire/index.js';
 import type { StreamCall, StreamHandlers } from './call.js';
+import type { Status } from './errors.js';
 import { Code, OK, statusOf, undecodableInStream } from './errors.js';
 
 /** Bytes of the file in one message, as in etcd. */
 const BLOB_BYTES = 32 << 10;
+/** Time for which the transport may stay full, ms. The file keeps deleted rows on disk meanwhile. */
+const STALL_MS = 300_000;
+const UNREAD: Status = {
+  code: Code.RESOURCE_EXHAUSTED,
+  message: 'snapshot: the client has read nothing for 5 minutes',
+};
 
 /**
  * Maintenance.Snapshot: sends the file in blobs, each with the number of remaining bytes, then its SHA-256. As in etcd, no
@@ -15,6 +23,8 @@ export class SnapshotCall implements StreamHandlers {
   readonly #member: MemberApi;
   readonly #call: StreamCall;
   readonly #hash = new Sha256();
+  readonly #timers: Timers;
+  #stallTimer: TimerHandle | null = null;
   #file: SnapshotFile | null = null;
   /** Pages that are not sent completely. */
   #pages: Buffer[] = [];
@@ -28,7 +38,8 @@ export class SnapshotCall implements StreamHandlers {
   #full = false;
   #closed = false;
 
-  constructor(member: MemberApi, call: StreamCall) {
+  constructor(member: MemberApi, call: StreamCall, timers: Timers) {
+    this.#timers = timers;
     this.#member = member;
     this.#call = call;
   }
@@ -41,7 +52,7 @@ export class SnapshotCall implements StreamHandlers {
       this.#call.end(undecodableInStream(err.message));
       return;
     }
-    this.#member.guard.asRoot(this.#call, this, () => this.#member.snapshot(this));
+    this.#member.snapshot(this);
   }
 
   ok(file: SnapshotFile): void {
@@ -59,11 +70,14 @@ export class SnapshotCall implements StreamHandlers {
 
   onDrain(): void {
     this.#full = false;
+    this.#stopTimer();
     this.#sendMore();
   }
 
   onClose(): void {
+    if (this.#closed) return;
     this.#closed = true;
+    this.#stopTimer();
     this.#pages = [];
     this.#file?.close();
   }
@@ -82,6 +96,7 @@ export class SnapshotCall implements StreamHandlers {
       this.#hash.update(blob);
       this.#send(file, blob);
     }
+    if (this.#full && !this.#closed) this.#stallTimer ??= this.#timers.set(STALL_MS, () => this.#giveUp());
     if (this.#full || this.#closed || this.#reading) return;
     if (this.#remaining === 0) {
       this.#send(file, this.#hash.digest());
@@ -102,6 +117,16 @@ export class SnapshotCall implements StreamHandlers {
       }
       this.#sendMore();
     });
+  }
+
+  #giveUp(): void {
+    this.onClose();
+    this.#call.end(UNREAD);
+  }
+
+  #stopTimer(): void {
+    if (this.#stallTimer !== null) this.#timers.clear(this.#stallTimer);
+    this.#stallTimer = null;
   }
 
   #take(bytes: number): Buffer {

@@ -28,6 +28,10 @@ function ask(asked: Asked, options: SiteOptions = {}): Promise<HttpResponse> {
   return exchange.done;
 }
 
+test('/debug/vars is refused to a page of another site', async () => {
+  expect((await ask({ url: '/debug/vars', headers: { origin: 'https://other.example' } })).status).toBe(403);
+});
+
 describe('calls of the API by a page', () => {
   const status = async (origin: string, host: string, options: SiteOptions = {}, secure = false): Promise<number> =>
     (await ask({ method: 'POST', url: '/v3/kv/put', headers: { origin, host }, secure }, options)).status;

@@ -61,7 +61,7 @@ test('incomplete messages and endless streams count towards the total bound', ()
   expect(goaways(clients)).toEqual([false, true]);
 });
 
-test('unread answers above the total bound spare clients that read, unless those alone exceed it', () => {
+test('unread answers above the total bound spare clients that read', () => {
   const [clients, server] = connect(4, { serverBytesMax: 300_000 });
   const [reader, ...others] = clients as [TestClient, ...TestClient[]];
   reader.send(big(1, 200_000));
@@ -69,10 +69,17 @@ test('unread answers above the total bound spare clients that read, unless those
   reader.send(windowUpdate(1, 20_000));
   server.time.advance(LOOK_MS);
   expect(goaways(clients)).toEqual([false, true, true, false]);
-  others[2]?.send(big(3, 500_000), windowUpdate(3, 30_000));
   reader.send(windowUpdate(1, 20_000));
+  others[2]?.send(big(3, 500_000));
   server.time.advance(LOOK_MS);
   expect(goaways(clients)).toEqual([false, true, true, true]);
+});
+
+test('clients that read are closed above twice the total bound', () => {
+  const [clients, server] = connect(3, { serverBytesMax: 300_000 });
+  for (const [i, client] of clients.entries()) client.send(big(1, 260_000 + i), windowUpdate(1, 20_000));
+  server.time.advance(LOOK_MS);
+  expect(goaways(clients)).toEqual([false, false, true]);
 });
 
 test('a reply in several pieces is one message', () => {

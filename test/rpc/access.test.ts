@@ -134,8 +134,10 @@ const DECLARED: Readonly<Record<string, readonly Who[]>> = {
   anybody: ['anybody'],
   user: ['any user'],
   root: ['root'],
-  'by-request': ['any user', KEYS, 'root'],
+  'by-request': [KEYS],
 };
+/** Rpcs for root that a user may call too: to read alarms, itself and its own roles. */
+const OWN_TOO = ['Maintenance/Alarm', 'Auth/UserGet', 'Auth/RoleGet'];
 
 test('every rpc has an access rule in this test, and every rule an rpc', () => {
   expect(Object.keys(RULES).sort()).toEqual(routes.map(({ rpc }) => nameOf(rpc)).sort());
@@ -146,7 +148,9 @@ test.each(routes.map((route) => [nameOf(route.rpc), route] as const))(
   async (name, route) => {
     const [who, request = {}] = RULES[name] ?? ['root'];
     expect(await observed(route.rpc, request)).toBe(who);
-    expect(DECLARED[(route as Exclude<Route, { kind: 'missing' }>).access]).toContain(who);
+    const { access } = route as Exclude<Route, { kind: 'missing' }>;
+    if (OWN_TOO.includes(name)) expect(access).toBe('by-request');
+    else expect(DECLARED[access]).toContain(who);
   },
 );
 

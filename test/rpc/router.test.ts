@@ -3,6 +3,7 @@ import type { WatchPart, WatchSink } from '../../src/mvcc/index.js';
 import type { StreamRoute, UnaryRoute } from '../../src/rpc/index.js';
 import type { Completion, MemberApi, ServerError } from '../../src/server/index.js';
 import { refusal } from '../../src/server/index.js';
+import { AssertionError } from '../../src/util/assert.js';
 import {
   encodeTxnRequest,
   encodeWatchRequest,
@@ -96,16 +97,37 @@ describe('a unary call', () => {
     expect(call.status?.message).toBe('etcdserver: too many operations in txn request');
   });
 
-  test('whose handler throws stops the member', () => {
+  test('whose handler throws ends with Internal and is counted; a failed assertion stops the member', () => {
+    const errors = [new TypeError('oops'), new AssertionError('broken')];
     const { router, fatal } = fakeRouter(
       reader({
         put: () => {
-          throw new TypeError('oops');
+          throw errors.shift();
         },
       }),
     );
-    callUnary(router, KV.Put.path, new FakeUnary(PutRequest.encode({ key: 'a' })));
-    expect(fatal.map((err) => err.message)).toEqual(['oops']);
+    const put = () => callUnary(router, KV.Put.path, new FakeUnary(PutRequest.encode({ key: 'a' })));
+    expect([put().status?.code, fatal, new Map(router.cutOffs).get('error')]).toEqual([13, [], 1]);
+    put();
+    expect(fatal.map((err) => err.message)).toEqual(['broken']);
+  });
+
+  test('for root is checked again once a member that lags has caught up', () => {
+    let isCurrent = false;
+    const asRoot: MemberApi['guard']['asRoot'] = (_ctx, refused, go) =>
+      isCurrent ? go() : refused.fail({ code: 'ERR_PERMISSION_DENIED' } as never);
+    const { router } = fakeRouter(
+      reader({
+        guard: { asRoot } as never,
+        range: (_req, _ctx, done) => {
+          isCurrent = true;
+          done.ok({ revision: 1, kvs: [], more: false, count: 0 });
+        },
+        defragment: (done) => done.ok(),
+      }),
+    );
+    const call = callUnary(router, '/etcdserverpb.Maintenance/Defragment', new FakeUnary(Buffer.alloc(0)));
+    expect([call.status, call.answers]).toEqual([null, 1]);
   });
 
   test("passes the request's own bytes to the member, and gets the status of its error", () => {

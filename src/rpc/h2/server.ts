@@ -11,6 +11,14 @@ import type { Router } from '../router.js';
 import type { Tally } from '../tally.js';
 import { H2Stream, H2Unary } from './call.js';
 
+/**
+ * Receive windows, bytes. The largest request needs no round trip for its window. Half of the connection's is always
+ * open, which is as much as gRPC for Go keeps open of its largest, 16 MiB.
+ */
+const STREAM_WINDOW_MIN = 1 << 20;
+const STREAM_WINDOW_MAX = 16 << 20;
+const CONNECTION_WINDOW = 24 << 20;
+
 /** Serves the router's rpcs over HTTP/2. */
 export class H2GrpcServer {
   readonly #server: Server;
@@ -32,8 +40,11 @@ export class H2GrpcServer {
       clock: env.clock,
       timers: env.timers,
       onCutOff: (cutOff) => router.cutOffs.note(cutOff, log, env.clock.now()),
+      onError: router.failed,
       limits: {
         messageBytesMax: options.receiveBytesMax,
+        streamWindowBytes: Math.min(Math.max(options.receiveBytesMax, STREAM_WINDOW_MIN), STREAM_WINDOW_MAX),
+        connectionWindowBytes: CONNECTION_WINDOW,
         concurrentStreamsMax: options.concurrentStreamsMax,
         pingMinMs: options.pingMinMs,
         keepaliveIntervalMs: options.keepaliveIntervalMs,
