@@ -29,21 +29,24 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     surpriseOrder: root.split('order').chance(1, 2),
     driftPpm: root.split('drift').pick([50, 500, 500, calm ? 500 : 100_000]),
     faultKinds: drawKinds(profile, root.split('faults')),
-    progress: false,
+    progress: true,
     faultEveryMs: root.split('fault rate').pick([300, 800, 1500, 3000]),
     net: drawNet(root.split('net')),
     disk: { syncUsMax: root.split('disk').pick([1_000, 3_000, 10_000]) },
     store: { writeBufferBytes: root.split('store').pick([4, 16, 64]) * 1024 },
     config: { ...drawConfig(root.split('config')), ...drawCare(root.split('care')) },
     mixedConfig: root.split('mixed config').chance(1, 6),
-    deadUrl: 'none',
+    deadUrl: root.split('dead url').chance(1, 12) ? root.split('dead how').pick(['refused', 'silent']) : 'none',
     tuning: { ...drawTuning(root.split('tuning')), ...drawComparison(root.split('comparison')) },
   };
   const narrow = profile === 'swarm' && root.split('narrow').chance(1, 10);
   const distant = profile === 'swarm' && root.split('distant').chance(1, 25);
   const isThin = profile === 'swarm' && (overrides.faultKinds ?? drawn.faultKinds).includes('thin-line');
   const bulk = isThin ? loaded(drawn, root.split('wide').chance(2, 3)) : {};
-  return { ...drawn, ...bulk, ...(narrow ? narrowed(drawn) : distant ? spread(drawn) : {}), ...overrides };
+  const options = { ...drawn, ...bulk, ...(narrow ? narrowed(drawn) : distant ? spread(drawn) : {}) };
+  // A slow reader's value alone would exceed a small quota.
+  const quota = (overrides.others ?? options.others)['slow-readers'] ? { quotaBackendBytes: 0 } : {};
+  return { ...options, config: { ...options.config, ...quota }, ...overrides };
 }
 
 /**

@@ -84,6 +84,8 @@ export class SimNode {
   /** Operations of disk and store that wait while the disk hangs; null while it works. */
   #hung: (() => void)[] | null = null;
   #stalledUntil = 0;
+  /** End of the last pause or hang of the disk. */
+  #resumedAt = 0;
 
   constructor(engine: Engine, net: SimNet, rng: Rng, options: NodeOptions) {
     this.#engine = engine;
@@ -148,12 +150,18 @@ export class SimNode {
     const hung = this.#hung;
     if (hung === null) return;
     this.#hung = null;
+    this.#resumedAt = this.#engine.now;
     for (const fn of hung) this.#life?.run(fn);
   }
 
   /** Whether the disk hangs, or a sync stalls. */
   get diskHangs(): boolean {
     return this.#hung !== null || this.#engine.now < this.#stalledUntil;
+  }
+
+  /** Whether the process was paused, or its disk hung, at any time since `us`. */
+  stalledSince(us: number): boolean {
+    return this.paused || this.diskHangs || Math.max(this.#resumedAt, this.#stalledUntil) > us;
   }
 
   get paused(): boolean {
@@ -320,6 +328,7 @@ export class SimNode {
   }
 
   resume(): void {
+    if (this.paused) this.#resumedAt = this.#engine.now;
     this.#life?.resume();
   }
 

@@ -19,7 +19,7 @@ export class LeaseClient {
   /** Number of leader changes before the last grant. */
   #leadersThen = 0;
   /** Latest end of the last renewed lease, unless another leader has extended it since its grant. */
-  #over: { readonly id: bigint; readonly at: number } | null = null;
+  #over: { readonly id: bigint; readonly at: number; readonly askedAt: number } | null = null;
 
   constructor(work: Workload, id: number, rng: Rng) {
     this.#work = work;
@@ -104,11 +104,13 @@ export class LeaseClient {
   /** I12: checks that an expired lease is not renewed, even if its revoke is not applied yet. */
   #renewed(id: bigint, ttl: number, askedAt: number): void {
     const over = this.#over;
-    if (over?.id === id && askedAt > over.at && this.#work.leaderChanges() === this.#leadersThen) {
+    // A leader gives leases back the time in which it stalled.
+    const stalled = this.#work.cluster.nodes.some((node) => node.stalledSince(over?.askedAt ?? 0));
+    if (over?.id === id && askedAt > over.at && this.#work.leaderChanges() === this.#leadersThen && !stalled) {
       const lateMs = Math.round((askedAt - over.at) / 1000);
       this.#work.report('I12 leases', `lease ${id} was renewed ${lateMs} ms after its end`);
     }
-    this.#over = { id, at: this.#work.port.now + this.#latest(ttl) };
+    this.#over = { id, at: this.#work.port.now + this.#latest(ttl), askedAt };
   }
 
   #keepAlive(id: bigint, then: (alive: boolean) => void): void {

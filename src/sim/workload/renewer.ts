@@ -105,6 +105,6 @@ class Renewer implements SimClient {
 
 export const renewers: ClientKind = {
   name: 'renewers',
-  draw: () => 0,
+  draw: (rng) => (rng.chance(1, 2) ? 1 : 0),
   make: (work, id, rng) => new Renewer(work, id, rng),
 };

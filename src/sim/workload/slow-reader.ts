@@ -1,21 +1,23 @@
+import type { LargeRows } from '../../mvcc/index.js';
+import type { Completion, Member } from '../../server/index.js';
+import { ServerError } from '../../server/index.js';
 import type { Rng } from '../../util/rng.js';
+import { makeRangeRequest } from '../../wire/index.js';
 import { AS_ROOT } from '../caller.js';
-import type { InnerOp, Response, SimpleOp, TxnOp } from '../checkers/index.js';
+import type { Kv, Response, SimpleOp } from '../checkers/index.js';
 import type { SimNode } from '../node.js';
-import { send } from './requests.js';
+import { kvOf, send } from './requests.js';
 import type { ClientKind, SimClient } from './sim-client.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';
 
 /** Interval between the starts of two lists, ms. Each takes two or three times as long. */
-const EVERY_MS = 500;
-const AT_A_TIME = 8;
-/** Keys from which a transaction is read in slices (mvcc/txn-job.ts). A plain range would need a thousand. */
-const KEYS = 65;
-
-function txn(success: InnerOp[]): TxnOp {
-  return { kind: 'txn', compare: [], success, failure: [] };
-}
+const EVERY_MS = 700;
+const AT_A_TIME = 6;
+/** Size of a value that makes the list large, so that its rows are read only as they are taken. */
+const VALUE_BYTES = 140_000;
+/** The large value, and the keys that other clients write. */
+const LIST = { key: 'j', rangeEnd: 'l' };
 
 /** A client that lists keys at one member and takes the answers slowly, so that some list is always under way. */
 class SlowReader implements SimClient {
@@ -34,41 +36,58 @@ class SlowReader implements SimClient {
 
   start(): void {
     const { history, port } = this.#work;
-    const put = (_: unknown, i: number): InnerOp => {
-      return { kind: 'put', key: `list/${i}`, value: `${this.#free[0]}.${i}`, lease: '0', prev: false };
-    };
-    const op = txn(Array.from({ length: KEYS }, put));
-    const reply = history.reply(history.begin(this.#free[0] as number, this.#node.name, op), () => this.#next());
+    const client = this.#free[0] as number;
+    const value = `${client}.`.padEnd(VALUE_BYTES, 'x');
+    const op: SimpleOp = { kind: 'put', key: LIST.key, value, lease: '0', prev: false };
+    const reply = history.reply(history.begin(client, this.#node.name, op), () => this.#next());
     port.call<Response>(this.#node, 1500, (member, done) => send(member, op, done), reply);
   }
 
   #next(): void {
-    if (this.#work.stopping) return;
+    const { history, port, stopping } = this.#work;
+    if (stopping) return;
+    port.later(EVERY_MS * 1000, () => this.#next());
     if (!this.#node.ready) this.#node = pickNode(this.#work, this.#rng);
+    const node = this.#node;
     const client = this.#free.pop();
-    if (client !== undefined) this.#list(client);
-    this.#work.port.later(EVERY_MS * 1000, () => this.#next());
+    if (client === undefined) return;
+    const record = history.begin(client, node.name, { kind: 'range', ...LIST, revision: 0, serializable: false });
+    const reply = history.reply(record, () => this.#free.push(client));
+    port.call<Response>(node, 8000, (member, done) => this.#list(node, member, done), reply);
   }
 
-  #list(client: number): void {
-    const { history, port } = this.#work;
-    const range = (key: string, rangeEnd: string): SimpleOp => {
-      return { kind: 'range', key, rangeEnd, revision: 0, serializable: false };
-    };
-    // The second range is read late, and must be of the revision of the first.
-    const op = txn([range('list/', 'list0'), range('k', 'l')]);
-    const ctx = { ...AS_ROOT, isHeld: true };
-    port.later(1000 * this.#rng.between(2 * EVERY_MS, 3 * EVERY_MS), () => {
-      ctx.isHeld = false;
-    });
-    const record = history.begin(client, this.#node.name, op);
-    const reply = history.reply(record, () => this.#free.push(client));
-    port.call<Response>(this.#node, 8000, (member, done) => send(member, op, done, ctx), reply);
+  #list(node: SimNode, member: Member, done: Completion<Response>): void {
+    const fail = (err: ServerError): void => done.fail(err);
+    member.range(
+      { ...makeRangeRequest(), ...LIST },
+      { ...AS_ROOT, delivery: 'streamed' },
+      {
+        ok: ({ revision, kvs, count, large }) => {
+          const ok = (rows: readonly Buffer[]): void =>
+            done.ok({ kind: 'range', revision, kvs: rows.map(kvOf) as Kv[] });
+          if (large === undefined) return ok(kvs);
+          this.#work.port.later(1000 * this.#rng.between(2 * EVERY_MS, 3 * EVERY_MS), () => {
+            if (node.member === member) node.enter(() => takeRows(large, count, [], { ok, fail }));
+          });
+        },
+        fail,
+      },
+    );
   }
+}
+
+function takeRows(large: LargeRows, count: number, taken: Buffer[], done: Completion<Buffer[]>): void {
+  large.next((err, rows) => {
+    taken.push(...rows);
+    if (err === null && taken.length < count) return takeRows(large, count, taken, done);
+    large.close();
+    if (err === null) done.ok(taken);
+    else done.fail(new ServerError('ERR_INTERNAL', err.message));
+  });
 }
 
 export const slowReaders: ClientKind = {
   name: 'slow-readers',
-  draw: (rng) => (rng.chance(1, 6) ? 1 : 0),
+  draw: (rng) => (rng.chance(1, 8) ? 1 : 0),
   make: (work, id, rng) => new SlowReader(work, id, rng),
 };
