@@ -15,6 +15,9 @@ import type { WalCut, WalPoint } from './types.js';
 /** Bytes of older segments after which no further one is read for lagging members: a member keeps no more in memory. */
 const EARLIER_BYTES = 64_000_000;
 
+/** Bytes behind the end of a log with a mark that are searched for a torn write. Reading a whole empty segment takes 70 ms. */
+const TORN_BYTES = 1 << 20;
+
 /** A log that was read, with its tail repaired, ready for appends. */
 export interface Found {
   readonly metadata: Metadata;
@@ -51,7 +54,8 @@ export function readLog(disk: Disk, dir: string, from: WalPoint, keep = 0): Foun
   const tail = log.read(last);
   let cut = tail.reason === '' ? null : { file: tail.path, offset: tail.offset, reason: tail.reason };
   if (cut === null) {
-    const at = tail.nonZeroBehind(tail.offset);
+    // With a mark the finding is only logged: the tail is zeroed in any case.
+    const at = tail.nonZeroBehind(tail.offset, mark === null ? tail.size : TORN_BYTES);
     if (at >= 0) cut = { file: tail.path, offset: tail.offset, reason: `the log ends, but byte ${at} is not zero` };
   }
   if (mark !== null && mark.sequence === last.sequence && mark.offset > tail.offset) {
