@@ -19,24 +19,27 @@ interface Waiting {
 }
 
 interface Round {
-  readonly index: number;
+  /** Number of the round's first attempt. */
+  readonly ctx: number;
   readonly startedAt: number;
-  readonly readers: Waiting[];
+  readers: Waiting[];
+  /** Index to apply before the reads run; set once the round is confirmed. */
+  index: number;
 }
 
+/** Longest time that reads wait for the round in flight, ms. On a long line they would wait for it as long as for their own. */
+const GATHER_MS = 25;
+
 /**
- * Batches linearizable reads into rounds of ReadIndex (Raft thesis 6.4). One round is in flight at a time, and reads added
- * meanwhile share the next. Each attempt has a new number. An answer to any attempt of the round confirms it, since all
- * began after its reads; on a long line every answer comes after the next attempt. An answer to an earlier round does not.
+ * Batches linearizable reads into rounds of ReadIndex (Raft thesis 6.4). Reads added while a round is in flight share the next.
+ * Each attempt has a new number, and its answer confirms the rounds that had begun by then and no later one. On a long line
+ * every answer comes after further attempts.
  */
 export class ReadIndexer {
   #waiting: Waiting[] = [];
-  #inFlight: Waiting[] = [];
+  #inFlight: Round[] = [];
   #ctx: number;
-  /** Number of the round's first attempt. */
-  #firstCtx = 0;
   #attemptedAt = 0;
-  #startedAt = 0;
   /** Retried attempts. */
   slowCount = 0;
   /** Reads that were not confirmed in time. */
@@ -59,18 +62,13 @@ export class ReadIndexer {
     this.#waiting.push({ reader, since: now });
   }
 
-  get wantsRound(): boolean {
-    return this.#inFlight.length === 0 && this.#waiting.length > 0;
-  }
-
-  /** Starts a round if reads wait and none is in flight; called once a turn. */
+  /** Starts a round if reads wait and none has just begun; called once a turn. */
   startRound(now: number): void {
-    if (!this.wantsRound) return;
-    this.#inFlight = dropOver(this.#waiting, now);
+    if (this.#waiting.length === 0 || (this.#inFlight.length > 0 && now - this.#attemptedAt < GATHER_MS)) return;
+    const readers = dropOver(this.#waiting, now);
     this.#waiting = [];
-    if (this.#inFlight.length === 0) return;
-    this.#startedAt = now;
-    this.#firstCtx = this.#ctx + 1;
+    if (readers.length === 0) return;
+    this.#inFlight.push({ ctx: this.#ctx + 1, startedAt: now, readers, index: 0 });
     this.#attempt(now);
   }
 
@@ -82,9 +80,12 @@ export class ReadIndexer {
 
   /** Called when raft has confirmed attempt `ctx`. Its reads run once `index` is applied. */
   confirmed(ctx: number, index: number): void {
-    if (ctx < this.#firstCtx || ctx > this.#ctx || this.#inFlight.length === 0) return;
-    this.#confirmed.push({ index, startedAt: this.#startedAt, readers: this.#inFlight });
-    this.#inFlight = [];
+    if (ctx > this.#ctx) return;
+    for (let round = this.#inFlight[0]; round !== undefined && round.ctx <= ctx; round = this.#inFlight[0]) {
+      this.#inFlight.shift();
+      round.index = index;
+      this.#confirmed.push(round);
+    }
   }
 
   /** Runs the confirmed reads whose index is applied. */
@@ -95,7 +96,7 @@ export class ReadIndexer {
     }
   }
 
-  /** Retries the round in flight, since the old leader may never answer. */
+  /** Retries the rounds in flight, since the old leader may never answer. */
   leaderChanged(now: number): void {
     this.leaderChanges++;
     if (this.#inFlight.length > 0) this.#attempt(now);
@@ -103,24 +104,28 @@ export class ReadIndexer {
 
   /** Retries an attempt without an answer, and fails reads older than `timeoutMs`. */
   tick(now: number, retryMs: number, timeoutMs: number): void {
-    const before = this.#waiting.length + this.#inFlight.length;
-    this.#waiting = dropOver(expire(this.#waiting, now, timeoutMs), now);
-    this.#inFlight = dropOver(expire(this.#inFlight, now, timeoutMs), now);
-    this.failedCount += before - this.#waiting.length - this.#inFlight.length;
+    const live = (list: Waiting[]): Waiting[] => {
+      const left = dropOver(expire(list, now, timeoutMs), now);
+      this.failedCount += list.length - left.length;
+      return left;
+    };
+    this.#waiting = live(this.#waiting);
+    for (const round of this.#inFlight) round.readers = live(round.readers);
+    this.#inFlight = this.#inFlight.filter((round) => round.readers.length > 0);
     if (this.#inFlight.length > 0 && now - this.#attemptedAt >= retryMs) {
       this.slowCount++;
       this.#attempt(now);
     }
     for (let i = 0; i < this.#confirmed.length; i++) {
       const round = this.#confirmed.at(i);
-      if (round === undefined || round.readers.length === 0 || !late(round.readers[0] as Waiting, now, timeoutMs))
-        break;
+      if (round === undefined || round.readers.length === 0) continue;
+      if (!late(round.readers[0] as Waiting, now, timeoutMs)) break;
       for (const waiting of round.readers.splice(0)) waiting.reader.fail(refusal('ERR_TIMEOUT'));
     }
   }
 
   failAll(err: ServerError): void {
-    const all = [...this.#waiting, ...this.#inFlight];
+    const all = [...this.#waiting, ...this.#inFlight.flatMap((round) => round.readers)];
     this.#waiting = [];
     this.#inFlight = [];
     for (let round = this.#confirmed.shift(); round !== undefined; round = this.#confirmed.shift()) {

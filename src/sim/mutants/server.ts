@@ -7,7 +7,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     alias: '5',
     breaks: 'a late answer to a read index confirms reads that came after it',
     settings: focus(['clog'], { others: { verifiers: 2 }, clients: 12 }),
-    edits: [{ file: 'server/requests/read-index.js', from: 'ctx < this.#firstCtx || ', to: '' }],
+    edits: [{ file: 'server/requests/read-index.js', from: '&& round.ctx <= ctx', to: '' }],
   },
   {
     name: 'server-divergence-ignored',

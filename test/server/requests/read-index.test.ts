@@ -91,6 +91,29 @@ describe('rounds of ReadIndex', () => {
     expect(log).toEqual(['a ready 0']);
   });
 
+  test('overlap on a long line, and an answer confirms the rounds that began before its request', () => {
+    const { asked, log, indexer, add } = setup();
+    for (const [name, at] of Object.entries({ a: 0, b: 100, c: 200 })) {
+      add(name, at);
+      indexer.startRound(at);
+    }
+    expect(asked).toEqual([1, 2, 3]);
+    indexer.confirmed(2, 5);
+    indexer.applied(5);
+    expect(log).toEqual(['a ready 0', 'b ready 100']);
+  });
+
+  test('time out behind a confirmed round whose reads have timed out', () => {
+    const { log, indexer, add } = setup();
+    for (const [n, name] of ['a', 'b'].entries()) {
+      add(name, n * 500);
+      indexer.startRound(n * 500);
+      indexer.confirmed(n + 1, 99);
+    }
+    for (const now of [1000, 1500]) indexer.tick(now, 500, 1000);
+    expect(log).toEqual(['a ERR_TIMEOUT', 'b ERR_TIMEOUT']);
+  });
+
   test('ignore an answer that was meant for the previous process', () => {
     const log: string[] = [];
     const indexer = new ReadIndexer(() => {}, 1000);
