@@ -1,60 +1,60 @@
-import fc from 'fast-check';
-import { describe, test } from 'vitest';
-import { drawOptions } from '../../src/sim/draw-options.js';
-import type { FaultEvent } from '../../src/sim/faults/kinds.js';
+import { spawnSync } from 'node:child_process';
+import { devNull } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
 import { FAULT_KINDS } from '../../src/sim/faults/registry.js';
-import { runSeed } from '../../src/sim/runner/seed.js';
-import { check } from '../support/fc.js';
+import { parseArguments } from '../../src/sim/runner/arguments.js';
+import { REPO_ROOT } from '../support/binaries.js';
+import { searchFaults } from './support/fault-property.js';
+import { describeFinding, describeStep } from './support/fault-report.js';
 
-/**
- * The whole cluster as a property: fast-check makes the list of faults and the load, the simulator runs it with all
- * invariants on, and a failing list is made smaller by fast-check. Raft alone: test/raft/chaos.test.ts; storage alone:
- * test/storage/wal/crash.test.ts and test/storage/backend/model.test.ts.
- *
- *   KEEL_FC_SEED=1 KEEL_FC_PATH=0 npx vitest run test/sim/whole.test.ts     KEEL_FC_RUNS=100 for more
- */
-const LOAD_MS = 3000;
-const MEMBERS = 3;
-/** Damage of disks beyond one member is drawn with a rule of its own (faults/scene.ts); it is left to the seeds. */
-const KINDS = FAULT_KINDS.filter((kind) => !['rot', 'thin-quorum', 'thin-rot'].includes(kind));
+const RUNS = 20;
 
-const fault = fc.record({
-  at: fc.integer({ min: 1, max: LOAD_MS - 1 }),
-  kind: fc.constantFrom(...KINDS),
-  who: fc.uniqueArray(fc.integer({ min: -1, max: MEMBERS - 1 }), { minLength: 1, maxLength: MEMBERS }),
-  forMs: fc.constantFrom(0, 10, 300, 1500, 4000),
-  n: fc.nat(65_535),
+describe('a whole simulated cluster under the faults that fast-check draws', { timeout: 600_000 }, () => {
+  test('keeps its guarantees to clients, and makes progress', async () => {
+    const search = { seed: 1, kinds: FAULT_KINDS, mutants: [] };
+    const { passed, finding } = await searchFaults({ ...search, mayGoOn: ({ seeds }) => seeds < RUNS });
+    if (finding !== null) throw new Error(describeFinding(finding));
+    expect(passed.seeds).toBe(RUNS);
+    expect(passed.faults).toBeGreaterThan(2 * RUNS);
+    expect(passed.table()).toMatch(/progress while faults last: .*\d\d shown/);
+  });
+
+  test('shows a known bug, which is shrunk to a few steps and replayed by the printed command', async () => {
+    const sizes: number[] = [];
+    const { finding } = await searchFaults({
+      seed: 1,
+      kinds: ['wall-jump', 'break'],
+      mutants: ['server-lease-wall-clock'],
+      mayGoOn: ({ seeds }) => seeds < 200,
+      onFailure: ({ scenario }) => sizes.push(scenario.steps.length),
+    });
+    const { scenario, failure, replay } = finding!;
+    expect(describeFinding(finding!)).toMatch(/^ {2}at [\d.]+ s .*'s wall clock jumps$/m);
+    expect(scenario.steps.length).toBeLessThanOrEqual(3);
+    expect(sizes.length).toBeGreaterThan(1);
+
+    const args = [...replay.replace('npm run sim -- ', '').split(' '), '--ledger', devNull];
+    const again = spawnSync(process.execPath, [join(REPO_ROOT, 'dist/sim/main.js'), ...args], { encoding: 'utf8' });
+    expect(again.stdout).toContain(`FAILED: ${failure.rule}\n${failure.message}`);
+    expect(again.stdout).toContain(`reproduce: ${replay}\n`);
+    expect(again.status).toBe(1);
+  });
 });
 
-const story = fc.record({
-  seed: fc.nat(1_000_000),
-  clients: fc.integer({ min: 1, max: 5 }),
-  watchers: fc.integer({ min: 0, max: 2 }),
-  leaseHolders: fc.integer({ min: 0, max: 1 }),
-  core: fc.integer({ min: 0, max: 1 }),
-  keys: fc.constantFrom(2, 10),
-  faults: fc.array(fault, { maxLength: 6 }),
-});
+describe('the --steps of the simulator', () => {
+  test.each([
+    ['1200:disk-hang:leader:3000:7', "at 1.2 s the leader's disk hangs for 3 s"],
+    ['100:pause:m1+m3:600000:0', 'at 0.1 s a pause stops m1 and m3 until the end'],
+  ])('%s is read as: %s', (text, sentence) => {
+    expect(parseArguments(['--steps', text]).steps?.map(describeStep)).toEqual([sentence]);
+  });
 
-describe('a whole simulated cluster', () => {
-  test('keeps its guarantees to clients under random faults', { timeout: 120_000 }, () => {
-    check(
-      fc.property(story, ({ seed, core, faults, ...load }) => {
-        const options = drawOptions(seed, {
-          ...load,
-          profile: 'swarm',
-          members: MEMBERS,
-          loadMs: LOAD_MS,
-          opsPerSecond: 60,
-          others: { core },
-        });
-        const events: FaultEvent[] = faults
-          .toSorted((a, b) => a.at - b.at)
-          .map((event, i) => ({ id: i + 1, ...event }));
-        const { failure } = runSeed({ options, faults: events });
-        if (failure !== null) throw new Error(`${failure.rule}: ${failure.message}`);
-      }),
-      { runs: 6 },
-    );
+  test.each([
+    ['1200:pause:m0:3000:7', 'is not AT_MS:KIND:WHO:FOR_MS:VARIANT'],
+    ['1200:pause', 'is not AT_MS:KIND:WHO:FOR_MS:VARIANT'],
+    ['1200:flood:leader:3000:7', 'no kind of fault is called flood'],
+  ])('%s is refused', (text, error) => {
+    expect(() => parseArguments(['--steps', text])).toThrow(error);
   });
 });

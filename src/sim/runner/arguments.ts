@@ -1,3 +1,5 @@
+import type { FaultEvent } from '../faults/kinds.js';
+import { faultOf } from '../faults/registry.js';
 import { mutantNamed } from '../mutants/index.js';
 import type { Overrides } from '../options.js';
 
@@ -11,6 +13,8 @@ export interface SimArguments {
   readonly mutants: readonly string[];
   /** Ids of the faults to apply; null for all that the seed draws. */
   readonly faults: readonly number[] | null;
+  /** Faults to apply in place of the drawn ones. */
+  readonly steps: readonly FaultEvent[] | null;
   readonly overrides: Overrides;
   readonly ledger: string;
   /** Whether to skip shrinking of a failing seed. */
@@ -31,6 +35,7 @@ export const USAGE = `npm run sim -- [flags]
   --trace           print the timeline with virtual times; --debug adds raft's decisions
   --set K=V[,K=V]   change drawn options: clients=1,watchers=0,faultKinds=crash+rot,others=none
   --faults 1,4,7    apply only these of the drawn faults; --faults none
+  --steps A,B       apply these faults instead, each AT_MS:KIND:WHO:FOR_MS:VARIANT, as 1200:pause:leader+m2:3000:0
   --mutant NAME     put a known bug back; two: A,B
   --keep-going      do not stop at the first failing seed
   --no-shrink       report a failing seed as it is
@@ -43,7 +48,7 @@ export const USAGE = `npm run sim -- [flags]
 export function parseArguments(argv: readonly string[]): SimArguments {
   const found = new Map<string, string>();
   const flags = new Set(['--trace', '--debug', '--no-shrink', '--keep-going', '--speed', '--hashes']);
-  const valued = new Set(['--seeds', '--seed', '--from', '--set', '--faults', '--mutant', '--ledger']);
+  const valued = new Set(['--seeds', '--seed', '--from', '--set', '--faults', '--steps', '--mutant', '--ledger']);
   for (let i = 0; i < argv.length; i++) {
     const [name, inline] = (argv[i] as string).split(/=(.*)/s) as [string, string | undefined];
     if (flags.has(name)) found.set(name, '');
@@ -64,6 +69,7 @@ export function parseArguments(argv: readonly string[]): SimArguments {
     debug: found.has('--debug'),
     mutants: mutant === undefined ? [] : mutant.split(',').map((name) => mutantNamed(name).name),
     faults: faults === undefined ? null : faults === 'none' ? [] : faults.split(',').map((id) => count('--faults', id)),
+    steps: found.get('--steps')?.split(',').map(parseStep) ?? null,
     overrides: parseOverrides(found.get('--set')),
     ledger: found.get('--ledger') ?? 'sim-ledger.jsonl',
     noShrink: found.has('--no-shrink'),
@@ -78,6 +84,19 @@ export function count(name: string, text: string): number {
   const n = Number(text);
   if (!Number.isSafeInteger(n) || n < 0) throw new Error(`${name}: ${text} is no number`);
   return n;
+}
+
+/** Parses a fault of `--steps`. Its variant is its id too, so that its random numbers do not depend on other steps. */
+function parseStep(text: string): FaultEvent {
+  const match = /^(\d+):([^:]+):((?:(?:leader|m[1-9])\+?)+):(\d+):(\d+)$/.exec(text);
+  if (match === null) throw new Error(`--steps: ${text} is not AT_MS:KIND:WHO:FOR_MS:VARIANT`);
+  const [at, kind, victims, forMs, n] = match.slice(1) as [string, string, string, string, string];
+  const who = (victims.match(/leader|\d/g) ?? []).map((name) => (name === 'leader' ? -1 : Number(name) - 1));
+  return { id: Number(n), at: Number(at), kind: faultOf(kind).name, who, forMs: Number(forMs), n: Number(n) };
+}
+
+function stepText({ at, kind, who, forMs, n }: FaultEvent): string {
+  return [at, kind, who.map((i) => (i === -1 ? 'leader' : `m${i + 1}`)).join('+'), forMs, n].join(':');
 }
 
 function parseOverrides(text: string | undefined): Overrides {
@@ -115,13 +134,19 @@ function settingText(value: unknown): string {
 /** Returns the command that reproduces a failure. */
 export function reproduceLine(
   seed: number,
-  what: { overrides: Overrides; faults: readonly number[] | null; mutants: readonly string[] },
+  what: {
+    overrides: Overrides;
+    faults: readonly number[] | null;
+    mutants: readonly string[];
+    steps?: readonly FaultEvent[] | null;
+  },
 ): string {
   const set = Object.entries(what.overrides).map(([key, value]) => `${key}=${settingText(value)}`);
   return [
     `npm run sim -- --seed ${seed}`,
     ...(set.length > 0 ? [`--set ${set.join(',')}`] : []),
     ...(what.faults === null ? [] : [`--faults ${what.faults.join(',') || 'none'}`]),
+    ...(what.steps?.length ? [`--steps ${what.steps.map(stepText).join(',')}`] : []),
     ...(what.mutants.length > 0 ? [`--mutant ${what.mutants.join(',')}`] : []),
   ].join(' ');
 }

@@ -1,5 +1,6 @@
 import { appendFileSync } from 'node:fs';
 import { drawOptions } from '../draw-options.js';
+import type { FaultEvent } from '../faults/kinds.js';
 import type { SimOptions } from '../options.js';
 import type { SimArguments } from './arguments.js';
 import { reproduceLine } from './arguments.js';
@@ -54,8 +55,8 @@ export class Session {
     const options = drawOptions(seed, this.#args.overrides);
     const single = this.#args.seeds === 1;
     if (single) this.#print(JSON.stringify(options));
-    const { faults: ids } = this.#args;
-    const faults = ids === null ? faultsOf(options) : faultsOf(options).filter((fault) => ids.includes(fault.id));
+    const { faults: ids, steps } = this.#args;
+    const faults = steps ?? faultsOf(options).filter((fault) => ids?.includes(fault.id) ?? true);
     const timeline = this.#args.trace ? new Timeline(this.#print, this.#args.debug) : null;
     const { result, failure } = runSeed({
       options,
@@ -77,11 +78,11 @@ export class Session {
     return false;
   }
 
-  #report(seed: number, options: SimOptions, faults: ReturnType<typeof faultsOf>, failure: Failure): void {
-    const { mutants, overrides, noShrink } = this.#args;
+  #report(seed: number, options: SimOptions, faults: readonly FaultEvent[], failure: Failure): void {
+    const { mutants, overrides, noShrink, steps } = this.#args;
     this.#print(`seed ${seed} (${options.profile}) FAILED: ${failure.rule}\n${failure.message}`);
     let line = { overrides, faults: this.#args.faults, mutants };
-    if (!noShrink) {
+    if (!noShrink && steps === null) {
       const until = Date.now() + SHRINK_MS;
       const small = shrink(options, faults, failure, () => Date.now() < until);
       line = { overrides: { ...overrides, ...small.overrides }, faults: small.faults.map((f) => f.id), mutants };
@@ -90,7 +91,7 @@ export class Session {
         this.#print(`  ${f.id}: at ${f.at} ms ${f.kind} who=${f.who.join(',')} for ${f.forMs} ms n=${f.n}`);
       }
     }
-    this.#print(`reproduce: ${reproduceLine(seed, line)}`);
+    this.#print(`reproduce: ${reproduceLine(seed, { ...line, steps })}`);
   }
 
   #progress(seed: number): void {
