@@ -197,7 +197,7 @@ function compareKeys(a: Permission, b: Permission): number {
 }
 
 /** Whether the range of a permission can contain a key. */
-function isValidRange(key: string, rangeEnd: string): boolean {
+export function isValidRange(key: string, rangeEnd: string): boolean {
   return key !== '' && (rangeEnd === '' || rangeEnd === '\0' || key < rangeEnd);
 }
 

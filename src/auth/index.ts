@@ -1,4 +1,4 @@
-export { AuthStore } from './auth-store.js';
+export { AuthStore, isValidRange } from './auth-store.js';
 export type { AuthRows } from './auth-tables.js';
 export { JwtTokens } from './jwt.js';
 export { LoginLimiter } from './login-limiter.js';

@@ -28,6 +28,8 @@ export interface PeerHub {
   sendSnapshot(to: bigint, source: SnapshotSource, cb: (err: Error | null) => void): void;
   /** Whether a peer is an etcd member, which takes snapshots by `sendDatabase`. */
   isEtcd(id: bigint): boolean;
+  /** As `isEtcd`, but false for a Keel that only speaks etcd's protocol, once its version is known. */
+  runsEtcd(id: bigint): boolean;
   /** Sends the snapshot of a MsgSnap as an etcd database. Pulls `database.source` as the connection takes it. */
   sendDatabase(message: Message, database: Database, cb: (err: Error | null) => void): void;
   /** Monotonic clock time in ms when the peer was connected; -1 if it is not. */

@@ -156,6 +156,11 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
     return this.#links.get(id) instanceof EtcdLink;
   }
 
+  runsEtcd(id: bigint): boolean {
+    const link = this.#links.get(id);
+    return link instanceof EtcdLink && !link.isKeel;
+  }
+
   sendDatabase(message: Message, { meta, v2Store, bytes, source }: Database, cb: (err: Error | null) => void): void {
     const post = { message: framed(this.codec.encodeSnapshot(message, meta, v2Store)), bytes, source };
     this.#transfer(message.to, source, cb, ({ addresses, figures }, done) =>

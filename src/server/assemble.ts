@@ -6,6 +6,7 @@ import { WithheldVote } from './damage/withheld-vote.js';
 import { RequestIds } from './ids.js';
 import { Lifecycle } from './lifecycle.js';
 import { Member } from './member.js';
+import { Agreement } from './members/agreement.js';
 import { AutoPromoter } from './members/auto-promoter.js';
 import { ClusterVersionMonitor } from './members/cluster-version.js';
 import { ConfChanges } from './members/conf-changes.js';
@@ -62,8 +63,9 @@ export function makeMember(opened: MemberParts): Member {
   const deadlines = new Deadlines(env.clock, timeoutMs);
   const gate = new AuthGate(opened, deadlines);
   const limits = { ...tuning, maxRequestBytes: config.maxRequestBytes, requestTimeoutMs: timeoutMs, electionMs };
-  const proposer = new Proposer({ ...base, ids, proposals, gate }, limits);
   const reads = new Reads({ ...base, indexer, local: transfer }, limits);
+  const agreement = new Agreement({ ...base, reads });
+  const proposer = new Proposer({ ...base, ids, proposals, gate, agreement, reads }, limits);
   const refuseRequests = (): void => {
     proposer.close();
     reads.close();
@@ -87,7 +89,7 @@ export function makeMember(opened: MemberParts): Member {
     changes.removed();
     member.stop(() => member.onEnded?.());
   });
-  const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal }, config.maxLearners);
+  const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal, agreement }, config.maxLearners);
   const versions = new ClusterVersionMonitor({ ...base, proposer }, config.clusterVersionMax);
   const leadership = new Leadership({ ...base, leases, versions, proposer, calls, reads: indexer });
 
@@ -105,7 +107,16 @@ export function makeMember(opened: MemberParts): Member {
   // Pump
   const slowApplies = new SlowApplies(env.clock, env.log, config.warningApplyMs);
   const { quota, divergence } = upkeep;
-  const applier = new Applier(opened, { log: env.log, ids, proposals, quota, confChanges, divergence, slowApplies });
+  const applier = new Applier(opened, {
+    log: env.log,
+    ids,
+    proposals,
+    quota,
+    confChanges,
+    divergence,
+    slowApplies,
+    agreement,
+  });
   const compactor = new LogCompactor({ ...base, kept }, config);
   const installer = new SnapshotInstaller({ ...base, transfer, peers, divergence });
   const turnEnded = (now: number): void => {
@@ -131,7 +142,18 @@ export function makeMember(opened: MemberParts): Member {
   const promoters = config.autoPromote ? [new AutoPromoter(raft, changes, log)] : [];
   const stalls = new Stalls({ ...base, publisher });
   const requests = [proposer, reads, leases, tokens, gate];
-  const state = [mvcc.watch, mvcc, upkeep, withheld, ...promoters, versions, stalls, kept, new DiskWatch(base)];
+  const state = [
+    mvcc.watch,
+    mvcc,
+    upkeep,
+    withheld,
+    ...promoters,
+    versions,
+    stalls,
+    agreement,
+    kept,
+    new DiskWatch(base),
+  ];
   const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers

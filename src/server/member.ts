@@ -3,7 +3,13 @@ import { isTxnReadonly, isTxnSerializable } from '../mvcc/index.js';
 import type { Logger } from '../util/log.js';
 import { ETCD_VERSION, KEEL_VERSION, STORAGE_VERSION } from '../util/versions.js';
 import type { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from '../wire/index.js';
-import { AlarmRequest, InternalKind, LeaseGrantRequest, LeaseRevokeRequest } from '../wire/index.js';
+import {
+  AlarmRequest,
+  DowngradeInfoSetRequest,
+  InternalKind,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+} from '../wire/index.js';
 import type {
   AlarmRequest as AlarmArgs,
   AlarmMember,
@@ -26,7 +32,7 @@ import { refusal } from './errors.js';
 import type { MemberFigures } from './figures.js';
 import type { RequestIds } from './ids.js';
 import type { Lifecycle } from './lifecycle.js';
-import { DowngradeAction, downgradeRefusal, shortVersion } from './members/downgrade.js';
+import { DowngradeAction, downgradeRefusal, isDowngrading, shortVersion } from './members/downgrade.js';
 import { memberFromWire } from './members/member-record.js';
 import { moveLeader } from './members/move-leader.js';
 import { checkPeerUrls } from './members/peer-urls.js';
@@ -323,8 +329,13 @@ export class Member implements MemberApi, MemberEvents {
 
   #downgrade(action: number, version: string, done: Completion<string>): void {
     const answer = (): void => done.ok(shortVersion(this.inside.clusterVersion.decided));
-    // No downgrade can be enabled, so there is none to cancel.
-    if (action === DowngradeAction.CANCEL) return answer();
+    const cancel = (): void => {
+      // Only an etcd among the members can have enabled one.
+      if (!isDowngrading(this.inside.backend)) return answer();
+      const body = DowngradeInfoSetRequest.encode({ enabled: false });
+      this.#proposer.propose(InternalKind.DOWNGRADE_INFO_SET, body, { ok: answer, fail: (err) => done.fail(err) });
+    };
+    if (action === DowngradeAction.CANCEL) return this.#reads.whenCurrent(done, cancel);
     if (action !== DowngradeAction.VALIDATE && action !== DowngradeAction.ENABLE) {
       return done.fail(refusal('ERR_UNKNOWN_METHOD'));
     }

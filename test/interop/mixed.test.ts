@@ -126,6 +126,34 @@ describe.skipIf(reason !== undefined)('a cluster of Keel and etcd', { timeout: 1
     }
   });
 
+  test('a Keel goes on while an etcd beside it enables a downgrade', async () => {
+    cluster = await MixedCluster.start(['etcd']);
+    const keel = await cluster.add('k1', 'keel', { learner: true });
+    const etcd = cluster.member('m1');
+    const { etcdcluster } = (await (await fetch(`http://${etcd.endpoint}/version`)).json()) as { etcdcluster: string };
+    const body = JSON.stringify({ action: 'ENABLE', version: `3.${Number(etcdcluster.split('.')[1]) - 1}.0` });
+    // etcd 3.5 does it, but never answers.
+    fetch(`http://${etcd.endpoint}/v3/maintenance/downgrade`, { method: 'POST', body }).catch(() => {});
+    await expect.poll(async () => (await fetch(`${keel.peerUrl}/downgrade/enabled`)).text()).toBe('true');
+    await cluster.ctl('put', 'a', 'after');
+    await expect.poll(() => cluster!.ctlAt(keel, 'get', 'a', '--consistency=s')).toBe('a\nafter\n');
+  });
+
+  test('a Keel does not join an etcd whose log has a write that depends on the version', async () => {
+    cluster = await MixedCluster.start(['etcd'], { flags: ['--bcrypt-cost=4'] });
+    const setup = ['user add root:r', 'user add app:a', 'role add app', 'role grant-permission app write k'];
+    for (const line of [...setup, 'user grant-role app app', 'auth enable']) await cluster.ctl(...line.split(' '));
+    const post = (path: string, body: object, headers = {}) =>
+      fetch(`http://${cluster!.endpoints[0]}/v3/${path}`, { method: 'POST', body: JSON.stringify(body), headers });
+    const { token } = (await (await post('auth/authenticate', { name: 'app', password: 'a' })).json()) as {
+      token: string;
+    };
+    await post('kv/txn', { success: [{ request_put: { key: 'aw==', prev_kv: true } }] }, { authorization: token });
+    cluster.user = 'root:r';
+    await expect(cluster.add('k1', 'keel', { learner: true })).rejects.toThrow();
+    expect(cluster.member('k1').process.log()).toContain('etcd before 3.5.30');
+  });
+
   test('members that were removed end, whoever leads', async () => {
     cluster = await MixedCluster.start(['etcd', 'keel', 'keel', 'etcd']);
     const ended = async (name: string) => {

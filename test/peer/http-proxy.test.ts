@@ -52,4 +52,7 @@ test.each([
     expect((await client.get('from')).kvs[0]?.value.toString()).toBe(endpoint);
     await client.close();
   }
+  // Neither may stop for an entry that an etcd would apply otherwise.
+  const [a, b] = running.map(({ keel }) => keel.member);
+  expect([a?.inside.hub.runsEtcd(b!.memberId), b?.inside.hub.runsEtcd(a!.memberId)]).toEqual([false, false]);
 });

@@ -51,6 +51,7 @@ const PROMOTE_STATUSES: Statuses = {
 
 interface Cluster {
   readonly clusterVersion: string | null;
+  readonly isDowngrading?: boolean;
   readonly members: readonly ListedMember[];
 }
 
@@ -63,7 +64,8 @@ const ENDPOINTS: Readonly<Record<string, (asked: Asked) => void>> = {
     ask('members', {}, NO_STATUSES, ({ clusterVersion }: Cluster) =>
       json({ etcdserver: identity.version, etcdcluster: clusterVersion ?? 'not_decided' }),
     ),
-  'GET /downgrade/enabled': ({ answer }) => answer(text(200, 'false')),
+  'GET /downgrade/enabled': ({ ask }) =>
+    ask('members', {}, NO_STATUSES, ({ isDowngrading }: Cluster) => text(200, `${isDowngrading === true}`)),
   'GET /raft/probing': ({ answer, now }) => answer(json({ OK: true, Now: isoTime(now) })),
   'GET /members/hashkv': ({ ask, answer, call, identity }) => {
     const own = hex(identity.clusterId);

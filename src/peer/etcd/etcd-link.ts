@@ -46,6 +46,8 @@ export interface EtcdLinkParts {
 export class EtcdLink implements PeerLink {
   readonly id: bigint;
   readonly figures: LinkFigures;
+  /** The peer is a Keel behind a proxy that speaks HTTP. Known together with its version. */
+  isKeel = false;
   readonly #parts: EtcdLinkParts;
   readonly #events: LinkEvents;
   readonly #client: HttpClient;
@@ -109,7 +111,8 @@ export class EtcdLink implements PeerLink {
     const framesRefused = this.#framesRefused;
     const peer = { id: this.id, identity, type, codec, traffic: figures.traffic, silenceMs, framesRefused };
     const stream = new StreamIn(env, addresses, peer, {
-      onOpen: (version) => {
+      onOpen: (version, isKeel) => {
+        this.isKeel = isKeel;
         this.#version = version;
         this.#isStranger = false;
         if (type === 'message') this.#up();

@@ -2,7 +2,7 @@ import { hex, parseHex } from '../../util/hex.js';
 import type { PeerIdentity } from '../api.js';
 import { checkVersions } from '../handshake.js';
 
-/** Present in requests of Keel's members, which speak frames with each other. */
+/** Present in requests and streams of Keel's members, which speak frames with each other. */
 export const KEEL = 'x-keel-version';
 /** Present if such a member has just tried frames, and a proxy that speaks HTTP did not let them through. */
 export const FRAMES_REFUSED = 'x-keel-frames-refused';

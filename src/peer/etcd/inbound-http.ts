@@ -1,5 +1,6 @@
 import type { Conn, Env } from '../../util/env.js';
 import { hex, parseHex } from '../../util/hex.js';
+import { KEEL_VERSION } from '../../util/versions.js';
 import type { PeerHandlers, PeerIdentity } from '../api.js';
 import { FOR_MEMBERS } from '../foreign-client.js';
 import { isMalformed } from '../malformed.js';
@@ -190,6 +191,7 @@ export class InboundHttp {
     const head = {
       ...this.#ownHeaders(),
       'X-Server-Version': identity.version,
+      [KEEL]: KEEL_VERSION,
       Connection: 'close',
       'X-Accel-Buffering': 'no',
     };

@@ -17,7 +17,7 @@ import { streamDecoder } from './streams.js';
 
 export interface StreamInEvents {
   /** The peer accepted the stream. @param version its X-Server-Version */
-  onOpen(version: string): void;
+  onOpen(version: string, isKeel: boolean): void;
   onReceived(received: Received): void;
   onClose(end: StreamEnd): void;
 }
@@ -111,7 +111,7 @@ export class StreamIn {
     this.#status = Number(line[1]);
     this.#isForeign = !headers.has('x-etcd-cluster-id');
     if (this.#isForeign) this.close(`status ${this.#status}, and not from an etcd member`);
-    else if (this.#status === 200) this.#events.onOpen(headers.get('x-server-version') ?? '');
+    else if (this.#status === 200) this.#events.onOpen(headers.get('x-server-version') ?? '', headers.has(KEEL));
   }
 
   #over(message: string, code: string): void {

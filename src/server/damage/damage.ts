@@ -67,8 +67,28 @@ export function notePath(dataDir: string, part: DamagedPart): string {
  * not read every row, and a log that lost its end can look intact.
  */
 export function noteDamage(disk: Disk, dataDir: string, part: DamagedPart, reason: string): void {
+  writeNote(disk, dataDir, notePath(dataDir, part), reason);
+}
+
+/** Notes that the state differs from the cluster's, which the log would only repeat. The member does not start again. */
+export function noteDiffering(disk: Disk, dataDir: string, reason: string): void {
+  writeNote(disk, dataDir, differsPath(dataDir), reason);
+}
+
+/** @throws Error with the reason given to `noteDiffering` */
+export function mustNotDiffer(disk: Disk, dataDir: string): void {
+  const path = differsPath(dataDir);
+  const size = disk.size(path);
+  if (size >= 0) throw new Error(`${path}: ${disk.read(path, 0, Math.min(size, 4096)).toString().trim()}`);
+}
+
+function differsPath(dataDir: string): string {
+  return `${memberFolder(dataDir)}/state.differs`;
+}
+
+function writeNote(disk: Disk, dataDir: string, path: string, reason: string): void {
   try {
-    const file = disk.open(notePath(dataDir, part), { create: true });
+    const file = disk.open(path, { create: true });
     file.truncateSync(0);
     file.writeSync(0, Buffer.from(`${reason}\n`));
     file.syncSync();

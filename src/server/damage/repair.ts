@@ -5,7 +5,17 @@ import type { MemberConfig } from '../config.js';
 import type { Member } from '../member.js';
 import { parseConfState } from '../members/conf-changes.js';
 import type { Damage, DamagedPart } from './damage.js';
-import { DamageError, damageOf, logFolder, memberFolder, notePath, readNote, storeFolder, where } from './damage.js';
+import {
+  DamageError,
+  damageOf,
+  logFolder,
+  memberFolder,
+  mustNotDiffer,
+  notePath,
+  readNote,
+  storeFolder,
+  where,
+} from './damage.js';
 
 type OpenCallback = (err: Error | null, member: Member | null) => void;
 
@@ -42,6 +52,7 @@ export function openRepairing(
   const tryOpen = (): void => {
     let noted: Damage | null;
     try {
+      mustNotDiffer(env.disk, config.dataDir);
       noted = readNote(env.disk, config.dataDir);
     } catch (err) {
       return cb(err as Error, null);

@@ -19,6 +19,7 @@ export interface ConfChangesParts {
   readonly proposals: Proposals;
   readonly peers: { update(): void };
   readonly removal: { applied(): void };
+  readonly agreement: { judgedLearner(id: bigint, index: number, isAccepted: boolean): void };
 }
 
 /** Applies committed configuration changes, and completes this member's proposals among them. */
@@ -26,6 +27,7 @@ export class ConfChanges {
   readonly #parts: ConfChangesParts;
   readonly #maxLearners: number;
 
+  /** @param maxLearners for entries that name no limit: those of etcd and of older versions of Keel */
   constructor(parts: ConfChangesParts, maxLearners: number) {
     this.#parts = parts;
     this.#maxLearners = maxLearners;
@@ -39,16 +41,28 @@ export class ConfChanges {
     const { raft, membership, backend, log, peers, removal } = this.#parts;
     const cc = ConfChange.decode(entry.data);
     const change = memberChange(cc);
-    const refused = membership.check(change, this.#maxLearners);
+    const refused = this.#check(change, entry.index);
     const confState = raft.applyConfChange({ ...cc, nodeId: refused === null ? cc.nodeId : 0n } as never);
     if (refused === null) {
       membership.apply(change);
       backend.setConfState(Buffer.from(confStateJson(confState)));
     }
     peers.update();
-    log.info('applied a configuration change', { change: change.kind, member: hex(change.id) });
+    const fields = { change: change.kind, member: hex(change.id) };
+    if (refused === null) log.info('applied a configuration change', fields);
+    else log.warn('refused a configuration change', { ...fields, error: refused.code });
     this.#answer(cc.id, refused);
     if (change.kind === 'remove' && change.id === raft.id && refused === null) removal.applied();
+  }
+
+  #check(change: MemberChange, index: number): ServerError | null {
+    const { membership, agreement } = this.#parts;
+    if (change.maxLearners !== undefined) return membership.check(change, change.maxLearners);
+    const refused = membership.check(change, this.#maxLearners);
+    const isTooMany = (err: ServerError | null): boolean => err?.code === 'ERR_TOO_MANY_LEARNERS';
+    if (isTooMany(refused) || isTooMany(membership.check(change, 1)))
+      agreement.judgedLearner(change.id, index, refused === null);
+    return refused;
   }
 
   #answer(id: bigint, refused: ServerError | null): void {
@@ -56,6 +70,16 @@ export class ConfChanges {
     const pending = ids.isOwn(id) ? proposals.applied(ids.low48(id)) : undefined;
     if (refused !== null) pending?.done.fail(refused);
     else pending?.done.ok(membership.list() as never);
+  }
+}
+
+/** Whether `ConfChanges` can apply a change. One that it cannot would stop every member, at every start. */
+export function isApplicable(cc: ConfChange): boolean {
+  try {
+    memberChange(cc);
+    return true;
+  } catch {
+    return false;
   }
 }
 
@@ -67,11 +91,13 @@ function memberChange(cc: ConfChange): MemberChange {
     case ConfChangeType.ADD_NODE:
       return { kind: context?.isPromote === true ? 'promote' : 'add', id, member };
     case ConfChangeType.ADD_LEARNER_NODE:
-      return { kind: 'add-learner', id, member };
+      return { kind: 'add-learner', id, member, maxLearners: context?.maxLearners };
     case ConfChangeType.UPDATE_NODE:
       return { kind: 'update', id, member };
-    default:
+    case ConfChangeType.REMOVE_NODE:
       return { kind: 'remove', id, member: null };
+    default:
+      throw new Error(`apply: this version knows no configuration change of type ${cc.type}`);
   }
 }
 

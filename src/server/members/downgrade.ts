@@ -1,4 +1,7 @@
+import type { Backend } from '../../storage/backend/index.js';
+import { Bucket } from '../../storage/backend/index.js';
 import { parseVersion } from '../../util/versions.js';
+import type { DowngradeInfoSetRequest } from '../../wire/index.js';
 import type { ServerErrorCode } from '../errors.js';
 
 export const DowngradeAction = { VALIDATE: 0, ENABLE: 1, CANCEL: 2 } as const;
@@ -16,6 +19,18 @@ export function downgradeRefusal(target: string, cluster: string | null): Server
   if (now === null) return 'ERR_CLUSTER_VERSION_UNAVAILABLE';
   const below = wanted.major === now.major && wanted.minor === now.minor - 1;
   return below ? null : 'ERR_DOWNGRADE_TARGET';
+}
+
+const DOWNGRADE_KEY = Buffer.from('downgrade');
+
+/** Stores a downgrade that an etcd has enabled or cancelled, in etcd's row: an etcd that gets our snapshot needs it. */
+export function storeDowngrade(backend: Backend, { enabled, ver }: DowngradeInfoSetRequest): undefined {
+  const row = JSON.stringify({ 'target-version': enabled ? ver : '', enabled });
+  backend.put(Bucket.cluster, DOWNGRADE_KEY, Buffer.from(row));
+}
+
+export function isDowngrading(backend: Backend): boolean {
+  return backend.get(Bucket.cluster, DOWNGRADE_KEY)?.includes('"enabled":true') === true;
 }
 
 /** Version as major.minor, the format of etcd 3.6's response. */

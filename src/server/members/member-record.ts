@@ -61,7 +61,11 @@ export class MemberRecord implements MemberInfo {
 }
 
 /** Reads a member's JSON; `isPromote` is false where it is absent. */
-export function parseMember(json: string): { member: MemberRecord; isPromote: boolean } {
+export function parseMember(json: string): {
+  member: MemberRecord;
+  isPromote: boolean;
+  maxLearners: number | undefined;
+} {
   const fields = JSON.parse(json.replace(/"id"\s*:\s*(\d+)/, '"id":"$1"')) as Record<string, unknown>;
   const member = new MemberRecord(
     BigInt((fields.id as string | undefined) ?? '0'),
@@ -70,7 +74,13 @@ export function parseMember(json: string): { member: MemberRecord; isPromote: bo
     typeof fields.name === 'string' ? fields.name : '',
     strings(fields.clientURLs),
   );
-  return { member, isPromote: fields.isPromote === true };
+  const maxLearners = typeof fields.maxLearners === 'number' ? fields.maxLearners : undefined;
+  return { member, isPromote: fields.isPromote === true, maxLearners };
+}
+
+/** Adds the leader's limit to the JSON of a new learner. etcd and older versions of Keel ignore the field. */
+export function withMaxLearners(json: Buffer, maxLearners: number): Buffer {
+  return Buffer.from(json.toString().replace(/\}$/, `,"maxLearners":${maxLearners}}`));
 }
 
 function strings(value: unknown): string[] {

@@ -15,6 +15,8 @@ export interface MemberChange {
   readonly id: bigint;
   /** null for remove */
   readonly member: MemberRecord | null;
+  /** add-learner: the limit of the leader that wrote the entry, if it names one. */
+  readonly maxLearners?: number | undefined;
 }
 
 /**

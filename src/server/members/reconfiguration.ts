@@ -2,6 +2,7 @@ import type { PeerAnswer, PeerHub } from '../../peer/index.js';
 import type { ConfChange, Raft } from '../../raft/index.js';
 import { ConfChangeType } from '../../raft/index.js';
 import type { Env } from '../../util/env.js';
+import { compareVersions } from '../../util/versions.js';
 import type { Completion, MemberInfo } from '../api.js';
 import type { MemberConfig } from '../config.js';
 import type { ServerError } from '../errors.js';
@@ -9,7 +10,8 @@ import { refusal } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import { memberIdOf } from '../ids.js';
 import type { Proposals } from '../requests/proposals.js';
-import { MemberRecord } from './member-record.js';
+import { isApplicable } from './conf-changes.js';
+import { MemberRecord, withMaxLearners } from './member-record.js';
 import type { Membership } from './membership.js';
 import type { ClusterHealth, StrictRule } from './strict-reconfig.js';
 import { HEALTH_MS, strictRefusal } from './strict-reconfig.js';
@@ -28,6 +30,7 @@ export interface ReconfigurationParts {
   readonly raft: Raft;
   readonly hub: PeerHub;
   readonly membership: Membership;
+  readonly clusterVersion: { readonly decided: string | null };
   readonly ids: RequestIds;
   readonly proposals: Proposals;
   /** Refuses changes once it is closed. */
@@ -191,15 +194,33 @@ export class Reconfiguration implements ClusterHealth {
     // The age of the connections was checked by the member that was asked. A leader that has just started has only new ones.
     const refused = this.#refusal(rule, change.nodeId, 0);
     if (refused !== null) return refused;
-    raft.proposeConfChange(change);
+    const isLearner = change.type === ConfChangeType.ADD_LEARNER_NODE;
+    raft.proposeConfChange(
+      isLearner ? { ...change, context: withMaxLearners(change.context, this.#maxLearners()) } : change,
+    );
     this.#parts.wake();
     return null;
+  }
+
+  /** Leader: the limit of learners for the whole cluster. An etcd 3.5 accepts one, whatever the entry says. */
+  #maxLearners(): number {
+    const { hub, config, clusterVersion } = this.#parts;
+    const versions = this.membership
+      .all()
+      .flatMap(({ id, name }) =>
+        id === this.memberId || name === '' ? [] : [hub.versionOf(id) ?? clusterVersion.decided],
+      );
+    return versions.some((version) => version !== null && compareVersions(version, '3.6') < 0)
+      ? Math.min(config.maxLearners, 1)
+      : config.maxLearners;
   }
 
   /** Leader: handles another member's request to append a change. */
   onRequest(body: unknown, reply: PeerAnswer): void {
     const { id, type, nodeId, context, rule = 'any' } = body as WireChange;
     const change = { id: BigInt(id), type, nodeId: BigInt(nodeId), context: Buffer.from(context) } as ConfChange;
+    if (!isApplicable(change))
+      return reply({ code: 'ERR_BAD_REQUEST', message: 'malformed configuration change' }, null);
     const error = this.#parts.proposer.open ? this.#append(change, rule) : NOT_TAKEN;
     if (error === null) reply(null, 'taken');
     else reply({ code: error.code, message: error.message }, null);

@@ -14,6 +14,7 @@ import {
   ClusterMemberAttrSetRequest,
   ClusterVersionSetRequest,
   CompactionRequest,
+  DowngradeInfoSetRequest,
   decodeDeleteRangeRequest,
   decodeInternalRequest,
   decodePutRequest,
@@ -30,6 +31,7 @@ import { authRefusal } from '../auth/auth-errors.js';
 import { refusal, ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import type { ClusterVersion } from '../members/cluster-version.js';
+import { storeDowngrade } from '../members/downgrade.js';
 import type { Membership } from '../members/membership.js';
 import { decodeV2 } from '../members/v2-requests.js';
 import type { Pending, Proposals } from '../requests/proposals.js';
@@ -61,6 +63,8 @@ export interface ApplierParts {
   /** Told after each entry, before the whole batch is applied. */
   readonly divergence: { applied(index: number): void };
   readonly slowApplies: SlowApplies;
+  /** Throws if a peer may have applied what this member has refused. */
+  readonly agreement: { check(request: InternalRequest, index: number): void };
 }
 
 /**
@@ -123,9 +127,11 @@ export class Applier {
     if (entry.type === EntryType.NORMAL) {
       // gofail: beforeApplyOneEntryNormal
       this.#normal(entry);
-    } else {
+    } else if (entry.type === EntryType.CONF_CHANGE) {
       // gofail: beforeApplyOneConfChange
       this.#parts.confChanges.apply(entry);
+    } else {
+      throw new Error(`apply: this version knows no entry of type ${entry.type}`);
     }
   }
 
@@ -139,9 +145,11 @@ export class Applier {
 
   #finish(outcome: unknown, done: Pending['done'] | null): void {
     this.#unfinished = outcome === UNFINISHED ? { done } : null;
-    if (done === null || outcome === UNFINISHED || outcome === LATER) return;
-    if (outcome instanceof ServerError) done.fail(outcome);
-    else done.ok(outcome as never);
+    if (outcome instanceof ServerError) {
+      const { data, index } = this.#entries[this.#next] as Entry;
+      this.#parts.agreement.check(decodeInternalRequest(data), index);
+      done?.fail(outcome);
+    } else if (outcome !== UNFINISHED && outcome !== LATER) done?.ok(outcome as never);
   }
 
   /** @param result null if the entry needs more turns */
@@ -207,6 +215,7 @@ export class Applier {
         return this.#whenDone(deleted, () => undefined);
       }
       case InternalKind.ALARM:
+        this.#parts.agreement.check(request, index);
         return this.#alarm(body);
       case InternalKind.CLUSTER_VERSION_SET:
         return this.#setClusterVersion(ClusterVersionSetRequest.decode(body).ver);
@@ -217,6 +226,12 @@ export class Applier {
       }
       case InternalKind.LEASE_CHECKPOINT:
         return this.#checkpoint(body);
+      case InternalKind.DOWNGRADE_INFO_SET:
+        return storeDowngrade(this.#state.backend, DowngradeInfoSetRequest.decode(body));
+      // Neither changes the state. Only an etcd writes them, and answers them itself.
+      case InternalKind.RANGE:
+      case InternalKind.DOWNGRADE_VERSION_TEST:
+        return undefined;
       case InternalKind.V2: {
         const fact = decodeV2(body);
         if (fact === null) return undefined;

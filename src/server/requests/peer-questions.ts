@@ -1,7 +1,9 @@
 import type { PeerAnswer } from '../../peer/index.js';
+import type { Backend } from '../../storage/backend/index.js';
 import { hex } from '../../util/hex.js';
 import type { ServerError } from '../errors.js';
 import type { ClusterVersion } from '../members/cluster-version.js';
+import { isDowngrading } from '../members/downgrade.js';
 import { memberToWire } from '../members/member-record.js';
 import type { Membership } from '../members/membership.js';
 import type { Reconfiguration } from '../members/reconfiguration.js';
@@ -10,6 +12,7 @@ import type { LeaseKeeper } from './lease-keeper.js';
 
 export interface PeerQuestionsParts {
   readonly clusterId: bigint;
+  readonly backend: Backend;
   readonly clusterVersion: ClusterVersion;
   readonly membership: Membership;
   readonly leases: LeaseKeeper;
@@ -34,6 +37,7 @@ export class PeerQuestions {
         return settle(null, {
           clusterId: hex(clusterId),
           clusterVersion: clusterVersion.decided,
+          isDowngrading: isDowngrading(this.#parts.backend),
           members: membership.all().map(({ id: own, name, peerUrls, clientUrls, isLearner }) => {
             return { id: hex(own), name, peerUrls, clientUrls, isLearner };
           }),

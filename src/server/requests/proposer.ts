@@ -3,8 +3,9 @@ import { NOBODY } from '../../auth/index.js';
 import type { PeerHub } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 import type { Clock } from '../../util/env.js';
+import type { InternalRequest } from '../../wire/index.js';
 import { encodeInternalRequest } from '../../wire/index.js';
-import type { CallContext, Completion } from '../api.js';
+import type { CallContext, Completion, Refused } from '../api.js';
 import type { AuthGate } from '../auth/auth-gate.js';
 import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
@@ -20,6 +21,9 @@ export interface ProposerParts {
   readonly ids: RequestIds;
   readonly proposals: Proposals;
   readonly gate: AuthGate;
+  /** Finds the requests that Keel refuses and some etcd would apply. */
+  readonly agreement: { screens(kind: number): boolean; refusalOf(request: InternalRequest): ServerError | null };
+  readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
   readonly wake: () => void;
 }
 
@@ -50,9 +54,22 @@ export class Proposer {
 
   /** @param ctx the caller (auth/auth-gate.ts); null for the member's own proposals, which are always permitted */
   propose(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext | null = null): void {
-    const { gate } = this.#parts;
+    const { gate, agreement } = this.#parts;
+    if (ctx !== null && agreement.screens(kind)) return this.#screen(kind, body, done, ctx, false);
     if (ctx === null || !gate.enabled) return this.#proposeAs(NOBODY, kind, body, done, ctx);
     gate.identify(ctx, done, (who) => this.#proposeAs(who ?? NOBODY, kind, body, done, ctx));
+  }
+
+  /** Proposes a request unless it is disputed. A refusal counts only on the current state, as one at apply does. */
+  #screen(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext, isCurrent: boolean): void {
+    const { gate, agreement, reads } = this.#parts;
+    gate.identify(ctx, done, (named) => {
+      const who = named ?? NOBODY;
+      const refused = agreement.refusalOf({ id: 0n, username: who.username, authRevision: who.revision, kind, body });
+      if (refused === null) this.#proposeAs(who, kind, body, done, ctx);
+      else if (isCurrent) done.fail(refused);
+      else reads.whenCurrent(done, () => this.#screen(kind, body, done, ctx, true));
+    });
   }
 
   #proposeAs(who: Identity, kind: number, body: Buffer, done: Completion<never>, ctx: CallContext | null): void {

@@ -11,6 +11,8 @@ export interface MembersAnswer {
   readonly clusterId: string;
   /** Null if not decided yet. */
   readonly clusterVersion: string | null;
+  /** Absent in answers of etcd and of older versions. */
+  readonly isDowngrading?: boolean;
   readonly members: readonly {
     readonly id: string;
     readonly name: string;

@@ -1,6 +1,6 @@
 import { ConfChange, ConfChangeType } from '../../wire/index.js';
 
-/** Maximum number of learners at a time: the servers' default. */
+/** Maximum number of learners at a time, where the entry names none: the servers' default. */
 const LEARNERS_MAX = 1;
 
 interface Known {
@@ -40,7 +40,11 @@ export class Configurations {
           const isLearner = change.type === ConfChangeType.ADD_LEARNER_NODE;
           if (context.isPromote === true) {
             if (known?.isLearner === true) this.#members.set(id, { ...known, isLearner: false });
-          } else if (known === undefined && !taken && !(isLearner && this.#learners() >= LEARNERS_MAX)) {
+          } else if (
+            known === undefined &&
+            !taken &&
+            !(isLearner && this.#learners() >= (context.maxLearners ?? LEARNERS_MAX))
+          ) {
             this.#members.set(id, { url, isLearner });
           }
         }
@@ -83,6 +87,10 @@ export function configurationText(members: readonly { readonly id: bigint; reado
     .join(', ');
 }
 
-function parse(json: string): { peerURLs?: string[]; isPromote?: boolean } {
-  return JSON.parse(json.replace(/"id"\s*:\s*\d+/, '"id":0')) as { peerURLs?: string[]; isPromote?: boolean };
+function parse(json: string): { peerURLs?: string[]; isPromote?: boolean; maxLearners?: number } {
+  return JSON.parse(json.replace(/"id"\s*:\s*\d+/, '"id":0')) as {
+    peerURLs?: string[];
+    isPromote?: boolean;
+    maxLearners?: number;
+  };
 }

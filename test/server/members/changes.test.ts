@@ -69,3 +69,20 @@ test('a member that restarts alone says that it waits for a connection', () => {
     'not serving clients yet; waiting for a connection to another member',
   ]);
 });
+
+test.each([
+  [9, ''],
+  [0, '{'],
+])('a leader does not append a change of type %i with the context "%s", which no member could apply', (type, json) => {
+  const cluster = new Serving();
+  const { memberId } = cluster.lead.member as Member;
+  const change = { id: '1', type, nodeId: '7', context: Buffer.from(json) };
+  const outcome = cluster.call(cluster.follower, (member, done) =>
+    member.inside.hub.request(memberId, 'conf-change', change, 1000, (err) =>
+      err === null ? done.ok(null) : done.fail(err as never),
+    ),
+  );
+  expect(outcome).toBe('ERR_BAD_REQUEST');
+  cluster.run(1000);
+  expect(cluster.members()).toHaveLength(3);
+});
