@@ -70,3 +70,9 @@ test('a member may change its name if it keeps its peer URL, but not both', asyn
   await expect(start('data', 'new', 'http://[::1]:2')).rejects.toThrow('belongs to member "old"');
   expect(await nameOf(await start('data', 'new', 'http://[0::01]:1'))).toBe('new');
 });
+
+test("a member is not added at another spelling of a member's address", async () => {
+  const member = await start('data', 'only', 'http://[::1]:1');
+  const added = using(member, ({ cluster }) => cluster.memberAdd(['http://[0::01]:1'], { isLearner: true }));
+  await expect(added).rejects.toThrow('etcdserver: Peer URLs already exists');
+});

@@ -56,6 +56,8 @@ export interface Spec {
   readonly serial?: Buffer;
   /** Signed by another key than the issuer's. */
   readonly isForged?: boolean;
+  /** An intermediate is sent twice, first as an expired certificate for the same key. */
+  readonly isRenewed?: boolean;
 }
 
 export interface Chain {
@@ -71,7 +73,7 @@ export function makeChain(specs: readonly Spec[], host = 'm.store.test'): Chain 
   const keys = specs.map(({ key = 'p256' }) => KEYS[key]() as KeyPairKeyObjectResult);
   const subject = (i: number): Buffer =>
     sequence(der(Tag.SET, sequence(oid('2.5.4.3'), utf8(specs[i]!.name ?? `certificate ${i}`))));
-  const all = specs.map((spec, i) => {
+  const issue = (spec: Spec, i: number): string => {
     const above = Math.min(i + 1, specs.length - 1);
     const signer = spec.isForged ? KEYS.p256().privateKey : keys[above]!.privateKey;
     const { algorithm, signature } = signing(signer, spec.hash ?? 'sha256');
@@ -87,7 +89,10 @@ export function makeChain(specs: readonly Spec[], host = 'm.store.test'): Chain 
       ...(extensions?.length ? [explicit(3, sequence(...extensions))] : []),
     );
     return pem('CERTIFICATE', sequence(tbs, algorithm, bitString(signature(tbs))));
-  });
+  };
+  const all = specs.map(
+    (spec, i) => (spec.isRenewed ? issue({ ...spec, validity: [-2, -1] }, i) : '') + issue(spec, i),
+  );
   const key = keys[0]!.privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
   return { ca: all.at(-1)!, cert: all.slice(0, Math.max(1, all.length - 1)).join(''), key, host };
 }
@@ -146,6 +151,13 @@ export const CHAINS: readonly (readonly [what: string, verdict: Verdict, specs: 
   ['an expired leaf', 'none', [{ validity: [-2, -1] }, {}]],
   ['a leaf that is not yet valid', 'none', [{ validity: [1, 2] }, {}]],
   ['an expired intermediate', 'none', [{}, { validity: [-2, -1] }, {}]],
+  ['an expired intermediate before its renewal', 'both', [{}, { isRenewed: true }, {}]],
+  ['a forged intermediate that was renewed', 'none', [{}, { isRenewed: true, isForged: true }, {}]],
+  [
+    "another serial number in its issuer's identifier",
+    'both',
+    [leaf(extension('2.5.29.35', sequence(der(0x82, byte(1))))), {}, {}],
+  ],
   ['an expired root', 'none', [{}, { validity: [-2, -1] }]],
   ['a root that is valid beyond 2050', 'both', [{}, { validity: [-1, 900_000] }]],
   ['an intermediate that is no authority', 'none', [{}, { extensions: [notCa] }, {}]],

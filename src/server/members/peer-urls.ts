@@ -25,6 +25,19 @@ function isPeerUrl(url: string): boolean {
   return /^(\[[0-9a-f:.%]*\]|[^[\]:/?#\s]*):[^[\]:/\s]*$/i.test(rest);
 }
 
+/**
+ * Whether another member has one of these URLs in a different spelling. Asked before a change is proposed: applying it compares
+ * text, as in etcd.
+ */
+export function isRespelled(
+  urls: readonly string[],
+  id: bigint,
+  members: readonly { readonly id: bigint; readonly peerUrls: readonly string[] }[],
+): boolean {
+  const taken = members.flatMap((member) => (member.id === id ? [] : member.peerUrls));
+  return urls.some((url) => taken.some((other) => other !== url && canonicalUrl(other) === canonicalUrl(url)));
+}
+
 /** A name may appear in DNS some time after its host has started. Both times are etcd's. */
 const NAME_WAIT_MS = 30_000;
 const NAME_RETRY_MS = 1000;

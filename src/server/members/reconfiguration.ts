@@ -13,6 +13,7 @@ import type { Proposals } from '../requests/proposals.js';
 import { isApplicable } from './conf-changes.js';
 import { MemberRecord, withMaxLearners } from './member-record.js';
 import type { Membership } from './membership.js';
+import { isRespelled } from './peer-urls.js';
 import type { ClusterHealth, StrictRule } from './strict-reconfig.js';
 import { HEALTH_MS, strictRefusal } from './strict-reconfig.js';
 
@@ -85,6 +86,7 @@ export class Reconfiguration implements ClusterHealth {
   ): void {
     const { env } = this.#parts;
     const id = memberIdOf(peerUrls, '', Math.floor(env.clock.wall() / 1000));
+    if (isRespelled(peerUrls, id, this.membership.all())) return done.fail(refusal('ERR_PEER_URL_EXIST'));
     const member = new MemberRecord(id, peerUrls, isLearner);
     const type = isLearner ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
     this.#configure(isLearner ? 'add-learner' : 'add', type, id, member.json(), {
@@ -98,6 +100,7 @@ export class Reconfiguration implements ClusterHealth {
   }
 
   update(id: bigint, peerUrls: readonly string[], done: Completion<MemberInfo[]>): void {
+    if (isRespelled(peerUrls, id, this.membership.all())) return done.fail(refusal('ERR_PEER_URL_EXIST'));
     // An etcd before 3.5.31 takes the member's role from the change too.
     const member = new MemberRecord(id, peerUrls, this.membership.get(id)?.isLearner);
     this.#configure('any', ConfChangeType.UPDATE_NODE, id, member.json(), done);

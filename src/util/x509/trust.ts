@@ -20,6 +20,8 @@ export type Role = { readonly usage: 'client' } | { readonly usage: 'server'; re
  */
 export class Trust {
   readonly #roots: Certificate[] = [];
+  /** Results of `intermediatesOf` that made a valid chain, by leaf: it is called once for each. */
+  readonly #sentWith = new Map<string, Buffer[]>();
 
   /** @param pem each certificate in it is trusted by itself: an intermediate needs no root */
   constructor(pem: string) {
@@ -40,11 +42,25 @@ export class Trust {
   verifyPeer(socket: TLSSocket, role: Role): Certificate[] {
     const presented = presentedBy(socket);
     if (presented.length === 0) throw new Error(`tls: ${role.usage} didn't provide a certificate`);
+    const verified = (all: readonly Buffer[]): Certificate[] => {
+      try {
+        const certificates = all.map((raw) => new Certificate(raw));
+        return [...new Set([...certificates, ...this.verify(certificates, role, Date.now())])];
+      } catch (err) {
+        throw new Error(`tls: failed to verify certificate: ${(err as Error).message}`);
+      }
+    };
     try {
-      const certificates = presented.map((raw) => new Certificate(raw));
-      return [...new Set([...certificates, ...this.verify(certificates, role, Date.now())])];
+      return verified(presented);
     } catch (err) {
-      throw new Error(`tls: failed to verify certificate: ${(err as Error).message}`);
+      // The peer may have sent more: an intermediate that was renewed, or signed by a second root.
+      const leaf = presented[0]!.toString('latin1');
+      const sent = this.#sentWith.get(leaf) ?? intermediatesOf(socket);
+      if (sent.length === 0) throw err;
+      this.#sentWith.delete(leaf);
+      const chain = verified([presented[0]!, ...sent]);
+      this.#sentWith.set(leaf, sent);
+      return chain;
     }
   }
 
@@ -91,10 +107,7 @@ interface Search {
   hint: string;
 }
 
-/**
- * @returns the peer's certificate and the issuers that OpenSSL finds for it by name and key identifier, DER; none is verified.
- * getPeerX509Certificate would give all that were sent, but leaks them in Node 20.
- */
+/** @returns the peer's certificate and the issuers that OpenSSL finds for it by name and key identifier; none is verified */
 export function presentedBy(socket: TLSSocket): Buffer[] {
   const seen = new Set<DetailedPeerCertificate>();
   // A root is its own issuer.
@@ -102,6 +115,20 @@ export function presentedBy(socket: TLSSocket): Buffer[] {
     seen.add(at);
   }
   return [...seen].map(({ raw }) => raw);
+}
+
+/** Bytes of certificates that `intermediatesOf` may still read in this process. Node 20 never frees them. */
+let leakBytesLeft = 8 * 1024 * 1024;
+
+/** @returns all certificates that the peer sent after its own */
+function intermediatesOf(socket: TLSSocket): Buffer[] {
+  const sent: Buffer[] = [];
+  if (leakBytesLeft <= 0) return sent;
+  for (let at = socket.getPeerX509Certificate()?.issuerCertificate; at !== undefined; at = at.issuerCertificate) {
+    sent.push(at.raw);
+    leakBytesLeft -= at.raw.length;
+  }
+  return sent;
 }
 
 function isSameEntity(a: Certificate, b: Certificate): boolean {
