@@ -229,7 +229,7 @@ export class Lessor {
     // A revoke may be in the log already, so more time cannot be promised.
     if (lease.expiry <= now) return 'expired-pending-revoke';
     this.renewed++;
-    this.#schedule(lease, Math.max(lease.expiry, from + lease.ttl * 1000));
+    this.#schedule(lease, Math.max(lease.expiry, from + this.#lifeMs(lease)));
     this.#scheduleCheckpoint(lease, now);
     return lease.ttl;
   }
@@ -239,7 +239,7 @@ export class Lessor {
     const lease = this.#leases.get(id);
     if (!this.#primary || lease === undefined) return;
     this.#scheduleGranted(now);
-    if (lease.expiry > now) this.#schedule(lease, Math.max(lease.expiry, now + lease.ttl * 1000));
+    if (lease.expiry > now) this.#schedule(lease, Math.max(lease.expiry, now + this.#lifeMs(lease)));
   }
 
   /** Gives leases back the `ms` in which they could not be renewed, but no time after `limit`. Not if a revoke was proposed. */
@@ -350,10 +350,15 @@ export class Lessor {
     if (this.#unscheduled.length === 0) return;
     for (const lease of this.#unscheduled) {
       if (this.#leases.get(lease.id) !== lease || lease.heapIndex !== -1) continue;
-      this.#schedule(lease, now + lease.ttl * 1000);
+      this.#schedule(lease, now + this.#lifeMs(lease));
       this.#scheduleCheckpoint(lease, now);
     }
     this.#unscheduled = [];
+  }
+
+  /** An etcd logs the TTL as it was asked for, and promises its client the minimum. */
+  #lifeMs(lease: Lease): number {
+    return this.raised(lease.ttl) * 1000;
   }
 
   #schedule(lease: Lease, expiry: number): void {

@@ -30,6 +30,12 @@ describe('a lease grant', () => {
     expect([1, 0, -5, 2, 60].map((ttl) => lessor.raised(ttl))).toEqual([2, 2, 2, 2, 60]);
   });
 
+  it('below the minimum, as an etcd logs it, lasts for the minimum', () => {
+    const lessor = leader({ minTtl: 2 });
+    lessor.grant(1n, 1);
+    expect([0, 1999, 2000].map((now) => lessor.hasExpired(now))).toEqual([false, false, true]);
+  });
+
   it('stores the proposed TTL, whatever the minimum of the member that applies it', () => {
     const stored = [1, 2, 8].map((minTtl) => {
       const backend = backendOf();
