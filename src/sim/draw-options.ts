@@ -144,7 +144,7 @@ function drawComparison(rng: Rng) {
 
 /** Draws a member's own settings for a mixed cluster. */
 export function drawMemberConfig(rng: Rng): Partial<MemberConfig> {
-  return { ...drawConfig(rng), preVote: rng.chance(1, 2) };
+  return { ...drawConfig(rng), preVote: rng.chance(1, 2), maxLearners: rng.pick([1, 2]) };
 }
 
 function drawTuning(rng: Rng): MemberTuning {

@@ -56,7 +56,7 @@ export interface SimOptions {
     | 'compactionSleepMs'
     | 'strictReconfigCheck'
   >;
-  /** Whether ticks, pre-vote and snapshot settings differ between members. */
+  /** Whether ticks, pre-vote, snapshot settings and the limit of learners differ between members. */
   readonly mixedConfig: boolean;
   /** A first peer URL of the initial members at which nobody listens: its dials are refused, or get no answer. */
   readonly deadUrl: 'none' | 'refused' | 'silent';

@@ -2,6 +2,7 @@ import { AUTH_MUTANTS } from './auth.js';
 import { LEASE_MUTANTS } from './lease.js';
 import type { Mutant } from './mutant.js';
 import { MVCC_MUTANTS } from './mvcc.js';
+import { PROGRESS_MUTANTS } from './progress.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { SERVER_MUTANTS } from './server.js';
 import { STORAGE_MUTANTS } from './storage.js';
@@ -14,6 +15,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LEASE_MUTANTS,
   ...AUTH_MUTANTS,
   ...STORAGE_MUTANTS,
+  ...PROGRESS_MUTANTS,
 ];
 
 /** @throws Error with a message for the user */

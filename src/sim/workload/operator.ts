@@ -39,6 +39,8 @@ class Operator implements SimClient {
   readonly #unwanted = new Set<bigint>();
   /** Errors of refused additions, by peer URL. */
   readonly #refused = new Map<string, string>();
+  /** Number of requests that may have promoted a learner, by its id. */
+  readonly #promotions = new Map<bigint, number>();
   /** Peer URLs of all current and past members. */
   readonly #seen = new Set<string>();
 
@@ -115,7 +117,19 @@ class Operator implements SimClient {
   }
 
   #promote(id: bigint): void {
-    this.#call((member, done) => member.memberPromote(id, AS_ROOT, done));
+    this.#promotions.set(id, (this.#promotions.get(id) ?? 0) + 1);
+    this.#call((member, done) =>
+      member.memberPromote(id, AS_ROOT, {
+        ok: () => done.ok(),
+        fail: (err) => {
+          const open = this.#promotions.get(id) as number;
+          if (err.code === 'ERR_MEMBER_NOT_LEARNER' && open === 1)
+            this.#lied(`learner ${id.toString(16)} was promoted, and the only request for that was refused`);
+          if (err.code === 'ERR_LEARNER_NOT_READY') this.#promotions.set(id, open - 1);
+          done.fail(err as never);
+        },
+      }),
+    );
   }
 
   #remove(members: readonly MemberInfo[]): void {
