@@ -118,7 +118,9 @@ export class Agreement {
       const peer = `member ${hex(id)} is etcd ${version}${agrees(dispute, version) ? ', and may have been older' : ''}`;
       return this.#differs(
         `entry ${index} is ${dispute.what}; ${which} applies it otherwise than Keel, and ${peer}`,
-        'add it again once the leader has cut its log (--snapshot-count), so that it gets a snapshot',
+        dispute === SECOND_LEARNER
+          ? 'add it again with --max-learners=1'
+          : 'add it again once the leader has cut its log (--snapshot-count), so that it gets a snapshot',
       );
     }
     const mayHaveApplied = (id: bigint): boolean => hub.runsEtcd(id) || (membership.get(id)?.name ?? '') !== '';
