@@ -3,10 +3,9 @@ import type { Socket } from 'node:dgram';
 import { createSocket } from 'node:dgram';
 import { promises as dns } from 'node:dns';
 import { isIP } from 'node:net';
+import type { RecordType } from './dns-message.js';
+import { decodeAnswer, encodeQuery } from './dns-message.js';
 import type { NameSettings } from './name-settings.js';
-import { plainName } from './name-settings.js';
-
-const NAME_ERROR = 3;
 
 /**
  * Asks the name servers for the records of a full name: the next one after each timeout or failure, while late answers of
@@ -16,13 +15,11 @@ const NAME_ERROR = 3;
  */
 export async function queryDns(
   name: string,
-  type: 'A' | 'AAAA' | 'PTR',
+  type: RecordType,
   { servers, attempts, timeoutMs, usesTcp }: NameSettings,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const { default: packet } = await import('dns-packet');
-  const id = randomInt(0x10000);
-  const query = packet.encode({ type: 'query', id, flags: packet.RECURSION_DESIRED, questions: [{ name, type }] });
+  const query = encodeQuery(randomInt(0x10000), name, type);
   const turns = Array.from({ length: attempts }, () => servers).flat();
   const sockets: Socket[] = [];
   const overTcp = new Set<dns.Resolver>();
@@ -58,14 +55,10 @@ export async function queryDns(
       sockets.push(socket);
       socket.on('error', failed).on('connect', () => socket.send(query, (err) => err && failed()));
       socket.on('message', (bytes) => {
-        if (bytes.length < 4 || bytes.readUInt16BE(0) !== id) return;
         try {
-          const flags = bytes.readUInt16BE(2);
-          if (flags & packet.TRUNCATED_RESPONSE) return askNode();
-          if ((flags & 0xf) !== 0 && (flags & 0xf) !== NAME_ERROR) return failed();
-          const { questions: [asked] = [], answers = [] } = packet.decode(bytes);
-          if (asked?.type !== type || plainName(asked.name) !== plainName(name)) return;
-          resolve(answers.flatMap((answer) => (answer.type === type ? [answer.data as string] : [])));
+          const answer = decodeAnswer(bytes, query);
+          if (answer === 'truncated') askNode();
+          else if (answer !== 'foreign') resolve(answer);
         } catch {
           failed();
         }

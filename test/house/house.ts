@@ -201,7 +201,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   bcryptjs: ['env'],
   '@preact/signals': ['ui'],
   'classic-level': ['env'],
-  'dns-packet': ['util', 'kube'],
+  'dns-packet': ['kube'],
   msgpackr: ['peer', 'wire'],
   jose: ['kube'],
   preact: ['ui'],

@@ -1,6 +1,8 @@
 import { promises as dns } from 'node:dns';
+import { encode } from 'dns-packet';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { canonicalUrl, isEveryAddress, remoteOf } from '../../src/util/addresses.js';
+import { decodeAnswer, encodeQuery } from '../../src/util/dns-message.js';
 import { parseNameSettings } from '../../src/util/name-settings.js';
 import { Names } from '../../src/util/names.js';
 import { NameServer } from '../support/name-server.js';
@@ -112,4 +114,23 @@ test('every spelling of the unspecified address means all addresses', () => {
 test('an IPv4 client of a listener on both families is logged with its IPv4 address', () => {
   expect(remoteOf({ remoteAddress: '::ffff:10.0.0.1', remotePort: 7 })).toBe('10.0.0.1:7');
   expect(remoteOf({ remoteAddress: '::1', remotePort: 7 })).toBe('[::1]:7');
+});
+
+test('a DNS answer is read through aliases and pointers, and refused if it is for another query or malformed', () => {
+  const query = encodeQuery(7, 'm.test', 'A');
+  const answer = (name: string, id = 7, flags = 0): Buffer => {
+    const answers = [{ name, type: 'CNAME', data: 'host.test' } as const];
+    const aliased = encode({ type: 'response', id, flags, questions: [{ name, type: 'A' }], answers });
+    aliased.writeUInt16BE(2, 6);
+    return Buffer.concat([aliased, Buffer.from('c00c000100010000003c00040a000001', 'hex')]);
+  };
+  expect(decodeAnswer(answer('M.test'), query)).toEqual(['10.0.0.1']);
+  expect(decodeAnswer(answer('n.test'), query)).toBe('foreign');
+  expect(decodeAnswer(answer('m.test', 8), query)).toBe('foreign');
+  expect(decodeAnswer(answer('m.test', 7, 0x200), query)).toBe('truncated');
+  expect(() => decodeAnswer(answer('m.test', 7, 2), query)).toThrow('DNS error 2');
+  expect(() => decodeAnswer(answer('m.test').subarray(0, -1), query)).toThrow('malformed address');
+  const circle = answer('m.test');
+  circle.writeUInt16BE(0xc000 + query.length, query.length);
+  expect(() => decodeAnswer(circle, query)).toThrow('malformed name');
 });

@@ -1,0 +1,71 @@
+/**
+ * The few DNS messages of a look-up (RFC 1035 section 4). The package dns-packet would add 30 ms to the start of every program
+ * with a client, and loaded on demand it could not be bundled into one file.
+ */
+import { addressText } from './addresses.js';
+
+const TYPES = { A: 1, PTR: 12, AAAA: 28 } as const;
+export type RecordType = keyof typeof TYPES;
+
+const HEADER_BYTES = 12;
+const IS_ANSWER = 0x8000;
+const TRUNCATED = 0x0200;
+const RECURSION_DESIRED = 0x0100;
+const NAME_ERROR = 3;
+const INTERNET = 1;
+/** Labels and pointers in one name; a pointer can lead in a circle. */
+const STEPS_MAX = 256;
+
+/** @param name labels of 1 to 63 ASCII characters, without a final dot */
+export function encodeQuery(id: number, name: string, type: RecordType): Buffer {
+  const header = Buffer.alloc(HEADER_BYTES);
+  header.writeUInt16BE(id, 0);
+  header.writeUInt16BE(RECURSION_DESIRED, 2);
+  header.writeUInt16BE(1, 4);
+  const labels = name.split('.').map((label) => Buffer.from([label.length, ...Buffer.from(label, 'latin1')]));
+  return Buffer.concat([header, ...labels, Buffer.from([0, 0, TYPES[type], 0, INTERNET])]);
+}
+
+/**
+ * @returns the addresses or names, also those behind an alias; 'foreign' if this is no answer to `query`
+ * @throws Error for a failure of the server, or a malformed answer
+ */
+export function decodeAnswer(bytes: Buffer, query: Buffer): string[] | 'foreign' | 'truncated' {
+  if (bytes.length < HEADER_BYTES || bytes.readUInt16BE(0) !== query.readUInt16BE(0)) return 'foreign';
+  const flags = bytes.readUInt16BE(2);
+  if ((flags & IS_ANSWER) === 0) return 'foreign';
+  if (flags & TRUNCATED) return 'truncated';
+  if ((flags & 0xf) !== 0 && (flags & 0xf) !== NAME_ERROR) throw new Error(`DNS error ${flags & 0xf}`);
+  const question = (message: Buffer): string => message.toString('latin1', HEADER_BYTES, query.length).toLowerCase();
+  if (question(bytes) !== question(query)) return 'foreign';
+  const wanted = query.readUInt16BE(query.length - 4);
+  const records: string[] = [];
+  for (let left = bytes.readUInt16BE(6), at = query.length; left > 0; left--) {
+    // Name, type, class, TTL, length, data.
+    const { end } = readName(bytes, at);
+    at = end + 10 + bytes.readUInt16BE(end + 8);
+    if (bytes.readUInt16BE(end) !== wanted) continue;
+    const data = bytes.subarray(end + 10, at);
+    if (wanted === TYPES.PTR) records.push(readName(bytes, end + 10).name);
+    else if (data.length === (wanted === TYPES.A ? 4 : 16)) records.push(addressText(data));
+    else throw new Error('malformed address in a DNS answer');
+  }
+  return records;
+}
+
+function readName(bytes: Buffer, start: number): { name: string; end: number } {
+  const labels: string[] = [];
+  let end = 0;
+  for (let step = 0, at = start; step < STEPS_MAX; step++) {
+    const length = bytes.readUInt8(at);
+    if (length === 0) return { name: labels.join('.'), end: end || at + 1 };
+    if (length >= 0xc0) {
+      end ||= at + 2;
+      at = bytes.readUInt16BE(at) & 0x3fff;
+    } else {
+      labels.push(bytes.toString('latin1', at + 1, at + 1 + length));
+      at += 1 + length;
+    }
+  }
+  throw new Error('malformed name in a DNS answer');
+}
