@@ -1,10 +1,11 @@
-import { readdirSync, realpathSync } from 'node:fs';
-import { chmod, mkdir } from 'node:fs/promises';
-import { basename, dirname, isAbsolute, join, sep } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { chmod, mkdir, realpath } from 'node:fs/promises';
+import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
 import type { Container, Pod } from '../../machinery/api-types.js';
 import { RuntimeError } from '../runtime.js';
 import { expand } from './environment.js';
 import type { Image } from './images.js';
+import { identityOf, pinnedBelow } from './pinned.js';
 import type { Mount } from './view.js';
 import { TextVolume } from './volumes/text-volume.js';
 
@@ -28,7 +29,7 @@ export async function volumeMounts(
     const inner: string = mount.subPathExpr ? expand(mount.subPathExpr, env) : (mount.subPath ?? '');
     mounts.push({
       path: mount.mountPath,
-      source: inner === '' ? folder : await within(folder, inner),
+      ...(inner === '' ? { source: folder } : await within(folder, inner)),
       // The kubelet keeps the files of such volumes up to date.
       readOnly: mount.readOnly === true || (volume !== undefined && TextVolume.is(volume)),
     });
@@ -69,21 +70,21 @@ export function programMount(image: Image, called = '', path = '', isThere: (pat
 }
 
 /** Path inside a volume, created if missing. Links cannot lead out of the volume. */
-async function within(folder: string, inner: string): Promise<string> {
-  if (inner.startsWith('/') || inner.split('/').includes('..'))
-    throw wrong(`subPath ${JSON.stringify(inner)} is outside of its volume`);
-  const root = realpathSync(folder);
-  const path = join(root, inner);
-  let real: string;
-  try {
-    real = realpathSync(path);
-  } catch {
-    await mkdir(path, { recursive: true });
-    real = realpathSync(path);
-  }
-  if (real !== root && !real.startsWith(root + sep))
-    throw wrong(`subPath ${JSON.stringify(inner)} is outside of its volume`);
-  return real;
+async function within(folder: string, inner: string): Promise<Pick<Mount, 'source' | 'identity'>> {
+  const outside = wrong(`subPath ${JSON.stringify(inner)} is outside of its volume`);
+  if (inner.startsWith('/') || inner.split('/').includes('..')) throw outside;
+  const root = await realpath(folder);
+  const source = await resolved(join(root, inner));
+  if (source !== root && !source.startsWith(join(root, sep))) throw outside;
+  const names = relative(root, source).split(sep).filter(Boolean);
+  const identity = await pinnedBelow(root, names, async (_, stats) => identityOf(stats));
+  if (identity === undefined) throw outside;
+  return { source, identity };
+}
+
+/** Real path, as far as it exists. */
+function resolved(path: string): Promise<string> {
+  return realpath(path).catch(async () => join(await resolved(dirname(path)), basename(path)));
 }
 
 /** Adds variables of the image that are not set otherwise. */

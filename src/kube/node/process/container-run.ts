@@ -1,12 +1,14 @@
 /** Runs a container once: a group of processes, and a folder that records their state. */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
-import { closeSync, existsSync, openSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import type { Readable, Writable } from 'node:stream';
+import type { Writable } from 'node:stream';
 import type { Exit, RunningContainer } from '../runtime.js';
 import { RuntimeError } from '../runtime.js';
+import { CONTAINER_MARK, toolsDir, toolsEnv } from './command.js';
 import { openInput, reopenInput } from './input.js';
 import type { Launch } from './launch-script.js';
 import { launchScript, TERMINAL_SCRIPT } from './launch-script.js';
@@ -14,6 +16,7 @@ import { LogFile, lastOf } from './log-file.js';
 import type { Namespaces } from './machine.js';
 import { beganAt, isAlive, markedBy } from './processes.js';
 import type { User } from './user.js';
+import { ROOT_FD } from './view-script.js';
 
 interface RunSettings extends User, Pick<Launch, 'workingDir' | 'env' | 'tty'> {
   readonly id: string;
@@ -45,12 +48,14 @@ export interface RunRecord extends RunSettings {
   readonly startedAt: number;
   /** The container has its own view of the file system. */
   readonly hasView: boolean;
+  /** Path of the view's root below /proc/<pid>. Absent in runs of the first release, where it is `root`. */
+  readonly viewRoot?: string;
 }
 
-/** Environment variable that marks processes without a namespace. Their children inherit it. */
-export const CONTAINER_MARK = 'KEEL_CONTAINER';
 /** Interval of checks. Only the parent sees the exit of a process at once. */
 const CHECK_MS = 250;
+/** Longest start, as the kubelet's timeout of requests to its runtime. */
+const START_MS = 120_000;
 const KILLED = 137;
 /** First real-time signal in the C library of Linux. */
 const SIGRTMIN = 34;
@@ -106,18 +111,31 @@ export class ContainerRun implements RunningContainer {
     const input = options.stdin ? await openInput(dir) : null;
     /** Ids of the process and its group, which are killed if the start cannot be recorded. */
     let begun: readonly number[] = [];
+    const hasView = namespaces !== null;
+    let root: number | undefined;
     try {
+      mkdirSync(toolsDir(dir), { recursive: true });
+      root = hasView ? openSync('/', 'r') : undefined;
       const words = [...(namespaces?.create(holder) ?? []), 'sh', script, ...command];
       const child = spawn(words[0] as string, words.slice(1), {
-        cwd: dir,
-        env: { ...settings.env },
+        cwd: toolsDir(dir),
+        env: toolsEnv(settings.env, hasView),
         detached: true,
-        stdio: [input?.read ?? 'ignore', log, log, 'pipe'],
+        stdio: [input?.read ?? 'ignore', log, log, 'pipe', root ?? 'ignore'],
       });
+      if (child.pid !== undefined) begun = [-child.pid];
       const pid = await startedPid(child);
       begun = [pid, -(child.pid as number)];
       const group = child.pid as number;
-      const record = { ...settings, pid, began: beganAt(pid), group, startedAt: now(), hasView: namespaces !== null };
+      const record = {
+        ...settings,
+        pid,
+        began: beganAt(pid),
+        group,
+        startedAt: now(),
+        hasView,
+        viewRoot: `fd/${ROOT_FD}`,
+      };
       writeFileSync(join(dir, 'run.json'), JSON.stringify(record), { mode: 0o600 });
       const run = new ContainerRun(dir, record, now);
       run.stdin = input?.write ?? null;
@@ -131,6 +149,7 @@ export class ContainerRun implements RunningContainer {
       throw new RuntimeError('RunContainerError', `failed to start the container: ${(err as Error).message}`);
     } finally {
       closeSync(log);
+      if (root !== undefined) closeSync(root);
       if (input !== null) closeSync(input.read);
     }
   }
@@ -227,24 +246,29 @@ export class ContainerRun implements RunningContainer {
   }
 }
 
-/** Waits for `ok` and the process id from the launch script. @throws Error with what it says instead */
+/**
+ * Waits for the process id and `ok` from the launch script. Only the first line is surely not the pod's.
+ * @throws Error with what it says instead
+ */
 async function startedPid(child: ChildProcess): Promise<number> {
   const answer = await new Promise<string>((resolve, reject) => {
     child.on('error', reject);
     // Without free descriptors there is no pipe, and an error event follows.
-    const pipe = child.stdio?.[3] as Readable | undefined;
+    const pipe = child.stdio?.[3] as Socket | undefined;
     let text = '';
+    const end = (): void => {
+      resolve(text);
+      pipe?.destroy();
+    };
     pipe?.on('data', (chunk) => {
       text += chunk;
-      if (!/^ok \d+\n/m.test(text)) return;
-      resolve(text);
-      pipe.destroy();
+      if (/^ok\n/m.test(text) || text.length > MESSAGE_BYTES) end();
     });
-    pipe?.on('end', () => resolve(text)).on('error', () => resolve(text));
+    pipe?.on('end', end).on('error', end).setTimeout(START_MS, end);
   });
-  const pid = Number(/^ok (\d+)$/m.exec(answer)?.[1] ?? 0);
-  if (pid === 0) throw new Error(answer.trim() || 'it ended before it began');
-  return pid;
+  const [, pid, said = answer] = /^(\d+)\n(.*)$/s.exec(answer) ?? [];
+  if (pid === undefined || !/^ok$/m.test(said)) throw new Error(said.trim() || 'it ended before it began');
+  return Number(pid);
 }
 
 /** @returns null if there is no complete record */

@@ -2,20 +2,23 @@
  * Substitute for a container's own view where namespaces are not available: its mounts lie below a folder, and paths in
  * its settings are changed to point there.
  */
-import { lstat, mkdir, rm, symlink } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { lstat, rm, symlink } from 'node:fs/promises';
+import { outerOf, placeInside } from './mount-points.js';
 import type { Mount } from './view.js';
+import { inOrder } from './view.js';
 
 export const ROOT_VARIABLE = 'KEEL_CONTAINER_ROOT';
 
 export async function layMounts(root: string, mounts: readonly Mount[]): Promise<void> {
-  for (const { path, source } of [...mounts].sort((a, b) => (a.path < b.path ? -1 : 1))) {
-    const place = join(root, path);
-    await mkdir(dirname(place), { recursive: true });
-    // A mount inside another one may exist from an earlier run.
-    const before = await lstat(place).catch(() => null);
-    if (before?.isSymbolicLink() === true) await rm(place);
-    await symlink(source, place);
+  const laid: Mount[] = [{ path: '', source: root, readOnly: false }];
+  for (const mount of inOrder(mounts)) {
+    await placeInside(outerOf(mount.path, laid)!, mount.path, async (place) => {
+      // A mount inside another one may exist from an earlier run.
+      const before = await lstat(place).catch(() => null);
+      if (before?.isSymbolicLink() === true) await rm(place);
+      await symlink(mount.source, place);
+    });
+    laid.push(mount);
   }
 }
 

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { socketsAt, socketsOf } from '../sockets.js';
+import { CONTAINER_MARK } from './command.js';
 import type { ContainerRun } from './container-run.js';
-import { CONTAINER_MARK } from './container-run.js';
 import { dial } from './dial.js';
 import { allProcesses, familyOf, markedBy } from './processes.js';
 

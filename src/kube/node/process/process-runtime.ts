@@ -248,8 +248,7 @@ export class ProcessRuntime implements Runtime {
   async run(uid: string, command: AgentCommand): Promise<AgentSession> {
     const run = this.#running(uid, command.container);
     if (run === null) throw new RuntimeError('NotRunning', `container ${command.container} is not running`);
-    const open = command.command.length > 0 ? execIn : attachTo;
-    return open(run, this.#options.namespaces, command);
+    return command.command.length > 0 ? execIn(run, this.#options.namespaces, command) : attachTo(run, command);
   }
 
   async dial(uid: string, port: number): Promise<Duplex> {

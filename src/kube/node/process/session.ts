@@ -1,50 +1,49 @@
 /** Sessions with a container: a command beside its own process, or that process itself. */
+
+import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { AgentCommand, AgentSession } from '../../server/index.js';
+import { commandWords, toolsDir, toolsEnv } from './command.js';
 import type { CommandOutcome } from './container-access.js';
 import type { ContainerRun } from './container-run.js';
-import { FIND, TERMINAL_SCRIPT, variableWords } from './launch-script.js';
+import { TERMINAL_SCRIPT } from './launch-script.js';
 import type { Namespaces } from './machine.js';
-import { TOOLS_PATH } from './machine.js';
-import { quoteAll } from './shell.js';
-import { userWords } from './user.js';
-import { MACHINE } from './view.js';
 
 const TTY_MS = 20;
 const TTY_TRIES = 250;
 
-const COMMAND_SCRIPT = `cd "$1" || exit 126
-shift
-${FIND}
-exec `;
-
 /** Runs a command in the container's view, with its environment and working directory. */
 export function execIn(run: ContainerRun, namespaces: Namespaces | null, command: AgentCommand): AgentSession {
-  const { pid, env, workingDir, hasView } = run.record;
-  const inside = `${COMMAND_SCRIPT}${quoteAll([...userWords(run.record), ...variableWords(env)])} "$@"`;
-  const enter = hasView ? (namespaces?.enter(pid) ?? []) : [];
-  const terminal = command.tty ? new Terminal(enter, run.dir) : null;
-  const [program = '', ...args] = [
-    ...enter,
-    // Start the terminal inside, so that a shell sees the other processes on it.
-    ...(terminal?.words(hasView ? MACHINE : '') ?? []),
-    // The container's PATH may lack the tools that are used up to here.
-    ...['env', `PATH=${env.PATH ?? ''}`, 'sh', '-c', inside, 'sh', workingDir],
-    ...command.command,
-  ];
-  const child = spawn(program, args, {
-    cwd: run.dir,
-    env: { ...env, PATH: TOOLS_PATH, ...(command.tty ? { TERM: env.TERM ?? 'xterm' } : {}) },
-    detached: true,
-    stdio: [command.stdin ? 'pipe' : 'ignore', 'pipe', 'pipe'],
-  });
+  const { pid, hasView, viewRoot = 'root' } = run.record;
+  const env = command.tty ? { TERM: 'xterm', ...run.record.env } : run.record.env;
+  const root = hasView ? openSync(`/proc/${pid}/${viewRoot}`, 'r') : undefined;
+  let terminal: Terminal | null;
+  let child: ChildProcess;
+  try {
+    terminal = command.tty ? new Terminal(run.dir) : null;
+    const [program = '', ...args] = [
+      ...(hasView ? (namespaces?.enter(pid) ?? []) : []),
+      // Start the terminal inside, so that a shell sees the other processes on it.
+      ...(terminal?.words ?? []),
+      ...commandWords({ ...run.record, env }, run.dir, hasView, false),
+      ...command.command,
+    ];
+    child = spawn(program, args, {
+      cwd: toolsDir(run.dir),
+      env: toolsEnv(env, hasView),
+      detached: true,
+      stdio: [command.stdin ? 'pipe' : 'ignore', 'pipe', 'pipe', 'ignore', root ?? 'ignore'],
+    });
+  } finally {
+    if (root !== undefined) closeSync(root);
+  }
   child.stdin?.on('error', () => {});
   const exited = new Promise<number>((resolve, reject) => {
     child.on('error', reject);
@@ -98,7 +97,7 @@ export async function outcomeOf(session: AgentSession, timeoutMs: number): Promi
 }
 
 /** Attaches to the container's output from now on, and to its input if it has one. */
-export function attachTo(run: ContainerRun, namespaces: Namespaces | null, { stdin, tty }: AgentCommand): AgentSession {
+export function attachTo(run: ContainerRun, { stdin, tty }: AgentCommand): AgentSession {
   const closing = new AbortController();
   const input = stdin ? new PassThrough() : null;
   if (run.stdin === null) input?.resume();
@@ -112,8 +111,7 @@ export function attachTo(run: ContainerRun, namespaces: Namespaces | null, { std
     input?.destroy();
     return closing.signal.aborted ? 0 : (await run.exited).exitCode;
   });
-  const enter = run.record.hasView ? (namespaces?.enter(run.record.pid) ?? []) : [];
-  const terminal = run.record.tty ? new Terminal(enter, run.dir, run.dir) : null;
+  const terminal = run.record.tty ? new Terminal(run.dir, run.dir) : null;
   return {
     stdin: input,
     stdout,
@@ -126,7 +124,6 @@ export function attachTo(run: ContainerRun, namespaces: Namespaces | null, { std
 
 /** Terminal that `script` of util-linux keeps. Its size is set from outside, by its name. */
 class Terminal {
-  readonly #enter: readonly string[];
   readonly #dir: string;
   readonly #isOurs: boolean;
   /** Arguments of stty. */
@@ -134,21 +131,16 @@ class Terminal {
   #isSetting = false;
   #isClosed = false;
 
-  /**
-   * @param enter prefix that runs a command where the terminal's name is valid
-   * @param dir of an existing terminal; default: a new one below `parent`
-   */
-  constructor(enter: readonly string[], parent: string, dir?: string) {
-    this.#enter = enter;
+  /** @param dir of an existing terminal; default: a new one below `parent` */
+  constructor(parent: string, dir?: string) {
     this.#isOurs = dir === undefined;
     this.#dir = dir ?? mkdtempSync(join(parent, 'terminal-'));
     if (this.#isOurs) writeFileSync(join(this.#dir, 'terminal.sh'), TERMINAL_SCRIPT);
   }
 
-  /** Prefix that runs a command in the terminal. @param machine path of this machine's root, as the command sees it */
-  words(machine: string): readonly string[] {
-    const dir = machine + this.#dir;
-    return ['sh', `${dir}/terminal.sh`, dir];
+  /** Prefix that runs a command in the terminal. */
+  get words(): readonly string[] {
+    return ['sh', `${this.#dir}/terminal.sh`, this.#dir];
   }
 
   resize(columns: number, rows: number): void {
@@ -172,8 +164,7 @@ class Terminal {
         continue;
       }
       size = this.#size;
-      const [program = '', ...args] = [...this.#enter, 'stty', '-F', name, ...size];
-      await once(spawn(program, args, { stdio: 'ignore' }), 'exit').catch(() => {});
+      await once(spawn('stty', ['-F', name, ...size], { stdio: 'ignore' }), 'exit').catch(() => {});
     }
     this.#isSetting = false;
   }

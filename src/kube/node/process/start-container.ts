@@ -1,24 +1,26 @@
 /** Starts a container's processes from its spec. */
 import { randomBytes } from 'node:crypto';
-import { chmod, mkdir, writeFile } from 'node:fs/promises';
+import { chmod, chown, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ControllerContext } from '../../kit/index.js';
 import type { Pod } from '../../machinery/api-types.js';
 import { parseQuantity, quantityValue } from '../../machinery/quantity.js';
 import type { StartRequest } from '../runtime.js';
 import { RuntimeError } from '../runtime.js';
+import { CONTAINER_MARK, toolsDir } from './command.js';
 import { hostsFile, imageMounts, ownFolders, programMount, volumeMounts, withImageEnv } from './container-plan.js';
-import { CONTAINER_MARK, ContainerRun } from './container-run.js';
+import { ContainerRun } from './container-run.js';
 import { environmentOf, expand, hostnameOf } from './environment.js';
 import { layMounts, pointed, ROOT_VARIABLE } from './folder-view.js';
 import type { Image } from './images.js';
 import { commandOf } from './images.js';
 import type { Namespaces } from './machine.js';
 import { MACHINE_FILES } from './machine.js';
+import { createEmpty, outerOf, placeInside } from './mount-points.js';
 import { withPodNet } from './pod-net.js';
 import { userOf } from './user.js';
 import type { Mount } from './view.js';
-import { planView } from './view.js';
+import { clean, planView } from './view.js';
 import { viewScript } from './view-script.js';
 
 export interface ContainerOptions {
@@ -90,14 +92,20 @@ export async function startContainer(
 
   const hostname = isOnHost ? '' : hostnameOf(pod);
   const id = `process://${randomBytes(32).toString('hex')}`;
-  const root = join(dir, 'root');
+  const root = toolsDir(dir);
   await mkdir(root);
+  // Without a view the container creates its working directory there.
+  if (namespaces === null && user.uid !== undefined) await chown(root, user.uid, -1);
   const raw = { command: words, env, workingDir: workingDir || image.files };
-  const writable = container.securityContext?.readOnlyRootFilesystem === true ? dir : '';
+  const isReadOnly = container.securityContext?.readOnlyRootFilesystem === true;
   const setting =
     namespaces === null
       ? await inFolder(raw, mounts, root, id)
-      : inView(raw, [...mounts, ...(await networkFiles(request, dir, hostname, mounts, options))], root, writable);
+      : await inView(raw, [...mounts, ...(await networkFiles(request, dir, hostname, mounts, options))], {
+          root,
+          isReadOnly,
+          holder,
+        });
   return ContainerRun.start({
     ...setting,
     ...user,
@@ -117,9 +125,23 @@ export async function startContainer(
   });
 }
 
-function inView(raw: Omit<Setting, 'view'>, mounts: readonly Mount[], root: string, writable: string): Setting {
-  const workingDir = raw.workingDir || '/';
-  return { ...raw, workingDir, view: viewScript(planView(mounts, [workingDir], MACHINE_FILES), root, writable) };
+async function inView(
+  raw: Omit<Setting, 'view'>,
+  mounts: readonly Mount[],
+  { root, isReadOnly, holder }: { root: string; isReadOnly: boolean; holder: number | null },
+): Promise<Setting> {
+  const workingDir = clean(raw.workingDir);
+  const view = planView(mounts, [workingDir], MACHINE_FILES);
+  // Volumes in memory exist only in the holder's namespace.
+  const seen = view.mounts.map((one) =>
+    holder === null ? one : { ...one, source: `/proc/${holder}/root${one.source}` },
+  );
+  for (const { path, source } of [...seen, { path: workingDir, source: '/' }]) {
+    const outer = outerOf(path, seen);
+    if (outer !== undefined)
+      await placeInside(outer, path, (place) => createEmpty(place, MACHINE_FILES.kind(source) === 'file'));
+  }
+  return { ...raw, workingDir, view: viewScript(view, root, isReadOnly) };
 }
 
 async function inFolder(
@@ -144,7 +166,7 @@ async function inFolder(
       [ROOT_VARIABLE]: root,
       [CONTAINER_MARK]: id,
     },
-    workingDir: isThere ? workingDir : join(root, workingDir),
+    workingDir: isThere ? workingDir : join(root, clean(workingDir)),
     view: null,
   };
 }

@@ -1,13 +1,18 @@
-/** Shell commands that create a view, in a mount namespace of its own. */
+/**
+ * Shell commands that create a view, in a mount namespace of its own. The shell has the root folder of the node, which
+ * no mount of this namespace changes, and its working directory is the namespace's root: see `Namespaces.create`. So
+ * all tools are loaded from the machine, and `mount` enters the view only afterwards.
+ */
 import { quote, quoteAll } from './shell.js';
 import type { View } from './view.js';
 import { MACHINE } from './view.js';
 
-/**
- * @param root empty folder in which the new root is assembled
- * @param writable of a read-only view: the folder of the machine that the launch script writes to
- */
-export function viewScript(view: View, root: string, writable = ''): string {
+/** Descriptor of a root folder: first the node's, and after these commands the view's. */
+export const ROOT_FD = 4;
+export const OWN_MOUNTS = '/proc/self/ns/mnt';
+
+/** @param root empty folder in which the new root is assembled */
+export function viewScript(view: View, root: string, isReadOnly = false): string {
   const here = (path: string): string => `.${path}`;
   const lines = [
     `mount -t tmpfs -o mode=755 keel ${quote(root)}`,
@@ -26,26 +31,32 @@ export function viewScript(view: View, root: string, writable = ''): string {
     if (linked.length > 0) lines.push(`ln -s ${quoteAll(linked.map((name) => `${MACHINE}${from}/${name}`))} ${into}`);
     if (copied.length > 0) lines.push(`cp -P ${quoteAll(copied.map((name) => `${from}/${name}`))} ${into}`);
   }
-  lines.push(`pivot_root . ${here(MACHINE)}`, 'cd /');
-  for (const [i, { path, source }] of view.mounts.entries()) {
-    // Create the mount point inside the outer mount.
-    if (view.mounts.slice(0, i).some((outer) => path.startsWith(`${outer.path}/`))) {
-      const test = `[ -d ${quote(MACHINE + source)} ]`;
-      const parent = path.slice(0, path.lastIndexOf('/'));
-      lines.push(`if ${test}; then mkdir -p ${quote(path)}; else mkdir -p ${quote(parent)}; touch ${quote(path)}; fi`);
-    }
-    lines.push(`mount --rbind ${quote(MACHINE + source)} ${quote(path)}`);
-  }
-  for (const { path, readOnly } of view.mounts) {
-    if (readOnly) lines.push(`mount -o remount,bind,ro ${quote(path)}`);
-  }
-  if (writable !== '') {
-    const own = quote(MACHINE + writable);
-    lines.push(`mount --bind ${own} ${own}`);
-    for (const path of ['/', MACHINE, ...view.bound]) lines.push(`mount -o remount,bind,ro ${quote(path)}`);
-  }
-  lines.push('mount -t proc proc /proc');
-  return lines.join('\n');
+  const sources = view.mounts.map(({ source, identity }, i) => {
+    if (identity === undefined) return source;
+    // Mount it where no pod can replace it, and see there whether it is still the same.
+    const [from, held] = [quote(source), quote(`${root}-${i}`)];
+    lines.push(
+      `if [ -d ${from} ]; then mkdir ${held}; else : >${held}; fi`,
+      `mount --rbind ${from} ${held}`,
+      `[ "$(stat -c %d:%i ${held})" = ${identity} ] || { echo 'a subPath was replaced during the start' >&2; exit 1; }`,
+    );
+    return `${root}-${i}`;
+  });
+  lines.push(`exec pivot_root . ${here(MACHINE)}`);
+
+  // From the first of these on, the view may hold programs and libraries of the pod.
+  const mounts = view.mounts.map(({ path }, i) => ['--rbind', MACHINE + sources[i], path]);
+  const readOnly = view.mounts.filter((mount) => mount.readOnly).map(({ path }) => path);
+  if (isReadOnly) readOnly.push('/', MACHINE, ...view.bound);
+  mounts.push(...readOnly.map((path) => ['-o', 'remount,bind,ro', path]), ['-t', 'proc', 'proc', '/proc']);
+  return [
+    // Not an argument: the names of a large folder exceed its limit.
+    `printf %s ${quote(lines.join('\n'))} | nsenter --mount=${OWN_MOUNTS} sh -e`,
+    // pivot_root has moved the working directory of this shell to the new root.
+    `exec ${ROOT_FD}<.`,
+    'cd -P /',
+    ...mounts.map((words) => `mount --namespace ${OWN_MOUNTS} --internal-only --no-mtab ${quoteAll(words)}`),
+  ].join('\n');
 }
 
 /** Escapes a path for fstab(5). */

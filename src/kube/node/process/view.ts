@@ -11,6 +11,8 @@ export interface Mount {
   /** On the machine: a folder or a file. */
   readonly source: string;
   readonly readOnly: boolean;
+  /** Device and inode that the source must have, if a pod can replace it by a link; see `identityOf`. */
+  readonly identity?: string;
 }
 
 /** Read access to the machine's file system, as far as the plan needs it. */
@@ -21,6 +23,8 @@ export interface FileSystem {
   names(folder: string): readonly string[];
   isLink(path: string): boolean;
   mode(path: string): number;
+  /** Whether other users, and so pods, can replace the folder or names in it. */
+  isShared(folder: string): boolean;
 }
 
 export interface View {
@@ -52,7 +56,7 @@ export const MACHINE = '/.machine';
 export function planView(mounts: readonly Mount[], needed: readonly string[], machine: FileSystem): View {
   const plan = new ViewPlan(machine);
   const placed: Mount[] = [];
-  for (const mount of mounts.map((one) => ({ ...one, path: clean(one.path) })).sort(byPath)) {
+  for (const mount of inOrder(mounts)) {
     placed.push({ ...mount, path: plan.place(mount.path, machine.kind(mount.source) === 'file', placed) });
   }
   for (const path of needed) plan.place(clean(path), false, placed);
@@ -119,12 +123,15 @@ class ViewPlan {
     const machine = this.#machine;
     const own = this.made.get(folder);
     const others = machine.names(folder).filter((name) => own?.has(name) !== true && join(folder, name) !== MACHINE);
+    const mode = machine.mode(folder);
+    // A pod could swap a name before root binds or copies it. Links are followed with the container's own rights.
+    if (folder !== '/' && machine.isShared(folder)) return { folder, mode, linked: others, copied: [] };
     const copied = others.filter((name) => machine.isLink(join(folder, name)));
     const real = others.filter((name) => !copied.includes(name));
     const inner = real.filter((name) => machine.kind(join(folder, name)) === 'folder');
     const bound = folder === '/' || inner.length <= BOUND_MAX ? inner : [];
     this.bound.push(...bound.map((name) => join(folder, name)));
-    return { folder, mode: machine.mode(folder), linked: real.filter((name) => !bound.includes(name)), copied };
+    return { folder, mode, linked: real.filter((name) => !bound.includes(name)), copied };
   }
 
   #name(folder: string, name: string): void {
@@ -134,12 +141,17 @@ class ViewPlan {
   }
 }
 
+/** Mounts with clean paths, outer ones first. */
+export function inOrder(mounts: readonly Mount[]): Mount[] {
+  return mounts.map((one) => ({ ...one, path: clean(one.path) })).sort(byPath);
+}
+
 function byPath(a: Mount, b: Mount): number {
   return a.path < b.path ? -1 : a.path > b.path ? 1 : 0;
 }
 
 /** @returns the path without dots, double slashes and a slash at the end */
-function clean(path: string): string {
+export function clean(path: string): string {
   const parts: string[] = [];
   for (const part of path.split('/')) {
     if (part === '..') parts.pop();

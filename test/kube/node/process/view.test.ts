@@ -24,6 +24,7 @@ function machine(...paths: string[]): FileSystem {
         .map((path) => path.slice(path.lastIndexOf('/') + 1)),
     isLink: (path) => links.has(path),
     mode: () => 0o755,
+    isShared: (folder) => folder.startsWith('/shared'),
   };
 }
 
@@ -86,6 +87,16 @@ test('the other content of a folder that is created anew remains visible', () =>
     { folder: '/var', mode: 0o755, linked: [], copied: ['run'] },
     { folder: '/var/lib', mode: 0o755, linked: [], copied: [] },
   ]);
+});
+
+test('the content of a folder that pods can write to is neither bound nor copied', () => {
+  const view = planView(
+    [at('/shared/new')],
+    [],
+    machine('/shared/', '/shared/a/', '/shared/b -> /v', '/v/', '/v/folder/'),
+  );
+  expect(view.bound).toEqual(['/v']);
+  expect(view.rest[1]).toMatchObject({ folder: '/shared', linked: ['a', 'b'], copied: [] });
 });
 
 test('a file is mounted on a file', () => {

@@ -1,7 +1,7 @@
 /** Ownership of a pod's files. Only root can give files away; otherwise they belong to this process's user. */
-import { chmod, lchown, readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { chmod, chown, lchown, readdir, stat } from 'node:fs/promises';
 import type { Pod } from '../../../machinery/api-types.js';
+import { pinned } from '../pinned.js';
 
 export interface Ownership {
   /** User of all containers; undefined if it is this process's, or if there are several. */
@@ -42,19 +42,16 @@ export function tokenMode(mode: number, { user, group }: Ownership): number {
 export async function giveToGroup(folder: string, group: number): Promise<void> {
   const { gid, mode } = await stat(folder);
   if (gid === group && (mode & 0o2070) === 0o2070) return;
-  await give(folder, group);
+  await give(`${folder}/.`, group);
 }
 
-async function give(folder: string, group: number): Promise<void> {
-  for (const entry of await readdir(folder, { withFileTypes: true })) {
-    const path = join(folder, entry.name);
-    if (entry.isDirectory()) await give(path, group);
-    else {
-      await lchown(path, -1, group);
-      if (entry.isFile()) await chmod(path, ((await stat(path)).mode & 0o777) | 0o660);
-    }
-  }
-  // Change the folder last: its group shows that everything below it is done.
-  await lchown(folder, -1, group);
-  await chmod(folder, ((await stat(folder)).mode & 0o777) | 0o2770);
+async function give(file: string, group: number): Promise<void> {
+  await pinned(file, async (path, stats) => {
+    if (stats.isSymbolicLink()) return lchown(file, -1, group);
+    // Change a folder last: its group shows that everything below it is done.
+    if (stats.isDirectory()) for (const name of await readdir(path)) await give(`${path}/${name}`, group);
+    await chown(path, -1, group);
+    const added = stats.isDirectory() ? 0o2770 : stats.isFile() ? 0o660 : 0;
+    await chmod(path, (Number(stats.mode) & 0o777) | added);
+  });
 }
