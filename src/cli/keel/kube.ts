@@ -204,6 +204,12 @@ async function run({ options, endpoints, embeddedUrl, level, notes }: Settings):
   for (const note of notes) log.warn(note);
   let store: EmbeddedStore | null = null;
   let kube: RunningKube;
+  // Until this is called a signal ends the process at once, which a start that waits for its store needs.
+  let signal: Promise<NodeJS.Signals> | undefined;
+  const catchSignals = (): Promise<NodeJS.Signals> =>
+    (signal ??= new Promise((resolve) => {
+      for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => resolve(name));
+    }));
   try {
     if (endpoints.length === 0) store = await startEmbeddedStore(options.dataDir, embeddedUrl, log);
     kube = await startKube({
@@ -211,6 +217,7 @@ async function run({ options, endpoints, embeddedUrl, level, notes }: Settings):
       ...(store === null ? { endpoints } : { endpoints: ['embedded'], storeDialer: store.member.dialer }),
       log,
       controllerProgram,
+      beforeMachineChanges: () => void catchSignals(),
     });
   } catch (err) {
     const { message } = err as Error;
@@ -220,9 +227,7 @@ async function run({ options, endpoints, embeddedUrl, level, notes }: Settings):
     await store?.member.stop();
     process.exit(1);
   }
-  const stopped = new Promise<NodeJS.Signals>((resolve) => {
-    for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => resolve(name));
-  });
+  const stopped = catchSignals();
   // Print this after the signal handlers are set: a program that reads it may send a signal at once.
   printAddresses(kube, options.ui, startedAt, store === null ? endpoints.join(',') : 'embedded', store?.notes);
   log.info('stopping', { signal: await stopped });

@@ -87,7 +87,7 @@ export async function localRanges(choice: RangeChoice): Promise<AddressRanges> {
 }
 
 /** @returns null if another process has the range. checkAddresses reports a machine without the address */
-async function claimRange(cidr: string): Promise<Server | null> {
+export async function claimRange(cidr: string): Promise<Server | null> {
   const server = createServer((socket) => socket.destroy());
   server.unref();
   return new Promise((resolve) => {

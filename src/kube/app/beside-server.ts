@@ -7,6 +7,7 @@ import { given } from '../../util/given.js';
 import { isLoopback, numberToIpv4, parseIpv4Range } from '../kinds/index.js';
 import type { ApiClientOptions } from '../kit/index.js';
 import { PodNetwork, processName } from '../node/index.js';
+import { claimRange } from './address-ranges.js';
 import { startControllerThread } from './controller-thread.js';
 import { controllersFor, selectControllers, startControllers } from './controllers.js';
 import type { RunningNames } from './names.js';
@@ -81,9 +82,19 @@ async function namesOf({ options, client, serviceCidr, ca }: BesideOptions): Pro
 /** @returns undefined if pods share the machine's network */
 async function podNetworkOf({ options, ownsCidr, clusterCidr }: BesideOptions): Promise<PodNetwork | undefined> {
   const { node, podNetwork, dataDir, log } = options;
-  if (node !== 'process' || podNetwork === undefined || podNetwork === 'machine' || !ownsCidr) return undefined;
+  const ownRange = node === 'process' && ownsCidr ? clusterCidr : undefined;
+  const isWanted = ownRange !== undefined && podNetwork !== undefined && podNetwork !== 'machine';
+  const file = join(dataDir, 'network.json');
+  const left = PodNetwork.rangeOf(file);
+  if (isWanted || left !== undefined) options.beforeMachineChanges?.();
+  // A process that was killed has left its network, which is continued or removed.
+  if (left !== undefined && !(isWanted && left === ownRange)) {
+    const claim = left === ownRange ? undefined : await claimRange(left);
+    if (claim !== null) await PodNetwork.remove(file, left);
+    claim?.close();
+  }
+  if (!isWanted) return undefined;
   try {
-    const file = join(dataDir, 'network.json');
     return await PodNetwork.open({ range: clusterCidr, file, isForced: podNetwork === 'own', log });
   } catch (err) {
     log.warn('pods share the network of this machine', { reason: (err as Error).message, see: 'docs/process-node.md' });
@@ -95,6 +106,7 @@ async function podNetworkOf({ options, ownsCidr, clusterCidr }: BesideOptions): 
 async function nodesOf(beside: BesideOptions, names: RunningNames | undefined) {
   const { options, client, advertised, agents } = beside;
   const { nodes: count = 0, node, nodeName, images, log, dataDir } = options;
+  const network = await podNetworkOf(beside);
   if (count === 0 && node === undefined) return undefined;
   const signs = {
     server: `https://${advertised}`,
@@ -102,8 +114,12 @@ async function nodesOf(beside: BesideOptions, names: RunningNames | undefined) {
     ...given({ leaseMs: options.nodeStatusMs }),
   };
   const { dns, resolvConf } = names ?? {};
-  const network = await podNetworkOf(beside);
   const machine = { dataDir, ...signs, ...given({ dns, resolvConf, name: nodeName, images, network }) };
   const sim = { ...signs, ...given({ prefix: nodeName?.split(',')[0] }) };
-  return startLocalNodes({ client, log, count, agents, sim, ...(node && { machine }) });
+  try {
+    return startLocalNodes({ client, log, count, agents, sim, ...(node && { machine }) });
+  } catch (err) {
+    await network?.close();
+    throw err;
+  }
 }

@@ -88,6 +88,8 @@ export interface KubeOptions {
   readonly nodes?: number;
   /** --node=process: this machine is a node as well. */
   readonly node?: 'process';
+  /** Called before the start changes the machine's network. From then on only `stop` leaves it as it was. */
+  readonly beforeMachineChanges?: () => void;
   /** --images: file that maps images to programs for the process node. */
   readonly images?: string;
   /**

@@ -2,13 +2,14 @@
  * Way of pods to other machines. Linux does not forward from 127.0.0.0/8, so each pod has a second address for it, in a
  * range that no network uses: 127.244.3.7 leaves as 240.244.3.7, and the machine puts its own address in its place.
  */
-import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { promisify } from 'node:util';
-import { TOOLS_PATH } from './machine.js';
+import { isDeepStrictEqual } from 'node:util';
+import type { Logger } from '../../kit/index.js';
+import { FORWARDING_OFF, FORWARDING_ON, forwardedByOthers } from './forwarding.js';
+import { runScript } from './holder.js';
 
-/** Command that succeeds if the administrator, or Docker, lets the machine forward. */
-const isForwarding = '[ "$(cat /proc/sys/net/ipv4/ip_forward)" = 1 ]';
+/** Interval of checks whether others have turned forwarding on or off. */
+const FOLLOW_MS = 250;
 
 /** @param address or range in 127.0.0.0/8 */
 export function outerAddress(address: string): string {
@@ -41,50 +42,65 @@ function routesIn(table: string): string[] {
 /**
  * Lets the pods behind a link through the machine's firewall, and nobody to them.
  * @param range of the pods, in 127.0.0.0/8
+ * @returns function to call before `closeEgress`
  * @throws Error if the machine lacks the tools or the rights
  */
-export async function openEgress(link: string, range: string): Promise<void> {
+export async function openEgress(link: string, range: string, log: Logger): Promise<() => Promise<void>> {
+  let others = forwardedByOthers();
   await runOnMachine(`
 ${removal(link, range)}
 if command -v iptables >/dev/null; then
   ${rulesOf(link, range)
     .map((rule) => `iptables -w 5 -I ${rule}`)
     .join('\n  ')}
+  iptables -w 5 -N ${link}
+  iptables -w 5 -A FORWARD -j ${link}
 elif command -v nft >/dev/null; then
   nft -f - <<END
 table ip ${link} {
   chain leave { type nat hook postrouting priority 100; ip saddr ${outerAddress(range)} oifname != "${link}" masquerade; }
   chain enter { type filter hook forward priority 0; iifname != "${link}" oifname "${link}" ct state new drop; }
+  chain between { type filter hook forward priority 0; }
 }
 END
-  ${isForwarding} || nft 'add rule ip ${link} enter iifname != "keel*" oifname != "keel*" drop'
 else
   echo 'neither iptables nor nft is installed' >&2
   exit 1
 fi
 ! command -v firewall-cmd >/dev/null || firewall-cmd --zone=trusted --change-interface=${link} >/dev/null 2>&1 || :
-if ! ${isForwarding}; then
-  ! command -v iptables >/dev/null || iptables -w 5 -A ${betweenOthers(link)}
-  ${setForwarding(1)}
-fi`);
+${forwarding(link, others)}`);
   if (!hasIpv4() && hasIpv6()) throw new Error('this machine reaches others by IPv6 alone, which pods do not have');
+
+  const follow = async (): Promise<void> => {
+    const now = forwardedByOthers();
+    if (isDeepStrictEqual(now, others)) return;
+    others = now;
+    await runOnMachine(forwarding(link, now));
+  };
+  let followed = Promise.resolve();
+  const failed = (err: Error): void => log.warn('firewall rules could not follow forwarding', { error: err.message });
+  const timer = setInterval(() => {
+    followed = followed.then(follow).catch(failed);
+  }, FOLLOW_MS).unref();
+  return () => {
+    clearInterval(timer);
+    return followed;
+  };
 }
 
-/** Undoes `openEgress`. */
+/** Undoes `openEgress`, and removes the link. */
 export async function closeEgress(link: string, range: string): Promise<void> {
+  // The link goes first: of two clusters that stop at once, one must see that it is the last.
   await runOnMachine(`
+ip link del ${link} 2>/dev/null || :
+ip -br link | grep -q '^keel[0-9]*-[0-9]*@' || { ${FORWARDING_OFF}; }
 ${removal(link, range)}
-! command -v firewall-cmd >/dev/null || firewall-cmd --zone=trusted --remove-interface=${link} >/dev/null 2>&1 || :
-# Another cluster may need it.
-${isForwarding} || ip -br link | grep '^keel' | grep -qv '^${link}@' || { ${setForwarding(0)}; }`);
+! command -v firewall-cmd >/dev/null || firewall-cmd --zone=trusted --remove-interface=${link} >/dev/null 2>&1 || :`);
 }
 
 /** @throws Error with the commands' messages */
 async function runOnMachine(script: string): Promise<void> {
-  const env = { ...process.env, PATH: TOOLS_PATH };
-  await promisify(execFile)('sh', ['-ec', script], { env }).catch((err: Error & { stderr?: string }) => {
-    throw new Error(err.stderr?.trim() || err.message);
-  });
+  await runScript(['sh', '-ec', `${script}\necho ok >&2`]);
 }
 
 /** Arguments of iptables, in the order of insertion: the last rule is the first to apply. */
@@ -99,28 +115,36 @@ function rulesOf(link: string, range: string): string[] {
 }
 
 /**
- * Last rule where this process turns forwarding on: the machine still leads nobody from one of its other networks to
- * another. Who wants that has rules of their own, which come first.
+ * Commands that turn forwarding on for pods alone: the machine leads from one of its other networks to another only
+ * where it would without them.
+ * @param others see forwardedByOthers
  */
-function betweenOthers(link: string): string {
-  return `FORWARD ! -i ${link} ! -o ${link} -j DROP`;
-}
-
-/** Commands that remove the rules, also those of an earlier process. */
-function removal(link: string, range: string): string {
+function forwarding(link: string, others: readonly string[] | null): string {
+  // Names of interfaces may have characters that neither tool can quote.
+  const free = others?.filter((name) => /^[\w.@-]+$/.test(name)) ?? [];
+  const iptables = [...free.map((name) => `-i ${name}`), '-i keel+', '-o keel+'].map((match) => `${match} -j RETURN`);
+  const nft = [...free.map((name) => `iifname "${name}" accept`), 'iifname != "keel*" oifname != "keel*" drop'];
+  const lines = (start: string, rules: readonly string[]): string =>
+    others === null ? '' : rules.map((rule) => `${start} ${rule}\n`).join('');
   return `
 if command -v iptables >/dev/null; then
-  ${[...rulesOf(link, range), betweenOthers(link)]
-    .map((rule) => `iptables -w 5 -D ${rule} 2>/dev/null || :`)
+  iptables -w 5 -F ${link}
+${lines(`iptables -w 5 -A ${link}`, [...iptables, '-j DROP'])}else
+  nft -f - <<END
+flush chain ip ${link} between
+${lines(`add rule ip ${link} between`, nft)}END
+fi
+${others === null ? '' : FORWARDING_ON}`;
+}
+
+/** Commands that remove the rules, also those of an earlier process or release. */
+function removal(link: string, range: string): string {
+  const rules = [...rulesOf(link, range), `FORWARD -j ${link}`, `FORWARD ! -i ${link} ! -o ${link} -j DROP`];
+  return `
+if command -v iptables >/dev/null; then
+  ${[...rules.map((rule) => `-D ${rule}`), `-F ${link}`, `-X ${link}`]
+    .map((words) => `iptables -w 5 ${words} 2>/dev/null || :`)
     .join('\n  ')}
 fi
 ! command -v nft >/dev/null || nft delete table ip ${link} 2>/dev/null || :`;
-}
-
-/**
- * Commands for each interface, present and to come. The setting for all is the administrator's: Docker and others turn
- * it on when they need it, and rely on it from then on.
- */
-function setForwarding(value: 0 | 1): string {
-  return `for file in /proc/sys/net/ipv4/conf/*/forwarding; do case $file in */all/*) ;; *) echo ${value} >$file ;; esac; done`;
 }

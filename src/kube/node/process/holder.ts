@@ -70,10 +70,10 @@ export class Holder {
 }
 
 /** Waits until the command says `ok`. @returns its process id @throws Error with what it says instead */
-function runScript([program = '', ...args]: readonly string[]): Promise<number> {
+export function runScript([program = '', ...args]: readonly string[]): Promise<number> {
   return new Promise((resolve, reject) => {
     const env = { ...process.env, PATH: TOOLS_PATH };
-    // Detached: Ctrl-C in a terminal must not end it before its containers.
+    // Detached: Ctrl-C in a terminal must not end it halfway, or before its containers.
     const child = spawn(program, args, { cwd: '/', env, detached: true, stdio: ['ignore', 'ignore', 'pipe'] });
     let said = '';
     child.stderr.on('data', (chunk) => {

@@ -9,6 +9,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 import { numberToIpv4, parseIpv4Range } from '../../kinds/index.js';
@@ -36,8 +37,11 @@ export class PodNetwork {
   readonly #range: string;
   readonly #link: string;
   readonly #bridge: Holder;
+  readonly #file: string;
+  #stopEgress: (() => Promise<void>) | undefined;
 
-  private constructor(range: string, machineIp: string, link: string, bridge: Holder) {
+  private constructor(range: string, machineIp: string, link: string, bridge: Holder, file: string) {
+    this.#file = file;
     this.machineIp = machineIp;
     this.#range = range;
     this.#link = link;
@@ -50,7 +54,7 @@ export class PodNetwork {
     if (!cidr.startsWith('127.')) throw new Error(`${range} is outside of 127.0.0.0/8`);
     if (process.platform !== 'linux' || process.getuid?.() !== 0)
       throw new Error('networks of their own need Linux and root');
-    const link = `keel${cidr.split('.').slice(1, 3).join('-')}`;
+    const link = linkOf(cidr);
     const machineIp = numberToIpv4(first);
     const machine = `nsenter --target ${process.pid} --net`;
     const script = `
@@ -69,19 +73,48 @@ ${machine} sh -c 'set -e
   ip link set ${link} up
   ip route flush table local dev ${link} || :
   ip route replace ${outerAddress(cidr)} dev ${link} table local'`;
-    const network = new PodNetwork(cidr, machineIp, link, await Holder.open(file, ['--net'], script));
+    // Before any change of the machine, so that a later start can undo it.
+    writeFileSync(rangeFile(file), cidr, { mode: 0o600 });
     try {
-      await openEgress(link, cidr).catch((err: Error) => {
-        if (isIsolated()) return;
-        if (!isForced) throw err;
-        log.warn('pods cannot reach other machines', { reason: err.message, see: 'docs/process-node.md' });
-      });
-      await network.#checkFirewall();
+      const network = new PodNetwork(cidr, machineIp, link, await Holder.open(file, ['--net'], script), file);
+      await network.#connect(isForced, log);
       return network;
     } catch (err) {
-      await network.close();
+      await PodNetwork.remove(file, cidr);
       throw err;
     }
+  }
+
+  /** Range of the network that `open` has made with this file, if it was not closed. */
+  static rangeOf(file: string): string | undefined {
+    try {
+      return parseIpv4Range(readFileSync(rangeFile(file), 'utf8'))?.cidr;
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Removes the bridge, and with it all links, and all changes of the machine. No other process may use the range. */
+  static async remove(file: string, range: string): Promise<void> {
+    // The record stays if this fails, and the next start tries again.
+    await closeEgress(linkOf(range), range).then(
+      () => rmSync(rangeFile(file), { force: true }),
+      () => {},
+    );
+    Holder.find(file)?.end();
+  }
+
+  async #connect(isForced: boolean, log: Logger): Promise<void> {
+    this.#stopEgress = await openEgress(this.#link, this.#range, log).catch((err: Error) => {
+      if (isIsolated()) return undefined;
+      if (!isForced) throw err;
+      log.warn('pods cannot reach other machines', { reason: err.message, see: 'docs/process-node.md' });
+      return undefined;
+    });
+    await this.#checkFirewall().catch(async (err) => {
+      await this.#stopEgress?.();
+      throw err;
+    });
   }
 
   /** Connects from the bridge to this process. @throws Error if the machine's firewall stops it */
@@ -91,7 +124,7 @@ ${machine} sh -c 'set -e
     const { port } = server.address() as AddressInfo;
     const client = `require('net').connect(${port}, '${this.machineIp}', () => process.exit()).setTimeout(${CHECK_MS}, () => process.exit(1))`;
     const enter = ['--target', String(this.#bridge.pid), '--net', process.execPath, '-e', client];
-    const [status] = await once(spawn('nsenter', enter, { stdio: 'ignore' }), 'exit');
+    const [status] = await once(spawn('nsenter', enter, { stdio: 'ignore', detached: true }), 'exit');
     server.close();
     if (status !== 0) throw new Error(`its firewall stops connections from ${this.#link}`);
   }
@@ -108,10 +141,11 @@ link del ${port}
 link add name ${port} type veth peer name eth0 netns $$
 link set ${port} master pods up
 END
+  ip link set lo up
+  # A pod that has outlived an earlier bridge has lost it already.
+  ip addr del 127.0.0.1/8 dev lo 2>/dev/null || :
   ip -batch - <<END
-link set lo up
-addr del 127.0.0.1/8 dev lo
-addr add 127.0.0.1/32 dev lo
+addr replace 127.0.0.1/32 dev lo
 addr add ${ip}/32 dev eth0 scope global
 addr add ${outer}/32 dev eth0 scope global
 link set eth0 up
@@ -132,9 +166,16 @@ nsenter --target ${process.pid} --net ip route replace ${ip} dev ${this.#link} t
     await once(child, 'exit').catch(() => {});
   }
 
-  /** Removes the bridge, and with it all links. */
   async close(): Promise<void> {
-    await closeEgress(this.#link, this.#range).catch(() => {});
-    this.#bridge.end();
+    await this.#stopEgress?.();
+    await PodNetwork.remove(this.#file, this.#range);
   }
+}
+
+function linkOf(range: string): string {
+  return `keel${range.split('.').slice(1, 3).join('-')}`;
+}
+
+function rangeFile(file: string): string {
+  return `${file}.range`;
 }

@@ -74,8 +74,9 @@ describe.skipIf(!isAble)('pods with networks of their own', () => {
   let before: string;
   let keel: ChildProcess;
 
-  const start = async (...more: string[]): Promise<void> => {
-    const flags = ['--node=process', '--secure-port=0', `--data-dir=${dir}`, ...more];
+  const start = (...more: string[]): Promise<void> => startWith('--node=process', ...more);
+  const startWith = async (...more: string[]): Promise<void> => {
+    const flags = ['--secure-port=0', `--data-dir=${dir}`, ...more];
     const command = [process.execPath, KEEL_PROGRAM, 'kube', ...flags];
     keel = spawn('nsenter', [...enter(), ...command], { stdio: ['ignore', 'pipe', 'inherit'] });
     await new Promise<void>((resolve, reject) => {
@@ -199,5 +200,44 @@ END`,
     await stop('SIGKILL');
     await start();
     await expect.poll(check, { timeout: 60_000 }).toBe(undefined);
-  }, 300_000);
+
+    // A start without the node removes what a killed one has left, and its pods are connected again later.
+    await stop('SIGKILL');
+    await startWith();
+    await expect.poll(traces, { timeout: 10_000 }).toBe(before);
+    await stop('SIGTERM');
+    await start();
+    await expect.poll(check, { timeout: 60_000 }).toBe(undefined);
+    await kubectl('delete', 'deployment/web');
+  }, 400_000);
+
+  test('neither block nor end forwarding that others turn on', async () => {
+    const set = (value: number, ...names: string[]) =>
+      run('sh', '-c', names.map((name) => `echo ${value} >/proc/sys/net/ipv4/conf/${name}/forwarding`).join(';'));
+    const across = async (): Promise<string> => {
+      const words = ['--target', String(outside.pid), '--net', process.execPath, '-e', get(`${ELSEWHERE}:81`)];
+      return (await promisify(execFile)('nsenter', words)).stdout.trim();
+    };
+    const [open, closed] = ['ECONNREFUSED', 'TimeoutError'];
+    const becomes = (state: string) => expect.poll(across, { timeout: 30_000 }).toBe(state);
+    await becomes(closed);
+    await set(1, 'all');
+    await becomes(open);
+    await set(0, 'all');
+    await becomes(closed);
+    await set(1, 'eth0', 'eth1');
+    await becomes(open);
+    await stop('SIGTERM');
+    await becomes(open);
+    await set(0, 'eth0', 'eth1');
+    expect(await traces()).toBe(before);
+  }, 120_000);
+
+  test('leave nothing behind after Ctrl-C during the start', async () => {
+    const started = start().catch(() => {});
+    await expect.poll(() => run('ip', 'link'), { timeout: 60_000, interval: 5 }).toContain('keel244-0');
+    await stop('SIGINT');
+    await started;
+    expect(await traces()).toBe(before);
+  }, 120_000);
 });
