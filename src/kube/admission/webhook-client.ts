@@ -5,6 +5,7 @@ import { posix } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type { WebhookClientConfig } from '../machinery/api-types.js';
 import { failOnUpgrade } from '../machinery/unasked-upgrade.js';
+import { jsonText, parseWhole } from '../machinery/whole-json.js';
 
 type Dial = () => Promise<Duplex>;
 
@@ -42,7 +43,7 @@ export class WebhookClient {
   /** @throws WebhookCallError */
   async call(config: WebhookClientConfig, timeoutSeconds: number, body: unknown): Promise<unknown> {
     const { options, url, dial } = await this.#target(config, timeoutSeconds);
-    const data = Buffer.from(JSON.stringify(body));
+    const data = Buffer.from(jsonText(body));
     const ca = config.caBundle ? Buffer.from(config.caBundle, 'base64').toString('utf8') : undefined;
     const all: RequestOptions & { readonly dial: Dial | undefined } = {
       ...options,
@@ -61,7 +62,7 @@ export class WebhookClient {
     const deadline = Date.now() + timeoutSeconds * 1000;
     try {
       const text = await post(all, data, deadline);
-      return JSON.parse(text);
+      return parseWhole(text);
     } catch (error) {
       throw new WebhookCallError(`failed to call webhook: Post ${JSON.stringify(url)}: ${(error as Error).message}`);
     }

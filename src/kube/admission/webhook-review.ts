@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { Kind } from '../kinds/kind.js';
 import { ApiError, badRequest, internalError } from '../machinery/api-error.js';
 import type { JsonObject, KubeObject } from '../machinery/object.js';
+import { jsonText, parseWhole } from '../machinery/whole-json.js';
 import type { AdmissionRequest } from '../rest/admission.js';
 import { converted } from './equivalent.js';
 import { requestJson } from './expressions.js';
@@ -103,13 +104,13 @@ function checked(answer: unknown, apiVersion: string, uid: string): ReviewRespon
   }
   if (apiVersion.endsWith('beta1')) return response;
   if (response.uid !== uid) {
-    throw invalidAnswer(`expected response.uid=${JSON.stringify(uid)}, got ${JSON.stringify(response.uid ?? '')}`);
+    throw invalidAnswer(`expected response.uid=${jsonText(uid)}, got ${jsonText(response.uid ?? '')}`);
   }
   const hasPatch = (response.patch ?? '') !== '';
   if (hasPatch && response.patchType !== 'JSONPatch') {
     throw invalidAnswer(
       response.patchType
-        ? `webhook returned invalid response.patchType of ${JSON.stringify(response.patchType)}`
+        ? `webhook returned invalid response.patchType of ${jsonText(response.patchType)}`
         : 'webhook returned response.patch but not response.patchType',
     );
   }
@@ -131,7 +132,7 @@ function patchOf({ patch }: ReviewResponse): ReviewOutcome {
   if (!patch) return null;
   let operations: unknown;
   try {
-    operations = JSON.parse(Buffer.from(patch, 'base64').toString('utf8'));
+    operations = parseWhole(Buffer.from(patch, 'base64').toString('utf8'));
   } catch (error) {
     throw internalError(`invalid character in the webhook's patch: ${(error as Error).message}`);
   }

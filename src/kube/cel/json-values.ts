@@ -1,6 +1,7 @@
 /** Makes values of JSON, by the types that its schema declares. */
 import { getMember } from '../machinery/json-value.js';
 import type { JsonObject, JsonValue } from '../machinery/object.js';
+import { isInt64 } from '../machinery/whole-json.js';
 import { parseDuration, parseTime } from './times.js';
 import type { CelType } from './types.js';
 import { DYN, fieldOf } from './types.js';
@@ -57,8 +58,8 @@ export class JsonMap implements CelMap {
 
 export function fromJson(json: JsonValue, type: CelType = DYN): Value {
   if (json === null || typeof json === 'boolean') return json;
-  if (typeof json === 'number') {
-    return type.kind !== 'double' && Number.isInteger(json) ? BigInt(json) : json;
+  if (typeof json === 'number' || typeof json === 'bigint') {
+    return type.kind !== 'double' && isInt64(json) ? BigInt(json) : Number(json);
   }
   if (typeof json === 'string') return fromText(json, type.kind);
   if (!Array.isArray(json)) return new JsonMap(json, type);

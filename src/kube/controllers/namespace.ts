@@ -94,7 +94,7 @@ async function emptyResource(
     // Core resources end in a dot, as in Kubernetes' conditions: `pods.`.
     remaining.counts.set(`${gvr.plural}.${gvr.group}`, items.length);
     for (const { metadata } of items) {
-      remaining.grace = Math.max(remaining.grace, metadata.deletionGracePeriodSeconds ?? 0);
+      remaining.grace = Math.max(remaining.grace, Number(metadata.deletionGracePeriodSeconds ?? 0));
       for (const finalizer of metadata.finalizers ?? []) {
         remaining.finalizers.set(finalizer, (remaining.finalizers.get(finalizer) ?? 0) + 1);
       }

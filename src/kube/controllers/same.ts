@@ -1,8 +1,9 @@
 /** Compares parts of objects by meaning: absent, null, zero and empty values may be encoded in different ways. */
+import { jsonText } from '../machinery/whole-json.js';
 
 /** Returns JSON with sorted members and without null ones: equal content gives equal text. */
 export function canonicalText(value: unknown): string {
-  return JSON.stringify(sorted(value, isAbsent)) ?? 'null';
+  return jsonText(sorted(value, isAbsent)) ?? 'null';
 }
 
 /** Whether canonicalText(a) equals canonicalText(b). Stops at the first difference. */
@@ -26,7 +27,7 @@ function isAbsent(value: unknown): value is null | undefined {
 
 /** Compares two statuses, where zero, empty and absent are equal. */
 export function sameStatus(a: unknown, b: unknown): boolean {
-  const text = (value: unknown) => JSON.stringify(sorted(value, isBlank)) ?? '{}';
+  const text = (value: unknown) => jsonText(sorted(value, isBlank)) ?? '{}';
   return text(a ?? {}) === text(b ?? {});
 }
 

@@ -17,6 +17,7 @@ import type { JsonObject, JsonValue, KubeObject } from '../machinery/object.js';
 import { apiVersionOf } from '../machinery/object.js';
 import { compareVersions } from '../machinery/served-kind.js';
 import { inTurns } from '../machinery/turn.js';
+import { isNumeric, jsonText } from '../machinery/whole-json.js';
 import { pruned, setCustomDefaults } from './custom-defaults.js';
 import type { Ruled } from './custom-rules.js';
 import { checkRules, compileRules } from './custom-rules.js';
@@ -146,7 +147,7 @@ function selectableFields(version: CustomResourceDefinitionVersion): Pick<Kind, 
 
 function textOf(value: JsonValue | undefined): string {
   if (value === undefined || value === null) return '';
-  return typeof value === 'object' ? JSON.stringify(value) : String(value);
+  return typeof value === 'object' ? jsonText(value) : String(value);
 }
 
 function columnsOf(version: CustomResourceDefinitionVersion): Pick<Kind, 'columns' | 'cells'> {
@@ -185,9 +186,9 @@ function cell(type: Column['type'], path: JsonPath | undefined, object: KubeObje
   if (value === undefined || value === null) return null;
   switch (type) {
     case 'integer':
-      return typeof value === 'number' ? Math.trunc(value) : null;
+      return typeof value === 'number' ? Math.trunc(value) : isNumeric(value) ? value : null;
     case 'number':
-      return typeof value === 'number' ? value : null;
+      return isNumeric(value) ? value : null;
     case 'boolean':
       return typeof value === 'boolean' ? value : null;
     case 'date':

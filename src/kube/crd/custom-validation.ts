@@ -11,6 +11,7 @@ import { equalJson, getMember, isJsonObject } from '../machinery/json-value.js';
 import { validateAnnotations, validateLabels } from '../machinery/names.js';
 import type { JsonObject, JsonValue } from '../machinery/object.js';
 import { matchesPattern } from '../machinery/pattern.js';
+import { isInt64, isNumeric, jsonText } from '../machinery/whole-json.js';
 import { hasFormat } from './formats.js';
 
 /**
@@ -31,11 +32,11 @@ function check(schema: JSONSchemaProps, field: Field<JsonValue>, old?: JsonValue
   // A value of the wrong type must satisfy the other rules, too; null only the enum.
   const { enum: allowed } = schema;
   if (allowed !== undefined && !allowed.some((one) => equalJson(one, value))) {
-    field.notSupported(allowed.map((one) => (typeof one === 'string' ? one : JSON.stringify(one))));
+    field.notSupported(allowed.map((one) => (typeof one === 'string' ? one : jsonText(one))));
   }
   if (value === null) return;
   if (typeof value === 'string') checkString(schema, field.with(value));
-  else if (typeof value === 'number') checkNumber(schema, field.with(value));
+  else if (isNumeric(value)) checkNumber(schema, field.with(value));
   else if (Array.isArray(value)) checkList(schema, field.with(value), old);
   else if (isJsonObject(value)) checkObject(schema, field.with(value), old);
   checkCombined(schema, field);
@@ -54,7 +55,7 @@ function refuseType(field: Field, wanted: string, found: string): void {
 function typeName(value: JsonValue): string {
   if (value === null) return 'null';
   if (Array.isArray(value)) return 'array';
-  if (typeof value === 'number') return Number.isInteger(value) ? 'integer' : 'number';
+  if (isNumeric(value)) return isInt64(value) ? 'integer' : 'number';
   return typeof value;
 }
 
@@ -76,7 +77,7 @@ function checkString({ pattern, maxLength, minLength, format }: JSONSchemaProps,
   if (format && !hasFormat(value, format)) refuseType(text, format, value);
 }
 
-function checkNumber(schema: JSONSchemaProps, number: Field<number>): void {
+function checkNumber(schema: JSONSchemaProps, number: Field<number | bigint>): void {
   const { maximum, minimum, multipleOf } = schema;
   const { value } = number;
   if (maximum !== undefined) {
@@ -89,10 +90,15 @@ function checkNumber(schema: JSONSchemaProps, number: Field<number>): void {
       if (value <= minimum) refuse(number, `be greater than ${minimum}`);
     } else if (value < minimum) refuse(number, `be greater than or equal to ${minimum}`);
   }
-  if (multipleOf !== undefined && multipleOf > 0) {
-    const times = value / multipleOf;
-    if (Math.abs(times - Math.round(times)) > 1e-9) refuse(number, `be a multiple of ${multipleOf}`);
+  if (multipleOf !== undefined && multipleOf > 0 && !isMultiple(value, multipleOf)) {
+    refuse(number, `be a multiple of ${multipleOf}`);
   }
+}
+
+function isMultiple(value: number | bigint, factor: number | bigint): boolean {
+  if (isInt64(value) && isInt64(factor)) return BigInt(value) % BigInt(factor) === 0n;
+  const times = Number(value) / Number(factor);
+  return !(Math.abs(times - Math.round(times)) > 1e-9);
 }
 
 function checkList(schema: JSONSchemaProps, list: Field<JsonValue[]>, old: JsonValue | undefined): void {
@@ -113,7 +119,7 @@ export function itemFinder(
   old: JsonValue | undefined,
 ): (item: JsonValue) => JsonValue | undefined {
   if (keys.length === 0 || !Array.isArray(old)) return () => undefined;
-  const identity = (item: JsonValue) => JSON.stringify(keys.map((key) => memberOrNothing(item, key)));
+  const identity = (item: JsonValue) => jsonText(keys.map((key) => memberOrNothing(item, key)));
   const items = new Map(old.map((item) => [identity(item), item]));
   return (item) => items.get(identity(item));
 }
@@ -125,7 +131,7 @@ function checkUnique(schema: JSONSchemaProps, list: Field<JsonValue[]>): void {
   for (const item of list.items()) {
     const { value } = item;
     const identity = type === 'set' ? value : Object.fromEntries(keys.map((key) => [key, memberOrNothing(value, key)]));
-    const text = JSON.stringify(identity);
+    const text = jsonText(identity);
     if (seen.has(text)) item.duplicate(identity);
     seen.add(text);
   }

@@ -14,6 +14,7 @@ import { REAL_CLOCK } from '../machinery/clock.js';
 import { hasCondition, withCondition } from '../machinery/conditions.js';
 import { equalJson } from '../machinery/json-value.js';
 import { CLEANUP_FINALIZER } from '../machinery/metadata-validation.js';
+import { jsonText } from '../machinery/whole-json.js';
 import type { WorkQueue } from '../machinery/work-queue.js';
 import { KeyQueue } from '../machinery/work-queue.js';
 import type { Resource, Resources } from '../rest/resource.js';
@@ -148,7 +149,7 @@ export class DefinitionController {
 
   #serve(definition: Definition, terminating: boolean): void {
     const { spec, status, metadata } = definition;
-    const fingerprint = JSON.stringify([spec, status.acceptedNames, terminating]);
+    const fingerprint = jsonText([spec, status.acceptedNames, terminating]);
     const before = this.#served.get(metadata.name!);
     if (before?.fingerprint === fingerprint) return;
     const { kinds } = this.#options;

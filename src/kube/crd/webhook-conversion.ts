@@ -5,6 +5,7 @@ import type { Convert } from '../kinds/kind.js';
 import { internalError } from '../machinery/api-error.js';
 import type { WebhookConversion } from '../machinery/api-types.js';
 import type { KubeObject } from '../machinery/object.js';
+import { jsonText } from '../machinery/whole-json.js';
 
 export const REVIEW_VERSIONS: readonly string[] = ['v1', 'v1beta1'];
 const TIMEOUT_SECONDS = 30;
@@ -34,7 +35,7 @@ export function webhookConversion(client: WebhookClient, webhook: WebhookConvers
     }
     const { result, convertedObjects = [] } = response ?? {};
     if (result?.status !== 'Success') throw failed(result?.message || 'the response has no status Success');
-    if (response?.uid !== uid) throw failed(`the response has the uid ${JSON.stringify(response?.uid ?? '')}`);
+    if (response?.uid !== uid) throw failed(`the response has the uid ${jsonText(response?.uid ?? '')}`);
     if (convertedObjects.length !== objects.length) {
       throw failed(`the response has ${convertedObjects.length} objects instead of ${objects.length}`);
     }

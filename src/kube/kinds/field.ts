@@ -14,6 +14,7 @@ import {
   tooMany,
 } from '../machinery/field-error.js';
 import { equalJson, getMember } from '../machinery/json-value.js';
+import { isNumeric } from '../machinery/whole-json.js';
 
 export const IMMUTABLE = 'field is immutable';
 export const NOT_NEGATIVE = 'must be greater than or equal to 0';
@@ -166,7 +167,7 @@ export class Field<T = unknown> {
   notNegative(...names: (keyof NonNullable<T> & string)[]): void {
     for (const name of names) {
       const member = this.at(name);
-      if (typeof member.value === 'number' && member.value < 0) member.invalid(NOT_NEGATIVE);
+      if (isNumeric(member.value) && member.value < 0) member.invalid(NOT_NEGATIVE);
     }
   }
 

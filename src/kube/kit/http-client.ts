@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import { given } from '../../util/given.js';
 import type { JsonObject, KubeObject } from '../machinery/object.js';
 import { failOnUpgrade } from '../machinery/unasked-upgrade.js';
+import { jsonText, parseWhole } from '../machinery/whole-json.js';
 import type {
   ApiClient,
   DeleteQuery,
@@ -98,7 +99,7 @@ export class HttpApiClient implements ApiClient {
   async raw(method: string, path: string, body?: unknown): Promise<{ status: number; body: unknown }> {
     const { status, body: text } = await this.#once(method, path, 'application/json', body);
     try {
-      return { status, body: JSON.parse(text) };
+      return { status, body: parseWhole(text) };
     } catch {
       return { status, body: text };
     }
@@ -115,7 +116,7 @@ export class HttpApiClient implements ApiClient {
   async call(method: string, path: string, body?: unknown, contentType = 'application/json'): Promise<JsonObject> {
     for (let attempt = 0; ; attempt++) {
       const answer = await this.#once(method, path, contentType, body);
-      if (answer.status >= 200 && answer.status < 300) return JSON.parse(answer.body) as JsonObject;
+      if (answer.status >= 200 && answer.status < 300) return parseWhole(answer.body) as JsonObject;
       if (answer.retryAfterMs === undefined || attempt >= RETRIES_MAX) throw refusal(answer);
       await new Promise((resolve) => setTimeout(resolve, answer.retryAfterMs));
     }
@@ -124,7 +125,7 @@ export class HttpApiClient implements ApiClient {
   #once(method: string, path: string, contentType: string, body: unknown): Promise<Answer> {
     return new Promise((resolve, reject) => {
       if (this.#closed) throw new Error(`the client is closed: ${method} ${path}`);
-      const payload = body === undefined ? undefined : Buffer.from(JSON.stringify(body));
+      const payload = body === undefined ? undefined : Buffer.from(jsonText(body));
       const headers = payload === undefined ? {} : { 'content-type': contentType, 'content-length': payload.length };
       const request = this.#request(method, path, headers, this.#agent);
       request.setTimeout(this.#options.timeoutMs ?? 30_000, () =>
@@ -228,7 +229,7 @@ async function readLines(
 
 function refusal({ status, body }: Answer): ApiStatusError {
   try {
-    const parsed = JSON.parse(body);
+    const parsed = parseWhole(body);
     if (parsed?.kind === 'Status') return ApiStatusError.from(status, parsed);
   } catch {
     // Not a Status: the body is the message.
@@ -305,7 +306,7 @@ class HttpResource implements ResourceClient {
     signal: AbortSignal,
   ): Promise<void> {
     const path = this.#path(namespace) + queryText({ watch: true, ...query });
-    return this.#client.stream(path, (line) => onEvent(JSON.parse(line) as WatchEventFromServer), signal);
+    return this.#client.stream(path, (line) => onEvent(parseWhole(line) as WatchEventFromServer), signal);
   }
 
   async #call(method: string, path: string, body?: unknown, contentType?: string): Promise<KubeObject> {

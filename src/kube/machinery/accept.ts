@@ -13,6 +13,7 @@ import type { JsonObject, JsonValue, KubeObject } from './object.js';
 import { apiVersionOf, parseApiVersion } from './object.js';
 import { decodeProtobuf } from './protobuf.js';
 import type { Schema } from './schema.js';
+import { jsonText } from './whole-json.js';
 import { parseYamlText } from './yaml-text.js';
 
 export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
@@ -99,7 +100,7 @@ export function acceptObject(
   }
   // Only custom resources must name their kind.
   if (expected.schema.ref === undefined && !value.kind) {
-    const json = JSON.stringify(value);
+    const json = jsonText(value);
     throw unrecognized(expected, `Object 'Kind' is missing in '${json}' (${summary(Buffer.from(json))})`);
   }
   const named = checkType(value, expected);
@@ -133,7 +134,7 @@ export function decodePatched(
 
 /** Error 422 for a patch whose result does not fit the schema. */
 export function unfitPatch(patch: JsonValue, why: string): ApiError {
-  return invalidObject('', '', '', [invalid('patch', JSON.stringify(patch), why)]);
+  return invalidObject('', '', '', [invalid('patch', jsonText(patch), why)]);
 }
 
 /** Returns the type that the body names. @throws ApiError 400 if it is not the expected one */
@@ -231,5 +232,6 @@ function summary(body: Buffer): string {
 
 function word(value: JsonValue): string {
   if (Array.isArray(value)) return 'array';
+  if (typeof value === 'bigint') return 'number';
   return value === null ? 'null' : typeof value === 'boolean' ? 'bool' : typeof value;
 }

@@ -14,6 +14,7 @@ import { memberOf } from './schema.js';
 import { canonicalMicroTime, canonicalTime } from './time-text.js';
 import { goField, goType } from './type-words.js';
 import { schemaOf } from './types/index.js';
+import { isInt64, isNumeric, jsonText } from './whole-json.js';
 
 /** Value of a wrong type. The message is that of Go's decoder. */
 export class UnfitError extends Error {
@@ -141,10 +142,10 @@ class Walk {
         if (typeof value === 'boolean') return value;
         break;
       case 'number':
-        if (typeof value === 'number') return value;
+        if (isNumeric(value)) return value;
         break;
       case 'integer':
-        if (typeof value === 'number' && fitsInteger(schema, value)) return value;
+        if (isNumeric(value) && fitsInteger(schema, value)) return value;
         break;
       case 'int-or-string':
         if (typeof value === 'string') return value;
@@ -180,8 +181,8 @@ function typeMember(name: string): Schema | undefined {
 
 const INT_32: Schema = { type: 'integer', format: 'int32' };
 
-function fitsInteger(schema: Schema, value: number): boolean {
-  if (!Number.isInteger(value)) return false;
+function fitsInteger(schema: Schema, value: number | bigint): boolean {
+  if (typeof value === 'number' && !Number.isInteger(value)) return false;
   switch (schema.format) {
     case 'int32':
       return value >= -0x8000_0000 && value <= 0x7fff_ffff;
@@ -190,8 +191,7 @@ function fitsInteger(schema: Schema, value: number): boolean {
     case 'uint64':
       return value >= 0 && value < 2 ** 64;
     default:
-      // As a double 2^63-1 is 2^63.
-      return value >= -(2 ** 63) && value <= 2 ** 63;
+      return isInt64(value);
   }
 }
 
@@ -230,14 +230,14 @@ function zeroOf(schema: Schema): JsonValue | undefined {
 function jsonWord(value: JsonValue, exact = false): string {
   if (Array.isArray(value)) return 'array';
   if (typeof value === 'boolean') return 'bool';
-  if (typeof value === 'number') return exact ? `number ${value}` : 'number';
+  if (isNumeric(value)) return exact ? `number ${value}` : 'number';
   return value === null ? 'null' : typeof value;
 }
 
 function quantity(value: JsonValue): string {
   try {
     // Numbers are parsed from their JSON text.
-    return canonicalQuantity(typeof value === 'string' ? value : JSON.stringify(value));
+    return canonicalQuantity(typeof value === 'string' ? value : jsonText(value));
   } catch (error) {
     if (error instanceof QuantityError) throw new UnfitError(error.message);
     throw error;

@@ -1,5 +1,6 @@
 /** Document that clients cache: its bytes and their hash. */
 import { createHash } from 'node:crypto';
+import { jsonText } from './whole-json.js';
 
 export interface KubeDocument {
   readonly body: Buffer;
@@ -8,7 +9,7 @@ export interface KubeDocument {
 }
 
 export function jsonDocument(value: unknown): KubeDocument {
-  return documentOf(Buffer.from(JSON.stringify(value)));
+  return documentOf(Buffer.from(jsonText(value)));
 }
 
 export function documentOf(body: Buffer): KubeDocument {

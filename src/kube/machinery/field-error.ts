@@ -1,5 +1,6 @@
 /** Validation errors of single fields, which together make one Invalid Status. */
 import { ApiError } from './api-error.js';
+import { jsonText } from './whole-json.js';
 
 export type FieldErrorType =
   | 'FieldValueRequired'
@@ -23,7 +24,7 @@ export interface FieldError {
 
 /** Prints strings quoted and all else as JSON, like %#v and %q in Go. */
 export function quoted(value: unknown): string {
-  return value === undefined ? 'null' : JSON.stringify(value);
+  return value === undefined ? 'null' : jsonText(value);
 }
 
 function withDetail(head: string, detail: string | undefined): string {
@@ -37,7 +38,7 @@ export function invalid(field: string, value: unknown, detail?: string): FieldEr
   return { type: 'FieldValueInvalid', field, message: withDetail(`Invalid value: ${quoted(value)}`, detail) };
 }
 export function notSupported(field: string, value: unknown, supported: readonly string[]): FieldError {
-  const list = supported.map((s) => JSON.stringify(s)).join(', ');
+  const list = supported.map((s) => jsonText(s)).join(', ');
   const message = `Unsupported value: ${quoted(value)}: supported values: ${list}`;
   return { type: 'FieldValueNotSupported', field, message };
 }

@@ -7,6 +7,7 @@ import { ApiError, badRequest } from './api-error.js';
 import { copyJson, equalJson, getMember, isJsonObject, setMember } from './json-value.js';
 import type { JsonObject, JsonValue } from './object.js';
 import { finish } from './turn.js';
+import { jsonText } from './whole-json.js';
 
 /** Patches with more operations are refused with 413. */
 export const JSON_PATCH_OPERATIONS_MAX = 10_000;
@@ -106,7 +107,7 @@ function applyOperation(root: JsonValue, operation: JsonObject, work: Work): Jso
       const place = find(root, from);
       const value = place === undefined ? undefined : read(place);
       if (value === undefined) throw refused();
-      work.copiedBytes += Buffer.byteLength(JSON.stringify(value));
+      work.copiedBytes += Buffer.byteLength(jsonText(value));
       if (work.copiedBytes > COPIED_BYTES_MAX) throw refused();
       insert(root, path, copyJson(value), work);
       return root;

@@ -6,6 +6,7 @@
  */
 import { equalJson, getMember, isJsonObject } from './json-value.js';
 import type { JsonValue } from './object.js';
+import { isNumeric, parseWhole } from './whole-json.js';
 
 type Step =
   | { readonly member: string }
@@ -81,7 +82,7 @@ function parseFilter(text: string): Filter {
 function literal(text: string): JsonValue {
   if (/^'.*'$/s.test(text)) return text.slice(1, -1).replace(/\\(.)/g, '$1');
   try {
-    return JSON.parse(text) as JsonValue;
+    return parseWhole(text) as JsonValue;
   } catch {
     throw new Error(`a filter compares with what is no value: ${text}`);
   }
@@ -127,7 +128,8 @@ function holds(step: Filter, item: JsonValue): boolean {
     case '!=':
       return !equalJson(left, right);
     default: {
-      if (typeof left !== typeof right || left === null || right === null) return false;
+      const isSameType = typeof left === typeof right || (isNumeric(left) && isNumeric(right));
+      if (!isSameType || left === null || right === null) return false;
       if (step.sign === '<') return left < right;
       if (step.sign === '>') return left > right;
       return step.sign === '<=' ? left <= right : left >= right;

@@ -1,6 +1,7 @@
 /** Parses request bodies in JSON, and finds what JSON.parse does not report: duplicates and deep nesting. */
 import { ApiError, badRequest } from './api-error.js';
 import type { JsonValue } from './object.js';
+import { closingQuote, parseWhole } from './whole-json.js';
 
 /** Deepest nesting accepted, since later code is recursive. Kubernetes objects stay below 40. */
 export const JSON_DEPTH_MAX = 500;
@@ -36,7 +37,7 @@ export function parseJsonText(text: string): ParsedText {
 export function parseJson(text: string): JsonValue {
   if (text.length > 2 * CONTAINERS_MAX) mustParseQuickly(text);
   try {
-    return JSON.parse(text);
+    return parseWhole(text);
   } catch (error) {
     throw new TextError(error instanceof Error ? error.message : String(error));
   }
@@ -114,14 +115,6 @@ export function duplicateMembers(text: string): string[] {
     }
   }
   return [...new Set(duplicates)];
-}
-
-function closingQuote(text: string, open: number): number {
-  for (let i = open + 1; ; i++) {
-    const c = text.charCodeAt(i);
-    if (c === 0x22) return i;
-    if (c === 0x5c) i++;
-  }
 }
 
 function nameAt(text: string, open: number, close: number): string {

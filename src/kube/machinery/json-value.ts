@@ -1,5 +1,6 @@
 /** Helpers for JSON values. A member named `__proto__` is treated like any other. */
 import type { JsonObject, JsonValue } from './object.js';
+import { isNumeric, jsonText } from './whole-json.js';
 
 export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -41,6 +42,8 @@ function copy(value: unknown): unknown {
 /** Whether two values are equal as JSON. The order of members does not count; undefined counts as absent. */
 export function equalJson(a: unknown, b: unknown): boolean {
   if (a === b) return true;
+  // 1e18 is read as a number, and once it has been stored as a bigint.
+  if (typeof a !== typeof b) return isNumeric(a) && isNumeric(b) && String(a) === String(b);
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
   if (Array.isArray(a)) {
     if (!Array.isArray(b) || a.length !== b.length) return false;
@@ -63,7 +66,7 @@ export function equalJson(a: unknown, b: unknown): boolean {
 
 /** Text that is the same for two values exactly if equalJson holds, for use as a key. */
 export function jsonKey(value: unknown): string {
-  if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null';
+  if (typeof value !== 'object' || value === null) return jsonText(value) ?? 'null';
   if (Array.isArray(value)) return `[${value.map(jsonKey).join()}]`;
   const object = value as JsonObject;
   const names = Object.keys(object).filter((name) => object[name] !== undefined);

@@ -2,6 +2,7 @@
 
 import { getMember } from './json-value.js';
 import type { JsonObject, JsonValue } from './object.js';
+import { jsonText } from './whole-json.js';
 
 /** Encodes the content of a length-delimited field. */
 type Encode = (value: JsonValue) => Buffer;
@@ -53,7 +54,7 @@ function message(fields: () => Fields, extensions = 0): Encode {
 
 const text: Encode = (value) => Buffer.from(String(value));
 /** A value that the schema does not bound is sent as YAML, which JSON is. */
-const any: Encode = (value) => Buffer.concat(delimited(2, Buffer.from(JSON.stringify(value))));
+const any: Encode = (value) => Buffer.concat(delimited(2, Buffer.from(jsonText(value))));
 /** A pair of a name and a value. */
 const named =
   (encode: Encode): Encode =>

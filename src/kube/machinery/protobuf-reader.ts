@@ -44,15 +44,20 @@ export class ProtobufReader {
     return this.#lo;
   }
 
-  /** Rounded to the nearest double beyond 2^53. */
-  int64(): number {
+  int64(): number | bigint {
     this.#varint();
-    return (this.#hi | 0) * 0x1_0000_0000 + this.#lo;
+    return this.#joined(this.#hi | 0);
   }
 
-  uint64(): number {
+  uint64(): number | bigint {
     this.#varint();
-    return this.#hi * 0x1_0000_0000 + this.#lo;
+    return this.#joined(this.#hi);
+  }
+
+  /** @returns a bigint beyond 2^53 */
+  #joined(hi: number): number | bigint {
+    const number = hi * 0x1_0000_0000 + this.#lo;
+    return Number.isSafeInteger(number) ? number : (BigInt(hi) << 32n) + BigInt(this.#lo);
   }
 
   bool(): boolean {

@@ -4,6 +4,7 @@ import { parseApiVersion } from './object.js';
 import { BYTES, FIXED64, VARINT } from './protobuf-reader.js';
 import { findMessage, refOf } from './types/groups.js';
 import type { FieldType, ScalarType } from './types/line.js';
+import { jsonText } from './whole-json.js';
 
 const MAGIC = Buffer.from('k8s\0', 'latin1');
 
@@ -18,12 +19,13 @@ class Writer {
     return taken;
   }
 
-  varint(value: number): void {
+  varint(value: number | bigint): void {
     this.#reserve(10);
     // Negative numbers have ten bytes, as 64-bit ones.
-    let rest = value < 0 ? BigInt.asUintN(64, BigInt(value)) : 0n;
+    const isWide = typeof value === 'bigint' || value < 0;
+    let rest = isWide ? BigInt.asUintN(64, BigInt(value)) : 0n;
     for (; rest > 127n; rest >>= 7n) this.#bytes[this.#end++] = Number(rest & 127n) | 128;
-    let small = value < 0 ? Number(rest) : value;
+    let small = isWide ? Number(rest) : value;
     for (; small > 127; small = Math.floor(small / 128)) this.#bytes[this.#end++] = (small % 128) | 128;
     this.#bytes[this.#end++] = small;
   }
@@ -102,7 +104,7 @@ const time: Special = (value) => {
   scalar(1, 'l', Math.floor(Date.parse(String(value)) / 1000));
   scalar(2, 'i', Number(micros) * 1000);
 };
-const json: Special = (value) => out.text(1, JSON.stringify(value));
+const json: Special = (value) => out.text(1, jsonText(value));
 const strings: Special = (value) => {
   for (const one of value as string[]) out.text(1, one);
 };
@@ -129,7 +131,7 @@ function scalar(number: number, type: ScalarType, value: JsonValue): void {
   if (type === 'y') return out.bytes(number, Buffer.from(String(value), 'base64'));
   out.varint(number * 8 + (type === 'd' ? FIXED64 : VARINT));
   if (type === 'd') out.double(Number(value));
-  else out.varint(Number(value));
+  else out.varint(typeof value === 'bigint' ? value : Number(value));
 }
 
 function member(number: number, type: FieldType, value: JsonValue): void {

@@ -211,7 +211,7 @@ const timeBy =
   (print: (seconds: number, micros: number) => string): Read =>
   ({ seconds, nanos }) => {
     if (seconds === undefined && nanos === undefined) return undefined;
-    return print(seconds ?? 0, Math.min(Math.max(Math.floor((nanos ?? 0) / 1000), 0), 999_999));
+    return print(Number(seconds ?? 0), Math.min(Math.max(Math.floor((nanos ?? 0) / 1000), 0), 999_999));
   };
 
 const json: Read = ({ raw = '' }, decoder) => {

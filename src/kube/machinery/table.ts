@@ -13,7 +13,7 @@ export interface TableColumn {
   /** 1 is only shown by `-o wide`. Default 0. */
   readonly priority?: number;
 }
-export type TableCell = string | number | boolean | null;
+export type TableCell = string | number | bigint | boolean | null;
 export interface TableRowCondition {
   readonly type: string;
   readonly status: string;

@@ -4,13 +4,14 @@ import { isAlias, isMap, isScalar, isSeq, parseAllDocuments } from 'yaml';
 import { ApiError, badRequest } from './api-error.js';
 import type { ParsedText } from './json-text.js';
 import { checkName, DUPLICATES_MAX, JSON_DEPTH_MAX, TextError } from './json-text.js';
+import { jsonText, parseWhole } from './whole-json.js';
 
 /** File modes are octal, `0644`. `yes` and `on` are strings, as in YAML 1.2. */
 const OCTAL: ScalarTag = {
   tag: 'tag:yaml.org,2002:int',
   default: true,
   test: /^[-+]?0[0-7]+$/,
-  resolve: (text) => Number.parseInt(text, 8),
+  resolve: (text) => (text.startsWith('-') ? -1n : 1n) * BigInt(`0o${text.replace(/^[-+]/, '')}`),
 };
 
 /** @throws TextError if the text is invalid or has several documents, ApiError if it is nested too deeply */
@@ -19,6 +20,7 @@ export function parseYamlText(text: string): ParsedText {
     const documents = parseAllDocuments(text, {
       uniqueKeys: false,
       merge: true,
+      intAsBigInt: true,
       customTags: (tags) => [OCTAL, ...tags],
     });
     if (!Array.isArray(documents) || documents.length === 0) return { value: null, duplicates: [] };
@@ -35,7 +37,7 @@ export function parseYamlText(text: string): ParsedText {
     const yamlError = duplicates.length > 0 ? `yaml: unmarshal errors:${duplicates.join('')}` : undefined;
     // Converted through JSON: aliases become copies, and values that JSON does not have null.
     const value = document?.toJS({ maxAliasCount: 100 }) ?? null;
-    return { value: JSON.parse(JSON.stringify(value)), duplicates: [], yamlError };
+    return { value: parseWhole(jsonText(value)), duplicates: [], yamlError };
   } catch (error) {
     if (error instanceof TextError || error instanceof ApiError) throw error;
     if (error instanceof RangeError) throw badRequest('exceeded max depth');

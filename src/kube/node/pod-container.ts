@@ -2,6 +2,7 @@
 import type { EventRecorder, KubeClock } from '../kit/index.js';
 import type { Container, ContainerState, ContainerStatus, Pod } from '../machinery/api-types.js';
 import { durationText, timeText } from '../machinery/time-text.js';
+import { secondsToMs } from '../machinery/whole-json.js';
 import { ContainerProbes, PROOF_MS } from './container-probes.js';
 import type { ContainerRole, Exit, ProbeKind, RunningContainer, Runtime } from './runtime.js';
 import { RuntimeError } from './runtime.js';
@@ -394,5 +395,5 @@ export class PodContainer {
 
 /** Grace period in ms. @param seconds overrides the pod's own */
 export function graceOf({ metadata, spec }: Pod, seconds?: number): number {
-  return (seconds ?? metadata.deletionGracePeriodSeconds ?? spec.terminationGracePeriodSeconds ?? 30) * 1000;
+  return secondsToMs(seconds ?? metadata.deletionGracePeriodSeconds ?? spec.terminationGracePeriodSeconds ?? 30);
 }

@@ -8,6 +8,7 @@
  */
 import type { EventRecorder, KubeClock, Logger } from '../kit/index.js';
 import type { Container, Pod, PodCondition } from '../machinery/api-types.js';
+import { secondsToMs } from '../machinery/whole-json.js';
 import type { ContainerHost, RestartBackoff } from './pod-container.js';
 import { graceOf, PodContainer } from './pod-container.js';
 import type { PodIps } from './pod-ips.js';
@@ -164,7 +165,7 @@ export class PodWorker {
   #advance(): void {
     const { activeDeadlineSeconds } = this.#pod.spec;
     if (activeDeadlineSeconds !== undefined) {
-      const left = this.#startedAt + activeDeadlineSeconds * 1000 - this.#options.clock.now();
+      const left = this.#startedAt + secondsToMs(activeDeadlineSeconds) - this.#options.clock.now();
       if (left <= 0) {
         const message = 'Pod was active on the node longer than the specified deadline';
         this.#failure = { reason: 'DeadlineExceeded', message };

@@ -1,11 +1,12 @@
 import { equalJson } from '../machinery/json-value.js';
 import type { KubeObject, ObjectMeta } from '../machinery/object.js';
+import { jsonText, parseWhole } from '../machinery/whole-json.js';
 
 /** Stored form: JSON with apiVersion and kind first, without resourceVersion and selfLink. */
 export function encodeStored(object: KubeObject): Buffer {
   const { apiVersion, kind, metadata, ...rest } = object;
   const { resourceVersion: _, selfLink: __, ...kept } = metadata as ObjectMeta & { selfLink?: string };
-  return Buffer.from(JSON.stringify({ apiVersion, kind, metadata: kept, ...rest }));
+  return Buffer.from(jsonText({ apiVersion, kind, metadata: kept, ...rest }));
 }
 
 /** Sets the defaults of an object in place. */
@@ -28,7 +29,7 @@ export function markComplete(object: KubeObject): KubeObject {
  * @throws SyntaxError or TypeError if the bytes are no stored object
  */
 export function decodeStored(value: Buffer, revision: number, setDefaults?: SetDefaults): KubeObject {
-  const object = JSON.parse(value.toString('utf8')) as KubeObject;
+  const object = parseWhole(value.toString('utf8')) as KubeObject;
   if (
     typeof object !== 'object' ||
     object === null ||

@@ -1,6 +1,7 @@
 import type { FieldReaders, FieldValues } from '../machinery/field-selector.js';
 import { fieldValues } from '../machinery/field-selector.js';
 import type { KubeObject } from '../machinery/object.js';
+import { jsonText, parseWhole } from '../machinery/whole-json.js';
 import { encodeStored, isComplete, markComplete } from './codec.js';
 
 /** Start of the stored form of all objects of one type, up to the first member of metadata. */
@@ -56,7 +57,7 @@ const encodings = new WeakMap<KubeObject, EncodedObject>();
 
 /** JSON of an object, without encoding it again if it is as it was stored. */
 export function jsonOf(object: KubeObject): string | Buffer {
-  return encodings.get(object)?.json ?? JSON.stringify(object);
+  return encodings.get(object)?.json ?? jsonText(object);
 }
 
 /**
@@ -121,7 +122,7 @@ export class EncodedObject {
   get object(): KubeObject {
     const known = this.#object?.deref();
     if (known !== undefined) return known;
-    const object = JSON.parse(this.value.toString('utf8')) as KubeObject;
+    const object = parseWhole(this.value.toString('utf8')) as KubeObject;
     object.metadata.resourceVersion = String(this.revision);
     if (this.isComplete) markComplete(object);
     this.#remember(object);

@@ -5,6 +5,7 @@ import { invalid, invalidObject, notSupported } from '../machinery/field-error.j
 import { FOREGROUND_FINALIZER, ORPHAN_FINALIZER } from '../machinery/metadata-validation.js';
 import type { KubeObject } from '../machinery/object.js';
 import { timeText } from '../machinery/time-text.js';
+import { secondsToMs } from '../machinery/whole-json.js';
 import type { DeleteOptions } from './resource.js';
 
 /** `remove`: delete it now. `change`: write the marked object. `pending`: nothing to write. */
@@ -57,8 +58,8 @@ export function stepDeletion(kind: Kind, object: KubeObject, options: DeleteOpti
   setFinalizers(kind, object, options);
   const grace = kind.graceSeconds?.(object, options.gracePeriodSeconds) ?? 0;
   if (grace <= 0 && !hasFinalizers(kind, object)) return 'remove';
-  metadata.deletionTimestamp = timeText(now + Math.max(grace, 0) * 1000);
-  metadata.deletionGracePeriodSeconds = Math.max(grace, 0);
+  metadata.deletionTimestamp = timeText(now + secondsToMs(notNegative(grace)));
+  metadata.deletionGracePeriodSeconds = notNegative(grace);
   if (metadata.generation !== undefined && metadata.generation > 0) metadata.generation++;
   if (isNamespace(kind)) object.status = { ...object.status, phase: 'Terminating' };
   return 'change';
@@ -72,10 +73,15 @@ function stepAgain(kind: Kind, object: KubeObject, options: DeleteOptions, now: 
   if (kind.graceSeconds === undefined || granted === 0 || asked === undefined || asked >= granted) {
     return isDeletionComplete(kind, object) ? 'remove' : 'pending';
   }
-  const started = Date.parse(metadata.deletionTimestamp!) - granted * 1000;
-  metadata.deletionGracePeriodSeconds = Math.max(asked, 0);
-  metadata.deletionTimestamp = timeText(Number.isNaN(started) ? now : started + Math.max(asked, 0) * 1000);
+  const started = Date.parse(metadata.deletionTimestamp!) - secondsToMs(granted);
+  metadata.deletionGracePeriodSeconds = notNegative(asked);
+  metadata.deletionTimestamp = timeText(Number.isNaN(started) ? now : started + secondsToMs(notNegative(asked)));
   return isDeletionComplete(kind, object) ? 'remove' : 'change';
+}
+
+/** Math.max would refuse a bigint. */
+function notNegative(seconds: number): number {
+  return Number(seconds) < 0 ? 0 : seconds;
 }
 
 function policyOf(kind: Kind, object: KubeObject, options: DeleteOptions): Propagation {

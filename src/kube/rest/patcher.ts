@@ -12,6 +12,7 @@ import type { JsonObject, JsonValue, KubeObject } from '../machinery/object.js';
 import { apiVersionOf } from '../machinery/object.js';
 import type { Schema } from '../machinery/schema.js';
 import { applyStrategicPatch } from '../machinery/strategic-patch.js';
+import { jsonText } from '../machinery/whole-json.js';
 import type { Patch, PatchType, WriteContext } from './resource.js';
 
 const MEDIA_TYPE: Readonly<Record<PatchType, string>> = {
@@ -78,7 +79,7 @@ function checkType(kind: Kind, document: JsonObject): void {
   const { apiVersion, kind: name } = document;
   const own = apiVersionOf(kind);
   if (apiVersion === own && name === kind.kind) return;
-  const sent = `${String(name ?? '')} in version ${JSON.stringify(apiVersion ?? '')}`;
+  const sent = `${String(name ?? '')} in version ${jsonText(apiVersion ?? '')}`;
   throw badRequest(
     `${sent} cannot be handled as a ${kind.kind}: the patched object must stay a ${kind.kind} of ${own}`,
   );

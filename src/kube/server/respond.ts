@@ -3,6 +3,7 @@ import { stringify } from 'yaml';
 import { ApiError, internalError } from '../machinery/api-error.js';
 import type { JsonObject } from '../machinery/object.js';
 import { encodeProtobuf } from '../machinery/protobuf-writer.js';
+import { jsonText, parseWhole } from '../machinery/whole-json.js';
 import type { Exchange } from './exchange.js';
 import type { Negotiated } from './negotiation.js';
 import { negotiateEncoding, PLAIN_JSON } from './negotiation.js';
@@ -29,10 +30,10 @@ export function respond(
     return respondText(exchange, status, encodeProtobuf(document as JsonObject), headers);
   }
   if (form.encoding !== 'yaml') {
-    send(exchange.pretty ? `${JSON.stringify(document, null, 2)}\n` : `${JSON.stringify(document)}\n`);
+    send(exchange.pretty ? `${jsonText(document, 2)}\n` : `${jsonText(document)}\n`);
     return;
   }
-  const json = JSON.stringify(document);
+  const json = jsonText(document);
   if (json.length <= INLINE_YAML_MAX) send(stringify(document, YAML_STYLE));
   else print(json, YAML_STYLE).then(send, (err) => respondError(exchange, err));
 }
@@ -41,7 +42,7 @@ export function respond(
 export function respondPrinted(exchange: Exchange, json: string, form: Negotiated): void {
   const isYaml = form.encoding === 'yaml';
   if (json.length <= (isYaml ? INLINE_YAML_MAX : INLINE_JSON_MAX))
-    return respond(exchange, 200, JSON.parse(json), form);
+    return respond(exchange, 200, parseWhole(json), form);
   print(json, isYaml ? YAML_STYLE : 'json').then(
     (text) => respondText(exchange, 200, text, { 'Content-Type': form.contentType }),
     (err) => respondError(exchange, err),

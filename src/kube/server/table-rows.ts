@@ -1,6 +1,7 @@
 import type { Kind } from '../kinds/kind.js';
 import { whileSame } from '../machinery/age.js';
 import { makeTable } from '../machinery/table.js';
+import { jsonText } from '../machinery/whole-json.js';
 import type { EncodedObject } from '../registry/index.js';
 
 interface Row {
@@ -17,7 +18,7 @@ export function rowStart(kind: Kind, object: EncodedObject, now: number): string
   const known = rows.get(object);
   if (known !== undefined && known.kind === kind && now < known.until) return known.text;
   const { made, ms } = whileSame(() => makeTable(kind, [object.object], {}, 'None', now, false).rows[0]);
-  const text = JSON.stringify(made).slice(0, -1);
+  const text = jsonText(made).slice(0, -1);
   rows.set(object, { kind, text, until: now + ms });
   return text;
 }

@@ -5,6 +5,7 @@ import { ApiError } from '../machinery/api-error.js';
 import type { JsonObject, KubeObject } from '../machinery/object.js';
 import { apiVersionOf } from '../machinery/object.js';
 import { encodeProtobuf, encodeWatchEvent } from '../machinery/protobuf-writer.js';
+import { jsonText } from '../machinery/whole-json.js';
 import type { StoreEvent, StoreWatch } from '../registry/object-store.js';
 import type { Resource } from '../rest/resource.js';
 import type { EncodedEvents } from './encoded-events.js';
@@ -159,8 +160,8 @@ class WatchStream {
     }
     const key = form.view === 'object' ? 'o' : `${form.view}${includeObject}${first}`;
     return this.#encoded.line(event, key, now, () => {
-      if (form.view === 'object') return event.encoded?.json ?? JSON.stringify(event.object);
-      return JSON.stringify(objectView(this.#kind, event.object, { ...this.#view, now }, first));
+      if (form.view === 'object') return event.encoded?.json ?? jsonText(event.object);
+      return jsonText(objectView(this.#kind, event.object, { ...this.#view, now }, first));
     });
   }
 
@@ -170,7 +171,7 @@ class WatchStream {
 
   #event(type: string, object: object): Buffer {
     if (this.#isProtobuf) return encodeWatchEvent(type, encodeProtobuf(object as JsonObject));
-    return jsonEvent(type, JSON.stringify(object));
+    return jsonEvent(type, jsonText(object));
   }
 
   /** Bookmarks carry only a resourceVersion; in a Table, with one empty row. */

@@ -2,6 +2,7 @@
 import { badRequest } from '../machinery/api-error.js';
 import type { FieldError } from '../machinery/field-error.js';
 import { forbiddenField, invalid, invalidObject, notSupported } from '../machinery/field-error.js';
+import { isInt64, isNumeric, narrowed } from '../machinery/whole-json.js';
 import type { DeleteOptions, WriteContext } from '../rest/resource.js';
 import type { Exchange } from './exchange.js';
 import { isTrue } from './request-info.js';
@@ -81,11 +82,11 @@ export function deleteRequest(body: Readonly<Record<string, unknown>> | null, qu
     return { options: checked(body), dryRun: body.dryRun };
   }
   const grace = query.get('gracePeriodSeconds');
-  if (grace !== null && !/^-?\d{1,15}$/.test(grace)) {
+  if (grace !== null && !/^-?\d{1,19}$/.test(grace)) {
     throw badRequest(`strconv.ParseInt: parsing ${JSON.stringify(grace)}: invalid syntax`);
   }
   const fromQuery: Record<string, unknown> = {};
-  if (grace !== null) fromQuery.gracePeriodSeconds = Number(grace);
+  if (grace !== null) fromQuery.gracePeriodSeconds = narrowed(BigInt(grace));
   if (query.has('propagationPolicy')) fromQuery.propagationPolicy = query.get('propagationPolicy');
   if (query.has('orphanDependents')) fromQuery.orphanDependents = isTrue(query.get('orphanDependents'));
   return { options: checked(fromQuery), dryRun: undefined };
@@ -94,7 +95,11 @@ export function deleteRequest(body: Readonly<Record<string, unknown>> | null, qu
 function checked(body: Readonly<Record<string, unknown>>): DeleteOptions {
   const { gracePeriodSeconds, propagationPolicy, orphanDependents, preconditions } = body;
   const errors: FieldError[] = [];
-  if (gracePeriodSeconds !== undefined && gracePeriodSeconds !== null && !Number.isInteger(gracePeriodSeconds)) {
+  if (
+    gracePeriodSeconds !== undefined &&
+    gracePeriodSeconds !== null &&
+    !(isNumeric(gracePeriodSeconds) && isInt64(gracePeriodSeconds))
+  ) {
     throw badRequest('gracePeriodSeconds is an integer');
   }
   if (orphanDependents != null && propagationPolicy != null) {

@@ -3,6 +3,7 @@ import type { ToStringOptions } from 'yaml';
 import type { DecodedBody } from '../machinery/accept.js';
 import { badRequest } from '../machinery/api-error.js';
 import { TextError } from '../machinery/json-text.js';
+import { parseWhole } from '../machinery/whole-json.js';
 
 /** Longer YAML is parsed and printed in the thread: 64 KiB take about 0.1 s. */
 export const INLINE_YAML_MAX = 16 * 1024;
@@ -37,7 +38,7 @@ let lastId = 0;
 export async function readYaml(text: string): Promise<DecodedBody> {
   const { refusal, text: json, yamlError } = await run(text, undefined);
   if (refusal !== null) throw refusal.isText ? new TextError(refusal.message) : badRequest(refusal.message);
-  return { value: JSON.parse(json), duplicates: [], yamlError };
+  return { value: parseWhole(json), duplicates: [], yamlError };
 }
 
 /** Prints JSON for people. */

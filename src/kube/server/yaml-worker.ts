@@ -3,6 +3,7 @@ import { parentPort } from 'node:worker_threads';
 import { stringify } from 'yaml';
 import { ApiError } from '../machinery/api-error.js';
 import { TextError } from '../machinery/json-text.js';
+import { jsonText, parseWhole } from '../machinery/whole-json.js';
 import { parseYamlText } from '../machinery/yaml-text.js';
 import type { YamlJob, YamlResult } from './yaml-thread.js';
 
@@ -11,11 +12,11 @@ parentPort!.on('message', ({ id, text, style }: YamlJob) => {
 });
 
 function done(text: string, style: YamlJob['style']): Omit<YamlResult, 'id'> {
-  if (style === 'json') return { text: `${JSON.stringify(JSON.parse(text), null, 2)}\n`, refusal: null };
-  if (style !== undefined) return { text: stringify(JSON.parse(text), style), refusal: null };
+  if (style === 'json') return { text: `${jsonText(parseWhole(text), 2)}\n`, refusal: null };
+  if (style !== undefined) return { text: stringify(parseWhole(text), style), refusal: null };
   try {
     const { value, yamlError } = parseYamlText(text);
-    return { text: JSON.stringify(value), yamlError, refusal: null };
+    return { text: jsonText(value), yamlError, refusal: null };
   } catch (err) {
     if (!(err instanceof TextError) && !(err instanceof ApiError)) throw err;
     return { text: '', refusal: { message: err.message, isText: err instanceof TextError } };

@@ -86,7 +86,7 @@ export class LiveTable {
     do {
       const query = `limit=${PAGE}&${this.#query}${next === '' ? '' : `&continue=${encodeURIComponent(next)}`}`;
       const response = await call(`${this.#path}?${query}`, { accept: AS_TABLE, signal: end });
-      const table = (await response.json()) as Table;
+      const table = parseShown(await response.text()) as Table;
       if (table.columnDefinitions !== undefined) this.columns.value = table.columnDefinitions;
       for (const row of rowsOf(table)) found.set(row.uid, row);
       this.rows.value ??= [...found.values()];
@@ -111,7 +111,7 @@ export class LiveTable {
       if (done) return;
       const lines = (rest + value).split('\n');
       rest = lines.pop() ?? '';
-      for (const line of lines) if (line !== '') this.#take(JSON.parse(line) as WatchEvent);
+      for (const line of lines) if (line !== '') this.#take(parseShown(line) as WatchEvent);
     }
   }
 
@@ -144,4 +144,10 @@ function rowsOf({ rows = [] }: Table): Row[] {
     const { name, namespace = '', creationTimestamp: created = '' } = metadata;
     return { uid: metadata.uid ?? `${namespace}/${name}`, name, namespace, created, cells };
   });
+}
+
+/** Parses JSON for display. Integers that a number would round become strings. */
+function parseShown(text: string): unknown {
+  const quote = (token: string): string => (/^-?\d{16,}$/.test(token) ? `"${token}"` : token);
+  return JSON.parse(/\d{16}/.test(text) ? text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, quote) : text);
 }

@@ -19,6 +19,7 @@ export class WebhookServer {
   readonly caBundle: string;
   readonly requests: ReviewRequest[] = [];
   readonly paths: string[] = [];
+  readonly bodies: string[] = [];
   connections = 0;
   answer: (request: ReviewRequest, path: string) => Answer = () => ({ allowed: true });
 
@@ -33,6 +34,7 @@ export class WebhookServer {
         const review = JSON.parse(Buffer.concat(chunks).toString());
         this.requests.push(review.request);
         this.paths.push(request.url!);
+        this.bodies.push(Buffer.concat(chunks).toString());
         const answer = this.answer(review.request, request.url!);
         if (answer === 'hang') return;
         if (typeof answer === 'number') {

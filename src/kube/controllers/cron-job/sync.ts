@@ -14,6 +14,7 @@ import type { Schedule } from '../../machinery/cron/schedule.js';
 import { parseSchedule } from '../../machinery/cron/schedule.js';
 import { wallText } from '../../machinery/cron/wall-clock.js';
 import { timeText } from '../../machinery/time-text.js';
+import { secondsToMs } from '../../machinery/whole-json.js';
 import { isTerminating } from '../pods.js';
 
 const MISSED_MAX = 100;
@@ -135,7 +136,7 @@ export class CronJobSync {
   /** Returns the scheduled time for which a Job is to start now. */
   #due(times: Schedule, now: number): number | undefined {
     const { metadata, spec } = this.#cron;
-    const deadlineMs = (spec.startingDeadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000;
+    const deadlineMs = secondsToMs(spec.startingDeadlineSeconds ?? Number.POSITIVE_INFINITY);
     const last = Date.parse(this.status.lastScheduleTime ?? metadata.creationTimestamp ?? '');
     const since = Math.max(last, now - deadlineMs);
     const due = times.latest(since, now);

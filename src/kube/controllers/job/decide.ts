@@ -1,6 +1,7 @@
 /** Decides whether a Job has ended and, if not, how many pods it needs. Source: Kubernetes Jobs. */
 import type { Job, Pod } from '../../machinery/api-types.js';
 import { conditionOf } from '../../machinery/conditions.js';
+import { secondsToMs } from '../../machinery/whole-json.js';
 import { podPhase } from '../pods.js';
 import { parseIndexes } from './indexes.js';
 import type { Tally } from './tally.js';
@@ -79,7 +80,7 @@ export function deadlineIn(job: Job, now: number): number | undefined {
   const { activeDeadlineSeconds, suspend } = job.spec;
   const started = Date.parse(job.status.startTime ?? '');
   if (activeDeadlineSeconds === undefined || suspend === true || Number.isNaN(started)) return undefined;
-  return Math.max(0, started + activeDeadlineSeconds * 1000 - now);
+  return Math.max(0, started + secondsToMs(activeDeadlineSeconds) - now);
 }
 
 /** Returns the ms until the next pod may be created. */

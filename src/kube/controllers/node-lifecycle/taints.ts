@@ -58,7 +58,8 @@ export function staySeconds(pod: Pod, taints: readonly Taint[]): number {
     const matching = tolerations.filter((toleration) => tolerates(toleration, taint));
     if (matching.length === 0) return 0;
     for (const { tolerationSeconds } of matching) {
-      if (tolerationSeconds !== undefined && tolerationSeconds !== null) least = Math.min(least, tolerationSeconds);
+      if (tolerationSeconds !== undefined && tolerationSeconds !== null)
+        least = Math.min(least, Number(tolerationSeconds));
     }
   }
   return Math.max(0, least);

@@ -3,6 +3,7 @@ import type { ControllerContext, Informer, ResourceClient } from '../../kit/inde
 import { CONTROLLER_REVISIONS, controllerOf, controllerRef, isAlreadyExists, orNull } from '../../kit/index.js';
 import type { ControllerRevision, PodTemplateSpec } from '../../machinery/api-types.js';
 import type { KubeObject } from '../../machinery/object.js';
+import { narrowed } from '../../machinery/whole-json.js';
 import { Children } from '../children.js';
 import { contentHash } from '../pod-template-hash.js';
 import { byAge } from '../pods.js';
@@ -49,7 +50,7 @@ export class RevisionHistory {
     }
     const equal = known.filter((revision) => sameMeaning(revision.data, data)).at(-1);
     if (equal !== undefined && equal === last) return { update: equal, all: known, collisions };
-    const number = (last?.revision ?? 0) + 1;
+    const number = narrowed(BigInt(last?.revision ?? 0) + 1n) as number;
     if (equal !== undefined) {
       const update = await this.#client.update(namespace, { ...equal, revision: number });
       return { update, all: [...known.filter((revision) => revision !== equal), update], collisions };
@@ -106,7 +107,7 @@ export function hashOf(revision: ControllerRevision, label: string): string {
 }
 
 function byNumber(a: ControllerRevision, b: ControllerRevision): number {
-  return (a.revision ?? 0) - (b.revision ?? 0) || byAge(a, b);
+  return Number(BigInt(a.revision ?? 0) - BigInt(b.revision ?? 0)) || byAge(a, b);
 }
 
 /**

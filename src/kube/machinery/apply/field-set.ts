@@ -10,6 +10,7 @@
 import { getMember } from '../json-value.js';
 import type { JsonValue } from '../object.js';
 import type { Schema } from '../schema.js';
+import { jsonText, parseWhole } from '../whole-json.js';
 
 export interface FieldSet {
   readonly [element: string]: FieldSet;
@@ -168,8 +169,8 @@ export function elementText(element: string): string {
     case 'v:':
       return `[=${rest}]`;
     default: {
-      const keys = Object.entries(JSON.parse(rest) as Record<string, JsonValue>);
-      return `[${keys.map(([name, value]) => `${name}=${JSON.stringify(value)}`).join(',')}]`;
+      const keys = Object.entries(parseWhole(rest) as Record<string, JsonValue>);
+      return `[${keys.map(([name, value]) => `${name}=${jsonText(value)}`).join(',')}]`;
     }
   }
 }
@@ -186,7 +187,7 @@ const sortedKeys = new WeakMap<Schema, readonly ItemKey[]>();
 function keysOf(list: Schema): readonly ItemKey[] {
   let keys = sortedKeys.get(list);
   if (keys === undefined) {
-    keys = [...(list.listMapKeys ?? [])].sort().map((key) => ({ key, text: JSON.stringify(key) }));
+    keys = [...(list.listMapKeys ?? [])].sort().map((key) => ({ key, text: jsonText(key) }));
     sortedKeys.set(list, keys);
   }
   return keys;
@@ -198,7 +199,7 @@ function keysOf(list: Schema): readonly ItemKey[] {
  */
 export function itemElement(list: Schema, item: JsonValue): string | undefined {
   if (list.listType === 'set') {
-    return typeof item === 'object' && item !== null ? undefined : `v:${JSON.stringify(item)}`;
+    return typeof item === 'object' && item !== null ? undefined : `v:${jsonText(item)}`;
   }
   if (typeof item !== 'object' || item === null || Array.isArray(item)) return undefined;
   let text = '';
@@ -206,7 +207,7 @@ export function itemElement(list: Schema, item: JsonValue): string | undefined {
     const value = getMember(item, key) ?? keyDefault(list, key);
     if (value === undefined || value === null) continue;
     if (typeof value === 'object') return undefined;
-    text += `${text === '' ? '' : ','}${name}:${JSON.stringify(value)}`;
+    text += `${text === '' ? '' : ','}${name}:${jsonText(value)}`;
   }
   return text === '' ? undefined : `k:{${text}}`;
 }

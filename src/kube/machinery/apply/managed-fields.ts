@@ -2,6 +2,7 @@
 import { equalJson, isJsonObject } from '../json-value.js';
 import type { JsonObject, KubeObject, ManagedFieldsEntry } from '../object.js';
 import type { Schema } from '../schema.js';
+import { parseWhole } from '../whole-json.js';
 import type { FieldSet } from './field-set.js';
 import { differenceOf, equalSets, isEmptySet, LEAF, sortedSet, unionOf } from './field-set.js';
 import type { Comparison } from './field-walk.js';
@@ -94,7 +95,7 @@ function isFieldSet(value: unknown): boolean {
     if (!isFieldSet(value[element])) return false;
     if (element.startsWith('k:') || element.startsWith('v:')) {
       try {
-        const key: unknown = JSON.parse(element.slice(2));
+        const key: unknown = parseWhole(element.slice(2));
         if (element.startsWith('k:') && !isJsonObject(key)) return false;
       } catch {
         return false;

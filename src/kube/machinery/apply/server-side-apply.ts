@@ -3,6 +3,7 @@ import { ApiError, badRequest } from '../api-error.js';
 import { copyJson, isJsonObject } from '../json-value.js';
 import type { JsonObject, JsonValue, KubeObject, ManagedFieldsEntry } from '../object.js';
 import type { Schema } from '../schema.js';
+import { jsonText, parseWhole } from '../whole-json.js';
 import type { FieldSet } from './field-set.js';
 import { differenceOf, intersectionOf, isEmptySet, LEAF, pathsOf, unionOf } from './field-set.js';
 import { appliedFields, compareFields, ownable } from './field-walk.js';
@@ -187,7 +188,7 @@ function ownFromBefore(request: ApplyRequest): FieldSet {
   if (request.manager !== 'kubectl' || text === undefined || text === '') return LEAF;
   let lastApplied: JsonValue;
   try {
-    lastApplied = JSON.parse(text) as JsonValue;
+    lastApplied = parseWhole(text) as JsonValue;
   } catch {
     return LEAF;
   }
@@ -219,13 +220,13 @@ function managerText({ manager, operation, apiVersion, subresource }: ManagedFie
   return operation === 'Update' ? `${text} using ${apiVersion ?? ''}` : text;
 }
 
-/** Replacer for JSON.stringify that sorts members. */
-function membersSorted(_: string, value: unknown): unknown {
+function membersSorted(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(membersSorted);
   if (!isJsonObject(value)) return value;
   return Object.fromEntries(
     Object.keys(value)
       .sort()
-      .map((name) => [name, value[name]]),
+      .map((name) => [name, membersSorted(value[name])]),
   );
 }
 
@@ -236,7 +237,7 @@ function keepAnnotationInStep(request: ApplyRequest, object: KubeObject): void {
   const applied = copyJson(request.config) as KubeObject;
   if (applied.metadata?.annotations !== undefined) delete applied.metadata.annotations[LAST_APPLIED];
   delete applied.metadata?.managedFields;
-  const text = `${JSON.stringify(applied, membersSorted)}\n`;
+  const text = `${jsonText(membersSorted(applied))}\n`;
   object.metadata.annotations = {
     ...annotations,
     [LAST_APPLIED]: Buffer.byteLength(text) > ANNOTATION_BYTES_MAX ? '' : text,

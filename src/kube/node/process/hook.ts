@@ -2,6 +2,7 @@
 import type { KubeClock } from '../../kit/index.js';
 import { sleep } from '../../kit/index.js';
 import type { LifecycleHandler } from '../../machinery/api-types.js';
+import { secondsToMs } from '../../machinery/whole-json.js';
 import type { ContainerAccess } from './container-access.js';
 import { portOf } from './container-access.js';
 import { dial } from './dial.js';
@@ -20,7 +21,7 @@ export async function runHook(handler: LifecycleHandler, access: ContainerAccess
     // Any status will do, as in the kubelet.
     await httpGet(handler.httpGet, access, ANSWER_MS);
   } else if (handler.sleep) {
-    await sleep(clock, (handler.sleep.seconds ?? 0) * 1000);
+    await sleep(clock, secondsToMs(handler.sleep.seconds ?? 0));
   } else if (handler.tcpSocket) {
     const { host, port } = handler.tcpSocket;
     (await dial(host || access.host, portOf(port, access.ports), ANSWER_MS)).destroy();

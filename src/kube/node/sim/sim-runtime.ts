@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import type { KubeClock } from '../../kit/index.js';
 import { sleep } from '../../kit/index.js';
 import type { Container, LifecycleHandler, Pod, Probe } from '../../machinery/api-types.js';
+import { secondsToMs } from '../../machinery/whole-json.js';
 import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession } from '../../server/index.js';
 import type { LogBook } from '../log-book.js';
 import type { PodIps } from '../pod-ips.js';
@@ -99,7 +100,7 @@ export class SimRuntime implements Runtime {
 
   async hook(_uid: string, _name: string, { sleep: pause }: LifecycleHandler): Promise<void> {
     const seconds = pause?.seconds ?? 0;
-    if (seconds > 0) await sleep(this.#clock, seconds * 1000);
+    if (seconds > 0) await sleep(this.#clock, secondsToMs(seconds));
   }
 
   async logs(

@@ -1,5 +1,6 @@
 /** Sends a document with an ETag, or 304 if the client has it already. */
 import type { KubeDocument } from '../../machinery/document.js';
+import { parseWhole } from '../../machinery/whole-json.js';
 import type { Exchange } from '../exchange.js';
 import type { Negotiated } from '../negotiation.js';
 import { PLAIN_JSON } from '../negotiation.js';
@@ -23,7 +24,7 @@ export function respondDocument(
     exchange.writeHead(304, headers);
     exchange.response.end();
   } else if (form.encoding === 'yaml' || (exchange.pretty && !contentType.endsWith('protobuf'))) {
-    respond(exchange, 200, JSON.parse(document.body.toString()), form, { Vary: 'Accept' });
+    respond(exchange, 200, parseWhole(document.body.toString()), form, { Vary: 'Accept' });
   } else respondText(exchange, 200, document.body, { 'Content-Type': contentType, ...headers });
   return true;
 }

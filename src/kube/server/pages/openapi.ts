@@ -7,6 +7,7 @@ import { OpenApi } from '../../machinery/openapi.js';
 import { addToV2 } from '../../machinery/openapi-v2.js';
 import { encodeV2 } from '../../machinery/openapi-v2-protobuf.js';
 import { letOthersIn } from '../../machinery/turn.js';
+import { parseWhole } from '../../machinery/whole-json.js';
 import type { Exchange } from '../exchange.js';
 import { JSON_TYPE } from '../negotiation.js';
 import type { RemoteVersions } from './discovery.js';
@@ -69,7 +70,7 @@ export class OpenApiPages {
     const info = { title: 'Kubernetes', version: KUBERNETES_VERSION.gitVersion };
     const whole = { swagger: '2.0', info, paths: {}, definitions: {} };
     for (const { body } of this.#documents.documents()) {
-      addToV2(whole, JSON.parse(body.toString()) as JsonObject);
+      addToV2(whole, parseWhole(body.toString()) as JsonObject);
       await letOthersIn();
     }
     return type === JSON_TYPE ? jsonDocument(whole) : documentOf(encodeV2(whole));

@@ -1,6 +1,7 @@
 import type { OutgoingHttpHeaders } from 'node:http';
 import { request } from 'node:http';
 import { failOnUpgrade } from '../../machinery/unasked-upgrade.js';
+import { parseWhole } from '../../machinery/whole-json.js';
 import { openSocket } from './open-socket.js';
 import type { ProxyTarget } from './reverse-proxy.js';
 
@@ -29,7 +30,7 @@ export async function askJson(target: ProxyTarget, headers: OutgoingHttpHeaders,
       answer.on('end', () => {
         if (answer.statusCode !== 200) return reject(new Error(`bad status: ${answer.statusCode}`));
         try {
-          resolve(JSON.parse(Buffer.concat(chunks).toString()));
+          resolve(parseWhole(Buffer.concat(chunks).toString()));
         } catch (err) {
           reject(err as Error);
         }
