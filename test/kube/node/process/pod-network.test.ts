@@ -59,8 +59,9 @@ describe.skipIf(!isAble)('pods with networks of their own', () => {
     return (await promisify(execFile)('nsenter', [...enter(), ...command], { env })).stdout;
   };
   const kubectl = (...args: string[]): Promise<string> => run(kubectlBinary as string, ...args);
-  const get = (host: string): string =>
-    `fetch('http://${host}', { signal: AbortSignal.timeout(1000) }).then((answer) => answer.text()).then(console.log, (err) => console.log(err.cause?.code ?? err.name))`;
+  /** @param ms short only where no answer may come */
+  const get = (host: string, ms = 20_000): string =>
+    `fetch('http://${host}', { signal: AbortSignal.timeout(${ms}) }).then((answer) => answer.text()).then(console.log, (err) => console.log(err.cause?.code ?? err.name))`;
   /** All that a node changes outside of its pods. */
   const traces = (): Promise<string> =>
     run(
@@ -174,7 +175,7 @@ END`,
       const second = two.status.podIP.replace('127', '240');
       expect(await fromPod(ELSEWHERE)).toBe('203.0.113.10');
       for (const host of [second, ELSEWHERE]) {
-        const fromOutside = ['--target', String(outside.pid), '--net', process.execPath, '-e', get(host)];
+        const fromOutside = ['--target', String(outside.pid), '--net', process.execPath, '-e', get(host, 1000)];
         expect((await promisify(execFile)('nsenter', fromOutside)).stdout.trim()).toBe('TimeoutError');
       }
       expect(await fromPod(second)).toBe(two.metadata.name);
@@ -215,7 +216,7 @@ END`,
     const set = (value: number, ...names: string[]) =>
       run('sh', '-c', names.map((name) => `echo ${value} >/proc/sys/net/ipv4/conf/${name}/forwarding`).join(';'));
     const across = async (): Promise<string> => {
-      const words = ['--target', String(outside.pid), '--net', process.execPath, '-e', get(`${ELSEWHERE}:81`)];
+      const words = ['--target', String(outside.pid), '--net', process.execPath, '-e', get(`${ELSEWHERE}:81`, 2000)];
       return (await promisify(execFile)('nsenter', words)).stdout.trim();
     };
     const [open, closed] = ['ECONNREFUSED', 'TimeoutError'];
