@@ -219,9 +219,11 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   onDrain(): void {
     if (this.#state === 'closed') return;
     const now = this.clock.now();
-    this.sender.isLineThin = now - this.#filledAt >= SLOW_WRITE_MS;
-    // The system had to wait for room, so the client lives, even if our ping is still behind the data.
-    if (this.sender.isLineThin) this.#heard = true;
+    if (now - this.#filledAt >= SLOW_WRITE_MS) {
+      this.sender.slowDown();
+      // The system had to wait for room, so the client lives, even if our ping is still behind the data.
+      this.#heard = true;
+    }
     if (this.#isFinishing) this.#closingAt = now;
     this.schedule();
   }

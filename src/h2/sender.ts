@@ -57,8 +57,8 @@ export class Sender {
   window = WINDOW_DEFAULT;
   /** The last DATA frame was part of a body for which the client's window matters. */
   isLastLarge = false;
-  /** The last write that filled the socket took long. */
-  isLineThin = false;
+  /** Body bytes of the next write. */
+  #turnBytes = TURN_BYTES;
 
   constructor(connection: SenderOwner) {
     this.#connection = connection;
@@ -162,11 +162,17 @@ export class Sender {
     if (this.#control.length > CONTROL_BYTES_FIRST) this.#control = Buffer.allocUnsafe(CONTROL_BYTES_FIRST);
   }
 
+  /** Called when a write took long. Writes start small again, and double as long as the socket takes them quickly. */
+  slowDown(): void {
+    this.#turnBytes = THIN_TURN_BYTES;
+  }
+
   /** Adds what streams may send in this turn. */
   gather(slab: Slab): void {
     if (this.#ready.length === 0) return;
     this.#connection.pings.forgive();
-    const bytesMax = this.isLineThin ? THIN_TURN_BYTES : TURN_BYTES;
+    const bytesMax = this.#turnBytes;
+    this.#turnBytes = Math.min(2 * bytesMax, TURN_BYTES);
     while (slab.bytes < bytesMax) {
       const stream = this.#ready.shift();
       if (stream === undefined) break;

@@ -7,7 +7,7 @@ import { fetchLimit, hasFilter } from './read-range.js';
 /** Keys that one slice of a walk looks at. */
 const SLICE_KEYS = 1000;
 /** Bytes of rows from which a piece takes no further one. */
-const PIECE_BYTES = 256 << 10;
+const PIECE_BYTES = 512 << 10;
 
 /** Rows that are read together: main, sub and size of each. */
 export type Piece = Float64Array;

@@ -12,6 +12,7 @@ import { PIECE_STRIDE, piecesOf, RangePlan } from './range-plan.js';
 import { RangeRows, ROW_BYTES, stripsFirst } from './range-rows.js';
 import { RowFetch } from './row-fetch.js';
 import type { Slices } from './slices.js';
+import type { SmallReads } from './small-read.js';
 import { SMALL_BYTES } from './small-read.js';
 import type { Caller, LargeRows, RangeResult, ReadCallback, ReadRefusal, RowsCallback } from './types.js';
 
@@ -47,6 +48,7 @@ export interface ReadJobOwner {
   readonly rows: Allowance;
   readonly sending: Allowance;
   readonly disk: Allowance;
+  readonly small: SmallReads;
   /** Called when the job can go on: call `step` soon. */
   ready(job: ReadJob): void;
   ended(job: ReadJob): void;
@@ -156,7 +158,7 @@ export class ReadJob implements LargeRows {
     const { delivery } = this.caller;
     const isStreamed = (plan: RangePlan): boolean => plan.isPlain && delivery === 'streamed';
     const wholeBytes = sumOf(plans, (plan) => (isStreamed(plan) ? 0 : wholeBytesOf(plan)));
-    const isSmall = this.planShare === null;
+    const isSmall = this.planShare === null && owner.small.admit(sumOf(plans, ({ bytes }) => bytes));
     const holdsRows = !isSmall && wholeBytes > 0;
     if (holdsRows) yield* this.#take(owner.rows, wholeBytes);
     const ranges: RangeResult[] = [];
@@ -172,7 +174,8 @@ export class ReadJob implements LargeRows {
     }
     const result = { revision: this.#currentRev, succeeded: this.#succeeded, ranges };
     const isRead = plans.every(({ pieces }) => pieces.length === 0);
-    if (delivery === undefined || (isRead && sumOf(this.sizes, Number) <= SMALL_BYTES)) return this.end(null, result);
+    if (delivery === undefined || isSmall || (isRead && owner.small.admit(sumOf(this.sizes, Number))))
+      return this.end(null, result);
     if (holdsRows) this.#resize(owner.rows, heldBytes + SMALL_BYTES);
     else yield* this.#take(owner.sending, 1);
     this.isAnswered = true;
@@ -203,7 +206,7 @@ export class ReadJob implements LargeRows {
     for (const plan of plans) {
       while (!plan.isComplete) {
         plan.walk(this.#space.index);
-        if (this.planShare === null && sumOf(plans, ({ bytes }) => bytes) > SMALL_BYTES) {
+        if (this.planShare === null && sumOf(plans, ({ bytes }) => bytes) > this.#owner.small.bytesMax) {
           this.planShare = this.#ask(this.#owner.plans, this.#owner.plans.max * PLANNING_PART);
           if (!this.planShare.isGranted) return null;
         }

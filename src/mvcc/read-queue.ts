@@ -4,6 +4,7 @@ import { Allowance } from './allowance.js';
 import type { Keyspace } from './keyspace.js';
 import type { Reading, ReadingResult, ReadJobOwner } from './read-job.js';
 import { ReadJob } from './read-job.js';
+import { SmallReads } from './small-read.js';
 import type { Caller, ReadCallback } from './types.js';
 
 /** Large answers that are sent at once, in all and to one client. Each holds a piece or two. */
@@ -18,6 +19,7 @@ export class ReadQueue implements ReadJobOwner {
   readonly rows: Allowance;
   readonly sending = new Allowance(SENDING_MAX, SENDING_PER_CLIENT);
   readonly disk = new Allowance(FETCHES_MAX, FETCHES_MAX);
+  readonly small = new SmallReads();
   readonly #wake: () => void;
   readonly #jobs = new Set<ReadJob>();
   readonly #ready = new Set<ReadJob>();

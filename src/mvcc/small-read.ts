@@ -12,14 +12,42 @@ import type { RangeResult, ReadCallback } from './types.js';
 
 /** Bytes of rows up to which a read waits for no other, and is answered in one piece. */
 export const SMALL_BYTES = 128 << 10;
+/** Bytes of small reads per tick, and the size up to which a read is small beyond them. */
+const BURST_BYTES = 32 << 20;
+const TINY_BYTES = 4 << 10;
 /** Keys per range up to which a read-only transaction runs at once. */
 const SMALL_KEYS_MAX = 64;
+
+/** Decides which reads are small. A round of ReadIndex may release ten thousand at once, which together are not. */
+export class SmallReads {
+  #bytes = 0;
+
+  get bytesMax(): number {
+    return this.#bytes < BURST_BYTES ? SMALL_BYTES : TINY_BYTES;
+  }
+
+  /** Counts a read if it is small. */
+  admit(bytes: number): boolean {
+    if (bytes > this.bytesMax) return false;
+    if (bytes > TINY_BYTES) this.#bytes += bytes;
+    return true;
+  }
+
+  tick(): void {
+    this.#bytes = 0;
+  }
+}
 
 /**
  * Reads a range if it takes one slice of the index and its rows are small. Calls back at once if they are in memory.
  * @returns false: the range is not small, and nothing was done
  */
-export function readSmallRange(space: Keyspace, req: RangeRequest, cb: ReadCallback<RangeResult>): boolean {
+export function readSmallRange(
+  space: Keyspace,
+  req: RangeRequest,
+  small: SmallReads,
+  cb: ReadCallback<RangeResult>,
+): boolean {
   const { currentRev } = space;
   const refusal = refuseRead(space, req.revision, currentRev);
   if (refusal !== null) {
@@ -28,7 +56,7 @@ export function readSmallRange(space: Keyspace, req: RangeRequest, cb: ReadCallb
   }
   const limit = req.countOnly ? 0 : fetchLimit(req) || Number.POSITIVE_INFINITY;
   const hits = firstSlice(space, req, req.revision, limit);
-  if (hits === null || bytesOf(hits) > SMALL_BYTES) return false;
+  if (hits === null || !small.admit(bytesOf(hits))) return false;
   const wanted = new RowFetch(space);
   for (let i = 0; i < hits.mains.length; i++) wanted.add(hits.mains[i]!, hits.subs[i]!);
   const answer: Parameters<RowFetch['complete']>[2] = (err) => {
@@ -41,12 +69,12 @@ export function readSmallRange(space: Keyspace, req: RangeRequest, cb: ReadCallb
 }
 
 /** Whether a read-only transaction is small, so that it can run at once. */
-export function isSmallTxn(space: Keyspace, { compare, success, failure }: TxnRequest): boolean {
+export function isSmallTxn(space: Keyspace, { compare, success, failure }: TxnRequest, small: SmallReads): boolean {
   let bytes = 0;
   for (const one of compare) if (bytes <= SMALL_BYTES) bytes += bytesOfCompare(space, one);
   for (const op of success) if (bytes <= SMALL_BYTES) bytes += bytesOfOp(space, op);
   for (const op of failure) if (bytes <= SMALL_BYTES) bytes += bytesOfOp(space, op);
-  return bytes <= SMALL_BYTES;
+  return small.admit(bytes);
 }
 
 function bytesOfCompare(space: Keyspace, compare: Compare): number {

@@ -25,7 +25,7 @@ import type { Reading } from './read-job.js';
 import { ReadQueue } from './read-queue.js';
 import { readRange } from './read-range.js';
 import type { Slices, Turn } from './slices.js';
-import { isSmallTxn, readSmallRange, SMALL_BYTES } from './small-read.js';
+import { isSmallTxn, readSmallRange } from './small-read.js';
 import type {
   Caller,
   DeleteRangeResult,
@@ -169,7 +169,7 @@ export class MvccStore {
       this.#waiting.push(() => this.rangeLater(req, cb, caller));
       return;
     }
-    if (req.rangeEnd === '' && this.#space.bytesInMemory(req.key, req.revision) <= SMALL_BYTES) {
+    if (req.rangeEnd === '' && this.#queue.small.admit(this.#space.bytesInMemory(req.key, req.revision))) {
       cb(null, this.range(req));
       return;
     }
@@ -178,7 +178,7 @@ export class MvccStore {
       if (err === null && result === null) this.rangeLater(req, cb, caller);
       else cb(err, result);
     };
-    if (readSmallRange(this.#space, req, done)) return;
+    if (readSmallRange(this.#space, req, this.#queue.small, done)) return;
     // A negative revision is the current one here, and refused in a transaction.
     const success = [req.revision < 0 ? { ...req, revision: 0 } : req];
     this.#queue.read(this.#space, { compare: [], success, failure: [] }, caller, (err, result) => {
@@ -196,7 +196,7 @@ export class MvccStore {
       return;
     }
     const space = this.#space;
-    if (isSmallTxn(space, req)) {
+    if (isSmallTxn(space, req, this.#queue.small)) {
       cb(null, this.readTxn(req));
       return;
     }
@@ -385,9 +385,10 @@ export class MvccStore {
     return this.#woken;
   }
 
-  /** Called now and then, to end waiting reads whose callers have left. */
+  /** Called now and then, to end waiting reads whose callers have left and to renew the budget of small ones. */
   tick(): void {
     this.#queue.sweep();
+    this.#queue.small.tick();
   }
 
   /** A compaction begins once the readers below its revision have copied their part of the index. No client delays that. */

@@ -192,6 +192,19 @@ describe('large reads', () => {
     expect(answered(many)).toBe(9);
   });
 
+  it('include hundreds of middle-sized ones that come at once, but no tiny one', () => {
+    const subject = filled({ valueCacheBytes: 64 << 20 });
+    // Some 100 kB each.
+    const all = Array.from({ length: 420 }, () => ask(subject, { limit: 800 }, streamed('a')));
+    const tiny = ask(subject, { limit: 1 }, streamed('a'));
+    subject.loop.run();
+    expect(answered(all)).toBeLessThan(400);
+    subject.store.tick();
+    const later = ask(subject, { limit: 800 }, streamed('a'));
+    subject.loop.run();
+    expect(answered([tiny, later])).toBe(2);
+  });
+
   it('are sent 256 at a time in all', () => {
     const subject = filled();
     const all = Array.from({ length: 300 }, (_, i) => ask(subject, {}, streamed(`${i}`)));

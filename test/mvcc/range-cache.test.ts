@@ -41,5 +41,5 @@ test('a range larger than an eighth of the cache leaves the rest of it alone', (
   expect(first).toBe(3000);
   // The range fills its megabyte, and the rest of a piece.
   expect((first - second) * ROW_BYTES).toBeGreaterThan(0.9 * 2 ** 20);
-  expect((first - second) * ROW_BYTES).toBeLessThan(1.25 * 2 ** 20);
+  expect((first - second) * ROW_BYTES).toBeLessThan(1.5 * 2 ** 20);
 });
