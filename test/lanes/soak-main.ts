@@ -1,14 +1,14 @@
-/** `npm run soak`: three members under a moderate mixed load for a while; what may not grow is watched. */
+/** `npm run soak`: three members under churn for a while; memory, descriptors and disk must stay flat. */
 import { missing } from '../support/binaries.js';
 import type { SoakReport } from '../support/soak/soak.js';
 import { runSoak } from '../support/soak/soak.js';
-import { laneArgs } from './lane-args.js';
+import { laneArgs, positive } from './lane-args.js';
 
 const USAGE = `usage: npm run soak -- [--minutes N] [--interval SECONDS] [--rate OPS] [--dir FOLDER]
 
   --minutes N         default 10
   --interval SECONDS  between two samples, default 10, at most a sixth of the whole
-  --rate OPS          operations a second, about, default 300
+  --rate OPS          calls a second, default 1000
   --dir FOLDER        where the cluster's folder goes, default the system's for temporary files
 `;
 
@@ -21,7 +21,7 @@ async function main(): Promise<number> {
     const values = laneArgs(USAGE, {
       minutes: { type: 'string', default: '10' },
       interval: { type: 'string', default: '10' },
-      rate: { type: 'string', default: '300' },
+      rate: { type: 'string', default: '1000' },
       dir: { type: 'string' },
     });
     minutes = positive('minutes', values.minutes);
@@ -48,22 +48,21 @@ async function main(): Promise<number> {
   return report.problems.length === 0 ? 0 : 1;
 }
 
-function ending({ operations, seconds, growth, problems, kept }: SoakReport): string {
-  const grown = growth.map(
-    ({ member, memory, heap }) => `${member} ${memory.mib.toFixed(1)} MiB (live heap ${heap.mib.toFixed(1)} MiB)`,
-  );
+function ending({ operations, failed, seconds, settledMs, trends, problems, kept }: SoakReport): string {
+  const rows = trends.map(({ member, resource, least, most, growth, verdict }) => {
+    const figures = [least, most, growth].map((figure) => figure.toFixed(1));
+    return `| ${[member, resource, ...figures, verdict].join(' | ')} |`;
+  });
   return [
-    `${operations} operations in ${seconds.toFixed(0)} s; memory grew after the first quarter: ${grown.join(', ')}`,
+    `\n${operations} calls in ${seconds.toFixed(0)} s, ${failed} failed. After the first ${settledMs / 1000} s:\n`,
+    '| member | resource | least | most | growth | verdict |',
+    '|---|---|---|---|---|---|',
+    ...rows,
+    '',
     ...problems.map((problem) => `PROBLEM ${problem}`),
     ...(kept === null ? [] : [`data and logs: ${kept}`]),
     problems.length === 0 ? 'nothing grew that may not' : `${problems.length} problems`,
   ].join('\n');
-}
-
-function positive(name: string, text: string): number {
-  const value = Number(text);
-  if (!(value > 0)) throw new Error(`--${name} ${text}`);
-  return value;
 }
 
 process.exitCode = await main();

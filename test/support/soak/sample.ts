@@ -1,4 +1,5 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Cluster, Member } from '../cluster.js';
 
 /** What one member looked like at one moment. */
@@ -17,6 +18,9 @@ export interface Sample {
   /** Applied entries behind the member that is furthest. */
   readonly lag: number;
   readonly dbBytes: number;
+  /** The data folder without the log. */
+  readonly storeBytes: number;
+  readonly logBytes: number;
 }
 
 /** One sample of every member. @param began performance.now() of the run's begin */
@@ -31,12 +35,13 @@ export async function sampleAll(cluster: Cluster, began: number): Promise<Sample
     revision: status.revision,
     lag: furthest - status.raftAppliedIndex,
     dbBytes: status.dbSize,
+    ...diskFigures(member.dataDir),
   }));
 }
 
 async function look(cluster: Cluster, member: Member) {
   const start = performance.now();
-  const status = await cluster.client(member.name).status(5000);
+  const status = await cluster.client(member.name).status(30_000);
   if (!status.ok) throw new Error(`${member.name} does not answer: ${status.error.message}`);
   return { member, statusMs: performance.now() - start, status: status.value };
 }
@@ -62,25 +67,39 @@ function lastHeap(log: string): number {
   return match === null ? 0 : Number(match[1]) * 2 ** 20;
 }
 
-/** By the line that fits best. */
-export interface Growth {
-  /** In the time of the points. */
-  readonly mib: number;
+/** Blocks that the files take. A file may go between the listing and the look at it. */
+function diskFigures(folder: string): Pick<Sample, 'storeBytes' | 'logBytes'> {
+  const figures = { storeBytes: 0, logBytes: 0 };
+  for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
+    const blocks = statSync(join(folder, file), { throwIfNoEntry: false })?.blocks ?? 0;
+    figures[file.endsWith('.wal') ? 'logBytes' : 'storeBytes'] += 512 * blocks;
+  }
+  return figures;
+}
+
+export interface Trend {
+  readonly least: number;
+  readonly most: number;
+  /** From the first point to the last, along the line that fits best. */
+  readonly growth: number;
   readonly percentPerHour: number;
 }
 
-export function growth(points: readonly { at: number; bytes: number }[]): Growth {
-  const n = points.length;
-  const meanX = points.reduce((sum, p) => sum + p.at, 0) / n;
-  const meanY = points.reduce((sum, p) => sum + p.bytes, 0) / n;
+export function trend(points: readonly { at: number; value: number }[]): Trend {
+  const values = points.map(({ value }) => value);
+  const meanX = points.reduce((sum, { at }) => sum + at, 0) / points.length;
+  const meanY = values.reduce((sum, value) => sum + value, 0) / points.length;
   let xy = 0;
   let xx = 0;
-  for (const { at, bytes } of points) {
-    xy += (at - meanX) * (bytes - meanY);
+  for (const { at, value } of points) {
+    xy += (at - meanX) * (value - meanY);
     xx += (at - meanX) ** 2;
   }
-  if (xx === 0) return { mib: 0, percentPerHour: 0 };
-  const perMs = xy / xx;
-  const time = points[n - 1]!.at - points[0]!.at;
-  return { mib: (perMs * time) / 2 ** 20, percentPerHour: (100 * perMs * 3.6e6) / meanY };
+  const perMs = xx === 0 ? 0 : xy / xx;
+  return {
+    least: Math.min(...values),
+    most: Math.max(...values),
+    growth: perMs * (points.at(-1)!.at - points[0]!.at),
+    percentPerHour: (100 * perMs * 3.6e6) / meanY,
+  };
 }

@@ -1,14 +1,13 @@
-import { Workload } from '../chaos/workload.js';
 import { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
-import { RawClient } from '../raw-client.js';
-import type { Growth, Sample } from './sample.js';
-import { growth, sampleAll } from './sample.js';
+import { Churn } from './churn.js';
+import type { Sample, Trend } from './sample.js';
+import { sampleAll, trend } from './sample.js';
 
 export interface SoakOptions {
   readonly durationMs: number;
   readonly intervalMs: number;
-  /** Operations a second, about. */
+  /** Calls a second. */
   readonly rate: number;
   readonly baseDir?: string;
   readonly progress?: (line: string) => void;
@@ -16,39 +15,62 @@ export interface SoakOptions {
 
 export interface SoakReport {
   operations: number;
+  failed: number;
   seconds: number;
   samples: Sample[];
-  growth: { member: string; memory: Growth; heap: Growth }[];
+  /** Start of the part of the run that is judged. */
+  settledMs: number;
+  trends: (Trend & { member: string; resource: string; verdict: 'flat' | 'below its bound' | 'grows' })[];
   problems: string[];
   /** The folder, if something was wrong. */
   kept: string | null;
 }
 
 const MIB = 2 ** 20;
-/**
- * Growth that is allowed, the first quarter left out: this much in the whole run, or this much of it an hour. A process
- * that has just started still finds its size, and in a minute that looks like a leak.
- */
-const RESIDENT_MIB_MAX = 64;
-const HEAP_MIB_MAX = 16;
+/** A new process still finds its size, which looks like a leak: so long, or a quarter of a shorter run, is left out. */
+const SETTLE_MS = 600_000;
+/** Name, field, unit, and the growth that still counts as flat. The log on disk comes and goes by segments of 64 MiB. */
+const RESOURCES = [
+  ['resident MiB', 'residentBytes', MIB, 64],
+  ['live heap MiB', 'heapBytes', MIB, 16],
+  ['descriptors', 'fds', 1, 16],
+  ['store on disk MiB', 'storeBytes', MIB, 64],
+  ['log on disk MiB', 'logBytes', MIB, 64],
+] as const;
+/** The log may grow to this in a short or slow run: the five segments of `--max-wals` and a new one. */
+const LOG_MIB_MAX = 6 * 64;
+/** Slower growth is flat too, however long the run. */
 const PERCENT_PER_HOUR_MAX = 10;
-const FDS_GROWTH_MAX = 8;
 const LAG_MAX = 2000;
-/** The store keeps its history until it is compacted: this often, ms, so that it has a size to stay at. */
-const COMPACT_MS = 5000;
 
 /** Runs a cluster under load, samples it, and says what grew, fell behind or differed. */
 export async function runSoak(options: SoakOptions): Promise<SoakReport> {
   const { durationMs, intervalMs, rate, baseDir, progress = () => {} } = options;
-  const report: SoakReport = { operations: 0, seconds: 0, samples: [], growth: [], problems: [], kept: null };
+  const settledMs = Math.min(SETTLE_MS, durationMs / 4);
+  const report: SoakReport = {
+    operations: 0,
+    failed: 0,
+    seconds: 0,
+    samples: [],
+    settledMs,
+    trends: [],
+    problems: [],
+    kept: null,
+  };
   // The log then tells what each full collection left.
   const nodeArgs = ['--trace-gc'];
-  const cluster = await Cluster.start({ kind: 'keel', nodeArgs, ...(baseDir === undefined ? {} : { baseDir }) });
+  const cluster = await Cluster.start({
+    kind: 'keel',
+    heartbeatMs: 100,
+    electionMs: 1000,
+    nodeArgs,
+    ...(baseDir === undefined ? {} : { baseDir }),
+  });
   const began = performance.now();
   let keep = true;
   try {
-    const load = new Load(cluster, rate);
-    progress('      s  member   MiB   heap  fds  threads  status ms   lag  revision   db MiB');
+    const load = new Churn(cluster, rate);
+    progress('      s  member   MiB   heap  fds  threads  status ms   lag  revision   db MiB  disk MiB');
     try {
       for (let next = intervalMs; next <= durationMs + 1; next += intervalMs) {
         await sleep(began + next - performance.now());
@@ -59,79 +81,25 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
         if (unequal) report.problems.push(unequal);
       }
     } finally {
-      report.operations = await load.stop();
+      load.stop();
     }
+    report.operations = load.answered;
+    report.failed = load.failed;
+    report.problems.push(...new Set(load.errors));
     report.seconds = (performance.now() - began) / 1000;
+    // Flat figures prove nothing if the load did not arrive.
+    const reached = (load.answered - load.failed) / report.seconds;
+    if (reached < 0.9 * rate) report.problems.push(`only ${reached.toFixed(0)} of ${rate} calls a second succeeded`);
     await cluster.converged();
     const unequal = await differing(cluster);
     if (unequal) report.problems.push(unequal);
-    judge(report, cluster, durationMs);
+    judge(report, cluster);
     keep = report.problems.length > 0 || process.env.KEEL_E2E_KEEP === '1';
   } finally {
     if (keep) report.kept = cluster.dir;
     await cluster.dispose({ keep });
   }
   return report;
-}
-
-/** Clients of all kinds: writes, reads, leases, watchers that come and go, and a compaction now and then. */
-class Load {
-  readonly #cluster: Cluster;
-  readonly #workload: Workload;
-  readonly #loops: Promise<void>[];
-  #stopping = false;
-  #operations = 0;
-
-  constructor(cluster: Cluster, rate: number) {
-    this.#cluster = cluster;
-    const clients = 9;
-    // An operation itself takes some milliseconds of its client's time.
-    const restMs = Math.max(2, 2 * ((clients * 1000) / rate - 4));
-    this.#workload = new Workload(cluster, { restMs });
-    this.#workload.start(clients, 1);
-    this.#loops = [this.#compact(), this.#watch(), this.#forget()];
-  }
-
-  async stop(): Promise<number> {
-    this.#stopping = true;
-    await Promise.all([this.#workload.stop(), ...this.#loops]);
-    return this.#operations + this.#workload.records.length;
-  }
-
-  async #compact(): Promise<void> {
-    for (let i = 0; !this.#stopping; i++) {
-      await this.#rest(COMPACT_MS);
-      const client = this.#cluster.client(this.#cluster.names[i % this.#cluster.names.length]!);
-      const status = await client.status(5000);
-      if (!status.ok) continue;
-      const revision = Math.max(1, status.value.revision - 1000);
-      await client.call('KV/Compact', 'CompactionRequest', 'CompactionResponse', { revision }, 5000);
-    }
-  }
-
-  /** A connection with a watcher that lasts a second, at each member in turn. */
-  async #watch(): Promise<void> {
-    for (let i = 0; !this.#stopping; i++) {
-      const client = new RawClient(this.#cluster.members[i % this.#cluster.members.length]!.endpoint);
-      const stop = client.watch({ key: '\0', rangeEnd: '\0', startRevision: 0 }, { batch: () => {}, end: () => {} });
-      await this.#rest(1000);
-      // A channel that is closed lives on with its streams.
-      stop();
-      client.close();
-    }
-  }
-
-  /** The records are of no use here, and would be what grows in this process. */
-  async #forget(): Promise<void> {
-    while (!this.#stopping) {
-      await this.#rest(1000);
-      this.#operations += this.#workload.records.splice(0).length;
-    }
-  }
-
-  async #rest(ms: number): Promise<void> {
-    for (let left = ms; left > 0 && !this.#stopping; left -= 100) await sleep(Math.min(left, 100));
-  }
 }
 
 /** @returns what differs between the members, at a revision that all have */
@@ -150,25 +118,19 @@ async function differing(cluster: Cluster): Promise<string | undefined> {
   return `HashKV at ${revision} differs: ${JSON.stringify([...hashes])}`;
 }
 
-function judge(report: SoakReport, cluster: Cluster, durationMs: number): void {
+function judge(report: SoakReport, cluster: Cluster): void {
   for (const { name, process } of cluster.members) {
     const samples = report.samples.filter(({ member }) => member === name);
-    const settled = samples.filter(({ at }) => at >= durationMs / 4);
-    const memory = growth(settled.map(({ at, residentBytes }) => ({ at, bytes: residentBytes })));
-    const heap = growth(settled.filter((s) => s.heapBytes > 0).map(({ at, heapBytes }) => ({ at, bytes: heapBytes })));
-    report.growth.push({ member: name, memory, heap });
-    for (const [what, { mib, percentPerHour }, mibMax] of [
-      ['resident memory', memory, RESIDENT_MIB_MAX],
-      ['the heap after full collections', heap, HEAP_MIB_MAX],
-    ] as const) {
-      if (mib > mibMax && percentPerHour > PERCENT_PER_HOUR_MAX) {
-        report.problems.push(`${name}: ${what} grew by ${mib.toFixed(0)} MiB`);
-      }
+    const settled = samples.filter(({ at }) => at >= report.settledMs);
+    for (const [resource, field, unit, growthMax] of RESOURCES) {
+      const points = settled.filter((s) => s[field] > 0).map((s) => ({ at: s.at, value: s[field] / unit }));
+      if (points.length === 0) continue;
+      const found = trend(points);
+      const isFlat = found.growth <= growthMax || found.percentPerHour <= PERCENT_PER_HOUR_MAX;
+      const verdict = isFlat ? 'flat' : field === 'logBytes' && found.most <= LOG_MIB_MAX ? 'below its bound' : 'grows';
+      report.trends.push({ member: name, resource, ...found, verdict });
+      if (verdict === 'grows') report.problems.push(`${name}: ${resource} grew by ${found.growth.toFixed(0)}`);
     }
-    const third = Math.max(1, Math.floor(settled.length / 3));
-    const early = Math.max(...settled.slice(0, third).map(({ fds }) => fds));
-    const late = Math.min(...settled.slice(-third).map(({ fds }) => fds));
-    if (late > early + FDS_GROWTH_MAX) report.problems.push(`${name}: from ${early} to ${late} file descriptors`);
     const lag = Math.max(...settled.map((s) => s.lag));
     if (lag > LAG_MAX) report.problems.push(`${name}: ${lag} entries behind`);
     const line = process.log().match(/^.*(unhandled|cannot go on|"level":"(error|fatal|panic)").*$/im)?.[0];
@@ -177,7 +139,8 @@ function judge(report: SoakReport, cluster: Cluster, durationMs: number): void {
   }
 }
 
-function row({ member, at, residentBytes, heapBytes, fds, threads, statusMs, lag, revision, dbBytes }: Sample): string {
+function row(sample: Sample): string {
+  const { member, at, residentBytes, heapBytes, fds, threads, statusMs, lag, revision, dbBytes } = sample;
   return [
     (at / 1000).toFixed(0).padStart(7),
     member.padStart(7),
@@ -189,5 +152,6 @@ function row({ member, at, residentBytes, heapBytes, fds, threads, statusMs, lag
     String(lag).padStart(5),
     String(revision).padStart(9),
     (dbBytes / MIB).toFixed(2).padStart(8),
+    ((sample.storeBytes + sample.logBytes) / MIB).toFixed(0).padStart(9),
   ].join(' ');
 }
