@@ -15,8 +15,6 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/** Syncs that can wait at the same time. */
-#define THREADS 8
 /** SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV (Linux 5.19): only a fatal signal ends the wait, as with a real disk. */
 #define KILLABLE (1 << 5)
 /** SECCOMP_IOCTL_NOTIF_SET_FLAGS with SYNC_WAKE_UP (Linux 6.6): a sync stays quick on a busy machine. */
@@ -26,19 +24,21 @@
 static int calls, setting;
 static pid_t program;
 
-static void *answer(void *unused) {
-  for (;;) {
-    struct seccomp_notif call = {0};
-    if (ioctl(calls, SECCOMP_IOCTL_NOTIF_RECV, &call) < 0) continue;
-    char text[16] = {0};
-    for (int waited = 0; pread(setting, text, sizeof text - 1, 0) > 0 && text[0] == 'h'; waited++) {
-      if (waited == 0 && (pid_t)call.pid == program) fputs("disk: a sync of the main thread hangs\n", stderr);
-      usleep(10000);
-    }
-    if (atoi(text) > 0) usleep(1000 * atoi(text));
-    ioctl(calls, SECCOMP_IOCTL_NOTIF_SEND, &(struct seccomp_notif_resp){.id = call.id});
-  }
-  return unused;
+/** @returns milliseconds, or -1 while the disk hangs */
+static int sync_ms(void) {
+  char text[16] = {0};
+  return pread(setting, text, sizeof text - 1, 0) > 0 && text[0] == 'h' ? -1 : atoi(text);
+}
+
+static void *answer(void *argument) {
+  struct seccomp_notif *call = argument;
+  int ms = sync_ms();
+  if (ms < 0 && (pid_t)call->pid == program) fputs("disk: a sync of the main thread hangs\n", stderr);
+  for (; ms < 0; ms = sync_ms()) usleep(10000);
+  if (ms > 0) usleep(1000 * ms);
+  ioctl(calls, SECCOMP_IOCTL_NOTIF_SEND, &(struct seccomp_notif_resp){.id = call->id});
+  free(call);
+  return NULL;
 }
 
 int main(int argc, char **argv) {
@@ -62,6 +62,11 @@ int main(int argc, char **argv) {
     err(1, "%s", argv[2]);
   }
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  for (int i = 1; i < THREADS; i++) pthread_create(&(pthread_t){0}, NULL, answer, NULL);
-  answer(NULL);
+  for (;;) {
+    struct seccomp_notif *call = calloc(1, sizeof *call);
+    pthread_t thread;
+    if (ioctl(calls, SECCOMP_IOCTL_NOTIF_RECV, call) < 0) free(call);
+    else if (sync_ms() == 0 || pthread_create(&thread, NULL, answer, call) != 0) answer(call);
+    else pthread_detach(thread);
+  }
 }

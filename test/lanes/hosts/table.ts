@@ -11,7 +11,7 @@ export interface Row {
 
 export interface Verdict {
   readonly problems: string[];
-  /** Figures above the ratio by less than the resolution. */
+  /** Figures that are worse than etcd's, but within the noise or without harm. */
   readonly doubts: string[];
 }
 
@@ -52,6 +52,10 @@ export function judge({ name, elects, keel, etcd }: Row): Verdict {
       if (ours - theirs > noiseMs) verdict.problems.push(text);
       else verdict.doubts.push(`${text}, within the noise of ${seconds(noiseMs)} s`);
     }
+  }
+  // An election alone fails renewals, in numbers as random as its length.
+  if (!elects && etcd.length > 0 && sum(keel, 'failedRenewals') > RATIO_MAX * sum(etcd, 'failedRenewals')) {
+    verdict.doubts.push('more failed renewals');
   }
   if (sum(keel, 'writesLost') > 0) verdict.problems.push(`${sum(keel, 'writesLost')} acknowledged writes lost`);
   if (sum(keel, 'leasesLost') > sum(etcd, 'leasesLost')) verdict.problems.push('leases lost');
