@@ -39,6 +39,11 @@ export const confRace: FaultSpec = {
       for (const next of scene.others([leader])) {
         whenLeads(next, () => {
           if (scene.over || cluster.grow === null) return;
+          // Drop its first appends, so that one acknowledgement commits both changes by the old voters.
+          for (const { name } of scene.others([next])) {
+            cluster.net.swamp(next.name, name);
+            scene.later(20, () => cluster.net.unswamp(next.name, name));
+          }
           const [second] = cluster.grow(next, 1);
           whenApplied(next, 2, () => part(scene, next, [first as string, second as string], forMs));
         });

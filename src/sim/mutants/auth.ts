@@ -13,7 +13,7 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     name: 'auth-not-loaded-from-snapshot',
     alias: '63',
     breaks: 'users and roles are not loaded from a snapshot',
-    settings: focus(['isolate'], { others: { auth: 1 } }),
+    settings: focus(['crash', 'swamp'], { others: { auth: 8 } }),
     needs: keepsShortLog,
     edits: [
       {

@@ -36,7 +36,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     name: 'lease-renewed-during-revoke',
     alias: '56',
     breaks: 'an expired lease is renewed while its revoke is under way',
-    settings: focus([], { leaseHolders: 8, opsPerSecond: 20, loadMs: 16_000, driftPpm: 50 }),
+    settings: focus([], { members: 1, leaseHolders: 12, opsPerSecond: 20, loadMs: 16_000, driftPpm: 50 }),
     edits: [{ file: 'lease/lessor.js', from: "if (lease.expiry <= now) return 'expired-pending-revoke';", to: '' }],
   },
 ];

@@ -31,8 +31,10 @@ export function focus(faultKinds: readonly FaultKind[], more: Overrides = {}): O
 }
 
 /** Whether a member that was away for a second needs a snapshot. */
-export function keepsShortLog({ config, mixedConfig }: SimOptions): boolean {
-  return !mixedConfig && config.snapshotCount <= 10 && config.snapshotCatchUpEntries <= 5;
+export function keepsShortLog({ config, mixedConfig, tuning }: SimOptions): boolean {
+  // A large window would hold all that it missed.
+  const isShort = config.snapshotCount <= 10 && config.snapshotCatchUpEntries <= 5 && tuning.maxInflightMessages <= 8;
+  return isShort && !mixedConfig;
 }
 
 /** @throws Error unless `from` occurs exactly once */

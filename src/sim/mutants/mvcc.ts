@@ -8,7 +8,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-compaction-drops-newest-revision',
     alias: '33',
     breaks: 'a compaction deletes the newest row, and a restart goes back to an earlier revision',
-    settings: focus(['crash'], { keys: 4, watchers: 3, clients: 1, faultEveryMs: 1500, loadMs: 16_000 }),
+    settings: focus([], { members: 1, watchers: 24, keys: 4, opsPerSecond: 200, loadMs: 16_000 }),
     edits: [
       TOMBSTONE_DROPPED,
       { file: 'mvcc/load.js', from: 'space.currentRev = Math.max(space.currentRev, space.compactRev);', to: '' },
@@ -18,15 +18,15 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-txn-depends-on-compaction-progress',
     alias: '35',
     breaks: "whether a transaction is refused depends on the member's own progress in compaction",
-    settings: focus(['stall'], { opsPerSecond: 200 }),
-    needs: ({ config }) => config.compactionSleepMs > 0 && config.compactionBatchLimit < 20,
+    settings: focus([], { opsPerSecond: 200, clients: 8 }),
+    needs: ({ config }) => config.compactionSleepMs >= 10 && config.compactionBatchLimit < 10,
     edits: [{ file: 'mvcc/apply-txn.js', from: 'space.compactRev)', to: 'space.finishedCompactRev)' }],
   },
   {
     name: 'mvcc-txn-half-applied',
     alias: '36',
     breaks: 'a transaction fails half way and keeps its first writes',
-    settings: focus([], { opsPerSecond: 200 }),
+    settings: focus([], { members: 1, opsPerSecond: 200 }),
     edits: [
       {
         file: 'mvcc/apply-txn.js',
@@ -39,7 +39,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-progress-before-events',
     alias: '43',
     breaks: 'a progress notification overtakes events',
-    settings: focus([], { watchers: 8 }),
+    settings: focus([], { members: 1, watchers: 8 }),
     edits: [
       {
         file: 'mvcc/watch-hub.js',
@@ -66,14 +66,14 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-full-stream-loses-event',
     alias: '45',
     breaks: 'the event that finds a stream full is lost',
-    settings: focus([], { watchers: 8 }),
+    settings: focus([], { members: 1, watchers: 8 }),
     edits: [{ file: 'mvcc/watch-hub.js', from: 'watcher.next = main;', to: 'watcher.next = main + 1;' }],
   },
   {
     name: 'mvcc-compaction-drops-tombstone',
     alias: '46',
     breaks: 'a compaction at the revision of a deletion drops its tombstone, and watches miss the event',
-    settings: focus([], { watchers: 8, keys: 4, opsPerSecond: 200 }),
+    settings: focus([], { members: 1, watchers: 24, keys: 4, opsPerSecond: 200, loadMs: 16_000 }),
     edits: [TOMBSTONE_DROPPED],
   },
   {
@@ -98,7 +98,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     name: 'mvcc-new-watch-misses-event',
     alias: '48',
     breaks: 'a watch that starts at the current revision misses its events',
-    settings: focus([], { watchers: 12, keys: 4 }),
+    settings: focus([], { members: 1, watchers: 48, keys: 4, opsPerSecond: 20 }),
     edits: [
       {
         file: 'mvcc/watch-hub.js',

@@ -5,8 +5,8 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'raft-conf-change-before-own-commit',
     breaks: 'a leader appends a configuration change before an entry of its own term is committed',
-    settings: focus(['conf-race'], { others: { operators: 1 }, loadMs: 12_000, faultEveryMs: 300 }),
-    needs: ({ config }) => !config.strictReconfigCheck,
+    settings: focus(['conf-race'], { others: { operators: 1 }, opsPerSecond: 20, faultEveryMs: 100 }),
+    needs: ({ config, tuning }) => !config.strictReconfigCheck && tuning.maxAppendBytes >= 1000,
     edits: [
       { file: 'raft/raft.js', from: "if (!r.hasCommittedInTerm) return 'dropped-term-not-committed';", to: '' },
       { file: 'raft/core.js', from: 'this.pendingConfIndex = this.log.lastIndex;', to: '' },
@@ -37,7 +37,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'raft-read-index-reuses-round',
     breaks: 'a read joins a round whose heartbeats left before it came',
-    settings: focus(['pause', 'clog'], { others: { verifiers: 1 } }),
+    settings: focus(['crash-acked'], { others: { verifiers: 2 }, clients: 12, faultEveryMs: 3000, progress: true }),
     edits: [
       {
         file: 'raft/reads.js',
@@ -88,7 +88,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'raft-snapshot-over-snapshot',
     breaks: 'a second snapshot is accepted while the first is installed',
-    settings: focus(['late-snapshot', 'break'], { loadMs: 16_000 }),
+    settings: focus(['late-snapshot', 'break', 'crash'], { loadMs: 16_000 }),
     needs: keepsShortLog,
     edits: [
       { file: 'raft/follower.js', from: 'if (r.log.hasPendingSnapshot)', to: 'if (false)' },

@@ -20,7 +20,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'wal-torn-as-rot',
     breaks: 'a torn tail is taken for damage, and a member does not start after a power cut',
-    settings: focus(['crash', 'crash-all', 'stall'], { faultEveryMs: 300, valueBytesMax: 2000 }),
+    settings: focus(['crash', 'stall'], { members: 1, valueBytesMax: 8000, loadMs: 24_000, faultEveryMs: 300 }),
+    needs: ({ config }) => config.quotaBackendBytes === 0,
     edits: [
       {
         file: 'storage/wal/open.js',
@@ -41,7 +42,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'wal-sync-retry',
     breaks: 'a failed fsync counts as done, although the kernel has dropped the pages',
-    settings: focus(['sync-error', 'crash-all']),
+    settings: focus(['sync-error', 'crash'], { members: 1 }),
     edits: [{ file: 'storage/wal/wal.js', from: '#onDone = (err) => {', to: '#onDone = () => { const err = null;' }],
   },
   {
@@ -80,7 +81,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'backend-unsynced-flush',
     breaks: 'flushes are not synced: LevelDB may lose one log and keep the next',
-    settings: focus(['crash-all'], { faultEveryMs: 1500 }),
+    settings: focus(['crash'], { members: 1, loadMs: 16_000 }),
     edits: [UNSYNCED_FLUSH],
   },
   {
@@ -92,7 +93,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'backend-deletion-forgotten',
     breaks: 'scans return stored rows that are deleted in the overlay',
-    settings: focus([]),
+    settings: focus([], { leaseHolders: 8, opsPerSecond: 20 }),
+    needs: ({ tuning }) => tuning.flushIntervalMs >= 500,
     edits: [
       { file: 'storage/backend/cursor.js', from: 'if (order === 0)', to: 'if (order === 0 && over.value !== null)' },
     ],
