@@ -20,8 +20,17 @@ export function viewScript(view: View, root: string, isReadOnly = false): string
     `mkdir -p ${quoteAll([MACHINE, ...view.folders, ...view.bound].map(here))}`,
   ];
   if (view.files.length > 0) lines.push(`touch ${quoteAll(view.files.map(here))}`);
+  // Sources wait directly below the root. A pod could cover any other folder above them with links of its own.
+  const staged = view.mounts.map((mount, i) => ({ ...mount, stage: `/.mount-${i}` }));
+  lines.push('folders=.');
+  for (const { source, stage } of staged) {
+    lines.push(`if [ -d ${quote(source)} ]; then folders="$folders .${stage}"; else : >.${stage}; fi`);
+  }
+  lines.push('mkdir -p $folders');
   // Mount all at once: a process for each would take longer than the mounts.
-  const table = view.bound.map((path) => `${fstabWord(path)} ${fstabWord(root + path)} none rbind 0 0`);
+  const table = [...view.bound.map((path) => ({ source: path, stage: path })), ...staged].map(
+    ({ source, stage }) => `${fstabWord(source)} ${fstabWord(root + stage)} none rbind 0 0`,
+  );
   const file = `${here(MACHINE)}/mounts`;
   lines.push(`printf '%s\\n' ${quoteAll(table)} >${file}`, `mount -a -T ${file}`);
   for (const { folder, mode, linked, copied } of view.rest) {
@@ -31,31 +40,26 @@ export function viewScript(view: View, root: string, isReadOnly = false): string
     if (linked.length > 0) lines.push(`ln -s ${quoteAll(linked.map((name) => `${MACHINE}${from}/${name}`))} ${into}`);
     if (copied.length > 0) lines.push(`cp -P ${quoteAll(copied.map((name) => `${from}/${name}`))} ${into}`);
   }
-  const sources = view.mounts.map(({ source, identity }, i) => {
-    if (identity === undefined) return source;
-    // Mount it where no pod can replace it, and see there whether it is still the same.
-    const [from, held] = [quote(source), quote(`${root}-${i}`)];
-    lines.push(
-      `if [ -d ${from} ]; then mkdir ${held}; else : >${held}; fi`,
-      `mount --rbind ${from} ${held}`,
-      `[ "$(stat -c %d:%i ${held})" = ${identity} ] || { echo 'a subPath was replaced during the start' >&2; exit 1; }`,
-    );
-    return `${root}-${i}`;
-  });
+  for (const { stage, identity, readOnly } of staged) {
+    const replaced = "{ echo 'a subPath was replaced during the start' >&2; exit 1; }";
+    if (identity !== undefined) lines.push(`[ "$(stat -c %d:%i .${stage})" = ${identity} ] || ${replaced}`);
+    if (readOnly) lines.push(`mount -o remount,bind,ro ${quote(root + stage)}`);
+  }
   lines.push(`exec pivot_root . ${here(MACHINE)}`);
 
-  // From the first of these on, the view may hold programs and libraries of the pod.
-  const mounts = view.mounts.map(({ path }, i) => ['--rbind', MACHINE + sources[i], path]);
-  const readOnly = view.mounts.filter((mount) => mount.readOnly).map(({ path }) => path);
-  if (isReadOnly) readOnly.push('/', MACHINE, ...view.bound);
-  mounts.push(...readOnly.map((path) => ['-o', 'remount,bind,ro', path]), ['-t', 'proc', 'proc', '/proc']);
+  const mount = (...words: string[]): string =>
+    `mount --namespace ${OWN_MOUNTS} --internal-only --no-mtab ${quoteAll(words)}`;
   return [
     // Not an argument: the names of a large folder exceed its limit.
     `printf %s ${quote(lines.join('\n'))} | nsenter --mount=${OWN_MOUNTS} sh -e`,
     // pivot_root has moved the working directory of this shell to the new root.
     `exec ${ROOT_FD}<.`,
     'cd -P /',
-    ...mounts.map((words) => `mount --namespace ${OWN_MOUNTS} --internal-only --no-mtab ${quoteAll(words)}`),
+    // From here on the view may hold programs and libraries of the pod.
+    ...staged.map(({ stage, path }) => mount('--move', stage, path)),
+    `rm -fd ${staged.map(({ stage }) => `/proc/self/fd/${ROOT_FD}${stage}`).join(' ')}`,
+    ...(isReadOnly ? ['/', MACHINE, ...view.bound] : []).map((path) => mount('-o', 'remount,bind,ro', path)),
+    mount('-t', 'proc', 'proc', '/proc'),
   ].join('\n');
 }
 

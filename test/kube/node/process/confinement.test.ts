@@ -85,7 +85,7 @@ describe.runIf(namespaces?.shared)('a pod of an unprivileged user', () => {
   });
 
   test('cannot begin in a working directory that is closed to its user', async () => {
-    mkdirSync(join(closed, 'open'), { mode: 0o755 });
+    mkdirSync(join(closed, 'open'), { recursive: true });
     await world.pod('inside', { command: ['ls'], securityContext, workingDir: join(closed, 'open') });
     expect(await waiting('inside')).toMatch(/Permission denied|can't cd/);
   });
@@ -108,6 +108,34 @@ describe.runIf(namespaces?.shared)('a pod of an unprivileged user', () => {
     expect(await waiting('nested')).toContain('does not exist');
     expect(await waiting('part')).toContain('outside of its volume');
     expect(existsSync(join(closed, 'made'))).toBe(false);
+  });
+
+  test('cannot put links in the place of the sources of its later mounts', async () => {
+    mkdirSync(join(closed, 'open'), { recursive: true });
+    writeFileSync(join(closed, 'open', 'secret'), '');
+    // The first volume covers the folder with all its volumes, and has a link with the name of the second.
+    const volumes = join('/.machine', world.world.plane.dir, 'a place', 'nodes', 'here', 'pods');
+    const link = `mkdir -p /a/$UID/volumes && ln -s /.machine${closed}/open /a/$UID/volumes/b`;
+    const env = [{ name: 'UID', valueFrom: { fieldRef: { fieldPath: 'metadata.uid' } } }];
+    const first = { name: 'a', mountPath: '/a' };
+    const volumeMounts = [
+      { ...first, mountPath: volumes },
+      { name: 'b', mountPath: '/b' },
+    ];
+    await world.pod(
+      'covering',
+      { command: ['ls', '-A', '/b', '/'], securityContext, volumeMounts },
+      {
+        restartPolicy: 'Never',
+        automountServiceAccountToken: false,
+        volumes: ['a', 'b'].map((name) => ({ name, emptyDir: {} })),
+        initContainers: [
+          { name: 'link', image: 'busybox', command: ['sh', '-c', link], env, securityContext, volumeMounts: [first] },
+        ],
+      },
+    );
+    expect((await world.ended('covering')).exitCode).toBe(0);
+    expect((await world.lines('covering')).join()).not.toMatch(/secret|\.mount-/);
   });
 
   test('does not start if its subPath has become another folder since it was checked', async () => {
