@@ -28,7 +28,8 @@ export class Conditions {
    * counts by an old one.
    */
   get hasQuorum(): boolean {
-    const sound = this.active.filter((node) => node.member !== null && !node.rotten && !node.leaving);
+    const votes = ({ member }: SimNode): boolean => member?.configuration.voters.includes(member.memberId) === true;
+    const sound = this.active.filter((node) => votes(node) && !node.rotten && !node.leaving);
     return sound.some((first) => {
       const group = [first];
       for (const node of sound) if (node !== first && group.every((other) => this.near(node, other))) group.push(node);

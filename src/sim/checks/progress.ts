@@ -1,4 +1,5 @@
 import { requestTimeoutMs } from '../../server/config.js';
+import { joinTimeoutMs } from '../../server/start/join.js';
 import type { SimCluster } from '../cluster.js';
 import type { FaultInjector } from '../faults/injector.js';
 import type { SimNode } from '../node.js';
@@ -154,7 +155,11 @@ class Bounds {
     const dialMs = lookUpUs / 1000 + 2 * this.#roundTripMs;
     const rows = oracle.model.log.length;
     const compactionMs = most((config) => (rows / config.compactionBatchLimit) * config.compactionSleepMs);
-    this.fixedMs = 10 * most((config) => config.electionMs) + 2 * most(requestTimeoutMs) + 5 * dialMs + compactionMs;
+    // A new member asks one peer URL after the other for its id, as in etcd, and each may be silent.
+    const urls = configs.flatMap((config) => config.advertisePeerUrls).length;
+    const joinMs = active.some((node) => node.joins) ? urls * most(joinTimeoutMs) : 0;
+    const electionsMs = 10 * most((config) => config.electionMs);
+    this.fixedMs = electionsMs + 2 * most(requestTimeoutMs) + 5 * dialMs + compactionMs + joinMs;
     this.lagMs = 2 * most((config) => config.heartbeatMs) + 2 * this.#roundTripMs;
     // No snapshot and no log is larger than all that was ever appended.
     const { bytes, entries } = oracle.appended;
