@@ -14,6 +14,8 @@ const LOG_TIMEOUTS = 0.5;
 const STORE_TIMEOUTS = 3;
 /** Election timeouts between attempts to hand over. An attempt that fails holds proposals up for one. */
 const RETRY_TIMEOUTS = 3;
+/** A shorter election timeout counts as this one: it says that the network is fast, not the disk. */
+const ELECTION_MS_MIN = 1000;
 
 /**
  * Hands leadership over if this member's disk hangs and another's does not. Heartbeats need no disk, so nobody would be elected;
@@ -33,7 +35,7 @@ export class DiskWatch {
 
   constructor(parts: DiskWatchParts) {
     this.#parts = parts;
-    this.#electionTicks = parts.config.electionMs / parts.config.heartbeatMs;
+    this.#electionTicks = Math.max(parts.config.electionMs, ELECTION_MS_MIN) / parts.config.heartbeatMs;
   }
 
   tick(): void {
