@@ -1,3 +1,4 @@
+import { requestTimeoutMs } from '../../server/config.js';
 import type { Member } from '../../server/index.js';
 import type { Rng } from '../../util/rng.js';
 import { makeRangeRequest } from '../../wire/index.js';
@@ -81,8 +82,10 @@ function checkResources({ cluster, options, oracle }: FinalInput): void {
     });
     return leftBehind(held, limits);
   };
-  // A client that has moved to another member may still be closing its old stream.
-  for (let ms = 0; ms < RESOURCES_MS && wrong() !== null; ms += 100) cluster.run(100);
+  // A client that has moved to another member may still be closing its old stream, and a member's own proposal that was lost
+  // with its leader ends at the request timeout.
+  const limitMs = RESOURCES_MS + Math.max(...cluster.nodes.map(({ config }) => requestTimeoutMs(config)));
+  for (let ms = 0; ms < limitMs && wrong() !== null; ms += 100) cluster.run(100);
   const left = wrong();
   if (left !== null) oracle.report('I16 resources', left);
 }
