@@ -24,6 +24,9 @@ export interface MembersAnswer {
   }[];
 }
 
+/** Time after which the next peer is asked beside one that is silent, ms. */
+const NEXT_PEER_MS = 1000;
+
 /** Time for one peer's answer, with the look-up of its name, ms. etcd waits 10 s. */
 export function joinTimeoutMs(config: MemberConfig): number {
   return Math.max(10_000, 5 * config.electionMs);
@@ -53,25 +56,38 @@ export function joinExisting(
   const urls = urlsOfOthers(config);
   let unknown: ConfigError | null = null;
   let unreachable = '--initial-cluster names no other member';
+  let asked = 0;
+  let failed = 0;
+  let isOver = false;
+  const finish: typeof cb = (err, identity) => {
+    if (isOver) return;
+    isOver = true;
+    cb(err, identity);
+  };
+  const giveUp = (): void => {
+    const fetch = `cannot fetch cluster info from peer urls: ${urls.join(',')}${urls.length === 0 ? '' : ': '}${unreachable}`;
+    finish(unknown ?? new ConfigError(fetch), null);
+  };
+  const askFailed = (): void => (++failed === urls.length ? giveUp() : askNext());
   // Ask all peers: one that lags may not know us yet, and may never learn of us if the quorum needs our vote.
-  const tryNext = (i: number): void => {
-    const url = urls[i];
-    if (url === undefined) {
-      const fetch = `cannot fetch cluster info from peer urls: ${urls.join(',')}${urls.length === 0 ? '' : ': '}${unreachable}`;
-      return cb(unknown ?? new ConfigError(fetch), null);
-    }
+  const askNext = (): void => {
+    const url = urls[asked++];
+    if (url === undefined || isOver) return;
+    const slow = env.timers.set(NEXT_PEER_MS, askNext);
     env.log.info('asking a member of the cluster for the id of this one', { address: url });
     ask(env, ANONYMOUS, [url], { kind: 'members', body: {}, timeoutMs: joinTimeoutMs(config) }, (err, body) => {
+      env.timers.clear(slow);
+      if (isOver) return;
       if (err !== null) {
         env.log.warn('failed to get cluster response', { address: url, error: err.message });
         unreachable = err.message;
-        return tryNext(i + 1);
+        return askFailed();
       }
       const { clusterId, members, clusterVersion } = body as MembersAnswer;
       const why = incompatible(clusterVersion);
       if (why !== null) {
         env.log.warn(why, { 'cluster-version': clusterVersion, 'server-version': ETCD_VERSION });
-        return cb(new ConfigError('incompatible with current running cluster'), null);
+        return finish(new ConfigError('incompatible with current running cluster'), null);
       }
       const wanted = config.advertisePeerUrls;
       const known = members.map(({ peerUrls }) => peerUrls);
@@ -82,19 +98,19 @@ export function joinExisting(
           unknown = new ConfigError(
             `the cluster has no member with the peer URLs ${wanted.join()}; add it first${names}`,
           );
-          return tryNext(i + 1);
+          return askFailed();
         }
         // Stricter than etcd: this member has run before and its votes are lost (refuseReborn).
         if (own.clientUrls.length > 0) {
-          return cb(new ConfigError(`member ${own.id} has already been bootstrapped`), null);
+          return finish(new ConfigError(`member ${own.id} has already been bootstrapped`), null);
         }
-        cb(null, { nodeId: BigInt(`0x${own.id}`), clusterId: BigInt(`0x${clusterId}`) });
+        finish(null, { nodeId: BigInt(`0x${own.id}`), clusterId: BigInt(`0x${clusterId}`) });
       };
       findSameUrls(env.net, wanted, known, compared, env);
     });
   };
-  if (urls.length > 0) return tryNext(0);
-  env.timers.defer(() => tryNext(0));
+  if (urls.length > 0) askNext();
+  else env.timers.defer(giveUp);
 }
 
 /** Least timeout of the question, ms. Short, since the members of a new cluster start together and may not answer yet. */

@@ -155,9 +155,9 @@ class Bounds {
     const dialMs = lookUpUs / 1000 + 2 * this.#roundTripMs;
     const rows = oracle.model.log.length;
     const compactionMs = most((config) => (rows / config.compactionBatchLimit) * config.compactionSleepMs);
-    // A new member asks one peer URL after the other for its id, as in etcd, and each may be silent.
+    // A new member asks one more peer URL for its id each second, and each may be silent.
     const urls = configs.flatMap((config) => config.advertisePeerUrls).length;
-    const joinMs = active.some((node) => node.joins) ? urls * most(joinTimeoutMs) : 0;
+    const joinMs = active.some((node) => node.joins) ? urls * 1000 + most(joinTimeoutMs) : 0;
     const electionsMs = 10 * most((config) => config.electionMs);
     this.fixedMs = electionsMs + 2 * most(requestTimeoutMs) + 5 * dialMs + compactionMs + joinMs;
     this.lagMs = 2 * most((config) => config.heartbeatMs) + 2 * this.#roundTripMs;

@@ -32,6 +32,15 @@ test('a joining member asks the next peer if the first does not know it', () => 
   expect(node.ready).toBe(true);
 });
 
+test('a joining member does not wait for a peer that is silent', () => {
+  const cluster = added(5);
+  cluster.net.vanish('m3');
+  const node = cluster.addNode('m4', others(['m3', 'm1', 'm2']));
+  node.start();
+  cluster.run(1500, () => node.member !== null);
+  expect(node.member).not.toBe(null);
+});
+
 test('a joining member is refused if no peer knows it', () => {
   const cluster = added(6);
   const node = cluster.addNode('m4', others(['m3']));
