@@ -18,6 +18,11 @@ export const lateSnapshot: FaultSpec = {
     const stallMs = 200 + (n % 8) * 300;
     scene.stalledUntil = Math.max(scene.stalledUntil, scene.cluster.engine.now + (forMs + stallMs + 5000) * 1000);
     scene.cut(scene.pairs([victim], scene.others([victim])), forMs);
+    // Late answers to heartbeats let the leader go on sending while the member installs and says nothing.
+    if (leader !== null && n & 8) {
+      scene.cluster.net.clog(victim.name, leader.name, 400_000);
+      scene.later(forMs + 3000, () => scene.cluster.net.unclog(victim.name, leader.name));
+    }
     victim.whenBusy(() => {
       victim.disk.inject({ kind: 'stall', path: inLog, us: stallMs * 1000 });
       for (const withinMs of [2, 10, 10, 100, stallMs]) {

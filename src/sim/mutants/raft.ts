@@ -88,7 +88,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'raft-snapshot-over-snapshot',
     breaks: 'a second snapshot is accepted while the first is installed',
-    settings: focus(['late-snapshot', 'break', 'crash'], { loadMs: 16_000 }),
+    settings: focus(['late-snapshot', 'break'], { loadMs: 16_000, faultEveryMs: 2000 }),
     needs: keepsShortLog,
     edits: [
       { file: 'raft/follower.js', from: 'if (r.log.hasPendingSnapshot)', to: 'if (false)' },
@@ -97,6 +97,8 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
         from: 'this.#installing || this.#arrived !== null',
         to: 'false',
       },
+      // With the log kept, only a change of leaders within the install would bring a second one.
+      { file: 'raft/replication.js', from: 'r.olderLog?.termAt(p.id, prev) ?? -1', to: '-1' },
     ],
   },
   {
