@@ -208,3 +208,8 @@ export function quotaBytes(config: MemberConfig): number {
 export function requestTimeoutMs(config: MemberConfig): number {
   return 5000 + 2 * config.electionMs;
 }
+
+/** Shortest TTL of a lease, in seconds: one and a half election timeouts, as in etcd. */
+export function leaseTtlMin(config: MemberConfig): number {
+  return Math.ceil((3 * config.electionMs) / 2 / 1000);
+}

@@ -16,7 +16,7 @@ import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../util/v
 import { entryWire } from '../../wire/index.js';
 import { makeMember } from '../assemble.js';
 import type { MemberConfig } from '../config.js';
-import { ConfigError, validate } from '../config.js';
+import { ConfigError, leaseTtlMin, validate } from '../config.js';
 import { logFolder, storeFolder } from '../damage/damage.js';
 import type { Attempt } from '../damage/repair.js';
 import { mayReplaceLog, openRepairing, othersIn } from '../damage/repair.js';
@@ -254,7 +254,7 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
   const auth = new AuthStore(backend);
   const { tuning } = config;
   const lessor = new Lessor(backend, {
-    minTtl: Math.ceil((3 * config.electionMs) / 2 / 1000),
+    minTtl: leaseTtlMin(config),
     checkpointMs: config.leaseCheckpoint ? tuning.leaseCheckpointMs : 0,
   });
   let store: MvccStore | null = null;

@@ -150,13 +150,13 @@ export class CoreWatch implements WatchSink {
 
   /**
    * Whether this watch blocks progress notifications for `other`. Like etcd, a member sends none to a whole stream
-   * while one of its watches starts after the store's revision, as a watch does that was created when all events had
-   * arrived.
+   * while one of its watches starts after the store's revision, as a watch does that was created or resumed when all
+   * events had arrived.
    */
   #withholds(other: CoreWatch, revision: number): boolean {
     const watcher = this.#watcher;
     if (watcher === null || this.#mux !== other.#mux || watcher.state !== 'live') return false;
-    return watcher.nextRevision === revision + 1 && watcher.createdRevision === revision;
+    return watcher.nextRevision === revision + 1 && this.#records.at(-1)?.start === revision + 1;
   }
 
   violations(log: Parameters<typeof checkWatches>[1]): Violation[] {

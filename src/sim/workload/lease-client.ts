@@ -1,3 +1,4 @@
+import { leaseTtlMin } from '../../server/config.js';
 import type { Rng } from '../../util/rng.js';
 import { AS_ROOT } from '../caller.js';
 import type { GrantOp, OpRecord, Response } from '../checkers/index.js';
@@ -98,7 +99,9 @@ export class LeaseClient {
 
   /** Converts a TTL in seconds to µs on the slowest clock: its maximum duration. */
   #latest(ttl: number): number {
-    return Math.ceil((ttl * 1_000_000 * 1_000_000) / (1_000_000 - this.#work.options.driftPpm));
+    // A leader with a longer election timeout than the member that granted the lease gives it its own minimum.
+    const seconds = Math.max(ttl, ...this.#work.cluster.nodes.map(({ config }) => leaseTtlMin(config)));
+    return Math.ceil((seconds * 1_000_000 * 1_000_000) / (1_000_000 - this.#work.options.driftPpm));
   }
 
   /** I12: checks that an expired lease is not renewed, even if its revoke is not applied yet. */
