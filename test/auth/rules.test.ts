@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { AuthStore, LoginLimiter, SimpleTokens } from '../../src/auth/index.js';
 import { KeyRanges, rangeOf } from '../../src/auth/key-ranges.js';
 import { parseTokenOptions } from '../../src/auth/token-options.js';
@@ -165,4 +165,20 @@ describe('LoginLimiter', () => {
     for (let i = 0; i < 40; i++) limiter.failed('u@h', 0);
     expect([limiter.wait('u@h', 0), limiter.wait('u@h', 60_000)]).toEqual([30_000, 0]);
   });
+});
+
+it('the deletion of a role writes its users in the same order, in whichever order they were added', () => {
+  const writes = (names: string[]): string[] => {
+    const backend = new MemoryBackend(queueMicrotask);
+    const store = new AuthStore(backend);
+    store.roleAdd('reader');
+    for (const name of names) {
+      store.userAdd(AuthUserAddRequest.make({ name, hashedPassword: HASH }));
+      store.userGrantRole(name, 'reader');
+    }
+    const put = vi.spyOn(backend, 'put');
+    store.roleDelete('reader');
+    return put.mock.calls.map(([, key]) => key.toString());
+  };
+  expect(writes(['carla', 'anna'])).toEqual(['anna', 'carla', 'authRevision']);
 });
