@@ -139,6 +139,8 @@ export class Replay {
       // A snapshot with the term of our entry only marks a compaction; one of another term replaced the log.
       if (this.entries[index - from - 1]!.term !== term) this.#restart(index, term);
     } else if (index === from && this.#fromTerm !== term && this.#fromTerm !== 0) this.#restart(index, term);
+    // Entries that it replaced must not be kept for members that lag either.
+    else if (this.older.some((e) => e.index === index && e.term !== term)) this.#restart(index, term);
     return null;
   }
 

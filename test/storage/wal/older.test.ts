@@ -14,11 +14,12 @@ function entry(term: number, index: number, data = Buffer.from(`${term}.${index}
 }
 
 /** A log of these entries, saved one by one, in segments of a few entries. */
-function written(entries: Entry[]): SimDisk {
+function written(entries: Entry[], more?: (wal: Wal, ok: (err: Error | null) => void) => void): SimDisk {
   const time = new VirtualTime();
   const disk = new SimDisk({ schedule: time.schedule, rng: new Rng(1) });
   const wal = Wal.create(disk, DIR, { nodeId: 1n, clusterId: 2n }, { segmentBytes: 2048 });
   for (const e of entries) wal.save({ term: e.term, vote: 0n, commit: 0 }, [e], true, (err) => expect(err).toBeNull());
+  more?.(wal, (err) => expect(err).toBeNull());
   wal.close((err) => expect(err).toBeNull());
   time.run();
   return disk;
@@ -52,6 +53,17 @@ describe('entries before the point from which a log is opened', () => {
   test('exclude those that were overwritten', () => {
     const log = [entry(1, 1), entry(1, 2), entry(1, 3), entry(2, 2), entry(2, 3), entry(2, 4)];
     expect(names(open(written(log), 3, 2, 10).older)).toEqual(['1.1', '2.2', '2.3']);
+  });
+
+  test("exclude those that a leader's snapshot replaced, although the log had reached its index", () => {
+    const disk = written(
+      [1, 2, 3, 4].map((index) => entry(1, index)),
+      (wal, ok) => {
+        wal.saveSnapshot({ index: 3, term: 2, confState: null }, ok, true);
+        wal.save({ term: 2, vote: 0n, commit: 3 }, [entry(2, 4), entry(2, 5)], true, ok);
+      },
+    );
+    expect(names(open(disk, 5, 2, 10).older)).toEqual(['2.4', '2.5']);
   });
 
   test('are not returned if state and log have different histories', () => {
