@@ -1,4 +1,5 @@
 import type { MemberApi, MemberInfo } from '../server/index.js';
+import { checkPeerUrls, refusal } from '../server/index.js';
 import type {
   MemberAddRequest,
   MemberListRequest,
@@ -9,17 +10,26 @@ import type {
 import { Cluster, MemberAddResponse, MemberListResponse } from '../wire/index.js';
 import type { UnaryCall } from './call.js';
 import { headerOf } from './header.js';
-import type { Route } from './route.js';
+import type { Route, UnaryRoute } from './route.js';
 import { unary } from './route.js';
 
 /** etcdserverpb.Cluster. */
 export const clusterRoutes: Route[] = [
-  unary(Cluster.MemberAdd, 'root', memberAdd),
+  checkingUrls(unary(Cluster.MemberAdd, 'root', memberAdd)),
   unary(Cluster.MemberRemove, 'root', memberRemove),
   unary(Cluster.MemberUpdate, 'root', memberUpdate),
   unary(Cluster.MemberList, 'user', memberList),
   unary(Cluster.MemberPromote, 'root', memberPromote),
 ];
+
+/** Refuses invalid URLs before the permission is checked, as etcd does. */
+function checkingUrls(route: UnaryRoute): UnaryRoute {
+  const run = (member: MemberApi, request: MemberAddRequest, call: UnaryCall): void => {
+    if (checkPeerUrls(request.peerUrls) === null) call.fail(refusal('ERR_MEMBER_BAD_URLS'));
+    else route.run(member, request as never, call);
+  };
+  return { ...route, run };
+}
 
 function memberAdd(member: MemberApi, request: MemberAddRequest, call: UnaryCall): void {
   member.memberAdd(request, call, call.answer(encodeMemberAdd));

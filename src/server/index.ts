@@ -15,6 +15,7 @@ export { refusal, ServerError, type ServerErrorCode } from './errors.js';
 export type { MemberFigures } from './figures.js';
 export { clusterIdOf, memberIdOf } from './ids.js';
 export { Member } from './member.js';
+export { checkPeerUrls } from './members/peer-urls.js';
 export { openClientSnapshot } from './snapshots/client-snapshot.js';
 export { mustBeEmpty, type Restored, type RestoreOptions, restoreMember } from './snapshots/restore.js';
 export { asListed } from './start/bootstrap.js';
