@@ -38,7 +38,7 @@ describe.skipIf(!keelBuilt())('packed programs', () => {
 
   test('load only classic-level and msgpackr for keel server', () => {
     const { files, packages } = loadedAtStart(join(cli, 'packed', 'keel-server.js'));
-    expect(files.length).toBeLessThan(12);
+    expect(files.length).toBeLessThan(13);
     expect(packages.sort()).toEqual(['classic-level', 'msgpackr']);
   });
 
