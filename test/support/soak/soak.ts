@@ -39,6 +39,8 @@ const RESOURCES = [
 ] as const;
 /** The log may grow to this in a short or slow run: the five segments of `--max-wals` and a new one. */
 const LOG_MIB_MAX = 6 * 64;
+/** Memory may grow to this in a run that is too short to fill the row cache and raft's log. */
+const RESIDENT_MIB_MAX = 384;
 /** Slower growth is flat too, however long the run. */
 const PERCENT_PER_HOUR_MAX = 10;
 const LAG_MAX = 2000;
@@ -127,7 +129,9 @@ function judge(report: SoakReport, cluster: Cluster): void {
       if (points.length === 0) continue;
       const found = trend(points);
       const isFlat = found.growth <= growthMax || found.percentPerHour <= PERCENT_PER_HOUR_MAX;
-      const verdict = isFlat ? 'flat' : field === 'logBytes' && found.most <= LOG_MIB_MAX ? 'below its bound' : 'grows';
+      const isFilling = field === 'residentBytes' && report.settledMs < SETTLE_MS;
+      const bound = field === 'logBytes' ? LOG_MIB_MAX : isFilling ? RESIDENT_MIB_MAX : 0;
+      const verdict = isFlat ? 'flat' : found.most <= bound ? 'below its bound' : 'grows';
       report.trends.push({ member: name, resource, ...found, verdict });
       if (verdict === 'grows') report.problems.push(`${name}: ${resource} grew by ${found.growth.toFixed(0)}`);
     }
