@@ -209,7 +209,8 @@ export function loadSuite(kind: PlaneStore, { creates, watchers }: LoadSize): vo
     const before = reflectors.map(({ expired }) => expired);
     // Down, and what happened meanwhile is forgotten before it is back: a list is the only way.
     await server.kube.stop();
-    await sleep(150);
+    const writtenAtStop = changes.length;
+    await until(() => changes.length > writtenAtStop + 2 * writers.length, 'writes while the server is away', 60_000);
     await compact();
     await server.open();
     await sleep(600);
