@@ -15,7 +15,8 @@ export const OWN_MOUNTS = '/proc/self/ns/mnt';
 export function viewScript(view: View, root: string, isReadOnly = false): string {
   const here = (path: string): string => `.${path}`;
   const lines = [
-    `mount -t tmpfs -o mode=755 keel ${quote(root)}`,
+    // A source may contain the new root, whose mounts must not be copied with it: their mount points could not be removed.
+    `mount -t tmpfs -o mode=755 --make-unbindable keel ${quote(root)}`,
     `cd ${quote(root)}`,
     `mkdir -p ${quoteAll([MACHINE, ...view.folders, ...view.bound].map(here))}`,
   ];
@@ -32,7 +33,11 @@ export function viewScript(view: View, root: string, isReadOnly = false): string
     ({ source, stage }) => `${fstabWord(source)} ${fstabWord(root + stage)} none rbind 0 0`,
   );
   const file = `${here(MACHINE)}/mounts`;
-  lines.push(`printf '%s\\n' ${quoteAll(table)} >${file}`, `mount -a -T ${file}`);
+  lines.push(
+    `printf '%s\\n' ${quoteAll(table)} >${file}`,
+    `mount -a -T ${file}`,
+    `mount --make-private ${quote(root)}`,
+  );
   for (const { folder, mode, linked, copied } of view.rest) {
     const from = folder === '/' ? '' : folder;
     const into = quote(here(folder));

@@ -84,6 +84,13 @@ describe.runIf(namespaces?.shared)('a pod of an unprivileged user', () => {
     expect(readdirSync(closed)).toEqual([]);
   });
 
+  test("starts with a hostPath that contains the node's own folder", async () => {
+    const volumeMounts = [{ name: 'host', mountPath: '/host' }];
+    const volumes = [{ name: 'host', hostPath: { path: world.world.plane.dir } }];
+    await world.pod('around', { command: ['sleep', '1000'], securityContext, volumeMounts }, { volumes });
+    expect((await world.ready('around')).status.phase).toBe('Running');
+  });
+
   test('cannot begin in a working directory that is closed to its user', async () => {
     mkdirSync(join(closed, 'open'), { recursive: true });
     await world.pod('inside', { command: ['ls'], securityContext, workingDir: join(closed, 'open') });
