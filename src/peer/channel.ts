@@ -5,7 +5,6 @@ import { packr } from './envelope.js';
 import { FrameReader, FrameType, frameHeader } from './frame.js';
 import type { Purpose, Refuse, Welcome } from './handshake.js';
 import { decodeRefuse, decodeWelcome, encodeHello } from './handshake.js';
-import { isMalformed } from './malformed.js';
 import { peerError } from './pending-requests.js';
 import { Watchdog } from './watchdog.js';
 
@@ -96,15 +95,9 @@ export class Channel {
     if (this.#closed) return;
     this.#silence.progress();
     this.#traffic.receivedBytes += chunk.length;
-    let wrong: string | null;
-    try {
-      wrong = this.#reader.push(chunk, (type, payload) => {
-        if (!this.#closed) this.#frame(type, payload);
-      });
-    } catch (err) {
-      if (!isMalformed(err)) throw err;
-      wrong = (err as Error).message;
-    }
+    const wrong = this.#reader.push(chunk, (type, payload) => {
+      if (!this.#closed) this.#frame(type, payload);
+    });
     if (wrong === null) return;
     const isHttp = !this.#welcomed && wrong === HTTP_FRAME;
     this.#giveUp(isHttp ? peerError(SPEAKS_HTTP, 'the answer is HTTP') : peerError('ERR_PEER_MALFORMED', wrong));

@@ -7,6 +7,8 @@
  *   +--------+------+-------------------+
  */
 
+import { isMalformed } from './malformed.js';
+
 export const FrameType = {
   /** First frame of a dialer, msgpack: its identity and the member it expects; see handshake.ts. */
   Hello: 1,
@@ -56,7 +58,7 @@ export class FrameReader {
 
   /**
    * Adds a chunk and calls `onFrame` for each frame that it completes.
-   * @returns an error text for an invalid stream, or null
+   * @returns an error text for an invalid stream, or for a payload that `onFrame` throws out as malformed; else null
    */
   push(chunk: Buffer, onFrame: (type: number, payload: Buffer) => void): string | null {
     this.#chunks.push(chunk);
@@ -71,7 +73,12 @@ export class FrameReader {
       if (this.#bytes < this.#need) return null;
       const frame = this.#take(this.#need);
       this.#need = 0;
-      onFrame(frame[4] as number, frame.subarray(FRAME_HEADER_BYTES));
+      try {
+        onFrame(frame[4] as number, frame.subarray(FRAME_HEADER_BYTES));
+      } catch (err) {
+        if (!isMalformed(err)) throw err;
+        return (err as Error).message;
+      }
     }
   }
 

@@ -6,7 +6,6 @@ import { detectForeignClient, isHttp } from './foreign-client.js';
 import { FrameReader, FrameType, frameHeader } from './frame.js';
 import type { Hello, Refuse } from './handshake.js';
 import { checkHello, decodeHello, encodeRefuse, encodeWelcome } from './handshake.js';
-import { isMalformed } from './malformed.js';
 import { SNAPSHOT_STALL_MS } from './snapshot-stream.js';
 import { Watchdog } from './watchdog.js';
 
@@ -69,15 +68,9 @@ export class Inbound {
     }
     if (this.#hello !== null) this.#owner.onReceived(this.#hello.from, chunk.length);
     else if (this.#isForeign(chunk)) return;
-    let wrong: string | null;
-    try {
-      wrong = this.#reader.push(chunk, (type, payload) => {
-        if (!this.#closed) this.#frame(type, payload);
-      });
-    } catch (err) {
-      if (!isMalformed(err)) throw err;
-      wrong = (err as Error).message;
-    }
+    const wrong = this.#reader.push(chunk, (type, payload) => {
+      if (!this.#closed) this.#frame(type, payload);
+    });
     if (wrong === null) return this.#progress();
     if (this.#hello === null)
       this.#owner.onForeignClient(`not a member of a keel cluster: ${wrong}`, this.#conn.remote);
