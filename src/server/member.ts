@@ -280,7 +280,8 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   #promote(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void {
-    const wasLearner = this.inside.membership.get(id)?.isLearner === true;
+    // A member that lags may not know the learner yet.
+    const wasVoter = this.inside.membership.get(id)?.isLearner === false;
     let mayBeDone = false;
     this.#services.calls.call(
       'member-promote',
@@ -292,10 +293,12 @@ export class Member implements MemberApi, MemberEvents {
         // An earlier attempt has promoted it, and its answer was lost.
         else if (mayBeDone && err.code === 'ERR_MEMBER_NOT_LEARNER')
           this.#reads.whenCurrent(done, () => done.ok(this.members()));
+        // The new leader's refusal does not take back an attempt that the old one has accepted.
+        else if (mayBeDone && err.code === 'ERR_LEARNER_NOT_READY') done.fail(refusal('ERR_TIMEOUT_LEADER_FAIL'));
         else done.fail(err);
       },
       () => {
-        mayBeDone = wasLearner;
+        mayBeDone = !wasVoter;
       },
     );
   }
