@@ -19,7 +19,7 @@ export class ReadQueue implements ReadJobOwner {
   readonly rows: Allowance;
   readonly sending = new Allowance(SENDING_MAX, SENDING_PER_CLIENT);
   readonly disk = new Allowance(FETCHES_MAX, FETCHES_MAX);
-  readonly small = new SmallReads();
+  readonly small = new SmallReads(() => this.#wake());
   readonly #wake: () => void;
   readonly #jobs = new Set<ReadJob>();
   readonly #ready = new Set<ReadJob>();
@@ -60,6 +60,7 @@ export class ReadQueue implements ReadJobOwner {
 
   /** Does one slice of one read, in turns. @returns whether to call again */
   step(): boolean {
+    this.small.turnEnded();
     for (const job of this.#ready) {
       this.#ready.delete(job);
       job.step();

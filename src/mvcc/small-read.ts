@@ -11,7 +11,7 @@ import { RowFetch } from './row-fetch.js';
 import type { RangeResult, ReadCallback } from './types.js';
 
 /** Bytes of rows up to which a read waits for no other, and is answered in one piece. */
-export const SMALL_BYTES = 128 << 10;
+export const SMALL_BYTES = 512 << 10;
 /** Bytes of small reads per tick, and the size up to which a read is small beyond them. */
 const BURST_BYTES = 32 << 20;
 const TINY_BYTES = 4 << 10;
@@ -20,7 +20,14 @@ const SMALL_KEYS_MAX = 64;
 
 /** Decides which reads are small. A round of ReadIndex may release ten thousand at once, which together are not. */
 export class SmallReads {
+  readonly #wake: () => void;
   #bytes = 0;
+  #answeredBytes = 0;
+
+  /** @param wake asks for a call of `turnEnded` */
+  constructor(wake: () => void) {
+    this.#wake = wake;
+  }
 
   get bytesMax(): number {
     return this.#bytes < BURST_BYTES ? SMALL_BYTES : TINY_BYTES;
@@ -33,7 +40,20 @@ export class SmallReads {
     return true;
   }
 
+  /** Notes that a counted read is answered. After this turn its connection counts it, so it need not wait for the tick. */
+  answered(bytes: number): void {
+    if (bytes <= TINY_BYTES) return;
+    this.#answeredBytes += bytes;
+    if (this.#answeredBytes > BURST_BYTES / 4) this.#wake();
+  }
+
+  turnEnded(): void {
+    this.#bytes -= this.#answeredBytes;
+    this.#answeredBytes = 0;
+  }
+
   tick(): void {
+    this.#answeredBytes = 0;
     this.#bytes = 0;
   }
 }
@@ -63,8 +83,10 @@ export function readSmallRange(
     if (space.retired) cb(null, null);
     else cb(err, err === null ? assemble(req, wanted.rows, hits.count, currentRev) : null);
   };
-  if (wanted.isComplete) answer(null);
-  else wanted.complete(space.backend, true, answer);
+  if (wanted.isComplete) {
+    small.answered(bytesOf(hits));
+    answer(null);
+  } else wanted.complete(space.backend, true, answer);
   return true;
 }
 

@@ -11,10 +11,10 @@ import { SimBackendWorld } from './support/sim-backend.js';
 const ALL = { key: '\0', rangeEnd: '\0' };
 const KEYS = 3000;
 
-/** Writes every key once, in rows of some 120 bytes. */
+/** Writes every key once, in rows of some 270 bytes. */
 function fill(subject: TestStore, letter: string): void {
   for (let i = 0; i < KEYS; i += 100) {
-    const success = Array.from({ length: 100 }, (_, k) => opPut(`k${10_000 + i + k}`, letter.repeat(100)));
+    const success = Array.from({ length: 100 }, (_, k) => opPut(`k${10_000 + i + k}`, letter.repeat(250)));
     subject.apply((store) => store.applyTxn(txn({ success })));
   }
 }
@@ -136,7 +136,7 @@ describe('a compaction beside readers', () => {
   it('leaves a transaction that began before it the comparisons and ranges of its revisions', () => {
     const subject = filled();
     const req = txn({
-      compare: [compare({ ...ALL, target: 3, targetUnion: 7, value: Buffer.from('a'.repeat(100)) })],
+      compare: [compare({ ...ALL, target: 3, targetUnion: 7, value: Buffer.from('a'.repeat(250)) })],
       success: [opRange(ALL), opRange({ ...ALL, revision: 20 }), opRange({ ...ALL, keysOnly: true })],
     });
     const wanted = plainTxn(subject.store.readTxn(req));
@@ -195,12 +195,12 @@ describe('large reads', () => {
   it('include hundreds of middle-sized ones that come at once, but no tiny one', () => {
     const subject = filled({ valueCacheBytes: 64 << 20 });
     // Some 100 kB each.
-    const all = Array.from({ length: 420 }, () => ask(subject, { limit: 800 }, streamed('a')));
+    const all = Array.from({ length: 420 }, () => ask(subject, { limit: 370 }, streamed('a')));
     const tiny = ask(subject, { limit: 1 }, streamed('a'));
     subject.loop.run();
     expect(answered(all)).toBeLessThan(400);
     subject.store.tick();
-    const later = ask(subject, { limit: 800 }, streamed('a'));
+    const later = ask(subject, { limit: 370 }, streamed('a'));
     subject.loop.run();
     expect(answered([tiny, later])).toBe(2);
   });
@@ -216,7 +216,7 @@ describe('large reads', () => {
     ['sorted', { sortTarget: 3, sortOrder: 2 }, 'streamed'],
     ['kept whole by their callers', {}, 'buffered'],
   ] as const)('wait for memory, clients in turns, if they are %s', (_, init, delivery) => {
-    const subject = filled({ rangeBytes: 1_500_000 });
+    const subject = filled({ rangeBytes: 2_500_000 });
     const many = Array.from({ length: 6 }, () => ask(subject, init, { remote: 'a', delivery }));
     subject.loop.run();
     const other = ask(subject, init, { remote: 'b', delivery });

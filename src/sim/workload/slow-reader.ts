@@ -15,7 +15,7 @@ import { pickNode } from './workload.js';
 const EVERY_MS = 700;
 const AT_A_TIME = 6;
 /** Size of a value that makes the list large, so that its rows are read only as they are taken. */
-const VALUE_BYTES = 140_000;
+const VALUE_BYTES = 530_000;
 /** The large value, and the keys that other clients write. */
 const LIST = { key: 'j', rangeEnd: 'l' };
 
