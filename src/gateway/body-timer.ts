@@ -1,7 +1,7 @@
 import type { TimerHandle, Timers } from '../util/env.js';
 
-/** A body is late if less than this many bytes of it arrive in an interval, ms. */
 const INTERVAL_MS = 30_000;
+/** Bytes of a body that must arrive in each interval. */
 const BYTES_MIN = 16 << 10;
 
 /** Judges the arrival of a request body by its progress: a thin line may take minutes, a trickle is refused. */

@@ -1,3 +1,6 @@
+/** Bytes of one write. Node reports a write only when all of it is sent, and a thin line must show progress. */
+export const WRITE_BYTES = 64 << 10;
+
 /** Request from any HTTP transport. */
 export interface HttpRequest {
   readonly method: string;

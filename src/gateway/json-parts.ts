@@ -2,10 +2,9 @@ import type { PartListener, PartSink } from '../rpc/index.js';
 import { RingBuffer } from '../util/ring-buffer.js';
 import { RangeResponse } from '../wire/index.js';
 import type { HttpExchange } from './http.js';
+import { WRITE_BYTES } from './http.js';
 import { toJson } from './json/encode.js';
 
-/** Bytes of one write. Node reports a write only when all of it is sent, and a thin line must show progress. */
-const WRITE_BYTES = 64 << 10;
 const ROWS_START = ',"kvs":[';
 
 /**

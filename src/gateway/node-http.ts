@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { remoteOf } from '../util/addresses.js';
 import type { ExchangeListener, HttpExchange } from './http.js';
-import { httpError } from './http.js';
+import { httpError, WRITE_BYTES } from './http.js';
 import type { Pages } from './site.js';
 import { parseTarget } from './target.js';
 
@@ -25,8 +25,6 @@ export interface HttpTimes {
 
 const TIMES: HttpTimes = { headMs: 10_000, checkMs: 2_000, idleMs: 120_000 };
 const REST_MS = 5_000;
-/** Bytes of one write. Node reports a write only when all of it is sent, and a thin line must show progress. */
-const WRITE_BYTES = 64 << 10;
 
 /** Gets an exception that was thrown while a request was served. The request then ends with 500, or its connection does. */
 type OnError = (err: Error, remote: string) => void;

@@ -76,7 +76,9 @@ export function readSmallRange(
   }
   const limit = req.countOnly ? 0 : fetchLimit(req) || Number.POSITIVE_INFINITY;
   const hits = firstSlice(space, req, req.revision, limit);
-  if (hits === null || !small.admit(bytesOf(hits))) return false;
+  if (hits === null) return false;
+  const bytes = bytesOf(hits);
+  if (!small.admit(bytes)) return false;
   const wanted = new RowFetch(space);
   for (let i = 0; i < hits.mains.length; i++) wanted.add(hits.mains[i]!, hits.subs[i]!);
   const answer: Parameters<RowFetch['complete']>[2] = (err) => {
@@ -84,7 +86,7 @@ export function readSmallRange(
     else cb(err, err === null ? assemble(req, wanted.rows, hits.count, currentRev) : null);
   };
   if (wanted.isComplete) {
-    small.answered(bytesOf(hits));
+    small.answered(bytes);
     answer(null);
   } else wanted.complete(space.backend, true, answer);
   return true;

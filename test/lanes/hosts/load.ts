@@ -10,7 +10,7 @@ import { clientAddress } from './network.js';
 const WRITE_EVERY_MS = 20;
 const LEASES = 5;
 const LEASE_TTL_US = 5_000_000;
-/** One lease after the other, so each is renewed twice a second. */
+/** Interval between two renewals. The leases take turns, so each is renewed twice a second. */
 const RENEW_EVERY_MS = 100;
 const RENEWAL_TIMEOUT_MS = 1000;
 const CALL_TIMEOUT_MS = 30_000;

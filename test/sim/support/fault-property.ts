@@ -17,7 +17,7 @@ const START_MS_MAX = 8000;
 const AFTER_MS = 4000;
 const SHRINK_RUNS_MAX = 200;
 
-/** One case of the property. */
+/** Cluster, clients and faults that fast-check draws for a run. */
 export interface Scenario {
   /** Seed of the simulator, which decides the members' settings, all delays and each request. */
   readonly seed: number;

@@ -44,7 +44,13 @@ export const FEATURES = group('Features', [
     'Defragment at startup if that frees at least this many megabytes.',
     { inert: 'the store reclaims space by itself' },
   ],
-  ['max-learners', 'int', '1', 'Maximum number of learners that may be members at a time.', { config: 'maxLearners' }],
+  [
+    'max-learners',
+    'int',
+    '1',
+    'Maximum number of learners at a time. That of the leader counts.',
+    { config: 'maxLearners' },
+  ],
   [
     'downgrade-check-time',
     'duration',

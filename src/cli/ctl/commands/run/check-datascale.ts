@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { get } from 'node:http';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { canonicalHost } from '../../../../util/addresses.js';
 import { trustIn } from '../../../../util/authorities.js';
 import { Names } from '../../../../util/names.js';
 import { connectTls } from '../../../../util/x509/connect.js';
@@ -67,7 +68,7 @@ async function residentBytes(context: Context, endpoint: string): Promise<number
   const secure = /^https:/.test(endpoint) || (tls !== undefined && !/^http:/.test(endpoint));
   const url = new URL(`${secure ? 'https' : 'http'}://${endpoint.replace(/^https?:\/\//, '')}/metrics`);
   const names = new Names();
-  const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
+  const host = canonicalHost(url.hostname);
   const to = { host, port: Number(url.port || (secure ? 443 : 80)), lookup: names.forSockets };
   const { insecureSkipVerify, ...pem } = tls ?? {};
   const socket = secure ? connectTls({ ...to, ...pem }, insecureSkipVerify ? null : trustIn(pem.ca)) : connect(to);
