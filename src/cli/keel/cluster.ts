@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ClusterConfig } from '../../cluster/index.js';
 import { ClusterConfigError, loadClusterConfig, readRunFile, Supervisor, sendControl } from '../../cluster/index.js';
-import { didYouMean } from '../meant.js';
+import { didYouMean } from '../../util/meant.js';
 import { FlagError, parseLine, UsageError } from './flag-set.js';
 import { acceptedKubeFlags } from './kube-flags.js';
 import { serverFlags } from './server-flags.js';

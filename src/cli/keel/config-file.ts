@@ -1,5 +1,5 @@
+import { nearest } from '../../util/meant.js';
 import { readText } from '../../util/text-file.js';
-import { nearest } from '../meant.js';
 import type { Flag, Note, Parsed } from './flag-set.js';
 import { defaults, FlagError } from './flag-set.js';
 import type { FlagValue } from './flag-value.js';

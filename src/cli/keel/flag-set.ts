@@ -1,4 +1,4 @@
-import { didYouMean, nearest } from '../meant.js';
+import { didYouMean, nearest } from '../../util/meant.js';
 import type { Flag, FlagKind, FlagValue } from './flag-value.js';
 import { parseValue } from './flag-value.js';
 
