@@ -157,7 +157,8 @@ export async function ensureLanesBuilt() {
  */
 async function ensureProgramsBuilt({ folder, out, config }) {
   await ensureBuilt();
-  const stamp = sourceHash([folder, 'test/support', 'test/sim/support', 'bench/load', 'src', 'tsconfig.json', config]);
+  const shared = ['test/support', 'test/sim/support', 'test/fuzz', 'bench/load'];
+  const stamp = sourceHash([folder, ...shared, 'src', 'tsconfig.json', config]);
   await ensureFolder(out, stamp, {}, async (next) => {
     say(`building ${folder} (tsc) ...`);
     if (!(await compile(config, next))) fail(`the build of ${folder} failed`);

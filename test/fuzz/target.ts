@@ -11,6 +11,12 @@ export interface FuzzTarget {
   readonly inputs: fc.Arbitrary<Buffer>;
   /** Words of the format, which mutations insert. */
   readonly words?: readonly string[];
+  /** Multiplies the allowed CPU time and memory, for a target whose `run` does much besides parsing. Default 1. */
+  readonly costFactor?: number;
+  /** Number of inputs in `npm test`. Default 200. */
+  readonly quickInputs?: number;
+  /** The inputs may hold addresses that get dialed: the target runs only in a network namespace with loopback alone. */
+  readonly loopbackOnly?: boolean;
   /**
    * Parses the input and uses the result as the product would. Resolves to whether the parser gave a value; false is its
    * declared error. Anything thrown is a finding. The runner bounds time and memory.

@@ -1,0 +1,53 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import type { Tally } from './fuzz.js';
+
+export interface Job {
+  readonly name: string;
+  readonly seconds: number;
+  readonly seed: number;
+  /** A file with the only input to run. */
+  readonly replay: string | undefined;
+  /** Holds the running input behind its length (32 bits, little-endian). */
+  readonly lastInputFile: string;
+}
+
+export interface Report extends Tally {
+  readonly cpuSeconds: number;
+}
+
+const STDERR_CHARS_KEPT = 4000;
+
+/** Runs the command behind it in a new network namespace, whose only interface is loopback. */
+const LOOPBACK_ONLY = ['unshare', '--map-root-user', '--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
+
+/** Returns why targets with `loopbackOnly` cannot run here, or undefined. */
+export function noNamespace(): string | undefined {
+  if (spawnSync(LOOPBACK_ONLY[0]!, [...LOOPBACK_ONLY.slice(1), 'true']).status === 0) return undefined;
+  return 'it needs a network namespace of its own (Linux, `unshare --map-root-user --net` and `ip`)';
+}
+
+/** Runs a target in a child process. If that dies, the finding is its last input. */
+export async function runJob(job: Job, loopbackOnly: boolean): Promise<Report> {
+  const program = fileURLToPath(new URL('./child.js', import.meta.url));
+  const node = [process.execPath, '--max-old-space-size=1024', program, JSON.stringify(job)];
+  const [command, ...args] = loopbackOnly ? [...LOOPBACK_ONLY, ...node] : node;
+  const child = spawn(command!, args, { stdio: ['ignore', 'inherit', 'pipe', 'ipc'], serialization: 'advanced' });
+  let report: Report | undefined;
+  let stderr = '';
+  child.on('message', (message) => {
+    report = message as Report;
+  });
+  child.stderr!.on('data', (chunk) => {
+    stderr = (stderr + chunk).slice(-STDERR_CHARS_KEPT);
+  });
+  const [status, signal] = await once(child, 'close');
+  const last = existsSync(job.lastInputFile) ? readFileSync(job.lastInputFile) : Buffer.alloc(0);
+  rmSync(job.lastInputFile, { force: true });
+  if (report !== undefined) return report;
+  const input = last.length < 4 ? last : last.subarray(4, 4 + last.readUInt32LE());
+  const problem = `the process ended with ${signal ?? `status ${status}`}\n${stderr}`;
+  return { inputs: 0, accepted: 0, cpuSeconds: 0, findings: [{ problem, input }] };
+}

@@ -1,0 +1,3 @@
+import type { FuzzTarget } from '../target.js';
+
+export const KUBE_TARGETS: readonly FuzzTarget[] = [];
