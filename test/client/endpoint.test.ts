@@ -3,10 +3,10 @@ import { connect, createServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { parseEndpoint } from '../../src/client/endpoint.js';
 import { KeelClient } from '../../src/client/index.js';
+import { TcpProxy } from '../../src/testing/tcp-proxy.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
 import { awakeMs } from '../support/awake.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 
 test.each([
   ['127.0.0.1:2379', 'dns:127.0.0.1:2379', null],

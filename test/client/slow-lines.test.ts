@@ -4,9 +4,9 @@ import { connect, createServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { KeelClientOptions } from '../../src/client/index.js';
 import { KeelClient } from '../../src/client/index.js';
+import { TcpProxy } from '../../src/testing/tcp-proxy.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 
 let member: TestMember;
 let port: number;

@@ -142,6 +142,7 @@ export function importCircles(files: readonly SourceFile[]): string[] {
 /** Rooms of src/ from the top down. A room imports rooms of lower rows; those of one row do not know each other. */
 export const ROOMS: readonly (readonly string[])[] = [
   ['cli'],
+  ['testing'],
   ['kube'],
   ['cluster'],
   ['client'],
@@ -180,6 +181,8 @@ const KUBE_PIPELINE = ['authn', 'authz', 'admission'];
 const SEES_ONLY: Record<string, readonly string[]> = {
   // A member is started through src/index.ts; the offline tools of keelutl read the store's files.
   cli: ['index', 'kube', 'cluster', 'client', 'auth', 'lease', 'mvcc', 'storage', 'raft', 'wire', 'env', 'util'],
+  // Servers are child processes. A cut between members reads the handshake of peer.
+  testing: ['kube', 'cluster', 'client', 'peer', 'util'],
   // A client of the store, so that it runs on a real etcd as well. Its server speaks HTTP/2.
   kube: ['client', 'h2', 'util'],
   // Members are child processes: it knows their addresses, not their insides.
@@ -256,7 +259,7 @@ function roomOffence(from: string, to: string, typeOnly: boolean): string | unde
   if (to === 'sim') return 'nothing imports sim';
   if (from === 'sim') return to === 'env' && !typeOnly ? 'sim sees types of env only' : undefined;
   if (from === 'index') {
-    return ['cli', 'kube', 'cluster'].includes(to) ? `src/index.ts does not see ${to}` : undefined;
+    return ['cli', 'testing', 'kube', 'cluster'].includes(to) ? `src/index.ts does not see ${to}` : undefined;
   }
   if (rank(ROOMS, from) < 0) return `${from} is no room of the house`;
   if (to !== 'index' && rank(ROOMS, to) < 0) return `${to} is no room of the house`;

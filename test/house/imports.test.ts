@@ -23,6 +23,7 @@ describe('the direction of imports', () => {
     ['the real machine in the simulator', 'src/sim/cluster.ts', '../env/index.js', 'sim sees types of env only'],
     ['the member from the client', 'src/client/watch.ts', '../server/api.js', 'client does not see server'],
     ['the member from the cluster', 'src/cluster/up.ts', '../server/api.js', 'cluster does not see server'],
+    ['the member from testing', 'src/testing/cluster.ts', '../index.js', 'testing does not see index'],
     ['the member past its front door', 'src/cli/keel.ts', '../rpc/kv.js', 'cli does not see rpc'],
     ['the store from kube', 'src/kube/registry/store.ts', '../../mvcc/index.js', 'kube does not see mvcc'],
     ['etcd from h2', 'src/h2/frames.ts', '../wire/index.js', 'h2 does not see wire'],

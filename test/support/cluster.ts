@@ -1,10 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PeerNet } from '../../src/testing/peer-net.js';
 import type { StoreKind } from './binaries.js';
 import type { CertFiles } from './certificates.js';
 import { MemberProcess, sleep } from './member-process.js';
-import { PeerNet } from './peer-net.js';
 import { freePorts } from './ports.js';
 import type { Status } from './raw-client.js';
 import { RawClient } from './raw-client.js';

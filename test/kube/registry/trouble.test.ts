@@ -3,7 +3,7 @@ import { KeelClient } from '../../../src/client/index.js';
 import type { KubeObject } from '../../../src/kube/machinery/object.js';
 import type { ObjectStore } from '../../../src/kube/registry/index.js';
 import { encodeStored } from '../../../src/kube/registry/index.js';
-import { TcpProxy } from '../../support/tcp-proxy.js';
+import { TcpProxy } from '../../../src/testing/tcp-proxy.js';
 import { refused } from '../support/fake-cluster.js';
 import { until } from '../support/server.js';
 import type { TestStore } from '../support/store.js';

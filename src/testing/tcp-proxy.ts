@@ -1,10 +1,10 @@
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
 
-/** Which way bytes go through the proxy: `in` from the dialer to the target, `out` back. */
+/** Direction of bytes through the proxy: `in` from the dialer to the target, `out` back. */
 export type Way = 'in' | 'out';
 
-/** What is wrong with the connections of one dialer, or of all. */
+/** Faults of the connections of one dialer, or of all. */
 export interface Trouble {
   /** Connections break, and new ones too. */
   readonly cut?: boolean;
@@ -156,7 +156,7 @@ class Connection {
   }
 }
 
-/** One way of one connection: chunks, and the moment from which each may leave. */
+/** A direction of a connection: chunks, and the moment from which each may leave. */
 class Lane {
   readonly #from: Socket;
   readonly #to: Socket;

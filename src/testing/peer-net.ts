@@ -1,6 +1,6 @@
-import { isHttp } from '../../src/peer/foreign-client.js';
-import { decodeHello } from '../../src/peer/handshake.js';
-import { hex } from '../../src/util/hex.js';
+import { isHttp } from '../peer/foreign-client.js';
+import { decodeHello } from '../peer/handshake.js';
+import { hex } from '../util/hex.js';
 import { TcpProxy } from './tcp-proxy.js';
 
 const HEADER_BYTES = 5;
@@ -25,12 +25,12 @@ export class PeerNet {
     return new PeerNet(proxies);
   }
 
-  /** What others are to dial. */
+  /** Port that the other members dial. */
   port(name: string): number {
     return this.#proxy(name).port;
   }
 
-  /** Until it is told who is who, faults can only be of everybody. @param memberId decimal, as Status has it */
+  /** Until it is told who is who, faults can only be of everybody. @param memberId decimal, or hex after 0x */
   introduce(name: string, memberId: string): void {
     this.#names.set(name, hex(BigInt(memberId)));
   }
@@ -41,7 +41,7 @@ export class PeerNet {
     this.#proxy(a).spoil(this.#id(b), { cut: true });
   }
 
-  /** What `from` sends does not arrive at `to`, whoever dialed; the other way it does. Nothing breaks. */
+  /** Bytes from `from` do not arrive at `to`, whoever dialed; the other way they do. Nothing breaks. */
   oneWay(from: string, to: string): void {
     this.#proxy(to).spoil(this.#id(from), { held: ['in'] });
     this.#proxy(from).spoil(this.#id(to), { held: ['out'] });

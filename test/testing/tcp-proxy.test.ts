@@ -1,8 +1,8 @@
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { sleep } from './member-process.js';
-import { TcpProxy } from './tcp-proxy.js';
+import { TcpProxy } from '../../src/testing/tcp-proxy.js';
+import { sleep } from '../support/member-process.js';
 
 /** A server that says back what it hears. */
 let echo: Server;

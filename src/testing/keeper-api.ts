@@ -1,0 +1,31 @@
+/** Flags of a program without their dashes: `{ 'quota-backend-bytes': 1e6 }`. */
+export type Flags = Readonly<Record<string, string | number | boolean>>;
+
+export interface MemberInfo {
+  readonly name: string;
+  /** Client URL, `http://127.0.0.1:port`. A restart keeps it. */
+  readonly endpoint: string;
+  readonly dataDir: string;
+}
+
+/** Calls from the test process to its keeper. Members are given by name. */
+export interface KeeperApi {
+  startCluster(size: number, flags: Flags): Promise<MemberInfo[]>;
+  leader(): Promise<string>;
+  kill(name: string): Promise<void>;
+  restart(name: string): Promise<void>;
+  cut(a: string, b: string): Promise<void>;
+  heal(): Promise<void>;
+}
+
+export interface KeeperRequest {
+  readonly id: number;
+  readonly method: keyof KeeperApi;
+  readonly args: readonly unknown[];
+}
+
+export interface KeeperReply {
+  readonly id: number;
+  readonly result?: unknown;
+  readonly error?: string;
+}

@@ -1,0 +1,37 @@
+/** Program of the keeper (keeper.ts). */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { KeeperApi, KeeperReply, KeeperRequest } from './keeper-api.js';
+import { KeptCluster } from './kept-cluster.js';
+import { KeptProcess } from './kept-process.js';
+
+const dir = mkdtempSync(join(tmpdir(), 'keel-testing-'));
+const cluster = new KeptCluster(dir);
+
+const api: KeeperApi = {
+  startCluster: (size, flags) => cluster.start(size, flags),
+  leader: () => cluster.leader(),
+  kill: (name) => cluster.kill(name),
+  restart: (name) => cluster.restart(name),
+  cut: async (a, b) => cluster.cut(a, b),
+  heal: () => cluster.heal(),
+};
+
+process.on('message', ({ id, method, args }: KeeperRequest) => {
+  const reply = (message: KeeperReply) => process.send?.(message, () => {});
+  (api[method] as (...args: readonly unknown[]) => Promise<unknown>)(...args).then(
+    (result) => reply({ id, result }),
+    (err: Error) => reply({ id, error: err.message }),
+  );
+});
+
+async function cleanUp(): Promise<void> {
+  await KeptProcess.killAll();
+  // Windows releases the files of a killed process a moment later.
+  rmSync(dir, { recursive: true, force: true, maxRetries: 10 });
+  process.exit(0);
+}
+
+for (const event of ['disconnect', 'SIGTERM', 'SIGINT', 'SIGHUP']) process.on(event, () => void cleanUp());
+if (!process.connected) void cleanUp();

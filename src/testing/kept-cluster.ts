@@ -1,0 +1,146 @@
+import { randomUUID } from 'node:crypto';
+import { get } from 'node:http';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import type { Flags, MemberInfo } from './keeper-api.js';
+import { KeptProcess, poll } from './kept-process.js';
+import { PeerNet } from './peer-net.js';
+import { PortBlock } from './ports.js';
+
+/** Above the ports of `npm start`, below the node ports of Services. */
+const PORTS = { first: 24_000, blocks: 250, size: 24 };
+const PROBE_MS = 1000;
+
+interface Member extends MemberInfo {
+  readonly process: KeptProcess;
+  /** Names of the members that it is cut from. */
+  readonly cuts: Set<string>;
+}
+
+/** Members in the keeper's process. They are asked through their health checks, which need no login. */
+export class KeptCluster {
+  readonly #dir: string;
+  readonly #members = new Map<string, Member>();
+  #net!: PeerNet;
+
+  constructor(dir: string) {
+    this.#dir = dir;
+  }
+
+  async start(size: number, flags: Flags): Promise<MemberInfo[]> {
+    const ports = await new PortBlock(PORTS).take(size * 2);
+    const names = Array.from({ length: size }, (_, i) => `m${i + 1}`);
+    this.#net = await PeerNet.start(new Map(names.map((name, i) => [name, ports[size + i]!])));
+    const peerUrl = (name: string) => urlOf(this.#net.port(name));
+    const token = randomUUID();
+    const infos = names.map((name, i) => ({ name, endpoint: urlOf(ports[i]!), dataDir: join(this.#dir, name) }));
+    for (const [i, info] of infos.entries()) {
+      const process = new KeptProcess(info.name, 'server', {
+        'log-level': 'warn',
+        'initial-cluster-token': token,
+        ...flags,
+        name: info.name,
+        'data-dir': info.dataDir,
+        'listen-client-urls': info.endpoint,
+        'advertise-client-urls': info.endpoint,
+        'listen-peer-urls': urlOf(ports[size + i]!),
+        'initial-advertise-peer-urls': peerUrl(info.name),
+        'initial-cluster': names.map((name) => `${name}=${peerUrl(name)}`).join(),
+      });
+      this.#members.set(info.name, { ...info, process, cuts: new Set() });
+      process.start();
+    }
+    await Promise.all([...this.#members.values()].map((member) => this.#ready(member)));
+    for (const member of size > 1 ? this.#members.values() : []) {
+      const id = await poll(async () => /^etcd_server_id\{server_id="(\w+)"/m.exec(await ask(member, '/metrics'))?.[1]);
+      this.#net.introduce(member.name, `0x${id}`);
+    }
+    return infos;
+  }
+
+  /** A leader that is cut off keeps its title for a while; only the true one can serve a linearizable read. */
+  async leader(): Promise<string> {
+    const leads = async (member: Member) => /^etcd_server_is_leader 1/m.test(await ask(member, '/metrics'));
+    const name = await poll(async () => {
+      const candidates = this.#running().filter((member) => this.#reachesQuorum(member));
+      for (const member of candidates) {
+        if ((await leads(member)) && (await reads(member)) && (await leads(member))) return member.name;
+      }
+      return undefined;
+    });
+    if (name !== undefined) return name;
+    throw new Error(`no leader within a minute: ${this.#describe()}. A leader needs a majority: restart() or heal()`);
+  }
+
+  kill(name: string): Promise<void> {
+    return this.#members.get(name)!.process.kill();
+  }
+
+  async restart(name: string): Promise<void> {
+    const member = this.#members.get(name)!;
+    await member.process.kill();
+    member.process.start();
+    await Promise.all([...new Set([member, ...this.#running()])].map((member) => this.#ready(member)));
+  }
+
+  cut(a: string, b: string): void {
+    this.#members.get(a)!.cuts.add(b);
+    this.#members.get(b)!.cuts.add(a);
+    this.#net.cut(a, b);
+  }
+
+  async heal(): Promise<void> {
+    for (const { cuts } of this.#members.values()) cuts.clear();
+    this.#net.heal();
+    await Promise.all(this.#running().map((member) => this.#ready(member)));
+  }
+
+  /** Waits until the member serves. Without a quorum or behind a cut it may never, and only has to listen. */
+  #ready(member: Member): Promise<void> {
+    return member.process.ready(() =>
+      member.cuts.size === 0 && this.#reachesQuorum(member) ? member.process.serves && reads(member) : listens(member),
+    );
+  }
+
+  #running(): Member[] {
+    return [...this.#members.values()].filter(({ process }) => process.isRunning);
+  }
+
+  #reachesQuorum({ cuts }: Member): boolean {
+    return this.#running().filter(({ name }) => !cuts.has(name)).length > this.#members.size / 2;
+  }
+
+  #describe(): string {
+    const state = ({ process, cuts }: Member) =>
+      !process.isRunning ? 'is down' : cuts.size === 0 ? 'runs' : `is cut from ${[...cuts].join(' and ')}`;
+    return [...this.#members.values()].map((member) => `${member.name} ${state(member)}`).join(', ');
+  }
+}
+
+function urlOf(port: number): string {
+  return `http://127.0.0.1:${port}`;
+}
+
+/** @returns the body of a successful answer, else '' */
+function ask({ endpoint }: Member, path: string): Promise<string> {
+  return new Promise<string>((resolve, reject) => {
+    const request = get(endpoint + path, { agent: false, timeout: PROBE_MS }, (response) =>
+      resolve(text(response).then((body) => (response.statusCode === 200 ? body : ''))),
+    );
+    request.on('error', reject).on('timeout', () => request.destroy());
+  }).catch(() => '');
+}
+
+async function reads(member: Member): Promise<boolean> {
+  return (await ask(member, '/readyz/linearizable_read')) !== '';
+}
+
+function listens({ endpoint }: Member): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(Number(new URL(endpoint).port), '127.0.0.1', () => {
+      socket.destroy();
+      resolve(true);
+    }).on('error', () => resolve(false));
+  });
+}

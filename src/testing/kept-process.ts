@@ -1,0 +1,78 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { MemberProcess } from '../cluster/member-process.js';
+import type { Flags } from './keeper-api.js';
+
+const KEEL = fileURLToPath(new URL('../cli/keel.js', import.meta.url));
+const WAIT_MS = 60_000;
+const POLL_MS = 20;
+const LAST_LINES = 30;
+
+/** A `keel server` or `keel kube` of the keeper. Its last lines of output explain a failed start. */
+export class KeptProcess {
+  static readonly #all: KeptProcess[] = [];
+  static #isOver = false;
+  readonly #process: MemberProcess;
+  #lines: string[] = [];
+  /** Set if the last run ended without a kill. */
+  #failure: string | null = null;
+
+  constructor(name: string, command: 'server' | 'kube', flags: Flags) {
+    const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
+    this.#process = new MemberProcess(
+      name,
+      [process.execPath, KEEL, command, ...args],
+      (line) => {
+        if (this.#lines.push(line) > LAST_LINES) this.#lines.shift();
+      },
+      (how, was) => {
+        if (was !== 'stopping') this.#failure = `${name} ended with ${how}`;
+      },
+    );
+    KeptProcess.#all.push(this);
+  }
+
+  /** Kills every process, and lets none start again. */
+  static async killAll(): Promise<void> {
+    KeptProcess.#isOver = true;
+    await Promise.all(KeptProcess.#all.map((kept) => kept.kill()));
+  }
+
+  get isRunning(): boolean {
+    return this.#process.state === 'starting' || this.serves;
+  }
+
+  get serves(): boolean {
+    return this.#process.state === 'up';
+  }
+
+  start(): void {
+    if (KeptProcess.#isOver) return;
+    this.#lines = [];
+    this.#failure = null;
+    this.#process.start();
+  }
+
+  kill(): Promise<void> {
+    return this.#process.kill();
+  }
+
+  /** Waits until `isReady` holds or the process is killed. @throws Error with its output if it ends or is late */
+  async ready(isReady: () => boolean | Promise<boolean>): Promise<void> {
+    const isOver = await poll(async () => !this.isRunning || (await isReady()) || undefined);
+    const failure = isOver ? this.#failure : `${this.#process.name} is not ready after ${WAIT_MS / 1000} s`;
+    if (failure === null) return;
+    // The exit may be reported before the last output.
+    await sleep(100);
+    throw new Error([failure, ...this.#lines].join('\n'));
+  }
+}
+
+/** @returns the first result of `look` that is not undefined; undefined after a minute */
+export async function poll<T>(look: () => Promise<T | undefined>): Promise<T | undefined> {
+  for (const until = performance.now() + WAIT_MS; performance.now() < until; await sleep(POLL_MS)) {
+    const found = await look();
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
