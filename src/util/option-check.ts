@@ -53,7 +53,10 @@ export function optionCheck<T>(
 
 /** Returns the likeliest meanings of an unknown path; those in its own object go first. */
 function meantPaths(path: string, paths: readonly string[], aliases: Readonly<Record<string, string>>): string[] {
-  const word = plain(lastOf(path));
+  // Many flags of etcd once began with --experimental-.
+  const word = plain(lastOf(path)).replace(/^experimental(?=.)/, '');
+  const same = paths.find((one) => plain(one) === plain(path));
+  if (same !== undefined) return [same];
   const spellings = Object.keys(aliases);
   const alias = [path, word].map((one) => spellings.find((name) => plain(name) === plain(one))).find(Boolean);
   if (alias !== undefined) return [aliases[alias]!];
