@@ -175,6 +175,8 @@ function reserve(env: RealEnv, address: string, server: TlsServer | null): Promi
 
 async function listenClients(target: ListenTarget, acceptor: TlsServer | null): Promise<ClientPort> {
   if (target.kind === 'unix') {
+    const problem = socketProblem(target.path);
+    if (problem !== null) throw new ListenError('unix', target.path, new Error(problem));
     // Removes the socket file of a killed member, like etcd.
     rmSync(target.path, { force: true });
     return ClientPort.listen({ path: target.path }, acceptor).catch((err: Error) => {
@@ -187,6 +189,14 @@ async function listenClients(target: ListenTarget, acceptor: TlsServer | null): 
   return ClientPort.listen(where, acceptor).catch((err: Error) => {
     throw new ListenError('tcp', address, err);
   });
+}
+
+function socketProblem(path: string): string | null {
+  if (process.platform === 'win32') return 'Node has no unix sockets on Windows; use an http URL';
+  // Node 20 would cut a longer path short, and listen somewhere else.
+  const bytesMax = process.platform === 'linux' ? 107 : 103;
+  if (Buffer.byteLength(path) <= bytesMax) return null;
+  return `bind: invalid argument: the path is longer than ${bytesMax} bytes; use a shorter or a relative one`;
 }
 
 /** URL as configured, with the port that was bound. */

@@ -27,6 +27,7 @@ export class LocalDialer implements Dialer, Connection {
   readonly #router: Router;
   readonly #env: { readonly clock: Clock; readonly timers: Timers };
   readonly #receiveBytesMax: number;
+  readonly #open = new Set<LocalUnary>();
   /** While false, calls are refused as never sent, and clients retry. */
   serving = false;
 
@@ -44,13 +45,18 @@ export class LocalDialer implements Dialer, Connection {
   /** Does nothing: there is no socket to close. */
   close(): void {}
 
+  /** Ends the calls that the stopped member has left unanswered, as the close of a socket would. */
+  endOpenCalls(): void {
+    for (const call of this.#open) call.refuse({ code: Code.UNAVAILABLE, message: 'etcdserver: server stopped' });
+  }
+
   unary(path: string, request: Buffer, options: TransportCallOptions, done: UnaryDone): TransportCall {
     const route = this.#router.at(path);
     if (route?.kind === 'stream') return this.#single(path, request, options, done);
     const refusal = this.#refusal(path, request.length);
     if (refusal !== null || route?.kind !== 'unary') return this.#refuse((status) => done(status, null), refusal);
     const deadline = options.timeoutMs > 0 ? this.#env.clock.now() + options.timeoutMs : 0;
-    const call = new LocalUnary(this.#router.tally(route), request, deadline, options.metadata, done);
+    const call = new LocalUnary(this.#router.tally(route), request, deadline, options.metadata, done, this.#open);
     this.#env.timers.defer(() => call.start(this.#router, route));
     return call;
   }
@@ -111,14 +117,23 @@ class LocalUnary extends UnaryCall implements TransportCall {
   readonly deadline: number;
   readonly #metadata: Metadata | null;
   readonly #done: UnaryDone;
+  readonly #open: Set<LocalUnary>;
   readonly #tally: Tally;
   /** Time at which the member received the call; -1: not yet. */
   #startedAt = -1;
   #over = false;
   #cancelled = false;
 
-  constructor(tally: Tally, request: Buffer, deadline: number, metadata: Metadata | null, done: UnaryDone) {
+  constructor(
+    tally: Tally,
+    request: Buffer,
+    deadline: number,
+    metadata: Metadata | null,
+    done: UnaryDone,
+    open: Set<LocalUnary>,
+  ) {
     super();
+    this.#open = open.add(this);
     this.#tally = tally;
     this.request = request;
     this.deadline = deadline;
@@ -164,6 +179,7 @@ class LocalUnary extends UnaryCall implements TransportCall {
   #end(status: ClientStatus, response: Buffer | null): void {
     if (this.#over) return;
     this.#over = true;
+    this.#open.delete(this);
     if (this.#startedAt >= 0) this.#tally.endUnary(status.code, this.#startedAt, this, response?.length ?? 0);
     queueMicrotask(() => {
       if (!this.#cancelled) this.#done(status, response);

@@ -4,7 +4,7 @@ import { LineFile, RotatingLines } from './env/line-file.js';
 import { RealEnv } from './env/real-env.js';
 import type { Rotation } from './env/rotating-file.js';
 import type { PortServers } from './gateway/index.js';
-import { http2Of, httpServerOf, JsonGateway, metricsPagesOf, Site } from './gateway/index.js';
+import { http2Of, httpServerOf, JsonGateway, metricsPagesOf, observeCollections, Site } from './gateway/index.js';
 import { ListenError } from './listen-url.js';
 import type { OpenPort, PeerAddresses, PortGroup } from './listeners.js';
 import { openClientPorts, reservePeerPorts } from './listeners.js';
@@ -12,6 +12,7 @@ import { LocalDialer } from './local-dialer.js';
 import { GRPC_DEFAULTS, H2GrpcServer, Router, SlowCalls } from './rpc/index.js';
 import type { Member, MemberConfig } from './server/index.js';
 import { ETCD_VERSION, KEEL_VERSION, memberDefaults, openMember } from './server/index.js';
+import { checkedOptions } from './start-check.js';
 import type { StartOptions } from './start-options.js';
 import { moved, withMoved } from './start-options.js';
 import type { Logger } from './util/log.js';
@@ -36,6 +37,8 @@ export interface RunningMember {
   readonly ended: Promise<void>;
   /** Answers open calls, ends streams with Unavailable, transfers leadership, and stops the member. Idempotent. */
   stop(): Promise<void>;
+  /** Stops the member at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /** Time for open unary calls after a stop was requested, ms. Without a quorum they would take the full 7 s. */
@@ -50,7 +53,7 @@ const DRAIN_MS = 3000;
  * the folder is unchanged, except for a certificate of --auto-tls.
  */
 export async function startMember(given: StartOptions = {}): Promise<RunningMember> {
-  const options = withMoved(given);
+  const options = withMoved(checkedOptions(given));
   const env = new RealEnv({
     inlineSync: options.inlineSync ?? false,
     ...(options.logger === undefined ? {} : { log: options.logger }),
@@ -72,11 +75,11 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
       const { voters, learners } = member.configuration;
       if (taken !== null && voters.length + learners.length > 1) throw taken;
       for (const address of peers.addresses) await listenPeers(member, address);
+      return new Running(env, member, ports, { clientUrls, peers, options });
     } catch (err) {
       await new Promise<void>((done) => member.stop(done));
       throw err;
     }
-    return new Running(env, member, ports, { clientUrls, peers, options });
   } catch (err) {
     for (const { port } of ports) port.destroy();
     await new Promise<void>((done) => env.close(done));
@@ -151,10 +154,12 @@ class Running implements RunningMember {
         http1: serves === 'grpc' ? null : serves === 'metrics' ? metrics : http1,
       };
     };
+    const stopObserving = observeCollections();
     this.ended = new Promise((resolve) => {
       this.#end = () => {
         http1.close();
         metrics.close();
+        stopObserving();
         resolve();
       };
     });
@@ -201,6 +206,10 @@ class Running implements RunningMember {
     return this.#stopping;
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
   /** Stops in etcd's order, except that it does not wait for streams. */
   async #stop(): Promise<void> {
     this.#failReady(new Error('the member was stopped before it was ready'));
@@ -212,6 +221,7 @@ class Running implements RunningMember {
     ]);
     this.dialer.serving = false;
     await new Promise<void>((done) => this.member.stop(done));
+    this.dialer.endOpenCalls();
     for (const { port } of this.#ports) port.destroy();
     await new Promise<void>((done) => (this.#auditFile === null ? done() : this.#auditFile.close(done)));
     await new Promise<void>((done) => this.#env.close(done));

@@ -262,6 +262,25 @@ describe('a cluster of three members', () => {
     );
   }
 
+  test('ends a call from its own process that is still open when it has stopped', async () => {
+    const member = await start();
+    await member.ready;
+    const client = new KeelClient({ endpoints: 'local', dialer: member.dialer, requestTimeoutMs: 0 });
+    const peerUrls = [`http://127.0.0.1:${await freePorts(1)}`];
+    await client.cluster.memberAdd(peerUrls);
+    // The new voter never starts, so the cluster has no quorum, and the call below looks for a leader.
+    await expect.poll(() => member.member.hasLeader).toBe(false);
+    const request = encode('LeaseTimeToLiveRequest', { ID: 1 });
+    const ended = new Promise((resolve) => {
+      const options = { timeoutMs: 0, metadata: null };
+      member.dialer.dial('local').unary('/etcdserverpb.Lease/LeaseTimeToLive', request, options as never, resolve);
+    });
+    await new Promise(setImmediate);
+    await member.stop();
+    expect(await ended).toMatchObject({ code: 14 });
+    await client.close();
+  });
+
   test('lets a client that connects early wait until there is a quorum', async () => {
     const ports = await freePorts(3);
     const [a] = (await cluster(['a'], ports)) as [RunningMember];

@@ -45,7 +45,12 @@ export class MemberProcess {
     // Use a separate process group, so that the supervisor, not the terminal, handles Ctrl-C and stops members in
     // order. The IPC channel closes when this process ends for any reason, and the member stops with it.
     const env = { ...process.env, [SUPERVISED]: '1' };
-    const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'], detached: true, env });
+    const child = spawn(file, args, {
+      stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      detached: true,
+      windowsHide: true,
+      env,
+    });
     this.#child = child;
     this.#state = 'starting';
     for (const stream of [child.stdout, child.stderr]) {
@@ -73,7 +78,9 @@ export class MemberProcess {
   async stop(timeoutMs: number): Promise<void> {
     if (this.#child === null) return;
     this.#state = 'stopping';
-    this.#child.kill('SIGTERM');
+    // On Windows every signal kills at once. A member also stops cleanly when its channel is closed.
+    if (process.platform !== 'win32') this.#child.kill('SIGTERM');
+    else if (this.#child.connected) this.#child.disconnect();
     const timer = setTimeout(() => this.#child?.kill('SIGKILL'), timeoutMs);
     await this.#exited;
     clearTimeout(timer);

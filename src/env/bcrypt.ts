@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
 import type { BcryptJob, BcryptResult } from './bcrypt-worker.js';
 import { bcryptWorker } from './bcrypt-worker.js';
+import { threadProgram } from './thread-program.js';
 
 /** bcrypt ignores all bytes after these. Go refuses longer passwords, and so do we. */
 const PASSWORD_BYTES_MAX = 72;
@@ -25,11 +26,12 @@ export class BcryptThread {
   }
 
   /** Ends the thread. Pending calls fail. */
-  close(): void {
+  close(cb: () => void = () => {}): void {
     const worker = this.#worker;
     this.#worker = null;
-    if (worker !== null) worker.terminate().catch(() => {});
     this.#fail('bcrypt: the member is closing');
+    if (worker === null) cb();
+    else worker.terminate().then(cb, cb);
   }
 
   #run(job: Omit<BcryptJob, 'id'>, done: (result: BcryptResult) => void): void {
@@ -42,7 +44,7 @@ export class BcryptThread {
 
   #started(): Worker {
     if (this.#worker !== null) return this.#worker;
-    const worker = new Worker(`(${bcryptWorker.toString()})(require);`, {
+    const worker = new Worker(threadProgram(bcryptWorker), {
       eval: true,
       workerData: { module: createRequire(import.meta.url).resolve('bcryptjs') },
       execArgv: [],

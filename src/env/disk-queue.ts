@@ -17,7 +17,9 @@ import {
   WANT,
 } from './disk-runner.js';
 import { diskWorker } from './disk-worker.js';
+import { fileNames } from './file-names.js';
 import type { InlinePolicy } from './inline-policy.js';
+import { threadProgram } from './thread-program.js';
 
 /** Bytes of the shared data ring. */
 const DATA_BYTES = 1 << 20;
@@ -77,7 +79,7 @@ export class DiskQueue {
     };
     // The writes that a lossy disk holds back are in one thread's memory.
     this.#policy = options.lossy ? null : options.policy;
-    this.#runner = diskRunner(fs, this.#shared);
+    this.#runner = diskRunner(fs, fileNames(fs), this.#shared);
   }
 
   /**
@@ -207,7 +209,7 @@ export class DiskQueue {
   }
 
   #start(): Worker {
-    const worker = new Worker(`(${diskWorker.toString()})(require, ${diskRunner.toString()});`, {
+    const worker = new Worker(threadProgram(diskWorker, diskRunner, fileNames), {
       eval: true,
       workerData: this.#shared,
       execArgv: [],

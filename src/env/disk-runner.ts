@@ -1,4 +1,5 @@
 import type * as Fs from 'node:fs';
+import type { FileNames } from './file-names.js';
 
 /**
  * Memory shared by the main thread and the disk's worker. `slots` is a ring of SLOT_COUNT operations of SLOT_WIDTH numbers,
@@ -71,7 +72,7 @@ export interface DiskRunner {
  *
  * The worker gets this function as source text: it may use nothing from outside but types.
  */
-export function diskRunner(fs: typeof Fs, { control, slots, data, lossy }: DiskShared): DiskRunner {
+export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, data, lossy }: DiskShared): DiskRunner {
   const slotCount = slots.length / 6;
   const failures = new Map<number, DiskFailure>();
   /** Changes of each file that a lossy disk keeps until its sync. */
@@ -129,14 +130,6 @@ export function diskRunner(fs: typeof Fs, { control, slots, data, lossy }: DiskS
     noteFile = -1;
     for (; waitingSyncs > 0; waitingSyncs--) report(waitingFile);
   };
-  const syncDir = (dir: string): void => {
-    const fd = fs.openSync(dir, 'r');
-    try {
-      fs.fsyncSync(fd);
-    } finally {
-      fs.closeSync(fd);
-    }
-  };
   const json = (start: number, length: number): unknown =>
     JSON.parse(new TextDecoder().decode(data.slice(start, start + length)));
 
@@ -173,10 +166,10 @@ export function diskRunner(fs: typeof Fs, { control, slots, data, lossy }: DiskS
         report(fd);
         return true;
       case 6:
-        guarded(fd, () => fs.renameSync(...(json(start, length) as [string, string])));
+        guarded(fd, () => names.rename(...(json(start, length) as [string, string])));
         return true;
       case 7:
-        guarded(fd, () => syncDir(json(start, length) as string));
+        guarded(fd, () => names.syncFolder(json(start, length) as string));
         return true;
       case 8:
         // A closed file keeps its writes, also on a lossy disk, as after a normal exit.

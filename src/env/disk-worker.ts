@@ -1,18 +1,24 @@
 import type * as Fs from 'node:fs';
 import type * as Threads from 'node:worker_threads';
 import type { DiskShared, diskRunner } from './disk-runner.js';
+import type { fileNames } from './file-names.js';
 
 /**
  * Program of a disk's worker: a thread of its own, so that other work in libuv's pool does not delay a WAL write. Started from
  * its source text (`toString`), because a Worker cannot load the .ts file in tests: it may use nothing from outside the function
  * but types.
  */
-export function diskWorker(load: (name: string) => unknown, makeRunner: typeof diskRunner): void {
+export function diskWorker(
+  load: (name: string) => unknown,
+  makeRunner: typeof diskRunner,
+  makeNames: typeof fileNames,
+): void {
   const threads = load('node:worker_threads') as typeof Threads;
   const shared = threads.workerData as DiskShared;
   const { control } = shared;
   const port = threads.parentPort as Threads.MessagePort;
-  const runner = makeRunner(load('node:fs') as typeof Fs, shared);
+  const fs = load('node:fs') as typeof Fs;
+  const runner = makeRunner(fs, makeNames(fs), shared);
 
   let head = 0;
   let running = true;

@@ -180,10 +180,12 @@ function plainFile(path: string): LogFile {
 }
 
 function toStream(stream: NodeJS.WriteStream): (line: string) => void {
-  // A closed pipe must not stop the member.
-  if (stream.listenerCount('error') === 0) stream.on('error', () => {});
+  // A closed pipe must not stop the member. The stream is the host program's, so only a broken one gets a listener.
+  const written = (err?: Error | null): void => {
+    if (err && stream.listenerCount('error') === 0) stream.on('error', () => {});
+  };
   return (line) => {
-    stream.write(line);
+    stream.write(line, written);
   };
 }
 

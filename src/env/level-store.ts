@@ -1,4 +1,4 @@
-import { close as closeFd, fsync, mkdirSync, open as openFd } from 'node:fs';
+import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import type {
@@ -13,8 +13,11 @@ import type {
   KvStore,
   KvStores,
 } from '../util/env.js';
+import type { Logger } from '../util/log.js';
+import { nullLogger } from '../util/log.js';
+import { fileNames } from './file-names.js';
 import { GatheredReads } from './gathered-reads.js';
-import { useUpMaps } from './level-maps.js';
+import { holdMaps } from './level-maps.js';
 import { verifyTables } from './level-tables.js';
 import { middleKey } from './middle-key.js';
 
@@ -50,8 +53,10 @@ type Level = ClassicLevel<Buffer, Buffer>;
 /** Opens stores with classic-level, which bundles LevelDB 1.20. */
 export class LevelStores implements KvStores {
   readonly #options: LevelOptions;
+  readonly #log: Logger;
 
-  constructor(options: Partial<LevelOptions> = {}) {
+  constructor(options: Partial<LevelOptions> = {}, log: Logger = nullLogger) {
+    this.#log = log;
     this.#options = { ...LEVEL_DEFAULTS, ...options };
   }
 
@@ -63,9 +68,18 @@ export class LevelStores implements KvStores {
   }
 
   async #open(dir: string, create: boolean): Promise<LevelStore> {
-    if (create) mkdirSync(dir, { recursive: true, mode: 0o700 });
-    await useUpMaps(dirname(dir));
-    await verifyTables(dir);
+    if (create) fs.mkdirSync(dir, { recursive: true, mode: 0o700 });
+    const releaseMaps = await holdMaps(dirname(dir), this.#log);
+    try {
+      await verifyTables(dir);
+      return await this.#openChecked(dir, create, releaseMaps);
+    } catch (err) {
+      await releaseMaps();
+      throw err;
+    }
+  }
+
+  async #openChecked(dir: string, create: boolean, releaseMaps: () => Promise<void>): Promise<LevelStore> {
     const o = this.#options;
     const db: Level = new ClassicLevel<Buffer, Buffer>(dir, {
       keyEncoding: 'buffer',
@@ -79,16 +93,15 @@ export class LevelStores implements KvStores {
       blockSize: o.blockSize,
     });
     await db.open();
+    let folder: Folder | undefined;
     try {
-      const fd = await new Promise<number>((resolve, reject) =>
-        openFd(dir, 'r', (err, n) => (err === null ? resolve(n) : reject(err))),
-      );
-      const store = new LevelStore(db, fd, o);
+      folder = new Folder(dir);
       // Makes the name of a new store durable in its parent folder. Synced batches do so for the names in `dir`.
-      if (create) await fsyncDir(dirname(dir));
-      await new Promise<void>((resolve, reject) => fsync(fd, (err) => (err === null ? resolve() : reject(err))));
-      return store;
+      if (create) await syncOnce(dirname(dir));
+      await syncOnce(dir);
+      return new LevelStore(db, folder, releaseMaps, o);
     } catch (err) {
+      folder?.close();
       await db.close();
       throw err;
     }
@@ -97,8 +110,8 @@ export class LevelStores implements KvStores {
 
 class LevelStore implements KvStore {
   readonly #db: Level;
-  /** The store's folder, open for fsync. */
-  readonly #dirFd: number;
+  readonly #folder: Folder;
+  readonly #releaseMaps: () => Promise<void>;
   readonly #options: LevelOptions;
   readonly #key = Object.freeze({ keyEncoding: 'buffer', valueEncoding: 'buffer' } as const);
   readonly #reads: GatheredReads;
@@ -108,10 +121,11 @@ class LevelStore implements KvStore {
   #children = 0;
   #closeNow: (() => void) | null = null;
 
-  constructor(db: Level, dirFd: number, options: LevelOptions) {
+  constructor(db: Level, folder: Folder, releaseMaps: () => Promise<void>, options: LevelOptions) {
     this.#db = db;
     this.#reads = new GatheredReads((keys) => db.getMany(keys, this.#key));
-    this.#dirFd = dirFd;
+    this.#folder = folder;
+    this.#releaseMaps = releaseMaps;
     this.#options = options;
   }
 
@@ -138,8 +152,9 @@ class LevelStore implements KvStore {
         this.#writes.push(() =>
           batch.write({ sync }).then(
             // LevelDB starts a new log without an fsync of the folder until the next change of the MANIFEST. After a power
-            // cut the file would be missing, with all its synced batches.
-            () => (sync ? fsync(this.#dirFd, (err) => this.#written(err, cb)) : later(() => this.#written(null, cb))),
+            // cut the file would be missing, with all its synced batches. On macOS this also flushes the drive's cache,
+            // which LevelDB's own fsync does not.
+            () => (sync ? this.#folder.sync((err) => this.#written(err, cb)) : later(() => this.#written(null, cb))),
             (err: unknown) => later(() => this.#written(err, cb)),
           ),
         );
@@ -246,10 +261,14 @@ class LevelStore implements KvStore {
     this.#reads.issue();
     this.#closing = true;
     this.#closeNow = () => {
-      this.#db.close().then(
-        () => closeFd(this.#dirFd, () => cb(null)),
-        (err: unknown) => closeFd(this.#dirFd, () => cb(ioError(err, 'close'))),
-      );
+      this.#db
+        .close()
+        .finally(() => this.#folder.close())
+        .finally(this.#releaseMaps)
+        .then(
+          () => later(() => cb(null)),
+          (err: unknown) => later(() => cb(ioError(err, 'close'))),
+        );
     };
     if (this.#children === 0) this.#closeNow();
   }
@@ -265,18 +284,35 @@ function later(fn: () => void): void {
   process.nextTick(fn);
 }
 
-function fsyncDir(dir: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    openFd(dir, 'r', (err, fd) => {
-      if (err !== null) return reject(err);
-      fsync(fd, (syncErr) => closeFd(fd, () => (syncErr === null ? resolve() : reject(syncErr))));
-    });
-  });
+/** A folder that is kept open, so that its syncs need no new descriptor. */
+class Folder {
+  readonly #fd: number;
+
+  constructor(dir: string) {
+    this.#fd = fileNames(fs).openFolder(dir);
+  }
+
+  sync(cb: IoCallback): void {
+    if (this.#fd < 0) later(() => cb(null));
+    else fs.fsync(this.#fd, cb);
+  }
+
+  close(): void {
+    if (this.#fd >= 0) fs.closeSync(this.#fd);
+  }
 }
 
-/** Codes by glibc's strerror text, as LevelDB reports a system error without its code. */
+function syncOnce(dir: string): Promise<void> {
+  const folder = new Folder(dir);
+  const synced = new Promise<void>((resolve, reject) => folder.sync((err) => (err === null ? resolve() : reject(err))));
+  return synced.finally(() => folder.close());
+}
+
+/** Codes by the text of glibc or of an English Windows, as LevelDB reports a system error without its code. */
 const TEXTS: readonly (readonly [text: string, code: string])[] = [
   ['No space left on device', 'ENOSPC'],
+  ['not enough space on the disk', 'ENOSPC'],
+  ['Access is denied', 'EACCES'],
   ['Disk quota exceeded', 'EDQUOT'],
   ['Read-only file system', 'EROFS'],
   ['Permission denied', 'EACCES'],

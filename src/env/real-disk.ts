@@ -2,8 +2,11 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import type { Disk, DiskFile, IoCallback } from '../util/env.js';
 import { DiskQueue } from './disk-queue.js';
+import { fileNames } from './file-names.js';
 import type { InlinePolicy } from './inline-policy.js';
 import { RealFile } from './real-file.js';
+
+const names = fileNames(fs);
 
 export interface RealDiskOptions {
   /**
@@ -75,7 +78,7 @@ export class RealDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    fs.renameSync(from, to);
+    names.rename(from, to);
   }
 
   unlink(path: string): void {
@@ -87,16 +90,12 @@ export class RealDisk implements Disk {
   }
 
   removeTree(dir: string): void {
-    fs.rmSync(dir, { recursive: true, force: true });
+    // Windows keeps a deleted file's name until its last reader has closed it.
+    fs.rmSync(dir, { recursive: true, force: true, maxRetries: process.platform === 'win32' ? 5 : 0 });
   }
 
   fsyncDir(dir: string): void {
-    const fd = fs.openSync(dir, 'r');
-    try {
-      fs.fsyncSync(fd);
-    } finally {
-      fs.closeSync(fd);
-    }
+    names.syncFolder(dir);
   }
 
   open(path: string, options: { create: boolean }): DiskFile {

@@ -31,18 +31,38 @@ const clock: Clock = {
   wall: () => Date.now(),
 };
 
-const timers: Timers = {
-  set: (delayMs, fn) => setLongTimeout(fn, delayMs),
-  clear: (handle: TimerHandle) => clearTimeout(handle as NodeJS.Timeout),
-  defer: (fn) => {
+/** Timers that end with their environment: one that outlived a member would keep it in memory, and its process alive. */
+class RealTimers implements Timers {
+  readonly #pending = new Set<TimerHandle>();
+
+  set(delayMs: number, fn: () => void): TimerHandle {
+    const handle = setLongTimeout(() => {
+      this.#pending.delete(handle);
+      fn();
+    }, delayMs);
+    this.#pending.add(handle);
+    return handle;
+  }
+
+  clear(handle: TimerHandle): void {
+    this.#pending.delete(handle);
+    clearTimeout(handle as NodeJS.Timeout);
+  }
+
+  defer(fn: () => void): void {
     setImmediate(fn);
-  },
-};
+  }
+
+  clearAll(): void {
+    for (const handle of this.#pending) this.clear(handle);
+  }
+}
 
 /** Environment of a member on the real machine. Must be closed. */
 export class RealEnv implements Env {
   readonly clock = clock;
-  readonly timers = timers;
+  readonly #timers = new RealTimers();
+  readonly timers: Timers = this.#timers;
   readonly crypto: SlowCrypto;
   readonly #bcrypt = new BcryptThread();
   readonly rng: Rng;
@@ -64,9 +84,9 @@ export class RealEnv implements Env {
       ...(options.lossyDisk === undefined ? {} : { lossy: options.lossyDisk }),
       inline: options.inlineSync ? new InlinePolicy() : null,
     });
-    this.stores = new LevelStores(options.level);
     const log = options.log ?? new JsonLogger();
     this.log = log;
+    this.stores = new LevelStores(options.level, log);
     if (options.lossyDisk ?? process.env.KEEL_TEST_LOSSY_DISK === '1')
       log.warn(
         'KEEL_TEST_LOSSY_DISK is set: this is a test, and a killed process loses what it has not synced; unset it',
@@ -83,9 +103,12 @@ export class RealEnv implements Env {
     this.#fatal(err);
   }
 
-  /** Ends the threads and releases reserved ports. The caller closes its files, stores and listeners before. */
+  /** Ends the threads and timers, and releases reserved ports. The caller closes its files, stores and listeners before. */
   close(cb: () => void): void {
-    this.#bcrypt.close();
-    this.net.release(() => this.disk.stop(cb));
+    const closed = (): void => {
+      this.#timers.clearAll();
+      cb();
+    };
+    this.#bcrypt.close(() => this.net.release(() => this.disk.stop(closed)));
   }
 }

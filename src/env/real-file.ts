@@ -22,6 +22,8 @@ export class RealFile implements DiskFile {
   /** Bytes written since the last sync. */
   #unsynced = 0;
   #held: Held[] = [];
+  /** Whether the queue has had an operation of this file. */
+  #wasQueued = false;
 
   constructor(queue: DiskQueue, fd: number, path: string, lossy: boolean) {
     this.#queue = queue;
@@ -95,17 +97,20 @@ export class RealFile implements DiskFile {
     assert(file instanceof RealFile && file.#queue === this.#queue, 'files of one disk fail together');
     this.#ready();
     // The descriptor of a closed file may be another file's by now.
-    if (!file.#closed) this.#queue.push(OP_AFTER, this.#fd, file.#fd, 0, null, null);
+    if (!file.#closed && file.#wasQueued) this.#queue.push(OP_AFTER, this.#fd, file.#fd, 0, null, null);
   }
 
   close(cb?: IoCallback): void {
+    const isDone = cb === undefined && !this.#wasQueued;
     this.#ready();
+    this.#closed = true;
+    // Closed at once if nothing is pending: Windows neither replaces an open file nor renames its folder.
+    if (isDone) return closeSync(this.#fd);
     this.#queue.push(OP_CLOSE, this.#fd, 0, 0, null, (err) => {
       closeSync(this.#fd);
       cb?.(err);
     });
     this.#queue.publish();
-    this.#closed = true;
   }
 
   writeSync(offset: number, chunk: Buffer): void {
@@ -131,6 +136,7 @@ export class RealFile implements DiskFile {
   /** Prepares for a queued operation, which must follow the synchronous ones. */
   #ready(): void {
     assert(!this.#closed, () => `${this.#path} is closed`);
+    this.#wasQueued = true;
     if (this.#held.length > 0) this.#release();
   }
 

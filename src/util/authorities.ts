@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { utf8Of } from './text-file.js';
 import { Trust } from './x509/trust.js';
@@ -32,7 +32,7 @@ export function systemAuthorities(env: NodeJS.ProcessEnv = process.env): string[
   // A set, as files and folders often hold the same certificates.
   const all = new Set<string>();
   for (const path of named ? [named] : FILES) if (all.size === 0) addFile(all, path);
-  if (SSL_CERT_DIR) for (const path of SSL_CERT_DIR.split(':')) addFolder(all, path);
+  if (SSL_CERT_DIR) for (const path of SSL_CERT_DIR.split(delimiter)) addFolder(all, path);
   else if (all.size === 0) for (const path of FOLDERS) addFolder(all, path);
   if (all.size === 0) for (const certificate of rootCertificates) all.add(certificate);
   if (NODE_EXTRA_CA_CERTS) addFile(all, NODE_EXTRA_CA_CERTS);

@@ -36,10 +36,10 @@ describe.skipIf(!keelBuilt())('packed programs', () => {
     expect(bytes).toBeLessThan(bytesMax);
   });
 
-  test('load only classic-level and msgpackr for keel server', () => {
+  test('load only classic-level, msgpackr and the registry of prom-client for keel server', () => {
     const { files, packages } = loadedAtStart(join(cli, 'packed', 'keel-server.js'));
     expect(files.length).toBeLessThan(13);
-    expect(packages.sort()).toEqual(['classic-level', 'msgpackr']);
+    expect(packages.sort()).toEqual(['classic-level', 'msgpackr', 'prom-client/lib/registry.js']);
   });
 
   test('include grpc-js', () => {

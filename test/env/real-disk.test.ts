@@ -5,8 +5,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { diskRunner } from '../../src/env/disk-runner.js';
 import { diskWorker } from '../../src/env/disk-worker.js';
+import { fileNames } from '../../src/env/file-names.js';
 import { InlinePolicy } from '../../src/env/inline-policy.js';
 import { RealDisk } from '../../src/env/real-disk.js';
+import { threadProgram } from '../../src/env/thread-program.js';
 import type { DiskFile } from '../../src/util/env.js';
 import { Rng } from '../../src/util/rng.js';
 
@@ -347,7 +349,7 @@ test('the disk thread keeps the process alive only while a callback is pending',
       data: new Uint8Array(new SharedArrayBuffer(1024)),
       lossy: false,
     };
-    const worker = new Worker(${JSON.stringify(`(${diskWorker.toString()})(require, ${diskRunner.toString()});`)}, { eval: true, workerData: shared });
+    const worker = new Worker(${JSON.stringify(threadProgram(diskWorker, diskRunner, fileNames))}, { eval: true, workerData: shared });
     const fd = fs.openSync(process.argv[1] + '/out', 'w+');
     shared.data.set(Buffer.from('hi'), 0);
     shared.slots.set([2, fd, 0, 0, 0, 2,  4, fd, -1, 0, 0, 0]);

@@ -1,4 +1,5 @@
 import { writeSync } from 'node:fs';
+import { STOP_SIGNALS } from '../stop-signals.js';
 import { textOf } from './raw-text.js';
 
 /** Input and output of a command. Writes are synchronous, so that an exit loses nothing. */
@@ -29,7 +30,7 @@ export function processIo(): Io {
     lines: () => splitLines(process.stdin),
     ...(process.stdin.isTTY ? { hidden: () => readHidden(process.stdin) } : {}),
     onInterrupt: (fn) => {
-      for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, fn);
+      for (const signal of STOP_SIGNALS) process.on(signal, fn);
     },
   };
 }
@@ -82,9 +83,9 @@ function writeAll(fd: number, data: string | Buffer): void {
       rest = rest.subarray(writeSync(fd, rest));
     } catch (err) {
       const code = (err as NodeJS.ErrnoException).code;
-      // EAGAIN: the pipe is full. EPIPE: its reader has ended, like `head`.
+      // EAGAIN: the pipe is full. EPIPE, on Windows EOF: its reader has ended, like `head`.
       if (code === 'EAGAIN') Atomics.wait(PAUSE, 0, 0, 1);
-      else if (code === 'EPIPE') process.exit(141);
+      else if (code === 'EPIPE' || code === 'EOF') process.exit(141);
       else throw err;
     }
   }

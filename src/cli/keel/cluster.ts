@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import type { ClusterConfig } from '../../cluster/index.js';
 import { ClusterConfigError, loadClusterConfig, readRunFile, Supervisor, sendControl } from '../../cluster/index.js';
 import { didYouMean } from '../../util/meant.js';
+import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
 import { FlagError, parseLine, UsageError } from './flag-set.js';
 import { acceptedKubeFlags } from './kube-flags.js';
 import { serverFlags } from './server-flags.js';
@@ -116,9 +117,7 @@ async function up(config: ClusterConfig, kube: readonly string[] | null, notes: 
     // Stop the API first, so that its last requests still reach the store.
     void api.then((running) => running?.stop()).then(() => supervisor.stop());
   };
-  process.on('SIGINT', stop);
-  process.on('SIGTERM', stop);
-  process.on('SIGHUP', stop);
+  for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, stop);
   // Stop when nobody reads stdout any more (`| head`, a closed terminal).
   process.stdout.on('error', stop);
   try {

@@ -35,6 +35,11 @@ export function envtestCommand(args: readonly string[]): void {
     process.exitCode = 2;
     return;
   }
+  if (process.platform === 'win32') {
+    process.stderr.write('Error: keel envtest writes shell scripts, which Windows does not run; use it in WSL\n');
+    process.exitCode = 1;
+    return;
+  }
   const keel = [process.execPath, fileURLToPath(new URL('../keel.js', import.meta.url))].map(quoted).join(' ');
   // A kube-apiserver runs no controllers.
   const programs = {

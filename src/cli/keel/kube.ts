@@ -6,6 +6,7 @@ import type { AuthorizationMode, KubeOptions, LeaseTiming, RunningKube } from '.
 import { KubeConfigError, startKube } from '../../kube/app/index.js';
 import type { LogLevel } from '../../util/log.js';
 import { readPem, readText } from '../../util/text-file.js';
+import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
 import type { Parsed } from './flag-set.js';
 import { FlagError, parseLine, UsageError } from './flag-set.js';
 import { acceptedKubeFlags, kubeUsage } from './kube-flags.js';
@@ -208,7 +209,7 @@ async function run({ options, endpoints, embeddedUrl, level, notes }: Settings):
   let signal: Promise<NodeJS.Signals> | undefined;
   const catchSignals = (): Promise<NodeJS.Signals> =>
     (signal ??= new Promise((resolve) => {
-      for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => resolve(name));
+      for (const name of TERMINAL_STOP_SIGNALS) process.on(name, () => resolve(name));
     }));
   try {
     if (endpoints.length === 0) store = await startEmbeddedStore(options.dataDir, embeddedUrl, log);
@@ -251,7 +252,9 @@ function printAddresses(
         ? ''
         : `keel: DNS at ${kube.dns}, ingress at ${kube.ingress.join(' and ') || 'no port'}\n`) +
       notes.map((note) => `keel: ${note}\n`).join('') +
-      `keel: export KUBECONFIG=${kube.kubeconfig}\n` +
+      (process.platform === 'win32'
+        ? `keel: $env:KUBECONFIG = '${kube.kubeconfig.replaceAll("'", "''")}'\n`
+        : `keel: export KUBECONFIG=${kube.kubeconfig}\n`) +
       (hasPage ? 'keel: to look at it, run "kubectl proxy" and open http://127.0.0.1:8001/ui/\n' : ''),
   );
 }

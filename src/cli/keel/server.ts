@@ -3,6 +3,7 @@ import { growHeapFreely } from '../../env/heap.js';
 import { JsonLogger } from '../../env/json-logger.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
 import type { Logger } from '../../util/log.js';
+import { STOP_SIGNALS } from '../stop-signals.js';
 import { readConfigFile } from './config-file.js';
 import type { Parsed } from './flag-set.js';
 import { FlagError, parseLine, ShadowedError, UsageError, withVariables } from './flag-set.js';
@@ -115,8 +116,7 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
       },
     );
   };
-  process.on('SIGTERM', stop);
-  process.on('SIGINT', stop);
+  for (const signal of STOP_SIGNALS) process.on(signal, stop);
   // A member of `keel cluster up` ends with it. Other process managers may close their IPC channel at any time, so only
   // this one counts.
   const supervised = process.env[SUPERVISED] === '1';
@@ -154,10 +154,10 @@ async function startWithFailpoints(log: Logger): Promise<typeof startMember> {
 }
 
 /**
- * Ends the process by the signal that stopped it, so that its parent sees the reason. PID 1 cannot do that and exits.
+ * Ends the process by the signal that stopped it, so that its parent sees the reason. PID 1 and Windows cannot do that, and exit.
  */
 function endBySignal(signal: NodeJS.Signals): void {
-  if (process.pid === 1) process.exit(0);
+  if (process.pid === 1 || process.platform === 'win32') process.exit(0);
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);
 }

@@ -1,5 +1,5 @@
-import { createRequire } from 'node:module';
-import type { Registry } from 'prom-client';
+// The whole of prom-client takes 60 ms more to load, for metrics that count by themselves and for OpenTelemetry.
+import Registry from 'prom-client/lib/registry.js';
 import type { MemberApi } from '../../server/index.js';
 import type { HttpHandler } from '../http.js';
 import { httpError } from '../http.js';
@@ -14,12 +14,7 @@ import { runtimeMetrics } from './runtime.js';
 
 export { HealthCounts } from './health.js';
 export type { RpcCounts } from './rpc.js';
-
-/**
- * Only the registry of prom-client with its text format is loaded. The whole package takes 60 ms more, for metrics that
- * count by themselves and for OpenTelemetry.
- */
-const PromRegistry = createRequire(import.meta.url)('prom-client/lib/registry.js') as typeof Registry;
+export { observeCollections } from './runtime.js';
 
 /** GET /metrics in Prometheus' text format. All values are read at the request. */
 export function metricsHandler(
@@ -28,7 +23,7 @@ export function metricsHandler(
   health: HealthCounts,
   extensive = false,
 ): HttpHandler {
-  const registry = new PromRegistry();
+  const registry = new Registry();
   const metrics = new Metrics(registry);
   processMetrics(metrics);
   runtimeMetrics(metrics, member);

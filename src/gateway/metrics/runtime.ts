@@ -12,27 +12,31 @@ const KINDS: Readonly<Record<number, string>> = {
   [constants.NODE_PERFORMANCE_GC_WEAKCB]: 'weakcb',
 };
 
-/** Measures the garbage collector. Started once per process, even with several members. */
-class Runtime {
-  readonly collections = new Map<string, { count: number; seconds: number }>();
-  /** Longest pause for garbage collection, s. */
-  longest = 0;
+/** Garbage collections while any member of this thread ran. */
+const collections = new Map(Object.values(KINDS).map((kind) => [kind, { count: 0, seconds: 0 }]));
+/** Longest pause for garbage collection, s. */
+let longest = 0;
+let observers = 0;
+let observer: PerformanceObserver | undefined;
 
-  constructor() {
-    for (const kind of Object.values(KINDS)) this.collections.set(kind, { count: 0, seconds: 0 });
-    new PerformanceObserver((list) => {
-      for (const entry of list.getEntries()) this.#collected(entry as unknown as GcEntry);
-    }).observe({ entryTypes: ['gc'] });
-  }
+/** Measures the garbage collector until the returned function is called, once. Members of a thread share one observer. */
+export function observeCollections(): () => void {
+  observer ??= new PerformanceObserver((list) => {
+    for (const entry of list.getEntries()) collected(entry as unknown as GcEntry);
+  });
+  if (observers++ === 0) observer.observe({ entryTypes: ['gc'] });
+  return () => {
+    if (--observers === 0) observer?.disconnect();
+  };
+}
 
-  #collected({ duration, detail }: GcEntry): void {
-    const all = this.collections.get(KINDS[detail?.kind ?? 0] ?? '');
-    if (all === undefined) return;
-    const seconds = duration * MILLI;
-    all.count++;
-    all.seconds += seconds;
-    this.longest = Math.max(this.longest, seconds);
-  }
+function collected({ duration, detail }: GcEntry): void {
+  const all = collections.get(KINDS[detail?.kind ?? 0] ?? '');
+  if (all === undefined) return;
+  const seconds = duration * MILLI;
+  all.count++;
+  all.seconds += seconds;
+  longest = Math.max(longest, seconds);
 }
 
 interface GcEntry {
@@ -41,12 +45,8 @@ interface GcEntry {
   readonly detail?: { readonly kind?: number };
 }
 
-let runtime: Runtime | null = null;
-
 /** Metrics of the event loop, garbage collector and heap. They have names of their own, since etcd's are Go's. */
 export function runtimeMetrics(metrics: Metrics, member: MemberApi): void {
-  runtime ??= new Runtime();
-  const { collections } = runtime;
   metrics.gauges('keel_eventloop_lag_seconds', 'How much later than planned the event loop came round.', () => {
     const { lateness, latenessMax } = member.figures();
     const late = (part: number): Sample => ({
@@ -72,7 +72,7 @@ export function runtimeMetrics(metrics: Metrics, member: MemberApi): void {
     'Time spent in garbage collections by kind.',
     each(({ seconds }) => seconds),
   );
-  metrics.gauge('keel_gc_longest_seconds', 'The longest garbage collection so far.', () => runtime?.longest ?? 0);
+  metrics.gauge('keel_gc_longest_seconds', 'The longest garbage collection so far.', () => longest);
   const spaces = (value: (space: ReturnType<typeof getHeapSpaceStatistics>[number]) => number) => (): Sample[] =>
     getHeapSpaceStatistics().map((space) => ({ labels: { space: space.space_name } as Labels, value: value(space) }));
   metrics.gauges(

@@ -4,7 +4,7 @@ import type { StoredBackend } from '../../storage/backend/index.js';
 import { Bucket, openBackend } from '../../storage/backend/index.js';
 import type { BboltReader } from '../../storage/bbolt/index.js';
 import { bucketNumber, fileStatus, mustKnownVersion, mustReadable } from '../../storage/bbolt/index.js';
-import { Wal } from '../../storage/wal/index.js';
+import { fsyncIfAllowed, Wal } from '../../storage/wal/index.js';
 import type { Env } from '../../util/env.js';
 import { hex } from '../../util/hex.js';
 import { STORAGE_VERSION } from '../../util/versions.js';
@@ -99,7 +99,7 @@ export function restoreMember(env: Env, options: RestoreOptions, reader: BboltRe
           env.disk.removeTree(making);
         } else env.disk.rename(making, member);
         env.disk.fsyncDir(options.dataDir);
-        env.disk.fsyncDir(dirname(options.dataDir));
+        fsyncIfAllowed(env.disk, dirname(options.dataDir));
       } catch (err) {
         return fail(err as Error);
       }

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { fsyncIfAllowed } from '../../storage/wal/index.js';
 import type { Disk } from '../../util/env.js';
 import { ConfigError } from '../config.js';
 
@@ -16,7 +17,7 @@ export function makeMemberFolder(disk: Disk, dataDir: string): void {
   }
   disk.mkdirp(member);
   disk.fsyncDir(member);
-  for (const parent of parents) disk.fsyncDir(parent);
+  for (const parent of parents) fsyncIfAllowed(disk, parent);
 }
 
 /** Names that only a Keel member creates in `member/`: the store and the log's mark. */

@@ -95,19 +95,21 @@ export function removeTemporary(disk: Disk, dir: string): void {
   for (const name of disk.list(dir)) if (isTemporary(name)) disk.unlink(join(dir, name));
 }
 
-/**
- * Fsyncs a folder and all above it, since their names may be new, even if an earlier process made them. Folders that we
- * may not open are skipped: this process cannot have created them.
- */
+/** Fsyncs a folder and all above it, since their names may be new, even if an earlier process made them. */
 export function fsyncUpwards(disk: Disk, dir: string): void {
   disk.fsyncDir(dir);
   disk.fsyncDir(dirname(dir));
   for (let above = dirname(dirname(dir)); ; above = dirname(above)) {
-    try {
-      disk.fsyncDir(above);
-    } catch (err) {
-      if (!DENIED.has((err as { code?: string }).code ?? '')) throw err;
-    }
+    fsyncIfAllowed(disk, above);
     if (above === dirname(above)) return;
+  }
+}
+
+/** Fsyncs a folder above a member's own. Skips one that this process may not open, as no process like it has made that one. */
+export function fsyncIfAllowed(disk: Disk, dir: string): void {
+  try {
+    disk.fsyncDir(dir);
+  } catch (err) {
+    if (!DENIED.has((err as { code?: string }).code ?? '')) throw err;
   }
 }

@@ -104,6 +104,7 @@ export function nodeName(machine: string): string {
 
 /** @param cidr of pods' addresses @throws Error with the way out if this machine has none of them */
 export async function checkAddresses(cidr: string): Promise<void> {
+  if (process.platform === 'win32') throw new Error('pods cannot be processes on Windows; use --nodes, or WSL');
   // Linux has all of them. A pod that survived this node's last process may hold the first.
   if (process.platform === 'linux' && cidr.startsWith('127.')) return;
   const address = new PodIps(cidr).take('');
