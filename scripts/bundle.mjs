@@ -5,7 +5,7 @@
  */
 import { copyFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { isAbsolute, join } from 'node:path';
 import { rolldown } from 'rolldown';
 import { bundlePage } from './bundle-page.mjs';
 
@@ -16,7 +16,7 @@ const require = createRequire(import.meta.url);
 const small = { minify: { mangle: false, compress: false, codegen: { removeWhitespace: true } } };
 
 await pack(
-  { input: { [join('packed', 'grpc-js')]: require.resolve(grpc) }, external: ['@grpc/proto-loader'] },
+  { input: { 'packed/grpc-js': require.resolve(grpc) }, external: ['@grpc/proto-loader'] },
   { ...small, dir: cli, format: 'cjs', entryFileNames: '[name].cjs' },
 );
 await packPrograms(['keelctl', 'keelutl'], { ...small, chunkFileNames: named('') });
@@ -27,7 +27,7 @@ await packPrograms(['keel', 'keel/kube-controllers'], { chunkFileNames: named('k
 copyFileSync(join(dist, 'kube', 'node', 'process', 'pod-net.cjs'), join(cli, 'packed', 'pod-net.cjs'));
 // Likewise; it is the program of a thread.
 await pack(
-  { input: { 'yaml-worker': join(dist, 'kube', 'server', 'yaml-worker.js') }, external: (id) => !/^[./]/.test(id) },
+  { input: { 'yaml-worker': join(dist, 'kube', 'server', 'yaml-worker.js') }, external: isPackage },
   { ...small, dir: join(cli, 'packed'), format: 'esm', entryFileNames: '[name].js' },
 );
 
@@ -37,7 +37,7 @@ async function packPrograms(names, to) {
   await pack(
     {
       input: Object.fromEntries(names.map((name) => [name.replace(/^.+\//, 'packed/'), join(cli, `${name}.js`)])),
-      external: (id) => !/^[./]/.test(id),
+      external: isPackage,
       // The global one is a getter, which optimized code asks each time: 12 ns.
       transform: { inject: { Buffer: ['node:buffer', 'Buffer'] } },
       plugins: [{ name: 'packed-grpc', transform: usePackedGrpc }],
@@ -51,6 +51,10 @@ async function packPrograms(names, to) {
 /** What several commands share is called after DIST, which may be a folder for the time of the build. */
 function named(prefix) {
   return ({ name }) => `packed/${prefix}${name.startsWith('dist') ? 'common' : name}.js`;
+}
+
+function isPackage(id) {
+  return !id.startsWith('.') && !isAbsolute(id);
 }
 
 async function pack(options, to) {

@@ -2,7 +2,7 @@
  * What `npm start`, `npm test` and the rest do for themselves on a fresh clone: install and build, and neither where
  * it is done already. Only Node's own modules are imported here, since nothing else may be installed yet.
  */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   chmodSync,
@@ -23,6 +23,7 @@ import { alone, SIGNALS } from './alone.mjs';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
+const isWindows = process.platform === 'win32';
 const NODE_MAJOR_MIN = 20;
 /** How long a program may say nothing before we say that it is at work. */
 const SILENCE_MS = 5000;
@@ -40,15 +41,20 @@ export async function ensureInstalled() {
 async function install() {
   if (isInstalled()) return;
   say('installing dependencies (npm ci) ...');
-  // Inside `npm run` the npm that is running is known; outside, the one on the path is taken.
-  const npm = process.env.npm_execpath;
-  const args = ['ci', '--include=dev', '--no-audit', '--no-fund'];
-  const [command, argv] = npm?.endsWith('.js') ? [process.execPath, [npm, ...args]] : ['npm', args];
+  const [command, argv] = npmCommand(['ci', '--include=dev', '--no-audit', '--no-fund']);
   // Broken off, it must not pass for complete.
   rmSync(join(root, 'node_modules', '.package-lock.json'), { force: true });
   const env = { ...process.env, [NO_PREPARE]: '1' };
   const { status, error } = await run('installing', command, argv, { env, stdio: 'inherit' });
   if (status !== 0) fail(`npm ci failed${error ? `: ${error.message}` : '; its messages above say why'}`);
+}
+
+/** Returns the program and arguments that run npm: inside `npm run` the one that is running, else the one on the path. */
+export function npmCommand(args) {
+  const npm = process.env.npm_execpath;
+  if (npm?.endsWith('.js')) return [process.execPath, [npm, ...args]];
+  // On Windows npm is a .cmd file, which only the shell runs.
+  return isWindows ? [process.env.ComSpec ?? 'cmd.exe', ['/d', '/c', 'npm', ...args]] : ['npm', args];
 }
 
 /** Another process installs or builds here. */
@@ -72,7 +78,8 @@ async function run(doing, command, argv, { env = process.env, stdio = ['ignore',
   const began = Date.now();
   const timer = setInterval(() => say(`still ${doing}, ${Math.round((Date.now() - began) / 1000)} s`), SILENCE_MS);
   const result = await new Promise((resolve) => {
-    child = spawn(command, argv, { cwd: root, env, stdio, detached: true });
+    // On Windows a detached program has no console, and each of its children would open a window.
+    child = spawn(command, argv, { cwd: root, env, stdio, detached: !isWindows });
     child.stdout?.on('data', (chunk) => interruption ?? process.stdout.write(chunk));
     child.stderr?.on('data', (chunk) => interruption ?? process.stderr.write(chunk));
     child.once('error', (error) => resolve({ status: null, error }));
@@ -87,7 +94,8 @@ async function run(doing, command, argv, { env = process.env, stdio = ['ignore',
 
 function killGroup(pid) {
   try {
-    process.kill(-pid, 'SIGKILL');
+    if (isWindows) spawnSync('taskkill', ['/pid', String(pid), '/t', '/f'], { stdio: 'ignore' });
+    else process.kill(-pid, 'SIGKILL');
   } catch {
     // It has ended already.
   }
@@ -190,7 +198,7 @@ async function ensureFolder(name, stamp, { force = false, loose = false }, build
     const next = workFolder();
     await build(next);
     if (!loose) writeFileSync(join(next, '.build-stamp'), stamp);
-    swap(next, place);
+    await swap(next, place);
   };
   await alone(root, make, wait);
 }
@@ -232,11 +240,23 @@ function generalizeTypes(folder) {
   }
 }
 
-function swap(next, place) {
+async function swap(next, place) {
   const old = `${place}.old.${process.pid}`;
-  if (existsSync(place)) renameSync(place, old);
-  renameSync(next, place);
-  rmSync(old, { recursive: true, force: true });
+  if (existsSync(place)) await rename(place, old);
+  await rename(next, place);
+  rmSync(old, { recursive: true, force: true, maxRetries: 5 });
+}
+
+/** Windows renames no folder in which a file is open, and a virus scanner opens every new one. Tries for half a minute. */
+async function rename(from, to) {
+  for (let tries = 1; ; tries++) {
+    try {
+      return renameSync(from, to);
+    } catch (error) {
+      if (!isWindows || !['EPERM', 'EACCES', 'EBUSY'].includes(error.code) || tries === 150) throw error;
+      await new Promise((resolve) => setTimeout(resolve, 200));
+    }
+  }
 }
 
 /** A hash over the names and contents of files and folders: a checkout changes times, an edit may not. */

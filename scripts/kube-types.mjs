@@ -9,7 +9,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const machinery = join(root, 'src', 'kube', 'machinery');
@@ -96,7 +96,8 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   if (document !== undefined) writeTables(document);
   else {
     const built = join(root, 'dist', 'kube', 'machinery', 'types');
-    const tables = { ...(await import(join(built, 'groups.js'))), ...(await import(join(built, 'index.js'))) };
+    const load = (name) => import(pathToFileURL(join(built, name)).href);
+    const tables = { ...(await load('groups.js')), ...(await load('index.js')) };
     writeFileSync(join(machinery, 'api-types.ts'), apiTypes(tables));
   }
 }

@@ -7,7 +7,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root, say } from './ensure.mjs';
+import { npmCommand, root, say } from './ensure.mjs';
 
 const args = process.argv.slice(2);
 const optionOf = (flag, otherwise) => (args.includes(flag) ? args[args.indexOf(flag) + 1] : otherwise);
@@ -21,7 +21,7 @@ if (version !== undefined) {
   folder = mkdtempSync(join(tmpdir(), 'keel-node-'));
   say(`installing node@${version} into ${folder} ...`);
   const npm = ['install', '--prefix', folder, '--no-audit', '--no-fund', '--no-save', `node@${version}`];
-  if (spawnSync('npm', npm, { stdio: 'inherit' }).status !== 0) throw new Error('npm install failed');
+  if (spawnSync(...npmCommand(npm), { stdio: 'inherit' }).status !== 0) throw new Error('npm install failed');
   other = join(folder, 'node_modules', 'node', 'bin', 'node');
 }
 if (!other) {

@@ -1,0 +1,18 @@
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { onPath, REPO_ROOT } from '../support/binaries.js';
+
+const hasWine = onPath('wine') !== undefined;
+if (!hasWine) console.warn("SKIPPED Keel with Windows' node.exe: no wine on PATH");
+
+function lane(name: string): void {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [join(REPO_ROOT, 'scripts', 'lane.mjs'), name]);
+  expect(status, `${stdout}${stderr}`).toBe(0);
+}
+
+test('the programs and the library work on this system', { timeout: 900_000 }, () => lane('system'));
+
+test.skipIf(!hasWine)("the programs and the library work with Windows' node.exe under Wine", { timeout: 900_000 }, () =>
+  lane('windows'),
+);
