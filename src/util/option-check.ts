@@ -36,7 +36,7 @@ export function optionCheck<T>(
     if (meant.length > 0 && !meant.some((one) => valueAt(options, one) !== undefined)) {
       throw new Refusal(`${text}. Did you mean ${meant.join(' or ')}?`);
     }
-    if (!warned.has(path)) process.emitWarning(`${text} has no effect`, { code: 'KEEL_UNKNOWN_OPTION' });
+    if (!warned.has(path)) process.emitWarning(`${text} has no effect`, { code: 'WARN_UNKNOWN_OPTION' });
     warned.add(path);
   };
   const visit = (options: unknown, part: unknown, known: Names, prefix: string): void => {
