@@ -2,12 +2,14 @@ import { Packr } from 'msgpackr';
 import type { MessageKind } from '../raft/index.js';
 import { Message, NO_ENTRIES } from '../raft/index.js';
 import { decodeEntry, entryWire } from '../wire/index.js';
+import { isPlainMsgpack } from './plain-msgpack.js';
 
 /** MessagePack without records, whose definitions would have to be kept between frames. */
 export const packr = new Packr({ useRecords: false, int64AsType: 'number', largeBigIntToString: true });
 
 /** @throws RangeError for invalid MessagePack */
 export function unpack(bytes: Buffer): unknown {
+  if (!isPlainMsgpack(bytes)) throw new RangeError('invalid MessagePack');
   try {
     return packr.unpack(bytes);
   } catch (cause) {

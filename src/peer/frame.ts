@@ -51,6 +51,8 @@ export function frameHeader(type: number, payloadBytes: number): Buffer {
 
 /** Splits a byte stream into frames. A payload is a view into the received chunk, or a copy if it came in several. */
 export class FrameReader {
+  /** Length of the longest frame that is accepted. */
+  bytesMax = FRAME_BYTES_MAX;
   #chunks: Buffer[] = [];
   #bytes = 0;
   /** Bytes of the incomplete frame, with its header; 0 until its length is known. */
@@ -67,7 +69,7 @@ export class FrameReader {
       if (this.#need === 0) {
         if (this.#bytes < FRAME_HEADER_BYTES) return null;
         const length = this.#peekLength();
-        if (length < 1 || length > FRAME_BYTES_MAX) return `frame of ${length} bytes`;
+        if (length < 1 || length > this.bytesMax) return `frame of ${length} bytes`;
         this.#need = 4 + length;
       }
       if (this.#bytes < this.#need) return null;

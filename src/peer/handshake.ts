@@ -1,7 +1,7 @@
 import { hex, parseHex } from '../util/hex.js';
 import { compareVersions } from '../util/versions.js';
 import type { PeerIdentity } from './api.js';
-import { packr } from './envelope.js';
+import { packr, unpack } from './envelope.js';
 
 /** Version of the frame protocol. A peer with another one is refused. */
 export const PEER_PROTOCOL = 1;
@@ -135,7 +135,7 @@ export function decodeRefuse(payload: Buffer): Refuse | null {
 
 function unpackArray(payload: Buffer, length: number): unknown[] | null {
   try {
-    const value: unknown = packr.unpack(payload);
+    const value = unpack(payload);
     return Array.isArray(value) && value.length >= length ? value : null;
   } catch {
     return null; // not msgpack: refused with ERR_PROTOCOL

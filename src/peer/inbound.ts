@@ -3,10 +3,11 @@ import type { PeerHandlers, PeerIdentity, SnapshotSink } from './api.js';
 import { decodeForward, decodeMessages, decodeRequest, packr } from './envelope.js';
 import type { ForeignClient } from './foreign-client.js';
 import { detectForeignClient, isHttp } from './foreign-client.js';
-import { FrameReader, FrameType, frameHeader } from './frame.js';
+import { FRAME_BYTES_MAX, FrameReader, FrameType, frameHeader } from './frame.js';
 import type { Hello, Refuse } from './handshake.js';
 import { checkHello, decodeHello, encodeRefuse, encodeWelcome } from './handshake.js';
 import { SNAPSHOT_STALL_MS } from './snapshot-stream.js';
+import { STRANGER_BYTES_MAX, UNREAD_BYTES_MAX } from './strangers.js';
 import { Watchdog } from './watchdog.js';
 
 export interface InboundOwner {
@@ -43,12 +44,16 @@ export class Inbound {
   #hello: Hello | null = null;
   #sink: SnapshotSink | null = null;
   #wroteAt = 0;
+  /** The dialer has named our cluster and us. */
+  #isMember = false;
+  #isRefused = false;
   #closed = false;
 
   constructor(env: Env, conn: Conn, owner: InboundOwner) {
     this.#conn = conn;
     this.#clock = env.clock;
     this.#owner = owner;
+    this.#reader.bytesMax = STRANGER_BYTES_MAX;
     this.#silence = new Watchdog(env.timers, () => this.close());
     this.#silence.start(HELLO_TIMEOUT_MS);
     conn.onData = (chunk) => this.#data(chunk);
@@ -61,15 +66,16 @@ export class Inbound {
   }
 
   #data(chunk: Buffer): void {
-    if (this.#closed) return;
+    if (this.#closed || this.#isRefused) return;
+    if (!this.#isMember && this.#conn.pendingBytes > UNREAD_BYTES_MAX) return this.close();
     if (this.#foreign === undefined && isHttp(chunk)) {
       this.#over();
       return this.#owner.onHttp(this.#conn, chunk);
     }
-    if (this.#hello !== null) this.#owner.onReceived(this.#hello.from, chunk.length);
-    else if (this.#isForeign(chunk)) return;
+    if (this.#isMember) this.#owner.onReceived(this.from, chunk.length);
+    else if (this.#hello === null && this.#isForeign(chunk)) return;
     const wrong = this.#reader.push(chunk, (type, payload) => {
-      if (!this.#closed) this.#frame(type, payload);
+      if (!this.#closed && !this.#isRefused) this.#frame(type, payload);
     });
     if (wrong === null) return this.#progress();
     if (this.#hello === null)
@@ -124,6 +130,7 @@ export class Inbound {
     const hello = type === FrameType.Hello ? decodeHello(payload) : null;
     const refuse = checkHello(hello, this.#owner.identity, (id) => this.#owner.isRemoved(id));
     if (refuse !== null) {
+      this.#isRefused = true;
       this.#owner.onRefused(hello, refuse, this.#conn.remote);
       this.#write(FrameType.Refuse, encodeRefuse(refuse));
       // The dialer closes the connection when it has read the reason; else the hello timeout does.
@@ -131,6 +138,8 @@ export class Inbound {
     }
     this.#silence.start(hello?.purpose === 'snapshot' ? SNAPSHOT_STALL_MS : SILENCE_MS);
     this.#hello = hello;
+    this.#isMember = hello?.purpose !== 'ask';
+    if (this.#isMember) this.#reader.bytesMax = FRAME_BYTES_MAX;
     if (hello?.purpose === 'snapshot') {
       this.#sink = this.#owner.handlers.onSnapshot(hello.from);
       if (this.#sink === null) return this.close();

@@ -62,7 +62,7 @@ export function sendSnapshotStream(
         pull();
       } else if (type === FrameType.ChunkDone) {
         const why = unpack(payload);
-        settle(why === null ? null : peerError('ERR_PEER_SNAPSHOT', String(why)));
+        settle(why === null ? null : peerError('ERR_PEER_SNAPSHOT', typeof why === 'string' ? why : 'refused'));
       }
     },
     onClose: (refused, err) =>

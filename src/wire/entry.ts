@@ -112,7 +112,7 @@ export function writeEntry(w: Writer, m: Entry): void {
   w.varint(24);
   w.int(m.term);
   w.varint(16);
-  w.varint(m.type);
+  w.int(m.type);
   w.varint(8);
 }
 

@@ -5,7 +5,6 @@ import {
   LeaseKeepAliveResponse,
 } from '../../wire/index.js';
 import type { PeerReply } from '../api.js';
-import { isMalformed } from '../malformed.js';
 import { peerError } from '../pending-requests.js';
 import type { HttpAnswer, HttpClient, HttpRequest } from './http-client.js';
 import { parseMembers } from './member-json.js';
@@ -69,7 +68,9 @@ function questionOf(kind: string, request: unknown): Question | null {
             hash?: number;
             compact_revision?: number;
           };
-          return { revision: header?.revision ?? 0, compactRevision: compact_revision ?? 0, hash: hash ?? 0 };
+          const found = { revision: header?.revision ?? 0, compactRevision: compact_revision ?? 0, hash: hash ?? 0 };
+          if (!Object.values(found).every(Number.isSafeInteger)) throw new RangeError('not a hash');
+          return found;
         },
       };
     default:
@@ -122,12 +123,12 @@ function askMembers(client: HttpClient, timeoutMs: number, cb: PeerReply): void 
   );
 }
 
+/** Whatever `read` throws is the answer's fault: its JSON may have any shape. */
 function settle(cb: PeerReply, read: () => unknown): void {
   let answer: unknown;
   try {
     answer = read();
   } catch (err) {
-    if (!isMalformed(err) && !(err instanceof SyntaxError)) throw err;
     return cb(peerError('ERR_PEER_UNREACHABLE', `not an etcd member: ${(err as Error).message}`), null);
   }
   cb(null, answer);

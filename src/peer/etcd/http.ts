@@ -66,9 +66,9 @@ export class HttpReader {
     switch (this.#state) {
       case 'start': {
         if (line === '') return;
-        const words = /^(\S+) (\S+) ?(.*)$/.exec(line);
+        const words = /^(\S+) (\S+)(?: (.*))?$/.exec(line);
         if (words === null || !`${words[1]}${words[3]}`.includes('HTTP/1.')) throw new RangeError('no HTTP/1.1');
-        this.#start = [words[1] as string, words[2] as string, words[3] as string];
+        this.#start = [words[1] as string, words[2] as string, words[3] ?? ''];
         this.#headers = new Map();
         this.#state = 'headers';
         return;
@@ -122,7 +122,8 @@ export class HttpReader {
 }
 
 function lengthOf(digits: string | undefined, radix: 10 | 16): number {
-  const length = digits === undefined || !/^[0-9a-f]+$/i.test(digits) ? Number.NaN : Number.parseInt(digits, radix);
+  const length =
+    digits === undefined || (radix === 10 && /\D/.test(digits)) ? Number.NaN : Number.parseInt(digits, radix);
   if (!Number.isSafeInteger(length)) throw new RangeError(`a body of ${digits} bytes`);
   return length;
 }

@@ -5,6 +5,7 @@ import type { PeerHandlers, PeerIdentity } from '../api.js';
 import { FOR_MEMBERS } from '../foreign-client.js';
 import { isMalformed } from '../malformed.js';
 import { SNAPSHOT_STALL_MS } from '../snapshot-stream.js';
+import { STRANGER_BYTES_MAX, UNREAD_BYTES_MAX } from '../strangers.js';
 import { Watchdog } from '../watchdog.js';
 import type { EndpointAnswer } from './answer-etcd.js';
 import { answerEtcd, text } from './answer-etcd.js';
@@ -35,8 +36,6 @@ export interface HttpOwner {
 /** Time between two requests, and until the head of one is complete, ms. */
 const IDLE_MS = 300_000;
 const BODY_BYTES_MAX = 512 << 20;
-/** Bytes of a request that anybody may send. */
-const STRANGER_BODY_BYTES_MAX = 1 << 20;
 
 const REASONS: Readonly<Record<number, string>> = {
   200: 'OK',
@@ -103,15 +102,15 @@ export class InboundHttp {
   }
 
   #begin(head: HttpHead): void {
-    // Answers would get out of order. Nobody sends requests ahead here.
-    if (this.#isAsked) return this.close();
+    // Answers would get out of order, or pile up. Nobody sends requests ahead here.
+    if (this.#isOver || this.#isAsked || this.#conn.pendingBytes > UNREAD_BYTES_MAX) return this.close();
     this.#silence.start(SNAPSHOT_STALL_MS);
     this.#head = head;
     this.#body = [];
     const path = head.line[1];
     const isMember =
       !isOfPage(head) && path.startsWith('/raft') && refusalOf(head.headers, this.#owner.identity) === null;
-    this.#room = isMember ? BODY_BYTES_MAX : STRANGER_BODY_BYTES_MAX;
+    this.#room = isMember ? BODY_BYTES_MAX : STRANGER_BYTES_MAX;
     if (isMember && path === '/raft/snapshot') {
       const { codec, handlers } = this.#owner;
       this.#snapshot = new SnapshotBody(codec, this.#conn, ({ from, term, meta, v2Store }) =>

@@ -127,7 +127,7 @@ export class RaftCodec {
 
   /**
    * @returns null for a message between connections, or of a kind that members do not send each other
-   * @throws WireError
+   * @throws WireError, RangeError
    */
   decode(bytes: Buffer): Received | null {
     const pb = RaftMessage.decode(bytes);
@@ -153,8 +153,8 @@ export class RaftCodec {
         break;
       case MessageKind.HeartbeatResp:
         if (pb.context.length === PAIR_BYTES) {
-          m.context = Number(pb.context.readBigUInt64BE(0));
-          m.commit = Number(pb.context.readBigUInt64BE(8));
+          m.context = ordinalAt(pb.context, 0);
+          m.commit = ordinalAt(pb.context, 8);
         }
         break;
       case MessageKind.ReadIndex:
@@ -163,11 +163,18 @@ export class RaftCodec {
       case MessageKind.ReadIndexResp: {
         const context = pb.entries[0]?.data;
         if (context?.length !== PAIR_BYTES || context.readBigUInt64BE(0) !== this.#process) return null;
-        m.context = Number(context.readBigUInt64BE(8));
+        m.context = ordinalAt(context, 8);
       }
     }
     return { kind: 'raft', message: m };
   }
+}
+
+/** Reads a u64, big endian. @throws RangeError beyond 2^53, which no index or counter reaches */
+export function ordinalAt(bytes: Buffer, at: number): number {
+  const n = Number(bytes.readBigUInt64BE(at));
+  if (!Number.isSafeInteger(n)) throw new RangeError(`an index of ${n}`);
+  return n;
 }
 
 const PAIR_BYTES = 16;

@@ -33,6 +33,8 @@ export interface StreamEnd {
   readonly isForeign: boolean;
 }
 
+const REFUSAL_CHARS_MAX = 4096;
+
 /** A stream of messages from an etcd member. It is the body of the answer to a GET, so the reader dials. */
 export class StreamIn {
   readonly #conn: Dial;
@@ -70,7 +72,7 @@ export class StreamIn {
       onHead: (head) => this.#head(head),
       onBody: (chunk) => {
         if (this.#status === 200) decoding.push(chunk);
-        else this.#refusal += chunk.toString();
+        else if (this.#refusal.length < REFUSAL_CHARS_MAX) this.#refusal += chunk.toString();
       },
       onEnd: () => this.close(this.#refusal.trim() || 'the peer has ended the stream'),
     });

@@ -3,6 +3,7 @@ import type { Entry } from '../../wire/index.js';
 import { decodeEntry, entryWire } from '../../wire/index.js';
 import type { Decoder } from './byte-queue.js';
 import type { RaftCodec, Received } from './raft-codec.js';
+import { ordinalAt } from './raft-codec.js';
 
 /** Streams by the names in their paths. `msgapp` carries appends, `message` everything else. */
 export type StreamType = 'message' | 'msgapp';
@@ -121,7 +122,7 @@ function* decodeAppends(
       for (let left = lengthOf(yield 8); left > 0; left--) entries.push(decodeEntry(yield lengthOf(yield 8)));
       index += entries.length;
       message.entries = entries;
-      message.commit = Number((yield 8).readBigUInt64BE(0));
+      message.commit = ordinalAt(yield 8, 0);
       onMessage({ kind: 'raft', message });
     } else throw new RangeError(`an append of type ${type}`);
   }
