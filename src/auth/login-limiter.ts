@@ -1,3 +1,5 @@
+import { sha256 } from '../util/sha.js';
+
 interface Attempts {
   failures: number;
   /** ms, monotonic */
@@ -22,10 +24,11 @@ export class LoginLimiter {
 
   /** @returns remaining delay in ms; 0 if the attempt may proceed */
   wait(who: string, now: number): number {
-    const record = this.#records.get(who);
+    const key = keyOf(who);
+    const record = this.#records.get(key);
     if (record === undefined || record.failures < FREE_FAILURES) return 0;
     if (now - record.lastFailure >= FORGET_MS) {
-      this.#records.delete(who);
+      this.#records.delete(key);
       return 0;
     }
     const wait = Math.min(WAIT_MAX_MS, WAIT_MIN_MS * 2 ** Math.min(record.failures - FREE_FAILURES, 10));
@@ -33,12 +36,13 @@ export class LoginLimiter {
   }
 
   failed(who: string, now: number): void {
-    const record = this.#records.get(who) ?? { failures: 0, lastFailure: now };
-    this.#records.delete(who);
+    const key = keyOf(who);
+    const record = this.#records.get(key) ?? { failures: 0, lastFailure: now };
+    this.#records.delete(key);
     if (now - record.lastFailure >= FORGET_MS) record.failures = 0;
     record.failures++;
     record.lastFailure = now;
-    this.#records.set(who, record);
+    this.#records.set(key, record);
     // The map is in order of the last failure.
     for (const [name, old] of this.#records) {
       if (this.#records.size <= RECORDS_MAX && now - old.lastFailure < FORGET_MS) break;
@@ -47,6 +51,11 @@ export class LoginLimiter {
   }
 
   succeeded(who: string): void {
-    this.#records.delete(who);
+    this.#records.delete(keyOf(who));
   }
+}
+
+/** Hashes the name, since anybody may try names of megabytes. */
+function keyOf(who: string): string {
+  return sha256(who).toString('base64');
 }

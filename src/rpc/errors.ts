@@ -98,6 +98,10 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
   ERR_ROLE_EMPTY: etcd(Code.INVALID_ARGUMENT, 'role name is empty'),
   ERR_ROLE_EXIST: etcd(Code.FAILED_PRECONDITION, 'role name already exists'),
   ERR_ROLE_NOT_FOUND: etcd(Code.FAILED_PRECONDITION, 'role name not found'),
+  ERR_NAME_TOO_LONG: {
+    code: Code.INVALID_ARGUMENT,
+    message: 'keel: the name of a user or role is longer than 32768 bytes',
+  },
   ERR_AUTH_FAILED: etcd(Code.INVALID_ARGUMENT, 'authentication failed, invalid user ID or password'),
   ERR_NO_PASSWORD_USER: {
     code: Code.UNKNOWN,

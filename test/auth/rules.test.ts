@@ -182,3 +182,14 @@ it('the deletion of a role writes its users in the same order, in whichever orde
   };
   expect(writes(['carla', 'anna'])).toEqual(['anna', 'carla', 'authRevision']);
 });
+
+it('LoginLimiter keeps no long names in memory, and still tells them apart', () => {
+  const limiter = new LoginLimiter();
+  const long = 'a'.repeat(100_000);
+  const set = vi.spyOn(Map.prototype, 'set');
+  for (let i = 0; i < 10; i++) limiter.failed(`${long}1`, 0);
+  const kept = set.mock.calls.map(([key]) => String(key).length);
+  set.mockRestore();
+  expect(Math.max(...kept)).toBeLessThan(100);
+  expect([limiter.wait(`${long}1`, 0), limiter.wait(`${long}2`, 0)]).toEqual([250, 0]);
+});

@@ -1,8 +1,10 @@
 import type { AuthStore, TokenProvider } from '../../auth/index.js';
 import { LoginLimiter } from '../../auth/index.js';
+import { KEY_BYTES_MAX } from '../../storage/bbolt/index.js';
 import type { Clock, SlowCrypto } from '../../util/env.js';
 import type { Logger } from '../../util/log.js';
 import {
+  AuthRoleAddRequest,
   AuthUserAddRequest,
   AuthUserChangePasswordRequest,
   InternalAuthenticateRequest,
@@ -25,6 +27,7 @@ export interface AuthCallsParts {
 
 /** Maximum number of passwords queued for the hashing thread; each takes about 60 ms. */
 const HASHES_MAX = 64;
+const LOGGED_CHARS_MAX = 256;
 
 /** Auth service of the member. Hashes and checks passwords before it proposes anything, so that none is in the log. */
 export class AuthCalls implements AuthApi {
@@ -52,10 +55,12 @@ export class AuthCalls implements AuthApi {
   }
 
   ask<T>(kind: number, request: Buffer, ctx: CallContext, done: Completion<T>): void {
+    if (kind === InternalKind.AUTH_ROLE_ADD && !nameFits(AuthRoleAddRequest.decode(request).name, done)) return;
     this.#proposer.propose(kind, request, done, ctx);
   }
 
   userAdd(req: AuthUserAddRequest, ctx: CallContext, done: Completion<void>): void {
+    if (!nameFits(req.name, done)) return;
     const propose = (hashedPassword: string): void => {
       const body = AuthUserAddRequest.encode({ ...req, password: '', hashedPassword });
       this.#proposer.propose(InternalKind.AUTH_USER_ADD, body, done, ctx);
@@ -85,7 +90,10 @@ export class AuthCalls implements AuthApi {
     if (!this.#auth.enabled) return done.fail(authRefusal('not-enabled'));
     const failed = (): void => {
       this.#limiter.failed(who, this.#env.clock.now());
-      this.#log.warn('invalid authentication was requested', { user: name, remote: who.slice(name.length + 1) });
+      this.#log.warn('invalid authentication was requested', {
+        user: name.slice(0, LOGGED_CHARS_MAX),
+        remote: who.slice(name.length + 1),
+      });
       done.fail(authRefusal('auth-failed'));
     };
     const user = this.#auth.user(name);
@@ -132,6 +140,13 @@ export class AuthCalls implements AuthApi {
     this.#hashes++;
     return true;
   }
+}
+
+/** Refuses a name that is too long for a key in etcd's database file, which is the format of snapshots. */
+function nameFits(name: string, done: Refused): boolean {
+  const fits = Buffer.byteLength(name) <= KEY_BYTES_MAX;
+  if (!fits) done.fail(refusal('ERR_NAME_TOO_LONG'));
+  return fits;
 }
 
 /** Strips the port, which differs for each connection. */

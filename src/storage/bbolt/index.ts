@@ -4,6 +4,7 @@ export { BboltExport } from './export.js';
 export type { FilePosition } from './file-pin.js';
 export { FilePin } from './file-pin.js';
 export { FileRows } from './file-rows.js';
+export { KEY_BYTES_MAX } from './format.js';
 export type { FileBucket, RandomRead } from './reader.js';
 export { BboltReader } from './reader.js';
 export { bucketNumber, mustKnownVersion, mustReadable, revisionOf } from './schema.js';

@@ -33,9 +33,9 @@ const DEPTH_MAX = 64;
 
 /**
  * Reads a bbolt file in etcd's schema, without buckets in buckets. Nothing in it is trusted: ids, positions and lengths
- * are checked before they are followed, no page is used twice, and keys ascend within the bounds of the branch above.
- * So any file is read in bounded time and memory, or refused. Values have no checksum in this format; only a snapshot's
- * sha256 covers them.
+ * are checked before they are followed, no page or row's byte is used twice, and keys ascend within the bounds of the
+ * branch above. So any file is read in bounded time and memory, or refused. Values have no checksum in this format; only
+ * a snapshot's sha256 covers them.
  */
 export class BboltReader {
   readonly #file: RandomRead;
@@ -142,6 +142,7 @@ export class BboltReader {
   ): Generator<readonly [Buffer, Buffer, boolean]> {
     const count = countOf(page, id);
     let last: Buffer | null = null;
+    let lastEnd = 0;
     for (let i = 0; i < count; i++) {
       const at = HEADER_BYTES + ELEMENT_BYTES * i;
       const flags = page.readUInt32LE(at);
@@ -150,6 +151,8 @@ export class BboltReader {
       const valueAt = at + page.readUInt32LE(at + 4) + key.length;
       const end = valueAt + page.readUInt32LE(at + 12);
       if (end > page.length) throw corrupt(`page ${id}: the value of element ${i} ends outside of it`);
+      if (valueAt - key.length < lastEnd) throw corrupt(`page ${id}: element ${i} overlaps the one before`);
+      lastEnd = end;
       inOrder(id, last ?? from, key, to, last === null);
       last = key;
       yield [key, page.subarray(valueAt, end), flags === BUCKET_ELEMENT];

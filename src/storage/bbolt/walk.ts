@@ -2,7 +2,7 @@ import type { KvRow } from '../../util/env.js';
 import type { BackendCursor, BackendPin, Bucket } from '../backend/index.js';
 import { BUCKET_NAMES } from '../backend/index.js';
 import { BboltError } from './errors.js';
-import { BUCKET_ELEMENT } from './format.js';
+import { BUCKET_ELEMENT, KEY_BYTES_MAX } from './format.js';
 import type { PageSink } from './tree-writer.js';
 import { TreeWriter } from './tree-writer.js';
 
@@ -66,6 +66,8 @@ export class Walk {
       if (this.#closed) return cb(new BboltError('ERR_CLOSED', 'snapshot: closed'), false);
       if (err !== null) return cb(BboltError.from(err), false);
       if (rows.length === 0) return cb(null, this.#end());
+      const long = rows.find(([key]) => key.length > KEY_BYTES_MAX);
+      if (long !== undefined) return cb(tooLong(BUCKETS[this.#at]!.name, long[0]), false);
       this.#take(rows);
       cb(null, false);
     });
@@ -125,4 +127,10 @@ export class Walk {
     this.root = this.#top.finish();
     return true;
   }
+}
+
+/** Older versions took names of any length for users and roles. */
+function tooLong(bucket: Buffer, key: Buffer): BboltError {
+  const found = `${bucket} has a name of ${key.length} bytes that begins with ${JSON.stringify(key.toString('utf8', 0, 40))}`;
+  return new BboltError('ERR_FORMAT', `snapshot: ${found}; the file allows ${KEY_BYTES_MAX}: delete that user or role`);
 }

@@ -218,3 +218,17 @@ describe('a damaged bbolt file', () => {
     expect(outcome(Buffer.alloc(100_000, 0x61))).toBe('ERR_FORMAT');
   });
 });
+
+it('a bbolt page whose values overlap is refused, since its rows could be thousands of times its size', async () => {
+  const file = await write(['first', 'second'].map((key) => ['cluster', Buffer.from(key), Buffer.alloc(900)]));
+  const valueLengthAt = file.indexOf('first') - 2 * 16 + 12;
+  file.writeUInt32LE(1800, valueLengthAt);
+  expect(() => readAll(file)).toThrow('element 1 overlaps the one before');
+});
+
+it('a row whose key is too long for bbolt fails the export with an error', async () => {
+  await expect(write([['authUsers', Buffer.alloc(32_769, 'a'), Buffer.of(1)]])).rejects.toMatchObject({
+    code: 'ERR_FORMAT',
+    message: expect.stringContaining('authUsers has a name of 32769 bytes'),
+  });
+});
