@@ -119,3 +119,26 @@ describe('the JSON splitter', () => {
     expect(splitter.pendingBytes).toBe(4);
   });
 });
+
+test('the name of a member of every object is no value of an enum', () => {
+  const alarms = fromJson(AlarmResponse, Buffer.from('{"alarms":[{"alarm":"constructor"},{"alarm":"__proto__"}]}'));
+  expect(toJson(AlarmResponse, alarms)).toBe('{"alarms":[{},{}]}');
+});
+
+test('the JSON splitter copies a value that comes in small chunks only a few times, and keeps earlier values whole', () => {
+  const splitter = new JsonSplitter();
+  splitter.push(Buffer.from('[1'));
+  splitter.push(Buffer.from(']"'));
+  const first = splitter.next();
+  const before = process.cpuUsage();
+  for (let i = 0; i < 50_000; i++) {
+    splitter.push(Buffer.alloc(40, 'a'));
+    splitter.next();
+  }
+  // A copy for each chunk takes over ten seconds.
+  expect(process.cpuUsage(before).user).toBeLessThan(2e6);
+  splitter.push(Buffer.from('"'));
+  const second = splitter.next();
+  expect(second.kind === 'value' && second.bytes.toString()).toBe(`"${'a'.repeat(2e6)}"`);
+  expect(first).toEqual({ kind: 'value', bytes: Buffer.from('[1]') });
+});

@@ -93,7 +93,7 @@ function scalarOf(f: JsonField, token: Token): unknown {
     }
     case 'enum':
       // Unknown names count as absent.
-      if (token.kind === '"') return f.enums?.[token.text];
+      if (token.kind === '"') return f.numbers?.get(token.text);
       return token.kind === '0' ? numberOf(token, 32, true) : null;
     case 'uint32':
       return numberOf(token, 32, false);

@@ -8,6 +8,8 @@ export interface JsonField extends NamedField {
   readonly type: string;
   /** Names of an enum's values by number; null: no enum. */
   readonly names: ReadonlyMap<number, string> | null;
+  /** The same by name. */
+  readonly numbers: ReadonlyMap<string, number> | null;
 }
 
 const TYPES: Readonly<Record<NamedField['kind'], string>> = {
@@ -47,6 +49,7 @@ function makeTable(codec: AnyCodec): Table {
     json: f.proto.replace(/_+(.?)/g, (_, c: string) => c.toUpperCase()),
     type: TYPES[f.kind],
     names: f.enums === null ? null : new Map(Object.entries(f.enums).map(([name, number]) => [number, name])),
+    numbers: f.enums === null ? null : new Map(Object.entries(f.enums)),
   }));
   return { fields, byName: new Map(fields.flatMap((f) => [[f.proto, f] as const, [f.json, f] as const])) };
 }

@@ -46,6 +46,8 @@ const END: Piece = { kind: 'end' };
  */
 export class JsonSplitter {
   #bytes: Buffer = Buffer.alloc(0);
+  /** Bytes of our own memory that are free behind #bytes, so that a value in many chunks is not copied for each. */
+  #spareBytes = 0;
   /** Position of the scanner, and start of the current value; -1: between values. */
   #at = 0;
   #start = -1;
@@ -58,7 +60,18 @@ export class JsonSplitter {
 
   push(chunk: Buffer): void {
     this.#drop(this.#start < 0 ? this.#at : this.#start);
-    this.#bytes = this.#bytes.length === 0 ? chunk : Buffer.concat([this.#bytes, chunk]);
+    const held = this.#bytes;
+    const length = held.length + chunk.length;
+    if (held.length === 0) {
+      this.#bytes = chunk;
+      this.#spareBytes = 0;
+    } else if (chunk.length <= this.#spareBytes) {
+      this.#bytes = Buffer.from(held.buffer, held.byteOffset, length);
+      this.#spareBytes -= chunk.copy(this.#bytes, held.length);
+    } else {
+      this.#spareBytes = length >> 2;
+      this.#bytes = Buffer.concat([held, chunk], length + this.#spareBytes).subarray(0, length);
+    }
   }
 
   /** Marks the end of the body. */
