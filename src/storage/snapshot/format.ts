@@ -104,21 +104,24 @@ export function decodeHeader(payload: Buffer): SnapshotHeader {
     stateHash?: number;
   };
   try {
-    json = JSON.parse(payload.toString('utf8', MAGIC.length + 4)) as typeof json;
+    json = { ...JSON.parse(payload.toString('utf8', MAGIC.length + 4)) };
   } catch {
     throw format('the header cannot be read');
   }
   for (const name of ['index', 'term', 'sizeInUse', 'rowCount'] as const) {
-    if (!Number.isSafeInteger(json[name]) || json[name] < 0) throw format(`the header's ${name} is ${json[name]}`);
+    if (!Number.isSafeInteger(json[name]) || json[name] < 0) throw format(`the header's ${name} is invalid`);
   }
   const { index, term, sizeInUse, rowCount, confState } = json;
+  const stateHash = json.stateHash ?? -1;
+  if (!Number.isSafeInteger(stateHash)) throw format("the header's stateHash is invalid");
+  if (confState !== undefined && typeof confState !== 'string') throw format("the header's confState is invalid");
   return {
     index,
     term,
     confState: confState === undefined ? undefined : Buffer.from(confState),
     sizeInUse,
     rowCount,
-    stateHash: json.stateHash ?? -1,
+    stateHash,
   };
 }
 

@@ -181,7 +181,11 @@ class LogReader {
     if (crc !== reader.crc) throw rot(reader, 'CRC mismatch');
     if (this.metadataBytes === null) {
       this.metadataBytes = Buffer.from(reader.data);
-      this.metadata = MetadataCodec.decode(this.metadataBytes);
+      try {
+        this.metadata = MetadataCodec.decode(this.metadataBytes);
+      } catch (err) {
+        throw rot(reader, `its metadata do not decode: ${(err as Error).message}`);
+      }
     } else if (!this.metadataBytes.equals(reader.data)) throw rot(reader, 'its metadata are those of another log');
     this.crc = crc;
     reader.accept();

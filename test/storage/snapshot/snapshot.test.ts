@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { BackendOptions, BackendPin, StoredBackend } from '../../../src/storage/backend/index.js';
 import { Bucket, MemoryBackend, openBackend } from '../../../src/storage/backend/index.js';
+import { decodeHeader } from '../../../src/storage/snapshot/format.js';
 import type { SnapshotHeader } from '../../../src/storage/snapshot/index.js';
 import { exportSnapshot, SnapshotImport } from '../../../src/storage/snapshot/index.js';
 import { done, realEnv, tempDir } from '../support/real-env.js';
@@ -402,3 +403,12 @@ test('a snapshot is sent and installed on LevelDB', async () => {
   await done((cb) => target.close(cb));
   temp.remove();
 });
+
+const COUNTS = '"index":1,"term":1,"sizeInUse":1,"rowCount":1';
+
+test.each(['null', `{${COUNTS},"confState":{"length":9}}`, `{${COUNTS},"stateHash":"1"}`])(
+  'the snapshot header %s is refused',
+  (json) => {
+    expect(() => decodeHeader(b(`KEELSNAP\0\0\0\x01${json}`))).toThrow(/^snapshot: the header/);
+  },
+);

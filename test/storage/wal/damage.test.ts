@@ -1,10 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { SimDisk } from '../../../src/sim/disk.js';
+import { WalEncoder } from '../../../src/storage/wal/encoder.js';
+import { segmentName } from '../../../src/storage/wal/format.js';
 import type { WalOpened } from '../../../src/storage/wal/index.js';
 import { Wal, WalError } from '../../../src/storage/wal/index.js';
 import { SLOT_STRIDE } from '../../../src/storage/wal/mark.js';
 import { readLog } from '../../../src/storage/wal/open.js';
 import { Rng } from '../../../src/util/rng.js';
+import { WalRecordType } from '../../../src/wire/index.js';
 import { mutated } from '../../support/mutants.js';
 import {
   DIR,
@@ -326,4 +329,13 @@ describe('a log on a faulty disk', () => {
       expect(attempt(disk)).toMatchObject({ code: 'ERR_WAL_ROT' });
     }
   });
+});
+
+test('metadata that does not decode is rot, although its checksum is right', () => {
+  const encoder = new WalEncoder(0);
+  encoder.begin(2 * WalEncoder.room(1));
+  encoder.record(WalRecordType.CRC, Buffer.alloc(0));
+  encoder.record(WalRecordType.METADATA, Buffer.of(8));
+  const { disk } = diskWith(new Map([[`${DIR}/${segmentName(0, 0)}`, Buffer.concat(encoder.finish())]]));
+  expect(attempt(disk)).toMatchObject({ code: 'ERR_WAL_ROT', reason: 'its metadata do not decode: unexpected EOF' });
 });
