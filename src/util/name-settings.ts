@@ -49,7 +49,10 @@ export function parseNameSettings(hostsText: string, resolverText: string, nsswi
   const hosts = new Map<string, string[]>();
   for (const [address = '', ...names] of linesOf(hostsText)) {
     if (isIP(address) === 0) continue;
-    for (const name of names.map(plainName)) hosts.set(name, [...(hosts.get(name) ?? []), canonicalHost(address)]);
+    const canonical = canonicalHost(address);
+    for (const name of names.map(plainName)) {
+      if (hosts.get(name)?.push(canonical) === undefined) hosts.set(name, [canonical]);
+    }
   }
   const servers: string[] = [];
   let search: string[] = [];

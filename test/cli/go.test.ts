@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { parseCompare } from '../../src/cli/ctl/commands/txn.js';
 import { splitWords } from '../../src/cli/ctl/commands/words.js';
 import {
   formatBytes,
@@ -137,5 +138,17 @@ describe("values in Go's format", () => {
   it('split an interactive line into words', () => {
     expect(splitWords(`put "a \\"b\\"\\n" 'c d' --prev-kv "x`)).toEqual(['put', 'a "b"\n', 'c d', '--prev-kv', 'x']);
     expect(splitWords('  ')).toEqual([]);
+  });
+});
+
+describe('texts that Go refuses', () => {
+  it('include escapes that are no code point or no byte', () => {
+    expect(['"\\U00110000"', '"\\ud800"', '"\\400"'].map(unquote)).toEqual([undefined, undefined, undefined]);
+  });
+
+  it('include a unit, a target and an operator named like a member of every object', () => {
+    expect(parseDuration('1constructor')).toContain('unknown unit');
+    expect(() => parseCompare('constructor("a") = "1"')).toThrow('unknown target');
+    expect(() => parseCompare('mod("a") constructor "1"')).toThrow('unknown operator');
   });
 });

@@ -1,5 +1,7 @@
 /** Formats and parses values as Go does, because scripts depend on etcdctl's output. */
 
+import { own } from '../../util/own.js';
+
 const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
 const ESCAPES: Readonly<Record<string, string>> = {
@@ -64,7 +66,8 @@ export function unquote(text: string): Buffer | undefined {
   if (text[0] === '`') return inner.includes('`') ? undefined : Buffer.from(inner, 'utf8');
   if (text[0] !== '"') return undefined;
   const parts: Buffer[] = [];
-  const literal = /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|([abfnrtv\\"']))|[^\\"\n]+/gy;
+  const literal =
+    /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-3][0-7]{2})|([abfnrtv\\"']))|[^\\"\n]+/gy;
   let at = 0;
   while (at < inner.length) {
     literal.lastIndex = at;
@@ -73,9 +76,11 @@ export function unquote(text: string): Buffer | undefined {
     at = literal.lastIndex;
     const [whole, x, u, U, octal, simple] = m;
     if (x !== undefined) parts.push(Buffer.from([Number.parseInt(x, 16)]));
-    else if (octal !== undefined) parts.push(Buffer.from([Number.parseInt(octal, 8) & 0xff]));
+    else if (octal !== undefined) parts.push(Buffer.from([Number.parseInt(octal, 8)]));
     else if (u !== undefined || U !== undefined) {
-      parts.push(Buffer.from(String.fromCodePoint(Number.parseInt((u ?? U)!, 16)), 'utf8'));
+      const point = Number.parseInt((u ?? U)!, 16);
+      if (point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff)) return undefined;
+      parts.push(Buffer.from(String.fromCodePoint(point), 'utf8'));
     } else if (simple !== undefined) parts.push(Buffer.from(UNESCAPES[simple]!));
     else parts.push(Buffer.from(whole, 'utf8'));
   }
@@ -124,7 +129,7 @@ export function parseDuration(text: string): number | string {
     rest = rest.slice(number.length);
     const unit = /^[^\d.]+/.exec(rest)?.[0];
     if (unit === undefined) return `time: missing unit in duration ${quote(text)}`;
-    const scale = UNITS[unit];
+    const scale = own(UNITS, unit);
     if (scale === undefined) return `time: unknown unit ${quote(unit)} in duration ${quote(text)}`;
     total += Number(number) * scale;
     rest = rest.slice(unit.length);

@@ -1,4 +1,5 @@
 import { nearest } from '../../util/meant.js';
+import { own } from '../../util/own.js';
 import { readText } from '../../util/text-file.js';
 import type { Flag, Note, Parsed } from './flag-set.js';
 import { defaults, FlagError } from './flag-set.js';
@@ -59,8 +60,8 @@ export async function readConfigFile(flags: readonly Flag[], path: string): Prom
   };
   for (const [written, value] of Object.entries(fields)) {
     const key = written.toLowerCase();
-    const section = SECTIONS[key];
-    if (section === undefined) take(key, OTHER_NAMES[key] ?? key, value);
+    const section = own(SECTIONS, key);
+    if (section === undefined) take(key, own(OTHER_NAMES, key) ?? key, value);
     else if (value !== null) {
       if (!isObject(value)) throw mismatch(key, value, section.type);
       for (const [inner, v] of Object.entries(value)) take(inner, section.flagOf(inner.toLowerCase()), v);

@@ -1,3 +1,4 @@
+import { own } from '../../../util/own.js';
 import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import { match } from '../command.js';
@@ -72,9 +73,9 @@ export function parseCompare(line: string): wire.Compare {
     const got = `${name}(${quote(key ?? '')}) ${op ?? ''} ${quote(value ?? '')}`;
     throw invalid(`malformed comparison: ${line}; got ${got}`);
   }
-  const target = TARGETS[name];
+  const target = own(TARGETS, name);
   if (target === undefined) throw invalid(`malformed comparison: ${line} (unknown target ${name})`);
-  const result = RESULTS[op];
+  const result = own(RESULTS, op);
   if (result === undefined) throw invalid(`malformed comparison: ${line} (unknown operator ${op})`);
   const compare = wire.makeCompare();
   compare.key = key.latin1Slice();
