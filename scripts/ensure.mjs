@@ -165,7 +165,15 @@ export async function ensureLanesBuilt() {
  */
 async function ensureProgramsBuilt({ folder, out, config }) {
   await ensureBuilt();
-  const shared = ['test/support', 'test/sim/support', 'test/fuzz', 'bench/load'];
+  const shared = [
+    'test/support',
+    'test/sim/support',
+    'test/fuzz',
+    'test/h2',
+    'test/storage',
+    'test/wire',
+    'bench/load',
+  ];
   const stamp = sourceHash([folder, ...shared, 'src', 'tsconfig.json', config]);
   await ensureFolder(out, stamp, {}, async (next) => {
     say(`building ${folder} (tsc) ...`);

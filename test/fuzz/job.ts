@@ -21,7 +21,15 @@ export interface Report extends Tally {
 const STDERR_CHARS_KEPT = 4000;
 
 /** Runs the command behind it in a new network namespace, whose only interface is loopback. */
-const LOOPBACK_ONLY = ['unshare', '--map-root-user', '--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
+export const LOOPBACK_ONLY = [
+  'unshare',
+  '--map-root-user',
+  '--net',
+  'sh',
+  '-c',
+  'ip link set lo up && exec "$@"',
+  'sh',
+];
 
 /** Returns why targets with `loopbackOnly` cannot run here, or undefined. */
 export function noNamespace(): string | undefined {
