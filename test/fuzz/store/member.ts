@@ -70,7 +70,7 @@ const portBytes = fc.oneof(
   fc.oneof(frameParts(PEER).map(framesOf), peerRequests(PEER)).map((bytes) => part(Way.PEER_PORT, bytes)),
 );
 
-/** @returns whether the member served the step */
+/** @returns whether the member served the step; false for a call that may wait, whose result depends on time */
 async function take(rig: MemberRig, step: Buffer, token: string): Promise<boolean> {
   const { clientUrls, peerUrls, metricsUrls } = rig.running;
   const send = async (urls: readonly string[], bytes: Buffer, ms = PATIENCE_MS) =>
@@ -83,7 +83,7 @@ async function take(rig: MemberRig, step: Buffer, token: string): Promise<boolea
     case Way.JSON: {
       const headers = { Host: 'localhost', ...(token !== '' && { Authorization: token }) };
       const chunks = httpMessage(`POST ${rpc.gateway[0] ?? '/'} HTTP/1.1`, headers, request);
-      return send(clientUrls, Buffer.concat(chunks), ms);
+      return (await send(clientUrls, Buffer.concat(chunks), ms)) && !mayWait;
     }
     case Way.CLIENT_PORT:
       return send(clientUrls, step.subarray(1));
@@ -94,7 +94,7 @@ async function take(rig: MemberRig, step: Buffer, token: string): Promise<boolea
     default: {
       const { status } = await rig.call(rpc, rpc.clientStreaming ? [request, request] : [request], token, ms);
       assert(mayWait || status !== undefined, `${rpc.name} got no status`);
-      return status === '0';
+      return status === '0' && !mayWait;
     }
   }
 }
@@ -186,7 +186,7 @@ export const memberRoot: FuzzTarget = {
   ...common,
   name: 'member-root',
   inputs: fc.array(calls, { minLength: 10, maxLength: STEPS_MAX, size: 'max' }).map(joinParts),
-  quickInputs: 5,
+  quickInputs: 6,
   async run(input) {
     const rig = await startReady();
     try {
@@ -200,7 +200,7 @@ export const memberRoot: FuzzTarget = {
       await rig.stop();
       await rig.start();
       if (isAlone(rig)) await rig.running.ready;
-      return served[0]!;
+      return served[input.length % served.length]!;
     } finally {
       await rig.remove();
     }
