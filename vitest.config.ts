@@ -37,6 +37,8 @@ const projects = [
 const isShipped = process.env.KEEL_TEST_SHIPPED === '1';
 
 export default defineConfig({
+  // Vite's default leaves out .cts.
+  oxc: { include: /\.([cm]?ts|tsx)$/ },
   plugins: isShipped && !all ? [shipped] : [],
   test: {
     ...(isShipped && all ? { projects } : { include: [EVERY] }),

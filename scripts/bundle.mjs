@@ -37,10 +37,11 @@ async function packPrograms(names, to) {
   await pack(
     {
       input: Object.fromEntries(names.map((name) => [name.replace(/^.+\//, 'packed/'), join(cli, `${name}.js`)])),
-      external: isPackage,
+      external: (id) => id !== grpc && isPackage(id),
+      makeAbsoluteExternalsRelative: false,
       // The global one is a getter, which optimized code asks each time: 12 ns.
       transform: { inject: { Buffer: ['node:buffer', 'Buffer'] } },
-      plugins: [{ name: 'packed-grpc', transform: usePackedGrpc }],
+      plugins: [{ name: 'packed-grpc', resolveId: usePackedGrpc }],
     },
     { dir: cli, format: 'esm', entryFileNames: '[name].js', ...to },
   );
@@ -70,9 +71,8 @@ function inAscii(code) {
 }
 
 /** Every chunk that loads grpc-js lies in packed/. */
-function usePackedGrpc(code) {
-  const plain = `createRequire(import.meta.url)('${grpc}')`;
-  return code.includes(plain) ? code.replace(plain, "createRequire(import.meta.url)('./grpc-js.cjs')") : null;
+function usePackedGrpc(id) {
+  return id === grpc ? { id: './grpc-js.cjs', external: true } : null;
 }
 
 if (!existsSync(join(cli, 'packed', 'grpc-js.cjs'))) throw new Error('nothing was packed');

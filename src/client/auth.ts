@@ -2,10 +2,13 @@ import * as wire from '../wire/index.js';
 import type { Bytes, KeyRange } from './bytes.js';
 import { fromKey, resolveRange } from './bytes.js';
 import type { Caller, CallOptions } from './caller.js';
+import { callOptions, callPart, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
 import type { Header } from './results.js';
-import { toHeader } from './results.js';
+import { toHeader, withJson } from './results.js';
 
 const { Auth } = wire;
+
+const checkPermission = callOptions('a permission', RANGE_NAMES, RANGE_ALIASES);
 
 export type PermissionKind = 'read' | 'write' | 'readwrite';
 
@@ -91,11 +94,13 @@ export class AuthService {
 
   async roleGet(role: string, options?: CallOptions): Promise<HeaderOnly & { readonly permissions: Permission[] }> {
     const r = await this.#caller.ask(Auth.RoleGet, { role }, 'read', options);
-    const permissions = r.perm.map((p) => ({
-      kind: KINDS[p.permType] ?? 'read',
-      key: fromKey(p.key),
-      rangeEnd: fromKey(p.rangeEnd),
-    }));
+    const permissions = r.perm.map((p) =>
+      withJson({
+        kind: KINDS[p.permType] ?? 'read',
+        key: fromKey(p.key),
+        rangeEnd: fromKey(p.rangeEnd),
+      }),
+    );
     return { header: toHeader(r.header), permissions };
   }
 
@@ -110,12 +115,14 @@ export class AuthService {
     key: Bytes,
     options: KeyRange & CallOptions = {},
   ): Promise<HeaderOnly> {
+    checkPermission(options);
     const perm = wire.Permission.make({ permType: KINDS.indexOf(kind), ...resolveRange(key, options) });
-    return this.#change(Auth.RoleGrantPermission, { name: role, perm }, options);
+    return this.#change(Auth.RoleGrantPermission, { name: role, perm }, callPart(options));
   }
 
   async roleRevokePermission(role: string, key: Bytes, options: KeyRange & CallOptions = {}): Promise<HeaderOnly> {
-    return this.#change(Auth.RoleRevokePermission, { role, ...resolveRange(key, options) }, options);
+    checkPermission(options);
+    return this.#change(Auth.RoleRevokePermission, { role, ...resolveRange(key, options) }, callPart(options));
   }
 
   async #change<Req, Res extends wire.HeaderOnly>(

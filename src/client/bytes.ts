@@ -7,6 +7,8 @@ export type Bytes = string | Uint8Array;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: all of ASCII is meant.
 const ASCII = /^[\x00-\x7f]*$/;
 
+const PRINTABLE = /^[ -~]*$/;
+
 const BYTES = 'text or bytes (a string, Buffer or Uint8Array)';
 
 /** @returns the bytes as the wire's latin1 string, one char a byte. @throws KeelError for other types */
@@ -33,11 +35,29 @@ export function toBuffer(bytes: Bytes): Buffer {
 /** The range end that stands for "to the end of the key space". */
 export const OPEN_END = '\0';
 
-/** @returns the first key after all keys that begin with `prefix`; OPEN_END if there is none */
-export function prefixEnd(prefix: string): string {
+/** As prefixEnd, for the wire's latin1 strings. */
+export function bytePrefixEnd(prefix: string): string {
   for (let i = prefix.length - 1; i >= 0; i--) {
     const byte = prefix.charCodeAt(i);
     if (byte < 0xff) return prefix.slice(0, i) + String.fromCharCode(byte + 1);
+  }
+  return OPEN_END;
+}
+
+/**
+ * Returns the `rangeEnd` of the keys that begin with `prefix`. The end of text is text, and exact for keys that are UTF-8;
+ * among other keys, pass bytes.
+ */
+export function prefixEnd(prefix: string): string;
+export function prefixEnd(prefix: Uint8Array): Buffer;
+export function prefixEnd(prefix: Bytes): Bytes {
+  if (typeof prefix !== 'string') return fromKey(bytePrefixEnd(toKey(prefix)));
+  if (PRINTABLE.test(prefix)) return bytePrefixEnd(prefix);
+  // UTF-8 sorts as code points do. Encoding replaces lone surrogates, as it does in keys.
+  const chars = [...Buffer.from(prefix).toString()];
+  for (let last = chars.pop(); last !== undefined; last = chars.pop()) {
+    const next = (last.codePointAt(0) as number) + 1;
+    if (next <= 0x10ffff) return chars.join('') + String.fromCodePoint(next === 0xd800 ? 0xe000 : next);
   }
   return OPEN_END;
 }
@@ -60,7 +80,7 @@ export function resolveRange(key: Bytes, range: KeyRange): { key: string; rangeE
   const k = toKey(key);
   const named = Number(range.rangeEnd !== undefined) + Number(range.prefix === true) + Number(range.fromKey === true);
   if (named > 1) throw new KeelError('ERR_INVALID_ARGUMENT', 'at most one of rangeEnd, prefix and fromKey');
-  if (range.prefix) return k === '' ? { key: '\0', rangeEnd: OPEN_END } : { key: k, rangeEnd: prefixEnd(k) };
+  if (range.prefix) return k === '' ? { key: '\0', rangeEnd: OPEN_END } : { key: k, rangeEnd: bytePrefixEnd(k) };
   if (range.fromKey) return { key: k === '' ? '\0' : k, rangeEnd: OPEN_END };
   return { key: k, rangeEnd: range.rangeEnd === undefined ? '' : toKey(range.rangeEnd) };
 }

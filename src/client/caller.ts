@@ -1,9 +1,12 @@
+import { setMaxListeners } from 'node:events';
 import type { Input, Rpc } from '../wire/index.js';
 import type { ClientCore } from './core/client-core.js';
 import type { Repeat, Status } from './core/status.js';
 import { GrpcCode } from './core/status.js';
 import { encode, unfit } from './encode.js';
 import { KeelError } from './errors.js';
+import { CALL_ALIASES, CALL_NAMES, optionsOf } from './option-names.js';
+import { Turns } from './turns.js';
 
 /** Settings of one call. */
 export interface CallOptions {
@@ -15,6 +18,8 @@ export interface CallOptions {
   readonly requireLeader?: boolean;
 }
 
+const checkOptions = optionsOf<CallOptions>('a call', CALL_NAMES, CALL_ALIASES);
+
 interface Decoder<T> {
   decode(buf: Buffer): T;
 }
@@ -23,10 +28,35 @@ interface Decoder<T> {
 export class Caller {
   readonly core: ClientCore;
   readonly timeoutMs: number;
+  /** @internal prefix of the namespace, as the wire's latin1 string */
+  readonly prefix: string;
+  /** @internal turns at locks, of the client and all its namespaces */
+  readonly turns: Turns;
+  readonly #closing: AbortController;
 
-  constructor(core: ClientCore, timeoutMs: number) {
+  constructor(core: ClientCore, timeoutMs: number, parent?: Caller, prefix = '') {
     this.core = core;
     this.timeoutMs = timeoutMs;
+    this.prefix = prefix;
+    this.turns = parent?.turns ?? new Turns();
+    this.#closing = parent === undefined ? new AbortController() : parent.#closing;
+    setMaxListeners(0, this.closed);
+  }
+
+  /** @internal fires when the client is closed */
+  get closed(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** @internal returns the caller of a namespace */
+  within(prefix: string): Caller {
+    return new Caller(this.core, this.timeoutMs, this, this.prefix + prefix);
+  }
+
+  /** @internal */
+  close(): void {
+    this.#closing.abort();
+    this.core.close();
   }
 
   /** Calls an rpc by its entry in the service tables. @throws KeelError, also for a field of the wrong type */
@@ -37,6 +67,7 @@ export class Caller {
     options: CallOptions = {},
     endpoint?: string,
   ): Promise<Res> {
+    checkOptions(options);
     return this.call(rpc.path, encode(rpc.request, request), rpc.response, repeat, options, endpoint);
   }
 
@@ -57,6 +88,7 @@ export class Caller {
       return Promise.reject(unfit('timeoutMs', 'a number', timeoutMs));
     }
     if (signal?.aborted) return Promise.reject(KeelError.canceled(signal.reason));
+    const origin = new Error();
     return new Promise((resolve, reject) => {
       const settings =
         endpoint === undefined ? { repeat, timeoutMs, requireLeader } : { repeat, timeoutMs, requireLeader, endpoint };
@@ -77,7 +109,7 @@ export class Caller {
           }
           return;
         }
-        reject(KeelError.fromStatus(status, isAbort(status, signal) ? signal?.reason : undefined));
+        reject(KeelError.fromStatus(status, isAbort(status, signal) ? signal?.reason : undefined).calledAt(origin));
       });
       signal?.addEventListener('abort', onAbort, { once: true });
     });

@@ -1,9 +1,13 @@
 import * as wire from '../wire/index.js';
 import type { Caller, CallOptions } from './caller.js';
+import { callOptions, callPart } from './option-names.js';
 import type { Header } from './results.js';
-import { toHeader } from './results.js';
+import { toHeader, withJson } from './results.js';
 
 const { Cluster } = wire;
+
+const checkList = callOptions('memberList', { linearizable: true }, { serializable: 'linearizable: false' });
+const checkAdd = callOptions('memberAdd', { isLearner: true }, { learner: 'isLearner', asLearner: 'isLearner' });
 
 export interface Member {
   readonly id: bigint;
@@ -30,17 +34,19 @@ export class ClusterService {
 
   /** @param options.linearizable false: answer from one member's state, which may lag. Default true */
   async memberList(options: CallOptions & { readonly linearizable?: boolean } = {}): Promise<MembersResult> {
+    checkList(options);
     const request = { linearizable: options.linearizable ?? true };
-    return toMembers(await this.#caller.ask(Cluster.MemberList, request, 'read', options));
+    return toMembers(await this.#caller.ask(Cluster.MemberList, request, 'read', callPart(options)));
   }
 
   async memberAdd(
     peerUrls: readonly string[],
     options: CallOptions & { readonly isLearner?: boolean } = {},
   ): Promise<MembersResult & { readonly member: Member }> {
+    checkAdd(options);
     const request = { peerUrls, isLearner: options.isLearner ?? false };
-    const reply = await this.#caller.ask(Cluster.MemberAdd, request, 'write', options);
-    return { ...toMembers(reply), member: reply.member ?? wire.Member.make() };
+    const reply = await this.#caller.ask(Cluster.MemberAdd, request, 'write', callPart(options));
+    return { ...toMembers(reply), member: withJson(reply.member ?? wire.Member.make()) };
   }
 
   async memberRemove(id: bigint, options: CallOptions = {}): Promise<MembersResult> {
@@ -58,5 +64,5 @@ export class ClusterService {
 }
 
 function toMembers(reply: { header: wire.ResponseHeader | null; members: wire.Member[] }): MembersResult {
-  return { header: toHeader(reply.header), members: reply.members };
+  return { header: toHeader(reply.header), members: reply.members.map(withJson) };
 }

@@ -3,7 +3,7 @@ import { CANCELED, GrpcCode } from './core/status.js';
 import type { WatchEnd } from './core/watcher.js';
 
 /** Codes by etcd's error text (api/v3rpc/rpctypes/error.go). */
-const CODE_BY_TEXT: Readonly<Record<string, string>> = {
+const CODE_BY_TEXT = {
   'etcdserver: key is not provided': 'ERR_EMPTY_KEY',
   'etcdserver: key not found': 'ERR_KEY_NOT_FOUND',
   'etcdserver: value is provided': 'ERR_VALUE_PROVIDED',
@@ -66,10 +66,10 @@ const CODE_BY_TEXT: Readonly<Record<string, string>> = {
   'etcdserver: invalid downgrade target version': 'ERR_INVALID_DOWNGRADE_TARGET',
   'etcdserver: cluster has a downgrade job in progress': 'ERR_DOWNGRADE_IN_PROCESS',
   'etcdserver: no inflight downgrade job': 'ERR_NO_INFLIGHT_DOWNGRADE',
-};
+} as const;
 
 /** Codes for texts that are not etcd's, by gRPC status code. */
-const CODE_BY_GRPC: Readonly<Record<number, string>> = {
+const CODE_BY_GRPC = {
   [GrpcCode.CANCELLED]: 'ERR_CANCELED',
   [GrpcCode.INVALID_ARGUMENT]: 'ERR_INVALID_ARGUMENT',
   [GrpcCode.DEADLINE_EXCEEDED]: 'ERR_DEADLINE_EXCEEDED',
@@ -83,7 +83,22 @@ const CODE_BY_GRPC: Readonly<Record<number, string>> = {
   [GrpcCode.UNAVAILABLE]: 'ERR_UNAVAILABLE',
   [GrpcCode.DATA_LOSS]: 'ERR_DATA_LOSS',
   [GrpcCode.UNAUTHENTICATED]: 'ERR_UNAUTHENTICATED',
-};
+} as const;
+
+/** Every `code` of a KeelError. */
+export type ErrorCode =
+  | (typeof CODE_BY_TEXT)[keyof typeof CODE_BY_TEXT]
+  | (typeof CODE_BY_GRPC)[keyof typeof CODE_BY_GRPC]
+  | 'ERR_ELECTION_NOT_LEADER'
+  | 'ERR_INVALID_VALUE'
+  | 'ERR_LEASE_LOST'
+  | 'ERR_LOCKED'
+  | 'ERR_NOT_LOCKED'
+  | 'ERR_SESSION_EXPIRED'
+  | 'ERR_UNKNOWN';
+
+const CODES = new Map<string, ErrorCode>(Object.entries(CODE_BY_TEXT));
+const GRPC_CODES: Readonly<Record<number, ErrorCode>> = CODE_BY_GRPC;
 
 export interface KeelErrorDetail {
   readonly grpcCode?: number;
@@ -99,7 +114,8 @@ export interface KeelErrorDetail {
  */
 export class KeelError extends Error {
   override readonly name = 'KeelError';
-  readonly code: string;
+  /** Kind of the failure, for programs. */
+  readonly code: ErrorCode;
   /** gRPC status code; 2 (Unknown) for errors of the client itself. */
   readonly grpcCode: number;
   /** Lowest revision that can be watched, with ERR_COMPACTED from a watch; else 0. */
@@ -110,12 +126,19 @@ export class KeelError extends Error {
    */
   readonly mayHaveHappened: boolean;
 
-  constructor(code: string, message: string, detail: KeelErrorDetail = {}) {
+  constructor(code: ErrorCode | (string & {}), message: string, detail: KeelErrorDetail = {}) {
     super(message, detail.cause === undefined ? undefined : { cause: detail.cause });
-    this.code = code;
+    this.code = code as ErrorCode;
     this.grpcCode = detail.grpcCode ?? GrpcCode.UNKNOWN;
     this.compactRevision = detail.compactRevision ?? 0;
     this.mayHaveHappened = detail.mayHaveHappened ?? false;
+  }
+
+  /** @internal takes the stack of `origin`, made when the program called; its own shows only the connection's events */
+  calledAt(origin: Error): this {
+    const frames = origin.stack?.indexOf('\n') ?? -1;
+    if (frames >= 0) this.stack = `${this.name}: ${this.message}${origin.stack?.slice(frames)}`;
+    return this;
   }
 
   /** @internal */
@@ -153,6 +176,6 @@ const UNCERTAIN: ReadonlySet<number> = new Set([
   GrpcCode.UNAVAILABLE,
 ]);
 
-function codeOf(status: { code: number; message: string }): string {
-  return CODE_BY_TEXT[status.message] ?? CODE_BY_GRPC[status.code] ?? 'ERR_UNKNOWN';
+function codeOf(status: { code: number; message: string }): ErrorCode {
+  return CODES.get(status.message) ?? GRPC_CODES[status.code] ?? 'ERR_UNKNOWN';
 }

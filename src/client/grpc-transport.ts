@@ -22,6 +22,7 @@ import type {
 import { parseEndpoint } from './endpoint.js';
 import type { ChannelOptions, Grpc } from './grpc-channel.js';
 import { Channel } from './grpc-channel.js';
+import loader from './load-grpc.cjs';
 
 /** Largest request, as in etcd's client (client/v3/options.go). */
 export const REQUEST_BYTES_MAX = 2 * 1024 * 1024;
@@ -101,7 +102,7 @@ class FailedConnection implements Connection {
 let loaded: Grpc | null = null;
 
 function loadGrpc(): Grpc {
-  loaded ??= createRequire(import.meta.url)('@grpc/grpc-js') as Grpc;
+  loaded ??= (loader as (requireBuiltin: NodeJS.Require) => Grpc)(createRequire(process.execPath));
   return loaded;
 }
 

@@ -16,7 +16,8 @@ export type {
   UnaryDone,
 } from './core/transport.js';
 export { Election } from './election.js';
-export { KeelError } from './errors.js';
+export { type ErrorCode, KeelError } from './errors.js';
+export type { StandardSchema } from './formats.js';
 export { GrpcDialer, type GrpcDialerOptions, type TlsOptions } from './grpc-transport.js';
 export { KeelClient, type KeelClientOptions } from './keel-client.js';
 export { KvService } from './kv.js';
@@ -27,6 +28,7 @@ export {
   LeaseService,
   type LeaseTimeToLiveResult,
 } from './lease.js';
+export { LiveMap, type LiveMapEvents } from './live-map.js';
 export {
   type Alarm,
   type AlarmName,
@@ -35,6 +37,7 @@ export {
   type StatusResult,
 } from './maintenance.js';
 export { Mutex } from './mutex.js';
+export { Namespace } from './namespace.js';
 export {
   Compare,
   type Comparison,
@@ -46,6 +49,7 @@ export {
   Txn,
   type TxnSpec,
 } from './ops.js';
+export { type RegisterOptions, Registration, type RegistrationEvents } from './registration.js';
 export type {
   DeleteResult,
   Header,
@@ -56,5 +60,9 @@ export type {
   TxnResult,
   WatchEvent,
 } from './results.js';
-export { Session } from './session.js';
+export type { ScanOptions } from './scan.js';
+export { Session, type SessionOptions } from './session.js';
+export type { Isolation, StmOptions, Transaction } from './stm.js';
+export { type ValueOptions, Values } from './values.js';
 export { Watch, type WatchBatch, type WatchEvents, type WatchOptions } from './watch.js';
+export type { HeldLock, LockOptions } from './with-lock.js';

@@ -1,6 +1,6 @@
+import { optionCheck } from '../util/option-check.js';
 import { AuthenticateRequest } from '../wire/index.js';
 import { AuthService } from './auth.js';
-import type { Bytes } from './bytes.js';
 import type { CallOptions } from './caller.js';
 import { Caller } from './caller.js';
 import { ClusterService } from './cluster.js';
@@ -12,15 +12,12 @@ import { checked } from './encode.js';
 import { checkEndpoints } from './endpoint.js';
 import type { TlsOptions } from './grpc-transport.js';
 import { GrpcDialer, REQUEST_BYTES_MAX } from './grpc-transport.js';
-import { KvService } from './kv.js';
-import { LeaseService } from './lease.js';
 import { MaintenanceService } from './maintenance.js';
+import { Namespace } from './namespace.js';
 import { nodeEnv } from './node-env.js';
-import type { DeleteOptions, GetOptions, PutOptions, TxnSpec } from './ops.js';
-import type { DeleteResult, Header, PutResult, RangeResult, TxnResult } from './results.js';
-import type { WatchOptions } from './watch.js';
-import { Watch } from './watch.js';
+import type { Header } from './results.js';
 
+/** Options of a KeelClient. */
 export interface KeelClientOptions {
   /** Client URLs of members: `http://host:port`, `https://host:port`, `unix:path` or `host:port`. At least one. */
   readonly endpoints: string | readonly string[];
@@ -52,6 +49,58 @@ export interface KeelClientOptions {
   readonly dialer?: Dialer;
 }
 
+const checkOptions = optionCheck<KeelClientOptions>(
+  'KeelClient',
+  {
+    endpoints: true,
+    dialTimeoutMs: true,
+    requestTimeoutMs: true,
+    keepaliveTimeMs: true,
+    keepaliveTimeoutMs: true,
+    maxRequestBytes: true,
+    maxReceiveBytes: true,
+    balance: true,
+    auth: { name: true, password: true },
+    tls: { ca: true, cert: true, key: true, insecureSkipVerify: true },
+    watchProgressIntervalMs: true,
+    env: true,
+    dialer: true,
+  },
+  {
+    // As etcd3, Go's client, etcdctl and node:tls spell them.
+    aliases: {
+      hosts: 'endpoints',
+      host: 'endpoints',
+      url: 'endpoints',
+      urls: 'endpoints',
+      user: 'auth.name',
+      username: 'auth.name',
+      credentials: 'tls or auth',
+      ssl: 'tls',
+      cacert: 'tls.ca',
+      caFile: 'tls.ca',
+      certFile: 'tls.cert',
+      keyFile: 'tls.key',
+      rootCertificate: 'tls.ca',
+      certChain: 'tls.cert',
+      privateKey: 'tls.key',
+      rejectUnauthorized: 'tls.insecureSkipVerify',
+      insecureSkipTlsVerify: 'tls.insecureSkipVerify',
+      timeout: 'requestTimeoutMs',
+      timeoutMs: 'requestTimeoutMs',
+      commandTimeout: 'requestTimeoutMs',
+      connectTimeout: 'dialTimeoutMs',
+      dialKeepAliveTime: 'keepaliveTimeMs',
+      dialKeepAliveTimeout: 'keepaliveTimeoutMs',
+      maxCallSendMsgSize: 'maxRequestBytes',
+      maxCallRecvMsgSize: 'maxReceiveBytes',
+      maxRecvBytes: 'maxReceiveBytes',
+      namespace: 'client.namespace(prefix)',
+      prefix: 'client.namespace(prefix)',
+    },
+  },
+);
+
 /**
  * With several endpoints, a call goes to the next one if the connection takes longer than this; the attempt continues.
  * The delay that RFC 8305 recommends between addresses.
@@ -68,87 +117,35 @@ const NEXT_MEMBER_MS = 250;
  *
  * Connects at the first call. Calls reject with a KeelError.
  */
-export class KeelClient {
-  readonly kv: KvService;
-  readonly lease: LeaseService;
+export class KeelClient extends Namespace {
+  /** Lists and changes the members. */
   readonly cluster: ClusterService;
+  /** Status, alarms, snapshots and the like. */
   readonly maintenance: MaintenanceService;
+  /** Users, roles and permissions. */
   readonly auth: AuthService;
-  /** Calls any method by its path and codec, with the client's retries. */
-  readonly caller: Caller;
-  readonly #core: ClientCore;
 
   constructor(options: KeelClientOptions) {
-    const endpoints = typeof options.endpoints === 'string' ? options.endpoints.split(',') : (options.endpoints ?? []);
-    if (endpoints.length === 0 || options.dialer === undefined) checkEndpoints(endpoints, options.tls !== undefined);
-    if (options.auth !== undefined)
-      checked(AuthenticateRequest, { name: options.auth.name, password: options.auth.password });
-    const requestTimeoutMs = options.requestTimeoutMs ?? 10_000;
-    const dialTimeoutMs = options.dialTimeoutMs ?? 2000;
-    const dialer =
-      options.dialer ??
-      new GrpcDialer({
-        dialTimeoutMs: endpoints.length > 1 ? Math.min(dialTimeoutMs, NEXT_MEMBER_MS) : dialTimeoutMs,
-        keepaliveTimeMs: options.keepaliveTimeMs ?? 6000,
-        keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? 3000,
-        requestBytesMax: options.maxRequestBytes ?? REQUEST_BYTES_MAX,
-        ...(options.maxReceiveBytes === undefined ? {} : { receiveBytesMax: options.maxReceiveBytes }),
-        tls: options.tls ?? null,
-      });
-    this.#core = new ClientCore(options.env ?? nodeEnv(), dialer, {
-      endpoints,
-      balance: options.balance ?? 'round-robin',
-      credentials: options.auth ?? null,
-      authTimeoutMs: Math.max(dialTimeoutMs + 3000, requestTimeoutMs || 10_000),
-      progressRequestMs: options.watchProgressIntervalMs ?? 0,
-    });
-    const caller = new Caller(this.#core, requestTimeoutMs);
-    this.caller = caller;
-    this.kv = new KvService(caller);
-    this.lease = new LeaseService(caller);
-    this.cluster = new ClusterService(caller);
-    this.maintenance = new MaintenanceService(caller);
-    this.auth = new AuthService(caller);
+    super(callerFor(options));
+    this.cluster = new ClusterService(this.caller);
+    this.maintenance = new MaintenanceService(this.caller);
+    this.auth = new AuthService(this.caller);
   }
 
-  /** As KvService.put. */
-  put(key: Bytes, value: Bytes, options?: PutOptions & CallOptions): Promise<PutResult> {
-    return this.kv.put(key, value, options);
-  }
-
-  /** As KvService.get. */
-  get(key: Bytes, options?: GetOptions & CallOptions): Promise<RangeResult> {
-    return this.kv.get(key, options);
-  }
-
-  /** As KvService.delete. */
-  delete(key: Bytes, options?: DeleteOptions & CallOptions): Promise<DeleteResult> {
-    return this.kv.delete(key, options);
-  }
-
-  /** As KvService.txn. */
-  txn(txn: TxnSpec, options?: CallOptions & { readonly idempotent?: boolean }): Promise<TxnResult> {
-    return this.kv.txn(txn, options);
-  }
-
-  /** As KvService.compact. */
+  /** Drops the history of all keys below a revision. */
   compact(revision: number, options?: CallOptions & { readonly physical?: boolean }): Promise<{ header: Header }> {
     return this.kv.compact(revision, options);
   }
 
-  /** Watches keys from a revision on. Survives the loss of members. */
-  watch(key: Bytes, options: WatchOptions = {}): Watch {
-    return new Watch(this.#core.watches(options.requireLeader ?? true), key, options);
-  }
-
+  /** The endpoints in use. */
   get endpoints(): string[] {
-    return this.#core.endpoints.urls();
+    return this.caller.core.endpoints.urls();
   }
 
   /** Replaces the endpoints; connections to those that stay are kept. */
   setEndpoints(endpoints: readonly string[]): void {
     if (endpoints.length === 0) throw new TypeError('a client needs an endpoint');
-    this.#core.endpoints.update(endpoints);
+    this.caller.core.endpoints.update(endpoints);
   }
 
   /** Sets the endpoints to the client URLs of all started voters. */
@@ -158,8 +155,40 @@ export class KeelClient {
     if (urls.length > 0) this.setEndpoints(urls);
   }
 
-  /** Ends calls, watches and keepalives with ERR_CANCELED, and closes the connections. */
+  /** Ends all that waits with ERR_CANCELED, and closes the connections. Leases are not revoked. Never fails. */
   async close(): Promise<void> {
-    this.#core.close();
+    this.caller.close();
   }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+function callerFor(options: KeelClientOptions): Caller {
+  checkOptions(options);
+  const endpoints = typeof options.endpoints === 'string' ? options.endpoints.split(',') : (options.endpoints ?? []);
+  if (endpoints.length === 0 || options.dialer === undefined) checkEndpoints(endpoints, options.tls !== undefined);
+  if (options.auth !== undefined)
+    checked(AuthenticateRequest, { name: options.auth.name, password: options.auth.password });
+  const requestTimeoutMs = options.requestTimeoutMs ?? 10_000;
+  const dialTimeoutMs = options.dialTimeoutMs ?? 2000;
+  const dialer =
+    options.dialer ??
+    new GrpcDialer({
+      dialTimeoutMs: endpoints.length > 1 ? Math.min(dialTimeoutMs, NEXT_MEMBER_MS) : dialTimeoutMs,
+      keepaliveTimeMs: options.keepaliveTimeMs ?? 6000,
+      keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? 3000,
+      requestBytesMax: options.maxRequestBytes ?? REQUEST_BYTES_MAX,
+      ...(options.maxReceiveBytes === undefined ? {} : { receiveBytesMax: options.maxReceiveBytes }),
+      tls: options.tls ?? null,
+    });
+  const core = new ClientCore(options.env ?? nodeEnv(), dialer, {
+    endpoints,
+    balance: options.balance ?? 'round-robin',
+    credentials: options.auth ?? null,
+    authTimeoutMs: Math.max(dialTimeoutMs + 3000, requestTimeoutMs || 10_000),
+    progressRequestMs: options.watchProgressIntervalMs ?? 0,
+  });
+  return new Caller(core, requestTimeoutMs);
 }

@@ -2,11 +2,31 @@ import * as wire from '../wire/index.js';
 import type { Bytes } from './bytes.js';
 import type { Caller, CallOptions } from './caller.js';
 import type { DeleteOptions, GetOptions, PutOptions, TxnSpec } from './ops.js';
-import { deleteRequest, isReadOnly, putRequest, rangeRequest, txnRequest } from './ops.js';
+import {
+  DELETE_ALIASES,
+  DELETE_NAMES,
+  deleteRequest,
+  GET_ALIASES,
+  GET_NAMES,
+  isReadOnly,
+  PUT_ALIASES,
+  PUT_NAMES,
+  putRequest,
+  rangeRequest,
+  txnRequest,
+} from './ops.js';
+import { callOptions, callPart } from './option-names.js';
+import { prefixed, prefixedTxn } from './prefixed.js';
 import type { DeleteResult, Header, PutResult, RangeResult, TxnResult } from './results.js';
 import { toDeleteResult, toHeader, toPutResult, toRangeResult, toTxnResult } from './results.js';
 
 const { KV } = wire;
+
+const checkPut = callOptions('put', PUT_NAMES, PUT_ALIASES);
+const checkGet = callOptions('get', GET_NAMES, GET_ALIASES);
+const checkDelete = callOptions('delete', DELETE_NAMES, DELETE_ALIASES);
+const checkTxn = callOptions('txn', { idempotent: true });
+const checkCompact = callOptions('compact', { physical: true });
 
 /** Keys and values. Reads are retried on other members; a write only if it was certainly not executed. */
 export class KvService {
@@ -17,28 +37,43 @@ export class KvService {
   }
 
   async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<PutResult> {
-    const request = wire.encodePutRequest(putRequest(key, value, options));
-    return toPutResult(await this.#caller.call(KV.Put.path, request, wire.PutResponse, 'write', options));
+    checkPut(options);
+    const { prefix } = this.#caller;
+    const request = wire.encodePutRequest(prefixed(prefix, putRequest(key, value, options)));
+    const reply = await this.#caller.call(KV.Put.path, request, wire.PutResponse, 'write', options);
+    return toPutResult(reply, prefix.length);
   }
 
   async get(key: Bytes, options: GetOptions & CallOptions = {}): Promise<RangeResult> {
-    const request = wire.encodeRangeRequest(rangeRequest(key, options));
-    return toRangeResult(await this.#caller.call(KV.Range.path, request, wire.RangeResponse, 'read', options));
+    checkGet(options);
+    const { prefix } = this.#caller;
+    const request = wire.encodeRangeRequest(prefixed(prefix, rangeRequest(key, options)));
+    const reply = await this.#caller.call(KV.Range.path, request, wire.RangeResponse, 'read', options);
+    return toRangeResult(reply, prefix.length);
   }
 
   async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult> {
-    const request = wire.encodeDeleteRangeRequest(deleteRequest(key, options));
-    return toDeleteResult(
-      await this.#caller.call(KV.DeleteRange.path, request, wire.DeleteRangeResponse, 'write', options),
-    );
+    checkDelete(options);
+    const { prefix } = this.#caller;
+    const request = wire.encodeDeleteRangeRequest(prefixed(prefix, deleteRequest(key, options)));
+    const reply = await this.#caller.call(KV.DeleteRange.path, request, wire.DeleteRangeResponse, 'write', options);
+    return toDeleteResult(reply, prefix.length);
   }
 
   /** @param options.idempotent running it twice has the same effect as once, so it is retried like a read */
   async txn(txn: TxnSpec, options: CallOptions & { readonly idempotent?: boolean } = {}): Promise<TxnResult> {
-    const request = txnRequest(txn);
+    checkTxn(options);
+    const { prefix } = this.#caller;
+    const request = prefixedTxn(prefix, txnRequest(txn));
     const repeat = options.idempotent || isReadOnly(request) ? 'read' : 'write';
-    const bytes = wire.encodeTxnRequest(request);
-    return toTxnResult(await this.#caller.call(KV.Txn.path, bytes, wire.TxnResponse, repeat, options));
+    const reply = await this.#caller.call(
+      KV.Txn.path,
+      wire.encodeTxnRequest(request),
+      wire.TxnResponse,
+      repeat,
+      options,
+    );
+    return toTxnResult(reply, prefix.length);
   }
 
   /**
@@ -50,8 +85,13 @@ export class KvService {
     revision: number,
     options: CallOptions & { readonly physical?: boolean } = {},
   ): Promise<{ header: Header }> {
-    const request = { revision, physical: options.physical ?? false };
-    const reply = await this.#caller.ask(KV.Compact, request, 'write', options);
+    checkCompact(options);
+    const reply = await this.#caller.ask(
+      KV.Compact,
+      { revision, physical: options.physical ?? false },
+      'write',
+      callPart(options),
+    );
     return { header: toHeader(reply.header) };
   }
 }

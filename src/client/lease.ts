@@ -6,11 +6,25 @@ import type { LeaseKeeper, LeaseLoss, LeaseSink } from './core/lease-keeper.js';
 import { GrpcCode } from './core/status.js';
 import { checked } from './encode.js';
 import { KeelError } from './errors.js';
+import { tell } from './listeners.js';
 import type { LeaseId } from './ops.js';
+import { callOptions, callPart, optionsOf } from './option-names.js';
 import type { Header } from './results.js';
-import { toHeader } from './results.js';
+import { toHeader, withJson } from './results.js';
 
 const { Lease } = wire;
+
+const checkGrant = callOptions(
+  'lease.grant',
+  { id: true },
+  { leaseId: 'id', autoKeepAlive: 'lease.keepAlive(id)', keepAlive: 'lease.keepAlive(id)' },
+);
+const checkTimeToLive = callOptions(
+  'lease.timeToLive',
+  { keys: true },
+  { withAttachedKeys: 'keys', attachedKeys: 'keys' },
+);
+const checkKeepAlive = optionsOf<object>('lease.keepAlive', { ttl: true, signal: true }, { abortSignal: 'signal' });
 
 export interface LeaseGrantResult {
   readonly header: Header;
@@ -31,7 +45,7 @@ export interface LeaseTimeToLiveResult {
   /** Seconds left; -1 if there is no such lease. */
   readonly ttl: number;
   readonly grantedTtl: number;
-  /** Attached keys, if requested. */
+  /** Attached keys of the namespace, if requested. */
   readonly keys: Buffer[];
 }
 
@@ -45,8 +59,9 @@ export class LeaseService {
 
   /** @param ttl seconds. @param options.id 0n (default): the server chooses */
   async grant(ttl: number, options: CallOptions & { readonly id?: LeaseId } = {}): Promise<LeaseGrantResult> {
-    const reply = await this.#caller.ask(Lease.LeaseGrant, { ttl, id: options.id ?? 0n }, 'write', options);
-    return { header: toHeader(reply.header), id: reply.id, ttl: reply.ttl };
+    checkGrant(options);
+    const reply = await this.#caller.ask(Lease.LeaseGrant, { ttl, id: options.id ?? 0n }, 'write', callPart(options));
+    return withJson({ header: toHeader(reply.header), id: reply.id, ttl: reply.ttl });
   }
 
   /** Ends a lease and deletes its keys. @throws KeelError ERR_LEASE_NOT_FOUND */
@@ -59,20 +74,27 @@ export class LeaseService {
     id: LeaseId,
     options: CallOptions & { readonly keys?: boolean } = {},
   ): Promise<LeaseTimeToLiveResult> {
-    const reply = await this.#caller.ask(Lease.LeaseTimeToLive, { id, keys: options.keys ?? false }, 'read', options);
-    return {
+    checkTimeToLive(options);
+    const { prefix } = this.#caller;
+    const reply = await this.#caller.ask(
+      Lease.LeaseTimeToLive,
+      { id, keys: options.keys ?? false },
+      'read',
+      callPart(options),
+    );
+    return withJson({
       header: toHeader(reply.header),
       id: reply.id,
       ttl: reply.ttl,
       grantedTtl: reply.grantedTtl,
-      keys: reply.keys.map(fromKey),
-    };
+      keys: reply.keys.filter((key) => key.startsWith(prefix)).map((key) => fromKey(key.slice(prefix.length))),
+    });
   }
 
   /** All leases; etcd orders them by remaining time. */
   async leases(options: CallOptions = {}): Promise<{ header: Header; leases: LeaseId[] }> {
     const reply = await this.#caller.ask(Lease.LeaseLeases, {}, 'read', options);
-    return { header: toHeader(reply.header), leases: reply.leases.map((l) => l.id) };
+    return withJson({ header: toHeader(reply.header), leases: reply.leases.map((l) => l.id) });
   }
 
   /** Renews a lease once. @throws KeelError ERR_LEASE_NOT_FOUND */
@@ -83,7 +105,7 @@ export class LeaseService {
       ...options,
     });
     if (reply.ttl <= 0) throw leaseNotFound();
-    return { header: toHeader(reply.header), id: reply.id, ttl: reply.ttl };
+    return withJson({ header: toHeader(reply.header), id: reply.id, ttl: reply.ttl });
   }
 
   /**
@@ -92,6 +114,7 @@ export class LeaseService {
    * @throws KeelError if the id is not a bigint
    */
   keepAlive(id: LeaseId, options: { readonly ttl?: number; readonly signal?: AbortSignal } = {}): KeepAlive {
+    checkKeepAlive(options);
     checked(wire.LeaseKeepAliveRequest, { id });
     return new KeepAlive(this.#caller.core.leases, id, options.ttl ?? 0, options.signal);
   }
@@ -124,18 +147,22 @@ export class KeepAlive extends EventEmitter<KeepAliveEvents> {
     super();
     this.id = id;
     this.#keeper = keeper;
-    let tell: (error: KeelError) => void;
+    let settle: (error: KeelError) => void;
     this.lost = new Promise((resolve) => {
-      tell = resolve;
+      settle = resolve;
     });
     this.#sink = {
       renewed: (response) =>
-        void this.emit('renewed', { header: toHeader(response.header), id: response.id, ttl: response.ttl }),
+        tell<KeepAliveEvents, 'renewed'>(
+          this,
+          'renewed',
+          withJson({ header: toHeader(response.header), id: response.id, ttl: response.ttl }),
+        ),
       lost: (loss) => {
         this.#over = true;
         const error = lossError(loss);
-        tell(error);
-        this.emit('lost', error);
+        settle(error);
+        tell<KeepAliveEvents, 'lost'>(this, 'lost', error);
       },
     };
     keeper.keep(id, ttl, this.#sink);
@@ -148,6 +175,10 @@ export class KeepAlive extends EventEmitter<KeepAliveEvents> {
     if (this.#over) return;
     this.#over = true;
     this.#keeper.drop(this.id, this.#sink);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.stop();
   }
 }
 

@@ -3,10 +3,14 @@ import type { Caller, CallOptions } from './caller.js';
 import type { Status } from './core/status.js';
 import { GrpcCode } from './core/status.js';
 import { KeelError } from './errors.js';
+import { callOptions, callPart, signalOnly } from './option-names.js';
 import type { Header } from './results.js';
-import { toHeader } from './results.js';
+import { toHeader, withJson } from './results.js';
 
 const { Maintenance } = wire;
+
+const checkHash = callOptions('hashKv', { revision: true }, { rev: 'revision' });
+const checkSnapshot = signalOnly('snapshot');
 
 export type AlarmName = 'NONE' | 'NOSPACE' | 'CORRUPT';
 
@@ -53,7 +57,7 @@ export class MaintenanceService {
   async status(endpoint?: string, options: CallOptions = {}): Promise<StatusResult> {
     const r = await this.#caller.ask(Maintenance.Status, {}, 'read', options, endpoint);
     const { downgradeInfo, header, ...rest } = r;
-    return { header: toHeader(header), ...rest, downgrade: downgradeInfo };
+    return withJson({ header: toHeader(header), ...rest, downgrade: downgradeInfo });
   }
 
   /** Hash of all keys and their history up to a revision (0: now). Equal on all healthy members. */
@@ -61,8 +65,9 @@ export class MaintenanceService {
     endpoint?: string,
     options: CallOptions & { readonly revision?: number } = {},
   ): Promise<{ header: Header; hash: number; compactRevision: number; hashRevision: number }> {
+    checkHash(options);
     const request = { revision: options.revision ?? 0 };
-    const r = await this.#caller.ask(Maintenance.HashKV, request, 'read', options, endpoint);
+    const r = await this.#caller.ask(Maintenance.HashKV, request, 'read', callPart(options), endpoint);
     return { ...r, header: toHeader(r.header) };
   }
 
@@ -88,7 +93,7 @@ export class MaintenanceService {
     const r = await this.#caller.ask(Maintenance.Alarm, request, repeat, options);
     return {
       header: toHeader(r.header),
-      alarms: r.alarms.map((a) => ({ memberId: a.memberId, alarm: ALARM_NAMES[a.alarm] ?? 'NONE' })),
+      alarms: r.alarms.map((a) => withJson({ memberId: a.memberId, alarm: ALARM_NAMES[a.alarm] ?? 'NONE' })),
     };
   }
 
@@ -118,6 +123,7 @@ export class MaintenanceService {
    * Throws if the connection is lost: a snapshot cannot be resumed.
    */
   async *snapshot(endpoint?: string, options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<SnapshotChunk> {
+    checkSnapshot(options);
     const { signal } = options;
     if (signal?.aborted) throw KeelError.canceled(signal.reason);
     const queue: SnapshotChunk[] = [];

@@ -1,23 +1,27 @@
+import type { BasicClient } from './basic-client.js';
 import type { Bytes } from './bytes.js';
 import { GrpcCode } from './core/status.js';
 import { KeelError } from './errors.js';
-import { Compare } from './ops.js';
-import type { Place } from './queue-key.js';
-import { queuePrefix, takePlace, waitTurn } from './queue-key.js';
+import type { Compare } from './ops.js';
+import { signalOnly } from './option-names.js';
+import type { TakeOptions } from './place.js';
+import { Place, queuePrefix } from './place.js';
 import type { Header } from './results.js';
 import type { Session } from './session.js';
 
+const checkLock = signalOnly('lock');
+
 /**
- * A lock for the whole cluster, held as long as its session lives. Only transactions with `isHeld()` are protected:
- * other code may still run for a moment after the session was lost.
+ * A lock for the whole cluster, held as long as its session lives. Tasks that share the session, or the Mutex, exclude
+ * each other too. Only transactions with `isHeld()` are protected: other code may run on after the session was lost.
  */
 export class Mutex {
-  readonly #session: Session;
-  readonly #prefix: string;
+  readonly #session: Session<BasicClient>;
+  readonly #prefix: Buffer;
   #place: Place | null = null;
   #header: Header | null = null;
 
-  constructor(session: Session, name: Bytes) {
+  constructor(session: Session<BasicClient>, name: Bytes) {
     this.#session = session;
     this.#prefix = queuePrefix(name);
   }
@@ -34,32 +38,21 @@ export class Mutex {
 
   /** Waits for the lock. An abort leaves the queue. @throws KeelError ERR_SESSION_EXPIRED, ERR_CANCELED */
   async lock(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    const place = await takePlace(this.#session, this.#prefix, '', options.signal);
-    this.#place = place;
-    try {
-      this.#header = await waitTurn(this.#session, this.#prefix, place, options.signal);
-    } catch (err) {
-      // The key left in the queue would block all others.
-      await this.unlock().catch(() => {});
-      throw err;
-    }
+    checkLock(options);
+    await this.#take({ signal: options.signal });
   }
 
-  /** @throws KeelError ERR_LOCKED at once if another session holds it */
+  /** Takes the lock if it is free. @throws KeelError ERR_LOCKED, ERR_SESSION_EXPIRED */
   async tryLock(): Promise<void> {
-    const place = await takePlace(this.#session, this.#prefix, '');
-    this.#place = place;
-    if (place.first.createRevision === place.revision) return;
-    await this.unlock();
+    if (await this.#take({ wait: false })) return;
     throw new KeelError('ERR_LOCKED', 'mutex: Locked by another session', { grpcCode: GrpcCode.FAILED_PRECONDITION });
   }
 
-  /** Releases the lock, if it is held. */
+  /** Releases the lock, if it is held. If that fails, the client goes on trying while the session lives. */
   async unlock(): Promise<void> {
     const place = this.#place;
-    if (place === null) return;
-    await this.#session.client.delete(place.key);
     this.#place = null;
+    await place?.leave();
   }
 
   /**
@@ -68,8 +61,17 @@ export class Mutex {
    * @throws KeelError ERR_NOT_LOCKED
    */
   isHeld(): Compare {
-    const place = this.#place;
-    if (place === null) throw new KeelError('ERR_NOT_LOCKED', 'mutex: not locked');
-    return Compare.createRevision(place.key, '=', place.revision);
+    if (!this.#place?.header) throw new KeelError('ERR_NOT_LOCKED', 'mutex: not locked');
+    return this.#place.isOurs();
+  }
+
+  async #take(options: TakeOptions): Promise<boolean> {
+    const place = new Place(this.#session, this.#prefix);
+    try {
+      return await place.take({ ...options, onQueued: () => (this.#place = place) });
+    } finally {
+      if (place.header !== null) this.#header = place.header;
+      else if (this.#place === place) this.#place = null;
+    }
   }
 }

@@ -17,6 +17,7 @@ import {
 import type { Bytes, KeyRange } from './bytes.js';
 import { resolveRange, toBuffer, toKey } from './bytes.js';
 import { checked, unfit } from './encode.js';
+import { optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
 
 export type LeaseId = bigint;
 
@@ -52,6 +53,55 @@ export interface DeleteOptions extends KeyRange {
   readonly prevKv?: boolean;
 }
 
+export const PUT_NAMES = { lease: true, prevKv: true, ignoreValue: true, ignoreLease: true } as const;
+export const PUT_ALIASES = {
+  leaseId: 'lease',
+  withLease: 'lease',
+  withPrevKv: 'prevKv',
+  ttl: 'lease (see lease.grant)',
+};
+
+export const GET_NAMES = {
+  ...RANGE_NAMES,
+  limit: true,
+  revision: true,
+  sortOrder: true,
+  sortTarget: true,
+  serializable: true,
+  keysOnly: true,
+  countOnly: true,
+  minModRevision: true,
+  maxModRevision: true,
+  minCreateRevision: true,
+  maxCreateRevision: true,
+} as const;
+export const GET_ALIASES = {
+  ...RANGE_ALIASES,
+  rev: 'revision',
+  withRev: 'revision',
+  startRevision: 'revision',
+  withLimit: 'limit',
+  order: 'sortOrder',
+  sort: 'sortTarget and sortOrder',
+  sortBy: 'sortTarget',
+  sortField: 'sortTarget',
+  consistency: 'serializable',
+};
+
+export const DELETE_NAMES = { ...RANGE_NAMES, prevKv: true } as const;
+export const DELETE_ALIASES = { ...RANGE_ALIASES, withPrevKv: 'prevKv' };
+
+const checkPut = optionsOf<PutOptions>('Op.put', PUT_NAMES, PUT_ALIASES);
+const checkGet = optionsOf<GetOptions>('Op.get', GET_NAMES, GET_ALIASES);
+const checkDelete = optionsOf<DeleteOptions>('Op.delete', DELETE_NAMES, DELETE_ALIASES);
+const checkRange = optionsOf<KeyRange>('Compare', RANGE_NAMES, RANGE_ALIASES);
+const checkTxn = optionsOf<TxnSpec>(
+  'txn',
+  { compare: true, success: true, failure: true },
+  // biome-ignore lint/suspicious/noThenProperty: the word of Go's client; nothing awaits this table.
+  { if: 'compare', then: 'success', do: 'success', else: 'failure', idempotent: 'txn(txn, { idempotent })' },
+);
+
 /**
  * Operation of a transaction, made with `Op.get`, `Op.put`, `Op.delete` or `Op.txn`. Frozen and reusable.
  */
@@ -69,12 +119,15 @@ export interface TxnSpec {
 
 export const Op = Object.freeze({
   get(key: Bytes, options: GetOptions = {}): Op {
+    checkGet(options);
     return freezeOp(OpKind.RANGE, rangeRequest(key, options));
   },
   put(key: Bytes, value: Bytes, options: PutOptions = {}): Op {
+    checkPut(options);
     return freezeOp(OpKind.PUT, putRequest(key, value, options));
   },
   delete(key: Bytes, options: DeleteOptions = {}): Op {
+    checkDelete(options);
     return freezeOp(OpKind.DELETE_RANGE, deleteRequest(key, options));
   },
   /** Nested transaction. */
@@ -200,7 +253,9 @@ export function deleteRequest(key: Bytes, options: DeleteOptions): wire.DeleteRa
 
 /** @throws KeelError */
 export function txnRequest(txn: TxnSpec): TxnRequest {
-  if (typeof txn !== 'object' || txn === null) throw unfit('a transaction', '{ compare, success, failure }', txn);
+  if (typeof txn !== 'object' || txn === null || Array.isArray(txn))
+    throw unfit('a transaction', '{ compare, success, failure }', txn);
+  if (typeof (txn as Txn).if !== 'function') checkTxn(txn);
   const request = makeTxnRequest();
   request.compare = parts('compare', 'Compare', txn.compare);
   request.success = parts('success', 'Op', txn.success);
@@ -231,6 +286,7 @@ function freezeOp(kind: number, request: wire.RequestOp['request']): Op {
 }
 
 function freezeCompare(key: Bytes, range: KeyRange, is: Comparison, fields: Partial<wire.Compare>): Compare {
+  checkRange(range);
   const compare = { ...makeCompare(), ...resolveRange(key, range), result: RESULT[is], ...fields };
   const operand =
     typeof compare.lease === 'bigint' ? compare.version + compare.createRevision + compare.modRevision : NaN;

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import type * as wire from '../wire/index.js';
 import { OpKind } from '../wire/index.js';
 import { fromKey } from './bytes.js';
@@ -70,64 +71,88 @@ export interface WatchEvent {
   readonly prevKv: KeyValue | null;
 }
 
-const NO_HEADER: Header = Object.freeze({ clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 });
-
-export function toHeader(header: wire.ResponseHeader | null): Header {
-  return header ?? NO_HEADER;
+/**
+ * Lets JSON.stringify take a result: ids become decimal strings, and bytes that are UTF-8 become text. The method is
+ * hidden, so that results still compare equal to plain objects.
+ */
+export function withJson<T extends object>(result: T): T {
+  return Object.defineProperty(result, 'toJSON', TO_JSON);
 }
 
-export function toKeyValue(kv: wire.KeyValue): KeyValue {
-  return {
-    key: fromKey(kv.key),
+const TO_JSON = {
+  configurable: true,
+  value(this: object) {
+    return Object.fromEntries(Object.entries(this).map(([name, value]) => [name, forJson(value)]));
+  },
+};
+
+function forJson(value: unknown): unknown {
+  if (typeof value === 'bigint' || (Buffer.isBuffer(value) && isUtf8(value))) return value.toString();
+  return Array.isArray(value) ? value.map(forJson) : value;
+}
+
+const NO_HEADER: Header = Object.freeze(withJson({ clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 }));
+
+export function toHeader(header: wire.ResponseHeader | null): Header {
+  return header === null ? NO_HEADER : withJson(header);
+}
+
+/** @param cut length of the namespace's prefix, here and below */
+function toKeyValue(kv: wire.KeyValue, cut: number): KeyValue {
+  return withJson({
+    key: fromKey(kv.key.slice(cut)),
     value: kv.value,
     createRevision: kv.createRevision,
     modRevision: kv.modRevision,
     version: kv.version,
     lease: kv.lease,
-  };
+  });
 }
 
-export function toPutResult(r: wire.PutResponse): PutResult {
-  return { header: toHeader(r.header), prevKv: r.prevKv === null ? null : toKeyValue(r.prevKv) };
+export function toPutResult(r: wire.PutResponse, cut: number): PutResult {
+  return { header: toHeader(r.header), prevKv: r.prevKv === null ? null : toKeyValue(r.prevKv, cut) };
 }
 
-export function toRangeResult(r: wire.RangeResponse): RangeResult {
-  return { header: toHeader(r.header), kvs: r.kvs.map(toKeyValue), more: r.more, count: r.count };
+export function toRangeResult(r: wire.RangeResponse, cut: number): RangeResult {
+  return { header: toHeader(r.header), kvs: r.kvs.map((kv) => toKeyValue(kv, cut)), more: r.more, count: r.count };
 }
 
-export function toDeleteResult(r: wire.DeleteRangeResponse): DeleteResult {
-  return { header: toHeader(r.header), deleted: r.deleted, prevKvs: r.prevKvs.map(toKeyValue) };
+export function toDeleteResult(r: wire.DeleteRangeResponse, cut: number): DeleteResult {
+  return { header: toHeader(r.header), deleted: r.deleted, prevKvs: r.prevKvs.map((kv) => toKeyValue(kv, cut)) };
 }
 
-export function toTxnResult(r: wire.TxnResponse): TxnResult {
-  return { header: toHeader(r.header), succeeded: r.succeeded, responses: r.responses.map(toOpResult) };
+export function toTxnResult(r: wire.TxnResponse, cut: number): TxnResult {
+  const responses = r.responses.map((response) => toOpResult(response, cut));
+  return { header: toHeader(r.header), succeeded: r.succeeded, responses };
 }
 
-function toOpResult(r: wire.ResponseOp): OpResult {
+function toOpResult(r: wire.ResponseOp, cut: number): OpResult {
   switch (r.kind) {
     case OpKind.RANGE:
-      return { type: 'range', ...toRangeResult(r.response) };
+      return { type: 'range', ...toRangeResult(r.response, cut) };
     case OpKind.PUT:
-      return { type: 'put', ...toPutResult(r.response) };
+      return { type: 'put', ...toPutResult(r.response, cut) };
     case OpKind.DELETE_RANGE:
-      return { type: 'delete', ...toDeleteResult(r.response) };
+      return { type: 'delete', ...toDeleteResult(r.response, cut) };
     case OpKind.TXN:
-      return { type: 'txn', ...toTxnResult(r.response) };
+      return { type: 'txn', ...toTxnResult(r.response, cut) };
     case OpKind.NONE:
       throw new TypeError('an operation without a response');
   }
 }
 
-export function toEvent(e: wire.Event): WatchEvent {
-  const kv = e.kv === null ? NO_KV : toKeyValue(e.kv);
-  return { type: e.type === 1 ? 'delete' : 'put', kv, prevKv: e.prevKv === null ? null : toKeyValue(e.prevKv) };
+export function toEvent(e: wire.Event, cut: number): WatchEvent {
+  const kv = e.kv === null ? NO_KV : toKeyValue(e.kv, cut);
+  return { type: e.type === 1 ? 'delete' : 'put', kv, prevKv: e.prevKv === null ? null : toKeyValue(e.prevKv, cut) };
 }
 
-const NO_KV: KeyValue = Object.freeze({
-  key: Buffer.alloc(0),
-  value: Buffer.alloc(0),
-  createRevision: 0,
-  modRevision: 0,
-  version: 0,
-  lease: 0n,
-});
+const NO_KV: KeyValue = Object.freeze(
+  withJson({
+    key: Buffer.alloc(0),
+    value: Buffer.alloc(0),
+    createRevision: 0,
+    modRevision: 0,
+    version: 0,
+    lease: 0n,
+  }),
+);

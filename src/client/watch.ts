@@ -6,8 +6,11 @@ import type { WatchMux } from './core/watch-mux.js';
 import type { WatchBatch as CoreBatch, Watcher } from './core/watcher.js';
 import { checked } from './encode.js';
 import { KeelError } from './errors.js';
+import { tell } from './listeners.js';
+import { optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
+import { prefixed } from './prefixed.js';
 import type { Header, WatchEvent } from './results.js';
-import { toEvent } from './results.js';
+import { toEvent, toHeader } from './results.js';
 
 export interface WatchOptions extends KeyRange {
   /** First revision to watch; 0 (default): from now on. */
@@ -40,11 +43,37 @@ export interface WatchEvents {
   event: [event: WatchEvent];
   /** The member was lost; the watch resumes on another one from `nextRevision`, without a gap. */
   interrupted: [nextRevision: number];
-  /** The watch failed; ERR_COMPACTED if events that it needs were compacted. */
+  /** The watch failed; ERR_COMPACTED if events that it needs were compacted. Unheard, it becomes a process warning. */
   error: [error: KeelError];
   /** Emitted last, also after an error or `cancel`. */
   end: [];
 }
+
+const checkOptions = optionsOf<WatchOptions>(
+  'watch',
+  {
+    ...RANGE_NAMES,
+    startRevision: true,
+    prevKv: true,
+    progressNotify: true,
+    filters: true,
+    fragment: true,
+    requireLeader: true,
+    signal: true,
+  },
+  {
+    ...RANGE_ALIASES,
+    rev: 'startRevision',
+    revision: 'startRevision',
+    withRev: 'startRevision',
+    fromRevision: 'startRevision',
+    withPrevKv: 'prevKv',
+    withPreviousKv: 'prevKv',
+    noPut: "filters: ['noput']",
+    noDelete: "filters: ['nodelete']",
+    abortSignal: 'signal',
+  },
+);
 
 const FILTERS = { noput: FilterType.NOPUT, nodelete: FilterType.NODELETE };
 
@@ -69,13 +98,21 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   #iterated = false;
   #error: KeelError | null = null;
   #over = false;
+  /** Whether a consumer has got the error, or need not. */
+  #isReported = false;
+  /** Length of the namespace's prefix. */
+  readonly #cut: number;
 
   /** @internal use KeelClient.watch */
-  constructor(mux: WatchMux, key: Bytes, options: WatchOptions) {
+  constructor(mux: WatchMux, key: Bytes, options: WatchOptions, prefix = '') {
     super();
+    checkOptions(options);
+    this.#cut = prefix.length;
     this.#mux = mux;
     this.#signal = options.signal;
-    const range = resolveRange(key, options);
+    const own = resolveRange(key, options);
+    // A watch takes the empty key for the smallest one.
+    const range = prefix === '' ? own : prefixed(prefix, { ...own, key: own.key || '\0' });
     const spec = {
       key: range.key,
       rangeEnd: range.rangeEnd,
@@ -86,11 +123,12 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
       filters: (options.filters ?? []).map((filter) => FILTERS[filter]),
     };
     checked(WatchCreateRequest, spec);
+    const origin = new Error();
     this.#watcher = mux.watch(spec, {
-      created: (revision) => void this.emit('created', revision),
+      created: (revision) => this.#emit('created', revision),
       batch: (batch) => this.#arrived(batch),
-      interrupted: (nextRevision) => void this.emit('interrupted', nextRevision),
-      ended: (end) => this.#ended(KeelError.fromWatchEnd(end)),
+      interrupted: (nextRevision) => this.#emit('interrupted', nextRevision),
+      ended: (end) => this.#ended(KeelError.fromWatchEnd(end).calledAt(origin)),
     });
     (this as EventEmitter).on('newListener', (name: string | symbol) => {
       if (name === 'batch' || name === 'event') setImmediate(() => this.#flow());
@@ -107,7 +145,10 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   /** Resolves with the store's revision when the watch is created; rejects if it ends before. */
   created(): Promise<number> {
     if (this.#watcher.announced) return Promise.resolve(this.#watcher.createdRevision);
-    if (this.#over) return Promise.reject(this.#error ?? KeelError.canceled(undefined));
+    if (this.#over) {
+      this.#isReported = true;
+      return Promise.reject(this.#error ?? KeelError.canceled(undefined));
+    }
     return new Promise((resolve, reject) => {
       const onCreated = (revision: number) => {
         this.off('end', onEnd);
@@ -115,6 +156,7 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
       };
       const onEnd = () => {
         this.off('created', onCreated);
+        this.#isReported = true;
         reject(this.#error ?? KeelError.canceled(this.#signal?.reason));
       };
       this.once('created', onCreated);
@@ -132,6 +174,10 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
     if (this.#over) return;
     this.#mux.cancel(this.#watcher);
     this.#end();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.cancel();
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchBatch, void, undefined> {
@@ -160,7 +206,7 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
 
   #arrived(batch: CoreBatch): void {
     if (this.#queue.length === 0 && !this.#iterated && this.#listened) {
-      this.#tell(toBatch(batch));
+      this.#tell(toBatch(batch, this.#cut));
       return;
     }
     this.#queue.push(batch);
@@ -176,32 +222,59 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
     this.#queuedEvents -= batch.events.length;
     this.#queuedBytes -= sizeOf(batch);
     if (this.#queue.length === 0 && !this.#over) this.#mux.unpark(this.#watcher);
-    return toBatch(batch);
+    return toBatch(batch, this.#cut);
   }
 
-  /** Hands the queued batches to a new listener. */
+  /** Hands the queued batches to a new listener, and an error that came before it. */
   #flow(): void {
     if (this.#iterated || !this.#listened) return;
     for (let batch = this.#take(); batch !== undefined; batch = this.#take()) this.#tell(batch);
+    this.#report();
+    this.#warn();
   }
 
   #tell(batch: WatchBatch): void {
-    this.emit('batch', batch);
-    if (this.listenerCount('event') > 0) for (const event of batch.events) this.emit('event', event);
+    this.#emit('batch', batch);
+    if (this.listenerCount('event') > 0) for (const event of batch.events) this.#emit('event', event);
+  }
+
+  #emit<K extends keyof WatchEvents>(name: K, ...args: WatchEvents[K]): void {
+    tell<WatchEvents, K>(this, name, ...args);
   }
 
   #ended(error: KeelError): void {
+    if (!this.#over) this.#flow();
     if (this.#over) return;
     this.#error = error;
-    if (!this.#iterated && this.listenerCount('error') > 0) this.emit('error', error);
+    this.#report();
     this.#end();
+    this.#warn();
+  }
+
+  #report(): void {
+    if (this.#error === null || this.#isReported || this.#iterated || this.listenerCount('error') === 0) return;
+    this.#isReported = true;
+    this.#emit('error', this.#error);
+  }
+
+  /** A warning rather than an uncaught error, which would end programs that make a new watch at `end`. */
+  #warn(): void {
+    const error = this.#error;
+    if (error === null || error.code === 'ERR_CANCELED' || this.#isReported || this.#iterated || !this.#listened)
+      return;
+    this.#isReported = true;
+    process.emitWarning(`a watch has ended, and nobody listens to its 'error': ${error.message}`, {
+      code: 'KEEL_WATCH_FAILED',
+      detail: error.stack?.slice(error.stack.indexOf('\n') + 1),
+    });
   }
 
   #end(): void {
+    if (this.#over) return;
     this.#over = true;
     this.#signal?.removeEventListener('abort', this.#onAbort);
     this.#wakeUp();
-    this.emit('end');
+    this.#emit('end');
   }
 
   #wakeUp(): void {
@@ -219,7 +292,8 @@ function sizeOf(batch: CoreBatch): number {
   return bytes;
 }
 
-function toBatch(batch: CoreBatch): WatchBatch {
+function toBatch(batch: CoreBatch, cut: number): WatchBatch {
   const { clusterId, memberId, revision, raftTerm } = batch;
-  return { header: { clusterId, memberId, revision, raftTerm }, events: batch.events.map(toEvent) };
+  const header = toHeader({ clusterId, memberId, revision, raftTerm });
+  return { header, events: batch.events.map((event) => toEvent(event, cut)) };
 }

@@ -234,7 +234,7 @@ export function importOffences(file: SourceFile): string[] {
       offence('outside of src');
       continue;
     }
-    if (!/\.m?js$/.test(specifier)) offence('a relative import ends in .js');
+    if (!/\.[cm]?js$/.test(specifier)) offence('a relative import ends in .js');
     const to = roomOf(target);
     const why =
       roomOffence(from, to, typeOnly) ??

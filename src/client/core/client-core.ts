@@ -40,6 +40,7 @@ export interface CallSettings {
  * code runs under the simulator.
  */
 export class ClientCore {
+  readonly env: ClientEnv;
   readonly endpoints: Endpoints;
   readonly leases: LeaseKeeper;
   readonly #link: Link;
@@ -51,6 +52,7 @@ export class ClientCore {
   #looseWatches: WatchMux | null = null;
 
   constructor(env: ClientEnv, dialer: Dialer, options: CoreOptions) {
+    this.env = env;
     this.#options = options;
     this.endpoints = new Endpoints(env, dialer, options.endpoints, options.balance);
     const { credentials } = options;

@@ -7,7 +7,7 @@ import { StreamKeeper } from './stream-keeper.js';
 import type { Link } from './token.js';
 
 const KEEPALIVE_PATH = '/etcdserverpb.Lease/LeaseKeepAlive';
-/** Interval of the timer that serves all leases: a renewal is at most this late. */
+/** Interval of the timer that serves all leases: a renewal is at most this late. A loss is told on time. */
 const TICK_MS = 250;
 /** Assumed TTL until the first renewal tells it, as in etcd's client. */
 const TTL_UNKNOWN_MS = 5000;
@@ -145,10 +145,12 @@ export class LeaseKeeper {
     const now = this.#link.env.clock.now();
     const late: KeptLease[] = [];
     let silent = false;
+    let nextAt = now + TICK_MS;
     for (const lease of this.#leases.values()) {
       if (lease.deadlineAt <= now) late.push(lease);
       else if (now - lease.askedAt > lease.ttlMs / SILENCE_SHARE) silent = true;
       else if (this.#keeper.open && lease.nextAt <= now) this.#renew(lease, now);
+      if (lease.deadlineAt > now) nextAt = Math.min(nextAt, lease.deadlineAt);
     }
     if (late.length > 0) this.#end(late, { kind: 'unreachable' });
     if (silent && this.#keeper.open && this.#link.endpoints.size > 1) {
@@ -156,7 +158,7 @@ export class LeaseKeeper {
       this.#keeper.abandon();
     }
     this.#stopIfIdle();
-    this.#arm();
+    this.#arm(nextAt - now);
   }
 
   #returned(): void {
@@ -183,9 +185,9 @@ export class LeaseKeeper {
     }
   }
 
-  #arm(): void {
+  #arm(delayMs = TICK_MS): void {
     if (this.#timer !== null || this.#leases.size === 0) return;
-    this.#timer = this.#link.env.timers.set(TICK_MS, () => {
+    this.#timer = this.#link.env.timers.set(Math.max(1, delayMs), () => {
       this.#timer = null;
       this.#tick();
     });

@@ -1,4 +1,4 @@
-import { prefixEnd } from '../../../client/index.js';
+import { bytePrefixEnd } from '../../../client/bytes.js';
 import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
@@ -31,7 +31,7 @@ function rangeOf(flags: Flags, args: readonly string[], command: string): { key:
     throw badArgs('too many arguments, only accept one argument when `--prefix` or `--from-key` is set');
   }
   const key = keyOf(args[0]!);
-  if (prefix) return key === '' ? { key: '\0', rangeEnd: OPEN_END } : { key, rangeEnd: prefixEnd(key) };
+  if (prefix) return key === '' ? { key: '\0', rangeEnd: OPEN_END } : { key, rangeEnd: bytePrefixEnd(key) };
   if (fromKey) return { key: key === '' ? '\0' : key, rangeEnd: OPEN_END };
   return { key, rangeEnd: args.length > 1 ? keyOf(args[1]!) : '' };
 }

@@ -1,4 +1,4 @@
-import { prefixEnd } from '../../../client/index.js';
+import { bytePrefixEnd } from '../../../client/bytes.js';
 import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
@@ -77,7 +77,7 @@ function roleText(role: string, perms: readonly wire.Permission[]): Buffer {
 function rangeLine({ key, rangeEnd }: wire.Permission): string {
   if (rangeEnd === '') return `\t${key}\n`;
   const range = rangeEnd === OPEN_END ? `[${key}, <open ended>` : `[${key}, ${rangeEnd})`;
-  return `\t${range}${prefixEnd(key) === rangeEnd ? ` (prefix ${key})` : ''}\n`;
+  return `\t${range}${bytePrefixEnd(key) === rangeEnd ? ` (prefix ${key})` : ''}\n`;
 }
 
 async function runList(context: Context, args: string[]): Promise<void> {
@@ -141,7 +141,7 @@ function permRange(args: readonly string[], flags: Flags): { key: string; rangeE
     return { key: given === '' ? '\0' : given, rangeEnd: end };
   }
   if (given === '') return { key: '\0', rangeEnd: prefix || fromKey ? OPEN_END : '' };
-  if (prefix) return { key: given, rangeEnd: prefixEnd(given) };
+  if (prefix) return { key: given, rangeEnd: bytePrefixEnd(given) };
   return { key: given, rangeEnd: fromKey ? OPEN_END : '' };
 }
 

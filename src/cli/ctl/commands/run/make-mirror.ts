@@ -1,5 +1,6 @@
+import { bytePrefixEnd } from '../../../../client/bytes.js';
 import type { KeelClient, TxnSpec } from '../../../../client/index.js';
-import { Op, prefixEnd } from '../../../../client/index.js';
+import { Op } from '../../../../client/index.js';
 import type { Context } from '../../context.js';
 import { connect, errorText } from '../../context.js';
 import { badArgs, Exit, Fail } from '../../fail.js';
@@ -34,7 +35,7 @@ async function mirror({ client, flags }: Context, to: KeelClient, counted: { key
   const prefix = keyOf(flags.string('prefix'));
   const replacement = flags.bool('no-dest-prefix') ? '' : keyOf(flags.string('dest-prefix')) || prefix;
   const rename = (key: Buffer): Buffer => Buffer.from(replacement + key.latin1Slice().slice(prefix.length), 'latin1');
-  const range = { key: prefix === '' ? '\0' : prefix, end: prefix === '' ? '\0' : prefixEnd(prefix) };
+  const range = { key: prefix === '' ? '\0' : prefix, end: prefix === '' ? '\0' : bytePrefixEnd(prefix) };
   const untimed = { timeoutMs: 0 };
   let revision = Math.max(0, flags.int('rev') - 1);
   if (revision === 0) {

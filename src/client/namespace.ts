@@ -1,0 +1,83 @@
+import { BasicClient } from './basic-client.js';
+import type { Bytes } from './bytes.js';
+import { toBuffer, toKey } from './bytes.js';
+import type { CallOptions } from './caller.js';
+import type { StandardSchema } from './formats.js';
+import { BYTES, json, TEXT } from './formats.js';
+import type { RegisterOptions } from './registration.js';
+import { Registration } from './registration.js';
+import type { KeyValue } from './results.js';
+import type { ScanOptions } from './scan.js';
+import { scan } from './scan.js';
+import type { StmOptions, Transaction } from './stm.js';
+import { stm, update } from './stm.js';
+import { Values } from './values.js';
+import type { HeldLock, LockOptions } from './with-lock.js';
+import { withLock } from './with-lock.js';
+
+/**
+ * The keys with a prefix, which is added to every key that goes in and taken from every key that comes out. A KeelClient
+ * is the namespace with the empty prefix.
+ */
+export class Namespace extends BasicClient {
+  /** Returns the part of this keyspace below a prefix. It shares the client's connections, and needs no closing. */
+  namespace(prefix: Bytes): Namespace {
+    return new Namespace(this.caller.within(toKey(prefix)));
+  }
+
+  /** Returns the same keys with values as UTF-8 text. */
+  text(): Values<string> {
+    return new Values(this, TEXT);
+  }
+
+  /** Returns the same keys with values as JSON. A schema checks each value that is read or written. */
+  json<Out = unknown, In = Out>(schema?: StandardSchema<In, Out>): Values<Out, In> {
+    return new Values(this, json(schema));
+  }
+
+  /** Yields the keys with a prefix in order, read in pages at one revision. @throws KeelError ERR_COMPACTED */
+  scan(prefix: Bytes = '', options?: ScanOptions): AsyncGenerator<KeyValue> {
+    return scan(this, prefix, options);
+  }
+
+  /**
+   * Reads a value, changes it and writes it back, and does so again if another writer came between. The key keeps its
+   * lease. If `change` returns undefined, nothing is written.
+   * @returns the value afterwards
+   */
+  update(
+    key: Bytes,
+    change: (old: Buffer | undefined) => Bytes | undefined | Promise<Bytes | undefined>,
+    options?: CallOptions,
+  ): Promise<Buffer | undefined> {
+    return update(this, BYTES, key, change, options);
+  }
+
+  /** Runs a function that reads and writes several keys as one transaction, and runs it again after a conflict. */
+  stm<R>(work: (tx: Transaction<Buffer, Bytes>) => R | Promise<R>, options?: StmOptions): Promise<R> {
+    return stm(this, BYTES, work, options);
+  }
+
+  /**
+   * Waits for a lock, runs a function, and releases the lock.
+   * @throws KeelError ERR_SESSION_EXPIRED if the lock was lost before the function ended
+   */
+  withLock<R>(name: Bytes, work: (lock: HeldLock) => R | Promise<R>, options?: LockOptions): Promise<R> {
+    return withLock(this, name, '', work, options);
+  }
+
+  /** As withLock, for an election: others can read `value`, such as the leader's address. */
+  async withLeadership<R>(
+    name: Bytes,
+    value: Bytes,
+    work: (lock: HeldLock) => R | Promise<R>,
+    options?: LockOptions,
+  ): Promise<R> {
+    return await withLock(this, name, toBuffer(value), work, options);
+  }
+
+  /** Writes a key that is there while this program lives, or until the registration is closed. */
+  register(key: Bytes, value: Bytes, options?: RegisterOptions): Promise<Registration> {
+    return Registration.open(this, key, value, options);
+  }
+}

@@ -1,0 +1,74 @@
+import * as wire from '../wire/index.js';
+import type { BasicClient } from './basic-client.js';
+import { GrpcCode } from './core/status.js';
+import { KeelError } from './errors.js';
+import type { KeepAlive } from './lease.js';
+import type { LeaseId } from './ops.js';
+import { following } from './waits.js';
+
+/** A lease that is renewed until it is closed or lost. */
+export class RenewedLease<C extends BasicClient = BasicClient> {
+  /** The client or namespace that it was opened on. */
+  readonly client: C;
+  /** The lease's id. */
+  readonly lease: LeaseId;
+  /** @internal resolves at the first renewal, from which on a loss is noticed in time, or at the end */
+  readonly confirmed: Promise<void>;
+  readonly #keepAlive: KeepAlive;
+  readonly #end = following();
+
+  /** @internal use Session.open */
+  constructor(client: C, lease: LeaseId, ttl: number) {
+    this.client = client;
+    this.lease = lease;
+    this.#keepAlive = client.lease.keepAlive(lease, { ttl });
+    this.#keepAlive.once('lost', (reason) => {
+      this.#end.abort(reason.code === 'ERR_CANCELED' ? reason : sessionExpired(reason));
+    });
+    this.confirmed = new Promise((resolve) => {
+      this.#keepAlive.once('renewed', () => resolve());
+      this.signal.addEventListener('abort', () => resolve());
+    });
+  }
+
+  /** Resolves when the lease is lost; never after `close` or `orphan`. */
+  get lost(): Promise<KeelError> {
+    return this.#keepAlive.lost;
+  }
+
+  /** Fires when the session is lost, closed or orphaned. */
+  get signal(): AbortSignal {
+    return this.#end.signal;
+  }
+
+  /** False after the session was lost, closed or orphaned. */
+  get alive(): boolean {
+    return !this.signal.aborted;
+  }
+
+  /** Stops renewing and ends the waits for locks. Locks stay held until the TTL runs out. */
+  orphan(): void {
+    this.#keepAlive.stop();
+    if (this.alive) this.#end.abort(sessionExpired());
+  }
+
+  /** Revokes the lease, which releases its locks and leaderships. Never fails: a lease that is not revoked expires. */
+  async close(): Promise<void> {
+    this.orphan();
+    await this.client.caller.ask(wire.Lease.LeaseRevoke, { id: this.lease }, 'read').catch(() => {});
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+/** Grants a lease, and tries again as for a read: a second lease that nobody uses expires. */
+export async function grant(client: BasicClient, ttl: number, signal?: AbortSignal): Promise<LeaseId> {
+  return (await client.caller.ask(wire.Lease.LeaseGrant, { ttl, id: 0n }, 'read', signal ? { signal } : {})).id;
+}
+
+export function sessionExpired(cause?: unknown): KeelError {
+  const detail = { grpcCode: GrpcCode.FAILED_PRECONDITION, cause };
+  return new KeelError('ERR_SESSION_EXPIRED', 'mutex: session is expired', detail);
+}

@@ -1,0 +1,57 @@
+import type { BasicClient } from './basic-client.js';
+import type { Bytes } from './bytes.js';
+import { fromKey, resolveRange } from './bytes.js';
+import type { CallOptions } from './caller.js';
+import { CALL_ALIASES, CALL_NAMES, optionsOf } from './option-names.js';
+import type { KeyValue, RangeResult } from './results.js';
+
+/** Options of scan and entries. `timeoutMs` holds for each page. */
+export interface ScanOptions extends CallOptions {
+  /** Read as of this revision. Default: that of the first page. */
+  readonly revision?: number;
+  /** Read up to this key, which is left out, in place of the keys with a prefix. */
+  readonly rangeEnd?: Bytes;
+  readonly keysOnly?: boolean;
+  /** Keys in a page. Default: as many as make about 4 MiB, at most 10,000. */
+  readonly pageSize?: number;
+}
+
+const checkOptions = optionsOf<ScanOptions>(
+  'scan',
+  { ...CALL_NAMES, revision: true, rangeEnd: true, keysOnly: true, pageSize: true },
+  { ...CALL_ALIASES, rev: 'revision', limit: 'pageSize', batchSize: 'pageSize', end: 'rangeEnd' },
+);
+
+const PAGE_BYTES = 4 * 1024 * 1024;
+/** The first page is small, since the size of the values is not known yet. */
+const FIRST_PAGE_KEYS = 16;
+const PAGE_KEYS_MAX = 10_000;
+
+/** Yields the keys with a prefix in pages, all at one revision. There is at least one page. */
+export async function* pages(
+  client: BasicClient,
+  prefix: Bytes,
+  options: ScanOptions = {},
+): AsyncGenerator<RangeResult> {
+  checkOptions(options);
+  const { pageSize, rangeEnd: end, ...rest } = options;
+  const range = resolveRange(prefix, end === undefined ? { prefix: true } : { rangeEnd: end });
+  const rangeEnd = fromKey(range.rangeEnd);
+  let from = fromKey(range.key || '\0');
+  let revision = options.revision ?? 0;
+  let limit = pageSize ?? FIRST_PAGE_KEYS;
+  for (;;) {
+    const page = await client.get(from, { ...rest, rangeEnd, revision, limit });
+    const last = page.kvs.at(-1);
+    const bytes = page.kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
+    if (last !== undefined) from = Buffer.concat([last.key, Buffer.alloc(1)]);
+    if (revision <= 0) revision = page.header.revision;
+    yield page;
+    if (!page.more || last === undefined) return;
+    limit = pageSize ?? Math.min(PAGE_KEYS_MAX, 8 * limit, Math.ceil((limit * PAGE_BYTES) / bytes));
+  }
+}
+
+export async function* scan(client: BasicClient, prefix: Bytes, options?: ScanOptions): AsyncGenerator<KeyValue> {
+  for await (const page of pages(client, prefix, options)) yield* page.kvs;
+}

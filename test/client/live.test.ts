@@ -1,0 +1,80 @@
+import { once } from 'node:events';
+import * as v from 'valibot';
+import { expect, it } from 'vitest';
+import { Op } from '../../src/client/index.js';
+import { describeStores } from '../support/stores.js';
+import { compactAll, keysOf, oneMember } from './one-member.js';
+
+describeStores('live maps and registrations of the client', (kind) => {
+  const { connect, connectFaulty } = oneMember(kind);
+
+  it('a live map shows whole transactions to its listeners', async () => {
+    const client = connect().namespace('whole/');
+    await client.put('a', '1');
+    const map = await client.json<number>().live();
+    const seen: string[] = [];
+    map.on('change', (key, value) => seen.push(`${key}=${value} in ${JSON.stringify(map)}`));
+    const { header } = await client.txn({ success: [Op.delete('a'), Op.put('__proto__', '2')] });
+    await expect.poll(() => map.revision).toBe(header.revision);
+    expect(seen).toEqual(['a=undefined in {"__proto__":2}', '__proto__=2 in {"__proto__":2}']);
+  });
+
+  it('a live map tells what a compaction hid from it, and only that', async () => {
+    const other = connect();
+    for (const key of ['changed', 'deleted', 'same']) await other.put(`hid/${key}`, 'old');
+    const [client, line] = connectFaulty();
+    const map = await client.namespace('hid/').text().live();
+    const seen: string[] = [];
+    map.on('change', (key, value) => seen.push(`${key}=${value}`));
+    line.cutStreams();
+    await other.txn({ success: [Op.put('hid/added', 'new'), Op.put('hid/changed', 'new'), Op.delete('hid/deleted')] });
+    await compactAll(other);
+    line.heal();
+    await expect.poll(() => seen).toEqual(['added=new', 'changed=new', 'deleted=undefined']);
+    await other.put('hid/later', 'new');
+    await expect.poll(() => [...map.keys()].sort()).toEqual(['added', 'changed', 'later', 'same']);
+  });
+
+  it('a live map keeps the last valid value of a key, and reports each invalid one', async () => {
+    const client = connect().namespace('valid/');
+    await client.txn({ success: [Op.put('port', '80'), Op.put('typo', '{')] });
+    const map = await client.json(v.number()).live();
+    const invalid: string[] = [];
+    map.on('invalid', ({ message }) => invalid.push(message));
+    await client.put('port', '"http"');
+    await expect
+      .poll(() => invalid)
+      .toEqual([expect.stringMatching(/"typo" is not JSON/), expect.stringMatching(/"port"/)]);
+    expect([...map]).toEqual([['port', 80]]);
+  });
+
+  it('a registration comes back after a deletion, a revoke and an expiry, and goes with close', async () => {
+    const other = connect();
+    const [client, line] = connectFaulty();
+    const registration = await client.json().register('up/a', { port: 80 }, { ttl: 2 });
+    const faults = [
+      () => other.delete('up/a'),
+      async () => other.lease.revoke((await other.get('up/a')).kvs[0]!.lease),
+      async () => {
+        line.cutStreams();
+        await once(registration, 'lost');
+        line.heal();
+      },
+    ];
+    for (const fault of faults) {
+      await Promise.all([once(registration, 'restored'), fault()]);
+      expect(await other.json().get('up/a')).toEqual({ port: 80 });
+    }
+    await registration.close();
+    expect(await keysOf(other, 'up/')).toEqual([]);
+  });
+
+  it('a registration leaves its key to a successor, and takes it back when that one ends', async () => {
+    const client = connect();
+    await client.register('twice', 'old');
+    const successor = await client.register('twice', 'new');
+    expect(await client.text().get('twice')).toBe('new');
+    await successor.close();
+    await expect.poll(() => client.text().get('twice')).toBe('old');
+  });
+});
