@@ -6,7 +6,7 @@ import { Cluster, withCluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
 import { newcomer } from '../support/newcomer.js';
 
-/** What each call of Cluster and MoveLeader answers, and what flags do to members (etcd semantics §6, operations §1.4). */
+/** What each call of Cluster and MoveLeader answers, and what flags do to members. */
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED membership changes: ${reason}`);
 

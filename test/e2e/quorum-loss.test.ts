@@ -35,7 +35,7 @@ const range = (more: object) => ({ key: '\0', range_end: '\0', ...more });
 const raw = (method: string, request: string, reply: string, value: Record<string, unknown>, ms = LATEST_MS) =>
   survivor.call(method, request, reply, value, ms);
 
-describe(`${kind}: a member whose two peers were killed (etcd semantics 1.3)`, () => {
+describe(`${kind}: a member whose two peers were killed`, () => {
   test('serves serializable ranges, its status and its member list at once', async () => {
     const bytes = (text: string) => Buffer.from(text, 'latin1');
     const read = await timed(

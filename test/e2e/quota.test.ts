@@ -4,7 +4,7 @@ import { kindUnderTest, missing } from '../support/binaries.js';
 import { withCluster } from '../support/cluster.js';
 
 /**
- * A database that is full, on three members (etcd semantics §8): the alarm of the one that met its quota holds for all,
+ * A database that is full, on three members: the alarm of the one that met its quota holds for all,
  * until it is disarmed; only then does any of them take writes again.
  */
 const kind = kindUnderTest();

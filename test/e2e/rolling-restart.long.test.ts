@@ -1,7 +1,7 @@
 /**
  * All three members are restarted, one after the other and twice over, while clients read, write, watch and hold a
- * lease. A stop lets the calls under way come to their end, hands leadership on and tells the clients to go elsewhere
- * (etcd operations §1.6): nothing that the client may try again comes out as an error, and nothing is lost.
+ * lease. A stop lets the calls under way come to their end, hands leadership on and tells the clients to go elsewhere:
+ * nothing that the client may try again comes out as an error, and nothing is lost.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KeelClient, KeelError } from '../../src/client/index.js';

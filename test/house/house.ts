@@ -331,7 +331,7 @@ function impurity(node: Node): string | undefined {
   return undefined;
 }
 
-/** `word` in a text that is a path of somebody's machine, the name of an npm registry, or a note to oneself. */
+/** `word` in a text that is a path of somebody's machine, the name of an npm registry, a note to oneself or a dead citation. */
 export function textOffences(file: SourceFile): string[] {
   const offences: string[] = [];
   const rules: [RegExp, string][] = [
@@ -340,6 +340,8 @@ export function textOffences(file: SourceFile): string[] {
     [/\bregistry\.(?:npmjs|yarnpkg|npmmirror)\.\w+/g, 'the host of a registry'],
     [/"resolved":\s*"http/g, 'the host of a registry'],
     [new RegExp(`\\b${'FIX'}${'ME'}\\b`, 'g'), 'a note to oneself'],
+    // A section sign needs a public document right before it: "RFC 9113 §6.8", "thesis §4.2.3".
+    [/(?<!(?:RFC ?\d+|thesis),? §?)§/g, 'a section of a document that a reader cannot open'],
   ];
   for (const [pattern, what] of rules) {
     for (const match of file.text.matchAll(pattern)) {
@@ -356,7 +358,7 @@ export function commentOffences(file: SourceFile): string[] {
       /^[ \t]*(?:\/\*\*|\*|\/\/) *(?:What|Of|One|It|Those|Who|Whoever|Whose|Which) .*/gm,
       'a comment that does not begin with its subject',
     ],
-    [/^[ \t]*(?:\/\*\*|\*|\/\/).*(?:\bmuseum\b|§).*/gim, 'a source that is not in the repository'],
+    [/^[ \t]*(?:\/\*\*|\*|\/\/).*\bmuseum\b.*/gim, 'a source that is not in the repository'],
   ];
   return rules.flatMap(([pattern, what]) =>
     [...file.text.matchAll(pattern)].map(

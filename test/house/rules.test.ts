@@ -63,16 +63,14 @@ describe('files', () => {
     expect(sourceFiles().flatMap(commentOffences)).toEqual([]);
   });
 
-  test.each([
-    '/** What is left of the lease. */',
-    '  // Of the entries in memory.',
-    ' * Who asks again is told so.',
-    '/** Remaining TTL (lease semantics §3.6). */',
-  ])('%s is refused as a comment', (text) => {
-    expect(commentOffences({ path: 'src/x.ts', text })).toHaveLength(1);
-  });
+  test.each(['/** What is left of the lease. */', '  // Of the entries in memory.', ' * Who asks again is told so.'])(
+    '%s is refused as a comment',
+    (text) => {
+      expect(commentOffences({ path: 'src/x.ts', text })).toHaveLength(1);
+    },
+  );
 
-  test('nothing tracked names a machine, a registry or unfinished business', () => {
+  test('nothing tracked names a machine, a registry, unfinished business or a private document', () => {
     const files = trackedFiles();
     expect(files.length).toBeGreaterThan(20);
     // These two hold the patterns and the bad examples.
@@ -87,11 +85,12 @@ describe('files', () => {
     [`"https://${HOST}/x"`, `the host of a registry: ${HOST}`],
     ['"resolved": "https://example.com/x.tgz"', 'the host of a registry: "resolved": "http'],
     [`// ${'FIX'}${'ME'}: later`, `a note to oneself: ${'FIX'}${'ME'}`],
+    ['# Leases (etcd semantics §5)', 'a section of a document that a reader cannot open: §'],
   ])('catches %s', (text, what) => {
     expect(textOffences({ path: 'a.md', text: `\n${text}\n` })).toEqual([`a.md:2: ${what}`]);
   });
 
-  test.each(['a/work/b', 'https://example.com/opt/x', './tmp/x', 'homework', '/api/home', 'FIXMEUP'])(
+  test.each(['a/work/b', 'https://example.com/opt/x', './tmp/x', 'homework', '/api/home', 'FIXMEUP', 'RFC 9113 §6.8'])(
     'lets %s be',
     (text) => {
       expect(textOffences({ path: 'a.md', text })).toEqual([]);

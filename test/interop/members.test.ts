@@ -118,7 +118,7 @@ function withoutLog(err: string): string {
   return err.replace(/^\{.*\}\n/gm, '');
 }
 
-/** What 3.6, and so keelctl, words otherwise than an etcdctl of 3.5 (etcd operations §5.3, §5.4, §5.5). */
+/** What 3.6, and so keelctl, words otherwise than an etcdctl of 3.5. */
 function as36(transcript: readonly string[]): string[] {
   return transcript.map((entry) =>
     entry

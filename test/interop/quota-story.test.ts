@@ -8,7 +8,7 @@ import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 
 /**
  * The whole story of a full database, once with our member and once with a real etcd, each told by keelctl and by the
- * real etcdctl: fill, NOSPACE, refused, compact and defragment, disarm, all is well again (etcd semantics §8).
+ * real etcdctl: fill, NOSPACE, refused, compact and defragment, disarm, all is well again.
  */
 const QUOTA = 53_248;
 const VALUE = 'x'.repeat(4096);

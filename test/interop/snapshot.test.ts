@@ -13,7 +13,7 @@ import { slow } from '../support/slow.js';
 import { runEtcdutl, runKeelutl } from '../support/utl.js';
 
 /**
- * Data that moves from a real etcd to us and back, by snapshots (etcd operations §5.6): every key, revision, lease, user
+ * Data that moves from a real etcd to us and back, by snapshots: every key, revision, lease, user
  * and role arrives, and HashKV is the same at every station.
  */
 const reason =
