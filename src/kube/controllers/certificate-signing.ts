@@ -5,10 +5,9 @@
 import type { KeyAndCertificate } from '../../util/certificate.js';
 import { signRequest } from '../../util/signing-request.js';
 import type { StartController } from '../kit/index.js';
-import { SIGNING_REQUESTS } from '../kit/index.js';
+import { on, runController, SIGNING_REQUESTS } from '../kit/index.js';
 import { hasCondition } from '../machinery/conditions.js';
 import { timeText } from '../machinery/time-text.js';
-import { on, runController } from './run-controller.js';
 
 const CLIENT_SIGNER = 'kubernetes.io/kube-apiserver-client';
 const OPTIONAL = ['digital signature', 'key encipherment'];

@@ -1,10 +1,9 @@
 /** Objects that others own by selector, such as the pods of ReplicaSets. */
-import type { ControllerContext, Expectations, Informer } from '../kit/index.js';
+import type { ControllerContext, Expectations, Informer, Source } from '../kit/index.js';
 import { claim, controllerOf, keyOf } from '../kit/index.js';
 import type { LabelSelector } from '../machinery/label-selector.js';
 import { labelSelectorOf, matchesLabels } from '../machinery/label-selector.js';
 import type { KubeObject } from '../machinery/object.js';
-import type { Source } from './run-controller.js';
 import { sameMeaning } from './same.js';
 
 export interface ChildrenOptions<O extends KubeObject = KubeObject, C extends KubeObject = KubeObject> {

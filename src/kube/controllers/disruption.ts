@@ -1,7 +1,17 @@
 /** Keeps the status of PodDisruptionBudgets, which decides on evictions. Source: Kubernetes disruptions. */
 import { discoverKind } from '../kit/discovery.js';
 import type { ApiClient, ControllerContext, EventRecorder, StartController } from '../kit/index.js';
-import { controllerOf, DISRUPTION_BUDGETS, keyOf, orNull, PODS } from '../kit/index.js';
+import {
+  controllerOf,
+  DISRUPTION_BUDGETS,
+  keyOf,
+  lookUp,
+  on,
+  orNull,
+  PODS,
+  runController,
+  soonest,
+} from '../kit/index.js';
 import type { LabelSelector, Pod, PodDisruptionBudget } from '../machinery/api-types.js';
 import { withCondition } from '../machinery/conditions.js';
 import { getMember } from '../machinery/json-value.js';
@@ -10,7 +20,6 @@ import type { OwnerReference } from '../machinery/object.js';
 import { parseApiVersion } from '../machinery/object.js';
 import { scaledValue } from './int-or-percent.js';
 import { isFinished, isReady, isTerminating } from './pods.js';
-import { lookUp, on, runController, soonest } from './run-controller.js';
 import { sameStatus } from './same.js';
 
 /** A granted eviction expires after this time if the pod was not deleted. */

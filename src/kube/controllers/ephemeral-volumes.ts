@@ -7,12 +7,14 @@ import {
   isControlledBy,
   isNamespaceTerminating,
   keyOf,
+  lookUp,
+  on,
   PERSISTENT_VOLUME_CLAIMS,
   PODS,
+  runController,
 } from '../kit/index.js';
 import type { PersistentVolumeClaimTemplate, Pod } from '../machinery/api-types.js';
 import { isTerminating } from './pods.js';
-import { lookUp, on, runController } from './run-controller.js';
 
 function templatesOf(pod: Pod): [volume: string, template: PersistentVolumeClaimTemplate][] {
   return (pod.spec.volumes ?? []).flatMap(({ name, ephemeral }) =>

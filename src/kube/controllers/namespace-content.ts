@@ -6,11 +6,12 @@ import {
   isNamespaceTerminating,
   isNotFound,
   NAMESPACES,
+  on,
+  runController,
   SERVICE_ACCOUNTS,
 } from '../kit/index.js';
 import type { KubeObject } from '../machinery/object.js';
 import { isTerminating } from './pods.js';
-import { on, runController } from './run-controller.js';
 
 const CA_DESCRIPTION =
   'The authority that signs the certificate of the API server; pods check the server by it and nothing else.';

@@ -5,11 +5,10 @@
 import type { ServedResource } from '../kit/discovery.js';
 import { discoverResources } from '../kit/discovery.js';
 import type { ControllerContext, StartController } from '../kit/index.js';
-import { isNotFound, keyOf, NAMESPACES, orNull } from '../kit/index.js';
+import { isNotFound, keyOf, NAMESPACES, on, orNull, runController } from '../kit/index.js';
 import type { Remaining } from '../machinery/namespace-conditions.js';
 import { namespaceConditions } from '../machinery/namespace-conditions.js';
 import { isTerminating } from './pods.js';
-import { on, runController } from './run-controller.js';
 import { writeStatus } from './write-status.js';
 
 const FINALIZER = 'kubernetes';

@@ -2,8 +2,7 @@
 
 import { numberToIpv4, parseIpv4Range } from '../kinds/ip.js';
 import type { StartController } from '../kit/index.js';
-import { keyOf, NODES, orNull } from '../kit/index.js';
-import { on, runController } from './run-controller.js';
+import { keyOf, NODES, on, orNull, runController } from '../kit/index.js';
 
 const NODE_BITS = 24;
 

@@ -1,5 +1,5 @@
 /** Creates and deletes pods for an owner, and reports this in Events. */
-import type { ControllerContext, Draft, EventRecorder, Informer, ResourceClient } from '../kit/index.js';
+import type { ControllerContext, Draft, EventRecorder, Informer, ResourceClient, Source } from '../kit/index.js';
 import {
   controllerRef,
   Expectations,
@@ -7,13 +7,12 @@ import {
   isNamespaceTerminating,
   isNotFound,
   keyOf,
+  on,
   PODS,
   slowStart,
 } from '../kit/index.js';
 import type { Pod, PodTemplateSpec } from '../machinery/api-types.js';
 import type { KubeObject } from '../machinery/object.js';
-import type { Source } from './run-controller.js';
-import { on } from './run-controller.js';
 
 export class PodControl {
   readonly recorder: EventRecorder;

@@ -3,11 +3,10 @@
  * finished and too many. Source: Kubernetes pod garbage collector.
  */
 import type { ControllerContext, StartController } from '../kit/index.js';
-import { keyOf, NODES, orNull, PODS } from '../kit/index.js';
+import { keyOf, NODES, orNull, PODS, reads, runController } from '../kit/index.js';
 import type { Pod } from '../machinery/api-types.js';
 import { withCondition } from '../machinery/conditions.js';
 import { byAge, isFinished, isTerminating } from './pods.js';
-import { reads, runController } from './run-controller.js';
 
 const NAME = 'pod-garbage-collector-controller';
 const EVERY_MS = 20_000;

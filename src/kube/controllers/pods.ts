@@ -1,8 +1,9 @@
 /** State of pods, as controllers need it. Source: Kubernetes pod life cycle. */
+
+import { soonest } from '../kit/index.js';
 import type { Pod } from '../machinery/api-types.js';
 import { conditionOf, hasCondition } from '../machinery/conditions.js';
 import type { KubeObject } from '../machinery/object.js';
-import { soonest } from './run-controller.js';
 
 export function podPhase(pod: Pod): string {
   return pod.status.phase ?? '';

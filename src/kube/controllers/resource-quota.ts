@@ -8,11 +8,10 @@ import { usageOf } from '../admission/quota-usage.js';
 import { amountsOf } from '../admission/resource-amounts.js';
 import { discoverResources } from '../kit/discovery.js';
 import type { ControllerContext, Informer, StartController } from '../kit/index.js';
-import { keyOf, orNull, RESOURCE_QUOTAS, splitKey } from '../kit/index.js';
+import { keyOf, on, orNull, RESOURCE_QUOTAS, runController, splitKey } from '../kit/index.js';
 import type { ResourceName } from '../machinery/api-error.js';
 import type { ResourceQuota } from '../machinery/api-types.js';
 import type { KubeObject } from '../machinery/object.js';
-import { on, runController } from './run-controller.js';
 
 const NAME = 'resourcequota-controller';
 const RESYNC_MS = 5 * 60_000;

@@ -2,13 +2,20 @@
  * Removes the finalizers of StorageObjectInUseProtection from deleted claims that no pod uses, and from deleted volumes
  * that are not bound.
  */
-import type { Gvr, StartController } from '../kit/index.js';
-import { keyOf, orNull, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, splitKey } from '../kit/index.js';
+import type { Gvr, Source, StartController } from '../kit/index.js';
+import {
+  keyOf,
+  on,
+  orNull,
+  PERSISTENT_VOLUME_CLAIMS,
+  PERSISTENT_VOLUMES,
+  PODS,
+  runController,
+  splitKey,
+} from '../kit/index.js';
 import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../machinery/api-types.js';
 import { claimsOf } from '../machinery/pod-claims.js';
 import { isTerminating } from './pods.js';
-import type { Source } from './run-controller.js';
-import { on, runController } from './run-controller.js';
 
 export const startVolumeProtection = protection<PersistentVolume>({
   name: 'persistentvolume-protection-controller',

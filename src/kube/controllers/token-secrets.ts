@@ -4,10 +4,9 @@
  * manually created tokens.
  */
 import type { StartController } from '../kit/index.js';
-import { keyOf, orNull, SECRETS, SERVICE_ACCOUNTS, splitKey } from '../kit/index.js';
+import { keyOf, on, orNull, runController, SECRETS, SERVICE_ACCOUNTS, splitKey } from '../kit/index.js';
 import type { Secret } from '../machinery/api-types.js';
 import { isTerminating } from './pods.js';
-import { on, runController } from './run-controller.js';
 
 const TYPE = 'kubernetes.io/service-account-token';
 const NAME = 'kubernetes.io/service-account.name';

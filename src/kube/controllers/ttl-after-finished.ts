@@ -1,9 +1,8 @@
 /** Deletes Jobs some time after they have ended. Source: Kubernetes TTL-after-finished. */
 import type { StartController } from '../kit/index.js';
-import { JOBS, keyOf, orNull, splitKey } from '../kit/index.js';
+import { JOBS, keyOf, on, orNull, runController, splitKey } from '../kit/index.js';
 import type { Job } from '../machinery/api-types.js';
 import { conditionOf } from '../machinery/conditions.js';
-import { on, runController } from './run-controller.js';
 
 /** Returns when the Job is to be deleted in ms, or undefined if it may stay. */
 export function expiryOf(job: Job): number | undefined {

@@ -1,9 +1,7 @@
 /** Objects that a controller has written, for use until a lagging informer shows them. A source that queues nothing. */
-import type { Informer } from '../kit/index.js';
-import { keyOf } from '../kit/index.js';
+import type { Informer, Source } from '../kit/index.js';
+import { keyOf, lookUp, on } from '../kit/index.js';
 import type { KubeObject } from '../machinery/object.js';
-import type { Source } from './run-controller.js';
-import { lookUp, on } from './run-controller.js';
 
 export class Written<T extends KubeObject> implements Source {
   readonly #informer: Informer<T>;

@@ -1,3 +1,4 @@
+import { optionCheck } from '../../util/option-check.js';
 import { REAL_CLOCK } from '../machinery/clock.js';
 import { KeyQueue } from '../machinery/work-queue.js';
 import type { ApiClient, ControllerContext, KubeClock, Logger } from './api.js';
@@ -6,24 +7,31 @@ import { SharedInformers } from './informers.js';
 
 export interface ContextOptions {
   readonly client: ApiClient;
-  readonly log: Logger;
+  /** Default: the console. */
+  readonly log?: Logger;
+  /** The only namespace that informers watch; cluster-scoped resources are watched whole. Default: all. */
+  readonly namespace?: string | undefined;
   readonly clock?: KubeClock;
   readonly random?: () => number;
 }
 
+const checkOptions = optionCheck<ContextOptions>(
+  'controllerContext',
+  { client: true, log: true, namespace: true, clock: true, random: true },
+  { aliases: { logger: 'log', ns: 'namespace', watchNamespace: 'namespace' } },
+);
+
 /** Creates the context for controllers of a process. Stop the controllers first, then `informers`, then the client. */
-export function controllerContext({
-  client,
-  log,
-  clock = REAL_CLOCK,
-  random = Math.random,
-}: ContextOptions): ControllerContext {
+export function controllerContext(options: ContextOptions): ControllerContext {
+  checkOptions(options);
+  const { client, log = console, namespace = '', clock = REAL_CLOCK, random = Math.random } = options;
+  if (typeof namespace !== 'string') throw new TypeError('controllerContext: namespace must be the name of one');
   return {
     client,
     clock,
     log,
     random,
-    informers: new SharedInformers(client, clock, log, random),
+    informers: new SharedInformers(client, clock, log, random, namespace),
     recorder: (component) => new ApiEventRecorder({ client, clock, log, component }),
     queue: (name) => new KeyQueue(name, clock, log),
   };

@@ -37,6 +37,16 @@ function refusalOf(path: string, { status, body }: { status: number; body: unkno
   return new Error(typeof message === 'string' ? message : `GET ${path}: status ${status}`);
 }
 
+/** @throws if the server does not answer or does not have the resource */
+export async function isNamespaced(client: ApiClient, { group, version, plural }: Gvr): Promise<boolean> {
+  const path = group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
+  const answer = await client.raw('GET', path);
+  if (answer.status !== 200) throw refusalOf(path, answer);
+  const resource = (answer.body as ResourceList).resources?.find(({ name }) => name === plural);
+  if (resource === undefined) throw new Error(`the server has no resource ${plural} in ${path}`);
+  return resource.namespaced;
+}
+
 /**
  * Finds the resource of a kind, in the first version of its group that has it; the preferred version comes first.
  * @returns undefined if the server does not have the kind

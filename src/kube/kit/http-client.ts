@@ -1,8 +1,10 @@
-import type { IncomingMessage } from 'node:http';
+import type { ClientRequest, IncomingMessage } from 'node:http';
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { given } from '../../util/given.js';
+import { optionCheck } from '../../util/option-check.js';
+import { setTimeout } from '../../util/real-timers.js';
 import type { JsonObject, KubeObject } from '../machinery/object.js';
 import { failOnUpgrade } from '../machinery/unasked-upgrade.js';
 import { jsonText, parseWhole } from '../machinery/whole-json.js';
@@ -18,6 +20,8 @@ import type {
   WatchEventFromServer,
 } from './api.js';
 import { ApiStatusError } from './api-status-error.js';
+import type { Credentials, ExecPlugin, Login } from './login.js';
+import { ExecLogin, fileLogin } from './login.js';
 
 export interface ApiClientOptions {
   /** `https://127.0.0.1:6443` */
@@ -29,7 +33,15 @@ export interface ApiClientOptions {
   readonly key?: string | Buffer;
   /** Bearer token. */
   readonly token?: string;
+  /** File in which `token` is rotated, and the token that it held. Ignored if `token` is another one. */
+  readonly tokenFile?: { readonly path: string; readonly token: string };
+  /** Program that gives the credentials, unless `token` or `cert` do. */
+  readonly exec?: ExecPlugin;
+  /** Sent with every request: `{ 'impersonate-user': 'alice' }`. */
+  readonly headers?: Readonly<Record<string, string | string[]>>;
   readonly insecureSkipTlsVerify?: boolean;
+  /** Name that the server's certificate must have. Default: the host of `server`. */
+  readonly tlsServerName?: string;
   /** Default `keel-kit`. The part before the first slash is the default field manager. */
   readonly userAgent?: string;
   /** Timeout of calls other than watches, in ms. Default 30,000. */
@@ -39,6 +51,16 @@ export interface ApiClientOptions {
   /** Opens connections to a server in this process, in place of those to `server`. Speaks plain HTTP. */
   readonly connect?: () => Duplex;
 }
+
+const checkOptions = optionCheck<ApiClientOptions & { namespace?: string }>(
+  'HttpApiClient',
+  {
+    ...{ server: true, ca: true, cert: true, key: true, insecureSkipTlsVerify: true, tlsServerName: true },
+    ...{ token: true, tokenFile: true, exec: true, headers: true, userAgent: true },
+    ...{ timeoutMs: true, maxSockets: true, connect: true, namespace: true },
+  },
+  { aliases: { url: 'server', bearerToken: 'token', skipTLSVerify: 'insecureSkipTlsVerify' } },
+);
 
 const PATCH_TYPES: Readonly<Record<PatchKind, string>> = {
   json: 'application/json-patch+json',
@@ -51,6 +73,7 @@ const PATCH_TYPES: Readonly<Record<PatchKind, string>> = {
  * Idle connections are closed after this: earlier than servers do it, so that no request meets a closing connection.
  */
 const IDLE_MS = 90_000;
+const TIMEOUT_MS = 30_000;
 /** Retries of a refused request whose response has Retry-After. */
 const RETRIES_MAX = 5;
 /** Longest line accepted in a watch. */
@@ -71,13 +94,19 @@ export class HttpApiClient implements ApiClient {
   /** Separate, because each watch holds a connection: calls must not run out of them. */
   readonly #watchAgent: HttpAgent | HttpsAgent;
   readonly #resources = new Map<string, ResourceClient>();
+  readonly #login: Login | undefined;
   #closed = false;
 
   constructor(options: ApiClientOptions) {
+    checkOptions(options);
     this.#options = options;
+    this.#login = loginOf(options);
     this.#base = new URL(options.server);
-    const { ca, cert, key, insecureSkipTlsVerify, connect } = options;
-    const tls = { ...given({ ca, cert, key }), ...(insecureSkipTlsVerify && { rejectUnauthorized: false }) };
+    const { ca, cert, key, insecureSkipTlsVerify, tlsServerName: servername, connect } = options;
+    const tls = {
+      ...given({ ca, cert, key, servername }),
+      ...(insecureSkipTlsVerify && { rejectUnauthorized: false }),
+    };
     this.#isSecure = connect === undefined && this.#base.protocol === 'https:';
     const make = (maxSockets: number) => {
       const agent = this.#isSecure
@@ -108,6 +137,7 @@ export class HttpApiClient implements ApiClient {
   /** Fails all calls in flight and all later ones. */
   close(): void {
     this.#closed = true;
+    this.#login?.close();
     this.#agent.destroy();
     this.#watchAgent.destroy();
   }
@@ -122,20 +152,29 @@ export class HttpApiClient implements ApiClient {
     }
   }
 
-  #once(method: string, path: string, contentType: string, body: unknown): Promise<Answer> {
+  /** Sends a request, and a second time if it was refused for credentials that can be renewed. */
+  async #once(method: string, path: string, contentType: string, body: unknown): Promise<Answer> {
+    for (let isFirst = true; ; isFirst = false) {
+      const credentials = this.#closed ? undefined : this.#login && (await this.#login.current());
+      const answer = await this.#send(method, path, contentType, body, credentials);
+      if (answer.status !== 401 || credentials === undefined || !isFirst) return answer;
+    }
+  }
+
+  #send(method: string, path: string, contentType: string, body: unknown, credentials?: Credentials): Promise<Answer> {
     return new Promise((resolve, reject) => {
       if (this.#closed) throw new Error(`the client is closed: ${method} ${path}`);
       const payload = body === undefined ? undefined : Buffer.from(jsonText(body));
       const headers = payload === undefined ? {} : { 'content-type': contentType, 'content-length': payload.length };
-      const request = this.#request(method, path, headers, this.#agent);
-      request.setTimeout(this.#options.timeoutMs ?? 30_000, () =>
+      const request = this.#request(method, path, headers, this.#agent, credentials);
+      request.setTimeout(this.#options.timeoutMs ?? TIMEOUT_MS, () =>
         request.destroy(new Error(`no answer to ${method} ${path} in time`)),
       );
       request.once('error', (err: NodeJS.ErrnoException) => {
         // The server closed this idle connection just now: try again. Only GET, since another method may have taken
         // effect.
         const isStale = request.reusedSocket && method === 'GET' && err.code === 'ECONNRESET';
-        if (isStale) resolve(this.#once(method, path, contentType, body));
+        if (isStale) resolve(this.#send(method, path, contentType, body, credentials));
         else reject(err);
       });
       request.once('response', (response) => {
@@ -155,7 +194,14 @@ export class HttpApiClient implements ApiClient {
     });
   }
 
-  #request(method: string, path: string, headers: Record<string, string | number>, agent: HttpAgent | HttpsAgent) {
+  #request(
+    method: string,
+    path: string,
+    headers: Record<string, string | number>,
+    agent: HttpAgent | HttpsAgent,
+    credentials: Credentials | undefined,
+  ): ClientRequest {
+    const { token = this.#options.token, ...certificate } = credentials ?? {};
     const make = this.#isSecure ? httpsRequest : httpRequest;
     const request = make({
       method,
@@ -163,22 +209,29 @@ export class HttpApiClient implements ApiClient {
       host: this.#base.hostname.replace(/^\[|\]$/g, ''),
       port: this.#base.port === '' ? (this.#isSecure ? 443 : 80) : Number(this.#base.port),
       agent,
+      ...certificate,
       headers: {
         accept: 'application/json',
         'user-agent': this.#options.userAgent ?? 'keel-kit',
-        ...(this.#options.token === undefined ? {} : { authorization: `Bearer ${this.#options.token}` }),
+        ...this.#options.headers,
+        ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
         ...headers,
       },
     });
     failOnUpgrade(request);
+    if (credentials !== undefined) {
+      request.once('response', ({ statusCode }) => statusCode === 401 && this.#login?.refused(credentials));
+    }
     return request;
   }
 
   /** Passes on the lines of a response as they arrive. Resolves when the server ends it cleanly. */
-  stream(path: string, onLine: (line: string) => void, signal: AbortSignal): Promise<void> {
+  async stream(path: string, onLine: (line: string) => void, signal: AbortSignal): Promise<void> {
+    const credentials = this.#closed ? undefined : this.#login && (await this.#login.current());
     return new Promise((resolve, reject) => {
       if (signal.aborted) return resolve();
-      const request = this.#request('GET', path, {}, this.#watchAgent);
+      if (this.#closed) throw new Error(`the client is closed: GET ${path}`);
+      const request = this.#request('GET', path, {}, this.#watchAgent, credentials);
       const abort = () => void request.destroy();
       signal.addEventListener('abort', abort, { once: true });
       const end = (err?: Error) => {
@@ -191,6 +244,14 @@ export class HttpApiClient implements ApiClient {
       request.end();
     });
   }
+}
+
+function loginOf({ token, cert, tokenFile, exec, timeoutMs = TIMEOUT_MS }: ApiClientOptions): Login | undefined {
+  if (typeof tokenFile === 'string') throw new TypeError('HttpApiClient: tokenFile must be { path, token }');
+  if (tokenFile !== undefined && (token ?? tokenFile.token) === tokenFile.token) {
+    return fileLogin(tokenFile.path, tokenFile.token);
+  }
+  return exec !== undefined && token === undefined && cert === undefined ? new ExecLogin(exec, timeoutMs) : undefined;
 }
 
 async function readLines(

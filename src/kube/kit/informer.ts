@@ -17,6 +17,8 @@ export interface InformerOptions<T extends KubeObject = KubeObject> {
   readonly random: () => number;
   /** Default '': all namespaces. */
   readonly namespace?: string;
+  /** Asked before a list if `namespace` is set: a cluster-scoped resource is watched whole. Default: true. */
+  readonly isNamespaced?: () => Promise<boolean>;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
   /** Interval in ms at which handlers receive all objects again. Default 0: never. */
@@ -53,6 +55,7 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
   readonly #indexes = new Map<string, Index<T>>();
   readonly #handlers = new Set<InformerHandler<T>>();
   readonly #stopping = new AbortController();
+  #namespace = '';
   #version = '';
   #synced = false;
   #whenSynced: (() => void)[] = [];
@@ -150,7 +153,9 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
   }
 
   async #list(): Promise<void> {
-    const { client, namespace = '', labelSelector, fieldSelector } = this.#options;
+    const { client, namespace: wanted = '', isNamespaced, labelSelector, fieldSelector } = this.#options;
+    const namespace = wanted === '' || isNamespaced === undefined || (await isNamespaced()) ? wanted : '';
+    this.#namespace = namespace;
     const selection = given({ labelSelector, fieldSelector });
     const seen = new Map<string, T>();
     let page = await client.list(namespace, { ...selection, limit: PAGE });
@@ -173,7 +178,7 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
   }
 
   async #watch(): Promise<void> {
-    const { client, namespace = '', labelSelector, fieldSelector, random } = this.#options;
+    const { client, labelSelector, fieldSelector, random } = this.#options;
     const query = {
       ...given({ labelSelector, fieldSelector }),
       resourceVersion: this.#version,
@@ -187,7 +192,7 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
     signal.addEventListener('abort', abort, { once: true });
     try {
       await client.watch(
-        namespace,
+        this.#namespace,
         query,
         (event) => {
           if (ending.signal.aborted) return;

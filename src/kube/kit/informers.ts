@@ -1,4 +1,5 @@
 import type { ApiClient, Gvr, Informer, Informers, KubeClock, Logger, ObjectOf } from './api.js';
+import { isNamespaced } from './discovery.js';
 import { ListWatchInformer } from './informer.js';
 
 /** Informers shared by all controllers of a process: one list and watch for each resource. */
@@ -8,9 +9,12 @@ export class SharedInformers implements Informers {
   readonly #log: Logger;
   readonly #random: () => number;
   readonly #informers = new Map<string, ListWatchInformer>();
+  readonly #namespace: string;
   #stopped = false;
 
-  constructor(client: ApiClient, clock: KubeClock, log: Logger, random: () => number) {
+  /** @param namespace the only one to watch; '' for all */
+  constructor(client: ApiClient, clock: KubeClock, log: Logger, random: () => number, namespace = '') {
+    this.#namespace = namespace;
     this.#client = client;
     this.#clock = clock;
     this.#log = log;
@@ -22,7 +26,14 @@ export class SharedInformers implements Informers {
     let informer = this.#informers.get(at);
     if (informer === undefined) {
       const client = this.#client.resource<Gvr>(gvr);
-      informer = new ListWatchInformer({ client, clock: this.#clock, log: this.#log, random: this.#random });
+      informer = new ListWatchInformer({
+        client,
+        clock: this.#clock,
+        log: this.#log,
+        random: this.#random,
+        namespace: this.#namespace,
+        isNamespaced: () => isNamespaced(this.#client, gvr),
+      });
       this.#informers.set(at, informer);
       if (!this.#stopped) informer.start();
     }

@@ -88,7 +88,7 @@ test.skipIf(lacking)(
 
     // Both ask for the Lease; one has it.
     const lease = await client.resource(LEASES).get('default', 'greeter');
-    expect(children.map((child) => `greeter-${child.pid}`)).toContain(lease.spec.holderIdentity);
+    expect(printed).toContain(lease.spec.holderIdentity);
     expect(printed.match(/^leads /gm)).toHaveLength(1);
   },
   60_000,

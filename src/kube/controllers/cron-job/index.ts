@@ -1,7 +1,6 @@
 /** Creates Jobs on a schedule. Source: Kubernetes CronJobs. */
 import type { StartController } from '../../kit/index.js';
-import { CRON_JOBS, controllerOf, JOBS } from '../../kit/index.js';
-import { on, runController } from '../run-controller.js';
+import { CRON_JOBS, controllerOf, JOBS, on, runController } from '../../kit/index.js';
 import { sameStatus } from '../same.js';
 import { Written } from '../written.js';
 import { CronJobSync } from './sync.js';

@@ -1,12 +1,11 @@
 /** DaemonSet controller: runs one pod on each eligible node. */
 import type { Controller, ControllerContext, Informer, StartController } from '../../kit/index.js';
-import { DAEMON_SETS, keyOf, NODES, PODS } from '../../kit/index.js';
+import { DAEMON_SETS, keyOf, lookUp, NODES, on, PODS, runController, soonest } from '../../kit/index.js';
 import type { DaemonSet, Node, Pod } from '../../machinery/api-types.js';
 import { Children } from '../children.js';
 import { PodControl } from '../pod-control.js';
 import { isTerminating, nextAvailable } from '../pods.js';
 import { hashOf, REVISION_HASH, RevisionHistory } from '../revisions/history.js';
-import { lookUp, on, runController, soonest } from '../run-controller.js';
 import { sameMeaning } from '../same.js';
 import { writeStatus } from '../write-status.js';
 import { daemonPod, nodeOf } from './eligible.js';

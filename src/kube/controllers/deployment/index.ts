@@ -1,10 +1,9 @@
 /** Deployment controller: replaces pods step by step when their template changes. */
 import type { StartController } from '../../kit/index.js';
-import { controllerOf, DEPLOYMENTS, keyOf, PODS, REPLICA_SETS } from '../../kit/index.js';
+import { controllerOf, DEPLOYMENTS, keyOf, lookUp, on, PODS, REPLICA_SETS, runController } from '../../kit/index.js';
 import type { Pod, ReplicaSet } from '../../machinery/api-types.js';
 import { Children } from '../children.js';
 import { isFinished } from '../pods.js';
-import { lookUp, on, runController } from '../run-controller.js';
 import { deadlineAt } from './conditions.js';
 import { isRolling } from './numbers.js';
 import { Rollout } from './rollout.js';

@@ -1,9 +1,8 @@
 /** Keeps the EndpointSlices of Services that select pods. Source: Kubernetes EndpointSlices. */
 import type { StartController } from '../../kit/index.js';
-import { keyOf, NODES, PODS, SERVICES, splitKey } from '../../kit/index.js';
+import { keyOf, lookUp, NODES, on, PODS, runController, SERVICES, splitKey } from '../../kit/index.js';
 import { hasPods, labelsFor, podsOfServices, selects, triggerTime } from '../endpoints/service-pods.js';
 import { isTerminating } from '../pods.js';
-import { lookUp, on, runController } from '../run-controller.js';
 import { groupsOf } from './service-groups.js';
 import { SliceWriter, since } from './slice-writer.js';
 

@@ -1,8 +1,7 @@
 /** Copies manually created Endpoints into EndpointSlices. Source: Kubernetes EndpointSlice mirroring. */
 import type { StartController } from '../../kit/index.js';
-import { ENDPOINTS, SERVICES, splitKey } from '../../kit/index.js';
+import { ENDPOINTS, lookUp, on, runController, SERVICES, splitKey } from '../../kit/index.js';
 import { LEADER, TRIGGER_TIME } from '../endpoints/service-pods.js';
-import { lookUp, on, runController } from '../run-controller.js';
 import { mirrorGroups } from './service-groups.js';
 import { SliceWriter } from './slice-writer.js';
 

@@ -1,10 +1,8 @@
-import type { ControllerContext } from '../../kit/index.js';
-import { controllerRef, ENDPOINT_SLICES, isNamespaceTerminating, orNull } from '../../kit/index.js';
+import type { ControllerContext, Source } from '../../kit/index.js';
+import { controllerRef, ENDPOINT_SLICES, isNamespaceTerminating, on, orNull } from '../../kit/index.js';
 import type { EndpointSlice, Endpoints, Service } from '../../machinery/api-types.js';
 import { equalJson } from '../../machinery/json-value.js';
 import { TRIGGER_TIME } from '../endpoints/service-pods.js';
-import type { Source } from '../run-controller.js';
-import { on } from '../run-controller.js';
 import { Written } from '../written.js';
 import type { SliceGroup } from './slice-plan.js';
 import { MANAGED_BY, planSlices, SERVICE_NAME } from './slice-plan.js';

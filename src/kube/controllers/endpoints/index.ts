@@ -7,15 +7,17 @@ import {
   isNamespaceTerminating,
   isNotFound,
   keyOf,
+  lookUp,
+  on,
   orNull,
   PODS,
+  runController,
   SERVICES,
   splitKey,
 } from '../../kit/index.js';
 import type { Endpoints, Pod, Service } from '../../machinery/api-types.js';
 import { equalJson } from '../../machinery/json-value.js';
 import { isTerminating } from '../pods.js';
-import { lookUp, on, runController } from '../run-controller.js';
 import { hasPods, LEADER, labelsFor, podsOfServices, selects, TRIGGER_TIME, triggerTime } from './service-pods.js';
 import { subsetsOf, truncate } from './subsets.js';
 

@@ -1,13 +1,11 @@
 /** Ports and hosts of a Service's pods, for both Endpoints and EndpointSlices. */
 import { given } from '../../../util/given.js';
-import type { Informer } from '../../kit/index.js';
-import { keyOf, namedPort } from '../../kit/index.js';
+import type { Informer, Source } from '../../kit/index.js';
+import { keyOf, namedPort, on } from '../../kit/index.js';
 import type { EndpointPort, Pod, Service } from '../../machinery/api-types.js';
 import { conditionOf } from '../../machinery/conditions.js';
 import { labelSelectorOfMap, matchesLabels } from '../../machinery/label-selector.js';
 import { isFinished } from '../pods.js';
-import type { Source } from '../run-controller.js';
-import { on } from '../run-controller.js';
 
 export const TRIGGER_TIME = 'endpoints.kubernetes.io/last-change-trigger-time';
 const HEADLESS = 'service.kubernetes.io/headless';

@@ -3,7 +3,7 @@
  * garbage collection.
  */
 import type { StartController } from '../../kit/index.js';
-import { runController } from '../run-controller.js';
+import { runController } from '../../kit/index.js';
 import { Collector } from './collector.js';
 
 const NAME = 'garbage-collector-controller';

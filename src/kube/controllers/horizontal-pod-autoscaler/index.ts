@@ -1,11 +1,10 @@
 /** HorizontalPodAutoscaler controller: adjusts the size of each target to its load, every 15 s. */
 import type { StartController } from '../../kit/index.js';
-import { AUTOSCALERS, keyOf, PODS, splitKey } from '../../kit/index.js';
+import { AUTOSCALERS, keyOf, on, PODS, reads, runController, splitKey } from '../../kit/index.js';
 import type { Pod } from '../../machinery/api-types.js';
 import type { LabelSelector } from '../../machinery/selectors.js';
 import { matchesLabels } from '../../machinery/selectors.js';
 import { isTerminating } from '../pods.js';
-import { on, reads, runController } from '../run-controller.js';
 import { sameMeaning } from '../same.js';
 import { writeStatus } from '../write-status.js';
 import { Written } from '../written.js';

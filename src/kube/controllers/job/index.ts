@@ -1,8 +1,7 @@
 /** Job controller: runs pods until enough have succeeded. Source: Kubernetes Jobs. */
 import type { StartController } from '../../kit/index.js';
-import { controllerOf, JOBS, keyOf, orNull, PODS, splitKey } from '../../kit/index.js';
+import { controllerOf, JOBS, keyOf, lookUp, on, orNull, PODS, runController, splitKey } from '../../kit/index.js';
 import type { Job, Pod } from '../../machinery/api-types.js';
-import { lookUp, on, runController } from '../run-controller.js';
 import { isJobFinished, JobSync } from './sync.js';
 import { isTracked } from './tally.js';
 

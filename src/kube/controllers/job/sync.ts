@@ -1,4 +1,4 @@
-import type { ControllerContext, Draft, EventRecorder, WorkQueue } from '../../kit/index.js';
+import type { ControllerContext, Draft, EventRecorder, Source, WorkQueue } from '../../kit/index.js';
 import { controllerOf, JOBS, keyOf, orNull, PODS } from '../../kit/index.js';
 import type { Job, Pod } from '../../machinery/api-types.js';
 import { conditionOf, hasCondition, withCondition } from '../../machinery/conditions.js';
@@ -6,7 +6,6 @@ import { timeText } from '../../machinery/time-text.js';
 import { Children } from '../children.js';
 import { PodControl } from '../pod-control.js';
 import { isActive, isFinished, isReady, isTerminating } from '../pods.js';
-import type { Source } from '../run-controller.js';
 import { sameStatus } from '../same.js';
 import { Written } from '../written.js';
 import type { Outcome } from './decide.js';

@@ -4,12 +4,11 @@
  */
 
 import type { StartController } from '../../kit/index.js';
-import { keyOf, NODES, orNull, PODS, splitKey } from '../../kit/index.js';
+import { keyOf, lookUp, NODES, on, orNull, PODS, runController, splitKey } from '../../kit/index.js';
 import type { Node, Pod, Taint } from '../../machinery/api-types.js';
 import { withCondition } from '../../machinery/conditions.js';
 import { equalJson } from '../../machinery/json-value.js';
 import { isTerminating } from '../pods.js';
-import { lookUp, on, runController } from '../run-controller.js';
 import { indexByNode, ON_NODE } from './index.js';
 import { staySeconds } from './taints.js';
 

@@ -1,12 +1,11 @@
 /** Monitors the heartbeats of nodes, marks lost nodes, and taints them. Source: Kubernetes node life cycle. */
 import type { Controller, ControllerContext, EventRecorder, Informer, StartController } from '../../kit/index.js';
-import { isConflict, isNotFound, LEASES, NODES, PODS } from '../../kit/index.js';
+import { isConflict, isNotFound, LEASES, NODES, on, PODS, reads, runController } from '../../kit/index.js';
 import type { Lease, Node, Pod } from '../../machinery/api-types.js';
 import { conditionOf, withCondition } from '../../machinery/conditions.js';
 import { equalJson } from '../../machinery/json-value.js';
 import { timeText } from '../../machinery/time-text.js';
 import { isFinished } from '../pods.js';
-import { on, reads, runController } from '../run-controller.js';
 import { wantedTaints } from './taints.js';
 
 const NAME = 'node-lifecycle-controller';

@@ -3,13 +3,15 @@ import type { StartController } from '../../kit/index.js';
 import {
   keyOf,
   NODES,
+  on,
   PERSISTENT_VOLUME_CLAIMS,
   PERSISTENT_VOLUMES,
+  reads,
+  runController,
   STORAGE_CLASSES,
   splitKey,
 } from '../../kit/index.js';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../machinery/api-types.js';
-import { on, reads, runController } from '../run-controller.js';
 import { ClaimBinder } from './claims.js';
 import { classOf, namesNoClass } from './match.js';
 import { VolumeReclaimer } from './volumes.js';

@@ -1,11 +1,10 @@
 import type { Controller, ControllerContext, Draft, Gvr, Informer, StartController } from '../../kit/index.js';
-import { controllerOf, PODS } from '../../kit/index.js';
+import { controllerOf, lookUp, PODS, runController } from '../../kit/index.js';
 import type { Pod, ReplicaSet, ReplicationController } from '../../machinery/api-types.js';
 import type { ChildrenOptions } from '../children.js';
 import { Children } from '../children.js';
 import { PodControl, podOfTemplate } from '../pod-control.js';
 import { isActive, isTerminating, nextAvailable } from '../pods.js';
-import { lookUp, runController } from '../run-controller.js';
 import { writeStatus } from '../write-status.js';
 import { podsToDelete } from './deletion-order.js';
 import type { Failure } from './status.js';

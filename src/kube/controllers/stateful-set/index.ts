@@ -1,11 +1,20 @@
 /** StatefulSet controller: runs numbered pods with stable names and storage, started and stopped in order. */
 import type { Controller, ControllerContext, Informer, StartController } from '../../kit/index.js';
-import { keyOf, PERSISTENT_VOLUME_CLAIMS, PODS, STATEFUL_SETS, slowStart } from '../../kit/index.js';
+import {
+  keyOf,
+  lookUp,
+  on,
+  PERSISTENT_VOLUME_CLAIMS,
+  PODS,
+  reads,
+  runController,
+  STATEFUL_SETS,
+  slowStart,
+} from '../../kit/index.js';
 import type { ControllerRevision, Pod, StatefulSet } from '../../machinery/api-types.js';
 import { Children } from '../children.js';
 import { isTerminating, nextAvailable } from '../pods.js';
 import { REVISION_HASH, RevisionHistory, templateOf } from '../revisions/history.js';
-import { lookUp, on, reads, runController } from '../run-controller.js';
 import { writeStatus } from '../write-status.js';
 import { newPod, ordinalOf } from './identity.js';
 import { NumberedPods } from './numbered-pods.js';

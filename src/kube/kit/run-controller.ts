@@ -2,9 +2,13 @@
  * Frame of a controller: changes of objects queue keys, and `sync` compares the state behind a key with what it should
  * be. Work begins once all informers have their first list.
  */
-import type { Controller, ControllerContext, Informer, WorkQueue } from '../kit/index.js';
-import { isConflict, keyOf, splitKey } from '../kit/index.js';
+import { optionCheck } from '../../util/option-check.js';
+import { clearInterval, setInterval } from '../../util/real-timers.js';
+import { TIMEOUT_MS_MAX } from '../../util/timeout.js';
 import type { KubeObject } from '../machinery/object.js';
+import type { Controller, ControllerContext, Informer, WorkQueue } from './api.js';
+import { isConflict } from './api-status-error.js';
+import { keyOf, splitKey } from './informer.js';
 
 export interface Source {
   whenSynced(): Promise<void>;
@@ -71,12 +75,23 @@ export interface ControllerParts {
   readonly stop?: () => void;
 }
 
-export function runController(
-  context: ControllerContext,
-  { name, sources, workers = 1, queue = context.queue(name), sync, stop }: ControllerParts,
-): Controller {
+const checkParts = optionCheck<ControllerParts>(
+  'runController',
+  { name: true, sources: true, workers: true, queue: true, sync: true, stop: true },
+  { aliases: { reconcile: 'sync', concurrency: 'workers', maxConcurrentReconciles: 'workers' } },
+);
+
+/** Runs a controller until its stop(), and keeps the process alive that long, also while the server is away. */
+export function runController(context: ControllerContext, parts: ControllerParts): Controller {
+  checkParts(parts);
+  const { name, sources, workers = 1, queue = context.queue(name), sync, stop } = parts;
+  if (typeof sync !== 'function' || !Array.isArray(sources) || sources.some((source) => !source?.follow)) {
+    throw new TypeError('runController needs sync, a function, and sources, such as [on(informer)]');
+  }
+  if (!(workers >= 1)) throw new TypeError(`runController: workers must be 1 or more, not ${workers}`);
+  const alive = setInterval(() => {}, TIMEOUT_MS_MAX);
   let isStopped = false;
-  const unfollow = sources.map((source) => source.follow((key) => queue.add(key)));
+  const unfollow = sources.map((source) => source.follow((key: string) => queue.add(key)));
   void Promise.all(sources.map((source) => source.whenSynced())).then(() => {
     if (isStopped) return;
     queue.run(workers, async (key) => {
@@ -94,6 +109,7 @@ export function runController(
     name,
     async stop() {
       isStopped = true;
+      clearInterval(alive);
       for (const off of unfollow) off();
       stop?.();
       await queue.shutDown();
