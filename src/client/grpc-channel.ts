@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { ChannelCredentials, ClientOptions, experimental, Client as GrpcClient } from '@grpc/grpc-js';
 import type { Names } from '../util/names.js';
+import { clearInterval, clearTimeout, performance, setInterval, setTimeout } from '../util/real-timers.js';
 import { TIMEOUT_MS_MAX } from '../util/timeout.js';
 import { connectTls } from '../util/x509/connect.js';
 import type { Trust } from '../util/x509/trust.js';

@@ -4,6 +4,7 @@ import { createSecureContext } from 'node:tls';
 import type { ClientDuplexStream, Metadata as GrpcMetadata, StatusObject } from '@grpc/grpc-js';
 import { trustIn } from '../util/authorities.js';
 import { Names } from '../util/names.js';
+import { clearImmediate, performance, setImmediate } from '../util/real-timers.js';
 import { utf8Of } from '../util/text-file.js';
 import { TIMEOUT_MS_MAX } from '../util/timeout.js';
 import { connectError } from './connect-error.js';
@@ -100,9 +101,17 @@ class FailedConnection implements Connection {
 }
 
 let loaded: Grpc | null = null;
+let load = (): Grpc => (loader as (requireBuiltin: NodeJS.Require) => Grpc)(createRequire(process.execPath));
+/** The wall clock by which grpc-js judges deadlines. */
+let grpcNow = (): number => Date.now();
+
+/** @internal gives later connections another copy of grpc-js: keel/testing has one that fake timers do not stop */
+export function useGrpc(other: () => Grpc, now: () => number): void {
+  [loaded, load, grpcNow] = [null, other, now];
+}
 
 function loadGrpc(): Grpc {
-  loaded ??= (loader as (requireBuiltin: NodeJS.Require) => Grpc)(createRequire(process.execPath));
+  loaded ??= load();
   return loaded;
 }
 
@@ -221,7 +230,7 @@ class GrpcConnection implements Connection {
     this.#waiting.add(call);
     if (this.#watchingState) return;
     this.#watchingState = true;
-    this.#dialDeadline = Date.now() + Math.min(this.#options.dialTimeoutMs, TIMEOUT_MS_MAX);
+    this.#dialDeadline = grpcNow() + Math.min(this.#options.dialTimeoutMs, TIMEOUT_MS_MAX);
     this.#watchState(state);
   }
 
@@ -269,7 +278,7 @@ class GrpcUnary implements Call, Waiting {
   readonly #request: Buffer;
   readonly #options: CallOptions;
   readonly #done: UnaryDone;
-  readonly #startedAt = Date.now();
+  readonly #startedAt = grpcNow();
   #call: { cancel(): void } | null = null;
   /** Set once the answer has begun. */
   #answeredBy: Channel | null = null;

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { clearTimeout, performance, RealDate, setImmediate, setTimeout } from '../util/real-timers.js';
 import { Rng } from '../util/rng.js';
 import { setLongTimeout } from '../util/timeout.js';
 import type { ClientEnv } from './core/env.js';
@@ -6,9 +7,9 @@ import type { ClientEnv } from './core/env.js';
 /** Environment of the core in Node. Its timers keep the process alive while a call is pending. */
 export function nodeEnv(): ClientEnv {
   return {
-    clock: { now: () => performance.now(), wall: () => Date.now() },
+    clock: { now: () => performance.now(), wall: () => RealDate.now() },
     timers: {
-      set: (delayMs, fn) => setLongTimeout(fn, delayMs),
+      set: (delayMs, fn) => setLongTimeout(fn, delayMs, setTimeout),
       clear: (handle) => clearTimeout(handle as NodeJS.Timeout),
       defer: (fn) => void setImmediate(fn),
     },

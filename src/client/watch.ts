@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import { setImmediate } from '../util/real-timers.js';
 import { FilterType, WatchCreateRequest } from '../wire/index.js';
 import type { Bytes, KeyRange } from './bytes.js';
 import { resolveRange } from './bytes.js';

@@ -1,4 +1,8 @@
 /** Real servers for tests: `import { startTestCluster } from 'keel/testing'`. See docs/testing.md. */
+import { useGrpc } from '../client/grpc-transport.js';
+import { RealDate } from '../util/real-timers.js';
+import { loadRealTimeGrpc } from './real-time-grpc.js';
+
 export {
   startTestCluster,
   startTestMember,
@@ -9,3 +13,7 @@ export {
   type TestMemberOptions,
 } from './cluster.js';
 export type { Flags } from './keeper-api.js';
+export { startTestKube, type TestKube, type TestKubeOptions } from './kube.js';
+
+// For the clients of the code under test too.
+useGrpc(loadRealTimeGrpc, RealDate.now);

@@ -11,6 +11,8 @@ export interface MemberInfo {
 /** Calls from the test process to its keeper. Members are given by name. */
 export interface KeeperApi {
   startCluster(size: number, flags: Flags): Promise<MemberInfo[]>;
+  /** @returns path of the kubeconfig */
+  startKube(flags: Flags): Promise<string>;
   leader(): Promise<string>;
   kill(name: string): Promise<void>;
   restart(name: string): Promise<void>;

@@ -16,6 +16,7 @@ const api: KeeperApi = {
   restart: (name) => cluster.restart(name),
   cut: async (a, b) => cluster.cut(a, b),
   heal: () => cluster.heal(),
+  startKube: async (flags) => (await import('./kept-kube.js')).startKeptKube(dir, flags),
 };
 
 process.on('message', ({ id, method, args }: KeeperRequest) => {

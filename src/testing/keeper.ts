@@ -1,11 +1,8 @@
 import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
+import { DIST } from './dist.js';
 import type { KeeperApi, KeeperReply } from './keeper-api.js';
-
-/** Found from src/ too, where there is no program to run. */
-const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), '..', '..', 'dist', 'testing', 'keeper-main.js');
 
 /**
  * The process that owns a test's servers, their folder and the network between them. All waiting happens there, so fake
@@ -13,7 +10,7 @@ const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), '..', '..', 'dist'
  * death of the test process also does.
  */
 export class Keeper {
-  readonly #child = spawn(process.execPath, [PROGRAM], {
+  readonly #child = spawn(process.execPath, [join(DIST, 'testing', 'keeper-main.js')], {
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     // Ctrl-C and the kill of a process group must leave it time to clean up.
     detached: true,

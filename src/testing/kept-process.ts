@@ -1,9 +1,10 @@
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { MemberProcess } from '../cluster/member-process.js';
+import { DIST } from './dist.js';
 import type { Flags } from './keeper-api.js';
 
-const KEEL = fileURLToPath(new URL('../cli/keel.js', import.meta.url));
+const KEEL = join(DIST, 'cli', 'keel.js');
 const WAIT_MS = 60_000;
 const POLL_MS = 20;
 const LAST_LINES = 30;

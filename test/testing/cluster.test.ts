@@ -52,7 +52,7 @@ describe('startTestMember', () => {
     [{ members: 5 }, 'Did you mean size?'],
     [{ size: 0 }, 'size must be a whole number from 1 to 9'],
     [{ flags: ['--x'] }, 'flags must be an object'],
-    [{ flags: { 'data-dir': 'x' } }, 'chooses the flag "data-dir" itself'],
+    [{ flags: { 'data-dir': 'x' } }, 'the flag "data-dir" cannot be set'],
     [{ size: 1, flags: { 'no-such': 1 } }, /m1 ended with status 2\n.*no-such/],
   ])('startTestCluster(%j) is refused with the reason', async (options, reason) => {
     await expect(startTestCluster(options as never)).rejects.toThrow(reason);

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { SERVES, SUPERVISED } from '../../cluster/member-process.js';
 import { growHeapFreely } from '../../env/heap.js';
 import { JsonLogger } from '../../env/json-logger.js';
 import type { AuthorizationMode, KubeOptions, LeaseTiming, RunningKube } from '../../kube/app/index.js';
@@ -211,6 +212,12 @@ async function run({ options, endpoints, embeddedUrl, level, notes }: Settings):
     (signal ??= new Promise((resolve) => {
       for (const name of TERMINAL_STOP_SIGNALS) process.on(name, () => resolve(name));
     }));
+  const isSupervised = process.env[SUPERVISED] === '1';
+  if (isSupervised) {
+    const end = () => process.emit('SIGTERM') || process.exit(1);
+    if (process.connected) process.once('disconnect', end);
+    else end();
+  }
   try {
     if (endpoints.length === 0) store = await startEmbeddedStore(options.dataDir, embeddedUrl, log);
     kube = await startKube({
@@ -231,6 +238,7 @@ async function run({ options, endpoints, embeddedUrl, level, notes }: Settings):
   const stopped = catchSignals();
   // Print this after the signal handlers are set: a program that reads it may send a signal at once.
   printAddresses(kube, options.ui, startedAt, store === null ? endpoints.join(',') : 'embedded', store?.notes);
+  if (isSupervised && process.connected) process.send?.(SERVES);
   log.info('stopping', { signal: await stopped });
   // Stop the API first, so that its last requests still reach the store.
   await kube.stop();
