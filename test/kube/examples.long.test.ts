@@ -25,7 +25,7 @@ const EFFECTS = [
 ] as const;
 
 test('every example is tried', () => {
-  const files = readdirSync(EXAMPLES).map((name) => name.replace(/\.yaml$/, ''));
+  const files = readdirSync(EXAMPLES).flatMap((name) => /^(.*)\.yaml$/.exec(name)?.[1] ?? []);
   expect(files.sort()).toEqual([...EFFECTS].sort());
 });
 
