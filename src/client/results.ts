@@ -28,12 +28,14 @@ export interface KeyValue {
   readonly lease: bigint;
 }
 
+/** Result of a put. */
 export interface PutResult {
   readonly header: Header;
   /** Previous value, if requested and present; else null. */
   readonly prevKv: KeyValue | null;
 }
 
+/** Result of a get. */
 export interface RangeResult {
   readonly header: Header;
   readonly kvs: KeyValue[];
@@ -43,6 +45,7 @@ export interface RangeResult {
   readonly count: number;
 }
 
+/** Result of a delete. */
 export interface DeleteResult {
   readonly header: Header;
   readonly deleted: number;
@@ -50,6 +53,7 @@ export interface DeleteResult {
   readonly prevKvs: KeyValue[];
 }
 
+/** Result of a transaction. */
 export interface TxnResult {
   readonly header: Header;
   /** Whether all comparisons held and the success operations ran. */
@@ -58,12 +62,14 @@ export interface TxnResult {
   readonly responses: OpResult[];
 }
 
+/** Result of an operation in a transaction. */
 export type OpResult =
   | ({ readonly type: 'range' } & RangeResult)
   | ({ readonly type: 'put' } & PutResult)
   | ({ readonly type: 'delete' } & DeleteResult)
   | ({ readonly type: 'txn' } & TxnResult);
 
+/** A change of one key. */
 export interface WatchEvent {
   readonly type: 'put' | 'delete';
   /** For a deletion, only key and modRevision are set. */

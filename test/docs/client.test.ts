@@ -24,28 +24,27 @@ afterAll(async () => {
 test.skipIf(lacking)('the programs of docs/client.md compile, run, and print what the page says', async () => {
   const blocks = blocksOf('docs/client.md');
   const programs = blocks.filter(({ language }) => language === 'ts').map(({ text }) => text);
-  const isFile = (text: string) => text.startsWith('// greeting.test.ts\n');
   const ports = { ...(await plainMember()), ...(await secureMember()) };
-  const page = `${programs.filter((text) => !isFile(text)).join('\n')}\nawait client.close();\n`;
+  const page = programs.join('\n');
   writeFileSync(
     join(dir, 'page.ts'),
     page.replaceAll(/127\.0\.0\.1:\d+/g, (url) => ports[url] ?? `no member at ${url}`),
   );
-  writeFileSync(join(dir, 'greeting.test.ts'), programs.find(isFile)!);
 
   writeFileSync(join(dir, 'package.json'), '{"type":"module"}');
   mkdirSync(join(dir, 'node_modules'));
   symlinkSync(REPO_ROOT, join(dir, 'node_modules', 'keel'));
-  symlinkSync(join(REPO_ROOT, 'node_modules', '@types'), join(dir, 'node_modules', '@types'));
+  for (const name of ['@types', 'valibot']) {
+    symlinkSync(join(REPO_ROOT, 'node_modules', name), join(dir, 'node_modules', name));
+  }
   const tsc = join(REPO_ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
-  const options = '--strict --target es2022 --types node --module node16 --ignoreConfig page.ts greeting.test.ts';
+  const options = '--strict --target es2022 --types node --module node16 --ignoreConfig page.ts';
   const compiled = run(process.execPath, [tsc, ...options.split(' ')], { cwd: dir });
   await compiled.catch((err: { stdout: string }) => expect(err.stdout).toBe(''));
 
   const { stdout } = await run(process.execPath, ['page.js'], { cwd: dir });
   const told = blocks.filter(({ language }) => language === 'text').map(({ text }) => text);
   expect(stdout.trim()).toBe(told.join('\n'));
-  await run(process.execPath, ['--test', 'greeting.test.js'], { cwd: dir });
 });
 
 /** Three addresses of one member stand for the page's three members. */
