@@ -1,13 +1,16 @@
-/** The process in which one target runs. Its argument is a Job as JSON; it sends its parent a Report. */
+/** The process in which one target runs. KEEL_FUZZ_JOB is a Job as JSON; the parent gets a Report. */
 import { openSync, readFileSync, writeSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import type { Tally } from './fuzz.js';
-import { fuzz, judge } from './fuzz.js';
+import { count, fuzz as fuzzBlindly } from './fuzz.js';
 import type { Job, Report } from './job.js';
 import type { FuzzTarget } from './target.js';
 import { targetNamed } from './targets.js';
 
-const job = JSON.parse(process.argv[2]!) as Job;
+/** Code that reports its coverage is so many times slower. */
+const INSTRUMENTED_COST = 20;
+
+const job = JSON.parse(process.env.KEEL_FUZZ_JOB!) as Job;
 const target = targetNamed(job.name);
 process.on('disconnect', () => process.exit(1));
 process.channel?.unref();
@@ -20,6 +23,7 @@ const length = Buffer.alloc(4);
 /** Leaves each input in a file first, where the parent finds it if this process dies. */
 const recorded: FuzzTarget = {
   ...target,
+  costFactor: (target.costFactor ?? 1) * (job.guided ? INSTRUMENTED_COST : 1),
   run(input) {
     length.writeUInt32LE(input.length);
     writeSync(fd, length, 0, 4, 0);
@@ -29,21 +33,30 @@ const recorded: FuzzTarget = {
   },
 };
 
-async function replay(file: string): Promise<Tally> {
-  const input = readFileSync(file);
-  const outcome = await judge(recorded, input);
-  const findings = typeof outcome === 'string' ? [{ problem: outcome, input }] : [];
-  return { inputs: 1, accepted: outcome === true ? 1 : 0, findings };
+async function finish(tally: Tally): Promise<never> {
+  try {
+    await target.close?.();
+  } catch (err) {
+    tally.findings.push({ problem: `after all inputs: ${(err as Error).stack}`, input: Buffer.alloc(0) });
+  }
+  const { user, system } = process.cpuUsage(cpuAtStart);
+  const report: Report = { ...tally, cpuSeconds: (user + system) / 1e6 };
+  await new Promise((sent) => process.send!(report, sent));
+  process.exit(0);
 }
 
 await target.open?.();
+const cpuAtStart = process.cpuUsage();
 const end = performance.now() + job.seconds * 1000;
-const tally = await (job.replay ? replay(job.replay) : fuzz(recorded, job.seed, () => performance.now() < end));
-try {
-  await target.close?.();
-} catch (err) {
-  tally.findings.push({ problem: `after all inputs: ${(err as Error).stack}`, input: Buffer.alloc(0) });
+const tally: Tally = { inputs: 0, accepted: 0, findings: [] };
+
+/** Entry point for Jazzer.js, which loads this module with `--guided`. */
+export async function fuzz(input: Buffer): Promise<void> {
+  if (performance.now() >= end) await finish(tally);
+  await count(tally, recorded, Buffer.from(input));
 }
-const { user, system } = process.cpuUsage();
-const report: Report = { ...tally, cpuSeconds: (user + system) / 1e6 };
-process.send!(report, () => process.exit(0));
+
+if (job.replay !== undefined) {
+  await count(tally, recorded, readFileSync(job.replay));
+  await finish(tally);
+} else if (!job.guided) await finish(await fuzzBlindly(recorded, job.seed, () => performance.now() < end));

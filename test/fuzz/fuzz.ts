@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
 import fc from 'fast-check';
 import { Mutator } from './mutate.js';
@@ -35,19 +36,26 @@ export async function fuzz(target: FuzzTarget, seed: number, more: (tally: Tally
     if (generated && fresh.length === 0)
       fresh = fc.sample(target.inputs, { seed: mutator.below(2 ** 31), numRuns: 25 });
     const input = generated ? fresh.pop()! : mutator.mutate(mutator.pick(pool), mutator.pick(pool));
-    const outcome = await judge(target, input);
-    tally.inputs++;
-    if (outcome === true) tally.accepted++;
-    if (typeof outcome === 'string' && !tally.findings.some(({ problem }) => kindOf(problem) === kindOf(outcome)))
-      tally.findings.push({ problem: outcome, input });
-    if (pool.length === 0 || ((generated || outcome === true) && input.length <= POOL_INPUT_BYTES_MAX))
+    const accepted = await count(tally, target, input);
+    if (pool.length === 0 || ((generated || accepted) && input.length <= POOL_INPUT_BYTES_MAX))
       pool[pool.length < POOL_SIZE ? pool.length : mutator.below(POOL_SIZE)] = input;
   }
   return tally;
 }
 
-/** Runs one input. @returns whether the target accepted it, or the problem in words */
-export async function judge(target: FuzzTarget, input: Buffer): Promise<boolean | string> {
+/** Runs one input and adds its outcome to the tally. @returns whether the target accepted it */
+export async function count(tally: Tally, target: FuzzTarget, input: Buffer): Promise<boolean> {
+  const outcome = await judge(target, input);
+  if (outcome === true) tally.accepted++;
+  if (typeof outcome === 'string' && !tally.findings.some(({ problem }) => kindOf(problem) === kindOf(outcome)))
+    tally.findings.push({ problem: outcome, input });
+  // A synchronous target would never let the event loop run.
+  if (++tally.inputs % 64 === 0) await setImmediate();
+  return outcome === true;
+}
+
+/** @returns whether the target accepted the input, or the problem in words */
+async function judge(target: FuzzTarget, input: Buffer): Promise<boolean | string> {
   const allowed = (limit: typeof CPU_MS): number =>
     (limit.base + limit.perByte * input.length) * (target.costFactor ?? 1);
   // A slow run is repeated: the compiler or the garbage of other inputs may have taken the time.

@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Tally } from './fuzz.js';
+import { jazzerArgs } from './guided.js';
+import type { FuzzTarget } from './target.js';
 
 export interface Job {
   readonly name: string;
@@ -10,6 +12,7 @@ export interface Job {
   readonly seed: number;
   /** A file with the only input to run. */
   readonly replay: string | undefined;
+  readonly guided: boolean;
   /** Holds the running input behind its length (32 bits, little-endian). */
   readonly lastInputFile: string;
 }
@@ -17,6 +20,9 @@ export interface Job {
 export interface Report extends Tally {
   readonly cpuSeconds: number;
 }
+
+/** Folder for findings, and for Jazzer.js with its corpora. Git ignores it. */
+export const FOLDER = 'fuzz-findings';
 
 const STDERR_CHARS_KEPT = 4000;
 
@@ -38,11 +44,16 @@ export function noNamespace(): string | undefined {
 }
 
 /** Runs a target in a child process. If that dies, the finding is its last input. */
-export async function runJob(job: Job, loopbackOnly: boolean): Promise<Report> {
+export async function runJob(job: Job, target: FuzzTarget): Promise<Report> {
   const program = fileURLToPath(new URL('./child.js', import.meta.url));
-  const node = [process.execPath, '--max-old-space-size=1024', program, JSON.stringify(job)];
-  const [command, ...args] = loopbackOnly ? [...LOOPBACK_ONLY, ...node] : node;
-  const child = spawn(command!, args, { stdio: ['ignore', 'inherit', 'pipe', 'ipc'], serialization: 'advanced' });
+  const nodeArgs = job.guided ? jazzerArgs(FOLDER, program, target, job.seed) : [program];
+  const node = [process.execPath, '--max-old-space-size=1024', ...nodeArgs];
+  const [command, ...args] = target.loopbackOnly ? [...LOOPBACK_ONLY, ...node] : node;
+  const child = spawn(command!, args, {
+    env: { ...process.env, KEEL_FUZZ_JOB: JSON.stringify(job) },
+    stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
+    serialization: 'advanced',
+  });
   let report: Report | undefined;
   let stderr = '';
   child.on('message', (message) => {

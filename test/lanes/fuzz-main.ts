@@ -2,30 +2,31 @@
 import { createHash } from 'node:crypto';
 import { accessSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { noNamespace, runJob } from '../fuzz/job.js';
+import { installJazzer } from '../fuzz/guided.js';
+import { FOLDER, noNamespace, runJob } from '../fuzz/job.js';
 import type { FuzzTarget } from '../fuzz/target.js';
 import { TARGETS, targetNamed } from '../fuzz/targets.js';
 import { laneArgs, positive } from './lane-args.js';
 
-const FOLDER = 'fuzz-findings';
-
-const USAGE = `usage: npm run test:fuzz -- [--minutes M] [--only A,B] [--jobs N] [--seed S] [--replay FILE]
+const USAGE = `usage: npm run test:fuzz -- [--minutes M] [--only A,B] [--jobs N] [--seed S] [--guided | --replay FILE]
 
   --minutes M    time for each target, default 1
   --only A,B     default: all targets
   --jobs N       targets that run at once, default 1
   --seed S       default: from the clock
+  --guided       let coverage guide the mutations; installs Jazzer.js into ${FOLDER}/
   --replay FILE  run one input, such as a finding in ${FOLDER}/; its target is the name up to the first dot, or --only
 
 targets: ${TARGETS.map((target) => target.name).join(', ')}
 `;
 
 function parse() {
-  const { minutes, only, jobs, seed, replay } = laneArgs(USAGE, {
+  const { minutes, only, jobs, seed, guided, replay } = laneArgs(USAGE, {
     minutes: { type: 'string', default: '1' },
     only: { type: 'string' },
     jobs: { type: 'string', default: '1' },
     seed: { type: 'string', default: String(1 + (Date.now() % 1_000_000)) },
+    guided: { type: 'boolean', default: false },
     replay: { type: 'string' },
   });
   if (replay !== undefined) accessSync(replay);
@@ -35,6 +36,7 @@ function parse() {
     seconds: positive('minutes', minutes) * 60,
     jobs: whole('jobs', jobs),
     seed: whole('seed', seed),
+    guided: guided && replay === undefined,
     replay,
   };
 }
@@ -51,7 +53,8 @@ function printRow(name: string, ...cells: (string | number)[]): void {
 }
 
 /** @returns the number of findings */
-async function runTarget({ name, loopbackOnly = false }: FuzzTarget, { seconds, seed, replay }: Options) {
+async function runTarget(target: FuzzTarget, { seconds, seed, guided, replay }: Options) {
+  const { name, loopbackOnly } = target;
   const reason = loopbackOnly ? noNamespace() : undefined;
   if (reason !== undefined) {
     console.log(`${name.padEnd(20)}skipped: ${reason}`);
@@ -59,7 +62,7 @@ async function runTarget({ name, loopbackOnly = false }: FuzzTarget, { seconds, 
   }
   const began = performance.now();
   const lastInputFile = join(FOLDER, `${name}.running-${process.pid}`);
-  const report = await runJob({ name, seconds, seed, replay, lastInputFile }, loopbackOnly);
+  const report = await runJob({ name, seconds, seed, guided, replay, lastInputFile }, target);
   const { cpuSeconds, inputs, accepted, findings } = report;
   const figures = inputs > 0 ? [cpuSeconds.toFixed(0), inputs, `${Math.round((100 * accepted) / inputs)}%`] : '---';
   printRow(name, ((performance.now() - began) / 1000).toFixed(0), ...figures, findings.length);
@@ -81,6 +84,12 @@ async function main(): Promise<number> {
     return 2;
   }
   mkdirSync(FOLDER, { recursive: true });
+  try {
+    if (options.guided) installJazzer(FOLDER);
+  } catch (err) {
+    process.stderr.write(`test:fuzz: ${(err as Error).message}\n`);
+    return 2;
+  }
   console.log(`seed ${options.seed}`);
   printRow('target', 'wall s', 'CPU s', 'inputs', 'accepted', 'findings');
   const queue = options.targets.values();

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { gzipSync } from 'node:zlib';
+import { promisify } from 'node:util';
+import { gzip, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { TestServer } from '../../h2/support/dial.js';
-import { block, call, F, frame, message, PREFACE, request, settings, T, u32 } from '../../h2/support/wire.js';
+import { block, call, F, frame, message, PREFACE, request, T, u32 } from '../../h2/support/wire.js';
 import type { FuzzTarget } from '../target.js';
 import { anyOf, bytes, chunksOf, joinParts, mostly, part, RAW, SEPARATOR, splitParts } from './parts.js';
 
@@ -22,6 +23,7 @@ const headerBlock = (paths: readonly string[]) =>
         'grpc-encoding': anyOf(['gzip', 'gzip', 'identity', 'constructor']),
         'content-type': mostly(fc.constant('application/grpc+proto'), fc.constant('text/plain'), 3),
         'content-length': anyOf(['5', '0', '-1', undefined, undefined, undefined]),
+        host: anyOf(['here', undefined, undefined]),
         'x-b-bin': anyOf(['AAEC', 'AA==', 'AA', 'A']),
       },
       { requiredKeys: [':path'] },
@@ -41,7 +43,7 @@ function framesAfterHeaders(id: number): fc.Arbitrary<Buffer> {
     grpcMessage.map((data) => part([T.DATA, F.PADDED, id, 3], data, '\0\0\0')),
     fc.constant(part([T.RST_STREAM, 0, id], u32(8))),
     fc.constant(part([T.PRIORITY, 0, id], u32(0), '\x10')),
-    fc.constant(part([T.PING, 0, 0], '12345678')),
+    anyOf([0, 0, F.ACK]).map((flags) => part([T.PING, flags, 0], '12345678')),
     fc.constant(part([T.SETTINGS, F.ACK, 0])),
     fc.constant(part([T.HEADERS, F.END_HEADERS | F.END_STREAM, id], block([['trailer', 'x']]))),
     fc.tuple(anyOf([0, id]), window).map(([to, by]) => part([T.WINDOW_UPDATE, 0, to], u32(by))),
@@ -81,12 +83,14 @@ const PATHS = ['Echo', 'Echo', 'EchoStream', 'EchoStream', 'Stream', 'Hold', 'Fa
 
 export const h2: FuzzTarget = {
   name: 'h2',
-  inputs: h2Parts(PATHS.map((name) => `/t.T/${name}`)).map(joinParts),
+  inputs: h2Parts(PATHS.map((name) => `/t.T/${name}`)).map((parts) =>
+    joinParts([part(RAW, PREFACE), part([T.SETTINGS, 0, 0]), ...parts]),
+  ),
   words: [SEPARATOR, ':status', ':method', 'CONNECT', 'connection', 'host', '%', 'constructor'],
   costFactor: 2,
-  run(input) {
+  async run(input) {
     const server = new TestServer(LIMITS, true);
-    const client = server.dialRaw().send(PREFACE, settings());
+    const client = server.dialRaw();
     const { socket } = client;
     const jam = (full: boolean): void => {
       socket.full = full;
@@ -98,7 +102,10 @@ export const h2: FuzzTarget = {
       else for (const chunk of chunksOf(frameOf(one))) client.sendOnly(chunk);
       if (one.length % 2 === 0) server.time.settle();
     }
+    // Messages are inflated and deflated in Node's threads, most likely before these are.
+    for (let turns = input.includes('gzip') ? 3 : 0; turns > 0; turns--) await promisify(gzip)('');
     jam(false);
+    for (const { request } of server.http) request.read();
     for (const held of server.held) held.reply(Buffer.alloc(10));
     server.time.settle();
     const { goaway } = client;

@@ -13,7 +13,9 @@ import { accepts, anyOf, chunksOf, mostly, part } from './parts.js';
 const CODECS: AnyCodec[] = [...new Set(RPCS.filter((rpc) => rpc.gateway.length > 0).map((rpc) => rpc.request))];
 
 export const JSON_WORDS = [
-  ...'{ } [ ] : , " null true false - . e E+ 0 = \\ \\u0000 \\ud83d \\ude00 \\n é {"a": "a":1, [[ {}'.split(' '),
+  ...'{ } [ ] : , " null true false - . e E+ 0 = \\ \\u0000 \\ud83d \\ud83d\\ude00 1.50e2 100e-2 0.0 ,"lease":null ,"version":0 \\n é {"a": "a":1, [[ {}'.split(
+    ' ',
+  ),
   ...PROTOTYPE_NAMES,
 ];
 

@@ -14,13 +14,17 @@ import { accepts, anyOf, bytes, joinParts, mostly, part, RAW, SEPARATOR, splitPa
 const SEGMENT = 0xfe;
 const MARK_HERE = 0xfd;
 const OWN_MARK = 0xfc;
+/** `position, bits`: flips bits in the record before, after its checksum was made. */
+const ROT = 0xfb;
 
 const STEPS = ['entry', 'entry', 'entry', 'entry', 'state', 'term', 'rewind', 'snapshot', 'segment', 'mark'] as const;
 
 const logs = fc
   .tuple(
     fc.tuple(fc.nat(4), fc.nat(3), fc.nat(3)),
-    fc.array(fc.tuple(mostly(anyOf(STEPS), anyOf(['raw', 'own mark']), 30), fc.nat(3), bytes(12)), { size: 'medium' }),
+    fc.array(fc.tuple(mostly(anyOf(STEPS), anyOf(['raw', 'own mark', 'rot', 'rot']), 20), fc.nat(3), bytes(12)), {
+      size: 'medium',
+    }),
   )
   .map(([from, steps]) => {
     let [index, term] = [0, 1];
@@ -44,6 +48,8 @@ const logs = fc
           return part(MARK_HERE);
         case 'own mark':
           return part(OWN_MARK, encodeMark(n, 0, 8 * n, 0, n === 1, encodePromise(null, IDENTITY)));
+        case 'rot':
+          return part(ROT, data);
         case 'raw':
           return part(RAW, data);
         default:
@@ -62,6 +68,9 @@ function filesOf(parts: readonly Buffer[]): Map<string, Buffer> {
     if (type === SEGMENT || last === undefined) segments.push({ index: data[0] ?? 0, chunks: [], size: 0 });
     else if (type === MARK_HERE) {
       files.set(MARK, encodeMark(0, segments.length - 1, last.size, encoder.crc, false, encodePromise(null, IDENTITY)));
+    } else if (type === ROT) {
+      const frame = last.chunks.at(-1);
+      if (frame !== undefined && frame.length > 0) frame[(data[0] ?? 0) % frame.length]! ^= data[1] ?? 1;
     } else if (type === OWN_MARK) {
       const mark = Buffer.concat([data], MARK_BYTES);
       mark.writeUInt32LE(crc32c(mark.subarray(0, -4)), MARK_BYTES - 4);
