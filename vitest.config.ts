@@ -1,9 +1,12 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { dirname, join, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 
-// `npm test` leaves out *.long.test.ts; `npm run test:all` sets KEEL_TEST_ALL=1 and runs them too.
+// scripts/test.mjs sets these variables; test/README.md describes the tiers.
 const all = process.env.KEEL_TEST_ALL === '1';
+const tier = process.env.KEEL_TEST_TIER;
 
 const root = dirname(fileURLToPath(import.meta.url));
 const sources = join(root, 'src') + sep;
@@ -36,18 +39,29 @@ const projects = [
 
 const isShipped = process.env.KEEL_TEST_SHIPPED === '1';
 
+/** The *.long.test.ts that this run leaves out. */
+function longFiles(): string[] {
+  const files = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.long.test.ts'))
+    .map((file) => `test/${file.replaceAll(sep, '/')}`);
+  const isExtended = (file: string) => readFileSync(join(root, file), 'utf8').includes('@module-tag extended');
+  return tier === 'extended' ? files.filter((file) => !isExtended(file)) : files;
+}
+
 export default defineConfig({
   // Vite's default leaves out .cts.
   oxc: { include: /\.([cm]?ts|tsx)$/ },
   plugins: isShipped && !all ? [shipped] : [],
   test: {
     ...(isShipped && all ? { projects } : { include: [EVERY] }),
-    exclude: all ? [] : ['test/**/*.long.test.ts'],
+    exclude: all ? [] : longFiles(),
+    tags: [{ name: 'extended', description: 'Slow, or uses an outside program: not in `npm test`.' }],
+    setupFiles: ['test/support/setup.ts'],
     environment: 'node',
     pool: 'forks',
-    // Files share two processes, one behind the other: a quarter of the time went into loading the same modules again.
+    // Files share a process for each core, one behind the other: a quarter of the time went into loading the same modules again.
     isolate: false,
-    maxWorkers: 2,
+    maxWorkers: Math.max(2, availableParallelism()),
     // Several times what any of them takes on a machine that has time for them.
     testTimeout: 120_000,
     hookTimeout: 120_000,

@@ -1,24 +1,29 @@
 /**
- * A vitest reporter that counts: writes {passed, failed, skipped} to the file KEEL_TEST_SUMMARY at the end of the run.
- * A file that cannot be loaded and an error outside of any test count as failed, which vitest's own "Tests" line
- * leaves out. Where that shows no progress by itself (a pipe, a log of CI), long silences are filled with what runs.
+ * Vitest's default reporter, with three changes. Tests of another tier are left out, not called skipped. The result goes to
+ * the file KEEL_TEST_SUMMARY, where a file that cannot be loaded and an error outside of any test count as failed. In a
+ * pipe or a log of CI, long silences are filled with what runs.
  */
 import { writeFileSync } from 'node:fs';
+import { DefaultReporter } from 'vitest/node';
 
 const SILENCE_MS = 5000;
+const TIER = process.env.KEEL_TEST_TIER;
 
-export default class SummaryReporter {
+export default class SummaryReporter extends DefaultReporter {
   #began = Date.now();
   #files = 0;
   #ended = 0;
   #running = new Set();
+  #outside = new Set();
   #timer;
 
-  onInit() {
+  onInit(vitest) {
+    super.onInit(vitest);
     if (!process.stdout.isTTY) this.#listen();
   }
 
   onTestRunStart(files) {
+    super.onTestRunStart(files);
     this.#files = files.length;
   }
 
@@ -27,6 +32,8 @@ export default class SummaryReporter {
   }
 
   onTestModuleEnd(module) {
+    if (TIER && !keepTier(module.task) && module.state() !== 'failed') this.#outside.add(module);
+    else super.onTestModuleEnd(module);
     this.#running.delete(module.relativeModuleId);
     this.#ended++;
     this.#timer?.refresh();
@@ -41,18 +48,35 @@ export default class SummaryReporter {
     this.#timer.unref();
   }
 
-  onTestRunEnd(modules, unhandledErrors) {
+  onTestRunEnd(all, unhandledErrors, reason) {
     clearInterval(this.#timer);
-    const count = { passed: 0, failed: unhandledErrors.length, skipped: 0 };
+    const modules = all.filter((module) => !this.#outside.has(module));
+    super.onTestRunEnd(modules, unhandledErrors, reason);
+    const summary = { passed: 0, failed: unhandledErrors.length, skipped: [] };
     for (const module of modules) {
-      count.failed += module.errors().length;
-      for (const suite of module.children.allSuites()) count.failed += suite.errors().length;
+      summary.failed += module.errors().length;
+      for (const suite of module.children.allSuites()) summary.failed += suite.errors().length;
       for (const test of module.children.allTests()) {
-        const { state } = test.result();
-        // What did not get to run because the run was cut short has passed no more than what was skipped.
-        count[state === 'pending' ? 'skipped' : state]++;
+        if (!isInTier(test.task)) continue;
+        const { state, note } = test.result();
+        if (state === 'passed' || state === 'failed') summary[state]++;
+        else {
+          const why =
+            note ?? test.meta().skipReason ?? (state === 'pending' ? 'the run was cut short' : 'no reason given');
+          summary.skipped.push(`${module.relativeModuleId} > ${test.fullName}: ${why}`);
+        }
       }
     }
-    writeFileSync(process.env.KEEL_TEST_SUMMARY, JSON.stringify(count));
+    writeFileSync(process.env.KEEL_TEST_SUMMARY, JSON.stringify(summary));
   }
+}
+
+function isInTier(test) {
+  return !TIER || (test.tags ?? []).includes('extended') === (TIER === 'extended');
+}
+
+/** Drops the tests of the other tier from a finished suite. @returns whether any test is left */
+function keepTier(suite) {
+  suite.tasks = suite.tasks.filter((task) => (task.type === 'test' ? isInTier(task) : keepTier(task)));
+  return suite.tasks.length > 0;
 }

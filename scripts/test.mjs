@@ -1,6 +1,10 @@
 /**
  * `npm test`: installs and builds what is missing, then runs vitest; further arguments go to vitest.
- *   --all      also *.long.test.ts (npm run test:all)
+ * It runs the quick tests, or every test of the files that are named; test/README.md describes the tiers.
+ *   --extended the slow tests and those with outside programs (npm run test:extended)
+ *   --all      both, and *.long.test.ts (npm run test:all)
+ *   --quick    the quick tests alone, also of files that are named
+ *   --strict   fails on a skipped test that .ci/expected-skips does not list
  *   --rewrite  scripted tests write their actual output into test/testdata (npm run test:rewrite); read the diff
  * The last line is `N passed, N failed, N skipped`.
  */
@@ -12,14 +16,18 @@ import { ensureBuilt, ensureInstalled, root, say } from './ensure.mjs';
 
 const args = process.argv.slice(2);
 const env = { ...process.env };
+const isStrict = take('--strict');
 if (take('--all')) env.KEEL_TEST_ALL = '1';
 if (take('--rewrite')) env.KEEL_TEST_REWRITE = '1';
+const tier = chooseTier();
+if (tier === undefined) delete env.KEEL_TEST_TIER;
+else env.KEEL_TEST_TIER = tier;
 // In a file or a pipe the closing lines are to be read by programs too.
 if (!process.stdout.isTTY && env.FORCE_COLOR === undefined) env.NO_COLOR = '1';
 
 if (args.length === 0) {
-  const more = env.KEEL_TEST_ALL === '1' ? ', and the long ones much longer' : '';
-  say(`the tests take some 8 minutes on two free cores${more}`);
+  const duration = { quick: 'under 3 minutes', extended: 'some 12 minutes' }[tier] ?? 'half an hour or more';
+  say(`the tests take ${duration} on two free cores`);
 }
 await ensureInstalled();
 await ensureBuilt();
@@ -29,11 +37,12 @@ delete env.NODE_EXTRA_CA_CERTS;
 
 const folder = mkdtempSync(join(tmpdir(), 'keel-test-'));
 env.KEEL_TEST_SUMMARY = join(folder, 'summary.json');
-const reporters = ['--reporter=default', `--reporter=${join(root, 'scripts', 'summary-reporter.mjs')}`];
+const options = [`--reporter=${join(root, 'scripts', 'summary-reporter.mjs')}`];
+if (tier !== undefined) options.push(`--tagsFilter=${tier === 'quick' ? '!' : ''}extended`);
 say('running the tests (vitest) ...');
 const vitest = spawn(
   process.execPath,
-  [join(root, 'node_modules', 'vitest', 'vitest.mjs'), 'run', ...reporters, ...args],
+  [join(root, 'node_modules', 'vitest', 'vitest.mjs'), 'run', ...options, ...args],
   { cwd: root, env, stdio: 'inherit' },
 );
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
@@ -51,8 +60,31 @@ function end(status, problem) {
     say(problem ?? `vitest ended with status ${status} and no result`);
   }
   rmSync(folder, { recursive: true, force: true });
-  if (summary) process.stdout.write(`${summary.passed} passed, ${summary.failed} failed, ${summary.skipped} skipped\n`);
-  process.exitCode = status !== 0 ? status : summary === undefined || summary.failed > 0 ? 1 : 0;
+  const isGood = summary !== undefined && report(summary);
+  process.exitCode = status !== 0 ? status : isGood ? 0 : 1;
+}
+
+/** Prints each skipped test and the counts. @returns whether the run is good */
+function report({ passed, failed, skipped }) {
+  const listed = isStrict ? readFileSync(join(root, '.ci', 'expected-skips'), 'utf8').split('\n') : [];
+  const expected = listed.filter((line) => line !== '' && !line.startsWith('#'));
+  const unexpected = isStrict ? skipped.filter((line) => !expected.some((text) => line.includes(text))) : [];
+  // A filter by name skips all the other tests.
+  const isFiltered = args.some((arg) => /^(-t|--testNamePattern)\b/.test(arg));
+  for (const line of isFiltered ? [] : skipped) {
+    process.stdout.write(`${unexpected.includes(line) ? 'UNEXPECTED SKIP' : 'skipped'}: ${line}\n`);
+  }
+  if (unexpected.length > 0) say('install what these tests need, or list their reason in .ci/expected-skips');
+  process.stdout.write(`${passed} passed, ${failed} failed, ${skipped.length} skipped\n`);
+  return failed === 0 && unexpected.length === 0;
+}
+
+/** @returns undefined for no choice by tier */
+function chooseTier() {
+  if (take('--extended')) return 'extended';
+  if (take('--quick')) return 'quick';
+  const namesFiles = args.some((arg) => !arg.startsWith('-'));
+  return namesFiles || env.KEEL_TEST_ALL === '1' || env.KEEL_TEST_REWRITE === '1' ? undefined : 'quick';
 }
 
 function take(flag) {

@@ -152,7 +152,7 @@ describe('a member started by startMember', () => {
     expect(existsSync(path)).toBe(true);
   });
 
-  test('needs only a folder, and another member can run beside it, unless that one has peers', async () => {
+  test('needs only a folder, and another member can run beside it, unless that one has peers', async ({ skip }) => {
     const alone = (name: string) =>
       startMember({
         config: { ...QUICK, dataDir: join(dir, name) },
@@ -167,7 +167,7 @@ describe('a member started by startMember', () => {
     await client.close();
     await second.stop();
     // Another program of this machine may have the port, and free it at any time.
-    if (first.peerUrls[0] !== 'http://localhost:2380') return;
+    if (first.peerUrls[0] !== 'http://localhost:2380') skip('port 2380 is in use on this machine');
     await expect(alone('2')).rejects.toThrow('listen tcp 127.0.0.1:2380: bind: address already in use');
   });
 

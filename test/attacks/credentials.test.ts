@@ -1,3 +1,4 @@
+// @module-tag extended
 import { createHmac, createSign, generateKeyPairSync } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

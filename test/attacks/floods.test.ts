@@ -1,3 +1,4 @@
+// @module-tag extended
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Header } from '../h2/support/wire.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { slowSuite } from './slow-suite.js';
 
 slowSuite(false);

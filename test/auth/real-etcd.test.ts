@@ -1,3 +1,4 @@
+// @module-tag extended
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -10,13 +11,11 @@ import { tellRules, tellTable } from './support/story.js';
 
 /**
  * Compares Keel with a real etcd, call by call: every rule of the Auth service, and all combinations of user, verb, key range
- * and nesting in transactions. Uses the etcd in KEEL_TEST_ETCD_BIN, else the answers of etcd 3.5.30 recorded in
+ * and nesting in transactions. Uses the real etcd where there is one, else the answers of etcd 3.5.30 recorded in
  * test/testdata/auth (KEEL_TEST_RECORD=1 records them).
  */
 const STORIES = { rules: tellRules, table: tellTable } as const;
-const etcd = process.env.KEEL_TEST_ETCD_BIN === undefined ? undefined : etcdBinary();
-if (etcd === undefined)
-  console.warn('no KEEL_TEST_ETCD_BIN: auth is compared with the record of a real etcd, not with one');
+const etcd = etcdBinary();
 
 /** Known difference: between etcd 3.6.14, which Keel follows, and 3.5, or of Keel on purpose. */
 interface Difference {

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
-import { etcdBinary, etcdctlBinary } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult, CtlRun } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
+import { needs } from '../support/tiers.js';
 
 /**
  * auth, user and role, and what a user may do: the real etcdctl against Keel, keelctl against Keel, and both beside the
@@ -157,11 +157,7 @@ const LINES: Line[] = [
   { args: 'get x' },
 ];
 
-const [etcd, etcdctl] = [etcdBinary(), etcdctlBinary()];
-const reason = etcd === undefined ? 'no etcd' : etcdctl === undefined ? 'no etcdctl' : null;
-if (reason !== null) console.warn(`SKIPPED auth, user and role beside etcdctl: ${reason}`);
-
-describe.skipIf(reason !== null)('auth, user and role as etcdctl has them', () => {
+describe('auth, user and role as etcdctl has them', needs('etcd', 'etcdctl'), () => {
   let theirs: Cluster;
   const ours: TestMember[] = [];
 
@@ -216,7 +212,7 @@ function mask(r: CtlResult, as36: (out: string) => string = (out) => out): CtlRe
       .replace(/"(cluster_id|member_id|raft_term)":\d+/g, '"$1":N')
       .replace(/"(ClusterID|MemberID|RaftTerm)" : \d+/g, '"$1" : N')
       .replace(/lease [0-9a-f]{16}/g, 'lease HEX');
-  // A protobuf's header has ids of any length.
-  const out = r.out.startsWith('\n') ? r.out.slice(r.out.indexOf('\x12')) : text(as36(r.out));
+  // A protobuf's header has random ids, in which any byte may occur. Its second byte is its length.
+  const out = r.out.startsWith('\n') ? r.out.slice(2 + r.out.charCodeAt(1)) : text(as36(r.out));
   return { code: r.code, out, err: text(r.err) };
 }

@@ -4,11 +4,11 @@ import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { KEEL_PROGRAM, onPath } from '../support/binaries.js';
+import { findProgram, KEEL_PROGRAM, onPath } from '../support/binaries.js';
 import { runKeelctl } from '../support/ctl.js';
+import { needs } from '../support/tiers.js';
 
 const program = join(dirname(KEEL_PROGRAM), 'keelctl.js');
-const shells = ['bash', 'zsh', 'fish', 'pwsh'] as const;
 
 describe('completion scripts', () => {
   test.each(['bash', 'zsh', 'fish', 'powershell'])('for %s exist with and without descriptions', async (shell) => {
@@ -20,11 +20,13 @@ describe('completion scripts', () => {
     expect(bare.out).not.toBe(out);
   });
 
-  test.each(shells.filter((shell) => shell !== 'pwsh'))('for %s have no syntax error', async (shell) => {
-    if (onPath(shell) === undefined) return console.warn(`SKIPPED: no ${shell}`);
-    const { out } = await runKeelctl({ args: ['completion', shell] });
-    execFileSync(shell, ['-n'], { input: out });
-  });
+  for (const shell of ['bash', 'zsh', 'fish'] as const) {
+    test(`for ${shell} have no syntax error`, needs(shell), async () => {
+      const { out } = await runKeelctl({ args: ['completion', shell] });
+      // Node's stdin for a child is a socket, from which fish reads no script.
+      execFileSync('sh', ['-c', 'cat | "$0" -n', findProgram(shell)!], { input: out });
+    });
+  }
 });
 
 const missing = !existsSync(program) ? `${program} is not built` : onPath('bash') === undefined ? 'no bash' : undefined;

@@ -1,46 +1,41 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StoreKind } from '../support/binaries.js';
-import { etcdctlBinary } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 import { sleep } from '../support/member-process.js';
 import { forget, newcomer } from '../support/newcomer.js';
-import { slow } from '../support/slow.js';
-import { storesHere } from '../support/stores.js';
+import { storesNamed } from '../support/stores.js';
+import { needs } from '../support/tiers.js';
 
 /**
  * What the lines of parity.test.ts, on one member, cannot show: a learner that is promoted, leadership that moves, and
  * commands that ask several endpoints. Told by etcdctl and by keelctl, of Keel and of a real etcd.
  */
-const kinds = storesHere('keelctl beside etcdctl on several members');
-const available = etcdctlBinary() !== undefined && kinds.length > 0;
+const kinds = storesNamed();
 const PROGRAMS = { etcdctl: runEtcdctl, keelctl: runKeelctl } as const;
 const LEARNER_HEALTH = 'endpoint health --cluster -w fields';
 type Program = keyof typeof PROGRAMS;
 
-describe.skipIf(!available)(
-  available ? `keelctl and etcdctl on three members of ${kinds}` : 'keelctl on three members: no etcdctl',
-  () => {
-    const clusters = new Map<StoreKind, Cluster>();
-    beforeAll(async () => {
-      await Promise.all(kinds.map(async (kind) => clusters.set(kind, await Cluster.start({ kind, size: 3 }))));
-    });
-    afterAll(() => Promise.all([...clusters.values()].map((cluster) => cluster.dispose())));
+describe(`keelctl and etcdctl on three members of ${kinds}`, needs('etcd', 'etcdctl'), () => {
+  const clusters = new Map<StoreKind, Cluster>();
+  beforeAll(async () => {
+    await Promise.all(kinds.map(async (kind) => clusters.set(kind, await Cluster.start({ kind, size: 3 }))));
+  });
+  afterAll(() => Promise.all([...clusters.values()].map((cluster) => cluster.dispose())));
 
-    slow('a member comes, leads, and goes', { timeout: 60_000 }, async () => {
-      const told = await Promise.all(
-        kinds.map(async (kind) => {
-          const cluster = clusters.get(kind)!;
-          return { kind, etcdctl: await story(cluster, 'etcdctl'), keelctl: await story(cluster, 'keelctl') };
-        }),
-      );
-      for (const { kind, etcdctl, keelctl } of told) expect(keelctl, `keelctl on ${kind}`).toEqual(etcdctl.map(as36));
-      const comparable = told.map(({ etcdctl }) => etcdctl.filter((line) => !line.startsWith(LEARNER_HEALTH)));
-      for (const lines of comparable) expect(lines).toEqual(comparable[0]);
-    });
-  },
-);
+  it('a member comes, leads, and goes', { timeout: 60_000 }, async () => {
+    const told = await Promise.all(
+      kinds.map(async (kind) => {
+        const cluster = clusters.get(kind)!;
+        return { kind, etcdctl: await story(cluster, 'etcdctl'), keelctl: await story(cluster, 'keelctl') };
+      }),
+    );
+    for (const { kind, etcdctl, keelctl } of told) expect(keelctl, `keelctl on ${kind}`).toEqual(etcdctl.map(as36));
+    const comparable = told.map(({ etcdctl }) => etcdctl.filter((line) => !line.startsWith(LEARNER_HEALTH)));
+    for (const lines of comparable) expect(lines).toEqual(comparable[0]);
+  });
+});
 
 /** Columns of `endpoint status` in 3.6. */
 const STATUS_36 = [
@@ -51,7 +46,7 @@ const STATUS_36 = [
 /** Positions of the columns that 3.5 does not have. */
 const SINCE_36 = new Set([3, 5, 6, 7, 14, 15]);
 
-describe.skipIf(!available)(available ? `endpoint status of ${kinds}` : 'endpoint status: no etcdctl', () => {
+describe(`endpoint status of ${kinds}`, needs('etcd', 'etcdctl'), () => {
   it.each(kinds)('of %s has the columns of etcd 3.5 and 3.6', { timeout: 30_000 }, async (kind) => {
     const cluster = await Cluster.start({ kind, size: 3 });
     try {

@@ -5,6 +5,7 @@ import { Cluster } from '../support/cluster.js';
 import type { CtlResult, CtlRun } from '../support/ctl.js';
 import { runKeelctl, runProgram } from '../support/ctl.js';
 import { describeStores } from '../support/stores.js';
+import { needs } from '../support/tiers.js';
 
 const MINUTES = 120_000;
 
@@ -22,9 +23,7 @@ function form({ code, out, err }: CtlResult): CtlResult {
   return { code, out: text, err };
 }
 
-const available = etcdctlBinary() !== undefined;
-
-describe.skipIf(!available)(available ? 'keelctl check beside etcdctl' : 'keelctl check: no etcdctl', () => {
+describe('keelctl check beside etcdctl', needs('etcdctl'), () => {
   describeStores('on a store', (kind) => {
     let cluster: Cluster;
     beforeAll(async () => {

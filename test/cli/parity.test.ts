@@ -16,12 +16,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StoreKind } from '../support/binaries.js';
-import { etcdctlBinary } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 import { TESTS_ALL } from '../support/slow.js';
-import { storesHere } from '../support/stores.js';
+import { storesNamed } from '../support/stores.js';
+import { needs } from '../support/tiers.js';
 import type { Line } from './parity/lines.js';
 import { LINES } from './parity/lines.js';
 import { inOrder, mask, split } from './parity/mask.js';
@@ -35,39 +35,36 @@ interface Seat {
   readonly folder: string;
 }
 
-const kinds = storesHere('keelctl beside etcdctl');
-const available = etcdctlBinary() !== undefined && kinds.length > 0;
+const kinds = storesNamed();
 
-describe.skipIf(!available)(
-  available ? `etcdctl and keelctl on ${kinds}` : 'keelctl beside etcdctl: no etcdctl',
-  () => {
-    const seats: Seat[] = [];
+describe(`etcdctl and keelctl on ${kinds}`, needs('etcd', 'etcdctl'), () => {
+  const seats: Seat[] = [];
 
-    beforeAll(async () => {
-      const wanted = kinds.flatMap((kind) => [
-        { program: 'etcdctl' as const, kind },
-        ...(kind === 'keel' || kinds.length === 1 || TESTS_ALL ? [{ program: 'keelctl' as const, kind }] : []),
-      ]);
-      const open = async (seat: (typeof wanted)[number]): Promise<Seat> => ({
-        ...seat,
-        cluster: await Cluster.start({ kind: seat.kind, size: 1 }),
-        captured: {},
-        folder: mkdtempSync(join(tmpdir(), 'parity-')),
-      });
-      seats.push(...(await Promise.all(wanted.map(open))));
+  beforeAll(async () => {
+    const wanted = kinds.flatMap((kind) => [
+      { program: 'etcdctl' as const, kind },
+      ...(kind === 'keel' || kinds.length === 1 || TESTS_ALL ? [{ program: 'keelctl' as const, kind }] : []),
+    ]);
+    const open = async (seat: (typeof wanted)[number]): Promise<Seat> => ({
+      ...seat,
+      cluster: await Cluster.start({ kind: seat.kind, size: 1 }),
+      captured: {},
+      folder: mkdtempSync(join(tmpdir(), 'parity-')),
     });
+    seats.push(...(await Promise.all(wanted.map(open))));
+  });
 
-    afterAll(async () => {
-      await Promise.all(seats.map((seat) => seat.cluster.dispose()));
-      // A snapshot that was to take the folder's own place leaves its part beside it.
-      for (const { folder } of seats) {
-        for (const path of [folder, `${folder}.part`]) rmSync(path, { recursive: true, force: true });
-      }
-    });
+  afterAll(async () => {
+    await Promise.all(seats.map((seat) => seat.cluster.dispose()));
+    // A snapshot that was to take the folder's own place leaves its part beside it.
+    for (const { folder } of seats) {
+      for (const path of [folder, `${folder}.part`]) rmSync(path, { recursive: true, force: true });
+    }
+  });
 
-    it.each(
-      LINES.map((line, i) => ({ ...line, name: `${i} ${line.args} ${line.env ? JSON.stringify(line.env) : ''}` })),
-    )('$name', async (line) => {
+  it.each(LINES.map((line, i) => ({ ...line, name: `${i} ${line.args} ${line.env ? JSON.stringify(line.env) : ''}` })))(
+    '$name',
+    async (line) => {
       const results = await Promise.all(seats.map((seat) => runLine(line, seat)));
       const of = (program: Seat['program'], kind: StoreKind) =>
         results[seats.findIndex((seat) => seat.program === program && seat.kind === kind)]!;
@@ -79,9 +76,9 @@ describe.skipIf(!available)(
       if (kinds.length > 1) {
         expect(shown(of('etcdctl', 'keel')), 'etcdctl on keel').toEqual(shown(of('etcdctl', 'etcd')));
       }
-    });
-  },
-);
+    },
+  );
+});
 
 async function runLine(line: Line, seat: Seat): Promise<CtlResult> {
   const { cluster, captured, folder } = seat;

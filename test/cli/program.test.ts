@@ -1,3 +1,4 @@
+// @module-tag extended
 /** keelctl as users start it: the built program in a process of its own. */
 import { execFile, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';

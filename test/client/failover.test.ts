@@ -1,3 +1,4 @@
+// @module-tag extended
 /**
  * The client over three members that are killed and stopped under it. A server under test is etcd, or our own.
  */

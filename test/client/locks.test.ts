@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { KeelClient } from '../../src/client/index.js';
 import { Election, Mutex, Op, Session } from '../../src/client/index.js';
-import { etcdctlBinary } from '../support/binaries.js';
 import { Etcdctl } from '../support/etcdctl.js';
 import { describeStores } from '../support/stores.js';
+import { needs } from '../support/tiers.js';
 import { codeOf, compactAll, keysOf, oneMember } from './one-member.js';
 
 describeStores('locks and elections of the client', (kind) => {
@@ -222,7 +222,7 @@ describeStores('locks and elections of the client', (kind) => {
     }
   });
 
-  it.skipIf(etcdctlBinary() === undefined)("withLock and Go's Mutex in etcdctl wait for each other", async () => {
+  it("withLock and Go's Mutex in etcdctl wait for each other", needs('etcdctl'), async () => {
     const client = connect();
     const etcdctl = new Etcdctl(cluster());
     try {

@@ -1,3 +1,4 @@
+// @module-tag extended
 /**
  * Every command that a page tells its readers to give is given here, page by page, in the order of the page, in one shell
  * and an empty folder, with ports of our own for those of the page. Those that take long are in commands.long.test.ts.

@@ -1,3 +1,4 @@
+// @module-tag extended
 /**
  * A data folder outlives the build that wrote it. test/testdata/data-folder holds folders of each format version, made once
  * and never again, with what their members answered then: every later build answers the same, or refuses them by name.

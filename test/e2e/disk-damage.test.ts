@@ -1,3 +1,4 @@
+// @module-tag extended
 import {
   closeSync,
   existsSync,
@@ -139,8 +140,6 @@ interface Case {
   damage: () => void;
   /** What the log must say; null where LevelDB may never look at the damaged bytes again. */
   found: RegExp | null;
-  /** With the long tests only: others go the same way. */
-  long?: true;
 }
 
 const CASES: readonly Case[] = [
@@ -148,9 +147,8 @@ const CASES: readonly Case[] = [
     what: 'twenty bits of a table',
     damage: () => flip(storeFile(/\.ldb$/), 20),
     found: /"damaged":"store"/,
-    long: true,
   },
-  { what: 'one bit of a table', damage: () => flip(storeFile(/\.ldb$/), 1), found: null, long: true },
+  { what: 'one bit of a table', damage: () => flip(storeFile(/\.ldb$/), 1), found: null },
   {
     what: 'a table cut in half',
     damage: () => truncateSync(storeFile(/\.ldb$/), statSync(storeFile(/\.ldb$/)).size >> 1),
@@ -160,24 +158,21 @@ const CASES: readonly Case[] = [
     what: 'a table that is gone',
     damage: () => unlinkSync(storeFile(/\.ldb$/)),
     found: /"damaged":"store"/,
-    long: true,
   },
-  { what: 'the MANIFEST zeroed', damage: () => zero(storeFile(/^MANIFEST/)), found: /"damaged":"store"/, long: true },
-  { what: 'CURRENT gone', damage: () => unlinkSync(join(store(), 'CURRENT')), found: /"damaged":"store"/, long: true },
-  { what: 'bits of the log of LevelDB', damage: () => flip(storeFile(/^\d+\.log$/), 30), found: null, long: true },
+  { what: 'the MANIFEST zeroed', damage: () => zero(storeFile(/^MANIFEST/)), found: /"damaged":"store"/ },
+  { what: 'CURRENT gone', damage: () => unlinkSync(join(store(), 'CURRENT')), found: /"damaged":"store"/ },
+  { what: 'bits of the log of LevelDB', damage: () => flip(storeFile(/^\d+\.log$/), 30), found: null },
   {
     what: 'the log of LevelDB cut in half',
     damage: () => truncateSync(storeFile(/^\d+\.log$/), statSync(storeFile(/^\d+\.log$/)).size >> 1),
     found: null,
-    long: true,
   },
   {
     what: 'a bit of KEEL',
     damage: () => flip(join(folder(), 'keel', 'KEEL'), 1),
     found: /KEEL is damaged/,
-    long: true,
   },
-  { what: 'a bit of the write-ahead log', damage: flipLog, found: /"damaged":"log"/, long: true },
+  { what: 'a bit of the write-ahead log', damage: flipLog, found: /"damaged":"log"/ },
   {
     what: 'log and store at once',
     damage: () => {
@@ -203,8 +198,8 @@ describe.skipIf(!built)('a member whose files were damaged while it was down', (
     await cluster?.dispose({ keep: process.env.KEEL_E2E_KEEP === '1' });
   });
 
-  for (const { what, damage, found, long } of CASES) {
-    test.skipIf(long && process.env.KEEL_TEST_ALL !== '1')(`${what} (seed ${SEED})`, async () => {
+  for (const { what, damage, found } of CASES) {
+    test(`${what} (seed ${SEED})`, async () => {
       // A start takes LevelDB's log to a table; what follows is in the log.
       await cluster.stop(VICTIM);
       await cluster.restart(VICTIM);

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { missing } from '../support/binaries.js';
 import { FailpointCluster, PLACES } from './failpoint-suite.js';

@@ -1,6 +1,8 @@
+// @module-tag extended
 import { describe, expect, it } from 'vitest';
 import { missing } from '../support/binaries.js';
 import { runCycles } from '../support/cycles/cycles.js';
+import { defaultSeed } from '../support/slow.js';
 
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED cycles of kill -9: ${reason}`);
@@ -10,7 +12,7 @@ describe('cycles of kill -9', () => {
   it.skipIf(reason)(
     '4 cycles, half of them with the lossy disk, with proxies between the members',
     async () => {
-      const seed = Number(process.env.KEEL_E2E_SEED ?? Date.now() % 1_000_000);
+      const seed = Number(process.env.KEEL_E2E_SEED ?? defaultSeed());
       const report = await runCycles({ cycles: 4, perEpoch: 2, seed, lossy: 'half', proxied: true, clients: 5 });
       const { violations, kept, cycles, lossyCycles, kills, acknowledged, seconds } = report;
       console.log(

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe } from 'vitest';
 import { killTest } from './kill-suite.js';
 

@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
-import { existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,10 +10,11 @@ import { H2Client } from '../rpc/support/h2-client.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
 import { decode, encode, methodOf } from '../rpc/support/proto.js';
-import { sayIfMissing } from '../support/binaries.js';
+import { findProgram } from '../support/binaries.js';
 import { Cluster, withCluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
 import { freePorts } from '../support/ports.js';
+import { needs } from '../support/tiers.js';
 
 /**
  * The requests that a kube-apiserver makes of its store, in the shapes in which it makes them: optimistic transactions
@@ -184,7 +185,7 @@ describe("a kube-apiserver's calls", () => {
 
   test('are answered as it needs them', () => tellStory(member.endpoint));
 
-  test.skipIf(sayIfMissing("a kube-apiserver's calls to a real etcd", 'etcd'))('as by a real etcd', async () => {
+  test('as by a real etcd', needs('etcd'), async () => {
     const etcd = await Cluster.start({ kind: 'etcd', size: 1 });
     try {
       await tellStory(etcd.endpoints[0]!);
@@ -194,9 +195,7 @@ describe("a kube-apiserver's calls", () => {
   });
 });
 
-const APISERVER = process.env.KUBE_APISERVER ?? '';
-const skip = APISERVER === '' || !existsSync(APISERVER);
-if (skip) console.warn('SKIPPED a real kube-apiserver on Keel: set KUBE_APISERVER to the path of one');
+const APISERVER = findProgram('kube-apiserver') as string;
 
 /** A kube-apiserver on the members of a cluster, with one user who may do everything. */
 class ApiServer {
@@ -284,7 +283,7 @@ class ApiServer {
   }
 }
 
-describe.skipIf(skip)('a real kube-apiserver', () => {
+describe('a real kube-apiserver', needs('kube-apiserver'), () => {
   test('starts, lists, watches, compacts and survives the death of a leader', { timeout: 180_000 }, () =>
     withCluster({ kind: 'keel' }, async (cluster) => {
       const server = await ApiServer.start(cluster.endpoints);

@@ -1,14 +1,13 @@
+// @module-tag extended
 import { describe, expect, test } from 'vitest';
-import { etcdctlBinary, missing } from '../support/binaries.js';
 import { runCycles } from '../support/cycles/cycles.js';
 import { runAway } from '../support/mixed/away.js';
 import { CORRUPTION_CHECKS, runMove } from '../support/mixed/move.js';
-
-const reason = missing('keel') ?? missing('etcd') ?? (etcdctlBinary() ? undefined : 'no etcdctl on PATH');
-if (reason) console.warn(`SKIPPED clusters of Keel and etcd under load: ${reason}`);
+import { defaultSeed } from '../support/slow.js';
+import { needs } from '../support/tiers.js';
 
 // The short run of `npm run test:mixed`.
-describe.skipIf(reason !== undefined)('clusters of Keel and etcd', { timeout: 180_000 }, () => {
+describe('clusters of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 180_000 }, () => {
   test('two etcds become Keels under load, and etcds again, over TLS and with users', async () => {
     const steps = await runMove({
       to: ['keel', 'etcd'],
@@ -23,7 +22,7 @@ describe.skipIf(reason !== undefined)('clusters of Keel and etcd', { timeout: 18
   });
 
   test('an etcd and two Keels survive kills, pauses and cuts', async () => {
-    const seed = Number(process.env.KEEL_E2E_SEED ?? Date.now() % 1_000_000);
+    const seed = Number(process.env.KEEL_E2E_SEED ?? defaultSeed());
     const options = { cycles: 2, perEpoch: 2, seed, lossy: 'none', proxied: true, clients: 5 } as const;
     const report = await runCycles({ ...options, kinds: ['etcd', 'keel', 'keel'], flags: CORRUPTION_CHECKS });
     console.log(`seed ${seed}: ${report.kills} kills, ${report.acknowledged} acknowledged`);

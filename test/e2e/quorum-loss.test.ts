@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { awakeMs } from '../support/awake.js';
 import { kindUnderTest } from '../support/binaries.js';

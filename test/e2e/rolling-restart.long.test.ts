@@ -1,3 +1,4 @@
+// @module-tag extended
 /**
  * All three members are restarted, one after the other and twice over, while clients read, write, watch and hold a
  * lease. A stop lets the calls under way come to their end, hands leadership on and tells the clients to go elsewhere:

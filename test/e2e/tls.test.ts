@@ -1,3 +1,4 @@
+// @module-tag extended
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import * as http2 from 'node:http2';
 import * as https from 'node:https';
@@ -13,6 +14,7 @@ import type { CertFiles } from '../support/certificates.js';
 import { Authority } from '../support/certificates.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 import { freePorts } from '../support/ports.js';
+import { needs } from '../support/tiers.js';
 import { TlsBench } from '../support/tls-bench.js';
 
 // Everything that a client sees of TLS, over real members on the loopback.
@@ -143,7 +145,7 @@ describe('mutual TLS', () => {
     expect(bench.log.map((line) => line.msg)).toContain('serving client traffic securely');
   });
 
-  test.skipIf(etcdctlBinary() === undefined)('the real etcdctl (skipped without one)', async () => {
+  test('the real etcdctl', needs('etcdctl'), async () => {
     const member = await startMutual();
     const real = (files: CertFiles | null, ...args: string[]) =>
       runEtcdctl({ args: [endpoint(member), ...tlsArgs(files), ...args] });

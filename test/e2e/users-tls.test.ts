@@ -1,17 +1,18 @@
+// @module-tag extended
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { StoreKind } from '../support/binaries.js';
-import { etcdBinary, etcdctlBinary, keelBuilt } from '../support/binaries.js';
+import { keelBuilt } from '../support/binaries.js';
 import type { CertFiles } from '../support/certificates.js';
 import { Authority } from '../support/certificates.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 import { MemberProcess } from '../support/member-process.js';
 import { freePorts } from '../support/ports.js';
-import { TESTS_ALL } from '../support/slow.js';
+import { needs } from '../support/tiers.js';
 
 // Users and roles over mutual TLS, by name and password and by the name in the certificate, with the real etcdctl and
 // npm's etcd3: the same answers from Keel as from a real etcd.
@@ -39,10 +40,6 @@ afterAll(() => {
 });
 
 type Who = keyof typeof by;
-const etcd = etcdBinary();
-const etcdctl = etcdctlBinary();
-if (etcd === undefined) console.warn('SKIPPED users over TLS beside a real etcd: no etcd: set KEEL_TEST_ETCD_BIN');
-if (etcdctl === undefined) console.warn('SKIPPED users over TLS with the real etcdctl: set KEEL_TEST_ETCDCTL_BIN');
 
 async function start(kind: StoreKind): Promise<[MemberProcess, string]> {
   const [client, peer] = (await freePorts(2)) as [number, number];
@@ -218,16 +215,15 @@ async function tellEtcd3(url: string): Promise<string[]> {
   return lines;
 }
 
-test.skipIf(!TESTS_ALL || !keelBuilt() || etcdctl === undefined)(
-  'etcdctl and etcd3 over mutual TLS with users and roles',
-  { timeout: 120_000 },
-  async () => {
-    const ours = await tell('keel', runEtcdctl);
-    expect(ours).toContain('alice  put app/1 by certificate: 0 | OK');
-    expect(ours.filter((text) => text.startsWith('etcd3 '))).toHaveLength(5 * 8);
-    if (etcd !== undefined) expect(ours).toEqual(await tell('etcd', runEtcdctl));
-  },
-);
+test('etcdctl and etcd3 over mutual TLS with users and roles', {
+  ...needs('etcd', 'etcdctl'),
+  timeout: 120_000,
+}, async () => {
+  const ours = await tell('keel', runEtcdctl);
+  expect(ours).toContain('alice  put app/1 by certificate: 0 | OK');
+  expect(ours.filter((text) => text.startsWith('etcd3 '))).toHaveLength(5 * 8);
+  expect(ours).toEqual(await tell('etcd', runEtcdctl));
+});
 
 test.skipIf(!keelBuilt())('keelctl and etcd3 the same', { timeout: 60_000 }, async () => {
   const ours = await tell('keel', runKeelctl);

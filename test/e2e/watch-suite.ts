@@ -22,6 +22,7 @@ import { missing } from '../support/binaries.js';
 import type { Cluster } from '../support/cluster.js';
 import { withCluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
+import { defaultSeed } from '../support/slow.js';
 
 const STREAMS = 20;
 const WATCHERS_PER_STREAM = 10;
@@ -345,7 +346,7 @@ function anySpec(rng: Rng, n: number): Spec {
 export function watchTest(seconds: number): void {
   const reason = missing('keel');
   if (reason) console.warn(`SKIPPED 200 watchers: ${reason}`);
-  const seed = Number(process.env.KEEL_FC_SEED ?? Date.now() % 1_000_000);
+  const seed = Number(process.env.KEEL_FC_SEED ?? defaultSeed());
   it.skipIf(reason)(`200 watchers for ${seconds} s (KEEL_FC_SEED=${seed})`, { timeout: seconds * 1000 + 90_000 }, () =>
     withCluster(
       {

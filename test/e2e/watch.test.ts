@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe } from 'vitest';
 import { watchTest } from './watch-suite.js';
 

@@ -152,9 +152,9 @@ test('listening on a port in use fails with EADDRINUSE', async () => {
   await expect(listen(() => {}, listener.address)).rejects.toMatchObject({ code: 'EADDRINUSE' });
 });
 
-test('the address of an IPv6 listener is in brackets', async () => {
+test('the address of an IPv6 listener is in brackets', async ({ skip }) => {
   const listener = await listen(() => {}, '[::1]:0').catch(() => null);
-  if (listener === null) return console.warn('SKIPPED IPv6: this machine has none');
+  if (listener === null) return skip('this machine has no IPv6');
   expect(listener.address).toMatch(/^\[::1\]:\d+$/);
   await event(dial(listener.address), 'onOpen');
 });

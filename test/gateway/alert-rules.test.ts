@@ -1,3 +1,4 @@
+// @module-tag extended
 /**
  * Tests that the metrics in etcd's public alert rules and dashboards exist with their names and labels, and change when
  * they should. Of three members one stops after the other, so that the last ones lose their quorum.
@@ -13,6 +14,7 @@ import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
 import { etcdBinary, REPO_ROOT } from '../support/binaries.js';
 import { freePorts } from '../support/ports.js';
+import { needs } from '../support/tiers.js';
 import type { Family } from './support/prometheus.js';
 import { parseMetrics } from './support/prometheus.js';
 
@@ -139,47 +141,42 @@ test("docs/metrics.md lists all metrics of etcd's alert rules and dashboards", a
   else expect(text).toBe(`${head}\n${table}`);
 });
 
-test.skipIf(etcdBinary() === undefined)(
-  'every metric of a real etcd exists, or docs/metrics.md lists it as missing',
-  async () => {
-    const [client, peer] = await freePorts(2);
-    const dir = mkdtempSync(join(tmpdir(), 'keel-metrics-'));
-    const url = `http://127.0.0.1:${client}`;
-    const args = [`--data-dir=${dir}`, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`];
-    const peers = [
-      `--listen-peer-urls=http://127.0.0.1:${peer}`,
-      `--initial-advertise-peer-urls=http://127.0.0.1:${peer}`,
-    ];
-    const cluster = `--initial-cluster=default=http://127.0.0.1:${peer}`;
-    const etcd = spawn(etcdBinary() as string, [...args, ...peers, cluster], { stdio: 'ignore' });
-    try {
-      let text = '';
-      await until(
-        async () =>
-          (text = await fetch(`${url}/metrics`).then(
-            (r) => r.text(),
-            () => '',
-          )) !== '',
-      );
-      const section = readFileSync(join(REPO_ROOT, 'docs', 'metrics.md'), 'utf8').split('\n## ')[1] as string;
-      const leftOut = [...section.matchAll(/^\|(.*?)\|/gm)]
-        .flatMap(([, cell]) => [...(cell as string).matchAll(/`([a-z_*]+)`/g)])
-        .map(
-          ([, name]) => new RegExp(`^${(name as string).replace(/_(bucket|sum|count)$/, '').replaceAll('*', '.*')}$`),
-        );
-      const ours = await scrape(leader());
-      const names = [...text.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name as string);
-      expect(names.length).toBeGreaterThan(100);
-      expect(names.filter((name) => !ours.has(name) && !leftOut.some((one) => one.test(name)))).toEqual([]);
-      expect([...ours.keys()].filter((name) => leftOut.some((one) => one.test(name)))).toEqual([]);
-    } finally {
-      const ended = new Promise((done) => etcd.once('exit', done));
-      etcd.kill('SIGKILL');
-      await ended;
-      rmSync(dir, { recursive: true, force: true });
-    }
-  },
-);
+test('every metric of a real etcd exists, or docs/metrics.md lists it as missing', needs('etcd'), async () => {
+  const [client, peer] = await freePorts(2);
+  const dir = mkdtempSync(join(tmpdir(), 'keel-metrics-'));
+  const url = `http://127.0.0.1:${client}`;
+  const args = [`--data-dir=${dir}`, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`];
+  const peers = [
+    `--listen-peer-urls=http://127.0.0.1:${peer}`,
+    `--initial-advertise-peer-urls=http://127.0.0.1:${peer}`,
+  ];
+  const cluster = `--initial-cluster=default=http://127.0.0.1:${peer}`;
+  const etcd = spawn(etcdBinary() as string, [...args, ...peers, cluster], { stdio: 'ignore' });
+  try {
+    let text = '';
+    await until(
+      async () =>
+        (text = await fetch(`${url}/metrics`).then(
+          (r) => r.text(),
+          () => '',
+        )) !== '',
+    );
+    const section = readFileSync(join(REPO_ROOT, 'docs', 'metrics.md'), 'utf8').split('\n## ')[1] as string;
+    const leftOut = [...section.matchAll(/^\|(.*?)\|/gm)]
+      .flatMap(([, cell]) => [...(cell as string).matchAll(/`([a-z_*]+)`/g)])
+      .map(([, name]) => new RegExp(`^${(name as string).replace(/_(bucket|sum|count)$/, '').replaceAll('*', '.*')}$`));
+    const ours = await scrape(leader());
+    const names = [...text.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name as string);
+    expect(names.length).toBeGreaterThan(100);
+    expect(names.filter((name) => !ours.has(name) && !leftOut.some((one) => one.test(name)))).toEqual([]);
+    expect([...ours.keys()].filter((name) => leftOut.some((one) => one.test(name)))).toEqual([]);
+  } finally {
+    const ended = new Promise((done) => etcd.once('exit', done));
+    etcd.kill('SIGKILL');
+    await ended;
+    rmSync(dir, { recursive: true, force: true });
+  }
+});
 
 test('metrics change with the work of the members', async () => {
   const before = await scrape(leader());

@@ -2,8 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { startTestMember } from '../rpc/support/member.js';
-import { REPO_ROOT, sayIfMissing } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
+import { needs } from '../support/tiers.js';
 import type { Step } from './support/script.js';
 import { readScript, runScript, scriptPath, writeScript } from './support/script.js';
 
@@ -37,7 +38,7 @@ function knownDifferences(): Set<string> {
   return new Set(lines.map((line) => line.split(' -- ')[0] as string));
 }
 
-describe.skipIf(sayIfMissing('the same requests to a real etcd', 'etcd'))('the same requests to a real etcd', () => {
+describe('the same requests to a real etcd', needs('etcd'), () => {
   test.each(scripts)('%s', async (name) => {
     const steps = readScript(name).filter((step) => !step.keelOnly);
     const cluster = await Cluster.start({ kind: 'etcd', size: 1 });

@@ -1,4 +1,4 @@
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import * as http2 from 'node:http2';
 import * as net from 'node:net';
@@ -11,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Handlers } from '../../src/h2/index.js';
 import { H2Server, NodeSocket } from '../../src/h2/index.js';
 import { REPO_ROOT } from '../support/binaries.js';
+import { needs } from '../support/tiers.js';
 import { message } from './support/wire.js';
 
 /** Tests with real clients and real sockets. */
@@ -232,10 +233,7 @@ test('clients that close in the middle of a message, or send nothing, do no harm
   expect(server.connectionCount).toBeLessThanOrEqual(4);
 });
 
-const h2load = spawnSync('h2load', ['--version']).status === 0;
-if (!h2load) console.warn('SKIPPED h2load: it is not on PATH');
-
-test.skipIf(!h2load)('h2load gets an answer to each of 5,000 calls on 10 connections', async () => {
+test('h2load gets an answer to each of 5,000 calls on 10 connections', needs('h2load'), async () => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-h2-'));
   try {
     writeFileSync(join(dir, 'body'), message(Buffer.alloc(256, 'x')));

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** The short run of `npm run test:clients`, with the clients that it has installed, and the npm package etcd3. */
 import { expect, test } from 'vitest';
 import { cacheFolder, isAtHand, PROGRAMS } from '../lanes/clients/programs.js';

@@ -1,13 +1,13 @@
 import { cpSync, existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { etcdBinary, kindUnderTest, missing } from '../support/binaries.js';
+import { kindUnderTest } from '../support/binaries.js';
 import type { Cluster } from '../support/cluster.js';
 import { withCluster } from '../support/cluster.js';
 import { MemberProcess } from '../support/member-process.js';
 import { freePorts } from '../support/ports.js';
 import { RawClient } from '../support/raw-client.js';
-import { slow } from '../support/slow.js';
+import { needs } from '../support/tiers.js';
 
 /**
  * The log of a cleanly stopped member is one that etcd itself could have written: a real etcd that is given nothing
@@ -16,11 +16,9 @@ import { slow } from '../support/slow.js';
  * An etcd 3.5 refuses a log that has set a cluster version above its own, so our members are told to stay at 3.5.
  */
 const kind = kindUnderTest();
-const reason = missing(kind) ?? (etcdBinary() ? undefined : 'no etcd: set KEEL_TEST_ETCD_BIN or put etcd on PATH');
-if (reason) console.warn(`SKIPPED a real etcd on a copy of the log: ${reason}`);
 
-describe.skipIf(reason)(`a real etcd on a copy of the log of ${kind}`, () => {
-  slow('replays it to the same revision and hash', { timeout: 90_000 }, async () => {
+describe(`a real etcd on a copy of the log of ${kind}`, needs('etcd'), () => {
+  test('replays it to the same revision and hash', { timeout: 90_000 }, async () => {
     const options = { kind, snapshotCount: 1_000_000, keelFlags: ['--cluster-version-max', '3.5'] };
     await withCluster(options, async (cluster) => {
       await write(cluster);
@@ -52,7 +50,7 @@ describe.skipIf(reason)(`a real etcd on a copy of the log of ${kind}`, () => {
   });
 });
 
-describe.skipIf(reason)(`a folder of ${kind} on which an etcd was started by mistake`, () => {
+describe(`a folder of ${kind} on which an etcd was started by mistake`, needs('etcd'), () => {
   const put = (key: string) => ({ kind: 'put', key, value: 'x', lease: '0', prev: false }) as const;
 
   test('is served by its own member again, with all that the etcd took meanwhile', { timeout: 60_000 }, async () => {

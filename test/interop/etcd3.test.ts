@@ -1,3 +1,4 @@
+// @module-tag extended
 import type { IKeyValue, Lease, Watcher } from 'etcd3';
 import { Etcd3, EtcdLeaseInvalidError, EtcdLockFailedError } from 'etcd3';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';

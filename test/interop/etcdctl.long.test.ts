@@ -1,14 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { etcdctlBinary, kindUnderTest, missing } from '../support/binaries.js';
+import { kindUnderTest } from '../support/binaries.js';
 import { withCluster } from '../support/cluster.js';
 import { Etcdctl } from '../support/etcdctl.js';
+import { needs } from '../support/tiers.js';
 
 const kind = kindUnderTest();
-const reason =
-  missing(kind) ?? (etcdctlBinary() ? undefined : 'no etcdctl: set KEEL_TEST_ETCDCTL_BIN or put etcdctl on PATH');
-if (reason) console.warn(`SKIPPED etcdctl check perf: ${reason}`);
 
-describe.skipIf(reason)(`etcdctl check perf against ${kind}`, () => {
+describe(`etcdctl check perf against ${kind}`, needs('etcdctl'), () => {
   it('passes with the small load at every member', { timeout: 400_000 }, async () => {
     await withCluster({ kind, heartbeatMs: 100, electionMs: 1000 }, async (cluster) => {
       for (const endpoint of cluster.endpoints) {

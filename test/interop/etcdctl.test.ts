@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { etcdBinary, etcdctlBinary, kindUnderTest, missing } from '../support/binaries.js';
+import { kindUnderTest } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import { Etcdctl } from '../support/etcdctl.js';
-import { slow } from '../support/slow.js';
+import { needs } from '../support/tiers.js';
 import type { TranscriptEntry } from './etcdctl-script.js';
 import { walk } from './etcdctl-script.js';
 
@@ -11,13 +11,8 @@ import { walk } from './etcdctl-script.js';
  * print the same, but for what no two clusters have in common.
  */
 const kind = kindUnderTest();
-const reason =
-  missing(kind) ??
-  (etcdctlBinary() ? undefined : 'no etcdctl: set KEEL_TEST_ETCDCTL_BIN or put etcdctl on PATH') ??
-  (etcdBinary() ? undefined : 'no etcd to compare with: set KEEL_TEST_ETCD_BIN or put etcd on PATH');
-if (reason) console.warn(`SKIPPED the real etcdctl: ${reason}`);
 
-describe.skipIf(reason)(`etcdctl against ${kind}, compared with a real etcd`, () => {
+describe(`etcdctl against ${kind}, compared with a real etcd`, needs('etcd', 'etcdctl'), () => {
   let ours: Cluster;
   let theirs: Cluster;
   let failed = false;
@@ -53,7 +48,7 @@ describe.skipIf(reason)(`etcdctl against ${kind}, compared with a real etcd`, ()
   });
 
   for (const [index, role] of ['the leader', 'a follower', 'the other follower'].entries()) {
-    (index === 0 ? it : slow)(`prints the same at ${role}`, { timeout: 120_000 }, async () => {
+    it(`prints the same at ${role}`, { timeout: 120_000 }, async () => {
       const transcripts = await Promise.all(
         [ours, theirs].map(async (cluster) => {
           const ctl = new Etcdctl(cluster, [await nth(cluster, index)]);

@@ -1,21 +1,16 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { etcdBinary, etcdctlBinary, missing } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 import { Etcdctl } from '../support/etcdctl.js';
 import { sleep } from '../support/member-process.js';
+import { needs } from '../support/tiers.js';
 
 /**
  * The same membership changes through the real etcdctl and through keelctl, on three members of ours and on three of a
  * real etcd: what is printed must be equal, but for ids and addresses, and for the order of members, which is that of
  * their ids.
  */
-const reason =
-  missing('keel') ??
-  (etcdctlBinary() ? undefined : 'no etcdctl: set KEEL_TEST_ETCDCTL_BIN or put etcdctl on PATH') ??
-  (etcdBinary() ? undefined : 'no etcd to compare with: set KEEL_TEST_ETCD_BIN or put etcd on PATH');
-if (reason) console.warn(`SKIPPED membership changes beside a real etcd: ${reason}`);
 
 type Tool = (run: { args: readonly string[] }) => Promise<CtlResult>;
 
@@ -128,7 +123,7 @@ function as36(transcript: readonly string[]): string[] {
   );
 }
 
-describe.skipIf(reason)('membership changes, compared with a real etcd', () => {
+describe('membership changes, compared with a real etcd', needs('etcd', 'etcdctl'), () => {
   let ours: Cluster;
   let theirs: Cluster;
 

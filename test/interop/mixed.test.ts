@@ -1,13 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { etcdBinary, etcdctlBinary, missing } from '../support/binaries.js';
 import { Authority } from '../support/certificates.js';
 import { MixedCluster } from '../support/mixed-cluster.js';
-
-const reason =
-  missing('keel') ??
-  (etcdctlBinary() ? undefined : 'no etcdctl: set KEEL_TEST_ETCDCTL_BIN or put etcdctl on PATH') ??
-  (etcdBinary() ? undefined : 'no etcd: set KEEL_TEST_ETCD_BIN or put etcd on PATH');
-if (reason) console.warn(`SKIPPED clusters of Keel and etcd: ${reason}`);
+import { needs } from '../support/tiers.js';
 
 let cluster: MixedCluster | undefined;
 afterEach(async ({ task }) => {
@@ -17,7 +11,7 @@ afterEach(async ({ task }) => {
 
 const metricsOf = async (endpoint: string) => (await fetch(`http://${endpoint}/metrics`)).text();
 
-describe.skipIf(reason !== undefined)('a cluster of Keel and etcd', { timeout: 120_000 }, () => {
+describe('a cluster of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 120_000 }, () => {
   test('a Keel learner joins three etcds, catches up from their leader, votes, and leads', async () => {
     cluster = await MixedCluster.start(['etcd', 'etcd', 'etcd']);
     for (let i = 0; i < 20; i++) await cluster.ctl('put', `a${i}`, 'before');

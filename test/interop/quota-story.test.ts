@@ -1,10 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
-import { etcdBinary, etcdctlBinary } from '../support/binaries.js';
+import type { Program } from '../support/binaries.js';
+import { etcdBinary } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
+import { needs } from '../support/tiers.js';
 
 /**
  * The whole story of a full database, once with our member and once with a real etcd, each told by keelctl and by the
@@ -13,10 +15,6 @@ import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 const QUOTA = 53_248;
 const VALUE = 'x'.repeat(4096);
 
-const noEtcd = etcdBinary() === undefined ? 'no etcd: set KEEL_TEST_ETCD_BIN or put etcd on PATH' : undefined;
-const noEtcdctl = etcdctlBinary() === undefined ? 'no etcdctl: set KEEL_TEST_ETCDCTL_BIN' : undefined;
-for (const reason of [noEtcd, noEtcdctl]) if (reason) console.warn(`SKIPPED a part of the story of a quota: ${reason}`);
-
 type Ctl = (args: string[], stdin?: string) => Promise<CtlResult>;
 
 let ours: TestMember;
@@ -24,7 +22,7 @@ let theirs: Cluster | undefined;
 
 beforeAll(async () => {
   ours = await startTestMember({ name: 'm1', heartbeatMs: 50, electionMs: 500, quotaBackendBytes: QUOTA });
-  if (!noEtcd) theirs = await Cluster.start({ kind: 'etcd', size: 1, flags: [`--quota-backend-bytes=${QUOTA}`] });
+  if (etcdBinary()) theirs = await Cluster.start({ kind: 'etcd', size: 1, flags: [`--quota-backend-bytes=${QUOTA}`] });
 });
 
 afterAll(async () => {
@@ -32,13 +30,13 @@ afterAll(async () => {
   await theirs?.dispose();
 });
 
-const programs: [string, typeof runKeelctl, string | undefined][] = [
-  ['keelctl', runKeelctl, undefined],
-  ['etcdctl', runEtcdctl, noEtcdctl],
+const programs: [string, typeof runKeelctl, Program[]][] = [
+  ['keelctl', runKeelctl, []],
+  ['etcdctl', runEtcdctl, ['etcdctl']],
 ];
 
-describe.each(programs)('told by %s', (program, run, without) => {
-  test.skipIf(without)('ours', { timeout: 60_000 }, async () => {
+describe.each(programs)('told by %s', (program, run, needed) => {
+  test('ours', { ...needs(...needed), timeout: 60_000 }, async () => {
     const ctl: Ctl = (args, stdin) =>
       run({ args: [`--endpoints=${ours.endpoint}`, ...args], ...(stdin ? { stdin } : {}) });
     expect(await story(ctl)).toMatchInlineSnapshot(`
@@ -83,7 +81,7 @@ describe.each(programs)('told by %s', (program, run, without) => {
     `);
   });
 
-  test.skipIf(without ?? noEtcd)("etcd's is the same", { timeout: 60_000 }, async () => {
+  test("etcd's is the same", { ...needs('etcd', ...needed), timeout: 60_000 }, async () => {
     const both: string[][] = [];
     for (const endpoint of [ours.endpoint, theirs!.endpoints[0]!]) {
       const ctl: Ctl = (args, stdin) =>

@@ -5,23 +5,16 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Row } from '../storage/bbolt/support.js';
 import { readAll } from '../storage/bbolt/support.js';
 import type { StoreKind } from '../support/binaries.js';
-import { etcdBinary, etcdctlBinary, etcdutlBinary, missing } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
-import { slow } from '../support/slow.js';
+import { needs } from '../support/tiers.js';
 import { runEtcdutl, runKeelutl } from '../support/utl.js';
 
 /**
  * Data that moves from a real etcd to us and back, by snapshots: every key, revision, lease, user
  * and role arrives, and HashKV is the same at every station.
  */
-const reason =
-  missing('keel') ??
-  (etcdBinary() ? undefined : 'no etcd: set KEEL_TEST_ETCD_BIN or put etcd on PATH') ??
-  (etcdctlBinary() ? undefined : 'no etcdctl: set KEEL_TEST_ETCDCTL_BIN or put etcdctl on PATH') ??
-  (etcdutlBinary() ? undefined : 'no etcdutl beside etcd or on PATH');
-if (reason) console.warn(`SKIPPED snapshots that move between etcd and Keel: ${reason}`);
 
 async function ok(result: Promise<CtlResult>): Promise<string> {
   const { code, out, err } = await result;
@@ -76,7 +69,7 @@ async function restored(kind: StoreKind, size: number, file: string, ...flags: s
 
 const rowsOf = (rows: readonly Row[], ...buckets: string[]) => rows.filter(([name]) => buckets.includes(name));
 
-describe.skipIf(reason)('a snapshot', () => {
+describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
   const clusters: Cluster[] = [];
   let dir: string;
   const at = (name: string) => join(dir, name);
@@ -179,7 +172,7 @@ describe.skipIf(reason)('a snapshot', () => {
     expect(rowsOf(last, ...passing)).toEqual(rowsOf(first, ...passing));
   });
 
-  slow('takes users along, with their passwords and what they may do', { timeout: 120_000 }, async () => {
+  it('takes users along, with their passwords and what they may do', { timeout: 120_000 }, async () => {
     const etcd = await history();
     await ctl(etcd, 'snapshot', 'save', at('users.db'));
     await etcd.stop('m1');
@@ -216,7 +209,7 @@ describe.skipIf(reason)('a snapshot', () => {
     expect((await runEtcdctl({ args })).err).toContain('etcdserver: permission denied');
   }
 
-  slow('bumps revisions as etcdutl does: the same hashes from then on', { timeout: 120_000 }, async () => {
+  it('bumps revisions as etcdutl does: the same hashes from then on', { timeout: 120_000 }, async () => {
     const etcd = await history();
     await ctl(etcd, 'snapshot', 'save', at('bump.db'));
     await etcd.stop('m1');

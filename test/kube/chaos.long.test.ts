@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { missing } from '../support/binaries.js';
 import { runKubeChaos } from '../support/kube-chaos/kube-chaos.js';
+import { defaultSeed } from '../support/slow.js';
 
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED chaos of a control plane: ${reason}`);
@@ -10,7 +11,7 @@ describe('a control plane that fails', () => {
   it.skipIf(reason)(
     'two servers with a node each on one member: killed and stopped, and whole again',
     async () => {
-      const seed = Number(process.env.KEEL_E2E_SEED ?? Date.now() % 1_000_000);
+      const seed = Number(process.env.KEEL_E2E_SEED ?? defaultSeed());
       const report = await runKubeChaos({
         seed,
         chaosMs: 6000,

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { onPath } from '../support/binaries.js';
+import { findProgram } from '../support/binaries.js';
 import { runConformance } from '../support/conformance/run.js';
 
 const program = process.env.KEEL_TEST_E2E_BIN;
-const isReady = program !== undefined && onPath('kubectl') !== undefined;
+const isReady = program !== undefined && findProgram('kubectl') !== undefined;
 if (!isReady)
   console.warn('SKIPPED conformance tests: set KEEL_TEST_E2E_BIN to their program, and put kubectl on PATH');
 

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { Resolver } from 'node:dns/promises';
 import { readdirSync } from 'node:fs';
 import { request } from 'node:http';

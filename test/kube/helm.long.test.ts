@@ -1,16 +1,17 @@
+// @module-tag extended
 /** The real helm, from PATH, with the chart that `helm create` writes. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fromKubeconfig, HttpApiClient, REPLICA_SETS } from '../../src/kube/kit/index.js';
-import { onPath } from '../support/binaries.js';
+import { findProgram } from '../support/binaries.js';
+import { needs } from '../support/tiers.js';
 import { Plane } from './support/plane.js';
 
-const helmBinary = onPath('helm');
-if (helmBinary === undefined) console.warn('SKIPPED charts on simulated nodes: no helm on PATH');
+const helmBinary = findProgram('helm');
 
-describe.skipIf(helmBinary === undefined)('helm', () => {
+describe('helm', needs('helm', 'kubectl'), () => {
   let plane: Plane;
   const helm = async (...args: string[]): Promise<string> => {
     const env = { PATH: process.env.PATH, HOME: join(plane.dir, 'home'), KUBECONFIG: plane.kube.kubeconfig };

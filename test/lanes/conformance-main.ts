@@ -4,7 +4,7 @@ import { mkdtempSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { missing, onPath } from '../support/binaries.js';
+import { findProgram, missing } from '../support/binaries.js';
 import { buildPrograms } from '../support/conformance/programs.js';
 import { runConformance } from '../support/conformance/run.js';
 
@@ -72,7 +72,7 @@ async function main(): Promise<number> {
     return 0;
   }
   if (process.env.KEEL_OWN_NETWORK === undefined) {
-    const lacks = missing('keel') ?? (onPath('kubectl') ? undefined : 'there is no kubectl on PATH');
+    const lacks = missing('keel') ?? (findProgram('kubectl') ? undefined : 'there is no kubectl on PATH');
     const problem = lacks ?? buildPrograms(resolve(programs), say);
     if (problem !== undefined) return fail(problem, 1);
     const status = runInOwnNetwork();

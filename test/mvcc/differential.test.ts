@@ -27,7 +27,8 @@ import {
   TxnRequest,
   TxnResponse,
 } from '../../src/wire/index.js';
-import { sayIfMissing } from '../support/binaries.js';
+import { defaultSeed } from '../support/slow.js';
+import { needs } from '../support/tiers.js';
 import { RealEtcd } from './support/etcd.js';
 import { TestStore } from './support/harness.js';
 import {
@@ -51,7 +52,7 @@ import { plainEvent, RecordingSink } from './support/watch-log.js';
 
 /** Runs a random history on a real etcd and on our store; every answer must be the same message. */
 const OPERATIONS = Number(process.env.KEEL_DIFF_OPS ?? 500);
-const SEED = Number(process.env.KEEL_FC_SEED ?? Math.floor(Math.random() * 2 ** 31));
+const SEED = Number(process.env.KEEL_FC_SEED ?? defaultSeed());
 
 type Operation =
   | { do: 'put'; req: PutRequest }
@@ -86,9 +87,7 @@ const TEXT: Record<string, string> = {
   future: 'etcdserver: mvcc: required revision is a future revision',
 };
 
-const skip = sayIfMissing('the store against a real etcd', 'etcd');
-
-describe.skipIf(skip)('a random history says the same as a real etcd', () => {
+describe('a random history says the same as a real etcd', needs('etcd'), () => {
   let etcd: RealEtcd;
   beforeAll(async () => {
     etcd = await RealEtcd.start();

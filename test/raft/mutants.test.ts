@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe, expect, it } from 'vitest';
 import { Raft } from '../../src/raft/index.js';
 import { RAFT_MUTANTS } from '../../src/sim/mutants/raft.js';

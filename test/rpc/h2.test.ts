@@ -5,6 +5,7 @@ import { awakeMs } from '../support/awake.js';
 import { etcdctlBinary } from '../support/binaries.js';
 import { decode, encode } from '../support/etcd-proto.js';
 import { BackgroundCommand } from '../support/etcdctl.js';
+import { needs } from '../support/tiers.js';
 import { H2Client } from './support/h2-client.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
@@ -67,9 +68,8 @@ describe('a member over h2', () => {
   });
 
   const etcdctl = etcdctlBinary();
-  if (etcdctl === undefined) console.warn('SKIPPED etcdctl over h2: set KEEL_TEST_ETCDCTL_BIN or put etcdctl on PATH');
 
-  test.skipIf(etcdctl === undefined)('etcdctl can put, get, watch and grant a lease', async () => {
+  test('etcdctl can put, get, watch and grant a lease', needs('etcdctl'), async () => {
     const run = async (...args: string[]) =>
       (await promisify(execFile)(etcdctl!, ['--endpoints', member.endpoint, ...args])).stdout.trim();
     // From the first revision on: it hears of all, however long it takes to begin.

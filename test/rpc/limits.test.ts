@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { encodePutRequest, makePutRequest } from '../../src/wire/index.js';
-import { sayIfMissing } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
+import { needs } from '../support/tiers.js';
 import { H2Client } from './support/h2-client.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
@@ -42,15 +42,12 @@ describe('a message above the size limit', () => {
     expect(await sizes(member.endpoint)).toEqual([...EXPECTED, 'lives: 0']);
   });
 
-  test.skipIf(sayIfMissing('the same sizes to a real etcd', 'etcd'))(
-    'has the same answer from a real etcd',
-    async () => {
-      const cluster = await Cluster.start({ kind: 'etcd', size: 1 });
-      try {
-        expect(await sizes(cluster.endpoints[0]!)).toEqual([...EXPECTED, 'lives: 0']);
-      } finally {
-        await cluster.dispose();
-      }
-    },
-  );
+  test('has the same answer from a real etcd', needs('etcd'), async () => {
+    const cluster = await Cluster.start({ kind: 'etcd', size: 1 });
+    try {
+      expect(await sizes(cluster.endpoints[0]!)).toEqual([...EXPECTED, 'lives: 0']);
+    } finally {
+      await cluster.dispose();
+    }
+  });
 });

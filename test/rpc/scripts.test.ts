@@ -1,10 +1,11 @@
+// @module-tag extended
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { REPO_ROOT, sayIfMissing } from '../support/binaries.js';
+import { REPO_ROOT } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
-import { TESTS_ALL } from '../support/slow.js';
+import { needs } from '../support/tiers.js';
 import { startTestMember } from './support/member.js';
 import { readScript, runScript, scriptPath, writeScript } from './support/script.js';
 
@@ -46,27 +47,24 @@ function byWatcher(output: string | undefined): string[] | undefined {
   return output?.split('\n').sort((a, b) => watcher(a) - watcher(b));
 }
 
-describe.skipIf(!TESTS_ALL || sayIfMissing('the same calls to a real etcd', 'etcd'))(
-  'the same calls to a real etcd',
-  () => {
-    test.each(scripts)('%s', async (name) => {
-      const steps = readScript(name).filter((step) => !step.keelOnly);
-      const cluster = await Cluster.start({ kind: 'etcd', size: 1 });
-      let outputs: string[];
-      try {
-        outputs = await runScript(cluster.endpoints[0]!, steps);
-      } finally {
-        await cluster.dispose();
-      }
-      const known = knownDifferences();
-      const differing = steps.filter((step, i) => !isDeepStrictEqual(byWatcher(step.expected), byWatcher(outputs[i])));
-      const surprises = differing.filter((step) => !known.has(`${name}: ${step.command}`));
-      const told = surprises.map(
-        (step) => `${step.command}\nkeel: ${step.expected}\netcd: ${outputs[steps.indexOf(step)]}`,
-      );
-      expect(told).toEqual([]);
-      const listed = [...known.keys()].filter((key) => key.startsWith(`${name}: `));
-      expect(listed.filter((key) => !differing.some((step) => key === `${name}: ${step.command}`))).toEqual([]);
-    });
-  },
-);
+describe('the same calls to a real etcd', needs('etcd'), () => {
+  test.each(scripts)('%s', async (name) => {
+    const steps = readScript(name).filter((step) => !step.keelOnly);
+    const cluster = await Cluster.start({ kind: 'etcd', size: 1 });
+    let outputs: string[];
+    try {
+      outputs = await runScript(cluster.endpoints[0]!, steps);
+    } finally {
+      await cluster.dispose();
+    }
+    const known = knownDifferences();
+    const differing = steps.filter((step, i) => !isDeepStrictEqual(byWatcher(step.expected), byWatcher(outputs[i])));
+    const surprises = differing.filter((step) => !known.has(`${name}: ${step.command}`));
+    const told = surprises.map(
+      (step) => `${step.command}\nkeel: ${step.expected}\netcd: ${outputs[steps.indexOf(step)]}`,
+    );
+    expect(told).toEqual([]);
+    const listed = [...known.keys()].filter((key) => key.startsWith(`${name}: `));
+    expect(listed.filter((key) => !differing.some((step) => key === `${name}: ${step.command}`))).toEqual([]);
+  });
+});

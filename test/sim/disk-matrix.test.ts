@@ -1,14 +1,13 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import { mutated } from '../support/mutants.js';
-import { TESTS_ALL } from '../support/slow.js';
+import { extended } from '../support/tiers.js';
 import type { Fault, Row } from './support/disk-matrix.js';
 import { CASES, FAULTS, ROWS, runCase } from './support/disk-matrix.js';
 
 const SEED = Number(process.env.KEEL_SIM_SEED ?? 1);
 const outcomes = new Map<string, { title: string; outcome: string }[]>();
-/** Every fourth cell of each row and column, beginning with another one by seed; all of them among the long tests. */
-const isRun = (row: Row, fault: Fault): boolean =>
-  TESTS_ALL || (ROWS.indexOf(row) + FAULTS.indexOf(fault) + SEED) % 4 === 1;
+/** Every fourth cell of each row and column, beginning with another one by seed; the others are extended tests. */
+const isQuick = (row: Row, fault: Fault): boolean => (ROWS.indexOf(row) + FAULTS.indexOf(fault) + SEED) % 4 === 1;
 const cell = (row: Row, fault: Fault): string => `${row} | ${fault}`;
 
 /** Every kind of damage must be detected, repaired if a quorum is intact, and never served. */
@@ -16,7 +15,8 @@ describe('damage on disk is detected and never served', () => {
   for (const row of ROWS) {
     for (const fault of FAULTS) {
       const cases = CASES.filter((one) => one.row === row && one.fault === fault);
-      test.skipIf(!isRun(row, fault))(`${cell(row, fault)}: ${cases.map((one) => one.title).join('; ')}`, () => {
+      const name = `${cell(row, fault)}: ${cases.map((one) => one.title).join('; ')}`;
+      test(name, isQuick(row, fault) ? {} : extended, () => {
         expect(cases.length, 'a cell has a case').toBeGreaterThan(0);
         for (const one of cases) {
           const outcome = runCase(one, SEED);
@@ -41,8 +41,7 @@ describe('damage on disk is detected and never served', () => {
     const lines = ['| what | fault | how | outcome |', '|---|---|---|---|'];
     for (const row of ROWS) {
       for (const fault of FAULTS) {
-        if (!isRun(row, fault)) continue;
-        for (const { title, outcome } of outcomes.get(cell(row, fault)) ?? [{ title: '', outcome: 'FAILED' }]) {
+        for (const { title, outcome } of outcomes.get(cell(row, fault)) ?? []) {
           lines.push(`| ${row} | ${fault} | ${title} | ${outcome} |`);
         }
       }

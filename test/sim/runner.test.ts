@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe, expect, test } from 'vitest';
 import { drawOptions } from '../../src/sim/draw-options.js';
 import { parseArguments, reproduceLine } from '../../src/sim/runner/arguments.js';

@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import { drawOptions } from '../../src/sim/draw-options.js';
 import { runSeed } from '../../src/sim/runner/seed.js';
-import { TESTS_ALL } from '../support/slow.js';
+import { defaultSeed, TESTS_ALL } from '../support/slow.js';
 
-/** Always the same ones, and some that nobody has run before; KEEL_SIM_SEED runs one alone. */
+/** Always the same ones, and in `test:all` some that nobody has run before; KEEL_SIM_SEED runs one alone. */
 const FIXED = TESTS_ALL ? [2, 3, 4, 5, 6, 7, 8, 9] : [4, 5, 6, 8];
 const FRESH_COUNT = 3;
 
 function seeds(): number[] {
   const one = process.env.KEEL_SIM_SEED;
   if (one !== undefined) return [Number(one)];
-  const fresh = (Date.now() % 1_000_000_000) * 1000;
+  const fresh = defaultSeed() * 1000;
   return [...FIXED, ...Array.from({ length: FRESH_COUNT }, (_, i) => fresh + i)];
 }
 

@@ -3,9 +3,10 @@ import type { SimLevelOptions } from '../../src/sim/store.js';
 import type { KvStore } from '../../src/util/env.js';
 import { b, storeSuite } from '../env/store-suite.js';
 import { SimWorld } from '../storage/support/sim-world.js';
+import { defaultSeed } from '../support/slow.js';
 
 storeSuite('SimLevel', () => {
-  const world = new SimWorld(Math.floor(Math.random() * 1e9), {}, true);
+  const world = new SimWorld(defaultSeed(), {}, true);
   return { stores: world.stores, dir: '/m', end: () => {} };
 });
 

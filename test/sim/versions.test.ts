@@ -1,14 +1,16 @@
+// @module-tag extended
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
+import { skipFor } from '../support/tiers.js';
 
 /** Another Node's binary. Without it nothing is compared here: `npm run sim:versions -- --install 22` fetches one. */
 const OTHER = process.env.KEEL_SIM_NODE;
 const SCRIPT = fileURLToPath(new URL('../../scripts/sim-versions.mjs', import.meta.url));
 
-if (OTHER === undefined) console.log('KEEL_SIM_NODE is not set: one Node only, no comparison of trace hashes');
+const noOther = OTHER === undefined && 'KEEL_SIM_NODE names no second Node';
 
-describe.skipIf(OTHER === undefined)('the simulator on two versions of Node', () => {
+describe('the simulator on two versions of Node', skipFor(noOther), () => {
   test('runs a seed the same way', { timeout: 120_000 }, () => {
     const { stdout, status } = spawnSync(process.execPath, [SCRIPT, '--seeds', '3'], { encoding: 'utf8' });
     expect(stdout).toMatch(/^3 of 3 seeds have one trace hash under v\S+ and v\S+$/m);

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { delimiter, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** The store a test runs against: our own build, or a real etcd named by the environment. */
@@ -23,26 +23,59 @@ export function onPath(name: string): string | undefined {
   return undefined;
 }
 
-/** The real etcd: KEEL_TEST_ETCD_BIN, else PATH. Undefined where the machine has none. */
-export function etcdBinary(): string | undefined {
-  return process.env.KEEL_TEST_ETCD_BIN || onPath('etcd');
+interface Source {
+  /** Folder in the cache of `npm run tools`. */
+  readonly tool?: string;
+  /** Variable that names the program's path. */
+  readonly variable?: string;
+  /** Names on PATH. Default: the program's. */
+  readonly names?: readonly string[];
 }
 
-/** The real etcdctl: KEEL_TEST_ETCDCTL_BIN, else beside the named etcd, else PATH. */
-export function etcdctlBinary(): string | undefined {
-  const named = process.env.KEEL_TEST_ETCDCTL_BIN;
-  if (named) return named;
-  const etcd = process.env.KEEL_TEST_ETCD_BIN;
-  if (etcd && existsSync(join(dirname(etcd), 'etcdctl'))) return join(dirname(etcd), 'etcdctl');
-  return onPath('etcdctl');
+const PROGRAMS = {
+  etcd: { tool: 'etcd-3.5', variable: 'KEEL_TEST_ETCD_BIN' },
+  etcdctl: { tool: 'etcd-3.5', variable: 'KEEL_TEST_ETCDCTL_BIN' },
+  etcdutl: { tool: 'etcd-3.5' },
+  'etcd-3.7': { tool: 'etcd-3.7', names: [] },
+  kubectl: { tool: 'kubernetes', variable: 'KEEL_TEST_KUBECTL_BIN' },
+  'kube-apiserver': { tool: 'kubernetes', variable: 'KUBE_APISERVER' },
+  helm: { tool: 'helm' },
+  chromium: { names: ['chromium', 'chromium-browser', 'google-chrome'] },
+  'headlamp-server': {},
+  h2load: {},
+  bash: {},
+  zsh: {},
+  fish: {},
+} satisfies Record<string, Source>;
+
+/** An outside program that tests use. */
+export type Program = keyof typeof PROGRAMS;
+
+/**
+ * Looks in the program's variable, in the cache of `npm run tools`, then on PATH. etcd's tools are first looked for beside
+ * the etcd in KEEL_TEST_ETCD_BIN. `npm test` finds nothing, so that it does the same on every machine.
+ */
+export function findProgram(program: Program): string | undefined {
+  const { env } = process;
+  if (env.KEEL_TEST_TIER === 'quick') return undefined;
+  const { tool, variable, names = [program] }: Source = PROGRAMS[program];
+  if (variable && env[variable]) return env[variable];
+  const folders = tool ? [resolve(env.KEEL_TOOLS || join(REPO_ROOT, '.tools'), tool, 'bin')] : [];
+  if (tool === 'etcd-3.5' && env.KEEL_TEST_ETCD_BIN) folders.unshift(dirname(env.KEEL_TEST_ETCD_BIN));
+  const file = program.replace(/-[\d.]+$/, '') + (process.platform === 'win32' ? '.exe' : '');
+  return folders.map((folder) => join(folder, file)).find(existsSync) ?? names.map(onPath).find(Boolean);
 }
 
-/** The real etcdutl: beside the named etcd, else PATH. */
-export function etcdutlBinary(): string | undefined {
-  const etcd = process.env.KEEL_TEST_ETCD_BIN;
-  if (etcd && existsSync(join(dirname(etcd), 'etcdutl'))) return join(dirname(etcd), 'etcdutl');
-  return onPath('etcdutl');
+/** Why the program cannot be used and how to get it, or undefined if it is there. */
+export function missingProgram(program: Program): string | undefined {
+  if (findProgram(program) !== undefined) return undefined;
+  const { tool }: Source = PROGRAMS[program];
+  return `no ${program}: ${tool ? `run npm run tools -- ${tool}` : 'put it on PATH'}`;
 }
+
+export const etcdBinary = (): string | undefined => findProgram('etcd');
+export const etcdctlBinary = (): string | undefined => findProgram('etcdctl');
+export const etcdutlBinary = (): string | undefined => findProgram('etcdutl');
 
 /** Our own server program, as `npm run build` leaves it; KEEL_TEST_PROGRAM names another build. */
 export const KEEL_PROGRAM = process.env.KEEL_TEST_PROGRAM || join(REPO_ROOT, 'dist', 'cli', 'keel.js');
@@ -62,7 +95,7 @@ export function kindUnderTest(): StoreKind {
 /** Why a store of this kind cannot be started here, or undefined if it can. */
 export function missing(kind: StoreKind): string | undefined {
   if (kind === 'keel') return keelBuilt() ? undefined : `${KEEL_PROGRAM} is not built`;
-  return etcdBinary() ? undefined : 'no etcd: set KEEL_TEST_ETCD_BIN or put etcd on PATH';
+  return missingProgram('etcd');
 }
 
 /** Says on the terminal, once a file, what was left out and why. */

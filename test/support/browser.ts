@@ -3,16 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { BrowserContext, Page } from 'playwright-core';
 import { chromium } from 'playwright-core';
-import { onPath } from './binaries.js';
-
-/** Chromium on PATH, or undefined. */
-export const CHROMIUM = onPath('chromium') ?? onPath('chromium-browser') ?? onPath('google-chrome');
-
-/** Says so where tests are skipped for want of a browser. */
-export function sayIfNoBrowser(what: string): boolean {
-  if (CHROMIUM === undefined) console.warn(`SKIPPED ${what} in a browser: no chromium on PATH`);
-  return CHROMIUM === undefined;
-}
+import { findProgram } from './binaries.js';
 
 /** Keeps it from looking for updates and other services. */
 const QUIET = [
@@ -44,7 +35,12 @@ export class Browser {
   static async start(): Promise<Browser> {
     const profile = mkdtempSync(join(tmpdir(), 'keel-browser-'));
     // The API server's certificate is of an authority of its own.
-    const options = { executablePath: CHROMIUM as string, args: QUIET, headless: true, ignoreHTTPSErrors: true };
+    const options = {
+      executablePath: findProgram('chromium') as string,
+      args: QUIET,
+      headless: true,
+      ignoreHTTPSErrors: true,
+    };
     return new Browser(await chromium.launchPersistentContext(profile, options), profile);
   }
 

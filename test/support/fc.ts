@@ -11,7 +11,7 @@ import fc from 'fast-check';
 export interface CheckOptions {
   /** Runs of the property where KEEL_FC_RUNS does not say otherwise. Default 100. */
   runs?: number;
-  /** A fixed seed, where a test wants the same examples every day. Default: a new one each time. */
+  /** A fixed seed, where a test wants the same examples every day. Default: `defaultSeed()`. */
   seed?: number;
   /** Examples that are always tried first. */
   examples?: unknown[][];

@@ -1,27 +1,26 @@
-import { describe } from 'vitest';
+import { afterAll, beforeAll, describe, vi } from 'vitest';
 import type { StoreKind } from './binaries.js';
-import { missing, sayIfMissing } from './binaries.js';
-import { TESTS_ALL } from './slow.js';
+import { findProgram, missing } from './binaries.js';
+import { needs, skipFor } from './tiers.js';
 
 /** The stores that tests of the client and of keelctl run against: KEEL_CLIENT_STORES, a comma list; default both. */
-function storesNamed(): StoreKind[] {
+export function storesNamed(): StoreKind[] {
   return (process.env.KEEL_CLIENT_STORES ?? 'etcd,keel').split(',') as StoreKind[];
 }
 
-/** The kinds that this machine has; of the others it is said why not. */
-export function storesHere(what: string): StoreKind[] {
-  return storesNamed().filter((kind) => !sayIfMissing(what, kind));
-}
-
-/**
- * One suite for each kind of store; a kind that this machine has not is a skipped suite that says why. A real etcd has its
- * turn in `npm run test:all`, or where KEEL_CLIENT_STORES names it.
- */
+/** One suite for Keel, one for the real etcd, and one for etcd 3.7. */
 export function describeStores(name: string, body: (kind: StoreKind) => void): void {
   for (const kind of storesNamed()) {
-    const left = kind === 'etcd' && !TESTS_ALL && process.env.KEEL_CLIENT_STORES === undefined;
-    const reason = left ? 'in npm run test:all' : missing(kind);
-    if (reason === undefined) describe(`${name} (${kind})`, () => body(kind));
-    else describe.skip(`${name} (${kind}): ${reason}`, () => body(kind));
+    describe(`${name} (${kind})`, kind === 'etcd' ? needs('etcd') : skipFor(missing(kind)), () => body(kind));
+    if (kind === 'etcd') describeNewestEtcd(name, () => body(kind));
   }
+}
+
+/** A suite in which etcd, etcdctl and etcdutl are those of 3.7. */
+export function describeNewestEtcd(name: string, body: () => void): void {
+  describe(`${name} (etcd 3.7)`, needs('etcd-3.7'), () => {
+    beforeAll(() => void vi.stubEnv('KEEL_TEST_ETCD_BIN', findProgram('etcd-3.7')));
+    afterAll(() => void vi.unstubAllEnvs());
+    body();
+  });
 }

@@ -2,14 +2,15 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { expect, test } from 'vitest';
-import { KEEL_PROGRAM, sayIfMissing } from '../support/binaries.js';
-import { Browser, sayIfNoBrowser } from '../support/browser.js';
+import { KEEL_PROGRAM } from '../support/binaries.js';
+import { Browser } from '../support/browser.js';
 import { withCluster } from '../support/cluster.js';
 import { runKeelctl } from '../support/ctl.js';
+import { needs } from '../support/tiers.js';
 
 const WAIT = { timeout: 30_000 };
 
-test.skipIf(sayIfNoBrowser('keel ui') || sayIfMissing('keel ui', 'etcd'))('keel ui shows an etcd', async () => {
+test('keel ui shows an etcd', needs('chromium', 'etcd'), async () => {
   await withCluster({ kind: 'etcd' }, async (cluster) => {
     const leader = await cluster.leader();
     const ui = spawn(process.execPath, [KEEL_PROGRAM, 'ui', `http://${cluster.member(leader).endpoint}`]);

@@ -2,15 +2,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { onPath } from '../support/binaries.js';
-import { sayIfNoBrowser } from '../support/browser.js';
+import { findProgram } from '../support/binaries.js';
 import { freePorts } from '../support/ports.js';
+import { needs } from '../support/tiers.js';
 import { DEPLOYMENTS, KubePageWorld, WAIT } from './kube-page-world.js';
 
-const SERVER = onPath('headlamp-server');
-if (SERVER === undefined) console.warn('SKIPPED Headlamp: no headlamp-server, with its pages inside, on PATH');
+const SERVER = findProgram('headlamp-server');
 
-test.skipIf(SERVER === undefined || sayIfNoBrowser('Headlamp'))('Headlamp shows and changes what runs', async () => {
+test('Headlamp shows and changes what runs', needs('chromium', 'headlamp-server'), async () => {
   const [world, [port]] = await Promise.all([KubePageWorld.start(), freePorts(1)]);
   const { plane, browser, api } = world;
   const flags = ['--no-browser', '--listen-addr=127.0.0.1', `--port=${port}`, `--kubeconfig=${plane.kube.kubeconfig}`];

@@ -1,11 +1,9 @@
 /** Changes that the page of `keel kube` makes: to a Deployment on simulated nodes, and in a shell on a process node. */
 import { expect, test } from 'vitest';
-import { sayIfNoBrowser } from '../support/browser.js';
+import { needs } from '../support/tiers.js';
 import { DEPLOYMENTS, KubePageWorld, WAIT } from './kube-page-world.js';
 
-const isMissing = sayIfNoBrowser('changes from the page of keel kube');
-
-test.skipIf(isMissing)('a Deployment is scaled, edited and followed, and nobody is overwritten', async () => {
+test('a Deployment is scaled, edited and followed, and nobody is overwritten', needs('chromium'), async () => {
   const world = await KubePageWorld.start();
   try {
     await world.deploy('web', 2, { image: 'web:1' });
@@ -40,7 +38,7 @@ test.skipIf(isMissing)('a Deployment is scaled, edited and followed, and nobody 
   }
 });
 
-test.skipIf(isMissing)('a shell runs in a container', async () => {
+test('a shell runs in a container', needs('chromium'), async () => {
   const world = await KubePageWorld.start({ node: 'process' });
   try {
     const main = { name: 'main', image: 'busybox', command: ['sleep', '600'], env: [{ name: 'WHO', value: 'a pod' }] };

@@ -1,10 +1,10 @@
 /** The page of `keel kube` in a real browser, with simulated nodes. */
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { sayIfNoBrowser } from '../support/browser.js';
+import { needs } from '../support/tiers.js';
 import { DEPLOYMENTS, KubePageWorld, WAIT } from './kube-page-world.js';
 
-describe.skipIf(sayIfNoBrowser('the page of keel kube'))('the page of keel kube', () => {
+describe('the page of keel kube', needs('chromium'), () => {
   let world: KubePageWorld;
   let page: Page;
 

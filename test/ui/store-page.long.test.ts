@@ -1,11 +1,11 @@
 /** More of the store's page: the keyboard, new keys, users. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { sayIfNoBrowser } from '../support/browser.js';
+import { needs } from '../support/tiers.js';
 import { StoreWorld } from './store-world.js';
 
 const WAIT = { timeout: 30_000 };
 
-describe.skipIf(sayIfNoBrowser("the store's page at length"))("the store's page at length", () => {
+describe("the store's page at length", needs('chromium'), () => {
   let world: StoreWorld;
   beforeAll(async () => {
     world = await StoreWorld.start();

@@ -1,11 +1,11 @@
 /** The store's page in a real browser, on a cluster of three. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { sayIfNoBrowser } from '../support/browser.js';
+import { needs } from '../support/tiers.js';
 import { StoreWorld } from './store-world.js';
 
 const WAIT = { timeout: 30_000 };
 
-describe.skipIf(sayIfNoBrowser("the store's page"))("the store's page", () => {
+describe("the store's page", needs('chromium'), () => {
   let world: StoreWorld;
   beforeAll(async () => {
     world = await StoreWorld.start();

@@ -8,6 +8,7 @@ import { parseValue } from '../../../src/cli/keel/flag-value.js';
 import { currentFlags, serverFlags } from '../../../src/cli/keel/server-flags.js';
 import { memberDefaults } from '../../../src/index.js';
 import { etcdBinary, REPO_ROOT } from '../../support/binaries.js';
+import { needs } from '../../support/tiers.js';
 
 const DOCUMENT = join(REPO_ROOT, 'docs', 'flags.md');
 const START = '<!-- the table: npm run test:rewrite -->';
@@ -51,9 +52,8 @@ describe('flags that are options of startMember', () => {
 });
 
 const etcd = etcdBinary();
-if (etcd === undefined) console.warn('SKIPPED the flags of etcd --help: no etcd (KEEL_TEST_ETCD_BIN)');
 
-describe.skipIf(etcd === undefined)('etcd --help', () => {
+describe('etcd --help', needs('etcd'), () => {
   const help = etcd === undefined ? '' : helpOf(etcd);
   const theirs = [...help.matchAll(/^ {2}--([a-z0-9-]+)(?: '?([^'\n]*)'?)?$/gm)];
   const ours = new Map(serverFlags.map((flag) => [flag.name, flag]));

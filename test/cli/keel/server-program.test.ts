@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { etcdBinary, KEEL_PROGRAM, keelBuilt } from '../../support/binaries.js';
 import { freePorts } from '../../support/ports.js';
+import { needs } from '../../support/tiers.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'keel-server-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -105,8 +106,7 @@ describe.skipIf(!keelBuilt())('keel server', () => {
   });
 
   const etcd = etcdBinary();
-  if (etcd === undefined) console.warn('SKIPPED the words of a real etcd: none here (KEEL_TEST_ETCD_BIN)');
-  describe.skipIf(etcd === undefined)('with the messages of etcd', () => {
+  describe('with the messages of etcd', needs('etcd'), () => {
     test.each(wrongUse)('prints the usage for %s', (_name, args) => {
       const { status, first } = run(keel, args);
       expect({ status, first }).toEqual(pick(run([etcd as string], args)));

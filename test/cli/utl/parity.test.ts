@@ -11,10 +11,8 @@ import type { Row } from '../../storage/bbolt/support.js';
 import { write } from '../../storage/bbolt/support.js';
 import { etcdutlBinary } from '../../support/binaries.js';
 import type { CtlResult } from '../../support/ctl.js';
+import { needs } from '../../support/tiers.js';
 import { runEtcdutl, runKeelutl } from '../../support/utl.js';
-
-const reason = etcdutlBinary() ? undefined : 'no etcdutl: set KEEL_TEST_ETCD_BIN or put it on PATH';
-if (reason) console.warn(`SKIPPED keelutl beside the real etcdutl: ${reason}`);
 
 /** Not compared, and why: each is etcdutl 3.6's where the one beside us is 3.5's, or a name. */
 const MASKS: readonly (readonly [RegExp, string])[] = [
@@ -52,7 +50,7 @@ function maskTable(result: CtlResult): CtlResult {
   };
 }
 
-describe.skipIf(reason)('keelutl beside etcdutl', () => {
+describe('keelutl beside etcdutl', needs('etcdutl'), () => {
   let dir: string;
   const at = (name: string) => join(dir, name);
 

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { RunningControllers } from '../../../src/kube/app/controllers.js';
 import { controllersFor, selectControllers, startControllers } from '../../../src/kube/app/controllers.js';

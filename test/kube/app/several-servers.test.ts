@@ -1,3 +1,4 @@
+// @module-tag extended
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import type { Informer, KubeConfig, ObjectCache, V1ConfigMap } from '@kubernetes/client-node';
 import { CoreV1Api, makeInformer, Watch } from '@kubernetes/client-node';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';

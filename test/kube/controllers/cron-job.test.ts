@@ -5,6 +5,7 @@ import { parseSchedule } from '../../../src/kube/machinery/cron/schedule.js';
 import { wallText } from '../../../src/kube/machinery/cron/wall-clock.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { SkipClock } from '../../support/skip-clock.js';
+import { extended } from '../../support/tiers.js';
 import { kubectlBinary } from '../support/kubectl.js';
 
 const at = (text: string) => Date.parse(text);
@@ -117,7 +118,7 @@ describe('over the API', () => {
     ((await world.get(CRON_JOBS, 'default', name))?.status?.active ?? []).map((ref: any) => ref.name);
   const stop = (name: string) => world.client.resource(CRON_JOBS).delete('default', name);
 
-  test('a Job each time, its end, and no more of them than are to be kept', async () => {
+  test('a Job each time, its end, and no more of them than are to be kept', extended, async () => {
     const cron = await make('c', { successfulJobsHistoryLimit: 1 });
     hour();
     const [job] = await count('c', 1);

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { startDeployments } from '../../../src/kube/controllers/deployment/index.js';
 import { maxSurge, maxUnavailable } from '../../../src/kube/controllers/deployment/numbers.js';

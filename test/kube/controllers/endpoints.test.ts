@@ -7,6 +7,7 @@ import { subsetsOf, truncate } from '../../../src/kube/controllers/endpoints/sub
 import { ENDPOINT_SLICES, ENDPOINTS, PODS, SERVICES } from '../../../src/kube/kit/index.js';
 import type { Endpoint, EndpointSlice, Pod, Service } from '../../../src/kube/machinery/api-types.js';
 import { KubeWorld } from '../../support/kube-world.js';
+import { extended } from '../../support/tiers.js';
 import { kubectlBinary, rows } from '../support/kubectl.js';
 
 function pod(
@@ -160,7 +161,7 @@ describe('over the API', () => {
       .sort();
   };
 
-  test('both follow the pods', async () => {
+  test('both follow the pods', extended, async () => {
     const ports = [{ port: 80, targetPort: 'http' }];
     await world.create(SERVICES, service(ports));
     await world.until('an empty object', async () => (await world.get(ENDPOINTS, 'default', 'web')) !== undefined);

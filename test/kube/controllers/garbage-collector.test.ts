@@ -6,7 +6,7 @@ import type { DeleteQuery, Gvr } from '../../../src/kube/kit/api.js';
 import { CONFIG_MAPS, DEPLOYMENTS, EVENTS, PODS, REPLICA_SETS } from '../../../src/kube/kit/index.js';
 import type { KubeObject, OwnerReference } from '../../../src/kube/machinery/object.js';
 import { KubeWorld } from '../../support/kube-world.js';
-import { kubectlBinary } from '../support/kubectl.js';
+import { needs } from '../../support/tiers.js';
 
 function ref(owner: KubeObject, more: Partial<OwnerReference> = {}): OwnerReference {
   const { name = '', uid = '' } = owner.metadata;
@@ -242,7 +242,7 @@ describe('the collector', () => {
     await gone(CONFIG_MAPS, 'filling');
   });
 
-  test.skipIf(kubectlBinary === undefined)('kubectl delete deploy, each cascade', async () => {
+  test('kubectl delete deploy, each cascade', needs('kubectl'), async () => {
     const kubectl = world.kubectl();
     for (const name of ['k1', 'k2', 'k3']) await family(name);
     await kubectl.run('delete deploy k1');

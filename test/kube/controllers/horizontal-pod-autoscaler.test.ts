@@ -1,3 +1,4 @@
+// @module-tag extended
 import type { Server } from 'node:http';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -10,6 +10,7 @@ import { EVENTS, JOBS, PODS } from '../../../src/kube/kit/index.js';
 import type { Job, Pod } from '../../../src/kube/machinery/api-types.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { SkipClock } from '../../support/skip-clock.js';
+import { extended } from '../../support/tiers.js';
 import { kubectlBinary, rows } from '../support/kubectl.js';
 
 const TEMPLATE = { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'x' }] } };
@@ -174,7 +175,7 @@ describe('over the API', () => {
       return now.conditions?.some((c: any) => c.type === type && c.status === 'True') && now;
     });
 
-  test('four completions, two at a time', async () => {
+  test('four completions, two at a time', extended, async () => {
     await make('four', { completions: 4, parallelism: 2 });
     await count('four', 2);
     const [first] = await podsOf('four');

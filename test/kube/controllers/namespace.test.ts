@@ -4,6 +4,7 @@ import { discoverResources } from '../../../src/kube/kit/discovery.js';
 import { CONFIG_MAPS, controllerContext, NAMESPACES, PODS } from '../../../src/kube/kit/index.js';
 import { namespaceConditions } from '../../../src/kube/machinery/namespace-conditions.js';
 import { KubeWorld } from '../../support/kube-world.js';
+import { extended } from '../../support/tiers.js';
 import { kubectlBinary } from '../support/kubectl.js';
 
 let world: KubeWorld;
@@ -17,7 +18,7 @@ const make = (name: string) => world.create(NAMESPACES, { apiVersion: 'v1', kind
 const gone = (name: string) =>
   world.until(`${name} to go`, async () => (await world.get(NAMESPACES, '', name)) === undefined);
 
-test('an empty one and a full one', async () => {
+test('an empty one and a full one', extended, async () => {
   await make('full');
   const spec = { containers: [{ name: 'c', image: 'x' }] };
   await world.create(PODS, { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'p', namespace: 'full' }, spec });

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** The controllers that keep namespaces, roles and quotas in order, beside a server as `keel kube` starts them. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Gvr } from '../../../src/kube/kit/index.js';

@@ -4,14 +4,12 @@ import { startDeployments } from '../../../src/kube/controllers/deployment/index
 import { startReplicaSets, startReplicationControllers } from '../../../src/kube/controllers/replica-set/index.js';
 import { startStatefulSets } from '../../../src/kube/controllers/stateful-set/index.js';
 import { KubeWorld } from '../../support/kube-world.js';
-import { slow } from '../../support/slow.js';
 import { TestKubelet } from '../../support/test-kubelet.js';
+import { needs } from '../../support/tiers.js';
 import type { Kubectl } from '../support/kubectl.js';
-import { kubectlBinary, rows } from '../support/kubectl.js';
+import { rows } from '../support/kubectl.js';
 
-const reason = kubectlBinary === undefined ? ': no kubectl: set KEEL_TEST_KUBECTL_BIN or put kubectl on PATH' : '';
-
-describe.skipIf(reason !== '')(`kubectl: rollouts that come about${reason}`, () => {
+describe('kubectl: rollouts that come about', needs('kubectl'), () => {
   let world: KubeWorld;
   let kubelet: TestKubelet;
   let k: Kubectl;
@@ -89,7 +87,7 @@ describe.skipIf(reason !== '')(`kubectl: rollouts that come about${reason}`, () 
     await k.run('wait --for=condition=Available deploy/web --timeout=100s');
   });
 
-  slow('replicaset and replicationcontroller: a pod is replaced, scale', async () => {
+  test('replicaset and replicationcontroller: a pod is replaced, scale', async () => {
     await k.run('apply -f -', {
       stdin: JSON.stringify({
         apiVersion: 'v1',
@@ -126,7 +124,7 @@ describe.skipIf(reason !== '')(`kubectl: rollouts that come about${reason}`, () 
       },
     });
 
-  slow('statefulset: order, a claim each, partition, undo', async () => {
+  test('statefulset: order, a claim each, partition, undo', async () => {
     const claim = {
       metadata: { name: 'www' },
       spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
@@ -164,7 +162,7 @@ describe.skipIf(reason !== '')(`kubectl: rollouts that come about${reason}`, () 
     expect(kubelet.ended.slice(-2)).toEqual(['db-2', 'db-1']);
   });
 
-  slow('daemonset: a pod on each node, an update, its history, undo', async () => {
+  test('daemonset: a pod on each node, an update, its history, undo', async () => {
     for (const name of ['n1', 'n2']) {
       await k.run('create -f -', { stdin: JSON.stringify({ apiVersion: 'v1', kind: 'Node', metadata: { name } }) });
       await k.run(`taint node ${name} node.kubernetes.io/not-ready-`);

@@ -1,14 +1,14 @@
 /** Systems that take their time: nodes that come, go and fall silent, autoscalers, Jobs that fail again. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startSimNodes } from '../../../src/kube/node/index.js';
+import { needs } from '../../support/tiers.js';
 import type { Kubectl } from '../support/kubectl.js';
-import { kubectlBinary, rows } from '../support/kubectl.js';
+import { rows } from '../support/kubectl.js';
 import { container, Systems, workload } from '../support/systems.js';
 
-const reason = kubectlBinary === undefined ? ': no kubectl: set KEEL_TEST_KUBECTL_BIN or put kubectl on PATH' : '';
 const LONG_MS = 300_000;
 
-describe.skipIf(reason !== '')(`kubectl: systems that take their time${reason}`, () => {
+describe('kubectl: systems that take their time', needs('kubectl'), () => {
   let systems: Systems;
   let k: Kubectl;
   beforeAll(async () => {

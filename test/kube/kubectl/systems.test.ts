@@ -1,14 +1,12 @@
 /** What a cluster is made of, by the real kubectl on simulated nodes; systems that other files show are not shown again. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
-import { slow } from '../../support/slow.js';
+import { needs } from '../../support/tiers.js';
 import type { Kubectl } from '../support/kubectl.js';
-import { kubectlBinary, rows } from '../support/kubectl.js';
+import { rows } from '../support/kubectl.js';
 import { container, Systems, workload } from '../support/systems.js';
 
-const reason = kubectlBinary === undefined ? ': no kubectl: set KEEL_TEST_KUBECTL_BIN or put kubectl on PATH' : '';
-
-describe.skipIf(reason !== '')(`kubectl: systems${reason}`, () => {
+describe('kubectl: systems', needs('kubectl'), () => {
   let systems: Systems;
   let k: Kubectl;
   beforeAll(async () => {
@@ -28,7 +26,7 @@ describe.skipIf(reason !== '')(`kubectl: systems${reason}`, () => {
     }
   });
 
-  slow('pods of several containers, and STATUS while the first ones prepare', async () => {
+  test('pods of several containers, and STATUS while the first ones prepare', async () => {
     const say = (name: string) => ({ name, image: 'x', command: ['sh', '-c', `echo from ${name}; sleep 1000`] });
     const prepare = (name: string) => ({ name, image: 'x', command: ['sleep', '1'] });
     const watched = k.start('get pods -w');
@@ -68,7 +66,7 @@ describe.skipIf(reason !== '')(`kubectl: systems${reason}`, () => {
     expect(await addresses()).not.toContain(`${await k.field(`pod ${first}`, 'status.podIP')}:80`);
   });
 
-  slow('Deployment: an image that cannot be had stalls the rollout, and the old pods stay', async () => {
+  test('Deployment: an image that cannot be had stalls the rollout, and the old pods stay', async () => {
     await systems.apply(workload('Deployment', 'stall', { replicas: 3 }));
     await systems.ready('deploy/stall');
     await k.run(`patch deploy stall -p '{"spec":{"progressDeadlineSeconds":2}}'`);
@@ -83,7 +81,7 @@ describe.skipIf(reason !== '')(`kubectl: systems${reason}`, () => {
     expect(await systems.ready('deploy/stall')).toContain('successfully rolled out');
   });
 
-  slow('StatefulSet: a claim for each pod, bound without a word about classes, and kept by the next pod', async () => {
+  test('StatefulSet: a claim for each pod, bound without a word about classes, and kept by the next pod', async () => {
     const mounts = { containers: [container({ volumeMounts: [{ name: 'www', mountPath: '/www' }] })] };
     const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
     const volumeClaimTemplates = [{ metadata: { name: 'www' }, spec: claim }];

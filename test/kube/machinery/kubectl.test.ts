@@ -19,7 +19,8 @@ import { OpenApi } from '../../../src/kube/machinery/openapi.js';
 import type { ServedKind } from '../../../src/kube/machinery/served-kind.js';
 import { pathOf } from '../../../src/kube/machinery/served-kind.js';
 import { applyStrategicPatch } from '../../../src/kube/machinery/strategic-patch.js';
-import { kubectl } from './kubectl-local.js';
+import { findProgram } from '../../support/binaries.js';
+import { needs } from '../../support/tiers.js';
 import { widgets } from './served.js';
 
 const WIDGET = {
@@ -121,7 +122,7 @@ function resourceAt(path: string): [string, string, ServedKind, string | undefin
   return [path, best.root, best.kind, path.slice(best.root.length + 1)];
 }
 
-describe.skipIf(kubectl === undefined)('the real kubectl (needs KEEL_TEST_KUBECTL_BIN)', () => {
+describe('the real kubectl', needs('kubectl'), () => {
   const stub = new Stub();
   let folder = '';
   let address = '';
@@ -143,7 +144,7 @@ describe.skipIf(kubectl === undefined)('the real kubectl (needs KEEL_TEST_KUBECT
   function run(...args: string[]): Promise<{ code: number; out: string; err: string }> {
     const all = ['--kubeconfig=/dev/null', '-s', address, `--cache-dir=${folder}/cache`, ...args];
     return new Promise((resolve) => {
-      execFile(kubectl ?? '', all, { env: { HOME: folder, PATH: '/usr/bin' } }, (error, out, err) => {
+      execFile(findProgram('kubectl')!, all, { env: { HOME: folder, PATH: '/usr/bin' } }, (error, out, err) => {
         resolve({ code: error === null ? 0 : Number(error.code ?? 1), out, err });
       });
     });

@@ -7,7 +7,8 @@ import { applyMergePatch } from '../../../src/kube/machinery/merge-patch.js';
 import { applyStrategicPatch } from '../../../src/kube/machinery/strategic-patch.js';
 import { schemaOf } from '../../../src/kube/machinery/types/index.js';
 import { check } from '../../support/fc.js';
-import { kubectl, patchLocally } from './kubectl-local.js';
+import { needs } from '../../support/tiers.js';
+import { patchLocally } from './kubectl-local.js';
 import type { PatchCase } from './patch-cases.js';
 import { PATCH_CASES } from './patch-cases.js';
 
@@ -40,7 +41,7 @@ describe('patches', () => {
     });
   }
 
-  describe.skipIf(kubectl === undefined)('as the real kubectl does them (needs KEEL_TEST_KUBECTL_BIN)', () => {
+  describe('as the real kubectl does them', needs('kubectl'), () => {
     for (const example of PATCH_CASES) {
       if (example.differs === true) continue;
       it(`${example.type}: ${example.name}`, () => {

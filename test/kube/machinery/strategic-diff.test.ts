@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { applyStrategicPatch } from '../../../src/kube/machinery/strategic-patch.js';
 import { schemaOf } from '../../../src/kube/machinery/types/index.js';
 import { check } from '../../support/fc.js';
-import { kubectl, patchLocally } from './kubectl-local.js';
+import { needs } from '../../support/tiers.js';
+import { patchLocally } from './kubectl-local.js';
 import { createThreeWayPatch, createTwoWayPatch } from './strategic-diff.js';
 
 const pods = schemaOf('core.v1/Pod');
@@ -55,7 +56,7 @@ describe('a strategic patch made of two objects', () => {
     );
   });
 
-  it.skipIf(kubectl === undefined)('leads the real kubectl there as well (needs KEEL_TEST_KUBECTL_BIN)', () => {
+  it('leads the real kubectl there as well', needs('kubectl'), () => {
     check(
       fc.property(pod, pod, (a: any, b: any) => {
         const named = (o: any): any => ({ ...o, metadata: { ...o.metadata, name: 'x' } });

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { nodeIpam } from '../../../src/kube/controllers/node-ipam.js';
 import { EVENTS, LEASES, NODES, PODS } from '../../../src/kube/kit/index.js';

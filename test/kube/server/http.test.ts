@@ -1,3 +1,4 @@
+// @module-tag extended
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { decodeProtobuf } from '../../../src/kube/machinery/protobuf.js';

@@ -1,6 +1,8 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { missing } from '../../support/binaries.js';
 import { Cluster } from '../../support/cluster.js';
+import { needs } from '../../support/tiers.js';
 import type { Answer, WatchLines } from '../support/api-client.js';
 import { ApiClient } from '../support/api-client.js';
 import type { Outcome } from '../support/kubectl.js';
@@ -101,7 +103,7 @@ describe.skipIf(missing('keel'))('the only member of the store is killed', () =>
     expect(slowest).toBeLessThan(15_000);
   });
 
-  test.skipIf(kubectlBinary === undefined)('kubectl tells it', () => {
+  test('kubectl tells it', needs('kubectl'), () => {
     expect([kubectl!.removed.code, kubectl!.removed.stderr]).toEqual([
       1,
       'Error from server (Timeout): Timeout: context deadline exceeded\n',

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { createHash, randomBytes } from 'node:crypto';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { createServer } from 'node:net';

@@ -1,12 +1,11 @@
 /** What resourceVersions, limits and initial events mean, by requests that no library would send. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
+import { needs } from '../../support/tiers.js';
 import type { WatchLines } from '../support/api-client.js';
 import { ApiClient } from '../support/api-client.js';
 import type { PlaneStore } from '../support/plane.js';
 import { Plane } from '../support/plane.js';
-
-const ETCD = process.env.KEEL_TEST_ETCD_BIN ? undefined : 'KEEL_TEST_ETCD_BIN is not set';
 
 function suite(kind: PlaneStore): void {
   let plane: Plane;
@@ -300,8 +299,7 @@ function suite(kind: PlaneStore): void {
 }
 
 describe('over a member of our own', () => suite('embedded'));
-if (ETCD === undefined) describe('over a real etcd', () => suite('etcd'));
-else describe.skip(`over a real etcd: ${ETCD}`, () => suite('etcd'));
+describe('over a real etcd', needs('etcd'), () => suite('etcd'));
 
 describe('a watch from before what is remembered', () => {
   test('by a server that came after the compaction: one ERROR event, the end, and a list mends it', async () => {

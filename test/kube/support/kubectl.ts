@@ -1,20 +1,15 @@
 import { execFile, spawn } from 'node:child_process';
-import { existsSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { KubeOptions } from '../../../src/kube/app/index.js';
-import { onPath } from '../../support/binaries.js';
+import { findProgram } from '../../support/binaries.js';
+import { needs } from '../../support/tiers.js';
 import type { PlaneStore } from './plane.js';
 import { Plane, planeStores } from './plane.js';
 
-/** The real kubectl: KEEL_TEST_KUBECTL_BIN, else PATH. Undefined where the machine has none. */
-export const kubectlBinary: string | undefined = process.env.KEEL_TEST_KUBECTL_BIN || itself(onPath('kubectl'));
-
-/** gcloud's kubectl asks the server's version and starts the one of it, which stands beside it: twice the time of a call. */
-function itself(found: string | undefined): string | undefined {
-  const started = found && join(dirname(realpathSync(found)), 'kubectl.1.32');
-  return started && existsSync(started) ? started : found;
-}
+/** The real kubectl, or undefined where the machine has none. */
+export const kubectlBinary = findProgram('kubectl');
 
 export interface Outcome {
   readonly code: number;
@@ -164,14 +159,7 @@ export function describeKubectl(
   options: Partial<KubeOptions> = {},
 ): void {
   for (const store of planeStores()) {
-    const title = `${name} (${store})`;
-    if (kubectlBinary === undefined) {
-      describe.skip(`${title}: no kubectl: set KEEL_TEST_KUBECTL_BIN or put kubectl on PATH`, () => {
-        body(() => undefined as never, store);
-      });
-      continue;
-    }
-    describe(title, () => {
+    describe(`${name} (${store})`, needs('kubectl'), () => {
       let kubectl: Kubectl;
       beforeAll(async () => {
         kubectl = new Kubectl(await Plane.start(store, options));

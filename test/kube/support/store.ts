@@ -15,6 +15,7 @@ import type {
 import { startTestMember } from '../../rpc/support/member.js';
 import type { StoreKind } from '../../support/binaries.js';
 import { Cluster } from '../../support/cluster.js';
+import { needs } from '../../support/tiers.js';
 
 /** An etcd v3 for tests of kube: a member of our own in this process, or a real etcd. */
 export interface TestStore {
@@ -28,11 +29,10 @@ export async function startStore(kind: StoreKind): Promise<TestStore> {
   return { endpoint: cluster.endpoints[0]!, stop: () => cluster.dispose() };
 }
 
-/** One suite for our own member and, where KEEL_TEST_ETCD_BIN names one, for a real etcd. */
+/** One suite for our own member and one for a real etcd. */
 export function describeBackends(name: string, body: (kind: StoreKind) => void): void {
   describe(`${name} (keel)`, () => body('keel'));
-  if (process.env.KEEL_TEST_ETCD_BIN) describe(`${name} (etcd)`, () => body('etcd'));
-  else describe.skip(`${name} (etcd): KEEL_TEST_ETCD_BIN is not set`, () => body('etcd'));
+  describe(`${name} (etcd)`, needs('etcd'), () => body('etcd'));
 }
 
 /** A registry of its own prefix on a store. It waits as long as a test may take; what never comes is asked of `impatient`. */

@@ -1,5 +1,6 @@
 import type { StoredBackend } from '../../../src/storage/backend/index.js';
 import { MemoryBackend, openBackend } from '../../../src/storage/backend/index.js';
+import { defaultSeed } from '../../support/slow.js';
 import { done, realEnv, tempDir } from '../support/real-env.js';
 import { SimWorld } from '../support/sim-world.js';
 import { backendSuite } from './suite.js';
@@ -11,7 +12,7 @@ backendSuite('MemoryBackend', () => ({
 }));
 
 backendSuite('StoredBackend on SimLevel', () => {
-  const world = new SimWorld(Math.floor(Math.random() * 1e9), {}, true);
+  const world = new SimWorld(defaultSeed(), {}, true);
   const open = (): Promise<StoredBackend> =>
     done((cb) => openBackend(world.env, '/member/keel', { paranoid: true, sliceRows: 2, flushMs: 1e6 }, cb));
   return {

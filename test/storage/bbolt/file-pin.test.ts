@@ -1,3 +1,4 @@
+// @module-tag extended
 import { expect, test } from 'vitest';
 import type { BackendPin } from '../../../src/storage/backend/index.js';
 import { BUCKET_NAMES, Bucket } from '../../../src/storage/backend/index.js';

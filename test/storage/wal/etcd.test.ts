@@ -6,13 +6,10 @@ import { RealDisk } from '../../../src/env/real-disk.js';
 import type { WalOptions } from '../../../src/storage/wal/index.js';
 import { Wal } from '../../../src/storage/wal/index.js';
 import { Entry, encodeInternalRequest, InternalKind, PutRequest } from '../../../src/wire/index.js';
-import { missing } from '../../support/binaries.js';
 import { MemberProcess } from '../../support/member-process.js';
 import { freePorts } from '../../support/ports.js';
 import { RawClient } from '../../support/raw-client.js';
-
-const reason = missing('etcd');
-if (reason) console.warn(`SKIPPED the WAL against a real etcd: ${reason}`);
+import { needs } from '../../support/tiers.js';
 
 let dir = '';
 let disk: RealDisk;
@@ -68,7 +65,7 @@ const saved = (
 ) => new Promise<void>((done, fail) => wal.save(...args, (err) => (err === null ? done() : fail(err))));
 const closed = (wal: Wal) => new Promise<void>((done, fail) => wal.close((err) => (err === null ? done() : fail(err))));
 
-describe.skipIf(reason)('a real etcd and Keel', () => {
+describe('a real etcd and Keel', needs('etcd'), () => {
   test("continue each other's write-ahead log", { timeout: 90_000 }, async () => {
     const first = join(dir, 'first');
     await withEtcd(first, 'kill', async (client) => {

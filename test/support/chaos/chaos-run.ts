@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { LogRevision, OpRecord, Violation } from '../../../src/sim/checkers/index.js';
 import { checkHistory, checkSameLogs, checkWatch } from '../../../src/sim/checkers/index.js';
 import type { Cluster } from '../cluster.js';
+import { defaultSeed } from '../slow.js';
 import type { Fault } from './nemesis.js';
 import { Nemesis } from './nemesis.js';
 import { upTo } from './up-to.js';
@@ -28,7 +29,7 @@ export interface ChaosReport {
  * What is needed to look at a failure is written into the cluster's folder.
  */
 export async function runChaos(cluster: Cluster, options: ChaosOptions): Promise<ChaosReport> {
-  const seed = options.seed ?? Number(process.env.KEEL_E2E_SEED ?? Date.now() % 1_000_000);
+  const seed = options.seed ?? Number(process.env.KEEL_E2E_SEED ?? defaultSeed());
   const workload = new Workload(cluster);
   const watchers = new Watchers(cluster);
   const nemesis = new Nemesis(cluster);

@@ -4,7 +4,7 @@ import { chmodSync, copyFileSync, createWriteStream, existsSync, mkdirSync, syml
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { makeCertificate } from '../../../src/util/certificate.js';
-import { KEEL_PROGRAM, onPath } from '../binaries.js';
+import { findProgram, KEEL_PROGRAM } from '../binaries.js';
 import { MemberProcess } from '../member-process.js';
 
 const READY_MS = 60_000;
@@ -127,7 +127,7 @@ export async function runConformance(options: ConformanceOptions): Promise<TestO
     const args = [
       '--provider=skeleton',
       `--kubeconfig=${kubeconfig}`,
-      `--kubectl-path=${onPath('kubectl')}`,
+      `--kubectl-path=${findProgram('kubectl')}`,
       '--disable-log-dump',
       '--ginkgo.no-color',
       '--ginkgo.v',

@@ -8,11 +8,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Holder } from '../../../../src/kube/node/process/holder.js';
 import { findNamespaces } from '../../../../src/kube/node/process/machine.js';
 import { isAlive } from '../../../../src/kube/node/process/processes.js';
-import { KEEL_PROGRAM, missing, onPath } from '../../../support/binaries.js';
+import { KEEL_PROGRAM, onPath } from '../../../support/binaries.js';
+import { needs, skipFor } from '../../../support/tiers.js';
 import { kubectlBinary } from '../../support/kubectl.js';
 
 const hasFirewall = (onPath('iptables') ?? onPath('nft')) !== undefined;
-const isAble = missing('keel') === undefined && kubectlBinary !== undefined && hasFirewall && findNamespaces()?.shared;
+const unable =
+  !(hasFirewall && findNamespaces()?.shared) && 'this machine gives pods no network: needs root and iptables or nft';
 
 const SERVER = `require('http').createServer((_, answer) => answer.end(process.env.HOSTNAME)).listen(80)`;
 const DEPLOYMENT = {
@@ -51,7 +53,7 @@ const MIRROR = `require('http').createServer(({ socket }, answer) => answer.end(
  * The machine here is a namespace: the real one's interfaces are not for tests to change. All other machines are a
  * second namespace.
  */
-describe.skipIf(!isAble)('pods with networks of their own', () => {
+describe('pods with networks of their own', { ...needs('kubectl'), ...skipFor(unable) }, () => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-pod-network-'));
   const enter = (): string[] => ['--target', String(machine.pid), '--net'];
   const run = async (...command: string[]): Promise<string> => {

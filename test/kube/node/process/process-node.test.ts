@@ -1,3 +1,4 @@
+// @module-tag extended
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -24,18 +25,13 @@ function isRunning(word: string): boolean {
 const isLinux = process.platform === 'linux';
 const isRoot = process.getuid?.() === 0;
 const hasNamespaces = findNamespaces() !== null;
-/** They are what there is without namespaces; where there are some, the long tests look at both. */
-function whyNoFolders(): string {
-  if (!isLinux) return ': no Linux';
-  return hasNamespaces && process.env.KEEL_TEST_ALL !== '1' ? ': among the long tests' : '';
-}
 const modes = [
   {
     mode: 'with a view of their own',
     namespaces: true,
     missing: hasNamespaces ? '' : ': there are no namespaces here',
   },
-  { mode: 'in folders', namespaces: false, missing: whyNoFolders() },
+  { mode: 'in folders', namespaces: false, missing: isLinux ? '' : ': no Linux' },
 ];
 const first = modes.find(({ missing }) => missing === '');
 
@@ -117,37 +113,39 @@ for (const { mode, namespaces, missing } of modes)
       for (const path of ['/etc/keel-test', '/keel-test', '/usr/share/keel-test']) expect(existsSync(path)).toBe(false);
     });
 
-    test.runIf(namespaces)('a read-only root leaves volumes writable', async () => {
-      const script = 'for at in / /tmp /usr/bin /data; do touch $at/keel-test 2>/dev/null && echo $at; done';
-      const securityContext = { readOnlyRootFilesystem: true };
-      const volumeMounts = [{ name: 'data', mountPath: '/data' }];
-      const volumes = [{ name: 'data', emptyDir: {} }];
-      await world.pod('read-only', sh(script, { securityContext, volumeMounts }), { ...once, volumes });
-      await world.ended('read-only');
-      expect(await world.lines('read-only')).toEqual(['/data']);
-    });
+    if (namespaces)
+      test('a read-only root leaves volumes writable', async () => {
+        const script = 'for at in / /tmp /usr/bin /data; do touch $at/keel-test 2>/dev/null && echo $at; done';
+        const securityContext = { readOnlyRootFilesystem: true };
+        const volumeMounts = [{ name: 'data', mountPath: '/data' }];
+        const volumes = [{ name: 'data', emptyDir: {} }];
+        await world.pod('read-only', sh(script, { securityContext, volumeMounts }), { ...once, volumes });
+        await world.ended('read-only');
+        expect(await world.lines('read-only')).toEqual(['/data']);
+      });
 
-    test.runIf(namespaces && isRoot)('a pod has kernel settings of its own', async () => {
-      const sysctls = [{ name: 'kernel.shm_rmid_forced', value: '1' }];
-      await world.pod('set', sh('cat /proc/sys/kernel/shm_rmid_forced'), { ...once, securityContext: { sysctls } });
-      await world.ended('set');
-      expect(await world.lines('set')).toEqual(['1']);
-      expect(readFileSync('/proc/sys/kernel/shm_rmid_forced', 'utf8')).toBe('0\n');
-    });
+    if (namespaces)
+      test.runIf(isRoot)('a pod has kernel settings of its own', async () => {
+        const sysctls = [{ name: 'kernel.shm_rmid_forced', value: '1' }];
+        await world.pod('set', sh('cat /proc/sys/kernel/shm_rmid_forced'), { ...once, securityContext: { sysctls } });
+        await world.ended('set');
+        expect(await world.lines('set')).toEqual(['1']);
+        expect(readFileSync('/proc/sys/kernel/shm_rmid_forced', 'utf8')).toBe('0\n');
+      });
 
-    test.runIf(namespaces && isRoot)('an emptyDir in memory is shared by the containers of a pod', async () => {
-      const volumes = [{ name: 'm', emptyDir: { medium: 'Memory', sizeLimit: '1Mi' } }];
-      const volumeMounts = [{ name: 'm', mountPath: '/cache' }];
-      const first = { name: 'first', image: 'busybox', ...sh('echo kept >/cache/file', { volumeMounts }) };
-      const script = 'cat /cache/file; stat -f -c "%T %b" /cache; stat -c %a /cache';
-      await world.pod('memory', sh(script, { volumeMounts }), { ...once, volumes, initContainers: [first] });
-      await world.ended('memory');
-      expect(await world.lines('memory')).toEqual(['kept', 'tmpfs 256', '777']);
-    });
+    if (namespaces)
+      test.runIf(isRoot)('an emptyDir in memory is shared by the containers of a pod', async () => {
+        const volumes = [{ name: 'm', emptyDir: { medium: 'Memory', sizeLimit: '1Mi' } }];
+        const volumeMounts = [{ name: 'm', mountPath: '/cache' }];
+        const first = { name: 'first', image: 'busybox', ...sh('echo kept >/cache/file', { volumeMounts }) };
+        const script = 'cat /cache/file; stat -f -c "%T %b" /cache; stat -c %a /cache';
+        await world.pod('memory', sh(script, { volumeMounts }), { ...once, volumes, initContainers: [first] });
+        await world.ended('memory');
+        expect(await world.lines('memory')).toEqual(['kept', 'tmpfs 256', '777']);
+      });
 
-    test.runIf(namespaces && isRoot)(
-      'root in a container has the rights that its security context leaves',
-      async () => {
+    if (namespaces)
+      test.runIf(isRoot)('root in a container has the rights that its security context leaves', async () => {
         const script = 'grep -E "^(CapBnd|NoNewPrivs|Groups)" /proc/self/status';
         const rights = async (name: string, securityContext: object): Promise<string> => {
           await world.pod(name, sh(script, { securityContext }), { ...once, securityContext: { fsGroup: 4321 } });
@@ -158,8 +156,7 @@ for (const { mode, namespaces, missing } of modes)
         const few = { capabilities: { drop: ['ALL'], add: ['CHOWN'] }, allowPrivilegeEscalation: false, runAsUser: 7 };
         expect(await rights('few', few)).toBe('Groups: 4321 CapBnd: 0000000000000001 NoNewPrivs: 1');
         expect(await rights('privileged', { privileged: true })).toMatch(/CapBnd: 0*1ff/);
-      },
-    );
+      });
 
     test('commands run in a container, with and without a terminal', async () => {
       await world.pod('shell', sh('sleep 1000', { env: [{ name: 'A', value: 'a  b' }], workingDir: '/tmp' }));

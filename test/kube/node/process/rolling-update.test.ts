@@ -1,3 +1,4 @@
+// @module-tag extended
 import { Agent } from 'node:http';
 import { expect, test } from 'vitest';
 import { takeAddresses } from '../../../support/fixed-addresses.js';

@@ -1,0 +1,152 @@
+/**
+ * `npm run tools [-- NAME...]`: installs the real programs that tests compare Keel with. Each goes into NAME/bin of the
+ * cache, which is .tools/ or the folder in KEEL_TOOLS. A tool that is there at its pinned version is left alone.
+ *   --system  also installs the missing SYSTEM_PACKAGES with apt-get, outside the cache; needs root
+ */
+import { execFile } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { delimiter, join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { root, say } from './ensure.mjs';
+
+const CACHE = resolve(process.env.KEEL_TOOLS || join(root, '.tools'));
+
+const TOOLS = {
+  'etcd-3.5': { version: '3.5.16', install: installOldEtcd },
+  'etcd-3.7': { version: '3.7.5', install: buildEtcd },
+  kubernetes: { version: '1.34.3', install: fromConda('kubernetes-server', 'kubernetes-client') },
+  helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
+};
+
+/** Debian's names. */
+const SYSTEM_PACKAGES = ['chromium', 'nghttp2-client', 'python3-etcd3', 'zsh', 'fish', 'iproute2', 'nftables'];
+
+/** Debian's release that has etcd 3.5. */
+const DEBIAN_SUITE = 'trixie';
+
+const args = process.argv.slice(2);
+const named = args.filter((arg) => arg !== '--system');
+const unknown = named.find((name) => !Object.hasOwn(TOOLS, name));
+if (unknown !== undefined) {
+  say(`no tool "${unknown}". Usage: npm run tools -- [--system] [${Object.keys(TOOLS).join('] [')}]`);
+  process.exit(2);
+}
+
+const system = args.includes('--system') ? attempt('system packages', installSystemPackages) : undefined;
+for (const name of named.length > 0 ? named : Object.keys(TOOLS)) await attempt(name, () => install(name));
+await system;
+if (system === undefined && named.length === 0) {
+  say(`some tests also need the system's ${SYSTEM_PACKAGES.join(', ')}; on Debian, as root: npm run tools -- --system`);
+}
+
+/** A failure is printed and sets the exit status; the other tools are still installed. */
+async function attempt(name, work) {
+  const began = Date.now();
+  try {
+    await work();
+    say(`${name}: ready after ${Math.round((Date.now() - began) / 1000)} s`);
+  } catch (error) {
+    say(`${name} could not be installed: ${error.message}`);
+    process.exitCode = 1;
+  }
+}
+
+async function install(name) {
+  const tool = TOOLS[name];
+  const dir = join(CACHE, name);
+  const stamp = join(dir, 'VERSION');
+  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === tool.version) return;
+  say(`installing ${name} (${tool.version}) into ${dir} ...`);
+  rmSync(dir, { recursive: true, force: true });
+  mkdirSync(CACHE, { recursive: true });
+  try {
+    await tool.install(dir, tool.version);
+  } catch (error) {
+    rmSync(dir, { recursive: true, force: true });
+    throw error;
+  }
+  writeFileSync(stamp, tool.version);
+}
+
+function fromConda(...packages) {
+  return (dir, version) => {
+    const conda = ['micromamba', 'mamba', 'conda'].find(isOnPath);
+    if (conda === undefined) throw new Error('it comes from conda-forge: put micromamba, mamba or conda on PATH');
+    const specs = packages.map((name) => `${name}=${version}`);
+    return run(conda, ['create', '-q', '-y', '-p', dir, '--override-channels', '-c', 'conda-forge', ...specs]);
+  };
+}
+
+/** Debian's binaries take seconds where a build takes minutes. */
+async function installOldEtcd(dir, version) {
+  try {
+    await unpackDebianEtcd(dir);
+  } catch (error) {
+    say(`Debian's etcd is not available, so it is built with Go: ${error.message}`);
+    rmSync(dir, { recursive: true, force: true });
+    await buildEtcd(dir, version);
+  }
+}
+
+/** Uses the machine's own mirror and keys, with package lists of its own. Installs nothing into the system. */
+async function unpackDebianEtcd(dir) {
+  const sources = ['/etc/apt/sources.list.d/debian.sources', '/etc/apt/sources.list'].filter(existsSync);
+  const text = sources.map((file) => readFileSync(file, 'utf8')).join('\n');
+  const mirror = /^(?:URIs:|deb(?: +\[.*?\])?) +(\S+)/m.exec(text)?.[1];
+  if (mirror === undefined) throw new Error('this machine has no Debian mirror');
+  const work = join(dir, 'apt');
+  for (const folder of ['lists/partial', 'cache/archives/partial']) mkdirSync(join(work, folder), { recursive: true });
+  const keyring = '/usr/share/keyrings/debian-archive-keyring.gpg';
+  writeFileSync(join(work, 'sources.list'), `deb [signed-by=${keyring}] ${mirror} ${DEBIAN_SUITE} main\n`);
+  const options = [
+    `Dir::Etc::sourcelist=${join(work, 'sources.list')}`,
+    'Dir::Etc::sourceparts=-',
+    `Dir::State::lists=${join(work, 'lists')}`,
+    'Dir::State::status=/dev/null',
+    `Dir::Cache=${join(work, 'cache')}`,
+  ].flatMap((option) => ['-o', option]);
+  await run('apt-get', ['-qq', ...options, 'update']);
+  await run('apt-get', ['-qq', ...options, 'download', 'etcd-server', 'etcd-client'], work);
+  for (const file of readdirSync(work)) if (file.endsWith('.deb')) await run('dpkg', ['-x', file, '.'], work);
+  cpSync(join(work, 'usr', 'bin'), join(dir, 'bin'), { recursive: true });
+  rmSync(work, { recursive: true });
+  await run(join(dir, 'bin', 'etcd'), ['--version']);
+}
+
+/** `go install` refuses etcd's modules for their `replace` lines, so an empty module requires them. */
+async function buildEtcd(dir, version) {
+  if (!isOnPath('go')) throw new Error('it is built from its Go modules: put go on PATH');
+  const modules = { etcd: 'server', etcdctl: 'etcdctl', etcdutl: 'etcdutl' };
+  const path = (module) => `go.etcd.io/etcd/${module}/v3`;
+  const requires = Object.values(modules).map((module) => `require ${path(module)} v${version}\n`);
+  mkdirSync(dir, { recursive: true });
+  writeFileSync(join(dir, 'go.mod'), `module tools\n\ngo 1.22\n\n${requires.join('')}`);
+  for (const [program, module] of Object.entries(modules)) {
+    const output = join('bin', process.platform === 'win32' ? `${program}.exe` : program);
+    await run('go', ['build', '-mod=mod', '-buildvcs=false', '-ldflags=-s -w', '-o', output, path(module)], dir);
+  }
+}
+
+async function installSystemPackages() {
+  if (!isOnPath('apt-get')) throw new Error(`no apt-get here: install ${SYSTEM_PACKAGES.join(', ')} by hand`);
+  const absent = [];
+  for (const name of SYSTEM_PACKAGES) {
+    const status = await run('dpkg-query', ['-W', '-f', `\${db:Status-Status}`, name]).catch(() => undefined);
+    if (status?.stdout !== 'installed') absent.push(name);
+  }
+  if (absent.length === 0) return;
+  if (process.getuid() !== 0) throw new Error(`run as root: apt-get install ${absent.join(' ')}`);
+  say(`installing ${absent.join(', ')} with apt-get ...`);
+  await run('apt-get', ['-qq', 'update']);
+  await run('apt-get', ['-qq', '-y', '-o', 'DPkg::Lock::Timeout=120', '--no-install-recommends', 'install', ...absent]);
+}
+
+function isOnPath(name) {
+  const folders = (process.env.PATH ?? '').split(delimiter);
+  return folders.some((dir) => existsSync(join(dir, name)) || existsSync(join(dir, `${name}.exe`)));
+}
+
+function run(program, argv, cwd) {
+  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
+  return promisify(execFile)(program, argv, { cwd, env, maxBuffer: 64 * 1024 * 1024 });
+}

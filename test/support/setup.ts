@@ -1,0 +1,5 @@
+/** Runs before each test file. */
+import fc from 'fast-check';
+import { defaultSeed } from './slow.js';
+
+fc.configureGlobal({ seed: defaultSeed() });
