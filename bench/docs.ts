@@ -1,9 +1,11 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPO_ROOT } from '../test/support/binaries.js';
 import { plot } from './plot.js';
 import type { Report } from './report.js';
-import { barRows, cells, HEAD, headLines } from './report.js';
+import { cells, HEAD, headLines } from './report.js';
+import { summaryRows } from './summary.js';
 
 /** A call of `npm run bench` and what it measured. */
 export interface Run {
@@ -15,59 +17,43 @@ export interface Run {
 
 const path = (extension: string): string => join(REPO_ROOT, `docs/benchmarks.${extension}`);
 
-/** Writes docs/benchmarks.*: what this run measured takes the place of older figures, and other rounds keep theirs. */
+/** Replaces the published results by those of this run. */
 export function writeDocs(run: Run): void {
-  const runs = mergeRuns(JSON.parse(readFileSync(path('json'), 'utf8')) as Run[], run);
-  writeFileSync(path('json'), `${JSON.stringify(runs, null, 1)}\n`);
-  writeFileSync(path('md'), markdown(runs));
-  writeFileSync(path('svg'), plot(runs.flatMap(({ reports }) => reports)));
+  const build = execFileSync('git', ['describe', '--always', '--dirty', '--abbrev=8'], {
+    cwd: REPO_ROOT,
+    encoding: 'utf8',
+  }).trim();
+  writeFileSync(path('json'), `${JSON.stringify({ build, ...run }, null, 1)}\n`);
+  writeFileSync(path('md'), markdown(run, build));
+  writeFileSync(path('svg'), plot(run.reports));
 }
 
-export function mergeRuns(older: readonly Run[], run: Run): Run[] {
-  const names = new Set(run.reports.flatMap(({ rounds }) => rounds.map(({ name }) => name)));
-  const kept = older.map(({ command, reports, hops }) => ({
-    command,
-    hops: run.hops === undefined ? hops : undefined,
-    reports: reports
-      .map((report) => ({ ...report, rounds: report.rounds.filter(({ name }) => !names.has(name)) }))
-      .filter(({ rounds }) => rounds.length > 0),
-  }));
-  return [...kept.filter(({ reports, hops }) => reports.length > 0 || hops !== undefined), run];
-}
-
-function markdown(runs: readonly Run[]): string {
-  const bar = barRows(runs.flatMap(({ reports }) => reports));
+export function markdown({ command, reports, hops }: Run, build: string): string {
   return [
     '# Benchmarks',
     '',
-    'Written by `npm run bench -- --write-docs`; do not edit it. `bench/README.md` says how it measures.',
-    'Three members of each store, or one below an API server, share one machine with the load, with fsync. So only the ratios',
-    'apply elsewhere. Each figure is the median of the repetitions, in which the systems alternate.',
+    `One run of the build ${build}. This command measured it and wrote this page:`,
     '',
-    '## The bar',
+    '```text',
+    command,
+    '```',
     '',
-    'Ratios to etcd or, below, to a real kube-apiserver with its etcd.',
+    'Three members of each store, or one below an API server, share one machine with the load, with fsync, so only the ratios',
+    'apply elsewhere. Each result is the median of the repetitions, in which the systems alternate. Values have 256 bytes: large',
+    'values, and machines with cores to spare, favour etcd more. [The method](../bench/README.md) has the details.',
     '',
-    ...rows([['work', 'wanted', 'ratio', ''], ...bar]),
+    '## Wins and losses',
+    '',
+    'The peer is etcd or, for Kubernetes objects, a real kube-apiserver with its etcd. "Even" is within 15 %.',
+    '',
+    ...rows(summaryRows(reports.flatMap(({ rounds }) => rounds))),
     '',
     '![ratios](benchmarks.svg)',
     '',
-    ...runs.flatMap(({ command, hops }) =>
-      hops === undefined ? [] : ['## One put, step by step', '', '```text', command, '```', '', hops, ''],
-    ),
-    '## All figures',
+    ...(hops === undefined ? [] : ['## One put, step by step', '', hops, '']),
+    '## All rounds',
     '',
-    ...runs.flatMap(({ command, reports }) =>
-      reports.flatMap((report) => [
-        '```text',
-        command,
-        ...headLines(report),
-        '```',
-        '',
-        ...rows([HEAD, ...cells(report)]),
-        '',
-      ]),
-    ),
+    ...reports.flatMap((report) => ['```text', ...headLines(report), '```', '', ...rows([HEAD, ...cells(report)]), '']),
   ].join('\n');
 }
 

@@ -1,9 +1,9 @@
-import type { Figures } from './figures.js';
-import { amountOf, quantiles, toFigures } from './figures.js';
 import type { Request } from './load/drive.js';
 import { delay, driveAtRate, driveClosed, newCall, withConnections } from './load/drive.js';
 import { Histogram } from './load/histogram.js';
 import { PUT, putMessage, RANGE, rangeMessage, TXN, txnPutsMessage } from './load/requests.js';
+import type { Metrics } from './metrics.js';
+import { amountOf, quantiles, toMetrics } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import type { Round } from './rounds.js';
 import type { System } from './system.js';
@@ -19,7 +19,7 @@ export function fullRounds(options: BenchOptions): Round[] {
   const round = (
     group: 'fill' | 'full' | 'restart',
     name: string,
-    run: (system: System) => Promise<Figures>,
+    run: (system: System) => Promise<Metrics>,
   ): Round => ({
     group,
     phase: 'full',
@@ -27,8 +27,8 @@ export function fullRounds(options: BenchOptions): Round[] {
     run,
   });
   const filled =
-    (run: (system: System) => Promise<Figures>) =>
-    async (system: System): Promise<Figures> => {
+    (run: (system: System) => Promise<Metrics>) =>
+    async (system: System): Promise<Metrics> => {
       await ensureFilled(system, options.keys);
       return run(system);
     };
@@ -71,7 +71,7 @@ async function ensureFilled(system: System, keys: number): Promise<void> {
   if (!filledSystems.has(system)) await fill(system, keys);
 }
 
-async function fill(system: System, keys: number): Promise<Figures> {
+async function fill(system: System, keys: number): Promise<Metrics> {
   filledSystems.add(system);
   const batches = Math.ceil(keys / PUTS_PER_TXN);
   const latency = new Histogram();
@@ -118,7 +118,7 @@ async function fill(system: System, keys: number): Promise<Figures> {
 }
 
 /** What is resident when nothing has been asked for a while: flushes and collections of garbage are through. */
-async function residentAfter(system: System): Promise<Figures> {
+async function residentAfter(system: System): Promise<Metrics> {
   await delay(10_000);
   const memory = system.memory();
   const list = (pick: (m: (typeof memory)[number]) => number) =>
@@ -138,24 +138,24 @@ function rangeAnywhere({ keys }: BenchOptions): (n: number) => Request {
   });
 }
 
-async function measureRate(system: System, options: BenchOptions, perSecond: number): Promise<Figures> {
+async function measureRate(system: System, options: BenchOptions, perSecond: number): Promise<Metrics> {
   const target = { host: HOST, port: system.leaderPort, connections: 10, perSecond, next: putAnywhere(options) };
   await driveAtRate({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
   const cpu = system.cpu();
   const result = await driveAtRate({ ...target, durationMs: options.durationMs });
-  return toFigures(result, system.cpu() - cpu, 'own');
+  return toMetrics(result, system.cpu() - cpu, 'own');
 }
 
-async function measureClosed(system: System, options: BenchOptions, next: (n: number) => Request): Promise<Figures> {
+async function measureClosed(system: System, options: BenchOptions, next: (n: number) => Request): Promise<Metrics> {
   const target = { host: HOST, port: system.leaderPort, connections: 50, streams: 20, next };
   await driveClosed({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
   const cpu = system.cpu();
   const result = await driveClosed({ ...target, durationMs: options.durationMs });
-  return toFigures(result, system.cpu() - cpu, 'own');
+  return toMetrics(result, system.cpu() - cpu, 'own');
 }
 
 /** The longest answer to a put while keys are overwritten, the history compacted in the middle; of ours, the loop's too. */
-async function stall(system: System, options: BenchOptions): Promise<Figures> {
+async function stall(system: System, options: BenchOptions): Promise<Metrics> {
   const target = { host: HOST, port: system.leaderPort, connections: 50, streams: 20, next: putAnywhere(options) };
   const durationMs = Math.max(4000, options.durationMs);
   const [{ done, elapsedMs, latency, failed }, stalls] = await system.probing(async () => {
@@ -169,7 +169,7 @@ async function stall(system: System, options: BenchOptions): Promise<Figures> {
   return { ...amountOf(latency.max, 'ms', note), failed, latency: quantiles(latency) };
 }
 
-async function restart(system: System): Promise<Figures> {
+async function restart(system: System): Promise<Metrics> {
   const names = system.cluster.names;
   await Promise.all(names.map((name) => system.cluster.stop(name)));
   const began = performance.now();

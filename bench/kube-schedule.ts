@@ -1,5 +1,5 @@
 import { scheduleLoad } from '../test/support/schedule-load.js';
-import { amountOf } from './figures.js';
+import { amountOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import type { Round } from './rounds.js';
 

@@ -1,12 +1,12 @@
 /** The Kubernetes API: creates, lists, watches and memory, beside a real kube-apiserver where one is named. */
 import type { IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
-import type { Figures } from './figures.js';
-import { amountOf, FAILED, medianOf, quantiles } from './figures.js';
 import type { KubeSubject } from './kube-system.js';
 import { KubeSystem } from './kube-system.js';
 import { Histogram } from './load/histogram.js';
 import type { Call, Closed } from './load/https.js';
+import type { Metrics } from './metrics.js';
+import { amountOf, FAILED, medianOf, quantiles } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import { machine } from './proc.js';
 import type { Report } from './report.js';
@@ -21,7 +21,7 @@ const PODS_PATH = '/api/v1/namespaces/bench/pods';
 
 interface KubeRound {
   readonly name: string;
-  run(system: KubeSystem): Promise<Figures>;
+  run(system: KubeSystem): Promise<Metrics>;
 }
 
 /** Runs all rounds on each system, one system after the other. */
@@ -37,7 +37,7 @@ export async function measureKube(options: BenchOptions): Promise<Report> {
     );
   const before = machine(options.dir ?? tmpdir());
   const rounds = kubeRounds(options);
-  const results = new Map(rounds.map(({ name }) => [name, new Map<string, Figures[]>()]));
+  const results = new Map(rounds.map(({ name }) => [name, new Map<string, Metrics[]>()]));
   const systems: Report['systems'] = [];
   for (let repetition = 0; repetition < options.repeat; repetition++) {
     for (const subject of subjects) {
@@ -45,13 +45,13 @@ export async function measureKube(options: BenchOptions): Promise<Report> {
       if (repetition === 0) systems.push({ label: subject, version: system.version });
       try {
         for (const round of rounds) {
-          const figures = await round.run(system).catch((err: Error) => {
+          const metrics = await round.run(system).catch((err: Error) => {
             notes.push(`${subject}: "${round.name}" failed: ${err.message}`);
             return FAILED;
           });
           const all = results.get(round.name)!;
-          all.set(subject, [...(all.get(subject) ?? []), figures]);
-          const { amount, perSecond, latency } = figures;
+          all.set(subject, [...(all.get(subject) ?? []), metrics]);
+          const { amount, perSecond, latency } = metrics;
           const said = amount ? `${Math.round(amount.value)} ${amount.unit}` : `${perSecond.toFixed(1)} per s`;
           console.error(
             `bench: ${subject}: ${round.name}: ${said}${latency ? `, p99 ${latency.p99.toFixed(2)} ms` : ''}`,
@@ -69,7 +69,7 @@ export async function measureKube(options: BenchOptions): Promise<Report> {
     rounds: rounds.map(({ name }) => ({
       group: 'kube',
       name,
-      figures: Object.fromEntries([...results.get(name)!].map(([label, all]) => [label, medianOf(all)])),
+      metrics: Object.fromEntries([...results.get(name)!].map(([label, all]) => [label, medianOf(all)])),
     })),
     notes,
   };
@@ -124,7 +124,7 @@ function kubeRounds(options: BenchOptions): KubeRound[] {
 
 const n = (count: number): string => count.toLocaleString('en');
 
-async function begin(system: KubeSystem): Promise<Figures> {
+async function begin(system: KubeSystem): Promise<Metrics> {
   const body = JSON.stringify({ metadata: { name: 'bench' } });
   const { status } = await system.load.call({ method: 'POST', path: '/api/v1/namespaces', body });
   if (status !== 201) throw new Error(`the namespace could not be made: ${status}`);
@@ -136,7 +136,7 @@ async function begin(system: KubeSystem): Promise<Figures> {
   return amountOf(system.readyMs, 'ms', '');
 }
 
-async function measured(system: KubeSystem, run: (load: KubeSystem['load']) => Promise<Closed>): Promise<Figures> {
+async function measured(system: KubeSystem, run: (load: KubeSystem['load']) => Promise<Closed>): Promise<Metrics> {
   const before = system.cpu();
   const { done, failed, bytes, elapsedMs, latency, problem } = await run(system.load);
   if (done === 0) throw new Error(problem || 'nothing was done');
@@ -153,7 +153,7 @@ async function measured(system: KubeSystem, run: (load: KubeSystem['load']) => P
 }
 
 /** Until all are there, however long that takes. */
-function fill(system: KubeSystem): Promise<Figures> {
+function fill(system: KubeSystem): Promise<Metrics> {
   let i = 0;
   const next = (): Call | null => (i < PODS ? { method: 'POST', path: PODS_PATH, body: podText(i++) } : null);
   return measured(system, (load) => load.closed(50, Number.POSITIVE_INFINITY, next));
@@ -174,7 +174,7 @@ function podText(i: number): string {
 }
 
 /** From sending a write to having its event, at each watcher. */
-async function watch(system: KubeSystem, durationMs: number): Promise<Figures> {
+async function watch(system: KubeSystem, durationMs: number): Promise<Metrics> {
   const { load } = system;
   const path = '/apis/coordination.k8s.io/v1/namespaces/bench/leases';
   const latency = new Histogram();

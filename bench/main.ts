@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import { quote } from '../src/kube/node/process/shell.js';
 import { missing } from '../test/support/binaries.js';
 import { writeDocs } from './docs.js';
-import type { Figures } from './figures.js';
-import { FAILED, medianOf } from './figures.js';
 import { measureHops } from './hops.js';
 import { measureKube } from './kube.js';
+import type { Metrics } from './metrics.js';
+import { FAILED, medianOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import { parseOptions, USAGE } from './options.js';
 import { plot } from './plot.js';
@@ -59,10 +59,10 @@ async function main(): Promise<number> {
 }
 
 function hasFailed(report: Report): boolean {
-  return report.rounds.some(({ figures }) => Object.values(figures).some((f) => f.failed > 0));
+  return report.rounds.some(({ metrics }) => Object.values(metrics).some((f) => f.failed > 0));
 }
 
-type Results = Map<string, Figures[]>;
+type Results = Map<string, Metrics[]>;
 
 async function measure(options: BenchOptions): Promise<Report> {
   const notes: string[] = [];
@@ -100,7 +100,7 @@ async function measure(options: BenchOptions): Promise<Report> {
     rounds: list.map((round) => ({
       group: round.group,
       name: round.name,
-      figures: Object.fromEntries([...results.get(round)!].map(([label, all]) => [label, medianOf(all)])),
+      metrics: Object.fromEntries([...results.get(round)!].map(([label, all]) => [label, medianOf(all)])),
     })),
     notes,
   };
@@ -139,16 +139,16 @@ async function runAll(
     const order = (i + repetition) % 2 === 0 ? systems : [...systems].reverse();
     for (const system of order) {
       if (await system.locateLeader()) notes.push(`the leader of ${system.label} changed before "${round.name}"`);
-      const figures = await round.run(system).catch((err: Error) => {
+      const metrics = await round.run(system).catch((err: Error) => {
         notes.push(`${system.label}: "${round.name}" failed: ${err.message}`);
         return FAILED;
       });
-      const { amount, perSecond, latency, cpuMicros, note } = figures;
+      const { amount, perSecond, latency, cpuMicros, note } = metrics;
       const said = amount ? `${Math.round(amount.value)} ${amount.unit}` : `${Math.round(perSecond)} per s`;
       const p99 = latency ? `, p99 ${latency.p99.toFixed(2)} ms` : '';
       console.error(`bench: ${system.label}: ${round.name}: ${said}, CPU ${cpuMicros.toFixed(1)}${p99} ${note ?? ''}`);
       const all = results.get(round)!;
-      all.set(system.label, [...(all.get(system.label) ?? []), figures]);
+      all.set(system.label, [...(all.get(system.label) ?? []), metrics]);
     }
   }
 }

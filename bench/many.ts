@@ -1,7 +1,7 @@
-import type { Figures } from './figures.js';
-import { amountOf } from './figures.js';
 import { delay, newCall, withConnections } from './load/drive.js';
 import { WATCH, watchMessage } from './load/requests.js';
+import type { Metrics } from './metrics.js';
+import { amountOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import type { Round } from './rounds.js';
 import type { System } from './system.js';
@@ -13,7 +13,7 @@ export function manyRounds(options: BenchOptions): Round[] {
   const scale = Math.min(1, options.keys / 1_000_000);
   const streams = Math.round(10_000 * scale);
   const watchers = Math.round(100_000 * scale);
-  const round = (name: string, run: (system: System) => Promise<Figures>): Round => ({
+  const round = (name: string, run: (system: System) => Promise<Metrics>): Round => ({
     group: 'many',
     phase: 'many',
     name,
@@ -28,7 +28,7 @@ export function manyRounds(options: BenchOptions): Round[] {
 }
 
 /** A stream is opened for each `perStream` watchers, a hundred streams a connection. */
-async function watch(system: System, watchers: number, perStream: number): Promise<Figures> {
+async function watch(system: System, watchers: number, perStream: number): Promise<Metrics> {
   const before = system.leaderResident();
   const streams = Math.ceil(watchers / perStream);
   const port = system.leaderPort;
@@ -67,7 +67,7 @@ async function watch(system: System, watchers: number, perStream: number): Promi
   });
 }
 
-async function leases(system: System, count: number): Promise<Figures> {
+async function leases(system: System, count: number): Promise<Metrics> {
   const before = system.resident();
   const began = performance.now();
   const [ids, stalls] = await system.probing(() => system.grantLeases(count, 3600));

@@ -1,7 +1,7 @@
 import type { DriveResult } from './load/drive.js';
 import type { Histogram } from './load/histogram.js';
 
-export interface Figures {
+export interface Metrics {
   /** 0 where `amount` is what was measured. */
   perSecond: number;
   operations: number;
@@ -20,7 +20,7 @@ export interface Figures {
 
 export type Measured = Omit<DriveResult, 'latency'> & { latency: Histogram | null; dataBytes?: number };
 
-export function toFigures(result: Measured, cpu: number, generator: Figures['generator']): Figures {
+export function toMetrics(result: Measured, cpu: number, generator: Metrics['generator']): Metrics {
   const { done, failed, elapsedMs, latency, dataBytes } = result;
   return {
     ...(dataBytes ? { bytesPerAnswer: Math.round(dataBytes / Math.max(1, done)) } : {}),
@@ -33,7 +33,7 @@ export function toFigures(result: Measured, cpu: number, generator: Figures['gen
   };
 }
 
-export function quantiles(latency: Histogram): NonNullable<Figures['latency']> {
+export function quantiles(latency: Histogram): NonNullable<Metrics['latency']> {
   return {
     p50: latency.quantile(0.5),
     p99: latency.quantile(0.99),
@@ -42,8 +42,8 @@ export function quantiles(latency: Histogram): NonNullable<Figures['latency']> {
   };
 }
 
-/** Figures of something that is not done so many times a second. */
-export function amountOf(value: number, unit: 'ms' | 'MiB' | 'bytes', note: string): Figures {
+/** Metrics of something that is not done so many times a second. */
+export function amountOf(value: number, unit: 'ms' | 'MiB' | 'bytes', note: string): Metrics {
   return {
     perSecond: 0,
     operations: 0,
@@ -57,7 +57,7 @@ export function amountOf(value: number, unit: 'ms' | 'MiB' | 'bytes', note: stri
 }
 
 /** A round that could not be run is a finding; the others are still worth having. */
-export const FAILED: Figures = {
+export const FAILED: Metrics = {
   perSecond: 0,
   operations: 0,
   failed: 1,
@@ -68,9 +68,9 @@ export const FAILED: Figures = {
 };
 
 /** @returns the middle repetition by its result, with the CPU time and each quantile replaced by their own medians */
-export function medianOf(repetitions: Figures[]): Figures {
-  const result = (figures: Figures) => figures.amount?.value ?? (figures.perSecond || figures.cpuMicros);
-  const { cpuMicros } = middle(repetitions, (figures) => figures.cpuMicros);
+export function medianOf(repetitions: Metrics[]): Metrics {
+  const result = (metrics: Metrics) => metrics.amount?.value ?? (metrics.perSecond || metrics.cpuMicros);
+  const { cpuMicros } = middle(repetitions, (metrics) => metrics.cpuMicros);
   const latencies = repetitions.flatMap(({ latency }) => latency ?? []);
   const of = (name: 'p50' | 'p99' | 'p999' | 'max') => middle(latencies, (latency) => latency[name])[name];
   const median = middle(repetitions, result);

@@ -79,7 +79,7 @@ export const USAGE = `npm run bench -- [options]
   --subject WHICH     keel, or etcd: etcd against etcd shows the noise
   --node-args LIST    arguments for our members' node, comma-separated
   --dir FOLDER        where the members keep their data, default the system's temporary folder
-  --json FILE         where the figures go as JSON
+  --json FILE         where the metrics go as JSON
   --svg FILE          where the plot of the ratios goes
   --write-docs        writes docs/benchmarks.md, docs/benchmarks.json and docs/benchmarks.svg`;
 

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { etcdctlBinary } from '../test/support/binaries.js';
-import type { Figures } from './figures.js';
+import type { Metrics } from './metrics.js';
 import type { Round } from './rounds.js';
 import type { System } from './system.js';
 
@@ -9,7 +9,7 @@ export function perfRound(): Round {
   return { group: 'perf', phase: 'small', name: 'etcdctl check perf --load xl', run: checkPerf };
 }
 
-async function checkPerf(system: System): Promise<Figures> {
+async function checkPerf(system: System): Promise<Metrics> {
   const program = etcdctlBinary();
   if (program === undefined) throw new Error('there is no etcdctl beside etcd');
   const revision = await system.revision();

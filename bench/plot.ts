@@ -1,5 +1,5 @@
-import { barLines } from './bar.js';
 import type { Report } from './report.js';
+import { summary } from './summary.js';
 
 const ROW = 22;
 const LABEL = 390;
@@ -7,14 +7,11 @@ const WIDTH = 900;
 const MIN = 1 / 16;
 const MAX = 16;
 
-/**
- * The lines of the bar on a logarithmic scale: to the right of the middle we are ahead, to the left the peer is. Where less is
- * better (a time, memory) the ratio is turned around first.
- */
+/** Draws the summary on a logarithmic scale: Keel is ahead to the right of the middle, the peer to the left. */
 export function plot(reports: readonly Report[]): string {
-  const bars = barLines(reports).map(({ work, ratio, lessIsBetter }) => ({
+  const bars = summary(reports.flatMap(({ rounds }) => rounds)).map(({ work, ratio, lead }) => ({
     label: work,
-    ahead: lessIsBetter ? 1 / ratio : ratio,
+    ahead: lead,
     text: `${ratio.toFixed(2)}x`,
   }));
   const height = 60 + bars.length * ROW;

@@ -29,7 +29,7 @@ export function processMemory(pid: number): ProcessMemory {
   return { resident: of('VmRSS'), files: of('RssFile') + of('RssShmem') };
 }
 
-/** What the figures were taken on, in one line each. */
+/** What the metrics were taken on, in one line each. */
 export function machine(folder: string): Record<string, string> {
   return {
     cpu: `${cpus().length} x ${cpus()[0]?.model.trim() ?? 'unknown'}`,

@@ -1,11 +1,11 @@
-import { barLines } from './bar.js';
-import type { Figures } from './figures.js';
+import type { Metrics } from './metrics.js';
+import { summaryRows } from './summary.js';
 
 export interface RoundReport {
   group: string;
   name: string;
   /** By system, the median of all repetitions. */
-  figures: Record<string, Figures>;
+  metrics: Record<string, Metrics>;
 }
 
 export interface Report {
@@ -35,18 +35,13 @@ const HEAD = [
 
 /** The report as a table for people: one line a round and system, with the ratio to the last system. */
 export function table(report: Report): string {
-  const bar = barRows([report]);
+  const summary = summaryRows(report.rounds);
   return [
     ...headLines(report),
     '',
     ...align([HEAD, ...cells(report)], 2),
-    ...(bar.length > 0 ? ['', ...align([['the bar', 'wanted', 'ratio', ''], ...bar], 2)] : []),
+    ...(summary.length > 1 ? ['', ...align(summary, 1)] : []),
   ].join('\n');
-}
-
-/** Rows of work, what is wanted, ratio and verdict. */
-export function barRows(reports: readonly Report[]): string[][] {
-  return barLines(reports).map(({ work, bar, ratio, verdict }) => [work, bar, `${ratio.toFixed(2)}x`, verdict]);
 }
 
 /** Machine, versions, notes. */
@@ -65,10 +60,10 @@ export function headLines({ machine, options, systems, notes }: Report): string[
 export function cells({ systems, rounds }: Report): string[][] {
   const base = systems.length > 1 ? systems.at(-1)!.label : undefined;
   const rows: string[][] = [];
-  for (const { name, figures } of rounds) {
-    const reference = base === undefined ? undefined : figures[base];
+  for (const { name, metrics } of rounds) {
+    const reference = base === undefined ? undefined : metrics[base];
     for (const [i, { label }] of systems.entries()) {
-      const own = figures[label];
+      const own = metrics[label];
       if (!own) continue;
       const compared = reference && own !== reference ? reference : undefined;
       const { latency } = own;
@@ -92,20 +87,20 @@ export function cells({ systems, rounds }: Report): string[][] {
 
 export { HEAD };
 
-function result(figures: Figures): string {
-  const { amount, perSecond } = figures;
+function result(metrics: Metrics): string {
+  const { amount, perSecond } = metrics;
   if (amount) return `${Math.round(amount.value).toLocaleString('en')} ${amount.unit}`;
   if (perSecond > 0 && perSecond < 10) return `${perSecond.toFixed(1)} /s`;
   return perSecond > 0 ? `${Math.round(perSecond).toLocaleString('en')} /s` : '-';
 }
 
 /** What two systems are compared by. */
-export function resultOf(figures: Figures): number {
-  return figures.amount?.value ?? figures.perSecond;
+export function resultOf(metrics: Metrics): number {
+  return metrics.amount?.value ?? metrics.perSecond;
 }
 
-/** What a reader of the figures must know, e.g. that two systems' answers differ, so that their rates cannot be compared. */
-function remarks(own: Figures, reference: Figures | undefined): string {
+/** What a reader of the metrics must know, e.g. that two systems' answers differ, so that their rates cannot be compared. */
+function remarks(own: Metrics, reference: Metrics | undefined): string {
   const [a, b] = [own.bytesPerAnswer ?? 0, reference?.bytesPerAnswer ?? 0];
   const unequal = a > 0 && b > 0 && Math.abs(a - b) > 0.05 * b + 16;
   return [own.generator === 'h2load' ? 'h2load' : '', own.note ?? '', unequal ? `ANSWERS OF ${a} BYTES, NOT ${b}` : '']

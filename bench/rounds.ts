@@ -1,6 +1,4 @@
 import { onPath } from '../test/support/binaries.js';
-import type { Figures, Measured } from './figures.js';
-import { amountOf, toFigures } from './figures.js';
 import { fullRounds } from './full.js';
 import { scheduleRounds } from './kube-schedule.js';
 import type { Request } from './load/drive.js';
@@ -18,6 +16,8 @@ import {
   txnPutIfPresentMessage,
 } from './load/requests.js';
 import { manyRounds } from './many.js';
+import type { Measured, Metrics } from './metrics.js';
+import { amountOf, toMetrics } from './metrics.js';
 import type { BenchOptions, Group, Load } from './options.js';
 import { perfRound } from './perf.js';
 import type { System } from './system.js';
@@ -40,7 +40,7 @@ export interface Round {
   name: string;
   /** Rounds of one phase share a pair of clusters. */
   phase: 'new' | 'small' | 'full' | 'many';
-  run(system: System): Promise<Figures>;
+  run(system: System): Promise<Metrics>;
 }
 
 /** What is measured, in order. */
@@ -67,7 +67,7 @@ export function rounds(options: BenchOptions): Round[] {
     name: `${name}, ${at}, ${load.connections} x ${load.streams}`,
     run: (system) => measureClosed(system, options, h2load, load, request, at, writes),
   });
-  const small = (group: Group, name: string, run: (system: System) => Promise<Figures>): Round => ({
+  const small = (group: Group, name: string, run: (system: System) => Promise<Metrics>): Round => ({
     group,
     phase: 'small',
     name,
@@ -145,7 +145,7 @@ async function measureClosed(
   request: Request,
   at: 'leader' | 'follower',
   writes: boolean,
-): Promise<Figures> {
+): Promise<Metrics> {
   const port = at === 'leader' ? system.leaderPort : system.followerPorts[0]!;
   const drive = async (durationMs: number): Promise<Measured> => {
     const target = { host: HOST, port, ...load };
@@ -164,16 +164,16 @@ async function measureClosed(
   const revision = writes ? await system.revision() : 0;
   const cpu = system.cpu();
   const result = await drive(options.durationMs);
-  const figures = toFigures(result, system.cpu() - cpu, h2load ? 'h2load' : 'own');
+  const metrics = toMetrics(result, system.cpu() - cpu, h2load ? 'h2load' : 'own');
   if (writes) {
     // What was answered must have been done: the generator does not read the answers.
     const made = (await system.revision()) - revision;
-    if (made < result.done) figures.failed += result.done - made;
+    if (made < result.done) metrics.failed += result.done - made;
   }
-  return figures;
+  return metrics;
 }
 
-async function measureMixed(system: System, options: BenchOptions, load: Load): Promise<Figures> {
+async function measureMixed(system: System, options: BenchOptions, load: Load): Promise<Metrics> {
   const puts = Array.from({ length: KEYS }, (_, n) => ({ path: PUT, message: putMessage(key(n), value(n)) }));
   const ranges = [false, true].map((serializable) =>
     Array.from({ length: KEYS }, (_, n) => ({
@@ -191,7 +191,7 @@ async function measureMixed(system: System, options: BenchOptions, load: Load): 
   await driveClosed({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
   const cpu = system.cpu();
   const result = await driveClosed({ ...target, durationMs: options.durationMs });
-  return toFigures(result, system.cpu() - cpu, 'own');
+  return toMetrics(result, system.cpu() - cpu, 'own');
 }
 
 async function measureRate(
@@ -199,15 +199,15 @@ async function measureRate(
   options: BenchOptions,
   request: Request,
   perSecond: number,
-): Promise<Figures> {
+): Promise<Metrics> {
   const target = { host: HOST, port: system.leaderPort, connections: 10, perSecond, next: () => request };
   await driveAtRate({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
   const cpu = system.cpu();
   const result = await driveAtRate({ ...target, durationMs: options.tailMs });
-  return toFigures(result, system.cpu() - cpu, 'own');
+  return toMetrics(result, system.cpu() - cpu, 'own');
 }
 
-async function measureFanOut(system: System, options: BenchOptions, watchers: number): Promise<Figures> {
+async function measureFanOut(system: System, options: BenchOptions, watchers: number): Promise<Metrics> {
   const drive = (durationMs: number) =>
     driveFanOut({
       host: HOST,
@@ -220,12 +220,12 @@ async function measureFanOut(system: System, options: BenchOptions, watchers: nu
   await drive(Math.max(300, options.durationMs / 5));
   const cpu = system.cpu();
   const { puts, failed, events, missing, elapsedMs, latency } = await drive(options.durationMs);
-  const figures = toFigures({ done: events, failed: failed + missing, elapsedMs, latency }, system.cpu() - cpu, 'own');
-  return { ...figures, note: `${puts} puts, figures per event` };
+  const metrics = toMetrics({ done: events, failed: failed + missing, elapsedMs, latency }, system.cpu() - cpu, 'own');
+  return { ...metrics, note: `${puts} puts, metrics per event` };
 }
 
 /** Renewals by many clients of a lease each, on a stream each, as `lease keep-alive --once` does. */
-async function measureKeepAlive(system: System, options: BenchOptions, load: Load): Promise<Figures> {
+async function measureKeepAlive(system: System, options: BenchOptions, load: Load): Promise<Metrics> {
   const leases = await system.grantLeases(100, 600);
   const messages = leases.map((id) => ({ path: KEEP_ALIVE, message: keepAliveMessage(id) }));
   const next = (n: number): Request => messages[n % messages.length]!;
@@ -233,13 +233,13 @@ async function measureKeepAlive(system: System, options: BenchOptions, load: Loa
   await driveClosed({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
   const cpu = system.cpu();
   const result = await driveClosed({ ...target, durationMs: options.durationMs });
-  const figures = toFigures(result, system.cpu() - cpu, 'own');
+  const metrics = toMetrics(result, system.cpu() - cpu, 'own');
   await system.revokeLeases(leases);
-  return figures;
+  return metrics;
 }
 
 /** Once it has done what the rounds before left it to do. */
-async function measureIdle(system: System, options: BenchOptions): Promise<Figures> {
+async function measureIdle(system: System, options: BenchOptions): Promise<Metrics> {
   const restMs = REST_FACTOR * options.durationMs;
   await delay(restMs);
   const cpu = system.cpu();

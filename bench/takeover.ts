@@ -1,8 +1,8 @@
-import type { Figures } from './figures.js';
-import { amountOf } from './figures.js';
 import { LoadConnection } from './load/connection.js';
 import { delay, newCall } from './load/drive.js';
 import { PUT, putMessage } from './load/requests.js';
+import type { Metrics } from './metrics.js';
+import { amountOf } from './metrics.js';
 import type { System } from './system.js';
 
 const EVERY_MS = 5;
@@ -12,7 +12,7 @@ const PATIENCE_MS = 20_000;
  * Kills the leader and puts to both members that are left, a put to each every 5 ms, until one is acknowledged that was
  * sent after the kill. The member is started again and caught up before the next.
  */
-export async function killLeader(system: System, kills: number): Promise<Figures> {
+export async function killLeader(system: System, kills: number): Promise<Metrics> {
   const times: number[] = [];
   for (let i = 0; i < kills; i++) {
     await system.locateLeader();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { amountOf, FAILED, medianOf } from '../../bench/figures.js';
+import { amountOf, FAILED, medianOf } from '../../bench/metrics.js';
 
 describe('the median of repetitions', () => {
   const idle = (memory: number, cpuMicros: number) => ({ ...amountOf(memory, 'MiB', ''), cpuMicros });
