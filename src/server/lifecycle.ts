@@ -1,6 +1,7 @@
+import { handOver } from './pump/hand-over.js';
 import { longestConnected } from './requests/connectivity.js';
 import type { ClosingParts } from './shutdown.js';
-import { closeParts, handOver } from './shutdown.js';
+import { closeParts } from './shutdown.js';
 
 export interface LifecycleParts extends ClosingParts {
   readonly peers: { update(): void };

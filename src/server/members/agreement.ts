@@ -9,7 +9,7 @@ import { noteDiffering } from '../damage/damage.js';
 import type { ServerError } from '../errors.js';
 import type { Dispute, DisputedState } from '../pump/disputed-entries.js';
 import { agrees, disputeOf } from '../pump/disputed-entries.js';
-import type { MembersAnswer } from '../start/join.js';
+import type { MembersAnswer } from '../requests/peer-request-shapes.js';
 import type { Membership } from './membership.js';
 
 export interface AgreementParts extends DisputedState {

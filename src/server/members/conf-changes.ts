@@ -6,7 +6,7 @@ import type { Logger } from '../../util/log.js';
 import { ConfChange } from '../../wire/index.js';
 import type { ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
-import type { Proposals } from '../requests/proposals.js';
+import type { OwnProposals } from '../pump/own-proposals.js';
 import { MemberRecord, parseMember } from './member-record.js';
 import type { MemberChange, Membership } from './membership.js';
 
@@ -16,7 +16,7 @@ export interface ConfChangesParts {
   readonly backend: Backend;
   readonly log: Logger;
   readonly ids: RequestIds;
-  readonly proposals: Proposals;
+  readonly proposals: OwnProposals;
   readonly peers: { update(): void };
   readonly removal: { applied(): void };
   readonly agreement: { judgedLearner(id: bigint, index: number, isAccepted: boolean): void };

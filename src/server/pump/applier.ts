@@ -34,11 +34,11 @@ import type { ClusterVersion } from '../members/cluster-version.js';
 import { storeDowngrade } from '../members/downgrade.js';
 import type { Membership } from '../members/membership.js';
 import { decodeV2 } from '../members/v2-requests.js';
-import type { Pending, Proposals } from '../requests/proposals.js';
 import type { Alarms } from '../upkeep/alarms.js';
 import { AlarmAction } from '../upkeep/alarms.js';
 import type { Quota } from '../upkeep/quota.js';
 import { GRANT_COST, putCost, txnCost } from '../upkeep/quota.js';
+import type { Awaited, OwnProposals } from './own-proposals.js';
 import type { SlowApplies } from './slow-applies.js';
 import { alarmRefusal } from './write-guard.js';
 
@@ -56,7 +56,7 @@ export interface ReplicatedState {
 export interface ApplierParts {
   readonly log: Logger;
   readonly ids: RequestIds;
-  readonly proposals: Proposals;
+  readonly proposals: OwnProposals;
   readonly quota: Quota;
   /** Applies a configuration change to raft and the members, and completes its proposal. */
   readonly confChanges: { apply(entry: Entry): void };
@@ -80,7 +80,7 @@ export class Applier {
   /** Position of the next entry in the batch. */
   #next = 0;
   /** Entry that continues in another turn, with the completion of its proposal. */
-  #unfinished: { readonly done: Pending['done'] | null } | null = null;
+  #unfinished: { readonly done: Awaited['done'] | null } | null = null;
   /** Makes the answer from the result of the unfinished entry. */
   #outcome: (result: never) => unknown = (result) => result;
 
@@ -143,7 +143,7 @@ export class Applier {
     this.#finish(this.#dispatch(request, pending, entry.index), pending?.done ?? null);
   }
 
-  #finish(outcome: unknown, done: Pending['done'] | null): void {
+  #finish(outcome: unknown, done: Awaited['done'] | null): void {
     this.#unfinished = outcome === UNFINISHED ? { done } : null;
     if (outcome instanceof ServerError) {
       const { data, index } = this.#entries[this.#next] as Entry;
@@ -160,12 +160,12 @@ export class Applier {
   }
 
   /** Finds the pending proposal of this process with this id. */
-  #pendingOf(id: bigint): Pending | undefined {
+  #pendingOf(id: bigint): Awaited | undefined {
     const { ids, proposals } = this.#parts;
     return ids.isOwn(id) ? proposals.applied(ids.low48(id)) : undefined;
   }
 
-  #dispatch(request: InternalRequest, pending: Pending | undefined, index: number): unknown {
+  #dispatch(request: InternalRequest, pending: Awaited | undefined, index: number): unknown {
     const { mvcc, lessor, membership, auth, tokens } = this.#state;
     const { body } = request;
     if (auth.enabled) {
@@ -257,13 +257,13 @@ export class Applier {
   }
 
   /** Returns the answer of an applied write. Above the quota the write stands, but its client gets an error with the alarm. */
-  #answerWithinQuota(fits: boolean, outcome: unknown, pending: Pending | undefined): unknown {
+  #answerWithinQuota(fits: boolean, outcome: unknown, pending: Awaited | undefined): unknown {
     if (fits || outcome instanceof ServerError) return outcome;
     this.#quota.exceeded(pending?.done ?? null);
     return LATER;
   }
 
-  #compact(body: Buffer, pending: Pending | undefined): unknown {
+  #compact(body: Buffer, pending: Awaited | undefined): unknown {
     const { mvcc } = this.#state;
     const { revision, physical } = CompactionRequest.decode(body);
     const result = mvcc.applyCompact(revision);

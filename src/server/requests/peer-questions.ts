@@ -7,8 +7,8 @@ import { isDowngrading } from '../members/downgrade.js';
 import { memberToWire } from '../members/member-record.js';
 import type { Membership } from '../members/membership.js';
 import type { Reconfiguration } from '../members/reconfiguration.js';
-import type { MembersAnswer } from '../start/join.js';
 import type { LeaseKeeper } from './lease-keeper.js';
+import type { MembersAnswer } from './peer-request-shapes.js';
 
 export interface PeerQuestionsParts {
   readonly clusterId: bigint;

@@ -1,3 +1,21 @@
+/** Answer to the peer request `members`. Ids are hexadecimal. */
+export interface MembersAnswer {
+  readonly clusterId: string;
+  /** Null if not decided yet. */
+  readonly clusterVersion: string | null;
+  /** Absent in answers of etcd and of older versions. */
+  readonly isDowngrading?: boolean;
+  readonly members: readonly {
+    readonly id: string;
+    readonly name: string;
+    readonly peerUrls: string[];
+    /** Empty if the member was never started. */
+    readonly clientUrls: string[];
+    /** Absent in answers of older versions. */
+    readonly isLearner?: boolean;
+  }[];
+}
+
 type Check = (value: unknown) => boolean;
 
 const isInteger: Check = Number.isSafeInteger;

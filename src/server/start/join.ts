@@ -5,24 +5,7 @@ import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../util/v
 import type { MemberConfig } from '../config.js';
 import { ConfigError } from '../config.js';
 import { findSameUrls } from '../members/peer-urls.js';
-
-/** Answer to the peer request `members`. Ids are hexadecimal. */
-export interface MembersAnswer {
-  readonly clusterId: string;
-  /** Null if not decided yet. */
-  readonly clusterVersion: string | null;
-  /** Absent in answers of etcd and of older versions. */
-  readonly isDowngrading?: boolean;
-  readonly members: readonly {
-    readonly id: string;
-    readonly name: string;
-    readonly peerUrls: string[];
-    /** Empty if the member was never started. */
-    readonly clientUrls: string[];
-    /** Absent in answers of older versions. */
-    readonly isLearner?: boolean;
-  }[];
-}
+import type { MembersAnswer } from '../requests/peer-request-shapes.js';
 
 /** Time after which the next peer is asked beside one that is silent, ms. */
 const NEXT_PEER_MS = 1000;

@@ -4,7 +4,7 @@ import type { Env, TimerHandle } from '../../util/env.js';
 import { hex, parseHex } from '../../util/hex.js';
 import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../util/versions.js';
 import type { MemberConfig } from '../config.js';
-import type { MembersAnswer } from './join.js';
+import type { MembersAnswer } from '../requests/peer-request-shapes.js';
 import { joinTimeoutMs } from './join.js';
 
 /**

@@ -3,7 +3,7 @@ import { hex } from '../../util/hex.js';
 import type { MemberConfig } from '../config.js';
 import { memberFolder, noteDamage } from '../damage/damage.js';
 import type { MemberParts } from '../parts.js';
-import { handOver } from '../shutdown.js';
+import { handOver } from '../pump/hand-over.js';
 
 const HOUR_MS = 3_600_000;
 const PREFIX = 'diverged: ';
