@@ -1,6 +1,5 @@
 import { Packr } from 'msgpackr';
-import type { MessageKind } from '../raft/index.js';
-import { Message, NO_ENTRIES } from '../raft/index.js';
+import { Message, MessageKind, NO_ENTRIES } from '../raft/index.js';
 import { decodeEntry, entryWire } from '../wire/index.js';
 import { isPlainMsgpack } from './plain-msgpack.js';
 
@@ -53,10 +52,16 @@ type Row = [
   index: number,
   commit: number,
   reject: number,
-  rejectHint: number,
+  byKind: number,
   context: number,
   entryBytes: number[],
 ];
+
+/** Names the field that travels in a row's `byKind`. No message has more than one of the three. */
+function fieldByKind({ kind, reject }: Message): 'commitTerm' | 'rejectHint' | 'session' {
+  if (kind === MessageKind.Vote || kind === MessageKind.PreVote) return 'commitTerm';
+  return kind === MessageKind.AppResp && reject ? 'rejectHint' : 'session';
+}
 
 /**
  * Encodes raft messages to one peer as the payload of a frame: u32 length of the msgpack envelope, the envelope, then the
@@ -74,7 +79,7 @@ export function encodeMessages(messages: readonly Message[]): { chunks: Buffer[]
       chunks.push(wire);
       bytes += wire.length;
     }
-    rows.push([m.kind, m.term, m.logTerm, m.index, m.commit, m.reject ? 1 : 0, m.rejectHint, m.context, lengths]);
+    rows.push([m.kind, m.term, m.logTerm, m.index, m.commit, m.reject ? 1 : 0, m[fieldByKind(m)], m.context, lengths]);
   }
   const envelope = Buffer.from(packr.pack(rows));
   const head = Buffer.allocUnsafe(4);
@@ -97,7 +102,7 @@ export function decodeMessages(payload: Buffer, from: bigint, to: bigint): Messa
     m.index = row[3];
     m.commit = row[4];
     m.reject = row[5] === 1;
-    m.rejectHint = row[6];
+    m[fieldByKind(m)] = row[6];
     m.context = row[7];
     const lengths = row[8];
     m.entries =

@@ -48,7 +48,7 @@ function askForVotes(r: Core, kind: MessageKind, term: number, context: number):
     m.index = r.log.lastIndex;
     m.logTerm = r.log.lastTerm;
     m.commit = r.log.committed;
-    m.rejectHint = Math.max(r.log.term(r.log.committed), 0);
+    m.commitTerm = Math.max(r.log.term(r.log.committed), 0);
     m.context = context;
     r.send(m);
   }
@@ -108,7 +108,7 @@ export function handleVote(r: Core, m: Message): void {
   );
   const resp = r.message(isPre ? MessageKind.PreVoteResp : MessageKind.VoteResp, m.from);
   resp.reject = !grant;
-  learnCommit(r, m.commit, m.rejectHint);
+  learnCommit(r, m.commit, m.commitTerm);
   resp.commit = r.log.committed;
   resp.logTerm = Math.max(r.log.term(resp.commit), 0);
   if (grant) {

@@ -8,9 +8,9 @@ import { Role } from './types.js';
 
 export function handleAppend(r: Core, m: Message): void {
   const resp = r.message(MessageKind.AppResp, m.from);
-  resp.rejectHint = r.session;
   if (m.index < r.log.committed) {
     // Committed entries match in any case: report how far we are.
+    resp.session = r.session;
     resp.index = r.log.committed;
     resp.commit = r.log.committed;
     r.send(resp);
@@ -19,6 +19,7 @@ export function handleAppend(r: Core, m: Message): void {
   const last = r.log.maybeAppend(m.index, m.logTerm, m.entries);
   if (last >= 0) {
     if (r.log.commitTo(Math.min(m.commit, last))) r.trace?.(`commits up to ${r.log.committed}`);
+    resp.session = r.session;
     resp.index = last;
   } else {
     // The logs can only match up to our end, and not where our term is above the leader's.
@@ -34,7 +35,7 @@ export function handleAppend(r: Core, m: Message): void {
 }
 
 export function handleHeartbeat(r: Core, m: Message): void {
-  if (r.withheld && m.rejectHint === r.session) {
+  if (r.withheld && m.session === r.session) {
     r.withheld = false;
     r.trace?.('is caught up and votes again');
   }
@@ -44,7 +45,7 @@ export function handleHeartbeat(r: Core, m: Message): void {
   const resp = r.message(MessageKind.HeartbeatResp, m.from);
   resp.context = m.context;
   resp.commit = r.log.committed;
-  resp.rejectHint = r.session;
+  resp.session = r.session;
   if (r.withheld) {
     resp.reject = true;
     resp.index = r.log.stable;
@@ -61,7 +62,7 @@ export function handleSnapshot(r: Core, m: Message): void {
     return;
   }
   const resp = r.message(MessageKind.AppResp, m.from);
-  resp.rejectHint = r.session;
+  resp.session = r.session;
   resp.index = maybeRestore(r, s) ? r.log.lastIndex : r.log.committed;
   resp.commit = r.log.committed;
   r.send(resp);

@@ -18,7 +18,7 @@ export function handleAppendResp(r: Core, m: Message): void {
     return;
   }
   // An acknowledgement from before that member lost entries no longer holds.
-  if (p.session !== 0 && m.rejectHint !== p.session) return;
+  if (p.session !== 0 && m.session !== p.session) return;
   assert(m.index <= r.log.lastIndex, () => `raft: ${name(m.from)} has ${m.index}, we lead with ${r.log.lastIndex}`);
   const moved = p.maybeUpdate(m.index);
   if (!moved && !(p.state === ProgressState.Probe && p.match === m.index)) {
@@ -71,10 +71,10 @@ export function handleHeartbeatResp(r: Core, m: Message): void {
   if (p === undefined) return;
   p.recentActive = true;
   p.commit = Math.max(p.commit, m.commit);
-  if (m.reject && p.session !== m.rejectHint) {
+  if (m.reject && p.session !== m.session) {
     r.trace?.(`hears that ${name(p.id)} lost entries and has ${m.index} left`);
-    p.lost(m.rejectHint, m.index, r.log.lastIndex);
-  } else if (m.rejectHint === 0) p.session = 0; // restarted again without losses
+    p.lost(m.session, m.index, r.log.lastIndex);
+  } else if (m.session === 0) p.session = 0; // restarted again without losses
   if (p.nudge) {
     p.nudge = false;
     nudge(r, p);

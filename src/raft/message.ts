@@ -49,12 +49,12 @@ export const NO_ENTRIES: readonly Entry[] = Object.freeze([]) as readonly Entry[
  * | kind | logTerm, index | commit | other |
  * |---|---|---|---|
  * | App | the entry before `entries` | the leader's | entries |
- * | AppResp | index: the last entry known to match; if rejected, the refused `index` | the sender's | reject, rejectHint (where to try next), logTerm (term there); if not rejected, rejectHint: the session |
- * | Vote, PreVote | the candidate's last entry | the candidate's | rejectHint: term of that commit; context 1: a transfer of leadership, leases do not count |
+ * | AppResp | index: the last entry known to match; if rejected, the refused `index` | the sender's | reject, rejectHint (where to try next), logTerm (term there); if not rejected, session |
+ * | Vote, PreVote | the candidate's last entry | the candidate's | commitTerm: term of that commit; context 1: a transfer of leadership, leases do not count |
  * | VoteResp, PreVoteResp | logTerm: term of commit | the sender's | reject |
  * | Snap | | | snapshot; the data travels beside |
- * | Heartbeat | | min(match, the leader's) | context: the round of reads, 0 for none; rejectHint: the session that is caught up |
- * | HeartbeatResp | if reject, index: what the log has left | the sender's | context: as it came; rejectHint: the session; reject: entries may have been lost |
+ * | Heartbeat | | min(match, the leader's) | context: the round of reads, 0 for none; session: the one that is caught up |
+ * | HeartbeatResp | if reject, index: what the log has left | the sender's | context: as it came; session; reject: entries may have been lost |
  * | TimeoutNow | | | |
  * | ReadIndex | | | context: the follower's own |
  * | ReadIndexResp | index: of the read | | context: as it came |
@@ -71,8 +71,10 @@ export class Message {
   index: number;
   entries: readonly Entry[];
   commit: number;
+  commitTerm: number;
   reject: boolean;
   rejectHint: number;
+  session: number;
   context: number;
   snapshot: SnapshotMeta | null;
 
@@ -85,8 +87,10 @@ export class Message {
     this.index = 0;
     this.entries = NO_ENTRIES;
     this.commit = 0;
+    this.commitTerm = 0;
     this.reject = false;
     this.rejectHint = 0;
+    this.session = 0;
     this.context = 0;
     this.snapshot = null;
   }

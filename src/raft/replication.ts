@@ -136,7 +136,7 @@ export function bcastHeartbeat(r: Core, round: number, votersOnly: boolean): voi
     // The member may have no more than its match index.
     m.commit = Math.min(p.match, r.log.committed);
     m.context = round;
-    if (p.match >= p.owed) m.rejectHint = p.session;
+    if (p.match >= p.owed) m.session = p.session;
     r.send(m);
   }
 }

@@ -19,11 +19,14 @@ const message = fc
     index,
     commit: index,
     reject: fc.boolean(),
-    rejectHint: index,
+    byKind: index,
     context: fc.nat(Number.MAX_SAFE_INTEGER),
     entries: fc.array(entry, { maxLength: 5 }),
   })
-  .map(({ kind, term, ...rest }) => Object.assign(new Message(kind as MessageKind, 2n, 1n, term), rest));
+  .map(({ kind, term, byKind, ...rest }) => {
+    const field = kind === 5 || kind === 17 ? 'commitTerm' : kind === 4 && rest.reject ? 'rejectHint' : 'session';
+    return Object.assign(new Message(kind as MessageKind, 2n, 1n, term), rest, { [field]: byKind });
+  });
 
 const plain = (m: Message) => ({
   ...m,
@@ -40,6 +43,19 @@ describe('raft messages in one frame', () => {
         expect(decodeMessages(payload, 1n, 2n).map(plain)).toEqual(sent.map(plain));
       }),
     );
+  });
+
+  test.each([
+    ['Vote', { kind: 5, commitTerm: 77 }, '0b00000091990503000000004d0090'],
+    ['PreVote', { kind: 17, commitTerm: 77 }, '0b00000091991103000000004d0090'],
+    ['rejected AppResp', { kind: 4, reject: true, rejectHint: 77 }, '0b00000091990403000000014d0090'],
+    ['AppResp', { kind: 4, session: 77 }, '0b00000091990403000000004d0090'],
+    ['Heartbeat', { kind: 8, session: 77 }, '0b00000091990803000000004d0090'],
+    ['HeartbeatResp', { kind: 9, reject: true, session: 77 }, '0b00000091990903000000014d0090'],
+  ])('a %s has the bytes that Keel 0.1.0 sends and reads', (_name, fields, hex) => {
+    const sent = Object.assign(new Message(3, 2n, 1n, 3), fields);
+    expect(Buffer.concat(encodeMessages([sent]).chunks).toString('hex')).toBe(hex);
+    expect(decodeMessages(Buffer.from(hex, 'hex'), 1n, 2n)).toEqual([sent]);
   });
 
   test('a decoded entry keeps the received bytes', () => {

@@ -90,7 +90,7 @@ describe('contexts', () => {
   });
 
   test('what only our members know is not sent', () => {
-    const vote = message(MessageKind.Vote, 1n, 2n, { index: 5, logTerm: 6, commit: 4, rejectHint: 6, context: 1 });
+    const vote = message(MessageKind.Vote, 1n, 2n, { index: 5, logTerm: 6, commit: 4, commitTerm: 6, context: 1 });
     const sent = RaftMessage.decode(ours().encode(vote) as Buffer);
     expect({ ...sent, context: sent.context.toString() }).toMatchObject({
       index: 5,
@@ -99,7 +99,7 @@ describe('contexts', () => {
       rejectHint: 0,
       context: 'CampaignTransfer',
     });
-    const ack = message(MessageKind.AppResp, 1n, 2n, { index: 5, commit: 4, rejectHint: 77 });
+    const ack = message(MessageKind.AppResp, 1n, 2n, { index: 5, commit: 4, session: 77 });
     expect(RaftMessage.decode(ours().encode(ack) as Buffer)).toMatchObject({ index: 5, commit: 0, rejectHint: 0 });
   });
 });

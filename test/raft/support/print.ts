@@ -28,13 +28,13 @@ export function printMessage(m: Message): string {
     case MessageKind.AppResp:
       add('index', m.index);
       if (m.reject) words.push(`hint=${m.logTerm}/${m.rejectHint}`);
-      else add('session', m.rejectHint === 0 ? 0 : 'yes');
+      else add('session', m.session === 0 ? 0 : 'yes');
       add('commit', m.commit);
       break;
     case MessageKind.Vote:
     case MessageKind.PreVote:
       words.push(`last=${m.logTerm}/${m.index}`);
-      add('commit', `${m.rejectHint}/${m.commit}`);
+      add('commit', `${m.commitTerm}/${m.commit}`);
       if (m.context !== 0) words.push('for-transfer');
       break;
     case MessageKind.VoteResp:
@@ -49,7 +49,7 @@ export function printMessage(m: Message): string {
     case MessageKind.Heartbeat:
       add('commit', m.commit);
       add('round', m.context);
-      add('caught-up', m.rejectHint === 0 ? 0 : 'yes');
+      add('caught-up', m.session === 0 ? 0 : 'yes');
       break;
     case MessageKind.HeartbeatResp:
       if (m.reject) words.push(`left=${m.index}`);
