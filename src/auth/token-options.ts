@@ -1,3 +1,5 @@
+import { parseDurationMs } from '../util/go/duration.js';
+
 /** Parsed value of --auth-token. */
 export type TokenOptions =
   | { readonly kind: 'simple' }
@@ -53,19 +55,7 @@ export function parseTokenOptions(text: string): TokenOptions | string {
     return `auth: invalid auth options: ${method} needs a key`;
   }
   const ttl = given.get('ttl');
-  const ttlMs = ttl === undefined ? null : parseTtl(ttl);
-  if (ttlMs !== null && !(ttlMs > 0)) return `auth: invalid auth options: ttl "${ttl}"`;
+  const ttlMs = ttl === undefined ? null : parseDurationMs(ttl);
+  if (typeof ttlMs === 'string' || (ttlMs !== null && ttlMs <= 0)) return `auth: invalid auth options: ttl "${ttl}"`;
   return { kind: 'jwt', method, publicKey, privateKey, ttlMs };
-}
-
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
-
-/** Parses a duration in Go's format, such as 1h30m. @returns ms; NaN if invalid */
-function parseTtl(text: string): number {
-  if (!/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(text)) return Number.NaN;
-  let ms = 0;
-  for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h)/gy)) {
-    ms += Number(amount) * (UNIT_MS[unit as string] as number);
-  }
-  return ms;
 }

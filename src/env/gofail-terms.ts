@@ -1,3 +1,5 @@
+import { parseDurationMs } from '../util/go/duration.js';
+
 /**
  * Terms of a failpoint, in the syntax of gofail (and of FreeBSD's fail(9)):
  *
@@ -91,19 +93,12 @@ function allowed(term: Term, random: () => number): boolean {
   return true;
 }
 
-const UNIT_MS: Record<string, number> = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1e3, m: 6e4, h: 3.6e6 };
-
 /** @param value milliseconds, or a Go duration as text. @returns milliseconds; null for an invalid value */
 export function sleepMs(value: Term['value']): number | null {
   if (typeof value === 'number') return Math.max(0, value);
-  if (typeof value !== 'string' || !/^\+?((\d+(\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h))+$/.test(value)) {
-    return value === '0' ? 0 : null;
-  }
-  let ms = 0;
-  for (const [, number, , unit] of value.matchAll(/(\d+(\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h)/g)) {
-    ms += Number(number) * (UNIT_MS[unit as string] as number);
-  }
-  return ms;
+  if (typeof value !== 'string') return null;
+  const ms = parseDurationMs(value);
+  return typeof ms === 'string' || ms < 0 ? null : ms;
 }
 
 /** Parses `name=terms;name=terms`. @returns null for an invalid text */

@@ -2,16 +2,11 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseCompare } from '../../src/cli/ctl/commands/txn.js';
 import { splitWords } from '../../src/cli/ctl/commands/words.js';
-import {
-  formatBytes,
-  formatDuration,
-  parseBool,
-  parseDuration,
-  parseInteger,
-  quote,
-  unquote,
-} from '../../src/cli/ctl/go.js';
+import { formatBytes } from '../../src/cli/ctl/format-bytes.js';
 import { bytesOf, textOf } from '../../src/cli/ctl/raw-text.js';
+import { formatDurationMs, parseDurationMs } from '../../src/util/go/duration.js';
+import { quote, unquote } from '../../src/util/go/quote.js';
+import { parseBool, parseInteger } from '../../src/util/go/strconv.js';
 import { check } from '../support/fc.js';
 
 describe('textOf()', () => {
@@ -81,7 +76,7 @@ describe("values in Go's format", () => {
     [60_000, '1m0s'],
     [3_723_500, '1h2m3.5s'],
   ])('prints %d ms as %s', (ms, text) => {
-    expect(formatDuration(ms)).toBe(text);
+    expect(formatDurationMs(ms)).toBe(text);
   });
 
   it.each([
@@ -97,7 +92,7 @@ describe("values in Go's format", () => {
     ['', 'time: invalid duration ""'],
     ['s', 'time: invalid duration "s"'],
   ])('reads the duration %j', (text, value) => {
-    expect(parseDuration(text)).toBe(value);
+    expect(parseDurationMs(text)).toBe(value);
   });
 
   it.each([
@@ -147,7 +142,7 @@ describe('texts that Go refuses', () => {
   });
 
   it('include a unit, a target and an operator named like a member of every object', () => {
-    expect(parseDuration('1constructor')).toContain('unknown unit');
+    expect(parseDurationMs('1constructor')).toContain('unknown unit');
     expect(() => parseCompare('constructor("a") = "1"')).toThrow('unknown target');
     expect(() => parseCompare('mod("a") constructor "1"')).toThrow('unknown operator');
   });

@@ -1,4 +1,6 @@
-import { parseBool, parseDuration, parseInteger, quote } from './go.js';
+import { parseDurationMs } from '../../util/go/duration.js';
+import { quote } from '../../util/go/quote.js';
+import { parseBool, parseInteger } from '../../util/go/strconv.js';
 
 export type FlagType = 'bool' | 'string' | 'int' | 'uint' | 'duration' | 'strings';
 
@@ -199,7 +201,7 @@ function convert(spec: FlagSpec, text: string): Value | FlagError {
       return typeof value === 'string' ? new FlagError(value) : saturate(value);
     }
     case 'duration': {
-      const value = parseDuration(text);
+      const value = parseDurationMs(text);
       return typeof value === 'string' ? new FlagError(value) : value;
     }
   }

@@ -1,10 +1,10 @@
+import { parseUrls } from '../../util/go/url.js';
 import { nearest } from '../../util/meant.js';
 import { own } from '../../util/own.js';
 import { readText } from '../../util/text-file.js';
 import type { Flag, Note, Parsed } from './flag-set.js';
 import { defaults, FlagError } from './flag-set.js';
 import type { FlagValue } from './flag-value.js';
-import { parseUrls } from './flag-value.js';
 
 const LOADED =
   'loaded server configuration, other configuration command line flags and environment variables will be ignored if provided';

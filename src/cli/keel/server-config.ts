@@ -1,10 +1,12 @@
 import type { MemberConfig, StartOptions } from '../../index.js';
 import { ConfigError, memberDefaults, validateConfig } from '../../index.js';
+import { parseDurationMs } from '../../util/go/duration.js';
+import { parseUrl } from '../../util/go/url.js';
 import { byEitherName, featureGates, mustUseOneName } from './feature-gates.js';
 import type { Flag, Parsed } from './flag-set.js';
 import { FlagError } from './flag-set.js';
 import type { FlagValue } from './flag-value.js';
-import { parseDuration, parseUrl, parseValue } from './flag-value.js';
+import { parseValue } from './flag-value.js';
 import type { LogConfig } from './logging.js';
 import { logConfig, rotationOf } from './logging.js';
 import { currentFlags, serverFlags } from './server-flags.js';
@@ -185,8 +187,8 @@ function autoCompaction(
     if (plain === null) throw new FlagError(`failed to parse auto-compaction-retention: "${retention}" is no number`);
     return { autoCompactionMode: mode, autoCompactionRetention: plain };
   }
-  const ms = plain === null ? parseDuration(retention) : plain * 3_600_000;
-  if (ms === null) throw new FlagError(`error parsing CompactionRetention: time: invalid duration "${retention}"`);
+  const ms = plain === null ? parseDurationMs(retention) : plain * 3_600_000;
+  if (typeof ms === 'string') throw new FlagError(`error parsing CompactionRetention: ${ms}`);
   return { autoCompactionMode: mode, autoCompactionRetention: ms };
 }
 

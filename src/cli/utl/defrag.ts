@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { BackendError } from '../../storage/backend/index.js';
+import { formatDurationMs } from '../../util/go/duration.js';
 import type { Context } from '../ctl/context.js';
 import { Exit, Fail } from '../ctl/fail.js';
 import { FlagError } from '../ctl/flags.js';
-import { formatBytes, formatDuration } from '../ctl/go.js';
+import { formatBytes } from '../ctl/format-bytes.js';
 import { done, withEnv } from './env.js';
 import { withStore } from './folder.js';
 import { log } from './log.js';
@@ -35,7 +36,7 @@ export async function runDefrag({ flags, io }: Context): Promise<void> {
           path,
           'current-db-size-bytes-diff': backend.size - before,
           ...sizes(),
-          took: formatDuration(performance.now() - start),
+          took: formatDurationMs(performance.now() - start),
         });
       }),
     );

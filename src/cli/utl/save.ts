@@ -4,7 +4,7 @@ import { openClientSnapshot } from '../../index.js';
 import { Sha256 } from '../../util/sha.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
-import { formatBytes } from '../ctl/go.js';
+import { formatBytes } from '../ctl/format-bytes.js';
 import { done, withEnv } from './env.js';
 import { reason } from './file.js';
 import { withStore } from './folder.js';

@@ -3,7 +3,7 @@ import type { FileStatus } from '../../storage/bbolt/index.js';
 import { BboltReader, fileStatus } from '../../storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
-import { formatBytes } from '../ctl/go.js';
+import { formatBytes } from '../ctl/format-bytes.js';
 import { jsonObject } from '../ctl/printers/json.js';
 import type { Output } from '../ctl/printers/output.js';
 import { Printer } from '../ctl/printers/printer.js';

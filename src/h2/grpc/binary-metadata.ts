@@ -1,4 +1,4 @@
-import { quote } from './quote.js';
+import { quoteLatin1 } from '../../util/go/quote.js';
 
 const ALPHABET = /[^A-Za-z0-9+/]/;
 
@@ -14,7 +14,7 @@ export function binaryFault(name: string, value: string): string | null {
   const at = foreign >= 0 ? foreign : digits.length % 4 === 1 ? digits.length - 1 : -1;
   if (at < 0) return null;
   const why = `illegal base64 data at input byte ${at}`;
-  return `malformed binary metadata ${quote(value)} in header ${quote(name)}: ${why}`;
+  return `malformed binary metadata ${quoteLatin1(value)} in header ${quoteLatin1(name)}: ${why}`;
 }
 
 /** Decodes base64 to one character per byte. */

@@ -1,5 +1,5 @@
+import { quoteLatin1 } from '../../util/go/quote.js';
 import type { Status } from '../handlers.js';
-import { quote } from './quote.js';
 
 /** Answers that gRPC for Go gives without a handler, with its texts. */
 export const Texts = {
@@ -26,13 +26,13 @@ export function unknownFormat(flag: number): Status {
 }
 
 export function unknownEncoding(name: string): Status {
-  return { code: 12, message: `grpc: Decompressor is not installed for grpc-encoding ${quote(name)}` };
+  return { code: 12, message: `grpc: Decompressor is not installed for grpc-encoding ${quoteLatin1(name)}` };
 }
 
 export function notPost(method: string): Status {
-  return { code: 13, message: `Received a HEADERS frame with :method ${quote(method)} which should be POST` };
+  return { code: 13, message: `Received a HEADERS frame with :method ${quoteLatin1(method)} which should be POST` };
 }
 
 export function notGrpc(contentType: string): Status {
-  return { code: 3, message: `invalid gRPC request content-type ${quote(contentType)}` };
+  return { code: 3, message: `invalid gRPC request content-type ${quoteLatin1(contentType)}` };
 }

@@ -1,6 +1,7 @@
 /** Timestamps and durations as texts, and their parts. */
+import { decimal, parseDuration as parseNanos } from '../../util/go/duration.js';
 import { zoneOffset } from '../machinery/cron/wall-clock.js';
-import { decimal, parseDurationText, parseTimeText } from '../machinery/time-text.js';
+import { parseTimeText } from '../machinery/time-text.js';
 import { Span, Time } from './values.js';
 
 const MILLION = 1_000_000n;
@@ -25,8 +26,8 @@ export function parseTime(text: string): Time | undefined {
 }
 
 export function parseDuration(text: string): Span | undefined {
-  const nanos = parseDurationText(text);
-  return nanos === undefined || !isSpan(nanos) ? undefined : new Span(nanos);
+  const nanos = parseNanos(text);
+  return typeof nanos === 'string' ? undefined : new Span(nanos);
 }
 
 export function formatTime({ nanos }: Time): string {

@@ -3,12 +3,13 @@
  * {1: TypeMeta {1: apiVersion, 2: kind}, 2: raw, 3: contentEncoding, 4: contentType}, with the object in `raw`. Zero
  * values are kept; conform() drops those that mean "not set".
  */
+import { formatDuration } from '../../util/go/duration.js';
 import { ApiError, badRequest } from './api-error.js';
 import { checkName, parseJsonText, TextError } from './json-text.js';
 import type { JsonObject, JsonValue, Loose } from './object.js';
 import { parseApiVersion } from './object.js';
 import { BYTES, FIXED64, ProtobufError, ProtobufReader, VARINT } from './protobuf-reader.js';
-import { durationText, microTimeText, timeText } from './time-text.js';
+import { microTimeText, timeText } from './time-text.js';
 import { findMessage, refOf } from './types/groups.js';
 import type { Field, FieldType, Message, ScalarType } from './types/line.js';
 import { parseLine } from './types/line.js';
@@ -232,7 +233,7 @@ const SPECIAL = new Map(
     [
       ['meta.v1/Time', TIME, timeBy((seconds) => timeText(seconds * 1000))],
       ['meta.v1/MicroTime', TIME, timeBy(microTimeText)],
-      ['meta.v1/Duration', '1 nanos l', ({ nanos = 0 }) => durationText(BigInt(nanos))],
+      ['meta.v1/Duration', '1 nanos l', ({ nanos = 0 }) => formatDuration(BigInt(nanos))],
       ['resource/Quantity', '1 text s', ({ text }) => text || '0'],
       [
         'intstr/IntOrString',

@@ -1,5 +1,4 @@
 /** Times in objects: RFC 3339 in UTC, in whole seconds (Time) or with six decimals (MicroTime). */
-import { trimEnd } from '../../util/trim-end.js';
 
 const RFC_3339 = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:[.,](\d+))?(Z|([+-])(\d\d):(\d\d))$/;
 
@@ -53,51 +52,4 @@ export function canonicalTime(text: string): string | undefined {
 export function canonicalMicroTime(text: string): string | undefined {
   const time = parseTimeText(text);
   return time === undefined ? undefined : microTimeText(time.seconds, Math.floor(time.nanos / 1000));
-}
-
-/** Prints nanoseconds like a duration in Go: `1m30s`, `250ms`, `0s`. */
-export function durationText(nanoseconds: bigint): string {
-  if (nanoseconds === 0n) return '0s';
-  const sign = nanoseconds < 0n ? '-' : '';
-  const size = nanoseconds < 0n ? -nanoseconds : nanoseconds;
-  if (size < 1_000_000_000n) {
-    const [unit, scale] = size < 1000n ? ['ns', 1n] : size < 1_000_000n ? ['µs', 1000n] : ['ms', 1_000_000n];
-    return `${sign}${decimal(size, scale as bigint)}${unit}`;
-  }
-  const minutes = size / 60_000_000_000n;
-  const seconds = `${decimal(size % 60_000_000_000n, 1_000_000_000n)}s`;
-  if (minutes === 0n) return sign + seconds;
-  return minutes < 60n ? `${sign}${minutes}m${seconds}` : `${sign}${minutes / 60n}h${minutes % 60n}m${seconds}`;
-}
-
-const UNITS: Readonly<Record<string, bigint>> = {
-  h: 3_600_000_000_000n,
-  m: 60_000_000_000n,
-  s: 1_000_000_000n,
-  ms: 1_000_000n,
-  us: 1000n,
-  µs: 1000n,
-  μs: 1000n,
-  ns: 1n,
-};
-
-/** Parses a duration as Go prints it: `1h30m`, `-1.5s`. @returns nanoseconds, or undefined if the text is none */
-export function parseDurationText(text: string): bigint | undefined {
-  const [, sign, rest] = /^([+-]?)((?:(?:\d+(?:\.\d*)?|\.\d+)(?:h|ms|m|s|us|µs|μs|ns))+|0)$/.exec(text) ?? [];
-  if (rest === undefined) return undefined;
-  let nanos = 0n;
-  for (const part of rest === '0' ? [] : rest.split(/(?<=[a-z])(?=[\d.])/)) {
-    const [whole = '', fraction = ''] = part.replace(/[^\d.]+/, '').split('.');
-    const unit = UNITS[part.replace(/[\d.]+/, '')]!;
-    const digits = fraction.slice(0, 18);
-    nanos += BigInt(whole) * unit + (BigInt(digits) * unit) / 10n ** BigInt(digits.length);
-  }
-  return sign === '-' ? -nanos : nanos;
-}
-
-/** Prints `size / scale` without zeros at its end. @param size not negative @param scale power of ten */
-export function decimal(size: bigint, scale: bigint): string {
-  const digits = (size % scale).toString().padStart(scale.toString().length - 1, '0');
-  const fraction = trimEnd(digits, '0');
-  return scale === 1n || fraction === '' ? `${size / scale}` : `${size / scale}.${fraction}`;
 }

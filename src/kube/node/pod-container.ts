@@ -1,7 +1,8 @@
 /** Starts one container of a pod, restarts it with back-off, probes it, and stops it. */
+import { formatDurationMs } from '../../util/go/duration.js';
 import type { EventRecorder, KubeClock } from '../kit/index.js';
 import type { Container, ContainerState, ContainerStatus, Pod } from '../machinery/api-types.js';
-import { durationText, timeText } from '../machinery/time-text.js';
+import { timeText } from '../machinery/time-text.js';
 import { secondsToMs } from '../machinery/whole-json.js';
 import { ContainerProbes, PROOF_MS } from './container-probes.js';
 import type { ContainerRole, Exit, ProbeKind, RunningContainer, Runtime } from './runtime.js';
@@ -193,7 +194,7 @@ export class PodContainer {
   #crashed(wait: number): void {
     const { name = '', namespace = '', uid = '' } = this.#host.pod().metadata;
     const pod = `${name}_${namespace}(${uid})`;
-    const backoff = durationText(BigInt(this.#backoffMs) * 1_000_000n);
+    const backoff = formatDurationMs(this.#backoffMs);
     const message = `back-off ${backoff} restarting failed container=${this.name} pod=${pod}`;
     this.state = { waiting: { reason: 'CrashLoopBackOff', message } };
     this.#notBefore = this.#host.clock.elapsed() + wait;

@@ -1,5 +1,6 @@
 import { canonicalHost, canonicalUrl, hostOfUrl } from '../../util/addresses.js';
 import type { Env, Net, TimerHandle } from '../../util/env.js';
+import { memberUrlError } from '../../util/go/url.js';
 
 /**
  * Checks the peer URLs of a client's request: http or https with host:port and no path, or a unix socket.
@@ -10,19 +11,10 @@ export function checkPeerUrls(urls: readonly string[]): string[] | null {
   const checked: string[] = [];
   for (const url of urls) {
     const trimmed = url.trim();
-    if (!isPeerUrl(trimmed)) return null;
+    if (memberUrlError(trimmed) !== null) return null;
     checked.push(trimmed);
   }
   return checked.sort();
-}
-
-function isPeerUrl(url: string): boolean {
-  const match = /^([a-z]+):\/\/(.*)$/i.exec(url);
-  const scheme = match?.[1]?.toLowerCase();
-  const rest = match?.[2] ?? '';
-  if (scheme === 'unix' || scheme === 'unixs') return true;
-  if (scheme !== 'http' && scheme !== 'https') return false;
-  return /^(\[[0-9a-f:.%]*\]|[^[\]:/?#\s]*):[^[\]:/\s]*$/i.test(rest);
 }
 
 /**

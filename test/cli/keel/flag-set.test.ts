@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { parseFlags } from '../../../src/cli/keel/flag-set.js';
-import { parseDuration } from '../../../src/cli/keel/flag-value.js';
 import { serverConfig } from '../../../src/cli/keel/server-config.js';
 import { serverFlags, serverUsage } from '../../../src/cli/keel/server-flags.js';
 import { filesUnder } from '../../house/house.js';
@@ -78,18 +77,6 @@ describe('flags are read as Go reads them', () => {
       (name) => !/^KEEL_(CONFIG_FILE|LOG_LEVEL)$/.test(name),
     );
     expect(parse([], Object.fromEntries(set.map((name) => [name, '3.6.0']))).notes).toEqual([]);
-  });
-
-  test.each([
-    ['0', 0],
-    ['10ms', 10],
-    ['1h30m', 5_400_000],
-    ['1.5s', 1500],
-    ['10', null],
-    ['x', null],
-    ['', null],
-  ])('the duration %j is %j ms', (text, ms) => {
-    expect(parseDuration(text)).toBe(ms);
   });
 });
 

@@ -5,8 +5,6 @@ import { parseTokenOptions } from '../../../src/auth/token-options.js';
 import { parseCompare } from '../../../src/cli/ctl/commands/txn.js';
 import { splitWords } from '../../../src/cli/ctl/commands/words.js';
 import { Fail } from '../../../src/cli/ctl/fail.js';
-import * as go from '../../../src/cli/ctl/go.js';
-import { parseDuration, parseUrls } from '../../../src/cli/keel/flag-value.js';
 import { cleanPath, encodePath, parseTarget } from '../../../src/gateway/target.js';
 import { binaryFault } from '../../../src/h2/grpc/binary-metadata.js';
 import { decodeTimeout } from '../../../src/h2/grpc/timeout.js';
@@ -17,6 +15,9 @@ import { downgradeRefusal } from '../../../src/server/members/downgrade.js';
 import { checkPeerUrls } from '../../../src/server/members/peer-urls.js';
 import { canonicalUrl } from '../../../src/util/addresses.js';
 import { decodeAnswer, encodeQuery } from '../../../src/util/dns-message.js';
+import { parseDurationMs } from '../../../src/util/go/duration.js';
+import { parseInteger } from '../../../src/util/go/strconv.js';
+import { parseUrls } from '../../../src/util/go/url.js';
 import { parseHex } from '../../../src/util/hex.js';
 import { parseNameSettings } from '../../../src/util/name-settings.js';
 import { Compare } from '../../../src/wire/index.js';
@@ -73,12 +74,11 @@ const DURATIONS = ['1h30m', '-1.5s', '.5µs', '0', '300ms10ns'];
 const URLS = ['http://127.0.0.1:2379', 'https://[::ffff:1.2.3.4%eth0]:65535/', 'unix://a:1,http://localhost:0'];
 
 const PARSERS: readonly Parser[] = [
-  { examples: DURATIONS, parse: (text) => isNumber(parseDuration(text)) },
-  { examples: DURATIONS, parse: (text) => isNumber(go.parseDuration(text)) },
+  { examples: DURATIONS, parse: (text) => isNumber(parseDurationMs(text)) },
   { examples: ['5S', '99999999n'], parse: (text) => isNumber(decodeTimeout(text)) },
   {
     examples: ['-0x7f', '0b1_0', '017', '12'],
-    parse: (text) => typeof go.parseInteger(text, 0, 'ParseInt') === 'bigint',
+    parse: (text) => typeof parseInteger(text, 0, 'ParseInt') === 'bigint',
   },
   { examples: ['8e9e05c52164694d', '0x1'], parse: (text) => parseHex(text) !== undefined },
   { examples: ['3.5', '3.5.0-rc.1+a'], parse: (text) => downgradeRefusal(text, '3.6.0') === null },

@@ -1,11 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import {
-  canonicalMicroTime,
-  canonicalTime,
-  durationText,
-  microTimeText,
-  timeText,
-} from '../../../src/kube/machinery/time-text.js';
+import { canonicalMicroTime, canonicalTime, microTimeText, timeText } from '../../../src/kube/machinery/time-text.js';
 
 describe('times', () => {
   test.each([
@@ -35,16 +29,4 @@ describe('times', () => {
     expect(timeText(-(10 ** 15))).toBe('0001-01-01T00:00:00Z');
     expect(microTimeText(10 ** 15, 7)).toBe('9999-12-31T23:59:59.000007Z');
   });
-});
-
-test.each([
-  [0n, '0s'],
-  [1n, '1ns'],
-  [1500n, '1.5µs'],
-  [250_000_000n, '250ms'],
-  [90_000_000_000n, '1m30s'],
-  [-3_600_000_000_000n, '-1h0m0s'],
-  [3_723_500_000_000n, '1h2m3.5s'],
-])('%s nanoseconds are %s', (nanoseconds, text) => {
-  expect(durationText(nanoseconds)).toBe(text);
 });

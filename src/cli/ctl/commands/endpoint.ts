@@ -1,11 +1,11 @@
 import { KeelError } from '../../../client/index.js';
+import { formatDurationMs } from '../../../util/go/duration.js';
 import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { errorText } from '../context.js';
 import { Exit, Fail } from '../fail.js';
 import { flag } from '../flags.js';
-import { formatDuration } from '../go.js';
 import type { EndpointHash, EndpointStatus, Health } from '../printers/endpoints.js';
 import { HASH_KV, HEALTH, STATUS } from '../printers/endpoints.js';
 import { ALARM_NAMES } from './maintenance.js';
@@ -50,7 +50,7 @@ async function health(context: Context, endpoint: string): Promise<Health> {
       error = 'Unable to fetch the alarm list';
     }
   }
-  return { endpoint, health: error === '', took: formatDuration(performance.now() - start), error };
+  return { endpoint, health: error === '', took: formatDurationMs(performance.now() - start), error };
 }
 
 async function runStatus(context: Context): Promise<void> {
@@ -93,12 +93,12 @@ async function runDefrag(context: Context): Promise<void> {
     try {
       await call(context, Maintenance.Defragment, {}, 'write', { endpoint });
       context.io.out(
-        `Finished defragmenting etcd member[${endpoint}]. took ${formatDuration(performance.now() - start)}\n`,
+        `Finished defragmenting etcd member[${endpoint}]. took ${formatDurationMs(performance.now() - start)}\n`,
       );
     } catch (err) {
       if (err instanceof Fail) throw err;
       failed = true;
-      const took = formatDuration(performance.now() - start);
+      const took = formatDurationMs(performance.now() - start);
       context.io.err(`Failed to defragment etcd member[${endpoint}]. took ${took}. (${errorText(err)})\n`);
     }
   }

@@ -1,5 +1,5 @@
+import { parseInteger } from '../../../util/go/strconv.js';
 import { badArgs } from '../fail.js';
-import { parseInteger } from '../go.js';
 
 /** @throws Fail (128) */
 export function parseLeaseId(text: string, what = 'lease ID arg'): bigint {

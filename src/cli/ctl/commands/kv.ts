@@ -1,4 +1,6 @@
 import { bytePrefixEnd } from '../../../client/bytes.js';
+import { quote } from '../../../util/go/quote.js';
+import { parseInteger } from '../../../util/go/strconv.js';
 import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
@@ -6,7 +8,6 @@ import { orFail } from '../context.js';
 import { badArgs, Exit, Fail } from '../fail.js';
 import type { Flags } from '../flags.js';
 import { flag } from '../flags.js';
-import { parseInteger, quote } from '../go.js';
 import type { Io } from '../io.js';
 import * as output from '../printers/kv.js';
 import { bytesOf } from '../raw-text.js';

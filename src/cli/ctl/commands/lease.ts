@@ -1,13 +1,13 @@
 import type { KeelError } from '../../../client/index.js';
+import { quoteLatin1 } from '../../../util/go/quote.js';
+import { parseInteger } from '../../../util/go/strconv.js';
 import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { errorText, orFail } from '../context.js';
 import { badArgs, Exit, Fail } from '../fail.js';
 import { flag } from '../flags.js';
-import { parseInteger } from '../go.js';
 import { jsonObject, jsonWithHeader } from '../printers/json.js';
-import { quoteKey } from '../printers/kv.js';
 import type { Output } from '../printers/output.js';
 import { id16, leaseId, NO_FIELDS } from '../printers/output.js';
 import { parseLeaseId } from './ids.js';
@@ -110,7 +110,7 @@ function timesOf(withKeys: boolean): Output<wire.LeaseTimeToLiveResponse> {
       ['ID', leaseId(id)],
       ['TTL', ttl],
       ['GrantedTTL', grantedTtl],
-      ...keys.map((key) => ['Key', quoteKey(key)] as const),
+      ...keys.map((key) => ['Key', quoteLatin1(key)] as const),
     ],
     json: ({ header, id, ttl, grantedTtl, keys }) =>
       jsonWithHeader(header, [

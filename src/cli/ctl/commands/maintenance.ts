@@ -1,11 +1,13 @@
 import { closeSync, fsyncSync, openSync, renameSync, unlinkSync, writeSync } from 'node:fs';
+import { formatDurationMs } from '../../../util/go/duration.js';
+import { parseInteger } from '../../../util/go/strconv.js';
 import { setLongTimeout } from '../../../util/timeout.js';
 import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { errorText, orFail } from '../context.js';
 import { badArgs, Exit, Fail } from '../fail.js';
-import { formatBytes, formatDuration, parseInteger } from '../go.js';
+import { formatBytes } from '../format-bytes.js';
 import type { Output } from '../printers/output.js';
 import { memberId } from '../printers/output.js';
 import { call } from './rpc.js';
@@ -118,7 +120,7 @@ async function runSnapshotSave(context: Context, args: string[]): Promise<void> 
     clearTimeout(timer);
   }
   closeSync(fd);
-  const took = formatDuration(performance.now() - start);
+  const took = formatDurationMs(performance.now() - start);
   log('fetched snapshot', { endpoint: endpoints[0]!, size: formatBytes(size), took });
   rename(part, path);
   log('saved', { path });

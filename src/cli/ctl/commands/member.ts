@@ -1,10 +1,11 @@
+import { quote } from '../../../util/go/quote.js';
+import { memberUrlError } from '../../../util/go/url.js';
 import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { orFail } from '../context.js';
 import { badArgs, Exit, Fail } from '../fail.js';
 import { flag } from '../flags.js';
-import { quote } from '../go.js';
 import type { Output } from '../printers/output.js';
 import { memberId } from '../printers/output.js';
 import { parseMemberId } from './ids.js';
@@ -44,15 +45,8 @@ async function runAdd(context: Context, args: string[]): Promise<void> {
 /** Checks peer URLs as etcd's client does before sending. @throws Fail (1) */
 function checkUrls(urls: readonly string[]): void {
   for (const url of urls) {
-    if (!/^(https?|unixs?):\/\//.test(url)) {
-      throw new Fail(Exit.ERROR, `URL scheme must be http, https, unix, or unixs: ${url}`);
-    }
-    if (/^https?:/.test(url)) {
-      const rest = url.slice(url.indexOf('://') + 3);
-      const [host, ...path] = rest.split('/');
-      if (!/:\d+$/.test(host!)) throw new Fail(Exit.ERROR, `URL address does not have the form "host:port": ${url}`);
-      if (path.length > 0 && path.join('/') !== '') throw new Fail(Exit.ERROR, `URL must not contain a path: ${url}`);
-    }
+    const error = memberUrlError(url.trim());
+    if (error !== null) throw new Fail(Exit.ERROR, error);
   }
 }
 

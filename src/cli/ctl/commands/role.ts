@@ -1,4 +1,5 @@
 import { bytePrefixEnd } from '../../../client/bytes.js';
+import { quote, quoteLatin1 } from '../../../util/go/quote.js';
 import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
@@ -6,8 +7,6 @@ import { orFail } from '../context.js';
 import { badArgs } from '../fail.js';
 import type { Flags } from '../flags.js';
 import { flag } from '../flags.js';
-import { quote } from '../go.js';
-import { quoteKey } from '../printers/kv.js';
 import type { Output } from '../printers/output.js';
 import { NO_FIELDS } from '../printers/output.js';
 import { bytesOf } from '../raw-text.js';
@@ -52,8 +51,8 @@ export function roleOutput(role: string): Output<wire.AuthRoleGetResponse> {
       perm.flatMap(({ permType, key, rangeEnd }) => [
         // etcdctl has two spaces here.
         ['PermType', ` ${PERM_NAMES[permType] ?? permType}`],
-        ['Key', quoteKey(key)],
-        ['RangeEnd', quoteKey(rangeEnd)],
+        ['Key', quoteLatin1(key)],
+        ['RangeEnd', quoteLatin1(rangeEnd)],
       ]),
   };
 }

@@ -1,3 +1,5 @@
+import { quote, unquote } from '../../../util/go/quote.js';
+import { parseInteger } from '../../../util/go/strconv.js';
 import { own } from '../../../util/own.js';
 import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
@@ -6,7 +8,6 @@ import type { Context } from '../context.js';
 import { orFail } from '../context.js';
 import { badArgs, Exit, Fail } from '../fail.js';
 import { FlagError, Flags, flag, HelpRequested } from '../flags.js';
-import { parseInteger, quote, unquote } from '../go.js';
 import * as output from '../printers/kv.js';
 import { DEL, delRequest, GET, getRequest, PUT, putRequest } from './kv.js';
 import { call } from './rpc.js';

@@ -1,13 +1,13 @@
 import { spawn } from 'node:child_process';
 import type { Watch, WatchBatch, WatchOptions } from '../../../client/index.js';
 import { KeelError } from '../../../client/index.js';
+import { quote } from '../../../util/go/quote.js';
 import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { statusText } from '../context.js';
 import { badArgs, Exit, Fail } from '../fail.js';
 import { FlagError, Flags, flag, HelpRequested } from '../flags.js';
-import { quote } from '../go.js';
 import { WATCH as OUTPUT } from '../printers/kv.js';
 import { call } from './rpc.js';
 import { splitWords } from './words.js';

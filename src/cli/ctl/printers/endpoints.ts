@@ -1,5 +1,6 @@
+import { quote } from '../../../util/go/quote.js';
 import * as wire from '../../../wire/index.js';
-import { formatBytes, quote } from '../go.js';
+import { formatBytes } from '../format-bytes.js';
 import { jsonList, jsonMessage, jsonObject } from './json.js';
 import type { Output } from './output.js';
 import { headerFields, memberId } from './output.js';

@@ -1,5 +1,5 @@
+import { quote, quoteLatin1 } from '../../../util/go/quote.js';
 import * as wire from '../../../wire/index.js';
-import { quote } from '../go.js';
 import { jsonMessage, jsonObject } from './json.js';
 import type { FieldLine, Output } from './output.js';
 import { headerFields, leaseId } from './output.js';
@@ -87,16 +87,11 @@ function shown(bytes: Buffer, hex: boolean): Buffer {
 function kvFields(prefix: string, kv: wire.KeyValue | null): FieldLine[] {
   if (kv === null) return [];
   return [
-    [`${prefix}Key`, quoteKey(kv.key)],
+    [`${prefix}Key`, quoteLatin1(kv.key)],
     [`${prefix}CreateRevision`, kv.createRevision],
     [`${prefix}ModRevision`, kv.modRevision],
     [`${prefix}Version`, kv.version],
     [`${prefix}Value`, quote(kv.value)],
     [`${prefix}Lease`, leaseId(kv.lease)],
   ];
-}
-
-/** Quotes a key, which is a latin1 string. */
-export function quoteKey(key: string): string {
-  return quote(Buffer.from(key, 'latin1'));
 }

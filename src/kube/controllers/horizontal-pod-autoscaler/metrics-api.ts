@@ -1,5 +1,6 @@
 /** Reads metrics of pods and other objects from metrics.k8s.io, custom.metrics.k8s.io and external.metrics.k8s.io. */
 
+import { parseDurationMs } from '../../../util/go/duration.js';
 import { discoverKind, versionsOf } from '../../kit/discovery.js';
 import type { ApiClient } from '../../kit/index.js';
 import { ApiStatusError, POD_METRICS } from '../../kit/index.js';
@@ -9,7 +10,6 @@ import { labelSelectorOf, printLabelSelector } from '../../machinery/label-selec
 import type { Loose } from '../../machinery/object.js';
 import { parseApiVersion, qualifiedResource } from '../../machinery/object.js';
 import { parseQuantity, quantityMillis } from '../../machinery/quantity.js';
-import { parseDurationText } from '../../machinery/time-text.js';
 import type { Sample } from './replicas.js';
 
 const CUSTOM = 'custom.metrics.k8s.io';
@@ -52,7 +52,7 @@ export async function resourceSamples(
     samples.set(metadata.name ?? '', {
       value,
       at: Date.parse(timestamp),
-      windowMs: Number(parseDurationText(String(window)) ?? 0n) / 1e6,
+      windowMs: Number(parseDurationMs(String(window))) || 0,
     });
   }
   return samples;

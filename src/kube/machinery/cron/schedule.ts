@@ -3,7 +3,7 @@
  * times in a skipped hour are omitted and those in a repeated hour occur twice.
  */
 
-import { parseDurationText } from '../time-text.js';
+import { parseDuration } from '../../../util/go/duration.js';
 import type { CronFields } from './cron-fields.js';
 import { parseFields } from './cron-fields.js';
 import { wallClock } from './wall-clock.js';
@@ -46,10 +46,8 @@ export function parseSchedule(text: string, zone?: string): Schedule {
 }
 
 function durationOf(text: string): number {
-  const nanos = parseDurationText(text);
-  if (nanos === undefined) {
-    throw new Error(`failed to parse duration @every ${text}: time: invalid duration "${text}"`);
-  }
+  const nanos = parseDuration(text);
+  if (typeof nanos === 'string') throw new Error(`failed to parse duration @every ${text}: ${nanos}`);
   return Math.max(1000, Number(nanos / 1_000_000_000n) * 1000);
 }
 

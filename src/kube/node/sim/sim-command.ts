@@ -1,5 +1,7 @@
 /** Commands that a simulated container understands: `sleep`, `echo`, `true`, `false`, `exit`, alone or in `sh -c`. */
 
+import { parseDurationMs } from '../../../util/go/duration.js';
+
 export type SimStep =
   | { readonly kind: 'say'; readonly text: string }
   | { readonly kind: 'sleep'; readonly ms: number }
@@ -91,10 +93,6 @@ function split(line: string): string[] {
 /** Parses `500ms`, `2s`, `1m30s`, or a number of seconds. Invalid text counts as 0. */
 export function durationMs(text: string): number {
   if (/^\d+(\.\d+)?$/.test(text)) return Number(text) * 1000;
-  const units: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
-  let total = 0;
-  for (const [, number, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h)/gy)) {
-    total += Number(number) * (units[unit as string] as number);
-  }
-  return total;
+  const ms = parseDurationMs(text);
+  return typeof ms === 'string' ? 0 : Math.max(ms, 0);
 }

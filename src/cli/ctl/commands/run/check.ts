@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { KeelClient } from '../../../../client/index.js';
+import { quote } from '../../../../util/go/quote.js';
 import { Maintenance } from '../../../../wire/index.js';
 import type { Context } from '../../context.js';
 import { errorText, orFail } from '../../context.js';
 import { Exit, Fail } from '../../fail.js';
-import { quote } from '../../go.js';
 import { call } from '../rpc.js';
 
 /** Shared by both checks: workloads by name, clients that write, and the cleanup. */

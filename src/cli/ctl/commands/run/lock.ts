@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process';
 import type { Mutex as MutexType } from '../../../../client/index.js';
 import { Mutex, Session } from '../../../../client/index.js';
+import { quote } from '../../../../util/go/quote.js';
 import * as wire from '../../../../wire/index.js';
 import type { Context } from '../../context.js';
 import { orFail } from '../../context.js';
 import { badArgs, Exit, Fail } from '../../fail.js';
-import { quote } from '../../go.js';
 import { RANGE } from '../../printers/kv.js';
 import { call } from '../rpc.js';
 import { interruption } from './interruption.js';

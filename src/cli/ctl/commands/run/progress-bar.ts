@@ -1,4 +1,4 @@
-import { formatDuration } from '../../go.js';
+import { formatDurationMs } from '../../../../util/go/duration.js';
 import type { Io } from '../../io.js';
 
 const REFRESH_MS = 200;
@@ -26,7 +26,7 @@ export class ProgressBar {
 
   finish(): void {
     clearInterval(this.#timer);
-    this.#write(` ${formatDuration(Math.floor((performance.now() - this.#start) / 1000) * 1000)}`);
+    this.#write(` ${formatDurationMs(Math.floor((performance.now() - this.#start) / 1000) * 1000)}`);
     this.#io.out('\n');
   }
 
