@@ -182,12 +182,12 @@ class Running implements RunningMember {
     for (const open of ports) {
       if (open.serves !== 'metrics') continue;
       open.port.serve(serversOf(open));
-      env.log.info('serving metrics', { caller: 'keel/start-member.ts', address: open.url });
+      env.log.info('serving metrics', { caller: 'start-member.ts', address: open.url });
     }
   }
 
   #serve(serversOf: (port: OpenPort) => PortServers): void {
-    const log = this.#env.log.with({ caller: 'keel/start-member.ts' });
+    const log = this.#env.log.with({ caller: 'start-member.ts' });
     this.dialer.serving = true;
     for (const open of this.#ports) {
       const { serves, secure, port } = open;
@@ -336,7 +336,7 @@ function logStart(
   listenClientUrls: readonly string[],
 ): void {
   log.info('starting an etcd server', {
-    caller: 'keel/start-member.ts',
+    caller: 'start-member.ts',
     'etcd-version': ETCD_VERSION,
     'keel-version': KEEL_VERSION,
     name: config.name,

@@ -116,7 +116,7 @@ class Core {
 
   constructor(options: JsonLoggerOptions) {
     this.level = options.level ?? 'info';
-    this.caller = options.caller ?? 'keel/main.ts';
+    this.caller = options.caller ?? 'index.ts';
     this.#console = options.format === 'console';
     this.#wall = options.wall ?? microWall();
     this.#zoneMinutes = options.zoneMinutes ?? ((wallMs) => -new Date(wallMs).getTimezoneOffset());

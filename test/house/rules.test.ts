@@ -70,6 +70,13 @@ describe('files', () => {
     },
   );
 
+  test('the caller of every log line is a file below src', () => {
+    const callers = sourceFiles().flatMap(({ text }) => [...text.matchAll(/\bcaller(?::| \?\?) '([^']*)'/g)]);
+    expect(callers.length).toBeGreaterThan(20);
+    const isFile = (path: string) => path.endsWith('.ts') && existsSync(join(root, 'src', path));
+    expect(callers.map((match) => match[1]!).filter((path) => !isFile(path))).toEqual([]);
+  });
+
   test('nothing tracked names a machine, a registry, unfinished business or a private document', () => {
     const files = trackedFiles();
     expect(files.length).toBeGreaterThan(20);

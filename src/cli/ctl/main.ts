@@ -105,7 +105,13 @@ function maybeApplyEnv(flags: Flags, path: Path, io: Io): boolean {
   const own = leafOf(path).name === 'watch' ? ['ETCDCTL_WATCH_KEY', 'ETCDCTL_WATCH_RANGE_END'] : [];
   for (const problem of applyEnv(flags, inheritedFlags(path), io.env, own)) {
     const { level, msg, variable } = problem;
-    const line = { level, ts: new Date().toISOString(), caller: 'flags', msg, 'environment-variable': variable };
+    const line = {
+      level,
+      ts: new Date().toISOString(),
+      caller: 'cli/ctl/main.ts',
+      msg,
+      'environment-variable': variable,
+    };
     io.err(`${JSON.stringify(line)}\n`);
     if (level === 'fatal') return false;
   }

@@ -202,7 +202,7 @@ const ELSEWHERE = 'Is --etcd-servers right? Without it, state is kept in a store
 async function run({ options, endpoints, embeddedUrl, level, notes }: Settings): Promise<void> {
   growHeapFreely();
   const startedAt = performance.now();
-  const log = new JsonLogger({ level, caller: 'cli/kube.ts' });
+  const log = new JsonLogger({ level, caller: 'cli/keel/kube.ts' });
   for (const note of notes) log.warn(note);
   let store: EmbeddedStore | null = null;
   let kube: RunningKube;
@@ -278,7 +278,7 @@ export async function localKube(
     const { options, level } = settingsOf(
       parseLine(acceptedKubeFlags, [`--data-dir=${join(dataDir, 'kube')}`, ...flags]),
     );
-    const log = new JsonLogger({ level, caller: 'cli/kube.ts' });
+    const log = new JsonLogger({ level, caller: 'cli/keel/kube.ts' });
     const kube = await startKube({ ...options, endpoints, log, controllerProgram });
     printAddresses(kube, options.ui, startedAt, endpoints.join(','));
     return kube;

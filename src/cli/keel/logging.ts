@@ -108,5 +108,5 @@ function toJournal(): (line: string) => void {
 export function toggleDebug(logger: JsonLogger, configured: LogLevel): void {
   const before = logger.level;
   logger.level = before === 'debug' ? (configured === 'debug' ? 'info' : configured) : 'debug';
-  logger.log('warn', 'changed the log level', { caller: 'cli/logging.ts', from: before, to: logger.level });
+  logger.log('warn', 'changed the log level', { caller: 'cli/keel/logging.ts', from: before, to: logger.level });
 }

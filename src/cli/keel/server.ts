@@ -66,7 +66,7 @@ function reportFlagError(err: unknown): void {
   }
   if (!(err instanceof FlagError) && !(err instanceof ConfigError)) throw err;
   process.exitCode = 1;
-  const log = new JsonLogger({ caller: 'cli/server.ts' });
+  const log = new JsonLogger({ caller: 'cli/keel/server.ts' });
   if (err instanceof ShadowedError) {
     log.log('fatal', err.message, { 'environment-variable': err.variable });
     return;
@@ -88,7 +88,7 @@ function logSettings(log: Logger, { given, notes }: Parsed): void {
 }
 
 async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Promise<void> {
-  const log = logger.with({ caller: 'cli/server.ts' });
+  const log = logger.with({ caller: 'cli/keel/server.ts' });
   logSettings(log, parsed);
   growHeapFreely();
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));

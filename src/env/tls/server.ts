@@ -47,7 +47,7 @@ export class TlsServer {
     checkSettings(settings);
     this.#settings = settings;
     this.#options = options;
-    this.#log = options.log.with({ caller: 'tls/server.ts' });
+    this.#log = options.log.with({ caller: 'env/tls/server.ts' });
     const { certFile, keyFile, trustedCaFile, crlFile } = settings;
     this.#credentials = new Watched(
       [certFile, keyFile, trustedCaFile],

@@ -373,7 +373,9 @@ function makeRaft(
   // After a crash while a snapshot was installed, the store is ahead of the log.
   const commit = Math.max(hardState.commit, appliedIndex);
   const [oldest, ...older] = log.older;
-  const trace = env.log.enabled('debug') ? (text: string): void => env.log.debug(text, { caller: 'raft' }) : null;
+  const trace = env.log.enabled('debug')
+    ? (text: string): void => env.log.debug(text, { caller: 'raft/raft.ts' })
+    : null;
   const raft: Raft = new Raft({
     id: log.metadata.nodeId,
     electionTicks: Math.round(config.electionMs / config.heartbeatMs),

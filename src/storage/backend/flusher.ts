@@ -76,7 +76,7 @@ export class Flusher {
   constructor(env: Env, loaded: Loaded, overlay: Overlay, options: BackendOptions, owner: FlusherOwner) {
     this.#clock = env.clock;
     this.#timers = env.timers;
-    this.#log = env.log.with({ caller: 'storage/flusher.ts' });
+    this.#log = env.log.with({ caller: 'storage/backend/flusher.ts' });
     this.#options = options;
     this.#overlay = overlay;
     this.#owner = owner;

@@ -75,7 +75,7 @@ export class StoredBackend implements Backend {
     this.#env = env;
     this.#timers = env.timers;
     this.#disk = env.disk;
-    this.#log = env.log.with({ caller: 'storage/stored-backend.ts' });
+    this.#log = env.log.with({ caller: 'storage/backend/stored-backend.ts' });
     this.#dir = dir;
     this.#options = options;
     this.#storeName = name;

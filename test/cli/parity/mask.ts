@@ -19,7 +19,9 @@ export function mask(r: CtlResult, cluster: Cluster, captured: Record<string, st
   const text = (from: string): string => {
     let to = from
       .split('\n')
-      .filter((line) => !/"(etcd-client|client)","caller"|"caller":"(snapshot|ctl\/snapshot)/.test(line))
+      .filter(
+        (line) => !/"(etcd-client|client)","caller"|"caller":"(snapshot|cli\/ctl\/commands\/maintenance)/.test(line),
+      )
       .join('\n');
     to = to.replaceAll('etcdctl', 'keelctl');
     for (const [name, value] of Object.entries(captured)) {

@@ -153,7 +153,7 @@ function open(part: string): number {
 function logLine(context: Context): (msg: string, fields: Record<string, string>) => void {
   return (msg, fields) =>
     context.io.err(
-      `${JSON.stringify({ level: 'info', ts: new Date().toISOString(), caller: 'ctl/snapshot', msg, ...fields })}\n`,
+      `${JSON.stringify({ level: 'info', ts: new Date().toISOString(), caller: 'cli/ctl/commands/maintenance.ts', msg, ...fields })}\n`,
     );
 }
 

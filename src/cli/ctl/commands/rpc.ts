@@ -32,7 +32,12 @@ async function logLastFailure<T>(context: Context, promise: Promise<T>): Promise
     return await promise;
   } catch (err) {
     if (err instanceof KeelError && err.code === 'ERR_DEADLINE_EXCEEDED' && err.cause instanceof KeelError) {
-      const line = { level: 'warn', ts: new Date().toISOString(), caller: 'ctl/rpc', msg: 'last attempt failed' };
+      const line = {
+        level: 'warn',
+        ts: new Date().toISOString(),
+        caller: 'cli/ctl/commands/rpc.ts',
+        msg: 'last attempt failed',
+      };
       context.io.err(`${JSON.stringify({ ...line, error: statusText(err.cause) })}\n`);
     }
     throw err;
