@@ -10,6 +10,7 @@ import type { OpenPort, PeerAddresses, PortGroup } from './listeners.js';
 import { openClientPorts, reservePeerPorts } from './listeners.js';
 import { LocalDialer } from './local-dialer.js';
 import { GRPC_DEFAULTS, H2GrpcServer, Router, SlowCalls } from './rpc/index.js';
+import { DEFAULT_CLIENT_URL } from './server/config.js';
 import type { Member, MemberConfig } from './server/index.js';
 import { ETCD_VERSION, KEEL_VERSION, memberDefaults, openMember } from './server/index.js';
 import { checkedOptions } from './start-check.js';
@@ -248,7 +249,7 @@ function portGroups({
     {
       serves: listenClientHttpUrls.length > 0 ? 'grpc' : 'all',
       flag: 'listen-client-urls',
-      urls: listenClientUrls ?? ['http://localhost:2379'],
+      urls: listenClientUrls ?? [DEFAULT_CLIENT_URL],
     },
     { serves: 'http', flag: 'listen-client-http-urls', urls: listenClientHttpUrls },
     { serves: 'metrics', flag: 'listen-metrics-urls', urls: listenMetricsUrls },

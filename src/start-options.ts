@@ -1,6 +1,6 @@
 import type { Rotation } from './env/rotating-file.js';
 import type { TlsOptions } from './listeners.js';
-import * as server from './server/index.js';
+import * as server from './server/config.js';
 import type { Logger } from './util/log.js';
 
 /** Settings of the ports and of the rpcs. `config` has those of the member itself. */
@@ -75,7 +75,7 @@ export interface StartOptions {
 
 /** Options that were fields of MemberConfig before, with their defaults. `config` still takes them. */
 export const moved = {
-  listenPeerUrls: ['http://localhost:2380'] as readonly string[],
+  listenPeerUrls: [server.DEFAULT_PEER_URL] as readonly string[],
   watchProgressNotifyMs: 600_000,
   authRecheckWatches: false,
   warningUnaryMs: 300,

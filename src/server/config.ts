@@ -133,9 +133,12 @@ const GiB = 2 ** 30;
 /** etcd's default quota. */
 export const defaultQuotaBytes = 2 * GiB;
 
+export const DEFAULT_PEER_URL = 'http://localhost:2380';
+export const DEFAULT_CLIENT_URL = 'http://localhost:2379';
+
 /** Returns a configuration with etcd's defaults. */
 export function memberDefaults(name = 'default'): MemberConfig {
-  const peer = ['http://localhost:2380'];
+  const peer = [DEFAULT_PEER_URL];
   return {
     name,
     dataDir: `${name}.etcd`,
@@ -143,7 +146,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     initialClusterToken: 'etcd-cluster',
     initialClusterState: 'new',
     advertisePeerUrls: peer,
-    advertiseClientUrls: ['http://localhost:2379'],
+    advertiseClientUrls: [DEFAULT_CLIENT_URL],
     heartbeatMs: 100,
     electionMs: 1000,
     initialElectionTickAdvance: true,

@@ -48,18 +48,19 @@ function taken(parsed: Parsed, home: 'config' | 'option'): Record<string, FlagVa
 /** Fields of the member's configuration that are made of several flags, or of a flag's text. */
 function memberConfig(parsed: Parsed, get: <T>(name: string) => T): Partial<MemberConfig> {
   const name = get<string>('name');
+  const defaults = memberDefaults(name);
   const gate = featureGates(parsed);
   const compactHashCheckMs = get<number>('compact-hash-check-time');
   if (compactHashCheckMs <= 0) {
     throw new FlagError(`--compact-hash-check-time must be >0 (set to ${compactHashCheckMs}ms)`);
   }
   return {
-    dataDir: get<string>('data-dir') || `${name}.etcd`,
+    dataDir: get<string>('data-dir') || defaults.dataDir,
     initialCluster: initialCluster(get('initial-cluster'), name, get('initial-advertise-peer-urls')),
     ...autoCompaction(get('auto-compaction-mode'), get('auto-compaction-retention')),
     // etcd treats 0 as the default.
-    compactionBatchLimit: get<number>('compaction-batch-limit') || 1000,
-    compactionSleepMs: get<number>('compaction-sleep-interval') || 10,
+    compactionBatchLimit: get<number>('compaction-batch-limit') || defaults.compactionBatchLimit,
+    compactionSleepMs: get<number>('compaction-sleep-interval') || defaults.compactionSleepMs,
     initialCorruptCheck: gate('InitialCorruptCheck'),
     compactHashCheck: gate('CompactHashCheck'),
     leaseCheckpoint: gate('LeaseCheckpoint'),
@@ -133,7 +134,7 @@ function isDefault(flag: Flag, value: FlagValue | undefined): boolean {
 function auth(ttlS: number, cost: number): Pick<MemberConfig, 'authTokenTtlMs' | 'bcryptCost'> {
   if (ttlS <= 0) throw new FlagError(`--auth-token-ttl must be >0 (set to ${ttlS})`);
   // etcd replaces a cost that bcrypt does not support with the default.
-  const bcryptCost = cost < 4 || cost > 31 ? 10 : cost;
+  const bcryptCost = cost < 4 || cost > 31 ? memberDefaults().bcryptCost : cost;
   return { authTokenTtlMs: ttlS * 1000, bcryptCost };
 }
 

@@ -1,7 +1,8 @@
+import { memberDefaults } from '../../start-options.js';
 import { flag } from '../ctl/flags.js';
 
-const NAME = 'default';
-const PEER_URL = 'http://localhost:2380';
+const { name: NAME, advertisePeerUrls, initialClusterToken } = memberDefaults();
+const PEER_URL = advertisePeerUrls.join();
 
 export const SAVE_FLAGS = [flag('data-dir', 'string', '', 'Required. The data folder of a stopped keel member')];
 
@@ -18,7 +19,7 @@ export const RESTORE_FLAGS = [
   flag(
     'initial-cluster-token',
     'string',
-    'etcd-cluster',
+    initialClusterToken,
     'Initial cluster token for the etcd cluster during restore bootstrap',
   ),
   flag(

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { RealEnv } from '../../env/real-env.js';
 import type { InitialMember, Restored, RestoreOptions } from '../../index.js';
 import { asListed, mustBeEmpty, restoreMember } from '../../index.js';
+import { memberDefaults } from '../../start-options.js';
 import { BboltReader } from '../../storage/bbolt/index.js';
 import { canonicalUrl } from '../../util/addresses.js';
 import { parseUrl } from '../../util/go/url.js';
@@ -71,7 +72,7 @@ async function restoreOptions(env: RealEnv, { flags }: Context, bumpRevision: nu
   );
   mustAgree(name, initialCluster, advertisePeerUrls, text);
   return {
-    dataDir: flags.string('data-dir') || `${name}.etcd`,
+    dataDir: flags.string('data-dir') || memberDefaults(name).dataDir,
     name,
     initialCluster,
     initialClusterToken: flags.string('initial-cluster-token'),

@@ -7,9 +7,8 @@ export const CLUSTERING = group('Clustering', [
   [
     'initial-advertise-peer-urls',
     'urls',
-    'http://localhost:2380',
-    "List of this member's peer URLs to advertise to the rest of the cluster.",
     { config: 'advertisePeerUrls' },
+    "List of this member's peer URLs to advertise to the rest of the cluster.",
   ],
   [
     'initial-cluster',
@@ -21,23 +20,21 @@ export const CLUSTERING = group('Clustering', [
   [
     'initial-cluster-state',
     'string',
-    'new',
+    { config: 'initialClusterState' },
     "Initial cluster state ('new' or 'existing'). Ignored on restarts.",
-    { config: 'initialClusterState', choices: ['new', 'existing'] },
+    { choices: ['new', 'existing'] },
   ],
   [
     'initial-cluster-token',
     'string',
-    'etcd-cluster',
-    'Initial cluster token for the cluster during bootstrap.',
     { config: 'initialClusterToken' },
+    'Initial cluster token for the cluster during bootstrap.',
   ],
   [
     'advertise-client-urls',
     'urls',
-    'http://localhost:2379',
-    "List of this member's client URLs to advertise to the public.",
     { config: 'advertiseClientUrls' },
+    "List of this member's client URLs to advertise to the public.",
   ],
   ['discovery-token', 'string', '', 'V3 discovery: token of the cluster to bootstrap.', DISCOVERY],
   ['discovery-endpoints', 'string', '', 'V3 discovery: endpoints of the discovery service.', DISCOVERY],
@@ -66,16 +63,14 @@ export const CLUSTERING = group('Clustering', [
   [
     'strict-reconfig-check',
     'bool',
-    'true',
-    'Reject reconfiguration requests that would cause quorum loss.',
     { config: 'strictReconfigCheck' },
+    'Reject reconfiguration requests that would cause quorum loss.',
   ],
   [
     'pre-vote',
     'bool',
-    'true',
-    'Run a pre-vote before each election, so that a returning member does not disturb the leader.',
     { config: 'preVote' },
+    'Run a pre-vote before each election, so that a returning member does not disturb the leader.',
   ],
   ['auto-compaction-mode', 'string', 'periodic', "'periodic' or 'revision'."],
   [

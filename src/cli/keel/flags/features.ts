@@ -10,33 +10,34 @@ export const FEATURES = group('Features', [
   [
     'corrupt-check-time',
     'duration',
-    '0s',
-    'Interval of corruption checks, which compare all keys with the peers; 0 disables them.',
     { config: 'corruptCheckMs' },
+    'Interval of corruption checks, which compare all keys with the peers; 0 disables them.',
   ],
   [
     'compact-hash-check-time',
     'duration',
-    '1m',
-    'Interval of comparisons of compaction hashes with the peers, if the feature gate CompactHashCheck is on.',
     { config: 'compactHashCheckMs' },
+    'Interval of comparisons of compaction hashes with the peers, if the feature gate CompactHashCheck is on.',
   ],
-  ['compaction-batch-limit', 'int', '1000', 'Maximum revisions deleted in each slice of a compaction.'],
-  ['compaction-sleep-interval', 'duration', '10ms', 'Pause between the slices of a compaction.'],
+  [
+    'compaction-batch-limit',
+    'int',
+    { config: 'compactionBatchLimit' },
+    'Maximum revisions deleted in each slice of a compaction.',
+  ],
+  [
+    'compaction-sleep-interval',
+    'duration',
+    { config: 'compactionSleepMs' },
+    'Pause between the slices of a compaction.',
+  ],
   [
     'watch-progress-notify-interval',
     'duration',
-    '10m',
-    'Interval of progress notifications of watchers.',
     { option: 'watchProgressNotifyMs' },
+    'Interval of progress notifications of watchers.',
   ],
-  [
-    'warning-apply-duration',
-    'duration',
-    '100ms',
-    'Warn of requests whose apply takes longer.',
-    { config: 'warningApplyMs' },
-  ],
+  ['warning-apply-duration', 'duration', { config: 'warningApplyMs' }, 'Warn of requests whose apply takes longer.'],
   [
     'bootstrap-defrag-threshold-megabytes',
     'uint',
@@ -47,9 +48,8 @@ export const FEATURES = group('Features', [
   [
     'max-learners',
     'int',
-    '1',
-    'Maximum number of learners at a time. That of the leader counts.',
     { config: 'maxLearners' },
+    'Maximum number of learners at a time. That of the leader counts.',
   ],
   [
     'downgrade-check-time',
@@ -61,7 +61,7 @@ export const FEATURES = group('Features', [
 ]);
 
 export const UNSAFE = group('Unsafe feature', [
-  ['force-new-cluster', 'bool', 'false', 'Force to create a new one-member cluster.', { config: 'forceNewCluster' }],
+  ['force-new-cluster', 'bool', { config: 'forceNewCluster' }, 'Force to create a new one-member cluster.'],
   ['unsafe-no-fsync', 'bool', 'false', 'Disables fsync.', { inert: 'the log is synced all the same' }],
 ]);
 
@@ -70,9 +70,8 @@ export const OWN = group('Keel', [
   [
     'auto-promote',
     'bool',
-    'false',
-    'As leader, promote learners to voters once they have caught up.',
     { config: 'autoPromote' },
+    'As leader, promote learners to voters once they have caught up.',
   ],
   [
     'on-disk-damage',
@@ -97,16 +96,14 @@ export const OWN = group('Keel', [
   [
     'auth-recheck-watches',
     'bool',
-    'false',
-    'End an open watch when its user loses read permission for its range.',
     { option: 'authRecheckWatches' },
+    'End an open watch when its user loses read permission for its range.',
   ],
   [
     'audit-log-path',
     'string',
-    '',
-    'File for the audit log, one JSON line per request: user, method, range and result. Off if empty.',
     { option: 'auditLogPath' },
+    'File for the audit log, one JSON line per request: user, method, range and result. Off if empty.',
   ],
   [
     'audit-log-rotation-config-json',

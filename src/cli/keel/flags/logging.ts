@@ -45,9 +45,8 @@ export const LOGGING = group('Logging', [
   [
     'warning-unary-request-duration',
     'duration',
-    '300ms',
-    'Warn of unary requests that take longer.',
     { option: 'warningUnaryMs' },
+    'Warn of unary requests that take longer.',
   ],
 ]);
 

@@ -1,9 +1,10 @@
+import { memberDefaults } from '../../../start-options.js';
 import { group } from './declare.js';
 
 const NO_BBOLT = 'the store is not a bbolt file';
 
 export const MEMBER = group('Member', [
-  ['name', 'string', 'default', 'Human-readable name for this member.', { config: 'name' }],
+  ['name', 'string', { config: 'name' }, 'Human-readable name for this member.'],
   ['data-dir', 'string', '', 'Path to the data directory.', { shown: '<name>.etcd' }],
   [
     'wal-dir',
@@ -15,49 +16,28 @@ export const MEMBER = group('Member', [
   [
     'snapshot-count',
     'uint',
-    '10000',
-    'Number of committed transactions that trigger a compaction of the log.',
     { config: 'snapshotCount' },
+    'Number of committed transactions that trigger a compaction of the log.',
   ],
   [
     'snapshot-catchup-entries',
     'uint',
-    '5000',
-    'Entries kept for slow followers when the log is compacted.',
     { config: 'snapshotCatchUpEntries' },
+    'Entries kept for slow followers when the log is compacted.',
   ],
-  [
-    'heartbeat-interval',
-    'milliseconds',
-    '100',
-    'Time (in milliseconds) of a heartbeat interval.',
-    { config: 'heartbeatMs' },
-  ],
-  [
-    'election-timeout',
-    'milliseconds',
-    '1000',
-    'Time (in milliseconds) for an election to timeout.',
-    { config: 'electionMs' },
-  ],
+  ['heartbeat-interval', 'milliseconds', { config: 'heartbeatMs' }, 'Time (in milliseconds) of a heartbeat interval.'],
+  ['election-timeout', 'milliseconds', { config: 'electionMs' }, 'Time (in milliseconds) for an election to timeout.'],
   [
     'initial-election-tick-advance',
     'bool',
-    'true',
-    'Hold the first election soon after a start without a leader.',
     { config: 'initialElectionTickAdvance' },
+    'Hold the first election soon after a start without a leader.',
   ],
-  [
-    'listen-peer-urls',
-    'urls',
-    'http://localhost:2380',
-    'List of URLs to listen on for peer traffic.',
-    { option: 'listenPeerUrls' },
-  ],
+  ['listen-peer-urls', 'urls', { option: 'listenPeerUrls' }, 'List of URLs to listen on for peer traffic.'],
   [
     'listen-client-urls',
     'urls',
-    'http://localhost:2379',
+    memberDefaults().advertiseClientUrls.join(),
     'List of URLs to listen on for client grpc traffic, and http as long as --listen-client-http-urls is not given.',
     { option: 'listenClientUrls' },
   ],
@@ -75,7 +55,7 @@ export const MEMBER = group('Member', [
     'Maximum number of snapshot files to retain. Deprecated in 3.6.',
     { inert: 'no snapshot files are kept' },
   ],
-  ['max-wals', 'uint', '5', 'Number of log segments to keep when the log is compacted.', { config: 'maxWals' }],
+  ['max-wals', 'uint', { config: 'maxWals' }, 'Number of log segments to keep when the log is compacted.'],
   [
     'memory-mlock',
     'bool',
@@ -86,9 +66,8 @@ export const MEMBER = group('Member', [
   [
     'quota-backend-bytes',
     'int',
-    '0',
-    'Size of the store above which writes are refused; 0 means 2 GiB, a negative value no limit.',
     { config: 'quotaBackendBytes' },
+    'Size of the store above which writes are refused; 0 means 2 GiB, a negative value no limit.',
   ],
   [
     'backend-bbolt-freelist-type',
@@ -99,13 +78,12 @@ export const MEMBER = group('Member', [
   ],
   ['backend-batch-interval', 'duration', '0s', 'Maximum time before a commit of the store.', { inert: NO_BBOLT }],
   ['backend-batch-limit', 'int', '0', 'Maximum operations before a commit of the store.', { inert: NO_BBOLT }],
-  ['max-txn-ops', 'uint', '128', 'Maximum number of operations permitted in a transaction.', { config: 'maxTxnOps' }],
+  ['max-txn-ops', 'uint', { config: 'maxTxnOps' }, 'Maximum number of operations permitted in a transaction.'],
   [
     'max-request-bytes',
     'uint',
-    '1572864',
-    'Maximum client request size in bytes the server will accept.',
     { config: 'maxRequestBytes' },
+    'Maximum client request size in bytes the server will accept.',
   ],
   ['max-concurrent-streams', 'uint', '4294967295', 'Maximum concurrent streams that each client can open at a time.'],
   ['enable-grpc-gateway', 'bool', 'true', 'Enable the JSON gateway.', { option: 'gateway' }],

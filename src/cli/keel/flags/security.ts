@@ -1,3 +1,4 @@
+import { memberDefaults } from '../../../start-options.js';
 import { group } from './declare.js';
 
 const OWN_CALLS = { inert: 'the gateway calls within the process' };
@@ -45,10 +46,14 @@ export const AUTH = group('Auth', [
   [
     'auth-token',
     'string',
-    'simple',
-    "'simple' or 'jwt,pub-key=<file>,priv-key=<file>,sign-method=<method>,ttl=<duration>'.",
     { config: 'authToken' },
+    "'simple' or 'jwt,pub-key=<file>,priv-key=<file>,sign-method=<method>,ttl=<duration>'.",
   ],
-  ['bcrypt-cost', 'uint', '10', 'Cost of hashing a password, 4 to 31.'],
-  ['auth-token-ttl', 'uint', '300', 'Time (in seconds) that a simple token lives without being used.'],
+  ['bcrypt-cost', 'uint', { config: 'bcryptCost' }, 'Cost of hashing a password, 4 to 31.'],
+  [
+    'auth-token-ttl',
+    'uint',
+    String(memberDefaults().authTokenTtlMs / 1000),
+    'Time (in seconds) that a simple token lives without being used.',
+  ],
 ]);
