@@ -15,7 +15,7 @@ export interface Run {
   readonly hops?: string | undefined;
 }
 
-const path = (extension: string): string => join(REPO_ROOT, `docs/benchmarks.${extension}`);
+const path = (extension: string): string => join(REPO_ROOT, `docs/internals/benchmarks.${extension}`);
 
 /** Replaces the published results by those of this run. */
 export function writeDocs(run: Run): void {

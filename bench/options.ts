@@ -81,7 +81,7 @@ export const USAGE = `npm run bench -- [options]
   --dir FOLDER        where the members keep their data, default the system's temporary folder
   --json FILE         where the metrics go as JSON
   --svg FILE          where the plot of the ratios goes
-  --write-docs        writes docs/benchmarks.md, docs/benchmarks.json and docs/benchmarks.svg`;
+  --write-docs        writes docs/internals/benchmarks.md, and the .json and .svg beside it`;
 
 /** @throws Error with a line for the user */
 export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptions | 'help' {

@@ -1,5 +1,5 @@
 /**
- * `node scripts/page-shots.mjs [FOLDER] [dark]`: takes pictures of both pages, docs/page.png and docs/kube-page.png, of a
+ * `node scripts/page-shots.mjs [FOLDER] [dark]`: takes pictures of both pages, docs/store/page.png and docs/kubernetes/page.png, of a
  * local cluster with a few keys and of simulated nodes with a few pods. Needs a build, and chromium on PATH or in CHROMIUM.
  */
 import { spawn } from 'node:child_process';
@@ -19,8 +19,8 @@ const paths = (process.env.PATH ?? '').split(delimiter).map((place) => join(plac
 const executablePath = process.env.CHROMIUM ?? paths.find((path) => existsSync(path)) ?? 'chromium';
 const browser = await chromium.launch({ executablePath, args });
 try {
-  await shootStore(join(out, 'page.png'));
-  await shootKube(join(out, 'kube-page.png'));
+  await shootStore(join(out, 'store', 'page.png'));
+  await shootKube(join(out, 'kubernetes', 'page.png'));
 } finally {
   await browser.close();
   rmSync(folder, { recursive: true, force: true });

@@ -1,4 +1,4 @@
-/** Real servers for tests: `import { startTestCluster } from 'keel/testing'`. See docs/testing.md. */
+/** Real servers for tests: `import { startTestCluster } from 'keel/testing'`. See docs/store/testing.md. */
 import { useGrpc } from '../client/grpc-transport.js';
 import { RealDate } from '../util/real-timers.js';
 import { loadRealTimeGrpc } from './real-time-grpc.js';

@@ -1,4 +1,4 @@
-/** The programs of docs/client.md, compiled as a project that has installed the package compiles them, and run. */
+/** The programs of docs/store/client.md, compiled as a project that has installed the package compiles them, and run. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ import { Authority } from '../support/certificates.js';
 import { blocksOf } from '../support/docs.js';
 
 const run = promisify(execFile);
-const lacking = sayIfMissing('the programs of docs/client.md', 'keel');
+const lacking = sayIfMissing('the programs of docs/store/client.md', 'keel');
 const dir = mkdtempSync(join(tmpdir(), 'keel-client-page-'));
 const running: RunningMember[] = [];
 afterAll(async () => {
@@ -21,8 +21,8 @@ afterAll(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-test.skipIf(lacking)('the programs of docs/client.md compile, run, and print what the page says', async () => {
-  const blocks = blocksOf('docs/client.md');
+test.skipIf(lacking)('the programs of docs/store/client.md compile, run, and print what the page says', async () => {
+  const blocks = blocksOf('docs/store/client.md');
   const programs = blocks.filter(({ language }) => language === 'ts').map(({ text }) => text);
   const ports = { ...(await plainMember()), ...(await secureMember()) };
   const page = programs.join('\n');

@@ -1,4 +1,4 @@
-/** The programs of docs/testing.md, compiled as a project that has installed the package compiles them, and run. */
+/** The programs of docs/store/testing.md, compiled as a project that has installed the package compiles them, and run. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { blocksOf } from '../support/docs.js';
 
 const run = promisify(execFile);
 const dir = mkdtempSync(join(tmpdir(), 'keel-testing-page-'));
-const blocks = blocksOf('docs/testing.md');
+const blocks = blocksOf('docs/store/testing.md');
 const programs = blocks.flatMap(({ language, line, text }, i) => {
   const prints = blocks[i + 1]?.language === 'text' ? blocks[i + 1]!.text : '';
   return language === 'text' ? [] : [{ file: `line${line}.${language}`, text, prints }];
@@ -30,7 +30,7 @@ beforeAll(async () => {
   await compiled.catch((err: { stdout: string }) => expect(err.stdout).toBe(''));
 });
 
-test.each(programs)('$file of docs/testing.md runs and prints what the page says', async ({ file, prints }) => {
+test.each(programs)('$file of docs/store/testing.md runs and prints what the page says', async ({ file, prints }) => {
   const { stdout } = await run(process.execPath, [file.replace(/ts$/, 'js')], { cwd: dir });
   if (prints === '') expect(stdout).toContain('pass 1');
   else expect(stdout.trim()).toBe(prints);

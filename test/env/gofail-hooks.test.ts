@@ -17,7 +17,9 @@ test('comments become failpoints, and lines keep their numbers', () => {
 });
 
 test('each documented failpoint is at one place of the build, and its module still parses', () => {
-  const table = readFileSync(join(REPO_ROOT, 'docs/process-lane.md'), 'utf8').split('| where | names |')[1]!;
+  const table = readFileSync(join(REPO_ROOT, 'docs/internals/process-suites.md'), 'utf8').split(
+    '| where | names |',
+  )[1]!;
   const documented = table.split('\n\n')[0]!.match(/\b(?:\w+(?:Before|After)|before|after)[A-Z]\w+/g)!;
   const found: string[] = [];
   const dist = join(REPO_ROOT, 'dist');

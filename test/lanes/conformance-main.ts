@@ -1,4 +1,4 @@
-/** `npm run test:conformance`: Kubernetes' own conformance tests on `keel kube`, see docs/process-lane.md. */
+/** `npm run test:conformance`: Kubernetes' own conformance tests on `keel kube`, see docs/internals/process-suites.md. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** `npm run test:faults`: property-based fault tests of a whole simulated cluster, see docs/simulator.md. */
+/** `npm run test:faults`: property-based fault tests of a whole simulated cluster, see docs/internals/simulator.md. */
 import { randomInt } from 'node:crypto';
 import { FAULT_KINDS, faultOf } from '../../src/sim/faults/registry.js';
 import { mutantNamed } from '../../src/sim/mutants/index.js';

@@ -1,4 +1,4 @@
-/** `npm run test:kill`: cycles of kill -9 with real processes, see docs/process-lane.md. */
+/** `npm run test:kill`: cycles of kill -9 with real processes, see docs/internals/process-suites.md. */
 import { missing } from '../support/binaries.js';
 import type { CyclesOptions, CyclesReport } from '../support/cycles/cycles.js';
 import { runCycles } from '../support/cycles/cycles.js';

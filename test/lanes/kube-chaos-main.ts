@@ -1,4 +1,4 @@
-/** `npm run test:kube-chaos`: a control plane of several processes that fail by chance, see docs/process-lane.md. */
+/** `npm run test:kube-chaos`: a control plane of several processes that fail by chance, see docs/internals/process-suites.md. */
 import { missing } from '../support/binaries.js';
 import type { KubeChaosReport } from '../support/kube-chaos/kube-chaos.js';
 import { runKubeChaos } from '../support/kube-chaos/kube-chaos.js';

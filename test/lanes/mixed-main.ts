@@ -1,4 +1,4 @@
-/** `npm run test:mixed`: clusters of Keel and etcd with real processes, see docs/process-lane.md. */
+/** `npm run test:mixed`: clusters of Keel and etcd with real processes, see docs/internals/process-suites.md. */
 import type { StoreKind } from '../support/binaries.js';
 import { etcdctlBinary, missing } from '../support/binaries.js';
 import { runCycles } from '../support/cycles/cycles.js';

@@ -154,8 +154,8 @@ test.each(routes.map((route) => [nameOf(route.rpc), route] as const))(
   },
 );
 
-test('docs/security.md has the same access rules', () => {
-  const manual = readFileSync(join(REPO_ROOT, 'docs', 'security.md'), 'utf8');
+test('docs/store/security.md has the same access rules', () => {
+  const manual = readFileSync(join(REPO_ROOT, 'docs/store/security.md'), 'utf8');
   const told: Record<string, string> = {};
   for (const who of new Set(Object.values(RULES).map(([one]) => one))) {
     const row = manual.split('\n').find((line) => line.startsWith(`| ${who} |`)) ?? '';

@@ -157,7 +157,7 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'Health/List': { errors: [] },
 };
 
-/** Not served, and why in one word: docs/divergence.md says it in more. */
+/** Not served, and why in one word: docs/store/divergence.md says it in more. */
 export const NOT_SERVED: Readonly<Record<string, string>> = {
   'KV/RangeStream': 'etcd 3.7',
 };

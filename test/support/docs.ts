@@ -16,14 +16,16 @@ export interface Block {
 
 /** Pages whose commands take long, with the program that they need besides ours. */
 export const LONG_PAGES: ReadonlyMap<string, 'etcd' | 'nothing else'> = new Map([
-  ['docs/operations.md', 'nothing else'],
-  ['docs/migrating.md', 'etcd'],
-  ['docs/troubleshooting.md', 'nothing else'],
+  ['docs/store/operations.md', 'nothing else'],
+  ['docs/store/migrating.md', 'etcd'],
+  ['docs/store/troubleshooting.md', 'nothing else'],
 ]);
 
 /** The pages that people read, by their paths from the root. */
 export function pages(): string[] {
-  const docs = readdirSync(join(REPO_ROOT, 'docs')).filter((name) => name.endsWith('.md'));
+  const docs = readdirSync(join(REPO_ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => name.replaceAll('\\', '/'));
   return ['README.md', ...docs.sort().map((name) => `docs/${name}`)];
 }
 

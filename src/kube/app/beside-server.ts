@@ -97,7 +97,10 @@ async function podNetworkOf({ options, ownsCidr, clusterCidr }: BesideOptions): 
   try {
     return await PodNetwork.open({ range: clusterCidr, file, isForced: podNetwork === 'own', log });
   } catch (err) {
-    log.warn('pods share the network of this machine', { reason: (err as Error).message, see: 'docs/process-node.md' });
+    log.warn('pods share the network of this machine', {
+      reason: (err as Error).message,
+      see: 'docs/kubernetes/process-node.md',
+    });
     return undefined;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Public entry of the kit for controllers and operators: `import { ... } from 'keel/kube'`. See docs/controllers.md.
+ * Public entry of the kit for controllers and operators: `import { ... } from 'keel/kube'`. See docs/kubernetes/controllers.md.
  */
 export type * from '../machinery/api-types.js';
 export { REAL_CLOCK, sleep } from '../machinery/clock.js';

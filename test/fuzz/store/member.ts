@@ -63,7 +63,7 @@ const pageRequests = fc
     return httpMessages(lines, { Host: 'localhost', ...headers }, body);
   });
 
-/** Bytes of a stranger, who does not know the cluster's id. A member is trusted (docs/security.md). */
+/** Bytes of a stranger, who does not know the cluster's id. A member is trusted (docs/store/security.md). */
 const portBytes = fc.oneof(
   h2Parts(RPCS.map(({ path }) => path)).map((list) => part(Way.CLIENT_PORT, PREFACE, settings(), ...list.map(frameOf))),
   fc.tuple(anyOf([Way.CLIENT_PORT, Way.METRICS_PORT]), pageRequests).map(([way, bytes]) => part(way, bytes)),

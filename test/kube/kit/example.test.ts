@@ -1,4 +1,4 @@
-/** The program of docs/controllers.md, as it stands there, against a control plane. */
+/** The program of docs/kubernetes/controllers.md, as it stands there, against a control plane. */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ import { Plane } from '../support/plane.js';
 
 const KIT = join(REPO_ROOT, 'dist', 'kube', 'kit', 'index.js');
 const lacking = !existsSync(KIT);
-if (lacking) console.warn(`SKIPPED the controller of docs/controllers.md: ${KIT} is not built`);
+if (lacking) console.warn(`SKIPPED the controller of docs/kubernetes/controllers.md: ${KIT} is not built`);
 
 let plane: Plane;
 let client: HttpApiClient;
@@ -41,7 +41,7 @@ afterAll(async () => {
 test.skipIf(lacking)(
   'the controller of the page makes, mends and counts as one of several',
   async () => {
-    const [block] = blocksOf('docs/controllers.md').filter((b) => b.language === 'js');
+    const [block] = blocksOf('docs/kubernetes/controllers.md').filter((b) => b.language === 'js');
     const file = join(plane.dir, 'greeter.mjs');
     writeFileSync(file, block!.text.replace("'keel/kube'", `'${pathToFileURL(KIT)}'`));
     const run = () => {

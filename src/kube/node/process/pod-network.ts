@@ -108,7 +108,7 @@ ${machine} sh -c 'set -e
     this.#stopEgress = await openEgress(this.#link, this.#range, log).catch((err: Error) => {
       if (isIsolated()) return undefined;
       if (!isForced) throw err;
-      log.warn('pods cannot reach other machines', { reason: err.message, see: 'docs/process-node.md' });
+      log.warn('pods cannot reach other machines', { reason: err.message, see: 'docs/kubernetes/process-node.md' });
       return undefined;
     });
     await this.#checkFirewall().catch(async (err) => {

@@ -55,7 +55,7 @@ export function startProcessNode(context: ControllerContext, options: ProcessNod
   const namespaces = options.namespaces === false ? null : findNamespaces();
   if (namespaces === null && options.namespaces !== false) {
     context.log.warn('namespaces are not available: mounts of containers lie in folders', {
-      see: 'docs/process-node.md',
+      see: 'docs/kubernetes/process-node.md',
     });
   }
   const runtime = new ProcessRuntime({

@@ -1,4 +1,4 @@
-// A program with one clientv3 client: load NAME ENDPOINTS SECONDS RATE [CA-FILE], see docs/process-lane.md.
+// A program with one clientv3 client: load NAME ENDPOINTS SECONDS RATE [CA-FILE], see docs/internals/process-suites.md.
 package main
 
 import (

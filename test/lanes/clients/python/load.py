@@ -1,4 +1,4 @@
-"""A program with one grpcio channel: load.py NAME ENDPOINTS SECONDS RATE [CA-FILE], see docs/process-lane.md."""
+"""A program with one grpcio channel: load.py NAME ENDPOINTS SECONDS RATE [CA-FILE], see docs/internals/process-suites.md."""
 import queue
 import sys
 import threading
