@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { REPO_ROOT } from '../support/binaries.js';
+import { extended, skipFor } from '../support/tiers.js';
 import { fuzz } from './fuzz.js';
 import { LOOPBACK_ONLY, noNamespace } from './job.js';
 import { TARGETS } from './targets.js';
@@ -26,9 +27,8 @@ for (const target of TARGETS.filter(({ loopbackOnly = false }) => loopbackOnly =
 }
 
 if (!isInNamespace) {
-  test('fuzz targets that may dial pass their seeded inputs in a network namespace', ({ skip }) => {
-    const reason = noNamespace();
-    if (reason !== undefined) skip(reason);
+  const options = { ...extended, ...skipFor(noNamespace()) };
+  test('fuzz targets that may dial pass their seeded inputs in a network namespace', options, () => {
     const vitest = [process.execPath, join(REPO_ROOT, 'node_modules/vitest/vitest.mjs'), 'run', 'fuzz/seeded.test.ts'];
     const [command, ...args] = [...LOOPBACK_ONLY, ...vitest];
     const env = { ...process.env, KEEL_TEST_FUZZ_NAMESPACE: '1' };
