@@ -1,7 +1,9 @@
 /** Parses certificate requests, PKCS #10 (RFC 2986). Approval and signing both use this parser, so they see the same request. */
-import { createPublicKey, verify } from 'node:crypto';
+import { verify } from 'node:crypto';
+import { isBase64 } from './base64.js';
 import type { Element } from './der.js';
 import { der, oid, readAll, readElement, Tag } from './der.js';
+import { publicKeyOf } from './x509/parse.js';
 
 export interface SubjectAttribute {
   /** OID, DER. */
@@ -20,7 +22,6 @@ export interface CertificateRequest {
 
 const ORGANIZATION = oid('2.5.4.10');
 const BLOCK = /^-----BEGIN CERTIFICATE REQUEST-----[ \t\r]*\n([A-Za-z0-9+/=\s]*)^-----END CERTIFICATE REQUEST-----/m;
-const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
 /** Hash functions by the OID of the signature; null if the key determines it (Ed25519). */
 const HASHES = new Map(
@@ -45,7 +46,7 @@ export function parseCertificateRequest(pem: string): CertificateRequest {
     throw new Error('PEM block type must be CERTIFICATE REQUEST');
   }
   const text = base64.replace(/\s/g, '');
-  if (!BASE64.test(text)) throw new Error('illegal base64 data in the CERTIFICATE REQUEST');
+  if (!isBase64(text)) throw new Error('illegal base64 data in the CERTIFICATE REQUEST');
   const bytes = Buffer.from(text, 'base64');
   const whole = readElement(bytes, 0);
   if (whole.end !== bytes.length) throw new Error('asn1: syntax error: trailing data');
@@ -61,7 +62,7 @@ export function parseCertificateRequest(pem: string): CertificateRequest {
 function verifySignature(info: Buffer, algorithm: Element, signature: Element, spki: Buffer): void {
   const hash = HASHES.get(encoded(readElement(algorithm.body, 0)).toString('hex'));
   if (hash === undefined) throw new Error('unable to verify certificate request signature: unknown algorithm');
-  const key = createPublicKey({ key: spki, format: 'der', type: 'spki' });
+  const key = publicKeyOf(spki);
   // The first byte of a BIT STRING is the number of unused bits, 0.
   if (!verify(hash, info, key, signature.body.subarray(1))) {
     throw new Error('unable to verify certificate request signature');

@@ -26,6 +26,8 @@ const EXTENSIONS = new Map(
   }).map(([name, dotted]) => [idOf(dotted), name]),
 );
 const KEY_CERT_SIGN = 0x04;
+const EC_KEY = idOf('1.2.840.10045.2.1');
+const UNCOMPRESSED_POINT = 0x04;
 
 /** The parts of an X.509 certificate (RFC 5280) that Go's verification reads. */
 export class Certificate {
@@ -103,9 +105,9 @@ export class Certificate {
     this.maySign = (this.isCa || version < 3) && this.#signsCertificates;
   }
 
-  /** @throws Error for a key that OpenSSL cannot read */
+  /** @throws Error for a key that Go or OpenSSL cannot read */
   get key(): KeyObject {
-    this.#key ??= createPublicKey({ key: this.spki, format: 'der', type: 'spki' });
+    this.#key ??= publicKeyOf(this.spki);
     return this.#key;
   }
 
@@ -166,6 +168,20 @@ export class Certificate {
         return name !== undefined;
     }
   }
+}
+
+/**
+ * Reads a SubjectPublicKeyInfo. Like Go, it takes only uncompressed points of a curve: OpenSSL also reads the point at
+ * infinity, and Node aborts the process when it is asked for the details of that key.
+ * @throws Error for an invalid key
+ */
+export function publicKeyOf(spki: Buffer): KeyObject {
+  const [algorithm, key] = listIn(spki);
+  const isCurve = id(readElement(must(algorithm, Tag.SEQUENCE).body, 0)) === EC_KEY;
+  if (isCurve && must(key, Tag.BIT_STRING).body[1] !== UNCOMPRESSED_POINT) {
+    throw new Error('x509: failed to unmarshal elliptic curve point');
+  }
+  return createPublicKey({ key: spki, format: 'der', type: 'spki' });
 }
 
 /** Whether a name is empty, or has only labels of visible ASCII. */
