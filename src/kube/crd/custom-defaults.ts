@@ -1,19 +1,37 @@
 /** Defaults custom resources by their schema, and prunes unknown fields. */
+import { tooLarge } from '../machinery/api-error.js';
 import { copyJson, getMember, isJsonObject, setMember } from '../machinery/json-value.js';
 import type { JsonObject, JsonValue } from '../machinery/object.js';
 import type { Schema } from '../machinery/schema.js';
 import { memberOf } from '../machinery/schema.js';
+import { jsonText } from '../machinery/whole-json.js';
+
+/** Bytes that defaults may add to an object: every item of a list gets them, and a default may be a list of items. */
+const ADDED_BYTES_MAX = 3 * 1024 * 1024;
+
+/** Returns a copy of a schema's default. */
+type Defaults = (schema: Schema) => JsonValue;
 
 /**
  * Sets defaults for fields that are absent, or null without being nullable. Such a null without a default is removed.
  * Changes the value in place; idempotent.
+ * @throws ApiError 413
  */
 export function setCustomDefaults(schema: Schema, value: JsonValue | undefined): void {
+  let added = 0;
+  fill(schema, value, ({ default: given }) => {
+    added += jsonText(given).length;
+    if (added > ADDED_BYTES_MAX) throw tooLarge(ADDED_BYTES_MAX);
+    return copyJson(given) as JsonValue;
+  });
+}
+
+function fill(schema: Schema, value: JsonValue | undefined, defaultOf: Defaults): void {
   if (Array.isArray(value)) {
     if (schema.items === undefined) return;
     for (let i = 0; i < value.length; i++) {
-      if (value[i] === null && mayReplaceNull(schema.items)) value[i] = copyJson(schema.items.default) as JsonValue;
-      setCustomDefaults(schema.items, value[i]);
+      if (value[i] === null && mayReplaceNull(schema.items)) value[i] = defaultOf(schema.items);
+      fill(schema.items, value[i], defaultOf);
     }
     return;
   }
@@ -23,18 +41,18 @@ export function setCustomDefaults(schema: Schema, value: JsonValue | undefined):
     if (member.ref !== undefined) continue;
     const current = getMember(value, name);
     if (current === undefined || (current === null && member.nullable !== true)) {
-      if (member.default !== undefined) setMember(value, name, copyJson(member.default) as JsonValue);
+      if (member.default !== undefined) setMember(value, name, defaultOf(member));
       else if (current === null && member.source !== undefined) delete value[name];
     }
-    setCustomDefaults(member, getMember(value, name));
+    fill(member, getMember(value, name), defaultOf);
   }
-  if (schema.additionalProperties !== undefined) defaultEntries(schema.additionalProperties, value);
+  if (schema.additionalProperties !== undefined) defaultEntries(schema.additionalProperties, value, defaultOf);
 }
 
-function defaultEntries(schema: Schema, value: JsonObject): void {
+function defaultEntries(schema: Schema, value: JsonObject, defaultOf: Defaults): void {
   for (const name of Object.keys(value)) {
-    if (value[name] === null && mayReplaceNull(schema)) setMember(value, name, copyJson(schema.default) as JsonValue);
-    setCustomDefaults(schema, value[name]);
+    if (value[name] === null && mayReplaceNull(schema)) setMember(value, name, defaultOf(schema));
+    fill(schema, value[name], defaultOf);
   }
 }
 

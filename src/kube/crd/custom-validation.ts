@@ -7,7 +7,7 @@ import { errorsOf } from '../kinds/field.js';
 import type { JSONSchemaProps } from '../machinery/api-types.js';
 import type { FieldError } from '../machinery/field-error.js';
 import { invalid, tooMany, typeInvalid } from '../machinery/field-error.js';
-import { equalJson, getMember, isJsonObject } from '../machinery/json-value.js';
+import { equalJson, getMember, isJsonObject, jsonKey } from '../machinery/json-value.js';
 import { validateAnnotations, validateLabels } from '../machinery/names.js';
 import type { JsonObject, JsonValue } from '../machinery/object.js';
 import { matchesPattern } from '../machinery/pattern.js';
@@ -31,7 +31,7 @@ function check(schema: JSONSchemaProps, field: Field<JsonValue>, old?: JsonValue
   }
   // A value of the wrong type must satisfy the other rules, too; null only the enum.
   const { enum: allowed } = schema;
-  if (allowed !== undefined && !allowed.some((one) => equalJson(one, value))) {
+  if (allowed !== undefined && !keysOf(allowed).has(jsonKey(value))) {
     field.notSupported(allowed.map((one) => (typeof one === 'string' ? one : jsonText(one))));
   }
   if (value === null) return;
@@ -40,6 +40,14 @@ function check(schema: JSONSchemaProps, field: Field<JsonValue>, old?: JsonValue
   else if (Array.isArray(value)) checkList(schema, field.with(value), old);
   else if (isJsonObject(value)) checkObject(schema, field.with(value), old);
   checkCombined(schema, field);
+}
+
+const enumKeys = new WeakMap<readonly unknown[], ReadonlySet<string>>();
+
+/** Values of an enum as a set, since each item of a long list is looked up in it. */
+function keysOf(values: readonly unknown[]): ReadonlySet<string> {
+  if (!enumKeys.has(values)) enumKeys.set(values, new Set(values.map(jsonKey)));
+  return enumKeys.get(values)!;
 }
 
 /** Reports a rule with the location, as kube-apiserver does. */

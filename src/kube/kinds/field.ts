@@ -5,6 +5,8 @@
 import type { FieldError } from '../machinery/field-error.js';
 import {
   duplicate,
+  ERROR_CHARS_MAX,
+  ERRORS_MAX,
   fieldNotFound,
   forbiddenField,
   invalid,
@@ -26,14 +28,22 @@ type Text = Field<string | null | undefined>;
 /** Type of a member, which is absent where its holder is. */
 type Member<T, K extends keyof NonNullable<T>> = NonNullable<T>[K] | (T extends null | undefined ? undefined : never);
 
+interface Errors {
+  length: number;
+  push(error: FieldError): void;
+}
+
+/** Thrown to end a validation that has found enough. */
+const ENOUGH = new Error('too many errors');
+
 export class Field<T = unknown> {
   readonly value: T;
-  readonly #errors: FieldError[];
+  readonly #errors: Errors;
   readonly #holder: Field | undefined;
   /** Name in the holder; `[0]` in a list, `[cpu]` in a map. */
   readonly #step: string;
 
-  constructor(value: T, errors: FieldError[], holder?: Field, step = '') {
+  constructor(value: T, errors: Errors, holder?: Field, step = '') {
     this.value = value;
     this.#errors = errors;
     this.#holder = holder;
@@ -80,7 +90,7 @@ export class Field<T = unknown> {
 
   /** Runs a check that returns its errors. */
   run(check: (value: T, path: string) => readonly FieldError[]): void {
-    this.#errors.push(...check(this.value, this.path));
+    for (const error of check(this.value, this.path)) this.#errors.push(error);
   }
 
   required(detail?: string): void {
@@ -177,9 +187,22 @@ export class Field<T = unknown> {
   }
 }
 
-/** Returns what a validation reports of an object. */
+/** Returns what a validation reports of an object, up to the limits of errors. */
 export function errorsOf<T>(object: T, validate: (field: Field<T>) => void): FieldError[] {
   const errors: FieldError[] = [];
-  validate(new Field(object, errors));
+  let chars = 0;
+  const bounded: Errors = {
+    length: 0,
+    push(error) {
+      this.length = errors.push(error);
+      chars += error.field.length + error.message.length;
+      if (errors.length >= ERRORS_MAX || chars > ERROR_CHARS_MAX) throw ENOUGH;
+    },
+  };
+  try {
+    validate(new Field(object, bounded));
+  } catch (err) {
+    if (err !== ENOUGH) throw err;
+  }
   return errors;
 }

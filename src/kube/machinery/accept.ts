@@ -7,8 +7,8 @@ import { badRequest, unsupportedMediaType } from './api-error.js';
 import { conform, UnfitError } from './conform.js';
 import { invalid, invalidObject } from './field-error.js';
 import type { ParsedText } from './json-text.js';
-import { parseJsonText, TextError } from './json-text.js';
-import { isJsonObject } from './json-value.js';
+import { longerPath, parseJsonText, TextError } from './json-text.js';
+import { goText, isJsonObject } from './json-value.js';
 import type { JsonObject, JsonValue, KubeObject } from './object.js';
 import { apiVersionOf, parseApiVersion } from './object.js';
 import { decodeProtobuf } from './protobuf.js';
@@ -145,7 +145,9 @@ function checkType(value: JsonObject, expected: Expected): { version: string; ki
   const version = custom || (typeof apiVersion === 'string' && apiVersion !== '') ? (apiVersion ?? '') : wanted;
   const named = typeof kind === 'string' && kind !== '' ? kind : expected.kind;
   if (version !== wanted) {
-    throw badRequest(`the API version in the data (${version}) does not match the expected API version (${wanted})`);
+    throw badRequest(
+      `the API version in the data (${goText(version)}) does not match the expected API version (${wanted})`,
+    );
   }
   const type = { version: parseApiVersion(version).version, kind: named };
   if (named !== expected.kind) {
@@ -168,7 +170,7 @@ function fitted(
     const texts = new Map(decoded.duplicates.map((path) => [path, duplicateText(path)]));
     const inOrder = texts.size > 0 && unknown.length > 0;
     for (const path of unknown) texts.set(path, unknownText(path));
-    errors.push(...(inOrder ? ordered(texts, value) : texts.values()));
+    errors.push(...(inOrder ? new Set(ordered(texts, value)) : texts.values()));
     if (validation === 'Strict' && errors.length > 0) throw new UnfitError(strictText(errors));
     for (const error of errors) warn(error);
   }
@@ -191,10 +193,10 @@ function typed(expected: Expected, object: JsonObject): KubeObject {
 function ordered(texts: ReadonlyMap<string, string>, value: JsonValue, path = ''): string[] {
   const own = texts.get(path);
   const below = Array.isArray(value)
-    ? value.flatMap((item, i) => ordered(texts, item, `${path}[${i}]`))
+    ? value.flatMap((item, i) => ordered(texts, item, longerPath(path, `[${i}]`)))
     : isJsonObject(value)
       ? Object.entries(value).flatMap(([name, member]) =>
-          ordered(texts, member as JsonValue, path ? `${path}.${name}` : name),
+          ordered(texts, member as JsonValue, longerPath(path, path ? `.${name}` : name)),
         )
       : [];
   return own === undefined ? below : [own, ...below];

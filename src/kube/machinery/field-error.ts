@@ -22,6 +22,10 @@ export interface FieldError {
   readonly message: string;
 }
 
+/** Errors, and characters in them, at which a validation stops: each error may repeat a large part of the object. */
+export const ERRORS_MAX = 1000;
+export const ERROR_CHARS_MAX = 1024 * 1024;
+
 /** Prints strings quoted and all else as JSON, like %#v and %q in Go. */
 export function quoted(value: unknown): string {
   return value === undefined ? 'null' : jsonText(value);
@@ -63,7 +67,8 @@ export function typeInvalid(field: string, value: unknown, detail: string): Fiel
 }
 
 /** 422 for an object of this group and kind, with one cause per error. The list must not be empty. */
-export function invalidObject(group: string, kind: string, name: string, errors: readonly FieldError[]): ApiError {
+export function invalidObject(group: string, kind: string, name: string, all: readonly FieldError[]): ApiError {
+  const errors = all.slice(0, ERRORS_MAX);
   const subject = `${group === '' ? kind : `${kind}.${group}`} "${name}"`;
   const texts = [...new Set(errors.map((e) => `${e.field}: ${e.message}`))];
   const list = texts.length === 1 ? texts[0] : `[${texts.join(', ')}]`;

@@ -4,6 +4,7 @@
  * alone replace the whole document.
  */
 import { ApiError, badRequest } from './api-error.js';
+import { checkNesting } from './json-text.js';
 import { copyJson, equalJson, getMember, isJsonObject, setMember } from './json-value.js';
 import type { JsonObject, JsonValue } from './object.js';
 import { finish } from './turn.js';
@@ -68,6 +69,8 @@ export function* jsonPatchSteps(
     root = applyOperation(root, operation, work);
   }
   if (!isJsonObject(root)) throw refused();
+  // Operations can nest a value without bound, and their pointers can name any member.
+  checkNesting(root);
   return root;
 }
 
@@ -107,6 +110,7 @@ function applyOperation(root: JsonValue, operation: JsonObject, work: Work): Jso
       const place = find(root, from);
       const value = place === undefined ? undefined : read(place);
       if (value === undefined) throw refused();
+      checkNesting(value);
       work.copiedBytes += Buffer.byteLength(jsonText(value));
       if (work.copiedBytes > COPIED_BYTES_MAX) throw refused();
       insert(root, path, copyJson(value), work);

@@ -23,6 +23,9 @@ interface Filter {
   readonly value: JsonValue | undefined;
 }
 
+/** Bounds the work of the patterns below, and that of a path for each object. */
+const LENGTH_MAX = 4096;
+
 /** Parsed path. */
 export type JsonPath = readonly Step[];
 
@@ -31,6 +34,7 @@ export type JsonPath = readonly Step[];
  * @throws Error with the part that is invalid
  */
 export function parseJsonPath(text: string): JsonPath {
+  if (text.length > LENGTH_MAX) throw new Error(`a path may not be longer than ${LENGTH_MAX} characters`);
   let rest = text.trim();
   if (rest.startsWith('{') && rest.endsWith('}')) rest = rest.slice(1, -1);
   if (rest.startsWith('$') || rest.startsWith('@')) rest = rest.slice(1);
@@ -72,7 +76,7 @@ function bracket(rest: string): [Step, number] {
 }
 
 function parseFilter(text: string): Filter {
-  const match = /^(@[^=!<>]*?)\s*(?:(==|!=|<=|>=|<|>)\s*(.+))?$/s.exec(text);
+  const match = /^(@[^=!<>]*)(?:(==|!=|<=|>=|<|>)(.+))?$/s.exec(text);
   if (match === null) throw new Error(`a filter that cannot be read: ${text}`);
   const where = parseJsonPath(match[1]!);
   if (match[2] === undefined) return { where, sign: 'exists', value: undefined };
@@ -105,13 +109,13 @@ function take(step: Step, at: JsonValue, into: JsonValue[]): void {
     const value = isJsonObject(at) ? getMember(at, step.member) : undefined;
     if (value !== undefined) into.push(value);
   } else if ('all' in step) {
-    if (Array.isArray(at)) into.push(...at);
-    else if (isJsonObject(at)) for (const value of Object.values(at)) if (value !== undefined) into.push(value);
+    if (typeof at !== 'object' || at === null) return;
+    for (const value of Object.values(at)) if (value !== undefined) into.push(value);
   } else if (Array.isArray(at)) {
     if ('index' in step) {
       const value = at.at(step.index);
       if (value !== undefined) into.push(value);
-    } else if ('slice' in step) into.push(...at.slice(step.slice[0], step.slice[1]));
+    } else if ('slice' in step) for (const item of at.slice(step.slice[0], step.slice[1])) into.push(item);
     else for (const item of at) if (holds(step, item)) into.push(item);
   }
 }
@@ -129,7 +133,7 @@ function holds(step: Filter, item: JsonValue): boolean {
       return !equalJson(left, right);
     default: {
       const isSameType = typeof left === typeof right || (isNumeric(left) && isNumeric(right));
-      if (!isSameType || left === null || right === null) return false;
+      if (!isSameType || typeof left === 'object' || typeof right === 'object') return false;
       if (step.sign === '<') return left < right;
       if (step.sign === '>') return left > right;
       return step.sign === '<=' ? left <= right : left >= right;

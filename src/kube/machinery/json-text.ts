@@ -12,6 +12,9 @@ export const MEMBERS_MAX = 50_000;
 /** Maximum of duplicates reported. */
 export const DUPLICATES_MAX = 100;
 
+/** Longest path in an error. Many errors may each repeat a name of a megabyte. */
+const PATH_CHARS_MAX = 1024;
+
 /** Member name that is always refused: a careless assignment would set the prototype. */
 export const FORBIDDEN_MEMBER = '__proto__';
 
@@ -43,11 +46,12 @@ export function parseJson(text: string): JsonValue {
   }
 }
 
+export function tooManyParts(what: string): ApiError {
+  return new ApiError(413, 'RequestEntityTooLarge', `Request entity too large: The body has more than ${what}`);
+}
+
 /** @throws ApiError 413 */
 function mustParseQuickly(text: string): void {
-  const refuse = (what: string): never => {
-    throw new ApiError(413, 'RequestEntityTooLarge', `Request entity too large: The body has more than ${what}`);
-  };
   let containers = 0;
   let quoted = false;
   /** Members so far of each object around. */
@@ -59,9 +63,11 @@ function mustParseQuickly(text: string): void {
       if (c === 0x5c) i++;
     } else if (c === 0x5b || c === 0x7b) {
       members.push(0);
-      if (++containers > CONTAINERS_MAX) refuse(`${CONTAINERS_MAX} lists and objects`);
+      if (++containers > CONTAINERS_MAX) throw tooManyParts(`${CONTAINERS_MAX} lists and objects`);
     } else if (c === 0x5d || c === 0x7d) members.pop();
-    else if (c === 0x3a && ++members[members.length - 1]! > MEMBERS_MAX) refuse(`${MEMBERS_MAX} members in one object`);
+    else if (c === 0x3a && ++members[members.length - 1]! > MEMBERS_MAX) {
+      throw tooManyParts(`${MEMBERS_MAX} members in one object`);
+    }
   }
 }
 
@@ -72,7 +78,11 @@ interface Frame {
   index: number;
 }
 
-/** Returns the paths of repeated members. @param text valid JSON */
+/**
+ * Returns the paths of repeated members.
+ * @param text valid JSON
+ * @throws ApiError 400 for deep nesting, the forbidden name, and a number that would be stored as null
+ */
 export function duplicateMembers(text: string): string[] {
   const duplicates: string[] = [];
   const stack: Frame[] = [];
@@ -112,9 +122,24 @@ export function duplicateMembers(text: string): string[] {
         if (top.names === null) top.index++;
         else atName = true;
         break;
+      default:
+        if (isDigit(text.charCodeAt(i))) i = pastNumber(text, i) - 1;
     }
   }
   return [...new Set(duplicates)];
+}
+
+const isDigit = (code: number): boolean => code >= 0x30 && code <= 0x39;
+const NUMBER = /[\d.eE+-]+/y;
+
+/** @throws ApiError 400 if the number is beyond all doubles */
+function pastNumber(text: string, start: number): number {
+  NUMBER.lastIndex = start;
+  NUMBER.test(text);
+  const end = NUMBER.lastIndex;
+  // The shortest is 2e308.
+  if (end - start < 5 || Number.isFinite(Number(text.slice(start, end)))) return end;
+  throw badRequest(`json: cannot unmarshal number ${text.slice(start, end)} into Go value of type float64`);
 }
 
 function nameAt(text: string, open: number, close: number): string {
@@ -131,12 +156,26 @@ export function checkName(name: string): void {
   if (name === FORBIDDEN_MEMBER) throw badRequest(`the member name ${FORBIDDEN_MEMBER} is not supported`);
 }
 
+/** Refuses in a value that was put together what is refused in a text. @throws ApiError 400 */
+export function checkNesting(value: JsonValue | undefined, depth = 1): void {
+  if (typeof value !== 'object' || value === null) return;
+  if (depth > JSON_DEPTH_MAX) throw badRequest('exceeded max depth');
+  if (Object.hasOwn(value, FORBIDDEN_MEMBER)) checkName(FORBIDDEN_MEMBER);
+  for (const member of Array.isArray(value) ? value : Object.values(value)) checkNesting(member, depth + 1);
+}
+
+/** Appends a step to the path of an error, and cuts the path at its maximum. */
+export function longerPath(path: string, step: string): string {
+  const room = PATH_CHARS_MAX - path.length;
+  return room < 0 ? path : step.length <= room ? path + step : `${path}${step.slice(0, room)}...`;
+}
+
 /** Joins steps to `spec.containers[0].name`. */
 export function pathText(steps: readonly (string | number)[]): string {
   let path = '';
   for (const step of steps) {
-    if (typeof step === 'number') path += `[${step}]`;
-    else path += path === '' ? step : `.${step}`;
+    if (typeof step === 'number') path = longerPath(path, `[${step}]`);
+    else path = longerPath(path === '' ? '' : longerPath(path, '.'), step);
   }
   return path;
 }

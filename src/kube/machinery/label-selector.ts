@@ -5,7 +5,7 @@
 import { badRequest } from './api-error.js';
 import type { LabelSelector as LabelSelectorObject, LabelSelectorRequirement } from './api-types.js';
 import type { FieldError } from './field-error.js';
-import { forbiddenField, invalid, required } from './field-error.js';
+import { ERRORS_MAX, forbiddenField, invalid, required } from './field-error.js';
 import { checkLabelValue, checkQualifiedName } from './names.js';
 
 export type LabelOperator = 'In' | 'NotIn' | 'Exists' | 'DoesNotExist' | 'Gt' | 'Lt';
@@ -126,7 +126,7 @@ export function validateLabelSelector(object: LabelSelectorObject | null | undef
     for (const why of checkLabelValue(value)) errors.push(invalid(`${field}.matchLabels`, value, why));
   }
   (object?.matchExpressions ?? []).forEach((expression, i) => {
-    errors.push(...validateRequirement(expression, `${field}.matchExpressions[${i}]`));
+    if (errors.length < ERRORS_MAX) errors.push(...validateRequirement(expression, `${field}.matchExpressions[${i}]`));
   });
   return errors;
 }
@@ -151,6 +151,7 @@ export function validateRequirement(
   }
   for (const why of checkQualifiedName(key)) errors.push(invalid(`${field}.key`, key, why));
   for (const [i, value] of values.entries()) {
+    if (errors.length >= ERRORS_MAX) break;
     for (const why of checkLabelValue(value)) errors.push(invalid(`${given}[${i}]`, value, why));
   }
   return errors;

@@ -3,7 +3,7 @@
  * checked in `names.ts`.
  */
 import type { FieldError } from './field-error.js';
-import { forbiddenField, invalid, required } from './field-error.js';
+import { ERRORS_MAX, forbiddenField, invalid, required } from './field-error.js';
 import type { NameRule } from './names.js';
 import { checkDnsLabel, checkName, checkQualifiedName, validateAnnotations, validateLabels } from './names.js';
 import type { ObjectMeta, OwnerReference } from './object.js';
@@ -59,7 +59,9 @@ function ownerErrors(owners: readonly OwnerReference[]): FieldError[] {
   const field = 'metadata.ownerReferences';
   const errors: FieldError[] = [];
   let controller: string | undefined;
+  let controllers = 0;
   for (const owner of owners) {
+    if (errors.length >= ERRORS_MAX) break;
     const [version, ...more] = (owner.apiVersion ?? '').split('/').reverse();
     if (version === '' || more.length > 1) {
       errors.push(invalid(`${field}.apiVersion`, owner.apiVersion ?? '', 'version must not be empty'));
@@ -72,7 +74,8 @@ function ownerErrors(owners: readonly OwnerReference[]): FieldError[] {
       errors.push(invalid(field, owner, `${gvkText(owner)} is disallowed from being an owner`));
     }
     if (owner.controller !== true) continue;
-    if (controller !== undefined) {
+    // Told once, since the error repeats the whole list.
+    if (++controllers === 2) {
       const why = `Only one reference can have Controller set to true. Found "true" in references for ${controller} and ${owner.kind}/${owner.name}`;
       errors.push(invalid(field, owners, why));
     }
@@ -97,6 +100,7 @@ function finalizerErrors(finalizers: readonly string[], strict: boolean): FieldE
   const field = 'metadata.finalizers';
   const errors: FieldError[] = [];
   finalizers.forEach((finalizer, i) => {
+    if (errors.length >= ERRORS_MAX) return;
     for (const e of checkQualifiedName(finalizer)) errors.push(invalid(field, finalizer, e));
     if (strict) errors.push(...checkFinalizer(finalizer).map((e) => invalid(`${field}[${i}]`, finalizer, e)));
   });

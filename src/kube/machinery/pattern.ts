@@ -3,6 +3,29 @@ import { RE2JS, RE2JSSyntaxException } from 're2js';
 /** Recently used patterns: compiled, or their syntax error. */
 const patterns = new Map<string, RE2JS | Error>();
 const PATTERNS_MAX = 1000;
+/** Steps of one pattern, and of all that are kept. A step takes 2 us to compile and some 600 bytes. */
+const STEPS_MAX = 50_000;
+const KEPT_STEPS_MAX = 250_000;
+let keptSteps = 0;
+
+const TOKEN = /\\[pPx]\{\w*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]?|\{(\d+)(?:,(\d*))?\}|./gs;
+
+/** Estimates the steps of a pattern's program, in which repetitions are written out: `(ab){1000}` has thousands. */
+export function patternSteps(pattern: string): number {
+  if (pattern.length > STEPS_MAX) return pattern.length;
+  /** Steps before each open group. */
+  const starts: number[] = [];
+  let [steps, last] = [0, 0];
+  for (const [token, least, most] of pattern.replace(/\\Q.*?(?:\\E|$)|\\./gs, unquoted).matchAll(TOKEN)) {
+    if (token === '(') starts.push(steps);
+    if (least !== undefined) steps += last * Math.min(Number(most || least), 1000);
+    else last = ++steps - (token === ')' ? (starts.pop() ?? 0) : steps - 1);
+  }
+  return steps;
+}
+
+/** Replaces quoted text by as many letters. */
+const unquoted = (text: string): string => (text.startsWith('\\Q') ? 'a'.repeat(text.length) : text);
 
 /**
  * Compiles a schema's `pattern` in the syntax of RE2, as Kubernetes does. Matching takes linear time, so that a
@@ -11,8 +34,14 @@ const PATTERNS_MAX = 1000;
 function compiled(pattern: string): RE2JS | Error {
   let known = patterns.get(pattern);
   if (known === undefined) {
+    const steps = patternSteps(pattern);
+    if (steps > STEPS_MAX) return new Error('error parsing regexp: expression too large');
     known = compile(pattern);
-    if (patterns.size >= PATTERNS_MAX) patterns.clear();
+    keptSteps += steps;
+    if (patterns.size >= PATTERNS_MAX || keptSteps > KEPT_STEPS_MAX) {
+      patterns.clear();
+      keptSteps = steps;
+    }
     patterns.set(pattern, known);
   }
   return known;
@@ -39,12 +68,10 @@ export function matchesPattern(pattern: string, value: string): boolean {
   return !(known instanceof Error) && known.test(value);
 }
 
-/** Lists the matches of a valid pattern from left to right. */
-export function findPattern(pattern: string, value: string, most = Infinity): string[] {
+/** Yields the matches of a valid pattern from left to right. */
+export function* findPattern(pattern: string, value: string): Generator<{ text: string; end: number }, void> {
   const known = compiled(pattern);
-  const found: string[] = [];
-  if (known instanceof Error) return found;
+  if (known instanceof Error) return;
   const matcher = known.matcher(value);
-  while (found.length < most && matcher.find()) found.push(matcher.group() ?? '');
-  return found;
+  while (matcher.find()) yield { text: matcher.group() ?? '', end: matcher.end() };
 }

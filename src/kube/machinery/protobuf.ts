@@ -5,7 +5,7 @@
  */
 import { formatDuration } from '../../util/go/duration.js';
 import { ApiError, badRequest } from './api-error.js';
-import { checkName, parseJsonText, TextError } from './json-text.js';
+import { CONTAINERS_MAX, checkName, parseJsonText, TextError, tooManyParts } from './json-text.js';
 import type { JsonObject, JsonValue, Loose } from './object.js';
 import { parseApiVersion } from './object.js';
 import { BYTES, FIXED64, ProtobufError, ProtobufReader, VARINT } from './protobuf-reader.js';
@@ -54,6 +54,7 @@ class Decoder {
   /** Current path, which remains after an error to locate it. */
   readonly place: string[] = [];
   #depth = 0;
+  #messages = 0;
 
   envelope(body: Buffer): JsonObject {
     if (!body.subarray(0, MAGIC.length).equals(MAGIC)) throw new ProtobufError('it does not begin with k8s\\0');
@@ -92,7 +93,13 @@ class Decoder {
     return this.#fields(out, known, bytes);
   }
 
+  /** Bounds the objects that a body makes, as in JSON: an empty message takes two bytes. */
+  #count(): void {
+    if (++this.#messages > CONTAINERS_MAX) throw tooManyParts(`${CONTAINERS_MAX} messages`);
+  }
+
   #fields(out: JsonObject, known: Message, bytes: Buffer): JsonObject {
+    this.#count();
     if (++this.#depth > DEPTH_MAX) throw new ProtobufError('exceeded max depth');
     const plan = planOf(known);
     const reader = new ProtobufReader(bytes);
@@ -133,6 +140,7 @@ class Decoder {
   }
 
   #entry(map: JsonObject, type: FieldType, bytes: Buffer): void {
+    this.#count();
     const reader = new ProtobufReader(bytes);
     let key = '';
     let item: JsonValue | undefined;

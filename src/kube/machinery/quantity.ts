@@ -2,6 +2,7 @@
  * Resource quantities: `500m`, `1.5Gi`, `12e6`. Stored in nano units, the precision of Kubernetes. Smaller fractions
  * are rounded away from zero; values beyond 2^63-1 whole units are capped.
  */
+import { INT64_MAX } from '../../util/int64.js';
 
 export type QuantityFormat = 'decimal' | 'binary' | 'exponent';
 
@@ -21,7 +22,7 @@ const FORMAT_WRONG = "quantities must match the regular expression '^([+-]?[0-9.
 const SUFFIX_WRONG = "unable to parse quantity's suffix";
 
 const GIGA = 1_000_000_000n;
-const NANOS_MAX = ((1n << 63n) - 1n) * GIGA;
+const NANOS_MAX = INT64_MAX * GIGA;
 /** Larger exponents always give the maximum, smaller ones the minimum. */
 const EXPONENT_MAX = 40;
 const DIGITS_MAX = 60;

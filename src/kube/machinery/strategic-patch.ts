@@ -19,6 +19,8 @@ export const PATCH_DIRECTIVE = '$patch';
 export const RETAIN_KEYS = '$retainKeys';
 export const DELETE_FROM_LIST = '$deleteFromPrimitiveList/';
 export const SET_ORDER = '$setElementOrder/';
+/** Most items of a patch that are merged into one item of a list. Each merge walks that whole item. */
+const MERGES_MAX = 16;
 
 /**
  * Merges a patch into `original`. The arguments are not changed, but the result may share parts with them.
@@ -170,9 +172,13 @@ function mergeLists(schema: Schema | undefined, current: JsonValue[], wanted: Js
   if (replace) return merging;
   const merged = [...kept];
   const places = new ItemIndex(merged, key);
+  const merges = new Uint8Array(merged.length + merging.length);
   for (const item of merging) {
     const patch = item as JsonObject;
     const at = places.find(patch);
+    if (at >= 0 && ++merges[at]! > MERGES_MAX) {
+      throw badRequest(`the patch has more than ${MERGES_MAX} items with the ${key} ${goText(patch[key])} in one list`);
+    }
     if (at >= 0) merged[at] = mergeObjects(schema.items, merged[at] as JsonObject, patch);
     else {
       const plain = withoutDirectives(patch);

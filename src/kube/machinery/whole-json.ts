@@ -4,10 +4,8 @@
  */
 
 import { randomUUID } from 'node:crypto';
+import { INT64_MAX, INT64_MIN } from '../../util/int64.js';
 import type { Loose } from './object.js';
-
-export const INT64_MAX = 2n ** 63n - 1n;
-export const INT64_MIN = -(2n ** 63n);
 
 /** Digits of the least integer that a number may not hold. Most texts fail this test in large steps. */
 const MANY_DIGITS = /\d\d\d\d\d\d\d\d\d\d\d\d\d\d\d\d/;

@@ -7,6 +7,7 @@ import { untyped } from '../machinery/apply/server-side-apply.js';
 import { conform, UnfitError } from '../machinery/conform.js';
 import { forbiddenField, invalidObject, required } from '../machinery/field-error.js';
 import { applyJsonPatch, jsonPatchSteps } from '../machinery/json-patch.js';
+import { goText } from '../machinery/json-value.js';
 import { applyMergePatch } from '../machinery/merge-patch.js';
 import type { JsonObject, JsonValue, KubeObject } from '../machinery/object.js';
 import { apiVersionOf } from '../machinery/object.js';
@@ -79,7 +80,7 @@ function checkType(kind: Kind, document: JsonObject): void {
   const { apiVersion, kind: name } = document;
   const own = apiVersionOf(kind);
   if (apiVersion === own && name === kind.kind) return;
-  const sent = `${String(name ?? '')} in version ${jsonText(apiVersion ?? '')}`;
+  const sent = `${goText(name ?? '')} in version ${jsonText(apiVersion ?? '')}`;
   throw badRequest(
     `${sent} cannot be handled as a ${kind.kind}: the patched object must stay a ${kind.kind} of ${own}`,
   );
@@ -91,7 +92,7 @@ export function checkConfig(kind: Kind, config: JsonObject, namespace: string, n
   const metadata = { ...(config.metadata as JsonObject | undefined) };
   if (metadata.name === undefined || metadata.name === '') metadata.name = name;
   if (metadata.name !== name) {
-    throw badRequest(`the name of the object (${String(metadata.name)}) does not match the name on the URL (${name})`);
+    throw badRequest(`the name of the object (${goText(metadata.name)}) does not match the name on the URL (${name})`);
   }
   if (kind.namespaced) {
     if (metadata.namespace === undefined || metadata.namespace === '') metadata.namespace = namespace;

@@ -31,7 +31,7 @@ export class Exchange {
   readonly auditId: string;
   /** Watches, proxies, logs: excluded from latency metrics and request limits. */
   longRunning = false;
-  readonly #warnings: string[] = [];
+  readonly #warnings = new Set<string>();
 
   constructor(request: IncomingMessage, response: ApiResponse, startedAt: number, upgrade: Upgrade | null = null) {
     this.request = request;
@@ -58,12 +58,12 @@ export class Exchange {
 
   /** Adds a Warning header to the response, once per text. */
   readonly warn = (text: string): void => {
-    if (!this.#warnings.includes(text)) this.#warnings.push(text);
+    this.#warnings.add(text);
   };
 
   /** Sends the status and headers, with those common to all responses. */
   writeHead(status: number, headers: Readonly<Record<string, string>>): void {
-    const warnings = this.#warnings.map(warningHeader);
+    const warnings = fitting([...this.#warnings]).map(warningHeader);
     this.response.writeHead(status, {
       'Audit-Id': this.auditId,
       'Cache-Control': 'no-cache, private',
@@ -71,6 +71,19 @@ export class Exchange {
       ...headers,
     });
   }
+}
+
+/** Characters of all warnings of a response, and of each once they are more: the limits of kube-apiserver. */
+const WARNINGS_CHARS_MAX = 4096;
+const WARNING_CHARS_MAX = 256;
+
+function fitting(warnings: string[]): string[] {
+  if (warnings.reduce((sum, text) => sum + text.length, 0) <= WARNINGS_CHARS_MAX) return warnings;
+  const kept: string[] = [];
+  for (let chars = 0; chars < WARNINGS_CHARS_MAX && kept.length < warnings.length; chars += kept.at(-1)!.length) {
+    kept.push(warnings[kept.length]!.slice(0, WARNING_CHARS_MAX));
+  }
+  return kept;
 }
 
 /** Warning header of RFC 7234, section 5.5: code 299, no agent, quoted text. */

@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
 import type { ToStringOptions } from 'yaml';
 import type { DecodedBody } from '../machinery/accept.js';
-import { badRequest } from '../machinery/api-error.js';
+import { ApiError, badRequest } from '../machinery/api-error.js';
 import { TextError } from '../machinery/json-text.js';
 import { parseWhole } from '../machinery/whole-json.js';
 
@@ -22,7 +22,8 @@ export interface YamlResult {
   readonly id: number;
   readonly text: string;
   readonly yamlError?: string | undefined;
-  readonly refusal: { readonly message: string; readonly isText: boolean } | null;
+  /** The code is that of an ApiError; a TextError has none. */
+  readonly refusal: { readonly message: string; readonly code: number | undefined } | null;
 }
 
 interface Waiting {
@@ -37,7 +38,8 @@ let lastId = 0;
 /** @throws TextError or ApiError, like parseYamlText */
 export async function readYaml(text: string): Promise<DecodedBody> {
   const { refusal, text: json, yamlError } = await run(text, undefined);
-  if (refusal !== null) throw refusal.isText ? new TextError(refusal.message) : badRequest(refusal.message);
+  if (refusal?.code === 413) throw new ApiError(413, 'RequestEntityTooLarge', refusal.message);
+  if (refusal !== null) throw refusal.code === undefined ? new TextError(refusal.message) : badRequest(refusal.message);
   return { value: parseWhole(json), duplicates: [], yamlError };
 }
 

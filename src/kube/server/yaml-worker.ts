@@ -19,6 +19,6 @@ function done(text: string, style: YamlJob['style']): Omit<YamlResult, 'id'> {
     return { text: jsonText(value), yamlError, refusal: null };
   } catch (err) {
     if (!(err instanceof TextError) && !(err instanceof ApiError)) throw err;
-    return { text: '', refusal: { message: err.message, isText: err instanceof TextError } };
+    return { text: '', refusal: { message: err.message, code: err instanceof ApiError ? err.code : undefined } };
   }
 }

@@ -1,11 +1,9 @@
 /** Integers and booleans as Go's strconv reads them. */
+import { INT64_MAX, INT64_MIN, UINT64_MAX } from '../int64.js';
 import { quote } from './quote.js';
 
 export type IntKind = 'ParseInt' | 'ParseUint';
 
-const INT64_MAX = (1n << 63n) - 1n;
-const INT64_MIN = -(1n << 63n);
-const UINT64_MAX = (1n << 64n) - 1n;
 
 /**
  * Parses an integer as strconv.ParseInt or ParseUint with 64 bits.

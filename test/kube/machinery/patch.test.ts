@@ -115,14 +115,16 @@ describe('JSON patch', () => {
     expect(() => applyJsonPatch({ spec: { a: [] } }, replace('/spec/a/0'))).toThrow('rejected');
   });
 
-  it('takes __proto__ for a name like any other', () => {
-    const patch = JSON.parse('[{"op":"add","path":"/data/__proto__","value":{"polluted":"x"}}]');
-    const result = applyJsonPatch({ data: {} }, patch);
-    expect(JSON.stringify(result)).toBe('{"data":{"__proto__":{"polluted":"x"}}}');
-    expect(({} as any).polluted).toBeUndefined();
+  it('refuses the name __proto__, and changes no prototype', () => {
+    expect(() => applyJsonPatch({}, [{ op: 'add', path: '/__proto__', value: { a: 1 } }])).toThrow('is not supported');
+    expect(() => applyJsonPatch({}, [{ op: 'add', path: '/__proto__/a', value: 1 }])).toThrow('rejected our request');
+    expect('a' in {}).toBe(false);
+  });
+
+  it('differs from a merge patch and a copy, which keep __proto__ as a member', () => {
     const merged = applyMergePatch({ data: {} }, JSON.parse('{"data":{"__proto__":{"polluted":"x"}}}'));
-    expect(JSON.stringify(merged)).toBe('{"data":{"__proto__":{"polluted":"x"}}}');
-    expect(Object.keys(copyJson(result))).toEqual(['data']);
+    expect(JSON.stringify(copyJson(merged))).toBe('{"data":{"__proto__":{"polluted":"x"}}}');
+    expect(({} as any).polluted).toBeUndefined();
   });
 });
 

@@ -15,6 +15,11 @@ describe('patterns of schemas', () => {
     expect(matchesPattern(pattern, value)).toBe(found);
   });
 
+  it.each(['a{1000}'.repeat(60), `(${'ab'.repeat(40)}){1,999}`, `(${'[)]\\)\\Q)\\E'.repeat(30)}){999}`])(
+    'a short pattern with a huge program is refused: %#',
+    (pattern) => expect(patternProblem(pattern)).toBe('error parsing regexp: expression too large'),
+  );
+
   it.each([
     ['(', 'error parsing regexp: missing closing ): `(`'],
     ['+', 'error parsing regexp: missing argument to repetition operator: `+`'],

@@ -1,8 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { equalJson } from '../../../src/kube/machinery/json-value.js';
-import { INT64_MAX, INT64_MIN, jsonText, narrowed, parseWhole } from '../../../src/kube/machinery/whole-json.js';
+import { jsonText, narrowed, parseWhole } from '../../../src/kube/machinery/whole-json.js';
 import { parseYamlText } from '../../../src/kube/machinery/yaml-text.js';
+import { INT64_MAX, INT64_MIN } from '../../../src/util/int64.js';
 import { check } from '../../support/fc.js';
 
 test('any JSON value with integers of 64 bits is read back as it was written', () => {

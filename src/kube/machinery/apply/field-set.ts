@@ -7,6 +7,7 @@
  * never in the set, so an empty root is the empty set. Nodes are immutable and shared between sets.
  */
 
+import { longerPath } from '../json-text.js';
 import { getMember } from '../json-value.js';
 import type { JsonValue } from '../object.js';
 import type { Schema } from '../schema.js';
@@ -35,6 +36,13 @@ export function isMember(node: FieldSet): boolean {
 export function unionOf(a: FieldSet, b: FieldSet): FieldSet {
   if (isEmptySet(a)) return b;
   return isEmptySet(b) ? a : unionNodes(a, b);
+}
+
+/** Union of many roots. Joined in halves, since each union copies both sides. */
+export function unionOfAll(sets: readonly FieldSet[]): FieldSet {
+  if (sets.length < 2) return sets[0] ?? LEAF;
+  const half = sets.length >> 1;
+  return unionOf(unionOfAll(sets.slice(0, half)), unionOfAll(sets.slice(half)));
 }
 
 function unionNodes(a: FieldSet, b: FieldSet): FieldSet {
@@ -154,8 +162,8 @@ export function pathsOf(root: FieldSet): string[] {
 function walkPaths(node: FieldSet, at: string, paths: string[]): void {
   const elements = Object.keys(node).filter((element) => element !== SELF);
   elements.sort();
-  for (const element of elements) if (isMember(node[element]!)) paths.push(at + elementText(element));
-  for (const element of elements) walkPaths(node[element]!, at + elementText(element), paths);
+  for (const element of elements) if (isMember(node[element]!)) paths.push(longerPath(at, elementText(element)));
+  for (const element of elements) walkPaths(node[element]!, longerPath(at, elementText(element)), paths);
 }
 
 /** Step of a path: `.image`, `[name="c"]`. */

@@ -1,10 +1,10 @@
 /** Entries of metadata.managedFields, and how writes other than applies change them. */
+import { parseJsonText } from '../json-text.js';
 import { equalJson, isJsonObject } from '../json-value.js';
 import type { JsonObject, KubeObject, ManagedFieldsEntry } from '../object.js';
 import type { Schema } from '../schema.js';
-import { parseWhole } from '../whole-json.js';
 import type { FieldSet } from './field-set.js';
-import { differenceOf, equalSets, isEmptySet, LEAF, sortedSet, unionOf } from './field-set.js';
+import { differenceOf, equalSets, isEmptySet, LEAF, sortedSet, unionOf, unionOfAll } from './field-set.js';
 import type { Comparison } from './field-walk.js';
 import { compareFields, ownable } from './field-walk.js';
 
@@ -95,7 +95,7 @@ function isFieldSet(value: unknown): boolean {
     if (!isFieldSet(value[element])) return false;
     if (element.startsWith('k:') || element.startsWith('v:')) {
       try {
-        const key: unknown = parseWhole(element.slice(2));
+        const key = parseJsonText(element.slice(2)).value;
         if (element.startsWith('k:') && !isJsonObject(key)) return false;
       } catch {
         return false;
@@ -192,7 +192,7 @@ export function foldOldest(entries: ManagedFieldsEntry[]): ManagedFieldsEntry[] 
     if (list.length === 1) continue;
     for (const entry of list) gone.add(entry);
     const who: Manager = { manager: FOLDED_MANAGER, operation: 'Update', apiVersion, subresource: '' };
-    const fields = list.reduce((set, entry) => unionOf(set, fieldsOf(entry)), LEAF);
+    const fields = unionOfAll(list.map(fieldsOf));
     made.push(makeEntry(who, fields, list[list.length - 1]!.time));
   }
   return [...entries.filter((entry) => !gone.has(entry)), ...made];

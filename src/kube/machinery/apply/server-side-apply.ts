@@ -1,11 +1,13 @@
 /** Server-side apply: a manager sends all fields that it wants to own, and leaves the rest of the object to others. */
 import { ApiError, badRequest } from '../api-error.js';
-import { copyJson, isJsonObject } from '../json-value.js';
-import type { JsonObject, JsonValue, KubeObject, ManagedFieldsEntry } from '../object.js';
+import { ERRORS_MAX } from '../field-error.js';
+import { longerPath, parseJsonText, TextError } from '../json-text.js';
+import { copyJson, goText, isJsonObject } from '../json-value.js';
+import type { JsonObject, KubeObject, ManagedFieldsEntry } from '../object.js';
 import type { Schema } from '../schema.js';
-import { jsonText, parseWhole } from '../whole-json.js';
+import { jsonText } from '../whole-json.js';
 import type { FieldSet } from './field-set.js';
-import { differenceOf, intersectionOf, isEmptySet, LEAF, pathsOf, unionOf } from './field-set.js';
+import { differenceOf, intersectionOf, isEmptySet, LEAF, pathsOf, unionOfAll } from './field-set.js';
 import { appliedFields, compareFields, ownable } from './field-walk.js';
 import type { Manager } from './managed-fields.js';
 import {
@@ -88,7 +90,7 @@ export function* applyServerSide(request: ApplyRequest): Generator<void, ApplyRe
   const mine = entries.find((entry) => isEntryOf(entry, who));
   const others = entries.filter((entry) => entry !== mine);
   if (mine !== undefined) {
-    const owned = others.reduce((set, entry) => unionOf(set, fieldsOf(entry)), fields);
+    const owned = unionOfAll([fields, ...others.map(fieldsOf)]);
     merged = (prune(schema, merged, fieldsOf(mine), owned) ?? {}) as JsonObject;
   }
   yield;
@@ -137,7 +139,7 @@ function fieldsStated({ schema, apiVersion }: ApplyRequest, wanted: JsonObject):
 /** Start of error messages for a configuration that does not fit its type. */
 export function untyped(config: JsonObject, apiVersion: string): string {
   const { name, namespace } = (config.metadata ?? {}) as { name?: string; namespace?: string };
-  const what = `${namespace === undefined ? '' : `${namespace}/`}${name}; ${apiVersion}, Kind=${String(config.kind)}`;
+  const what = `${namespace === undefined ? '' : `${goText(namespace)}/`}${goText(name)}; ${apiVersion}, Kind=${String(config.kind)}`;
   return `failed to create typed patch object (${what})`;
 }
 
@@ -186,20 +188,21 @@ function conflictsOf(others: readonly ManagedFieldsEntry[], changed: FieldSet, a
 function ownFromBefore(request: ApplyRequest): FieldSet {
   const text = request.live?.metadata.annotations?.[LAST_APPLIED];
   if (request.manager !== 'kubectl' || text === undefined || text === '') return LEAF;
-  let lastApplied: JsonValue;
   try {
-    lastApplied = parseWhole(text) as JsonValue;
-  } catch {
-    return LEAF;
+    const lastApplied = parseJsonText(text).value;
+    if (!isJsonObject(lastApplied)) return LEAF;
+    const { changed, removed } = compareFields(request.schema, request.live as JsonObject, lastApplied);
+    return differenceOf(differenceOf(appliedFields(request.schema, lastApplied), changed), removed);
+  } catch (error) {
+    // An annotation may hold anything.
+    if (error instanceof TextError || error instanceof ApiError) return LEAF;
+    throw error;
   }
-  if (!isJsonObject(lastApplied)) return LEAF;
-  const { changed, removed } = compareFields(request.schema, request.live as JsonObject, lastApplied);
-  return differenceOf(differenceOf(appliedFields(request.schema, lastApplied), changed), removed);
 }
 
 function conflictError(conflicts: readonly Conflict[]): ApiError {
   const named = conflicts
-    .map(({ entry, fields }) => ({ name: managerText(entry), paths: pathsOf(fields) }))
+    .map(({ entry, fields }) => ({ name: managerText(entry), paths: pathsOf(fields).slice(0, ERRORS_MAX) }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const causes = named.flatMap(({ name, paths }) =>
     paths.map((field) => ({ reason: 'FieldManagerConflict', message: `conflict with ${name}`, field })),
@@ -215,9 +218,10 @@ function conflictError(conflicts: readonly Conflict[]): ApiError {
 }
 
 function managerText({ manager, operation, apiVersion, subresource }: ManagedFieldsEntry): string {
-  let text = JSON.stringify(manager ?? '');
-  if (subresource !== undefined && subresource !== '') text += ` with subresource ${JSON.stringify(subresource)}`;
-  return operation === 'Update' ? `${text} using ${apiVersion ?? ''}` : text;
+  let text = JSON.stringify(longerPath('', manager ?? ''));
+  if (subresource !== undefined && subresource !== '')
+    text += ` with subresource ${JSON.stringify(longerPath('', subresource))}`;
+  return operation === 'Update' ? `${text} using ${longerPath('', apiVersion ?? '')}` : text;
 }
 
 function membersSorted(value: unknown): unknown {

@@ -56,7 +56,7 @@ function isAny(field: string): boolean {
 
 function valuesOf(field: string, of: Field): Set<number> {
   const values = new Set<number>();
-  for (const part of field.split(',')) {
+  for (const part of new Set(field.split(','))) {
     const { first, last, step } = rangeOf(part, of);
     for (let value = first; value <= last; value += step) values.add(value);
   }

@@ -13,7 +13,9 @@ const DAY_MINUTES = 24 * 60;
 /** Dates that do not occur within this time, such as 30 February, never do. */
 const YEARS_MAX = 5;
 /** Spans in which to search for the last time, shortest first. */
-const LOOKS_BACK_MS = [MINUTE, 60 * MINUTE, 24 * 60 * MINUTE, 32 * 24 * 60 * MINUTE, 366 * 24 * 60 * MINUTE];
+const LOOKS_BACK_MS = [1, 60, ...[1, 32, 366, YEARS_MAX * 366].map((days) => days * DAY_MINUTES)].map(
+  (n) => n * MINUTE,
+);
 
 const WORDS: Readonly<Record<string, string>> = {
   '@yearly': '0 0 1 1 *',

@@ -38,6 +38,7 @@ export function wallText(ms: number, zone?: string): string {
   return `${local}${offset < 0 ? '-' : '+'}${two(minutes / 60)}:${two(minutes % 60)}`;
 }
 
+/** By the zone's name in lower case: Intl takes every spelling of a name, and a long name has millions. */
 const offsets = new Map<string, (ms: number) => number>();
 
 /**
@@ -47,7 +48,7 @@ const offsets = new Map<string, (ms: number) => number>();
 export function zoneOffset(zone?: string): (ms: number) => number {
   if (zone === undefined) return (ms) => -new Date(ms).getTimezoneOffset() * 60_000;
   if (zone === 'UTC' || zone === 'Etc/UTC') return () => 0;
-  const made = offsets.get(zone);
+  const made = offsets.get(zone.toLowerCase());
   if (made !== undefined) return made;
   // Swedish times are those of ISO 8601: `2024-02-29 11:11:12`.
   const format = new Intl.DateTimeFormat('sv', { timeZone: zone, dateStyle: 'short', timeStyle: 'medium' });
@@ -61,6 +62,6 @@ export function zoneOffset(zone?: string): (ms: number) => number {
     known = { quarter, offset: Number.isNaN(local) ? 0 : local - at };
     return known.offset;
   };
-  offsets.set(zone, offset);
+  offsets.set(zone.toLowerCase(), offset);
   return offset;
 }
