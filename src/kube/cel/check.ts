@@ -5,6 +5,7 @@
 import { functions, opaqueTypes, takes } from './functions/index.js';
 import { noSuchKey } from './functions/operators.js';
 import type { Overload } from './functions/overload.js';
+import { failing } from './functions/overload.js';
 import { looping, macroOf } from './macros.js';
 import type { Call, Collection, Expr, Fold, Name, Select } from './parse.js';
 import type { Step } from './run.js';
@@ -32,7 +33,7 @@ import {
   UINT,
 } from './types.js';
 import type { Value } from './values.js';
-import { Failure, isList, isMap, kindOf, MadeMap, NO_OVERLOAD, Optional, TypeValue } from './values.js';
+import { Failure, isKey, isList, isMap, kindOf, MadeMap, NO_OVERLOAD, Optional, TypeValue } from './values.js';
 
 interface Checked {
   readonly type: CelType;
@@ -72,6 +73,8 @@ export class Checker {
   #mixed = false;
   /** Macros and calls so far. */
   #count = 0;
+  /** Parts of the expression so far. */
+  #parts = 0;
   #locals: readonly { readonly name: string; readonly type: CelType }[] = [];
 
   constructor(declared: ReadonlyMap<string, CelType>) {
@@ -98,6 +101,7 @@ export class Checker {
   }
 
   #check(expr: Expr): Checked {
+    this.#parts++;
     switch (expr.op) {
       case 'literal':
         return { type: LITERALS[kindOf(expr.value)] ?? NULL, step: () => expr.value, constant: expr.value };
@@ -373,12 +377,13 @@ export class Checker {
     const id = this.#count++;
     const slot = this.#locals.length;
     const types = this.#itemTypes(this.#types.apply(of.type), names.length === 2, range);
+    const partsBefore = this.#parts;
     const checked = this.#within(names, types, () => steps.map((step) => this.#check(step)));
     const hasTest = TESTS.has(macro) || steps.length === 2;
     if (hasTest) this.#expect(BOOL, checked[0]!.type, steps[0]!);
     const made = TESTS.has(macro) ? undefined : checked.at(-1);
     const rounds = macroOf(macro, hasTest ? checked[0]!.step : undefined, made?.step, slot);
-    const step = looping(of.step, rounds, names.length === 2, slot, id, this.#count);
+    const step = looping(of.step, rounds, names.length === 2, slot, id, this.#count, this.#parts - partsBefore);
     return { type: foldType(macro, types, made && this.#types.apply(made.type)), step };
   }
 
@@ -418,14 +423,14 @@ function selected(of: Value, member: string, how: Select['how']): Value {
   if (how === 'test') return found !== undefined && !(found instanceof Failure);
   if (within || how === 'optional')
     return found === undefined ? Optional.NONE : found instanceof Failure ? found : new Optional(found);
-  return found ?? noSuchKey(member);
+  return found === undefined ? noSuchKey(member) : found;
 }
 
 /** @param id of its result, if it is kept */
 function callStep(name: string, overloads: readonly Overload[], args: readonly Checked[], id: number): Step {
   const steps = args.map(({ step }) => step);
   const list = args[1]?.constant;
-  if (name === '@in' && list !== undefined && isList(list)) return inConstants(steps[0]!, list);
+  if (name === '@in' && list !== undefined && isList(list) && list.every(isKey)) return inConstants(steps[0]!, list);
   return (run) => {
     const { meter, kept } = run;
     const known = kept[id];
@@ -442,7 +447,7 @@ function callStep(name: string, overloads: readonly Overload[], args: readonly C
     const before = meter.cost;
     const overload = overloads.find((one) => takes(one, values));
     const result = overload === undefined ? NO_OVERLOAD : overload.call(...values, meter);
-    meter.spend(overload === undefined || result instanceof Failure ? 1 : overload.cost(values, result));
+    meter.spend(overload === undefined || result instanceof Failure ? failing(values) : overload.cost(values, result));
     if (meter.cost - before >= LONG_COST) {
       kept[id] = { result, cost: meter.cost };
       meter.breathe();

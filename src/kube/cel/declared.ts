@@ -1,4 +1,5 @@
 /** Types of a schema's values. Source: schemas.go in pkg/cel/common of k8s.io/apiserver. */
+import { getMember } from '../machinery/json-value.js';
 import type { Schema } from '../machinery/schema.js';
 import type { CelField, CelType } from './types.js';
 import { BOOL, BYTES, DOUBLE, DURATION, DYN, INT, listOf, mapOf, STRING, TIMESTAMP } from './types.js';
@@ -46,7 +47,7 @@ export function declaredType(schema: Schema, name: string, isRoot = false): CelT
     case 'number':
       return DOUBLE;
     case 'string':
-      return FORMATS[schema.format ?? ''] ?? STRING;
+      return getMember(FORMATS, schema.format ?? '') ?? STRING;
     case 'array': {
       const item = schema.items && declaredType(schema.items, `${name}.@idx`, schema.items.embedded);
       if (item === undefined) return undefined;

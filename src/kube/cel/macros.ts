@@ -12,6 +12,8 @@ type Macro = () => Rounds;
 
 const LIST_COST = 12;
 const MAP_COST = 3;
+/** Least cost of a round for each part of its expressions. Constants and `&&` are free, and may be thousands. */
+const PART_COST = 0.05;
 
 /** @param slot of the first variable */
 export function macroOf(name: string, test: Step | undefined, made: Step | undefined, slot: number): Macro {
@@ -107,8 +109,17 @@ class Loop implements Kept {
  * Goes through what `range` gives.
  * @param two whether there is a second variable
  * @param id of what the macro keeps; ids of what is within its rounds follow, up to `end`
+ * @param parts of the expressions in a round
  */
-export function looping(range: Step, macro: Macro, two: boolean, slot: number, id: number, end: number): Step {
+export function looping(
+  range: Step,
+  macro: Macro,
+  two: boolean,
+  slot: number,
+  id: number,
+  end: number,
+  parts: number,
+): Step {
   const begin = (run: Run): Loop | Failure => {
     const over = range(run);
     run.meter.spend(1);
@@ -128,6 +139,7 @@ export function looping(range: Step, macro: Macro, two: boolean, slot: number, i
       if (two) locals[slot + 1] = isList(over) ? first : over.get(first)!;
       loop.result = rounds.round(run);
       loop.next++;
+      meter.spend(Math.max(0, loop.cost + parts * PART_COST - meter.cost));
       loop.cost = meter.cost;
       for (let inner = id + 1; inner < end; inner++) kept[inner] = undefined;
       meter.breathe();

@@ -1,8 +1,9 @@
 /** Parses expressions. Source: the grammar of cel-spec; error texts are those of cel-go. */
+import { isInt64 } from '../machinery/whole-json.js';
 import type { Issue } from './syntax-error.js';
 import { SyntaxIssue } from './syntax-error.js';
 import type { Token } from './tokens.js';
-import { isInt, tokensOf } from './tokens.js';
+import { tokensOf } from './tokens.js';
 import type { Value } from './values.js';
 
 interface Place {
@@ -136,8 +137,8 @@ class Parser {
   }
 
   /** Notes how deep an expression is: chains of operators nest without brackets. */
-  #made<T extends Expr>(expr: T, ...parts: readonly Expr[]): T {
-    const depth = 1 + Math.max(0, ...parts.map((part) => this.#depths.get(part) ?? 0));
+  #made<T extends Expr>(expr: T, parts: readonly Expr[] = []): T {
+    const depth = 1 + parts.reduce((most, part) => Math.max(most, this.#depths.get(part) ?? 0), 0);
     if (depth > DEPTH_MAX) this.#tooDeep();
     this.#depths.set(expr, depth);
     return expr;
@@ -147,8 +148,8 @@ class Parser {
     throw new SyntaxIssue(this.#token.at, `expression recursion limit exceeded: ${DEPTH_MAX}`);
   }
 
-  #call(at: number, name: string, ...args: Expr[]): Call {
-    return this.#made({ op: 'call', at, name, args }, ...args);
+  #call(at: number, name: string, args: readonly Expr[]): Call {
+    return this.#made({ op: 'call', at, name, args }, args);
   }
 
   #expr(): Expr {
@@ -159,7 +160,7 @@ class Parser {
       const yes = this.#logical('||', () => this.#logical('&&', () => this.#binary(0)));
       if (!this.#is(':')) this.#refuse("':'");
       this.#next++;
-      const all = this.#call(mark.at, '_?_:_', condition, yes, this.#expr());
+      const all = this.#call(mark.at, '_?_:_', [condition, yes, this.#expr()]);
       this.#nesting--;
       return all;
     }
@@ -173,7 +174,7 @@ class Parser {
     const at = this.#token.at;
     const parts = [first];
     while (this.#take(sign) !== undefined) parts.push(part());
-    return parts.length === 1 ? first : this.#call(at, `_${sign}_`, ...parts);
+    return parts.length === 1 ? first : this.#call(at, `_${sign}_`, parts);
   }
 
   #binary(level: number): Expr {
@@ -182,7 +183,7 @@ class Parser {
     let left = this.#binary(level + 1);
     while (this.#is(...signs)) {
       const { at, text } = this.#tokens[this.#next++]!;
-      left = this.#call(at, text === 'in' ? '@in' : `_${text}_`, left, this.#binary(level + 1));
+      left = this.#call(at, text === 'in' ? '@in' : `_${text}_`, [left, this.#binary(level + 1)]);
     }
     return left;
   }
@@ -199,11 +200,11 @@ class Parser {
     let times = 0;
     for (; this.#take(text) !== undefined; times++);
     const member = this.#member();
-    return times % 2 === 0 ? member : this.#call(at, `${text}_`, member);
+    return times % 2 === 0 ? member : this.#call(at, `${text}_`, [member]);
   }
 
   #literal(at: number, value: Value): Literal {
-    if (typeof value === 'bigint' && !isInt(value)) throw new SyntaxIssue(at, 'invalid int literal');
+    if (typeof value === 'bigint' && !isInt64(value)) throw new SyntaxIssue(at, 'invalid int literal');
     return this.#made({ op: 'literal', at, value });
   }
 
@@ -218,7 +219,7 @@ class Parser {
       if (this.#take('.') !== undefined) of = this.#select(of, at);
       else if (this.#take('[') !== undefined) {
         const name = this.#take('?') === undefined ? '_[_]' : '_[?_]';
-        of = this.#call(at, name, of, this.#expr());
+        of = this.#call(at, name, [of, this.#expr()]);
         if (!this.#is(']')) this.#refuse("']'");
         this.#next++;
       } else return of;
@@ -237,12 +238,12 @@ class Parser {
     this.#next++;
     const open = optional ? undefined : this.#take('(');
     if (open === undefined) {
-      return this.#made({ op: 'select', at, of, member: text, how: optional ? 'optional' : 'get' }, of);
+      return this.#made({ op: 'select', at, of, member: text, how: optional ? 'optional' : 'get' }, [of]);
     }
     const args = this.#args();
     const named = Object.hasOwn(MACROS, text) ? MACROS[text]![args.length] : undefined;
     if (named !== undefined) return this.#fold(open.at, text, of, args, named);
-    return this.#made({ op: 'call', at: open.at, name: text, target: of, args }, of, ...args);
+    return this.#made({ op: 'call', at: open.at, name: text, target: of, args }, [of, ...args]);
   }
 
   #fold(at: number, macro: string, range: Expr, args: readonly Expr[], named: number): Fold {
@@ -254,7 +255,7 @@ class Parser {
       );
     });
     const steps = args.slice(named);
-    return this.#made({ op: 'fold', at, macro, range, names, steps }, range, ...steps);
+    return this.#made({ op: 'fold', at, macro, range, names, steps }, [range, ...steps]);
   }
 
   #args(): Expr[] {
@@ -296,12 +297,12 @@ class Parser {
     const open = this.#take('(');
     if (open === undefined) return this.#made({ op: 'name', at, name: dot + text });
     const args = this.#args();
-    if (text !== 'has' || args.length !== 1) return this.#call(open.at, dot + text, ...args);
+    if (text !== 'has' || args.length !== 1) return this.#call(open.at, dot + text, args);
     const [tested] = args;
     if (tested?.op !== 'select' || tested.how !== 'get') {
       throw new SyntaxIssue(tested!.at, 'invalid argument to has() macro');
     }
-    return this.#made({ ...tested, at: open.at, how: 'test' }, tested);
+    return this.#made({ ...tested, at: open.at, how: 'test' }, [tested]);
   }
 
   #collection(op: 'list' | 'map', at: number, end: string): Collection {
@@ -316,7 +317,7 @@ class Parser {
     this.#next++;
     return this.#made(
       { op, at, items },
-      ...items.flatMap(({ key, value }) => (key === undefined ? [value] : [key, value])),
+      items.flatMap(({ key, value }) => (key === undefined ? [value] : [key, value])),
     );
   }
 }

@@ -19,10 +19,13 @@ export class SyntaxIssue extends Error implements Issue {
 
 /** Longest line that is shown with an error. */
 const LINE_MAX = 16_384;
+/** Most faults that are told, as in cel-go. */
+const ISSUES_MAX = 100;
 
 export function formatIssues(text: string, issues: readonly Issue[]): string {
-  const sorted = [...issues].sort((a, b) => a.at - b.at);
-  return sorted.map((issue) => formatIssue(text, issue)).join('\n');
+  const sorted = issues.slice(0, ISSUES_MAX).sort((a, b) => a.at - b.at);
+  const more = issues.length > ISSUES_MAX ? [`${issues.length - ISSUES_MAX} more errors were truncated`] : [];
+  return [...sorted.map((issue) => formatIssue(text, issue)), ...more].join('\n');
 }
 
 function formatIssue(text: string, { at, message }: Issue): string {

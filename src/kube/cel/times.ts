@@ -9,13 +9,9 @@ const GIGA = 1_000_000_000n;
 /** From the year 1 to 9999. */
 const TIME_MIN = -62135596800n * GIGA;
 const TIME_MAX = 253402300799n * GIGA + GIGA - 1n;
-const SPAN_MAX = (1n << 63n) - 1n;
 
 export function isTime(nanos: bigint): boolean {
   return nanos >= TIME_MIN && nanos <= TIME_MAX;
-}
-export function isSpan(nanos: bigint): boolean {
-  return nanos >= -SPAN_MAX - 1n && nanos <= SPAN_MAX;
 }
 
 export function parseTime(text: string): Time | undefined {

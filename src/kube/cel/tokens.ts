@@ -1,4 +1,5 @@
 /** Cuts an expression into tokens. Source: the grammar of cel-spec. */
+import { UINT64_MAX } from '../../util/int64.js';
 import type { Issue } from './syntax-error.js';
 import { SyntaxIssue } from './syntax-error.js';
 import { Uint } from './values.js';
@@ -29,8 +30,6 @@ const CHARS: Readonly<Record<string, string>> = {
   t: '\t',
   v: '\v',
 };
-const INT_MAX = (1n << 63n) - 1n;
-const UINT_MAX = (1n << 64n) - 1n;
 
 /**
  * @param issues gets what is no token, which is then left out
@@ -77,17 +76,13 @@ function tokenAt(text: string, at: number, read: (pattern: RegExp) => RegExpExec
 function numberValue(text: string, at: number): bigint | number | Uint {
   if (/[uU]$/.test(text)) {
     const value = BigInt(text.slice(0, -1));
-    if (value > UINT_MAX) throw new SyntaxIssue(at, 'invalid uint literal');
+    if (value > UINT64_MAX) throw new SyntaxIssue(at, 'invalid uint literal');
     return new Uint(value);
   }
   if (/^(0x[0-9a-fA-F]+|\d+)$/.test(text)) return BigInt(text);
   const value = Number(text);
   if (!Number.isFinite(value)) throw new SyntaxIssue(at, 'invalid double literal');
   return value;
-}
-
-export function isInt(value: bigint): boolean {
-  return value >= -INT_MAX - 1n && value <= INT_MAX;
 }
 
 function stringValue([, bytes, raw, rawText, text]: RegExpExecArray, at: number): string | Uint8Array {

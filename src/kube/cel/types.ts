@@ -1,4 +1,5 @@
 /** Types of CEL expressions, and the rules by which one fits another. */
+import { SyntaxIssue } from './syntax-error.js';
 
 /** Opaque types have the name of their declaration as kind: `kubernetes.Quantity`. */
 export interface CelType {
@@ -72,6 +73,9 @@ function isParam({ kind }: CelType): boolean {
 }
 const isAny = (type: CelType): boolean => type.kind === 'dyn' || type === FAULTY;
 
+/** Most parts of a type. Each `.map(x, {x: x})` doubles them. */
+const PARTS_MAX = 300;
+
 /** Type parameters that are known so far. */
 export class Substitutions {
   readonly #known = new Map<string, CelType>();
@@ -99,13 +103,20 @@ export class Substitutions {
     this.#known.set(param.kind, type);
   }
 
-  /** @param rest what stands for parameters that are not known; default: they stay */
-  apply(type: CelType, rest?: CelType): CelType {
-    const known = this.#known.get(type.kind);
-    if (known !== undefined) return this.apply(known, rest);
-    if (isParam(type)) return rest ?? type;
-    if (type.params.length === 0) return type;
-    return { ...type, params: type.params.map((param) => this.apply(param, rest)) };
+  /**
+   * @param rest what stands for parameters that are not known; default: they stay
+   * @throws SyntaxIssue if the type is too large
+   */
+  apply(whole: CelType, rest?: CelType): CelType {
+    let parts = 0;
+    const applied = (type: CelType): CelType => {
+      const known = this.#known.get(type.kind);
+      if (known !== undefined) return applied(known);
+      if (++parts > PARTS_MAX) throw new SyntaxIssue(0, `a type in the expression has more than ${PARTS_MAX} parts`);
+      if (isParam(type)) return rest ?? type;
+      return type.params.length === 0 ? type : { ...type, params: type.params.map(applied) };
+    };
+    return applied(whole);
   }
 
   #fits(a: CelType, b: CelType): boolean {

@@ -77,6 +77,8 @@ export class TypeValue {
 export abstract class Opaque {
   /** Name of its type: `kubernetes.Quantity`. */
   abstract readonly kind: string;
+  /** Length of a text that its functions read again. */
+  readonly chars: number = 0;
   equals(other: Opaque): boolean {
     return this === other;
   }
@@ -99,9 +101,15 @@ function keyOf(value: Value): Key | undefined {
   return typeof value === 'object' ? undefined : value;
 }
 
+/** Whether a map that an expression makes may have this key. */
+export function isKey(value: Value): boolean {
+  return typeof value !== 'number' && keyOf(value) !== undefined;
+}
+
 /** Map that an expression made. */
 export class MadeMap implements CelMap {
   readonly #entries = new Map<Key, readonly [Value, Value]>();
+  readonly #keys: Value[] = [];
 
   get size(): number {
     return this.#entries.size;
@@ -111,7 +119,7 @@ export class MadeMap implements CelMap {
     return known === undefined ? undefined : this.#entries.get(known)?.[1];
   }
   keys(): readonly Value[] {
-    return [...this.#entries.values()].map(([key]) => key);
+    return this.#keys;
   }
   toJSON(): unknown {
     return [...this.#entries];
@@ -124,6 +132,7 @@ export class MadeMap implements CelMap {
     }
     if (this.#entries.has(known)) return new Failure(`insert failed: key ${String(known)} already exists`);
     this.#entries.set(known, [key, value]);
+    this.#keys.push(key);
     return undefined;
   }
 }
@@ -175,7 +184,10 @@ export function kindOf(value: Value): string {
 const BEYOND_BASIC = /[\ud800-\udbff]/;
 
 export function lengthOf(text: string): number {
-  return BEYOND_BASIC.test(text) ? [...text].length : text.length;
+  if (!BEYOND_BASIC.test(text)) return text.length;
+  let length = 0;
+  for (let i = 0; i < text.length; length++) i += text.codePointAt(i)! > 0xffff ? 2 : 1;
+  return length;
 }
 
 /** Cost of reading this much text or this many items. */
@@ -199,7 +211,7 @@ export function equal(a: Value, b: Value, meter: Meter): boolean {
     if (a.length !== b.length) return false;
     return a instanceof KeyedList ? equalKeyed(a, b, meter) : a.every((item, i) => equalItem(item, b[i], meter));
   }
-  meter.spend(1);
+  meter.spend(1 + (a instanceof Opaque ? a.chars : isBytes(a) ? a.length : 0) / 100);
   if (a instanceof Uint) return compareNumbers(a, b) === 0;
   if (a instanceof Time) return b instanceof Time && a.nanos === b.nanos;
   if (a instanceof Span) return b instanceof Span && a.nanos === b.nanos;
@@ -224,22 +236,26 @@ function equalItem(a: Value, b: Value | undefined, meter: Meter): boolean {
 }
 
 function equalKeyed(a: KeyedList, b: readonly Value[], meter: Meter): boolean {
-  const others = keyedItems(b, a.keys_);
-  return a.every((item) => equalItem(item, others.get(identityOf(item, a.keys_)), meter));
+  const others = keyedItems(b, a.keys_, meter);
+  return a.every((item) => equalItem(item, others.get(identityOf(item, a.keys_, meter)), meter));
 }
 
-export function keyedItems(list: readonly Value[], keys: readonly string[]): Map<string, Value> {
-  return new Map(list.map((item) => [identityOf(item, keys), item]));
+export function keyedItems(list: readonly Value[], keys: readonly string[], meter: Meter): Map<string, Value> {
+  return new Map(list.map((item) => [identityOf(item, keys, meter), item]));
 }
 
 /** Text that tells an item of a set or a keyed list from others. */
-function identityOf(item: Value, keys: readonly string[]): string {
-  if (keys.length === 0 || !isMap(item)) return textOf(item);
-  return keys.map((key) => textOf(item.get(key) ?? null)).join();
+function identityOf(item: Value, keys: readonly string[], meter: Meter): string {
+  if (keys.length === 0 || !isMap(item)) return textOf(item, meter);
+  return keys.map((key) => textOf(item.get(key) ?? null, meter)).join();
 }
 
-function textOf(value: Value): string {
-  return JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? `${part}` : part));
+/** Pays while it prints: a list that holds another one twice, many levels deep, is small only in memory. */
+function textOf(value: Value, meter: Meter): string {
+  return JSON.stringify(value, (name, part: unknown) => {
+    meter.spend(1 + (name.length + (typeof part === 'string' ? part.length : 0)) / 100);
+    return typeof part === 'bigint' ? `${part}` : part;
+  });
 }
 
 /** Undefined if one of them is no number, or not a number. */

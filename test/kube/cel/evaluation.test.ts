@@ -50,6 +50,54 @@ describe('a long evaluation', () => {
   });
 });
 
+const doubled = (first: string, step: string, times: number) => `[${first}]${`.map(x, ${step})`.repeat(times)}`;
+const MEGABYTE = doubled("'a'", 'x + x', 20);
+
+describe('work that upstream does not count is paid before it is done', () => {
+  test.each([
+    ['a format of a list that holds itself twice at each level', `'%s'.format(${doubled('1', '[x, x]', 40)})`],
+    ['a join of one long text', `${MEGABYTE}.map(x, (self.numbers + self.numbers).map(y, x).join())`],
+    ['a search in a long text', `${MEGABYTE}.all(x, x.matches('${'a{999}'.repeat(20)}b'))`],
+    ['searches that may each read the rest of the text', `${doubled("'a'", 'x + x', 16)}.map(x, x.findAll('a'))`],
+    ['rounds of constants', `self.numbers.all(x, self.numbers.all(y, ${'true && '.repeat(9000)}true))`],
+    [
+      'rounds that choose nothing',
+      `self.numbers.all(x, self.numbers.all(y, [${'0,'.repeat(9000)}].filter(z, false) == []))`,
+    ],
+    ['calls that fail on a long text', `${MEGABYTE}.all(x, self.numbers.all(y, ip(x) == ip(x) || true))`],
+    ['sizes of a long text', `${MEGABYTE}.all(x, self.numbers.all(y, size(x) > 0))`],
+  ])('%s', async (_, expression) => {
+    await expect(run(expression)).rejects.toThrow(CostExceeded);
+  });
+});
+
+test.each([
+  '1.5 in [1.5]',
+  'null in [null]',
+  "b'a' in [b'a']",
+  '[1] in [[1]]',
+  "duration('1h') in [duration('60m')]",
+  '[null][0] == null',
+  "{'a': null}['a'] == null && {'a': null}.a == null",
+  'optional.of(null).value() == null',
+  `{1: 2}[dyn(${doubled('1', '[x, x]', 40)})] == 2 || true`,
+])('an expression with constants of any type is true: %s', async (expression) => {
+  expect((await run(expression)).value).toBe(true);
+});
+
+test('a URL with half of a surrogate pair has a path', async () => {
+  const program = compile('url(self).getEscapedPath()', new Map([['self', DYN]]));
+  expect((await evaluate(program, () => '/\ud800')).value).toBe('/%EF%BF%BD');
+});
+
+test('a type that doubles at each step is refused', () => {
+  expect(() => run(doubled('1', '{x: x}', 20))).toThrow('a type in the expression has more than 300 parts');
+});
+
+test('an error tells the first hundred faults of an expression', () => {
+  expect(() => run(`${'#'.repeat(300)}1`)).toThrow(/\n200 more errors were truncated$/);
+});
+
 describe('an evaluation that would cost too much is cancelled', () => {
   test.each([
     'self.numbers.all(x, self.numbers.all(y, self.numbers.all(z, true)))',

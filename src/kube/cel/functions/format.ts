@@ -1,4 +1,5 @@
 /** Formats values as `'%s: %d'.format([name, count])` does. */
+import type { Meter } from '../run.js';
 import type { Value } from '../values.js';
 import { Failure, isBytes, isList, isMap, kindOf, Span, Time, TypeValue, Uint } from '../values.js';
 import { textOf } from './operators.js';
@@ -44,10 +45,19 @@ const CLAUSES: Readonly<Record<string, Clause>> = {
   X: { rule: HEX, print: (value) => hexOf(value)?.toUpperCase() },
 };
 
-export function formatted(format: string, args: readonly Value[]): Value {
+/** Pays for printing a value: a list may hold one long text, or another list, many times. */
+function payFor(value: Value, meter: Meter): void {
+  meter.spend(1 + (typeof value === 'string' || isBytes(value) ? value.length / 10 : 0));
+  if (isList(value)) for (const item of value) payFor(item, meter);
+  else if (isMap(value)) for (const key of value.keys()) payFor([key, value.get(key)!], meter);
+}
+
+export function formatted(format: string, args: readonly Value[], meter: Meter): Value {
+  for (const arg of args) payFor(arg, meter);
   let next = 0;
   let failure: Failure | undefined;
   const text = format.replace(CLAUSE, (found: string, digits: string | undefined, letter = '') => {
+    if (failure !== undefined) return '';
     if (found === '%%') return '%';
     const value = args[next++];
     const clause = Object.hasOwn(CLAUSES, letter) ? CLAUSES[letter] : undefined;
@@ -57,7 +67,7 @@ export function formatted(format: string, args: readonly Value[]): Value {
       made = new Failure(`could not parse formatting clause: unrecognized formatting clause "${letter}"`);
     } else made = clause.print(value, Number(digits ?? PRECISION)) ?? wrongType(clause.rule, value);
     if (typeof made === 'string') return made;
-    failure ??= made;
+    failure = made;
     return '';
   });
   return failure ?? text;

@@ -1,5 +1,6 @@
 /** Quantities, semantic versions, and the formats of names. */
 
+import { isBase64 } from '../../../util/base64.js';
 import {
   checkDns1035Label,
   checkDnsLabel,
@@ -80,7 +81,8 @@ function ordered<T extends Opaque>(type: string, order: (a: T, b: T) => number):
 }
 
 const isValid = (value: Value): boolean => !(value instanceof Failure);
-const NUMBER = '(0|[1-9]\\d*)';
+/** No more digits than a uint64 has. */
+const NUMBER = '(0|[1-9]\\d{0,19})';
 const PART = '(?:0|[1-9]\\d*|\\d*[a-zA-Z-][0-9a-zA-Z-]*)';
 const SEMVER = new RegExp(
   `^${NUMBER}\\.${NUMBER}\\.${NUMBER}(?:-(${PART}(?:\\.${PART})*))?(?:\\+[0-9a-zA-Z-]+(?:\\.[0-9a-zA-Z-]+)*)?$`,
@@ -88,10 +90,12 @@ const SEMVER = new RegExp(
 
 class Semver extends Opaque {
   override readonly kind = 'kubernetes.Semver';
+  override readonly chars: number;
   readonly numbers: readonly bigint[];
   readonly stage: readonly string[];
   constructor(numbers: readonly bigint[], stage: readonly string[]) {
     super();
+    this.chars = stage.join().length;
     this.numbers = numbers;
     this.stage = stage;
   }
@@ -109,7 +113,7 @@ function compareVersions(a: Semver, b: Semver): number {
     if (other === undefined) return 1;
     if (part === other) continue;
     const [left, right] = [/^\d+$/.test(part), /^\d+$/.test(other)];
-    if (left && right) return BigInt(part) < BigInt(other) ? -1 : 1;
+    if (left && right && part.length !== other.length) return part.length - other.length;
     return left !== right ? (left ? -1 : 1) : part < other ? -1 : 1;
   }
   return a.stage.length - b.stage.length;
@@ -172,7 +176,7 @@ const FORMATS: Readonly<Record<string, Format>> = {
     form(/^[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}$/i, 'does not match the UUID format'),
     83,
   ),
-  byte: new Format(form(/^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/, 'invalid base64'), 84),
+  byte: new Format((text) => (isBase64(text) ? [] : ['invalid base64']), 84),
   date: new Format((text) => (parseTime(`${text}T00:00:00Z`) === undefined ? ['invalid date'] : []), 101),
   datetime: new Format((text) => (parseTime(text) === undefined ? ['invalid datetime'] : []), 101),
 };

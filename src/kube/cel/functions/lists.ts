@@ -1,20 +1,19 @@
 /** Functions of lists and optional values. */
 import type { Meter } from '../run.js';
 import type { Value } from '../values.js';
-import { equal, Failure, isList, isMap, Optional, Span } from '../values.js';
-import { compare, intOf, spanOf } from './operators.js';
+import { equal, Failure, isBytes, isList, isMap, Optional, Span } from '../values.js';
+import { compare, intOf, orElse, spanOf } from './operators.js';
 import type { Cost, Overload } from './overload.js';
 import { fn, PAID } from './overload.js';
 
 const ORDERED = ['int', 'uint', 'double', 'bool', 'string', 'bytes', 'timestamp', 'duration'];
 
-function sizeWithin(value: Value): number {
-  if (typeof value === 'string') return Math.floor(value.length / 10);
-  if (isList(value)) return value.reduce((sum: number, item) => sum + sizeWithin(item), 0);
-  if (!isMap(value)) return 1;
-  return value.keys().reduce((sum: number, key) => sum + sizeWithin(key) + sizeWithin(value.get(key)!), 0);
-}
-const walking: Cost = ([list]) => sizeWithin(list!);
+/** Cost of reading a list of scalars. Short texts are free upstream. */
+const walking: Cost = ([list]) =>
+  (list as readonly Value[]).reduce(
+    (sum: number, item) => sum + (typeof item === 'string' || isBytes(item) ? Math.max(0.2, item.length / 10) : 1),
+    0,
+  );
 
 function isSorted(list: readonly Value[]): boolean {
   return list.every((item, i) => i === 0 || (compare(list[i - 1]!, item) ?? 0) <= 0);
@@ -104,11 +103,13 @@ export const optionals: readonly Overload[][] = [
   fn('optional.of(A) optional(A)', (value: Value) => new Optional(value)),
   fn('optional.ofNonZeroValue(A) optional(A)', (value: Value) => (isZero(value) ? Optional.NONE : new Optional(value))),
   fn('(optional(A)).hasValue() bool', ({ value }: Optional) => value !== undefined),
-  fn('(optional(A)).value() A', ({ value }: Optional) => value ?? new Failure('optional.none() dereference')),
+  fn('(optional(A)).value() A', ({ value }: Optional) =>
+    orElse(value, () => new Failure('optional.none() dereference')),
+  ),
   fn('(optional(A)).or(optional(A)) optional(A)', (one: Optional, other: Optional) =>
     one.value === undefined ? other : one,
   ),
-  fn('(optional(A)).orValue(A) A', ({ value }: Optional, other: Value) => value ?? other),
+  fn('(optional(A)).orValue(A) A', ({ value }: Optional, other: Value) => orElse(value, () => other)),
   ...['_[?_](', '_[?_](optional(', '_[_](optional('].flatMap((start) => {
     const end = start.endsWith('l(') ? ')' : '';
     return [fn(`${start}list(A)${end}, int) optional(A)`, found), fn(`${start}map(A, B)${end}, A) optional(B)`, found)];

@@ -7,6 +7,9 @@ import { fn } from './overload.js';
 
 type Family = 'ipv4' | 'ipv6';
 
+/** Ranges that functions name, such as that of loopback. */
+const wellKnown = new Map<string, Cidr>();
+
 class Ip extends Opaque {
   override readonly kind = 'net.IP';
   readonly text: string;
@@ -22,7 +25,8 @@ class Ip extends Opaque {
     return other instanceof Ip && other.text === this.text;
   }
   isIn(...ranges: string[]): boolean {
-    return ranges.some((range) => new Cidr(range).contains(this));
+    for (const range of ranges) if (!wellKnown.has(range)) wellKnown.set(range, new Cidr(range));
+    return ranges.some((range) => wellKnown.get(range)!.contains(this));
   }
 }
 
@@ -113,16 +117,18 @@ const comparing: Cost = ([, other]) => 3 + (typeof other === 'string' ? traversa
 
 class Url extends Opaque {
   override readonly kind = 'kubernetes.URL';
+  override readonly chars: number;
   readonly url: URL;
   /** Host and path as they were written: URL drops the usual ports, and steps such as `..`. */
   readonly host: string;
   readonly path: string;
   constructor(text: string, url: URL) {
     super();
+    this.chars = text.length;
     this.url = url;
     const [, host = '', path = ''] = /^(?:[^:/]+:(?:\/\/(?:[^/?#@]*@)?([^/?#]*))?)?(\/[^?#]*)?/.exec(text) ?? [];
     this.host = host;
-    this.path = path.replace(/[^!-~]+/g, encodeURIComponent);
+    this.path = path.replace(/\p{Cs}/gu, '\ufffd').replace(/[^!-~]+/g, encodeURIComponent);
   }
   override equals(other: Opaque): boolean {
     return other instanceof Url && other.url.href === this.url.href;
@@ -144,7 +150,10 @@ function parseUrl(text: string): Url | Failure {
 
 function queryOf({ url }: Url): Value {
   const query = new MadeMap();
-  for (const name of new Set(url.searchParams.keys())) query.add(name, url.searchParams.getAll(name));
+  for (const [name, value] of url.searchParams) {
+    if (query.get(name) === undefined) query.add(name, []);
+    (query.get(name) as Value[]).push(value);
+  }
   return query;
 }
 

@@ -1,8 +1,9 @@
 /** Operators, and the conversions between types. */
 
+import { UINT64_MAX } from '../../../util/int64.js';
+import { isInt64 } from '../../machinery/whole-json.js';
 import type { Meter } from '../run.js';
-import { formatSpan, formatTime, isSpan, isTime, parseDuration, parseTime } from '../times.js';
-import { isInt } from '../tokens.js';
+import { formatSpan, formatTime, isTime, parseDuration, parseTime } from '../times.js';
 import type { CelType } from '../types.js';
 import { BOOL, DOUBLE, DURATION, INT, TIMESTAMP, UINT } from '../types.js';
 import type { CelMap, Value } from '../values.js';
@@ -11,6 +12,7 @@ import {
   equal,
   Failure,
   isBytes,
+  isList,
   KeyedList,
   keyedItems,
   kindOf,
@@ -21,19 +23,18 @@ import {
   Uint,
 } from '../values.js';
 import type { Overload } from './overload.js';
-import { fn, ONE, PAID } from './overload.js';
+import { fn, PAID } from './overload.js';
 
-const UINT_MAX = (1n << 64n) - 1n;
 const INT_EDGE = 2 ** 63;
 
 export function intOf(value: bigint): Value {
-  return isInt(value) ? value : new Failure('integer overflow');
+  return isInt64(value) ? value : new Failure('integer overflow');
 }
 export function uintOf(value: bigint): Value {
-  return value >= 0n && value <= UINT_MAX ? new Uint(value) : new Failure('unsigned integer overflow');
+  return value >= 0n && value <= UINT64_MAX ? new Uint(value) : new Failure('unsigned integer overflow');
 }
 const timeOf = (nanos: bigint): Value => (isTime(nanos) ? new Time(nanos) : new Failure('timestamp overflow'));
-export const spanOf = (nanos: bigint): Value => (isSpan(nanos) ? new Span(nanos) : new Failure('duration overflow'));
+export const spanOf = (nanos: bigint): Value => (isInt64(nanos) ? new Span(nanos) : new Failure('duration overflow'));
 
 /** Negative, zero or positive; undefined for NaN and for types without an order. */
 export function compare(a: Value, b: Value): number | undefined {
@@ -76,18 +77,18 @@ function arithmetic(
 
 /** Adds what a set or keyed list does not have yet, and replaces what it has. */
 function joined(a: readonly Value[], b: readonly Value[], meter: Meter): readonly Value[] {
-  meter.spend(1 + (a.length + b.length) / 100);
+  meter.spend(1 + (a.length + b.length) / 20);
   if (!(a instanceof KeyedList)) return [...a, ...b];
   const { keys_: keys } = a;
-  const items = keyedItems(a, keys);
-  for (const [key, item] of keyedItems(b, keys)) items.set(key, item);
+  const items = keyedItems(a, keys, meter);
+  for (const [key, item] of keyedItems(b, keys, meter)) items.set(key, item);
   const list = KeyedList.from(items.values()) as KeyedList;
   list.keys_ = keys;
   return list;
 }
 
 function within(item: Value, list: readonly Value[], meter: Meter): boolean {
-  meter.spend(list.length);
+  meter.spend(list.length * (typeof item === 'string' ? Math.max(1, item.length / 1000) : 1));
   return list.some((one) =>
     typeof one === 'object' ? equal(item, one, meter) : one === item || compareNumbers(one, item) === 0,
   );
@@ -122,17 +123,22 @@ export const operators: readonly Overload[][] = [
   fn('-_(int) int', (a: bigint) => intOf(-a)),
   fn('-_(double) double', (a: number) => -a),
   fn('!_(bool) bool', (a: boolean) => !a),
-  fn('_[_](list(A), int) A', (list: readonly Value[], i: bigint) => list[Number(i)] ?? outOfBounds(i)),
-  fn('_[_](map(A, B), A) B', (map: CelMap, key: Value) => map.get(key) ?? noSuchKey(key)),
+  fn('_[_](list(A), int) A', (list: readonly Value[], i: bigint) => orElse(list[Number(i)], () => outOfBounds(i))),
+  fn('_[_](map(A, B), A) B', (map: CelMap, key: Value) => orElse(map.get(key), () => noSuchKey(key))),
   fn('@in(A, list(A)) bool', within, PAID),
   fn('@in(A, map(A, B)) bool', (key: Value, map: CelMap) => map.get(key) !== undefined),
 ];
+
+/** Like `??`, but null is a value. */
+export function orElse(value: Value | undefined, other: () => Value): Value {
+  return value === undefined ? other() : value;
+}
 
 function outOfBounds(index: bigint): Failure {
   return new Failure(`index out of bounds: ${index}`);
 }
 export function noSuchKey(key: Value): Failure {
-  return new Failure(`no such key: ${textOf(key)}`);
+  return new Failure(`no such key: ${isList(key) ? 'list' : textOf(key)}`);
 }
 
 /** Text of a value as string() gives it. */
@@ -194,7 +200,7 @@ export const conversions: readonly Overload[][] = [
     ({ nanos }: Time) => (nanos - (((nanos % 1_000_000_000n) + 1_000_000_000n) % 1_000_000_000n)) / 1_000_000_000n,
   ),
   fn('int(string) int', (text: string) =>
-    /^[+-]?\d{1,30}$/.test(text) && isInt(BigInt(text)) ? BigInt(text) : noConversion(INT),
+    /^[+-]?\d{1,30}$/.test(text) && isInt64(BigInt(text)) ? BigInt(text) : noConversion(INT),
   ),
   fn('uint(double) uint', (value: number) => wholeOf(value, uintOf, 'unsigned integer overflow')),
   fn('uint(int) uint', uintOf),
@@ -204,7 +210,11 @@ export const conversions: readonly Overload[][] = [
   fn('timestamp(int) timestamp', (seconds: bigint) => timeOf(seconds * 1_000_000_000n)),
   fn('timestamp(string) timestamp', (text: string) => parseTime(text) ?? noConversion(TIMESTAMP)),
   ...['size(string)', '(string).size()'].map((form) =>
-    fn(`${form} int`, (text: string) => BigInt(lengthOf(text)), ONE),
+    fn(
+      `${form} int`,
+      (text: string) => BigInt(lengthOf(text)),
+      ([text]) => 1 + Math.floor((text as string).length / 200),
+    ),
   ),
   ...['size(bytes)', '(bytes).size()', 'size(list(A))', '(list(A)).size()'].map((form) =>
     fn(`${form} int`, (list: readonly Value[]) => BigInt(list.length)),

@@ -3,7 +3,7 @@ import type { Meter } from '../run.js';
 import type { CelType } from '../types.js';
 import { DURATION, NULL, optionalOf, TIMESTAMP, typeOf } from '../types.js';
 import type { Value } from '../values.js';
-import { isBytes, traversal } from '../values.js';
+import { isBytes, isList, Opaque, traversal } from '../values.js';
 
 export interface Overload {
   readonly name: string;
@@ -19,16 +19,23 @@ export interface Overload {
 /** Cost of a call, as upstream counts it: cel-go's runtimecost.go, and library/cost.go of k8s.io/apiserver. */
 export type Cost = (args: readonly Value[], result: Value) => number;
 
-export const ONE: Cost = () => 1;
 /** For functions that pay while they work. */
 export const PAID: Cost = () => 0;
 
 /** Cost of reading all texts. */
-const reading: Cost = (args) => {
+function reading(args: readonly Value[]): number {
   let size = 0;
-  for (const arg of args) if (typeof arg === 'string' || isBytes(arg)) size += arg.length;
+  for (const arg of args) {
+    if (typeof arg === 'string' || isBytes(arg)) size += arg.length;
+    else if (arg instanceof Opaque) size += arg.chars;
+  }
   return Math.max(1, traversal(size));
-};
+}
+
+/** Cost of a call that failed, which may have read its texts and looked at the type of every item. */
+export function failing(args: readonly Value[]): number {
+  return args.reduce((sum: number, arg) => sum + (isList(arg) ? arg.length / 20 : 0), reading(args));
+}
 
 const SHORT: Readonly<Record<string, CelType>> = { timestamp: TIMESTAMP, duration: DURATION, null: NULL };
 

@@ -1,10 +1,10 @@
 /** Functions of strings: contains, split, format, and regular expressions in RE2's syntax. */
-import { findPattern, matchesPattern, patternProblem } from '../../machinery/pattern.js';
+import { findPattern, matchesPattern, patternProblem, patternSteps } from '../../machinery/pattern.js';
 import type { Meter } from '../run.js';
 import type { Value } from '../values.js';
 import { Failure, lengthOf, traversal } from '../values.js';
 import { formatted } from './format.js';
-import type { Cost, Overload } from './overload.js';
+import type { Overload } from './overload.js';
 import { fn, PAID } from './overload.js';
 
 /** A slice by characters, since an index may not fall within one. */
@@ -76,29 +76,44 @@ function replace(text: string, old: string, by: string, limit: bigint | Meter, l
   );
 }
 
-const matching: Cost = ([text, pattern]) =>
-  Math.ceil((1 + lengthOf(text as string)) / 10) * Math.ceil(lengthOf(pattern as string) / 4);
+/** Pays before the search, which is never divided. Repetitions make a short pattern slow. */
+function payForSearch(text: string, pattern: string, meter: Meter): void {
+  meter.spend(Math.ceil((1 + text.length) / 10) * Math.ceil(Math.max(pattern.length, patternSteps(pattern) / 4) / 4));
+}
 
-function matches(text: string, pattern: string): Value {
+/** @param meter absent when a constant pattern is checked */
+function matches(text: string, pattern: string, meter?: Meter): Value {
+  if (meter !== undefined) payForSearch(text, pattern, meter);
   const problem = patternProblem(pattern);
   return problem === undefined ? matchesPattern(pattern, text) : new Failure(problem);
 }
 
-function find(text: string, pattern: string): string | Failure {
-  const found = findAll(text, pattern, 1n);
+function find(text: string, pattern: string, meter: Meter): string | Failure {
+  const found = findAll(text, pattern, 1n, meter);
   return found instanceof Failure ? found : (found[0] ?? '');
 }
-function findAll(text: string, pattern: string, limit: bigint | Meter): string[] | Failure {
+function findAll(text: string, pattern: string, limit: bigint | Meter, last?: Meter): string[] | Failure {
+  const meter = typeof limit === 'bigint' ? last! : limit;
+  payForSearch(text, pattern, meter);
   const problem = patternProblem(pattern);
   if (problem !== undefined) return new Failure(`Illegal regex: ${problem}`);
-  return findPattern(pattern, text, typeof limit === 'bigint' && limit >= 0n ? Number(limit) : Infinity);
+  const found: string[] = [];
+  if (limit === 0n) return found;
+  for (const match of findPattern(pattern, text)) {
+    if (found.push(match.text) === Number(limit)) break;
+    // The next search may read all the rest of the text: `a*b|a`.
+    meter.spend((text.length - match.end) / 20);
+  }
+  return found;
 }
 
-function join(texts: readonly string[], separator: string | Meter): Value {
-  return texts.join(typeof separator === 'string' ? separator : '');
+/** Pays for the result before it is made: a list may hold one long text many times. */
+function join(texts: readonly string[], given: string | Meter, last?: Meter): Value {
+  const [separator, meter] = typeof given === 'string' ? [given, last!] : ['', given];
+  meter.spend(traversal(2 * texts.reduce((sum, text) => sum + Math.max(1, text.length + separator.length), 0)));
+  return texts.join(separator);
 }
 
-const joining: Cost = (_, result) => traversal(2 * lengthOf(result as string));
 const QUOTES: Readonly<Record<string, string>> = {
   '"': '\\"',
   '\\': '\\\\',
@@ -115,10 +130,10 @@ export const strings: readonly Overload[][] = [
   fn('(string).contains(string) bool', (text: string, part: string) => text.includes(part)),
   fn('(string).startsWith(string) bool', (text: string, part: string) => text.startsWith(part)),
   fn('(string).endsWith(string) bool', (text: string, part: string) => text.endsWith(part)),
-  fn('matches(string, string) bool', matches, matching),
-  fn('(string).matches(string) bool', matches, matching),
-  fn('(string).find(string) string', find, matching),
-  fn('(string).findAll(string[, int]) list(string)', findAll, matching),
+  fn('matches(string, string) bool', matches, PAID),
+  fn('(string).matches(string) bool', matches, PAID),
+  fn('(string).find(string) string', find, PAID),
+  fn('(string).findAll(string[, int]) list(string)', findAll, PAID),
   fn('(string).charAt(int) string', charAt),
   fn('(string).indexOf(string[, int]) int', indexOf),
   fn('(string).lastIndexOf(string[, int]) int', lastIndexOf),
@@ -133,6 +148,6 @@ export const strings: readonly Overload[][] = [
     'strings.quote(string) string',
     (text: string) => `"${text.replace(/["\\\p{Cc}]/gu, (char) => QUOTES[char] ?? char)}"`,
   ),
-  fn('(list(string)).join() string', join, joining),
-  fn('(list(string)).join(string) string', join, joining),
+  fn('(list(string)).join() string', join, PAID),
+  fn('(list(string)).join(string) string', join, PAID),
 ];
