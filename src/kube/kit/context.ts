@@ -1,5 +1,5 @@
 import { optionCheck } from '../../util/option-check.js';
-import { REAL_CLOCK } from '../machinery/clock.js';
+import { guardedClock } from '../machinery/clock.js';
 import { KeyQueue } from '../machinery/work-queue.js';
 import type { ApiClient, ControllerContext, KubeClock, Logger } from './api.js';
 import { ApiEventRecorder } from './event-recorder.js';
@@ -24,7 +24,7 @@ const checkOptions = optionCheck<ContextOptions>(
 /** Creates the context for controllers of a process. Stop the controllers first, then `informers`, then the client. */
 export function controllerContext(options: ContextOptions): ControllerContext {
   checkOptions(options);
-  const { client, log = console, namespace = '', clock = REAL_CLOCK, random = Math.random } = options;
+  const { client, log = console, namespace = '', clock = guardedClock(log), random = Math.random } = options;
   if (typeof namespace !== 'string') throw new TypeError('controllerContext: namespace must be the name of one');
   return {
     client,

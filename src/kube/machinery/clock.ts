@@ -1,3 +1,5 @@
+import type { Logger } from '../../util/log.js';
+
 /** Time in milliseconds. Tests pass a simulated clock. */
 export interface KubeClock {
   /** Wall clock, which may jump forwards and back. */
@@ -19,6 +21,18 @@ export const REAL_CLOCK: KubeClock = {
   },
   clearTimeout: (handle) => clearTimeout(handle as NodeJS.Timeout),
 };
+
+/** The system clock for controllers and nodes: an exception in a timer ends that timer's work, not the process. */
+export function guardedClock(log: Pick<Logger, 'error'>): KubeClock {
+  const guarded = (fn: () => void) => (): void => {
+    try {
+      fn();
+    } catch (err) {
+      log.error('a timer failed', { error: (err as Error).stack });
+    }
+  };
+  return { ...REAL_CLOCK, setTimeout: (fn, ms) => REAL_CLOCK.setTimeout(guarded(fn), ms) };
+}
 
 export function sleep(clock: KubeClock, ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {

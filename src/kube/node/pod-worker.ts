@@ -80,10 +80,9 @@ export class PodWorker {
     this.#sent = status.conditions ?? [];
     this.#podIp = status.podIP ?? '';
     const { initContainerStatuses = [], containerStatuses = [], ephemeralContainerStatuses = [] } = status;
+    const named = this.#byName();
     for (const known of [...initContainerStatuses, ...containerStatuses, ...ephemeralContainerStatuses]) {
-      this.#all()
-        .find((one) => one.name === known.name)
-        ?.restore(known, !isFinal(status.phase));
+      named.get(known.name)?.restore(known, !isFinal(status.phase));
     }
     this.#isStopped = false;
   }
@@ -100,8 +99,9 @@ export class PodWorker {
     this.#pod = pod;
     this.#options.runtime.podChanged?.(pod);
     this.#ephemerals = this.#ephemeralsOf(pod);
+    const named = this.#byName();
     for (const spec of [...(pod.spec.initContainers ?? []), ...pod.spec.containers]) {
-      const container = this.#all().find((one) => one.name === spec.name);
+      const container = named.get(spec.name);
       if (container !== undefined) container.spec = spec;
     }
     this.sync();
@@ -133,8 +133,16 @@ export class PodWorker {
     for (const container of this.#all()) container.abandon();
   }
 
+  /** Never throws: it is called from promises, where one odd pod would end the process. */
   sync(): void {
-    if (this.#isStopped) return;
+    try {
+      if (!this.#isStopped) this.#sync();
+    } catch (err) {
+      this.#options.log.error('syncing a pod failed', { pod: this.uid, error: (err as Error).stack });
+    }
+  }
+
+  #sync(): void {
     const isDeleted = this.#pod.metadata.deletionTimestamp !== undefined;
     if (isDeleted) this.#terminate();
     else if (this.#endsBy === null && !isFinal(this.#pod.status.phase)) this.#advance();
@@ -151,15 +159,18 @@ export class PodWorker {
     return [...this.#inits, ...this.#mains, ...this.#ephemerals];
   }
 
+  #byName(): Map<string, PodContainer> {
+    return new Map(this.#all().map((one) => [one.name, one]));
+  }
+
   #container(spec: Container, role: ContainerRole, reason = 'ContainerCreating'): PodContainer {
     return new PodContainer(spec, role, reason, this.#host);
   }
 
   /** Ephemeral containers are never removed from a pod. */
   #ephemeralsOf({ spec }: Pod): PodContainer[] {
-    return (spec.ephemeralContainers ?? []).map(
-      (one) => this.#ephemerals.find(({ name }) => name === one.name) ?? this.#container(one, 'ephemeral'),
-    );
+    const named = this.#byName();
+    return (spec.ephemeralContainers ?? []).map((one) => named.get(one.name) ?? this.#container(one, 'ephemeral'));
   }
 
   #advance(): void {

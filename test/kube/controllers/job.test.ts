@@ -1,13 +1,15 @@
+import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startGarbageCollector } from '../../../src/kube/controllers/garbage-collector/index.js';
 import { backoffIn, decide, wantedActive } from '../../../src/kube/controllers/job/decide.js';
 import { judge } from '../../../src/kube/controllers/job/failure-policy.js';
 import { startJobs } from '../../../src/kube/controllers/job/index.js';
-import { formatIndexes, parseIndexes } from '../../../src/kube/controllers/job/indexes.js';
+import { Indexes } from '../../../src/kube/controllers/job/indexes.js';
 import { TRACKING, tally } from '../../../src/kube/controllers/job/tally.js';
 import { expiryOf, startTtlAfterFinished } from '../../../src/kube/controllers/ttl-after-finished.js';
 import { EVENTS, JOBS, PODS } from '../../../src/kube/kit/index.js';
 import type { Job, Pod } from '../../../src/kube/machinery/api-types.js';
+import { check } from '../../support/fc.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { SkipClock } from '../../support/skip-clock.js';
 import { extended } from '../../support/tiers.js';
@@ -27,10 +29,27 @@ function pod(uid: string, phase: string, meta: object = {}, status: object = {})
 
 describe('pure parts', () => {
   test('indexes', () => {
-    expect([...parseIndexes('1,3-5,9', 9)]).toEqual([1, 3, 4, 5]);
-    expect([...parseIndexes('x,,2', 9)]).toEqual([2]);
-    expect(formatIndexes(new Set([5, 0, 4, 1, 3, 9]))).toBe('0,1,3-5,9');
-    expect(formatIndexes(new Set())).toBe('');
+    expect(String(Indexes.parse('1,3-5,9', 9))).toBe('1,3-5');
+    expect(String(Indexes.parse('x,,2', 9))).toBe('2');
+    expect(String(Indexes.parse('5,0,4,1,3,9', 10))).toBe('0,1,3-5,9');
+    expect(String(new Indexes())).toBe('');
+    expect(Indexes.parse('0-2147483646', 2 ** 31 - 1).size).toBe(2 ** 31 - 1);
+  });
+
+  test('ranges of indexes behave like a set of them', () => {
+    const ranges = fc.array(fc.tuple(fc.nat(30), fc.nat(30)), { maxLength: 5 });
+    const all = Array.from({ length: 32 }, (_, i) => i);
+    check(
+      fc.property(ranges, ranges, (a, b) => {
+        const added = new Indexes();
+        for (const [first, last] of a) added.add(first, last);
+        const rest = added.without(Indexes.parse(b.map((range) => range.join('-')).join(), 99));
+        const within = (list: typeof a, i: number) => list.some(([first, last]) => first <= i && i <= last);
+        const wanted = all.filter((i) => within(a, i) && !within(b, i));
+        expect([all.filter((i) => rest.has(i)), rest.size]).toEqual([wanted, wanted.length]);
+        expect(String(rest)).toBe(String(Indexes.parse(wanted.join(), 99)));
+      }),
+    );
   });
 
   test('a pod is counted once, whether it is still there or not', () => {
@@ -68,8 +87,8 @@ describe('pure parts', () => {
       pod('c', 'Failed', at(0)),
       pod('d', 'Failed', at(1, again)),
     ]);
-    expect(formatIndexes(sum.completed)).toBe('2');
-    expect(formatIndexes(sum.failedIndexes)).toBe('1');
+    expect(String(sum.completed)).toBe('2');
+    expect(String(sum.failedIndexes)).toBe('1');
     expect(sum).toMatchObject({ succeeded: 1, failed: 2 });
   });
 

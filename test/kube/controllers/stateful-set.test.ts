@@ -64,6 +64,7 @@ describe('the next steps', () => {
 
   test.each([
     ['nothing there', {}, '', 'a', '+0u'],
+    ['two billion are wanted', { replicas: 2 ** 31 - 1 }, '0', 'a', '+1u'],
     ['the first is not ready', {}, '0!', 'a', ''],
     ['the first is well', {}, '0', 'a', '+1u'],
     ['the first is going', {}, '0- 1 2', 'a', ''],

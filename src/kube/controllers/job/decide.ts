@@ -3,7 +3,7 @@ import type { Job, Pod } from '../../machinery/api-types.js';
 import { conditionOf } from '../../machinery/conditions.js';
 import { secondsToMs } from '../../machinery/whole-json.js';
 import { podPhase } from '../pods.js';
-import { parseIndexes } from './indexes.js';
+import { Indexes } from './indexes.js';
 import type { Tally } from './tally.js';
 import { isIndexed } from './tally.js';
 
@@ -68,8 +68,8 @@ function isPastLimitByRestarts(job: Job, pods: readonly Pod[], limit: number): b
 function matchesSuccessPolicy(job: Job, { completed }: Tally): number | undefined {
   const { rules = [] } = job.spec.successPolicy ?? {};
   const index = rules.findIndex(({ succeededIndexes, succeededCount }) => {
-    const wanted = succeededIndexes === undefined ? null : parseIndexes(succeededIndexes, job.spec.completions ?? 0);
-    const met = wanted === null ? completed.size : [...completed].filter((i) => wanted.has(i)).length;
+    const wanted = succeededIndexes === undefined ? null : Indexes.parse(succeededIndexes, job.spec.completions ?? 0);
+    const met = wanted === null ? completed.size : wanted.size - wanted.without(completed).size;
     return met >= (succeededCount ?? wanted?.size ?? Number.POSITIVE_INFINITY);
   });
   return index < 0 ? undefined : index;

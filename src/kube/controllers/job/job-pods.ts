@@ -38,8 +38,10 @@ export function newPod(job: Job, index: number | undefined, pods: readonly Pod[]
 export function missingIndexes(job: Job, sum: Tally, busy: readonly Pod[], count: number): number[] {
   const taken = new Set(busy.map(indexOf));
   const missing: number[] = [];
-  for (let index = 0; index < (job.spec.completions ?? 0) && missing.length < count; index++) {
-    if (!taken.has(index) && !sum.completed.has(index) && !sum.failedIndexes.has(index)) missing.push(index);
+  for (let index = 0; index < (job.spec.completions ?? 0) && missing.length < count; ) {
+    const next = sum.failedIndexes.nextMissing(sum.completed.nextMissing(index));
+    if (next === index && !taken.has(index)) missing.push(index);
+    index = Math.max(next, index + 1);
   }
   return missing;
 }

@@ -10,7 +10,6 @@ import { sameStatus } from '../same.js';
 import { Written } from '../written.js';
 import type { Outcome } from './decide.js';
 import { backoffIn, deadlineIn, decide, wantedActive } from './decide.js';
-import { formatIndexes } from './indexes.js';
 import { missingIndexes, newPod, superfluous, worstFirst } from './job-pods.js';
 import type { Tally } from './tally.js';
 import { isIndexed, isTracked, recentFailures, TRACKING, tally } from './tally.js';
@@ -165,8 +164,8 @@ export class JobSync {
       uncountedTerminatedPods: sum.uncounted,
     };
     if (isIndexed(job)) {
-      status.completedIndexes = formatIndexes(sum.completed);
-      if (job.spec.backoffLimitPerIndex !== undefined) status.failedIndexes = formatIndexes(sum.failedIndexes);
+      status.completedIndexes = String(sum.completed);
+      if (job.spec.backoffLimitPerIndex !== undefined) status.failedIndexes = String(sum.failedIndexes);
     }
     if (outcome !== null) {
       const { type, reason, message } = outcome;

@@ -9,7 +9,7 @@ import type { Job, Pod } from '../../machinery/api-types.js';
 import { conditionOf } from '../../machinery/conditions.js';
 import { isFinished, isTerminating, podPhase } from '../pods.js';
 import { judge } from './failure-policy.js';
-import { indexOf, parseIndexes } from './indexes.js';
+import { Indexes, indexOf } from './indexes.js';
 
 export const TRACKING = 'batch.kubernetes.io/job-tracking';
 export const INDEX_FAILURES = 'batch.kubernetes.io/job-index-failure-count';
@@ -18,8 +18,8 @@ export interface Tally {
   /** Values for status.succeeded and status.failed. */
   readonly counted: { succeeded: number; failed: number };
   readonly uncounted: { succeeded: string[]; failed: string[] };
-  readonly completed: Set<number>;
-  readonly failedIndexes: Set<number>;
+  readonly completed: Indexes;
+  readonly failedIndexes: Indexes;
   /** Totals, including pods that are only listed by uid so far. */
   readonly succeeded: number;
   readonly failed: number;
@@ -63,8 +63,8 @@ export function tally(job: Job, pods: readonly Pod[]): Tally {
       else counted[how]++;
     }
   }
-  const completed = parseIndexes(status.completedIndexes, limit);
-  const failedIndexes = parseIndexes(status.failedIndexes, limit);
+  const completed = Indexes.parse(status.completedIndexes, limit);
+  const failedIndexes = Indexes.parse(status.failedIndexes, limit);
   const known = new Set([...uncounted.succeeded, ...uncounted.failed]);
   const release: Pod[] = [];
   let fails: string | undefined;
@@ -88,13 +88,12 @@ export function tally(job: Job, pods: readonly Pod[]): Tally {
       release.push(pod);
     }
   }
-  for (const index of completed) failedIndexes.delete(index);
   if (indexed) counted.succeeded = completed.size;
   return {
     counted,
     uncounted,
     completed,
-    failedIndexes,
+    failedIndexes: failedIndexes.without(completed),
     succeeded: counted.succeeded + uncounted.succeeded.length,
     failed: counted.failed + uncounted.failed.length,
     release,

@@ -21,6 +21,9 @@ export interface PlanInput {
   readonly now: number;
 }
 
+/** Most pods that one sync creates; their events start the next. */
+const BURST = 500;
+
 /** Returns the steps of this sync, in order. The next sync sees their effect. */
 export function plan(input: PlanInput): Step[] {
   const { set, pods, now } = input;
@@ -31,7 +34,14 @@ export function plan(input: PlanInput): Step[] {
   const count = set.spec.replicas ?? 0;
   const numbered = new Map(pods.map((pod) => [ordinalOf(set, pod), pod]));
   numbered.delete(-1);
-  const kept = Array.from({ length: count }, (_, i) => numbered.get(start + i));
+  // `count` may be two billion: look only at the pods that exist, and at the first that are missing.
+  const ordinals = [...numbered.keys()].filter((ordinal) => ordinal >= start && ordinal < start + count);
+  for (let ordinal = start, left = BURST; ordinal < start + count && left > 0; ordinal++) {
+    if (numbered.has(ordinal)) continue;
+    ordinals.push(ordinal);
+    left--;
+  }
+  const kept = ordinals.sort((a, b) => a - b).map((ordinal) => numbered.get(ordinal));
   const condemned = [...numbered]
     .filter(([ordinal]) => ordinal < start || ordinal >= start + count)
     .sort(([a], [b]) => b - a)
@@ -44,7 +54,7 @@ export function plan(input: PlanInput): Step[] {
 
   for (const [i, pod] of kept.entries()) {
     if (pod === undefined) {
-      steps.push({ do: 'create', ordinal: start + i, revision: revisionFor(input, start + i) });
+      steps.push({ do: 'create', ordinal: ordinals[i]!, revision: revisionFor(input, ordinals[i]!) });
       if (monotonic) return steps;
       continue;
     }
@@ -75,7 +85,7 @@ export function plan(input: PlanInput): Step[] {
   if (set.spec.updateStrategy?.type === 'OnDelete') return steps;
   const partition = set.spec.updateStrategy?.rollingUpdate?.partition ?? 0;
   for (let i = count - 1; i >= partition; i--) {
-    const pod = kept[i];
+    const pod = numbered.get(start + i);
     // Missing and finished pods are being recreated, from the right revision: wait for them.
     if (pod === undefined || isFinished(pod)) return steps;
     if (pod.metadata.labels?.[REVISION_HASH] !== input.update && !isTerminating(pod)) {

@@ -31,9 +31,12 @@ export async function environmentOf(
     const services = await servicesOf(pod, context);
     const own: Record<string, string> = Object.create(null);
     await addAll(own, request, context);
+    const known: Record<string, string> = Object.assign(Object.create(null), services, own);
+    let chars = 0;
     for (const variable of request.container.env ?? []) {
-      const value = await variableValue(variable, request, context, { ...services, ...own });
-      if (value !== undefined) own[variable.name] = value;
+      const value = await variableValue(variable, request, context, known);
+      if (value !== undefined) own[variable.name] = known[variable.name] = value;
+      chars = bounded(chars + (value?.length ?? 0));
     }
     return { ...base, ...services, ...own };
   } catch (err) {
@@ -41,12 +44,37 @@ export async function environmentOf(
   }
 }
 
-/** Replaces `$(VAR)` by the variable's value, and `$$` by a dollar. Unknown variables stay as they are. */
+/**
+ * Replaces `$(VAR)` by the variable's value, and `$$` by a dollar. Unknown variables stay as they are.
+ * @throws RuntimeError if the text grows too long
+ */
 export function expand(text: string, env: Readonly<Record<string, string>>): string {
-  return text.replace(/\$(?:\$|\(([^)]*)\))/g, (whole, name: string | undefined) => {
+  let chars = text.length;
+  return text.replace(/\$(?:\$|\(([^)]*)(\)|$))/g, (whole, name: string | undefined, end: string) => {
     if (name === undefined) return '$';
-    return Object.hasOwn(env, name) ? (env[name] as string) : whole;
+    if (end === '') return whole.replaceAll('$$', '$');
+    const value = Object.hasOwn(env, name) ? (env[name] as string) : whole;
+    chars = bounded(chars + value.length);
+    return value;
   });
+}
+
+/** Expands the words of a command. @throws RuntimeError if they grow too long together */
+export function expandAll(words: readonly string[], env: Readonly<Record<string, string>>): string[] {
+  let chars = 0;
+  return words.map((word) => {
+    const text = expand(word, env);
+    chars = bounded(chars + text.length);
+    return text;
+  });
+}
+
+/** More than Linux passes to a program. Each variable can double the one before it. */
+const CHARS_MAX = 8 * 1024 * 1024;
+
+function bounded(chars: number): number {
+  if (chars <= CHARS_MAX) return chars;
+  throw new RuntimeError('CreateContainerConfigError', `the variables expand to more than ${CHARS_MAX} characters`);
 }
 
 export function hostnameOf(pod: Pod): string {

@@ -143,7 +143,7 @@ export function imageId(image: Image): string {
 
 /** Names under which an image may be listed, the most exact first: with its tag, then without. */
 function namesOf(name: string): string[] {
-  const tagged = short(name).replace(/@.*$/, '');
+  const tagged = short(name).replace(/@.*/s, '');
   return [...new Set([tagged, tagged.replace(/:[^/:]*$/, '')])];
 }
 

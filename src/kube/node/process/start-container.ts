@@ -10,7 +10,7 @@ import { RuntimeError } from '../runtime.js';
 import { CONTAINER_MARK, toolsDir } from './command.js';
 import { hostsFile, imageMounts, ownFolders, programMount, volumeMounts, withImageEnv } from './container-plan.js';
 import { ContainerRun } from './container-run.js';
-import { environmentOf, expand, hostnameOf } from './environment.js';
+import { environmentOf, expandAll, hostnameOf } from './environment.js';
 import { layMounts, pointed, ROOT_VARIABLE } from './folder-view.js';
 import type { Image } from './images.js';
 import { commandOf } from './images.js';
@@ -74,7 +74,7 @@ export async function startContainer(
     ...(options.dns === undefined ? {} : { dns: options.dns }),
   };
   const env = withPodNet(withImageEnv(own, image, container), net);
-  const words = commandOf(image, container.command, container.args).map((word) => expand(word, env));
+  const words = expandAll(commandOf(image, container.command, container.args), env);
   if (words.length === 0) throw new RuntimeError('CreateContainerError', 'no command specified');
 
   const mounts = [

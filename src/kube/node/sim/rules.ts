@@ -41,6 +41,7 @@ const INIT_RUN_MS = 50;
 /** Longer than a container must live to be reported as running, which people wait for. */
 const MAIN_RUN_MS = 1500;
 const CRASH_RUN_MS = 50;
+const LOG_CHARS_MAX = 4096;
 
 export function rulesOf(pod: Pod, container: Container, role: ContainerRole): SimRules {
   const annotations = pod.metadata.annotations ?? {};
@@ -51,7 +52,7 @@ export function rulesOf(pod: Pod, container: Container, role: ContainerRole): Si
     return given === undefined ? undefined : durationMs(given);
   };
   const tag: string = /:([^/:]+)$/.exec(container.image ?? '')?.[1] ?? '';
-  const exitCode = text('exit-code') === undefined ? undefined : Number(text('exit-code'));
+  const exitCode = text('exit-code') === undefined ? undefined : Number(text('exit-code')) | 0;
   const crashes = text('crash') === 'true' || tag === 'crash';
   const steps = stepsOf([...(container.command ?? []), ...(container.args ?? [])]);
   const run = ms('run-for') ?? (crashes ? CRASH_RUN_MS : exitCode !== undefined ? CRASH_RUN_MS : undefined);
@@ -70,7 +71,7 @@ export function rulesOf(pod: Pod, container: Container, role: ContainerRole): Si
     stopMs: text('stop-delay') === 'never' ? null : (ms('stop-delay') ?? 0),
     cpuMillis: amount(text('cpu'), 'cpu') ?? 1,
     memoryBytes: amount(text('memory'), 'memory') ?? 10 * 1024 * 1024,
-    log: text('log') ?? null,
+    log: text('log')?.slice(0, LOG_CHARS_MAX) ?? null,
     logEveryMs: ms('log-every') ?? 1000,
     steps: run === undefined ? steps : null,
   };

@@ -12,6 +12,10 @@ export type SimStep =
 const SHELLS = new Set(['sh', 'bash', 'ash', '/bin/sh', '/bin/bash', '/bin/ash']);
 /** Pause in a loop that has none, which would never yield. */
 const LOOP_PAUSE_MS = 1000;
+/** Least sleep that counts as such a pause. */
+const SLEEP_MS_MIN = 10;
+/** A longer command is not understood. It is parsed often, in the thread of the server. */
+const COMMAND_CHARS_MAX = 4096;
 
 /** Effects of a simulated program. */
 export interface SimActor {
@@ -42,11 +46,11 @@ export function playSteps(steps: readonly SimStep[], actor: SimActor, from = 0):
 
 /** @returns null if the command is not understood */
 export function stepsOf(words: readonly string[]): readonly SimStep[] | null {
-  if (words.length === 0) return null;
+  if (words.length === 0 || words.join(' ').length > COMMAND_CHARS_MAX) return null;
   const [program = '', flag = '', script] = words;
   if (!SHELLS.has(program)) return stepOf(words);
   if (!/^-\w*c$/.test(flag) || script === undefined) return null;
-  const loop = /^\s*while\s+(?:true|:|\[ 1 \])\s*;?\s*do\s+([\s\S]*?);?\s*done\s*;?\s*$/.exec(script);
+  const loop = /^\s*while\s+(?:true|:|\[ 1 \])[\s;]*do\s([\s\S]*)done[\s;]*$/.exec(script);
   const steps: SimStep[] = [];
   for (const part of (loop?.[1] ?? script).split(/&&|;|\n/)) {
     const line = part.trim();
@@ -58,7 +62,8 @@ export function stepsOf(words: readonly string[]): readonly SimStep[] | null {
     if (step.some((one) => one.kind === 'exit')) break;
   }
   if (loop === null) return steps;
-  if (!steps.some((step) => step.kind === 'sleep')) steps.push({ kind: 'sleep', ms: LOOP_PAUSE_MS });
+  if (!steps.some((step) => step.kind === 'sleep' && step.ms >= SLEEP_MS_MIN))
+    steps.push({ kind: 'sleep', ms: LOOP_PAUSE_MS });
   return [...steps, { kind: 'again' }];
 }
 
