@@ -110,7 +110,7 @@ class Converter {
 /** Adds the members of a map, or of a list of maps, that the object does not have yet. */
 function merge(object: JsonObject, sources: JsonValue): void {
   for (const source of Array.isArray(sources) ? sources : [sources]) {
-    if (!isJsonObject(source)) throw new TextError('yaml: map merge requires map or sequence of maps as the value');
+    if (!isJsonObject(source)) throw new TextError('yaml: Merge sources must be maps or map aliases');
     for (const name of Object.keys(source)) if (!Object.hasOwn(object, name)) object[name] = source[name];
   }
 }

@@ -36,7 +36,7 @@ const TRUE = der(Tag.BOOLEAN, hex('ff'));
 
 /** Valid keys, and ones that OpenSSL reads although they are none. */
 function publicKey(draw: Draw): Buffer {
-  if (!draw.oneIn(4)) return ROOT_KEY;
+  if (!draw.oneIn(8)) return ROOT_KEY;
   const curve = oid(draw.pick(['1.2.840.10045.3.1.7', '1.3.132.0.34', '1.3.132.0.10', '1.2.156.10197.1.301']));
   const number = () => integer(hex(draw.pick(['00', '01', '010001', 'ff'.repeat(256), draw.long('ff', 60_000)])));
   const [algorithm, key] = draw.either<[Buffer[], Buffer]>(
@@ -55,7 +55,7 @@ function list(draw: Draw, item: () => Buffer): Buffer[] {
 
 function subject(draw: Draw): Buffer {
   const text = () =>
-    der(draw.pick([0x0c, 0x0c, 0x0c, 0x13, 0x14, 0x16, 0x1e, 0x02]), Buffer.from(draw.name().slice(0, 999)));
+    der(draw.oneIn(9) ? draw.pick([0x13, 0x14, 0x16, 0x1e, 0x02]) : 0x0c, Buffer.from(draw.name().slice(0, 999)));
   return sequence(
     ...list(draw, () => der(Tag.SET, sequence(oid(draw.pick(['2.5.4.3', '2.5.4.10', '1.2.3'])), text()))),
   );
@@ -90,9 +90,9 @@ function extension(draw: Draw, type: number): Buffer {
 function chain(draw: Draw): Buffer {
   const names = [subject(draw), ...draw.some(3, () => subject(draw)), subjectOf(ROOT.cert)];
   const contents = names.slice(0, -1).map((name, i) => {
-    const types = [15, 17, 30, 32, 33, 36, 37, 54, 99].filter((type) => draw.oneIn(type === 17 ? 2 : 5));
+    const types = [15, 17, 30, 32, 33, 36, 37, 54, 99].filter((type) => draw.oneIn(type === 17 ? 2 : 8));
     const extensions = [...types, ...(i > 0 ? [19] : [])].map((type) => extension(draw, type));
-    const validity = sequence(time(NOW - 1000), time(draw.pick([NOW, NOW, NOW, 0, 253_402_300_799_000])));
+    const validity = sequence(time(NOW - 1000), time(draw.oneIn(12) ? 0 : draw.pick([NOW, 253_402_300_799_000])));
     const head = [explicit(0, integer(hex('02'))), integer(hex('01')), ECDSA, names[i + 1]!, validity];
     return sequence(...head, name, publicKey(draw), explicit(3, sequence(...extensions)));
   });
@@ -132,7 +132,7 @@ const x509: FuzzTarget = {
       const certificates = [raws[0] ?? input, ...raws.slice(1)].map((raw) => new Certificate(raw));
       altNames(certificates[0]!);
       const role =
-        input.length % 2 ? ({ usage: 'client' } as const) : ({ usage: 'server', host: 'a.example' } as const);
+        input.length % 4 ? ({ usage: 'client' } as const) : ({ usage: 'server', host: 'a.example' } as const);
       trust.verify(certificates, role, NOW);
       assert.throws(() => stranger.verify(certificates, role, NOW));
       return true;
