@@ -4,7 +4,6 @@ import { quote } from './quote.js';
 
 export type IntKind = 'ParseInt' | 'ParseUint';
 
-
 /**
  * Parses an integer as strconv.ParseInt or ParseUint with 64 bits.
  * @param base 10 or 16; 0 for the base of a prefix 0x, 0o, 0b or 0

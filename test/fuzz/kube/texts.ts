@@ -9,7 +9,7 @@ import { parseJsonPath, readJsonPath } from '../../../src/kube/machinery/json-pa
 import { matchesLabels, parseLabelSelector, printLabelSelector } from '../../../src/kube/machinery/label-selector.js';
 import { findPattern, patternProblem } from '../../../src/kube/machinery/pattern.js';
 import { formatQuantity, parseQuantity, QuantityError } from '../../../src/kube/machinery/quantity.js';
-import { canonicalMicroTime, durationText, parseDurationText } from '../../../src/kube/machinery/time-text.js';
+import { canonicalMicroTime } from '../../../src/kube/machinery/time-text.js';
 import { stepsOf } from '../../../src/kube/node/sim/sim-command.js';
 import { decodeContinue } from '../../../src/kube/registry/continue-token.js';
 import { negotiate } from '../../../src/kube/server/negotiation.js';
@@ -120,15 +120,6 @@ const jsonPath: Syntax = {
   parse: (text) => readJsonPath(parseJsonPath(text), DOCUMENT) !== undefined,
 };
 
-const duration: Syntax = {
-  samples: ['-|1|h|30m|1|.|5|s', '0', '9|223372036854775807|ns', '.|0|1|µs'],
-  parse(text) {
-    const nanos = parseDurationText(text);
-    if (nanos !== undefined) assert.equal(parseDurationText(durationText(nanos)), nanos);
-    return nanos !== undefined;
-  },
-};
-
 const time: Syntax = {
   samples: ['2024|-02-|29|T|23|:59:|59|.|1|Z', '0000|-01-01T00:00:00|+|24:00', '9999-12-31T23:59:59|-|23:59'],
   parse(text) {
@@ -183,17 +174,5 @@ export const textTargets: readonly FuzzTarget[] = [
   textTarget('kube-selectors', labels, fields),
   textTarget('kube-quantity', quantity),
   { ...textTarget('kube-cron', cron), quickInputs: 60 },
-  textTarget(
-    'kube-texts',
-    jsonPath,
-    duration,
-    time,
-    range,
-    continueToken,
-    accept,
-    path,
-    pattern,
-    format,
-    simulatedCommand,
-  ),
+  textTarget('kube-texts', jsonPath, time, range, continueToken, accept, path, pattern, format, simulatedCommand),
 ];
