@@ -34,7 +34,7 @@ function etcd(code: number, text: string): Status {
 
 /**
  * Status of each error of a member, with etcd's code and text. ERR_TOO_MANY_REQUESTS and ERR_NOT_ENOUGH_STARTED are Unknown:
- * etcd defines other codes for them, but does not send them. docs/errors.md has the same table, and a test keeps them equal.
+ * etcd defines other codes for them, but does not send them. docs/reference/errors.md is generated from this table.
  */
 export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
   ERR_NO_LEADER: etcd(Code.UNAVAILABLE, 'no leader'),

@@ -4,7 +4,7 @@
  * they should. Of three members one stops after the other, so that the last ones lose their quorum.
  */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +18,6 @@ import { needs } from '../support/tiers.js';
 import type { Family } from './support/prometheus.js';
 import { parseMetrics } from './support/prometheus.js';
 
-const TABLE = '<!-- the table: npm run test:rewrite -->';
 const members: TestMember[] = [];
 
 beforeAll(async () => {
@@ -130,18 +129,7 @@ test("all metrics of etcd's alert rules and dashboards exist, in a format that s
   }
 });
 
-test("docs/metrics.md lists all metrics of etcd's alert rules and dashboards", async () => {
-  const families = [...(await scrape(leader())).values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-  const rows = families.map(({ name, type, help }) => `| \`${name}\` | ${type} | ${help.replaceAll('|', '\\|')} |`);
-  const table = `\n| metric | type | |\n|---|---|---|\n${rows.join('\n')}\n`;
-  const path = join(REPO_ROOT, 'docs', 'metrics.md');
-  const text = readFileSync(path, 'utf8');
-  const head = text.slice(0, text.indexOf(TABLE) + TABLE.length);
-  if (process.env.KEEL_TEST_REWRITE === '1') writeFileSync(path, `${head}\n${table}`);
-  else expect(text).toBe(`${head}\n${table}`);
-});
-
-test('every metric of a real etcd exists, or docs/metrics.md lists it as missing', needs('etcd'), async () => {
+test('every metric of a real etcd exists, or the reference lists it as missing', needs('etcd'), async () => {
   const [client, peer] = await freePorts(2);
   const dir = mkdtempSync(join(tmpdir(), 'keel-metrics-'));
   const url = `http://127.0.0.1:${client}`;
@@ -161,7 +149,7 @@ test('every metric of a real etcd exists, or docs/metrics.md lists it as missing
           () => '',
         )) !== '',
     );
-    const section = readFileSync(join(REPO_ROOT, 'docs', 'metrics.md'), 'utf8').split('\n## ')[1] as string;
+    const section = readFileSync(join(REPO_ROOT, 'docs/reference/metrics.md'), 'utf8').split('\n## ')[1] as string;
     const leftOut = [...section.matchAll(/^\|(.*?)\|/gm)]
       .flatMap(([, cell]) => [...(cell as string).matchAll(/`([a-z_*]+)`/g)])
       .map(([, name]) => new RegExp(`^${(name as string).replace(/_(bucket|sum|count)$/, '').replaceAll('*', '.*')}$`));

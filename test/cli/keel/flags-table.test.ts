@@ -1,46 +1,11 @@
-/** Every flag of a real etcd is known, with its default; docs/flags.md names every flag. */
+/** Every flag of a real etcd is known, with its default. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Flag } from '../../../src/cli/keel/flag-set.js';
 import { parseValue } from '../../../src/cli/keel/flag-value.js';
 import { currentFlags, serverFlags } from '../../../src/cli/keel/server-flags.js';
 import { memberDefaults } from '../../../src/index.js';
-import { etcdBinary, REPO_ROOT } from '../../support/binaries.js';
+import { etcdBinary } from '../../support/binaries.js';
 import { needs } from '../../support/tiers.js';
-
-const DOCUMENT = join(REPO_ROOT, 'docs', 'flags.md');
-const START = '<!-- the table: npm run test:rewrite -->';
-
-describe('docs/flags.md', () => {
-  test('has the current table of flags', () => {
-    const text = readFileSync(DOCUMENT, 'utf8');
-    const head = text.slice(0, text.indexOf(START) + START.length);
-    expect(head).toContain(START);
-    const wanted = `${head}\n${table()}`;
-    if (process.env.KEEL_TEST_REWRITE === '1') writeFileSync(DOCUMENT, wanted);
-    else expect(text).toBe(wanted);
-  });
-});
-
-function table(): string {
-  const lines: string[] = [];
-  for (const group of new Set(serverFlags.map((flag) => flag.group))) {
-    lines.push('', `## ${group}`, '', '| flag | default | here |', '|---|---|---|');
-    for (const flag of serverFlags) if (flag.group === group) lines.push(row(flag));
-  }
-  return `${lines.join('\n')}\n`;
-}
-
-function row(flag: Flag): string {
-  const cell = (text: string): string => text.replaceAll('|', '\\|').replaceAll('<', '&lt;');
-  const initial = flag.shown ?? flag.initial;
-  const words = [cell(flag.help)];
-  if (flag.inert !== undefined) words.push(`*No effect: ${cell(flag.inert)}.*`);
-  if (flag.unbuilt !== undefined) words.push(`**Refused, but for its default: ${cell(flag.unbuilt)}.**`);
-  return `| \`--${flag.name}\` | ${initial === '' ? '' : `\`${initial.replaceAll('|', '\\|')}\``} | ${words.filter(Boolean).join(' ')} |`;
-}
 
 describe('flags that are options of startMember', () => {
   const settings = currentFlags.filter(({ config }) => config !== undefined);

@@ -2,7 +2,6 @@
 import { assert } from '../../../util/assert.js';
 import type { Message } from './line.js';
 import { parseLine } from './line.js';
-import { MORE_TABLES } from './more.js';
 import { TABLES } from './tables.js';
 
 interface TypeGroup {
@@ -50,7 +49,7 @@ const byApiVersion = new Map<string, string>();
 const lines = new Map<string, string>();
 const messages = new Map<string, Message>();
 
-for (const [name, table] of [...Object.entries(TABLES), ...Object.entries(MORE_TABLES)]) {
+for (const [name, table] of Object.entries(TABLES)) {
   const group = typeGroup(name);
   groups.set(name, group);
   byApiVersion.set(`${group.group}/${group.version}`, name);

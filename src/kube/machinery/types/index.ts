@@ -21,23 +21,6 @@ const SCALARS: Readonly<Record<ScalarType, Schema>> = {
   y: { type: 'string', format: 'byte' },
 };
 
-/** Always printed, but optional in input: lists that may be empty, members with a default. */
-const OPTIONAL: ReadonlySet<string> = new Set([
-  'core.v1/GRPCAction.service',
-  'core.v1/TypedLocalObjectReference.apiGroup',
-  'core.v1/TypedObjectReference.apiGroup',
-  'core.v1/AzureFilePersistentVolumeSource.secretNamespace',
-  'core.v1/Event.reportingComponent',
-  'core.v1/Event.reportingInstance',
-  'networking.v1/IngressClassParametersReference.scope',
-  'rbac.v1/ClusterRole.rules',
-  'rbac.v1/Role.rules',
-  'authentication.v1/TokenRequestSpec.expirationSeconds',
-  'authentication.v1/TokenRequestSpec.boundObjectRef',
-  'discovery.v1/EndpointSlice.ports',
-  'autoscaling.v2/HorizontalPodAutoscalerStatus.currentMetrics',
-]);
-
 const schemas = new Map<string, Schema>();
 
 /**
@@ -83,7 +66,7 @@ function structSchema(ref: string): Schema {
 function requiredOf(message: Message): string[] {
   return message.fields.flatMap((field) => {
     if (field.inline && field.type.of === 'message') return schemaOf(field.type.ref).required ?? [];
-    return field.always && !OPTIONAL.has(`${message.ref}.${field.name}`) ? [field.name] : [];
+    return field.always && !field.optional ? [field.name] : [];
   });
 }
 

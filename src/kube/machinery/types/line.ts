@@ -5,8 +5,9 @@
  *
  * Types: `s` string, `b` bool, `i` int32, `l` int64, `u` uint32, `U` uint64, `d` double, `y` bytes, `Name` a message of
  * the same group, `group.version/Name` of another one, `{s,T}` a map. Numbers are those of protobuf. Marks: `*`
- * repeated, `?` presence counts, `!` printed even when empty, `^` inlined, `@key` / `@=` / `@rk` strategic merge,
- * `#k1+k2` / `#set` / `#atomic` server-side apply. `Name(atomic)` is one leaf for server-side apply. `a>b` is a member whose protobuf name a differs from its JSON name b.
+ * repeated, `?` presence counts, `!` printed even when empty, `~` yet optional in input, `^` inlined,
+ * `@key` / `@=` / `@rk` strategic merge, `#k1+k2` / `#set` / `#atomic` server-side apply.
+ * `Name(atomic)` is one leaf for server-side apply.
  */
 import { assert } from '../../../util/assert.js';
 
@@ -26,6 +27,8 @@ export interface Field {
   readonly repeated: boolean;
   readonly presence: boolean;
   readonly always: boolean;
+  /** Input may leave it out, although it is always printed. */
+  readonly optional: boolean;
   readonly inline: boolean;
   readonly mergeKey: string | undefined;
   readonly mergeSet: boolean;
@@ -43,8 +46,8 @@ export interface Message {
 }
 
 const SCALAR = /^[sbiluUdy]$/;
-const FIELD = /^(\d+) (\S+) (\{s,[\w./]+\}|[A-Za-z][\w.]*(?:\/\w+)?)([*?!^@#][\w*?!^@#=+-]*)?$/;
-const MARK = /[*?!^]|@=|@[\w-]+|#[\w+-]+/g;
+const FIELD = /^(\d+) (\S+) (\{s,[\w./]+\}|[A-Za-z][\w.]*(?:\/\w+)?)([*?!~^@#][\w*?!~^@#=+-]*)?$/;
+const MARK = /[*?!~^]|@=|@[\w-]+|#[\w+-]+/g;
 
 function typeOf(text: string, group: string): FieldType {
   if (SCALAR.test(text)) return { of: 'scalar', scalar: text as ScalarType };
@@ -62,11 +65,12 @@ function parseField(text: string, group: string): Field {
   const merge = marks.find((mark) => mark.startsWith('@') && mark !== '@=' && mark !== '@rk');
   return {
     number: Number(number),
-    name: name.slice(name.indexOf('>') + 1),
+    name,
     type: typeOf(type, group),
     repeated: marks.includes('*'),
     presence: marks.includes('?'),
     always: marks.includes('!'),
+    optional: marks.includes('~'),
     inline: marks.includes('^'),
     mergeKey: merge?.slice(1),
     mergeSet: marks.includes('@='),

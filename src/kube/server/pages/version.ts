@@ -1,8 +1,9 @@
 /** /version. The minor version is that of the served API; kubectl warns if its own differs by more than one. */
+import { KUBERNETES_VERSION } from '../../machinery/types/version.js';
 import type { Exchange } from '../exchange.js';
 import { respond } from '../respond.js';
 
-export const KUBERNETES_VERSION = { major: '1', minor: '33', gitVersion: 'v1.33.0+keel' } as const;
+export { KUBERNETES_VERSION };
 
 const PLATFORM = `${process.platform}/${process.arch === 'x64' ? 'amd64' : process.arch}`;
 

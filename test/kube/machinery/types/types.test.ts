@@ -38,11 +38,11 @@ describe('the tables', () => {
   });
 
   test('are the source of the TypeScript types', async () => {
-    const script = join(REPO_ROOT, 'scripts', 'kube-types.mjs');
+    const script = join(REPO_ROOT, 'scripts', 'generate', 'api-types.mjs');
     const { apiTypes } = await import(script);
     const written = readFileSync(join(REPO_ROOT, 'src', 'kube', 'machinery', 'api-types.ts'), 'utf8');
     const outdated = written !== apiTypes({ allRefs, isTopLevel, schemaOf });
-    expect(outdated, 'npm run build && node scripts/kube-types.mjs').toBe(false);
+    expect(outdated, 'npm run generate -- kube-types').toBe(false);
   });
 
   test('refuse a line that is none', () => {

@@ -1,0 +1,53 @@
+/** Makes the page of metrics from the registry of a member that it starts. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { code, importBuilt, page, table } from './pages.mjs';
+
+/** Explanations beyond the help texts, which are etcd's where the name is. */
+const NOTES = {
+  etcd_server_heartbeat_send_failures_total:
+    'Heartbeats that this leader sent more than one interval late because its event loop was busy.',
+  etcd_server_slow_apply_total: 'Turns of the event loop that applied entries for more than 100 ms.',
+  etcd_disk_wal_fsync_duration_seconds: "Time from handing entries to the log's thread until they are durable.",
+  etcd_disk_backend_commit_duration_seconds: 'Time of a flush from memory to the store.',
+  etcd_mvcc_db_total_size_in_bytes:
+    "The size that etcd's file would have: the highest size in use since the last `defrag`.",
+  keel_eventloop_lag_seconds: 'Since the start of the process; `quantile="1"` is the longest.',
+  keel_client_connections_cut_off_total:
+    "Connections closed because of what their clients did. `reason` is one of `frames`, `cancellations`, `pings`, `unread`, `memory`, `headers`, `silence`, `protocol`, or `error` for a call that ended with an exception in Keel; the log says `closed a client connection`, with the client's address, the cause and the way out.",
+  keel_backend_overlay_bytes:
+    'Applied but not yet in the store; grows if the disk cannot keep up, until applying waits at its limit.',
+  keel_wal_batch_entries: 'Near 1 under load: every write needs its own fsync.',
+  keel_apply_batch_entries: 'Near 1 under load: every write needs its own fsync.',
+};
+
+export async function metricsPage() {
+  const families = [...(await scrape()).matchAll(/^# HELP (\S+) (.*)\n# TYPE \S+ (\w+)$/gm)];
+  const unknown = Object.keys(NOTES).find((noted) => !families.some(([, name]) => name === noted));
+  if (unknown !== undefined) throw new Error(`metrics-page.mjs explains ${unknown}, which a member does not report`);
+  const rows = families
+    .sort(([, a], [, b]) => (a < b ? -1 : 1))
+    .map(([, name, help, type]) => [code(name), type, name in NOTES ? `${help} **In Keel:** ${NOTES[name]}` : help]);
+  return page('metrics', { metrics: table(['metric', 'type', 'meaning'], rows) });
+}
+
+async function scrape() {
+  const { nullLogger, startMember } = await importBuilt('src/index.ts');
+  const dataDir = mkdtempSync(join(tmpdir(), 'keel-generate-'));
+  let member;
+  try {
+    member = await startMember({
+      config: { dataDir },
+      listenPeerUrls: [],
+      listenClientUrls: ['http://127.0.0.1:0'],
+      extensiveMetrics: true,
+      logger: nullLogger,
+    });
+    await member.ready;
+    return await (await fetch(`${member.clientUrls[0]}/metrics`)).text();
+  } finally {
+    await member?.stop();
+    rmSync(dataDir, { recursive: true, force: true });
+  }
+}
