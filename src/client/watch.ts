@@ -265,7 +265,7 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
       return;
     this.#isReported = true;
     process.emitWarning(`a watch has ended, and nobody listens to its 'error': ${error.message}`, {
-      code: 'KEEL_WATCH_FAILED',
+      code: 'WARN_WATCH_FAILED',
       detail: error.stack?.slice(error.stack.indexOf('\n') + 1),
     });
   }

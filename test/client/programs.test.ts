@@ -55,7 +55,7 @@ describe('programs that use the client', () => {
         client.watch('c').on('event', () => {});
         await client.close();`),
     );
-    expect(stderr.match(/KEEL_WATCH_FAILED.*/g)).toEqual(Array(2).fill(expect.stringContaining('has been compacted')));
+    expect(stderr.match(/WARN_WATCH_FAILED.*/g)).toEqual(Array(2).fill(expect.stringContaining('has been compacted')));
   });
 
   it('close ends maps, registrations, locks and waits, so that the program exits in silence', async () => {
