@@ -1,3 +1,4 @@
+// @module-tag extended
 /** A member inside another program. Each test is a process of its own, since it looks at the whole process. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** Behaviour that shows only in a process of its own: uncaught errors, warnings, the exit, bundles. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** The programs of docs/store/client.md, compiled as a project that has installed the package compiles them, and run. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { FAULT_KINDS } from '../../src/sim/faults/registry.js';
 import { parseArguments } from '../../src/sim/runner/arguments.js';
 import { REPO_ROOT } from '../support/binaries.js';
+import { extended } from '../support/tiers.js';
 import { searchFaults } from './support/fault-property.js';
 import { describeFinding, describeStep } from './support/fault-report.js';
 
@@ -20,7 +21,7 @@ describe('a whole simulated cluster under the faults that fast-check draws', { t
     expect(passed.table()).toMatch(/progress while faults last: .*\d\d shown/);
   });
 
-  test('shows a known bug, which is shrunk to a few steps and replayed by the printed command', async () => {
+  test('shows a known bug, which is shrunk to a few steps and replayed by the printed command', extended, async () => {
     const sizes: number[] = [];
     const { finding } = await searchFaults({
       seed: 1,

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
-import { etcdBinary, etcdctlBinary, KEEL_PROGRAM, onPath } from './binaries.js';
+import { etcdBinary, etcdctlBinary, findProgram, KEEL_PROGRAM, onPath } from './binaries.js';
 import type { Step } from './docs.js';
 import { printedAs } from './docs.js';
 import { freePorts } from './ports.js';
@@ -61,6 +61,7 @@ class Shell {
     const known = `case "$*" in *"--endpoints"*) ;; *) set -- --endpoints 127.0.0.1:${ports.get('2379')} "$@" ;; esac`;
     shim('keelctl', `${known}\n${node('keelctl')} "$@"`);
     if (etcdctlBinary() !== undefined) shim('etcdctl', `${known}\nexec '${etcdctlBinary()}' "$@"`);
+    if (findProgram('kubectl') !== undefined) shim('kubectl', `exec '${findProgram('kubectl')}' "$@"`);
     const etcd = etcdBinary();
     const path = [bin, ...(etcd === undefined ? [] : [dirname(etcd)]), process.env.PATH ?? ''].join(delimiter);
     const home = { HOME: dir };

@@ -284,7 +284,8 @@ export const PATCH_CASES: readonly PatchCase[] = [
   json('add beyond the end', [{ op: 'add', path: '/spec/containers/3', value: { name: 'z' } }], ''),
   json('add to a missing parent', [{ op: 'add', path: '/spec/a/b', value: 1 }], ''),
   json('add to the whole', [{ op: 'add', path: '', value: {} }], ''),
-  json('add without a value', [{ op: 'add', path: '/metadata/x' }], ''),
+  // Keel refuses it, as RFC 6902 does. Kubernetes' own build of kubectl adds null, Debian's refuses.
+  { ...json('add without a value', [{ op: 'add', path: '/metadata/x' }], ''), differs: true },
   json('add a null', [{ op: 'add', path: '/metadata/x', value: null }]),
   json('remove', [{ op: 'remove', path: '/spec/containers/0' }]),
   json('remove counted from the end', [{ op: 'remove', path: '/spec/containers/-1' }]),
@@ -294,7 +295,8 @@ export const PATCH_CASES: readonly PatchCase[] = [
   json('move', [{ op: 'move', from: '/spec/containers/0', path: '/spec/containers/1' }]),
   json('move into itself', [{ op: 'move', from: '/metadata', path: '/metadata/x' }], ''),
   json('copy', [{ op: 'copy', from: '/spec/containers/0', path: '/spec/containers/-' }]),
-  json('copy what is not there', [{ op: 'copy', from: '/spec/x', path: '/spec/y' }], ''),
+  // The same difference: Kubernetes' own build copies null.
+  { ...json('copy what is not there', [{ op: 'copy', from: '/spec/x', path: '/spec/y' }], ''), differs: true },
   json('test that holds', [{ op: 'test', path: '/spec/containers/1/name', value: 'd' }]),
   json('test that fails', [{ op: 'test', path: '/spec/containers/1/name', value: 'c' }], ''),
   json('test of a missing member against null', [{ op: 'test', path: '/spec/x', value: null }]),

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { connect, createServer } from 'node:net';

@@ -53,7 +53,8 @@ export class Kubectl {
       const limits = { timeout: 110_000, maxBuffer: 1 << 26 };
       const child = execFile(kubectlBinary!, words(line), { env, ...limits }, (error, stdout, stderr) => {
         const code = error === null ? 0 : typeof error.code === 'number' ? error.code : -1;
-        resolve({ code, stdout, stderr });
+        // kubectl 1.34 names the namespace of what it deleted; older ones do not.
+        resolve({ code, stdout: stdout.replace(/(?<= deleted) from \S+ namespace/g, ''), stderr });
       });
       child.stdin!.on('error', () => {});
       child.stdin!.end(options.stdin ?? '');

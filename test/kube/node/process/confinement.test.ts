@@ -1,3 +1,4 @@
+// @module-tag extended
 /** A pod that runs as another user gets nothing done with the rights of the node. */
 import {
   chmodSync,
