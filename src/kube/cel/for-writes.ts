@@ -4,7 +4,7 @@
  */
 import type { Program } from './program.js';
 import { CompileError, compile } from './program.js';
-import type { CelType } from './types.js';
+import type { CelField, CelType } from './types.js';
 import { BOOL, DYN, formatType, listOf, mapOf, STRING, struct, TIMESTAMP, typeOf } from './types.js';
 
 const KIND = struct('kubernetes.GroupVersionKind', { group: STRING, version: STRING, kind: STRING });
@@ -77,20 +77,20 @@ export function compileVariables(
   variables: readonly { readonly name: string; readonly expression: string }[],
   more: Readonly<Record<string, CelType>>,
 ): PolicyVariables {
-  const members: Record<string, CelType> = Object.create(null);
+  const members = new Map<string, CelField>();
   const programs = new Map<string, Program>();
   const problems = new Map<number, string>();
-  const types = () => ({ ...more, variables: struct('kubernetes.variables', members) });
+  const types = { ...more, variables: { kind: 'kubernetes.variables', params: [], fields: () => members } };
   for (const [i, { name, expression }] of variables.entries()) {
     try {
-      const program = compileForWrite(expression, [], types());
+      const program = compileForWrite(expression, [], types);
       programs.set(name, program);
-      members[name] = program.type;
+      members.set(name, { name, type: program.type });
     } catch (error) {
       if (!(error instanceof CompileError)) throw error;
       problems.set(i, error.message);
-      members[name] = DYN;
+      members.set(name, { name, type: DYN });
     }
   }
-  return { types: types(), programs, problems };
+  return { types, programs, problems };
 }

@@ -24,6 +24,9 @@ const OPEN_RETRY_MAX_MS = 10_000;
 const REMOVE_RETRY_MS = 1000;
 /** Time that a sidecar has left to stop after the other containers, at least. */
 const SIDECAR_GRACE_MS = 2000;
+/** Containers beyond which their events share a sync, and the wait for it: each sync looks at all of them. */
+const MANY_CONTAINERS = 32;
+const SHARED_SYNC_MS = 50;
 
 export interface PodWorkerOptions {
   readonly runtime: Runtime;
@@ -39,6 +42,8 @@ export interface PodWorkerOptions {
   readonly remove: (pod: Pod) => Promise<void>;
 }
 
+type Purpose = 'deadline' | 'open' | 'remove' | 'sync';
+
 export class PodWorker {
   readonly uid: string;
   #pod: Pod;
@@ -48,7 +53,7 @@ export class PodWorker {
   readonly #inits: readonly PodContainer[];
   readonly #mains: readonly PodContainer[];
   #ephemerals: readonly PodContainer[] = [];
-  readonly #timers = new Map<'deadline' | 'open' | 'remove', unknown>();
+  readonly #timers = new Map<Purpose, unknown>();
   readonly #startedAt: number;
   #podIp = '';
   #isOpen = false;
@@ -68,7 +73,7 @@ export class PodWorker {
     this.uid = pod.metadata.uid ?? '';
     this.#pod = pod;
     this.#options = options;
-    this.#host = { ...options, pod: () => this.#pod, podIp: () => this.#podIp, sync: () => this.sync() };
+    this.#host = { ...options, pod: () => this.#pod, podIp: () => this.#podIp, sync: () => this.#onContainer() };
     const { initContainers = [], containers } = spec;
     const reason = initContainers.length > 0 ? 'PodInitializing' : 'ContainerCreating';
     this.#inits = initContainers.map((one) =>
@@ -140,6 +145,15 @@ export class PodWorker {
     } catch (err) {
       this.#options.log.error('syncing a pod failed', { pod: this.uid, error: (err as Error).stack });
     }
+  }
+
+  #onContainer(): void {
+    if (this.#inits.length + this.#mains.length + this.#ephemerals.length <= MANY_CONTAINERS) return this.sync();
+    if (this.#isStopped || this.#timers.has('sync')) return;
+    this.#after('sync', SHARED_SYNC_MS, () => {
+      this.#timers.delete('sync');
+      this.sync();
+    });
   }
 
   #sync(): void {
@@ -309,7 +323,7 @@ export class PodWorker {
   }
 
   /** Sets the timer for a purpose, in place of the last one. */
-  #after(purpose: 'deadline' | 'open' | 'remove', ms: number, act: () => void): void {
+  #after(purpose: Purpose, ms: number, act: () => void): void {
     const { clock } = this.#options;
     clock.clearTimeout(this.#timers.get(purpose));
     this.#timers.set(purpose, clock.setTimeout(act, ms));

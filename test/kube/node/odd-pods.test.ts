@@ -1,9 +1,13 @@
 /** Pods that the API accepts cannot end or occupy the process of their node. */
 import { expect, test, vi } from 'vitest';
 import type { ApiClient } from '../../../src/kube/kit/index.js';
-import { controllerContext } from '../../../src/kube/kit/index.js';
+import { controllerContext, REAL_CLOCK } from '../../../src/kube/kit/index.js';
+import type { Pod } from '../../../src/kube/machinery/api-types.js';
+import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
+import { PodWorker } from '../../../src/kube/node/pod-worker.js';
 import { expand, expandAll } from '../../../src/kube/node/process/environment.js';
 import { stepsOf } from '../../../src/kube/node/sim/sim-command.js';
+import { SimRuntime } from '../../../src/kube/node/sim/sim-runtime.js';
 import type { LogLine } from '../../../src/util/log.js';
 import { memoryLogger } from '../../../src/util/log.js';
 
@@ -12,6 +16,21 @@ test('an exception in a timer of a controller or node is logged', async () => {
   const { clock } = controllerContext({ client: {} as ApiClient, log: memoryLogger(lines) });
   clock.setTimeout(() => JSON.parse('{'), 0);
   await vi.waitFor(() => expect(JSON.stringify(lines)).toContain('a timer failed'));
+});
+
+test('the containers of a large pod share syncs, since each looks at all of them', async () => {
+  const containers = Array.from({ length: 200 }, (_, i) => ({ name: `c${i}`, image: 'i' }));
+  const pod = { metadata: { uid: 'a' }, spec: { containers, hostNetwork: true }, status: {} } as Pod;
+  const set = vi.fn();
+  const worker = new PodWorker(pod, {
+    ...{ runtime: new SimRuntime(REAL_CLOCK, Math.random), clock: REAL_CLOCK, log: memoryLogger([]) },
+    ...{ events: { event() {} }, status: { set, flush: async () => {}, forget() {} } },
+    ...{ hostIp: '10.0.0.1', ips: () => null, backoff: RESTART_BACKOFF, remove: async () => {} },
+  });
+  worker.sync();
+  await expect.poll(() => set.mock.lastCall?.[1].containerStatuses.every((one: any) => one.ready)).toBe(true);
+  worker.gone();
+  expect(set.mock.calls.length).toBeLessThan(50);
 });
 
 test('a simulated loop of nothing but spaces is read at once', () => {

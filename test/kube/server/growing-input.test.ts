@@ -182,6 +182,14 @@ test('a format may be named constructor, and a duration may be megabytes long', 
   expect((await create('b', { span: `${'1h'.repeat(1_400_000)}x` })).status).toBe(422);
 });
 
+test('the variables of a policy are compiled one by one, each seeing those before it', async () => {
+  const variables = many(10_000, (i) => ({ name: `v${i}`, expression: `variables.v${i === 0 ? 1 : i - 1}` }));
+  const line = 'POST /apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies';
+  const { json } = await send(line, 'json', { metadata: { name: 'a' }, spec: { variables } });
+  const fields: string[] = json.details.causes.map((cause: any) => cause.field);
+  expect(fields.filter((field) => field.startsWith('spec.variables'))).toEqual(['spec.variables[0].expression']);
+});
+
 test('a schedule whose interval is beyond int64 is invalid', async () => {
   const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'i' }] } };
   const spec = { schedule: '@every 99999999999h', jobTemplate: { spec: { template } } };
