@@ -50,6 +50,14 @@ export class PageFile {
   }
 }
 
+/** A policy's hosts have only letters, digits, dashes and dots. Any host at that port stands for `[::1]` or `member_1`. */
+function sourceOf(origin: string): string[] {
+  if (!/^https?:/.test(origin)) return [];
+  const { protocol, hostname, port } = new URL(origin);
+  const isPlain = hostname.split('.').every((label) => /^[a-z\d-]+$/.test(label));
+  return [isPlain ? origin : `${protocol}//*${port === '' ? '' : `:${port}`}`];
+}
+
 /** Headers that let a page run its own files only, be framed by nobody, and call only these origins. */
 function safety(callable: readonly string[]): Record<string, string> {
   const policy = [
@@ -57,7 +65,7 @@ function safety(callable: readonly string[]): Record<string, string> {
     "script-src 'self'",
     "style-src 'self'",
     "img-src 'self' data:",
-    `connect-src ${["'self'", ...new Set(callable)].join(' ')}`,
+    `connect-src ${["'self'", ...new Set(callable.flatMap(sourceOf))].join(' ')}`,
     "base-uri 'none'",
     "form-action 'none'",
     "frame-ancestors 'none'",

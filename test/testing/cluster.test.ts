@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { TestCluster, TestClusterMember } from '../../src/testing/index.js';
 import { startTestCluster, startTestMember } from '../../src/testing/index.js';
 import { REPO_ROOT } from '../support/binaries.js';
+import { extended } from '../support/tiers.js';
 
 const answers = ({ endpoint }: { endpoint: string }) =>
   fetch(`${endpoint}/version`).then(
@@ -60,7 +61,7 @@ describe('startTestMember', () => {
   });
 });
 
-describe('startTestCluster', () => {
+describe('startTestCluster', extended, () => {
   let cluster: TestCluster;
   beforeAll(async () => {
     cluster = await startTestCluster();

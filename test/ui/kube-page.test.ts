@@ -43,6 +43,76 @@ describe('the page of keel kube', needs('chromium'), () => {
     await page.locator('.log', { hasText: 'served <b>a</b> page' }).waitFor(WAIT);
   });
 
+  const button = (name: string) => page.getByRole('button', { name, exact: true });
+
+  test('Back stays in the page, and every way out of a changed YAML asks first', async () => {
+    await page.goBack();
+    await page
+      .getByRole('button', { name: /^default web-/ })
+      .first()
+      .click(WAIT);
+    const address = page.url();
+    await button('Edit').click(WAIT);
+    const yaml = page.getByRole('textbox', { name: 'YAML' });
+    await yaml.fill('mine');
+    const ways = [
+      () => button('Close').click(),
+      () => page.keyboard.press('Escape'),
+      () => page.getByRole('button', { name: /^deployments/i }).click(),
+      () => page.evaluate('history.back()'),
+      () => page.evaluate('location.reload()'),
+    ];
+    for (const way of ways) {
+      await Promise.all([page.waitForEvent('dialog').then((dialog) => dialog.dismiss()), way()]);
+      await expect.poll(() => page.url()).toBe(address);
+      expect(await yaml.inputValue()).toBe('mine');
+    }
+    await button('Cancel').click();
+  });
+
+  test('a 64-bit integer and CRLF stay whole in the list, in the YAML and through an edit', async () => {
+    const big = '9223372036854775807';
+    const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
+    const additionalPrinterColumns = [{ name: 'Size', type: 'integer', jsonPath: '.spec.size' }];
+    const versions = [{ name: 'v1', served: true, storage: true, schema, additionalPrinterColumns }];
+    await world.create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+      metadata: { name: 'widgets.example.com' },
+      spec: { group: 'example.com', scope: 'Cluster', names: { plural: 'widgets', kind: 'Widget' }, versions },
+    });
+    const widgets = '/apis/example.com/v1/widgets';
+    const spec = `{"colour":"red","size":${big},"text":"a\\r\\nb\\r\\n"}`;
+    const body = `{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"big"},"spec":${spec}}`;
+    const headers = { 'content-type': 'application/json' };
+    await expect.poll(async () => (await world.api.call(`POST ${widgets}`, { body, headers })).status).toBe(201);
+    page = await world.open('#example.com/widgets');
+    await page.getByRole('button', { name: big }).click(WAIT);
+    await page.locator('pre', { hasText: `size: ${big}` }).waitFor(WAIT);
+    await button('Edit').click();
+    const yaml = page.getByRole('textbox', { name: 'YAML' });
+    await yaml.fill((await yaml.inputValue()).replace('colour: red', 'colour: blue'));
+    await button('Show changes').click();
+    await button('Apply').click(WAIT);
+    await expect
+      .poll(async () => (await world.api.call(`GET ${widgets}/big`)).text)
+      .toContain(spec.replace('red', 'blue'));
+  });
+
+  test('the page of a Deployment without pods says why', async () => {
+    const quota = { metadata: { name: 'none' }, spec: { hard: { pods: '0' } } };
+    await world.create('/api/v1/namespaces/default/resourcequotas', quota);
+    await expect
+      .poll(async () => (await world.api.call('GET /api/v1/namespaces/default/resourcequotas/none')).text)
+      .toContain('"used"');
+    for (const [name, replicas, reason] of [
+      ['refused', 1, 'exceeded quota'],
+      ['idle', 0, 'scaled to 0'],
+    ] as const) {
+      await world.deploy(name, replicas, { image: 'web:1' });
+      page = await world.open(`#apps/deployments/default/${name}`);
+      await page.locator('.reason', { hasText: reason }).waitFor(WAIT);
+    }
+  });
+
   test('has made no errors in the browser', () => {
     expect(world.browser.errors).toEqual([]);
   });

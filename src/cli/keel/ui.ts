@@ -10,8 +10,13 @@ const USAGE = `Usage:
   URL       client URL of a member. Default: http://127.0.0.1:2379
   --port    default: any free one
 
+The browser calls the members itself. Over https it must trust their authority, and so must this program
+(NODE_EXTRA_CA_CERTS=ca.pem). Members that require a client certificate cannot be shown.
+
 A member of Keel has the page itself, at /ui/.
 `;
+
+const ANSWER_MS = 20_000;
 
 /** `keel ui ...`. Serves until the process is stopped; sets its exit status if it cannot. */
 export async function uiCommand(args: readonly string[]): Promise<void> {
@@ -41,14 +46,42 @@ function fail(message: string, status: number): void {
 
 /** Origins at which all members serve clients. The page may call these alone. @throws if no member answers */
 async function membersOf(urls: readonly string[]): Promise<readonly string[]> {
+  const reasons: string[] = [];
   for (const url of urls) {
-    const response = await fetch(`${url}/v3/cluster/member/list`, { method: 'POST', body: '{}' }).catch(() => null);
-    if (response === null) continue;
-    // With authentication on, only users may see the members; the given URLs do then.
-    const { members = [] } = (await response.json().catch(() => ({}))) as { members?: { clientURLs?: string[] }[] };
-    return members.flatMap(({ clientURLs = [] }) => clientURLs.filter((one) => URL.canParse(one)).map(originOf));
+    try {
+      const request = { method: 'POST', body: '{}', signal: AbortSignal.timeout(ANSWER_MS) };
+      const response = await fetch(`${url}/v3/cluster/member/list`, request);
+      // With authentication on, only users may see the members; the given URLs do then.
+      const answer = (await response.json().catch(() => null)) as { members?: { clientURLs?: string[] }[] } | null;
+      const advertised = (answer?.members ?? []).flatMap(({ clientURLs = [] }) => clientURLs);
+      if (answer !== null) return advertised.filter((one) => URL.canParse(one)).map(originOf);
+      reasons.push(`${url} answers with status ${response.status} and no JSON: ${otherPort(url)}`);
+    } catch (err) {
+      reasons.push(whyNot(url, ((err as Error).cause ?? err) as NodeJS.ErrnoException));
+    }
   }
-  throw new Error(`nobody answers at ${urls.join(', ')}`);
+  throw new Error(reasons.join('\n'));
+}
+
+function whyNot(url: string, { code = '', message }: NodeJS.ErrnoException): string {
+  if (/ALERT_(CERTIFICATE_REQUIRED|BAD_CERTIFICATE|HANDSHAKE_FAILURE)/.test(code)) {
+    return `${url} requires a client certificate, which the page cannot send; keelctl can, with --cert and --key`;
+  }
+  if (/SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code)) {
+    return (
+      `the certificate of ${url} is from an unknown authority (${message}). Run this command with ` +
+      'NODE_EXTRA_CA_CERTS=<ca.pem>, and add that file to the authorities of the browser, which calls the member itself'
+    );
+  }
+  if (/CERT/.test(code)) return `the certificate of ${url} is refused: ${message}`;
+  if (code.startsWith('ERR_SSL')) return `${url} does not answer with TLS (${code}): try http://`;
+  if (/^(ECONNRESET|EPIPE|UND_ERR_SOCKET|HPE_)/.test(code)) return `${url} closes the connection: ${otherPort(url)}`;
+  return `nobody answers at ${url} (${message || code})`;
+}
+
+function otherPort(url: string): string {
+  const cause = url.startsWith('https:') ? 'require a client certificate, or have no TLS' : 'want TLS (https://)';
+  return `it may ${cause}, or not be a client port with the JSON gateway`;
 }
 
 function originOf(url: string): string {

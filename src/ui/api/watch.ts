@@ -1,6 +1,6 @@
 import type { Bytes } from './bytes.js';
 import { prefixEnd, toBase64 } from './bytes.js';
-import { ApiError, openStream } from './call.js';
+import { ApiError, callMember, currentMember, openStream } from './call.js';
 import type { Entry } from './kv.js';
 import { countKeys, entryOf } from './kv.js';
 import type { Event, WatchAnswer } from './messages.js';
@@ -20,6 +20,9 @@ export interface WatchListener {
 }
 
 const RETRY_MS = 1000;
+/** Time in which a quorum must confirm a read. */
+const QUORUM_MS = 3000;
+const NO_QUORUM = 'No quorum answers.';
 /** Revisions before its start that a watch looks back. Each may have changed more than a hundred keys. */
 export const BACK = 100;
 /** Revisions that are caught up with after an interruption. */
@@ -42,16 +45,21 @@ export class Watch {
   /** Runs until `end`, and may be run again then. */
   async run(end: AbortSignal): Promise<void> {
     while (!end.aborted) {
-      let reason = 'No member answers.';
+      let reason = NO_QUORUM;
+      const stream = new AbortController();
+      const abort = (): void => stream.abort();
+      end.addEventListener('abort', abort);
       try {
         await this.#catchUp();
-        reason = await this.#follow(end);
+        reason = await this.#follow(stream);
       } catch (err) {
-        if (err instanceof ApiError) reason = err.message;
+        if (err instanceof ApiError && err.code !== 0) reason = err.message;
       }
+      end.removeEventListener('abort', abort);
+      abort();
       if (end.aborted) return;
       this.#listener.onState('waiting', reason);
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+      await pause();
     }
   }
 
@@ -64,11 +72,16 @@ export class Watch {
   }
 
   /** @returns why it ended */
-  async #follow(end: AbortSignal): Promise<string> {
+  async #follow(stream: AbortController): Promise<string> {
     const range = { key: toBase64(this.prefix || '\0'), range_end: toBase64(prefixEnd(this.prefix)) };
-    const response = await openStream('watch', { create_request: { ...range, start_revision: this.#next } }, end);
+    const origin = currentMember();
+    const response = await openStream(
+      'watch',
+      { create_request: { ...range, start_revision: this.#next } },
+      stream.signal,
+    );
     for await (const answer of linesOf(response)) {
-      if (answer.created) this.#listener.onState('live', '');
+      if (answer.created && !answer.canceled) void this.#confirm(origin, stream);
       if (answer.canceled) {
         // Compaction took the beginning.
         this.#next = Math.max(this.#next, Number(answer.compact_revision ?? 0));
@@ -77,6 +90,21 @@ export class Watch {
       this.#take(answer.events ?? []);
     }
     return 'The connection ended.';
+  }
+
+  /** A member without a quorum keeps its watches open and silent. Only a linearizable read shows that it is current. */
+  async #confirm(origin: string, stream: AbortController): Promise<void> {
+    const request = { key: toBase64(this.prefix || '\0'), count_only: true };
+    for (let isCurrent = true; !stream.signal.aborted; ) {
+      this.#listener.onState(isCurrent ? 'live' : 'waiting', isCurrent ? '' : NO_QUORUM);
+      if (!isCurrent && currentMember() !== origin) return stream.abort();
+      await pause();
+      if (stream.signal.aborted) return;
+      isCurrent = await callMember(origin, 'kv/range', request, QUORUM_MS).then(
+        () => true,
+        () => false,
+      );
+    }
   }
 
   #take(events: readonly Event[]): void {
@@ -90,6 +118,10 @@ export class Watch {
     this.#next = last.entry.modRevision + 1;
     this.#listener.onChanges(changes);
   }
+}
+
+function pause(): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, RETRY_MS));
 }
 
 async function* linesOf(response: Response): AsyncGenerator<WatchAnswer> {

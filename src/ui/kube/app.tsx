@@ -1,12 +1,14 @@
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
+import { unsaved } from '../state/unsaved.js';
 import { needsToken, useToken } from './call.js';
 import { KindList } from './kind-list.js';
 import { kinds, loadKinds } from './kinds.js';
 import { ObjectList } from './object-list.js';
 import { ObjectPanel } from './object-panel.js';
-import { chosen, isKnown, kind, podTable } from './place.js';
+import { chosen, closeObject, isKnown, kind, podTable } from './place.js';
 import { isInTrouble } from './pod-state.js';
+import { isStoreAway } from './store-state.js';
 
 /** Custom resources may be added at any time. */
 const KINDS_MS = 30_000;
@@ -20,7 +22,8 @@ export function App(): JSX.Element {
   useEffect(() => {
     if (asks) return;
     // Without the list of kinds there are still pods.
-    const load = (): void => void loadKinds().catch(() => {});
+    // A kind that is missing from the new list would take an open edit with it.
+    const load = (): void => void (unsaved.peek() === 0 && loadKinds().catch(() => {}));
     load();
     const timer = setInterval(load, KINDS_MS);
     return () => clearInterval(timer);
@@ -32,9 +35,9 @@ export function App(): JSX.Element {
       <header>
         <Headline />
       </header>
-      {asks ? (
-        <TokenForm />
-      ) : (
+      {asks && <TokenForm />}
+      {/* An edit waits, hidden, for the next token. */}
+      {(!asks || unsaved.value > 0) && (
         <main class={place === null ? 'kube' : 'kube has-object'}>
           <KindList />
           {!isKnown.value ? (
@@ -59,9 +62,13 @@ function Headline(): JSX.Element {
   const { rows, columns, error, isWhole } = podTable.value;
   const all = isWhole.value ? rows.value : null;
   const bad = all?.filter((row) => isInTrouble(row, columns.value)).length ?? 0;
-  const [tone, text] =
-    error.value !== ''
-      ? ['bad', error.value]
+  const trouble = isStoreAway.value
+    ? 'The store has no quorum or does not answer: this is the last known state'
+    : error.value;
+  const [tone, text] = needsToken.value
+    ? ['none', 'Not logged in']
+    : trouble !== ''
+      ? ['bad', trouble]
       : all === null
         ? ['none', 'Connecting']
         : all.length === 0
@@ -108,5 +115,5 @@ function onKey(event: KeyboardEvent): void {
     event.preventDefault();
     document.getElementById('search')?.focus();
   }
-  if (event.key === 'Escape' && !isTyping && document.querySelector('dialog[open]') === null) chosen.value = null;
+  if (event.key === 'Escape' && !isTyping && document.querySelector('dialog[open]') === null) closeObject();
 }

@@ -104,6 +104,7 @@ export class LiveTable {
   async #watch(end: AbortSignal): Promise<void> {
     const query = `watch=1&allowWatchBookmarks=true&resourceVersion=${this.#version}&${this.#query}`;
     const response = await call(`${this.#path}?${query}`, { accept: AS_TABLE, signal: end });
+    this.error.value = '';
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
     let rest = '';
     for (;;) {

@@ -1,6 +1,8 @@
 import { render } from 'preact';
 import { App } from './app.js';
-import { followAddress } from './place.js';
+import { followPlace } from './place.js';
+import { followStore } from './store-state.js';
 
-followAddress();
+followPlace();
+followStore();
 render(<App />, document.getElementById('page') as HTMLElement);

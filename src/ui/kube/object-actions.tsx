@@ -5,7 +5,7 @@ import { call } from './call.js';
 import type { Kind } from './kinds.js';
 import type { AnyObject } from './object-panel.js';
 import type { ObjectPlace } from './place.js';
-import { chosen, idOf } from './place.js';
+import { closeObject, idOf } from './place.js';
 
 interface Props {
   readonly kind: Kind;
@@ -63,7 +63,7 @@ export function ObjectActions({ kind, path, place, object }: Props): JSX.Element
           onEnd={end}
           onYes={async () => {
             await call(path, { method: 'DELETE' });
-            chosen.value = null;
+            closeObject();
           }}
         >
           <p>

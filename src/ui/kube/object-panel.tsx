@@ -7,9 +7,10 @@ import { PODS, pathOf } from './kinds.js';
 import { LiveTable } from './live-table.js';
 import { Logs } from './logs.js';
 import { ObjectActions } from './object-actions.js';
+import { troubleOf } from './object-state.js';
 import { ObjectTable } from './object-table.js';
 import type { ObjectPlace } from './place.js';
-import { chosen, follow, idOf, table } from './place.js';
+import { closeObject, follow, idOf, table } from './place.js';
 import type { Pod } from './pod-state.js';
 import { reasonOf, runningContainers } from './pod-state.js';
 import { Shell } from './shell.js';
@@ -50,7 +51,7 @@ export function ObjectPanel({ kind, place }: { readonly kind: Kind; readonly pla
   useEffect(load, [path, row]);
   const object = loaded?.object;
   const pod = idOf(kind) === idOf(PODS) && object !== undefined ? (object as unknown as Pod) : null;
-  const reason = pod === null ? '' : reasonOf(pod);
+  const reason = pod === null ? troubleOf(object ?? {}) : reasonOf(pod);
   const running = pod === null ? [] : runningContainers(pod);
   const labels = object?.spec?.template === undefined ? undefined : object.spec.selector?.matchLabels;
   return (
@@ -67,7 +68,7 @@ export function ObjectPanel({ kind, place }: { readonly kind: Kind; readonly pla
         {object !== undefined && error === '' && (
           <ObjectActions kind={kind} path={path} place={place} object={object} />
         )}
-        <button type="button" aria-keyshortcuts="Escape" onClick={() => (chosen.value = null)}>
+        <button type="button" aria-keyshortcuts="Escape" onClick={closeObject}>
           Close
         </button>
       </div>

@@ -1,4 +1,5 @@
 import { computed, effect, signal } from '@preact/signals';
+import { Address } from '../state/address.js';
 import { isVisible } from '../state/while-visible.js';
 import { needsToken } from './call.js';
 import type { Kind } from './kinds.js';
@@ -26,14 +27,31 @@ export function idOf({ group, plural }: Kind): string {
   return `${group}/${plural}`;
 }
 
+/** `#apps/deployments/default/web` */
+const address = new Address({
+  hash: () => hashOf(kindId.peek(), chosen.peek()),
+  enter(hash) {
+    const [group = '', plural = '', space = '', name = ''] = hash.slice(1).split('/').map(decodeURIComponent);
+    kindId.value = plural === '' ? idOf(PODS) : `${group}/${plural}`;
+    chosen.value = name === '' ? null : { namespace: space, name };
+  },
+});
+
+function hashOf(id: string, place: ObjectPlace | null): string {
+  const parts = [...id.split('/'), ...(place === null ? [] : [place.namespace, place.name])];
+  return `#${parts.map(encodeURIComponent).join('/')}`;
+}
+
 export function openKind(one: Kind): void {
-  kindId.value = idOf(one);
-  chosen.value = null;
+  address.go(hashOf(idOf(one), null));
 }
 
 export function openObject(one: Kind, place: ObjectPlace): void {
-  kindId.value = idOf(one);
-  chosen.value = place;
+  address.go(hashOf(idOf(one), place));
+}
+
+export function closeObject(): void {
+  address.go(hashOf(kindId.value, null));
 }
 
 /** Pods are always followed, since the headline speaks of them. */
@@ -54,22 +72,8 @@ export function follow(live: () => LiveTable): () => void {
   });
 }
 
-/** Keeps the place in the address, as `#apps/deployments/default/web`. */
-export function followAddress(): void {
-  const enter = (): void => {
-    const [group = '', plural = '', space = '', name = ''] = location.hash.slice(1).split('/').map(decodeURIComponent);
-    if (plural === '') return;
-    kindId.value = `${group}/${plural}`;
-    chosen.value = name === '' ? null : { namespace: space, name };
-  };
-  enter();
-  addEventListener('hashchange', enter);
-  effect(() => {
-    const { namespace: space = '', name = '' } = chosen.value ?? {};
-    const parts = [...kindId.value.split('/'), ...(name === '' ? [] : [space, name])];
-    const place = `#${parts.map(encodeURIComponent).join('/')}`;
-    if (location.hash !== place) history.replaceState(null, '', place);
-  });
+export function followPlace(): void {
+  address.follow();
   follow(() => pods.value);
   effect(() => {
     if (table.value === pods.value) return;

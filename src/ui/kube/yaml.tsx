@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { useUnsaved } from '../state/unsaved.js';
 import { call, KubeError } from './call.js';
 import type { DiffLine } from './diff.js';
 import { diff } from './diff.js';
@@ -18,6 +19,7 @@ export function Yaml({ path, yaml, canWrite }: Props): JSX.Element {
   const [edit, setEdit] = useState<{ readonly before: string; readonly text: string } | null>(null);
   const [changes, setChanges] = useState<readonly DiffLine[] | null>(null);
   const [error, setError] = useState('');
+  useUnsaved(edit !== null && edit.text !== edit.before);
   const end = (): void => {
     setEdit(null);
     setChanges(null);

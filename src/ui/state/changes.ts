@@ -57,6 +57,7 @@ export function followChanges(): void {
       waiting = [];
       watch = new Watch(prefix, { onGap, onChanges, onState });
     }
+    onState('connecting', '');
     const end = new AbortController();
     void watch.run(end.signal);
     return () => end.abort();
@@ -78,7 +79,7 @@ async function loadOlder(prefix: Bytes): Promise<void> {
     const now = selection.value;
     if (now.kind === 'below' && now.bytes === prefix) older.value = entries.map((entry) => rowOf('put', entry, 0));
   } catch (err) {
-    error.value = err instanceof ApiError ? err.message : String(err);
+    if (!needsLogin.value) error.value = err instanceof ApiError ? err.message : String(err);
   }
 }
 
@@ -88,7 +89,7 @@ function onGap(): void {
   reloadTree();
 }
 
-function onState(now: 'live' | 'waiting', reason: string): void {
+function onState(now: typeof state.value, reason: string): void {
   state.value = now;
   error.value = reason;
 }

@@ -73,6 +73,7 @@ async function poll(): Promise<void> {
     members.value = await Promise.all(list.map(rowOf));
     membersError.value = '';
   } catch (err) {
+    if (needsLogin.value) return;
     membersError.value = err instanceof ApiError ? err.message : String(err);
     if (err instanceof ApiError && err.code === 0)
       members.value = members.value.map((row) => ({ ...row, status: null }));

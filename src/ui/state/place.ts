@@ -1,5 +1,6 @@
-import { effect, signal } from '@preact/signals';
+import { signal } from '@preact/signals';
 import type { Bytes } from '../api/bytes.js';
+import { Address } from './address.js';
 
 export type View = 'keys' | 'leases' | 'access';
 
@@ -14,34 +15,35 @@ export const selection = signal<Selection>({ kind: 'below', bytes: '' });
 /** Prefix that the tree and the live changes are limited to. */
 export const search = signal<Bytes>('');
 
-export function openKey(key: Bytes): void {
-  view.value = 'keys';
-  selection.value = { kind: 'key', bytes: key };
+export const address = new Address({
+  hash: () => hashOf(view.peek(), selection.peek()),
+  enter(hash) {
+    const [, name = '', rest = ''] = /^#([a-z]+)=?(.*)$/.exec(hash) ?? [];
+    view.value = name === 'leases' || name === 'access' ? name : 'keys';
+    if (view.value === 'keys') selection.value = { kind: name === 'key' ? 'key' : 'below', bytes: decode(rest) };
+  },
+});
+
+function hashOf(view: View, { kind, bytes }: Selection): string {
+  return `#${view !== 'keys' ? view : bytes === '' ? 'keys' : `${kind}=${encode(bytes)}`}`;
 }
 
-export function openFolder(prefix: Bytes): void {
-  selection.value = { kind: 'below', bytes: prefix };
+export function openView(view: View): void {
+  address.go(hashOf(view, selection.value));
+}
+
+/** @param isStep as for Address.go */
+export function openKey(key: Bytes, isStep = false): void {
+  address.go(hashOf('keys', { kind: 'key', bytes: key }), isStep);
+}
+
+export function openFolder(prefix: Bytes, isStep = false): void {
+  address.go(hashOf('keys', { kind: 'below', bytes: prefix }), isStep);
 }
 
 /** Goes back from a key, then from a folder, to everything. */
 export function close(): void {
-  openFolder(search.value);
-}
-
-/** Keeps the place in the address, so that a reload or a link leads to it. */
-export function followAddress(): void {
-  const enter = (): void => {
-    const [, name = '', rest = ''] = /^#([a-z]+)=?(.*)$/.exec(location.hash) ?? [];
-    view.value = name === 'leases' || name === 'access' ? name : 'keys';
-    if (name === 'key' || name === 'below') selection.value = { kind: name, bytes: decode(rest) };
-  };
-  enter();
-  addEventListener('hashchange', enter);
-  effect(() => {
-    const { kind, bytes } = selection.value;
-    const place = view.value !== 'keys' ? view.value : bytes === '' ? 'keys' : `${kind}=${encode(bytes)}`;
-    if (location.hash !== `#${place}`) history.replaceState(null, '', `#${place}`);
-  });
+  if (view.value === 'keys') openFolder(search.value);
 }
 
 /** Percent-encodes bytes, not characters: keys need not be UTF-8. */

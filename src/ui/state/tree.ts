@@ -152,5 +152,7 @@ function collect(folder: Folder, depth: number, into: TreeRow[]): void {
     into.push({ node, name: place.slice(folder.base), depth, isRest: false });
     if (node.kind === 'folder' && node.isOpen) collect(node, depth + 1, into);
   }
+  // The tree itself explains an error that leaves it empty.
+  if (depth === 0 && into.length === 0 && folder.error !== '') return;
   if (folder.next !== null || folder.error !== '') into.push({ node: folder, name: '', depth, isRest: true });
 }

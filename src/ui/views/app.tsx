@@ -2,7 +2,8 @@ import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { needsLogin, userName } from '../api/call.js';
 import type { View } from '../state/place.js';
-import { close, selection, view } from '../state/place.js';
+import { close, openView, selection, view } from '../state/place.js';
+import { unsaved } from '../state/unsaved.js';
 import { AccessView } from './access.js';
 import { ChangeList } from './change-list.js';
 import { Health } from './health.js';
@@ -33,9 +34,7 @@ export function App(): JSX.Element {
               key={id}
               type="button"
               aria-current={view.value === id ? 'page' : undefined}
-              onClick={() => {
-                view.value = id;
-              }}
+              onClick={() => openView(id)}
             >
               {name}
             </button>
@@ -43,7 +42,9 @@ export function App(): JSX.Element {
           {userName.value !== '' && <span class="user">{userName}</span>}
         </nav>
       </header>
-      {needsLogin.value ? <Login /> : <Body />}
+      {needsLogin.value && <Login />}
+      {/* An edit waits, hidden, for the next login. */}
+      {(!needsLogin.value || unsaved.value > 0) && <Body />}
     </>
   );
 }

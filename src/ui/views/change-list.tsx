@@ -13,18 +13,23 @@ const ROW_HEIGHT = 26;
 export function ChangeList(): JSX.Element {
   const changes = shownChanges.value;
   const { bytes } = selection.value;
+  const isLive = state.value === 'live';
+  const isDenied = !isLive && /denied/.test(error.value);
   const digits = grouped(changes[0]?.revision ?? 0).length;
   return (
     <section class="changes" aria-label="Changes">
       <div class="bar">
         <h2>{bytes === '' ? 'Last changes' : <>Last changes below {<code>{shown(bytes)}</code>}</>}</h2>
-        <span class="state">{isPaused.value ? 'paused' : state.value === 'live' ? 'live' : error.value}</span>
+        <span class="state">{isPaused.value ? 'paused' : isLive ? 'live' : isDenied ? '' : error.value}</span>
         <button type="button" aria-pressed={isPaused.value} onClick={() => pause(!isPaused.value)}>
           {isPaused.value ? 'Go on' : 'Pause'}
         </button>
       </div>
       {changes.length === 0 ? (
-        <p class="empty">None of the last {BACK} changes was made here. New ones appear as they are made.</p>
+        <p class="empty">
+          {isDenied && 'Changes appear here when you search for a prefix that you may read.'}
+          {isLive && `None of the last ${BACK} changes was made here. New ones appear as they are made.`}
+        </p>
       ) : (
         <Window
           role="group"

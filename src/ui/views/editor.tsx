@@ -3,6 +3,8 @@ import { useState } from 'preact/hooks';
 import { editable, formatsOf, parsed } from '../api/format.js';
 import type { Entry } from '../api/kv.js';
 import { writeKey } from '../api/kv.js';
+import { edited, fromLines, toLines } from '../api/line-ends.js';
+import { askToDrop, useUnsaved } from '../state/unsaved.js';
 import { grouped } from './figures.js';
 import { Value } from './value.js';
 
@@ -16,12 +18,15 @@ interface Props {
 /** Edits a value, and saves it only over the revision that the user has seen. */
 export function Editor({ entry, newest, onEnd }: Props): JSX.Element {
   const format = formatsOf(entry.value).includes('text') ? 'text' : 'hex';
-  const [text, setText] = useState(() => editable(entry.value, format));
+  const [first] = useState(() => toLines(editable(entry.value, format)));
+  const [lines, setLines] = useState(first);
+  const isChanged = lines.text !== first.text;
+  useUnsaved(isChanged);
   const [seen, setSeen] = useState(newest);
   const [theirs, setTheirs] = useState<Entry | null | undefined>(undefined);
   const [error, setError] = useState('');
   const save = async (over: Entry | null): Promise<void> => {
-    const value = parsed(text, format);
+    const value = parsed(fromLines(isChanged ? lines : first), format);
     if (value === null) return setError('These are not pairs of hexadecimal digits.');
     try {
       const result = await writeKey(entry.key, value, over);
@@ -41,7 +46,10 @@ export function Editor({ entry, newest, onEnd }: Props): JSX.Element {
         void save(seen);
       }}
       onKeyDown={(event) => {
-        if (event.key === 'Escape') onEnd();
+        if (event.key === 'Escape') {
+          event.stopPropagation();
+          if (!isChanged || askToDrop()) onEnd();
+        }
         if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) void save(seen);
       }}
     >
@@ -49,8 +57,8 @@ export function Editor({ entry, newest, onEnd }: Props): JSX.Element {
         aria-label={format === 'hex' ? 'Value, as hexadecimal digits' : 'Value'}
         spellcheck={false}
         autofocus
-        value={text}
-        onInput={({ currentTarget }) => setText(currentTarget.value)}
+        value={lines.text}
+        onInput={({ currentTarget: { value } }) => setLines((before) => edited(before, value))}
       />
       {theirs !== undefined && (
         <div class="conflict" role="alert">

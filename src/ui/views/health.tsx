@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { needsLogin } from '../api/call.js';
 import type { Leadership, MemberRow } from '../state/members.js';
 import { leaderId, leadership, members, membersError } from '../state/members.js';
 import { clock } from './figures.js';
@@ -20,6 +21,7 @@ export function Health(): JSX.Element {
 }
 
 function judge(all: readonly MemberRow[], leader: string | null, error: string): [Tone, string] {
+  if (needsLogin.value) return ['none', 'Not logged in'];
   if (all.length === 0) return error === '' ? ['none', 'Connecting'] : ['bad', error];
   const silent = all.filter(({ status }) => status === null);
   if (silent.length === all.length) return ['bad', 'No member answers'];

@@ -18,7 +18,9 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
   /** Undefined: not loaded yet; null: there is no such key. */
   const [newest, setNewest] = useState<Entry | null | undefined>(undefined);
   const [older, setOlder] = useState<Entry | null>(null);
-  const [isEditing, setEditing] = useState(false);
+  /** Held here, so that the editor stays when others change or delete the key. */
+  const [inEditor, setInEditor] = useState<Entry | null>(null);
+  const isEditing = inEditor !== null;
   const [isDeleting, setDeleting] = useState(false);
   const [error, setError] = useState('');
 
@@ -36,7 +38,7 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
     if (change?.entry.key === name) setNewest(change.type === 'delete' ? null : change.entry);
   }, [change, name]);
 
-  const entry = older ?? newest;
+  const entry = inEditor ?? older ?? newest;
   return (
     <section class="key" aria-label="Key">
       <div class="bar">
@@ -45,7 +47,7 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
         </h2>
         {newest && !isEditing && (
           <>
-            <button type="button" onClick={() => setEditing(true)}>
+            <button type="button" onClick={() => setInEditor(older ?? newest)}>
               {older === null ? 'Edit' : 'Edit this one'}
             </button>
             <button type="button" onClick={() => setDeleting(true)}>
@@ -82,7 +84,7 @@ export function KeyPanel({ name }: { name: Bytes }): JSX.Element {
               entry={entry}
               newest={newest ?? null}
               onEnd={() => {
-                setEditing(false);
+                setInEditor(null);
                 setOlder(null);
                 load();
               }}

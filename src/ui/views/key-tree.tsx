@@ -5,6 +5,7 @@ import { placeOf } from '../state/folders.js';
 import { openFolder, openKey, search, selection } from '../state/place.js';
 import type { TreeRow } from '../state/tree.js';
 import { count, load, open, root, rows, shut } from '../state/tree.js';
+import { unsaved } from '../state/unsaved.js';
 import { grouped } from './figures.js';
 import { NewKey } from './new-key.js';
 import { Window } from './window.js';
@@ -22,7 +23,7 @@ export function KeyTree(): JSX.Element {
     <section class="tree" aria-label="Keys">
       <Search />
       {rows.value.length === 0 ? (
-        <Empty />
+        <Empty {...root.value} />
       ) : (
         <Window
           id="tree"
@@ -47,7 +48,7 @@ function Search(): JSX.Element {
     const prefix = fromText(text);
     if (prefix === search.value) return;
     search.value = prefix;
-    openFolder(prefix);
+    if (unsaved.value === 0) openFolder(prefix, true);
   };
   return (
     <div class="bar">
@@ -81,8 +82,7 @@ function Search(): JSX.Element {
   );
 }
 
-function Empty(): JSX.Element {
-  const { loading, error, prefix } = root.value;
+function Empty({ loading, error, prefix }: FolderNode): JSX.Element {
   if (loading !== null) return <p class="empty">Loading</p>;
   if (error !== '') {
     return (
@@ -151,9 +151,9 @@ function Rest({ folder, depth }: { folder: FolderNode; depth: number }): JSX.Ele
   );
 }
 
-function select({ node }: TreeRow): void {
-  if (node.kind === 'folder') openFolder(node.prefix);
-  else openKey(node.key);
+function select({ node }: TreeRow, isStep = false): void {
+  if (node.kind === 'folder') openFolder(node.prefix, isStep);
+  else openKey(node.key, isStep);
 }
 
 /** Moves through the tree as file managers do. */
@@ -162,7 +162,7 @@ function walk(event: KeyboardEvent, at: number): void {
   const row = all[at];
   const go = (to: number): void => {
     const target = all[Math.max(0, Math.min(all.length - 1, to))];
-    if (target !== undefined && !target.isRest) select(target);
+    if (target !== undefined && !target.isRest) select(target, true);
   };
   const folder = row?.node.kind === 'folder' ? row.node : null;
   const moves: Record<string, () => void> = {

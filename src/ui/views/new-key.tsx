@@ -1,8 +1,10 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { fromText, toText } from '../api/bytes.js';
+import { needsLogin } from '../api/call.js';
 import { writeKey } from '../api/kv.js';
 import { openKey, selection } from '../state/place.js';
+import { useUnsaved } from '../state/unsaved.js';
 import { Dialog } from './dialog.js';
 
 /** Button that asks for a new key and its value. */
@@ -20,6 +22,8 @@ export function NewKey(): JSX.Element {
 
 function Form({ onEnd }: { readonly onEnd: () => void }): JSX.Element {
   const [error, setError] = useState('');
+  const [isChanged, setChanged] = useState(false);
+  const saved = useUnsaved(isChanged);
   const { kind, bytes } = selection.value;
   const folder = kind === 'below' ? bytes : bytes.slice(0, bytes.lastIndexOf('/') + 1);
   const create = async (event: SubmitEvent): Promise<void> => {
@@ -31,6 +35,7 @@ function Form({ onEnd }: { readonly onEnd: () => void }): JSX.Element {
     try {
       const result = await writeKey(key, value, null);
       if (!result.done) return setError('There is a key of this name already.');
+      saved();
       onEnd();
       openKey(key);
     } catch (err) {
@@ -38,8 +43,8 @@ function Form({ onEnd }: { readonly onEnd: () => void }): JSX.Element {
     }
   };
   return (
-    <Dialog label="New key" onClose={onEnd}>
-      <form onSubmit={(event) => void create(event)}>
+    <Dialog label="New key" onClose={onEnd} isChanged={isChanged} isAway={needsLogin.value}>
+      <form onInput={() => setChanged(true)} onSubmit={(event) => void create(event)}>
         <label>
           Key
           <input name="key" required spellcheck={false} autocomplete="off" defaultValue={toText(folder) ?? ''} />

@@ -1,0 +1,136 @@
+/** The store's page in a real browser, on one member: edits, Back, and users. */
+import type { Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { TestMember } from '../../src/testing/index.js';
+import { startTestMember } from '../../src/testing/index.js';
+import { Browser } from '../support/browser.js';
+import { needs } from '../support/tiers.js';
+
+describe("the store's page", needs('chromium'), () => {
+  let member: TestMember;
+  let browser: Browser;
+  beforeAll(async () => {
+    [member, browser] = await Promise.all([startTestMember({ flags: { 'bcrypt-cost': 4 } }), Browser.start()]);
+    for (const key of ['a', 'b', 'c']) await member.client.put(key, `value of ${key}`);
+  });
+  afterAll(() => Promise.all([browser?.close(), member?.stop()]));
+
+  const open = (place = '') => browser.open(`${member.endpoint}/ui/${place}`);
+  const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+  const item = (page: Page, name: string) => page.getByRole('treeitem', { name, exact: true });
+  const stored = async (key: string) => String((await member.client.get(key)).kvs[0]?.value);
+
+  test.each([
+    ['a\r\nb\r\n', '<a\r\nb\r\n\r\n>'],
+    ['a\rb', '<a\rb\r>'],
+    ['a\r\nb\nc\rd\ne\r\r\nf\n', '<a\r\nb\nc\rd\ne\r\r\nf\n\n>'],
+    ['\r\n\ufeffa', '<\r\n\ufeffa\r\n>'],
+  ])('an edit of %j at both ends keeps its line ends', async (value, saved) => {
+    await member.client.put('lines', value);
+    const page = await open('#key=lines');
+    await button(page, 'Edit').click();
+    for (const key of ['Control+Home', '<', 'Control+End', 'Enter', '>']) await page.locator('textarea').press(key);
+    await button(page, 'Save').click();
+    await expect.poll(() => stored('lines')).toBe(saved);
+    await page.close();
+  });
+
+  test('Back leads through the places of the page, and a walk with the arrows is one of them', async () => {
+    const page = await open();
+    await item(page, 'a').click();
+    for (const key of ['ArrowDown', 'ArrowDown']) await page.keyboard.press(key);
+    await button(page, 'Leases').click();
+    for (const shown of ['value of c', 'value of a']) {
+      await page.goBack();
+      await page.locator('pre', { hasText: shown }).waitFor();
+    }
+    await page.goBack();
+    await page.getByRole('region', { name: 'Changes' }).waitFor();
+    await page.goForward();
+    await page.locator('pre', { hasText: 'value of a' }).waitFor();
+    await page.close();
+  });
+
+  test('every way out of a changed value asks first, and a delete by another leaves the editor open', async () => {
+    await member.client.put('draft', 'old');
+    const page = await open();
+    await item(page, 'draft').click();
+    await button(page, 'Edit').click();
+    const editor = page.locator('textarea');
+    await editor.fill('mine');
+    const ways = [
+      () => editor.press('Escape'),
+      () => item(page, 'a').click(),
+      () => button(page, 'Close').click(),
+      () => button(page, 'Leases').click(),
+      () => page.keyboard.press('Escape'),
+      () => page.evaluate('history.back()'),
+      () => page.evaluate('location.reload()'),
+    ];
+    for (const way of ways) {
+      await Promise.all([page.waitForEvent('dialog').then((dialog) => dialog.dismiss()), way()]);
+      await expect.poll(() => page.url()).toMatch(/#key=draft$/);
+      expect(await editor.inputValue()).toBe('mine');
+    }
+    await page.locator('#search').fill('d');
+    await item(page, 'a').waitFor({ state: 'detached' });
+    await member.client.delete('draft');
+    await page.getByText('There is no such key now').waitFor();
+    expect(await editor.inputValue()).toBe('mine');
+    page.once('dialog', (dialog) => void dialog.accept());
+    await button(page, 'Close').click();
+    await editor.waitFor({ state: 'detached' });
+    await page.close();
+  });
+
+  test('Escape asks before it drops a new key, and creating the key asks nothing', async () => {
+    const page = await open();
+    await button(page, 'New key').click();
+    await page.locator('[name=key]').fill('new');
+    await Promise.all([page.waitForEvent('dialog').then((dialog) => dialog.dismiss()), page.keyboard.press('Escape')]);
+    await button(page, 'Create').click();
+    await page.getByRole('heading', { name: 'new', exact: true }).waitFor();
+    await page.close();
+  });
+
+  test('with users the page shows no error before or after the login, and an edit outlives the token', async () => {
+    const { auth } = member.client;
+    await member.client.put('shop/colour', 'red');
+    await auth.roleAdd('shop');
+    await auth.roleGrantPermission('shop', 'readwrite', 'shop/', { prefix: true });
+    for (const name of ['root', 'shop']) {
+      await auth.userAdd(name, 'secret');
+      await auth.userGrantRole(name, name);
+    }
+    await auth.enable();
+    const page = await open();
+    const logIn = async () => {
+      await page.getByRole('status').getByText('Not logged in').waitFor();
+      await page.getByLabel('Name').fill('shop');
+      await page.getByLabel('Password').fill('secret');
+      await button(page, 'Log in').click();
+    };
+    await logIn();
+    for (const name of ['Keys', 'Changes']) {
+      await page.getByRole('region', { name }).getByText('search for a prefix that you may read').waitFor();
+    }
+    await page.getByRole('status').getByText('m1 is well').waitFor();
+    expect(await page.textContent('body')).not.toMatch(/denied|is empty/);
+    await page.locator('#search').fill('shop/');
+    await page.getByText('live', { exact: true }).waitFor();
+    await item(page, 'colour').click();
+    await button(page, 'Edit').click();
+    await page.locator('textarea').fill('blue');
+    // Tokens do not outlive a restart.
+    await member.restart();
+    await page.locator('textarea').waitFor({ state: 'hidden' });
+    await logIn();
+    await button(page, 'Save').click();
+    await page.locator('pre', { hasText: 'blue' }).waitFor();
+    await page.close();
+  });
+
+  test('has made no errors in the browser', () => {
+    expect(browser.errors).toEqual([]);
+  });
+});
