@@ -14,7 +14,7 @@ let running = null;
 
 function waitedMs(fd) {
   const length = readSync(fd, buffer, 0, buffer.length, 0);
-  return Number(buffer.latin1Slice(0, length).split(' ')[1]) / 1e6;
+  return Number(buffer.toString('latin1', 0, length).split(' ')[1]) / 1e6;
 }
 
 function start() {

@@ -14,10 +14,10 @@ const BYTES = 'text or bytes (a string, Buffer or Uint8Array)';
 /** @returns the bytes as the wire's latin1 string, one char a byte. @throws KeelError for other types */
 export function toKey(bytes: Bytes): string {
   if (typeof bytes === 'string') {
-    return ASCII.test(bytes) ? bytes : Buffer.from(bytes, 'utf8').latin1Slice();
+    return ASCII.test(bytes) ? bytes : Buffer.from(bytes, 'utf8').toString('latin1');
   }
   if (!ArrayBuffer.isView(bytes)) throw unfit('a key', BYTES, bytes);
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).latin1Slice();
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
 }
 
 export function fromKey(key: string): Buffer {

@@ -113,7 +113,7 @@ export class Sender {
     let at = this.#head(8 + text.length, FrameType.GOAWAY, 0, 0);
     at = putUint32(this.#control, at, lastId);
     at = putUint32(this.#control, at, code);
-    this.#controlEnd = at + this.#control.latin1Write(text, at);
+    this.#controlEnd = at + this.#control.write(text, at, 'latin1');
   }
 
   #head(length: number, type: number, flags: number, streamId: number): number {

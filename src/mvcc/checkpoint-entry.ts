@@ -44,7 +44,7 @@ export class EntryReader {
   }
 
   get key(): string {
-    return this.#buf.latin1Slice(this.keyAt, this.keyAt + this.keyLength);
+    return this.#buf.toString('latin1', this.keyAt, this.keyAt + this.keyLength);
   }
 
   /** Reads an entry. All older revisions of the one before must have been read. */

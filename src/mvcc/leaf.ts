@@ -85,7 +85,7 @@ export class Leaf {
 
   key(position: number): string {
     const at = this.#word(position, KEY_AT);
-    return this.#keys.latin1Slice(at, at + this.#word(position, KEY_LENGTH));
+    return this.#keys.toString('latin1', at, at + this.#word(position, KEY_LENGTH));
   }
 
   keyLength(position: number): number {
@@ -181,7 +181,7 @@ export class Leaf {
       f64.copyWithin(at + NUMBERS, at, LEAF_KEYS_MAX + this.count * NUMBERS);
     }
     this.count++;
-    this.#keys.latin1Write(key, this.#keysUsed, length);
+    this.#keys.write(key, this.#keysUsed, length, 'latin1');
     this.#u32[at * 2 + KEY_AT] = this.#keysUsed;
     this.#u32[at * 2 + KEY_LENGTH] = length;
     this.#keysUsed += length;

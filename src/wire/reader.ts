@@ -151,7 +151,7 @@ export class Reader {
     const length = this.#length();
     const start = this.pos;
     this.pos += length;
-    return length === 0 ? '' : this.buf.latin1Slice(start, this.pos);
+    return length === 0 ? '' : this.buf.toString('latin1', start, this.pos);
   }
 
   /** Reads a range_end. A present but empty one becomes EMPTY_END. */

@@ -185,7 +185,7 @@ export class Writer {
     const length = s.length;
     this.reserve(length);
     this.#pos -= length;
-    this.#buf.latin1Write(s, this.#pos, length);
+    this.#buf.write(s, this.#pos, length, 'latin1');
     this.varint(length);
     this.varint(tag);
   }

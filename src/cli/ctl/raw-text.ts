@@ -38,7 +38,7 @@ export function bytesOf(text: string): Buffer {
 export function rawArguments(args: readonly string[]): readonly string[] {
   if (!args.some((arg) => arg.includes('\ufffd'))) return args;
   try {
-    const line = readFileSync('/proc/self/cmdline').latin1Slice();
+    const line = readFileSync('/proc/self/cmdline').toString('latin1');
     const all = line.split('\0').slice(0, -1);
     return all.slice(-args.length).map((arg) => textOf(Buffer.from(arg, 'latin1')));
   } catch {

@@ -85,9 +85,9 @@ function readString(buf: Buffer, end: number): string | null {
   const stop = start + length;
   if (stop > end) return null;
   cursor.pos = stop;
-  if (!coded) return buf.latin1Slice(start, stop);
+  if (!coded) return buf.toString('latin1', start, stop);
   const most = decodedBytesMax(length);
   if (most > scratch.length) scratch = Buffer.allocUnsafeSlow(most * 2);
   const decoded = huffmanDecode(buf, start, stop, scratch);
-  return decoded < 0 ? null : scratch.latin1Slice(0, decoded);
+  return decoded < 0 ? null : scratch.toString('latin1', 0, decoded);
 }

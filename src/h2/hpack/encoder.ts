@@ -87,7 +87,7 @@ export class HpackEncoder {
       this.#pos = huffmanEncode(text, this.#out, this.#pos);
     } else {
       this.#pos = writeInteger(this.#out, this.#pos, text.length, 0x7f, 0x00);
-      this.#pos += this.#out.latin1Write(text, this.#pos);
+      this.#pos += this.#out.write(text, this.#pos, 'latin1');
     }
   }
 

@@ -48,7 +48,7 @@ export class HttpReader {
       const end = newline < 0 ? chunk.length : newline + 1;
       this.#headBytes += end - at;
       if (this.#headBytes > HEAD_BYTES_MAX) throw new RangeError(`more than ${HEAD_BYTES_MAX} bytes of headers`);
-      this.#line += chunk.latin1Slice(at, end);
+      this.#line += chunk.toString('latin1', at, end);
       at = end;
       if (newline < 0) return;
       const line = this.#line.replace(/\r?\n$/, '');

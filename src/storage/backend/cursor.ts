@@ -78,7 +78,7 @@ export class MergeCursor implements BackendCursor {
       if (stored === undefined && over === undefined) break;
       let order = stored === undefined ? -1 : 1;
       const key = stored?.[0].subarray(1);
-      if (over !== undefined && key !== undefined) order = compare(over.id, key.latin1Slice(0, key.length));
+      if (over !== undefined && key !== undefined) order = compare(over.id, key.toString('latin1'));
       if (order <= 0) {
         this.#overAt++;
         if (over!.value !== null) rows.push([Buffer.from(over!.id, 'latin1'), over!.value]);

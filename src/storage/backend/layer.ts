@@ -31,7 +31,7 @@ export class Layer {
     if (b === undefined) return undefined;
     const position = positionIn(b.run, key);
     if (position >= 0) return b.run.value(position);
-    return b.rest.size === 0 ? undefined : b.rest.get(key.latin1Slice(0, key.length))?.value;
+    return b.rest.size === 0 ? undefined : b.rest.get(key.toString('latin1'))?.value;
   }
 
   /**
@@ -45,7 +45,7 @@ export class Layer {
     const valueBytes = value === null ? 0 : value.length;
     if (run.count === 0 || run.compare(run.count - 1, key) < 0) {
       // A row is in `run` or in `rest`, never in both.
-      if (rest.size === 0 || !rest.has(key.latin1Slice(0, key.length))) {
+      if (rest.size === 0 || !rest.has(key.toString('latin1'))) {
         run.push(bucket, key, value, crc);
         this.#added(key.length + valueBytes);
         return;
@@ -58,7 +58,7 @@ export class Layer {
         return;
       }
     }
-    const id = key.latin1Slice(0, key.length);
+    const id = key.toString('latin1');
     const old = rest.get(id);
     rest.set(id, { id, value: value === null ? null : Buffer.from(value), crc });
     b.sorted = null;
@@ -81,7 +81,7 @@ export class Layer {
     for (let i = run.lowerBound(gte); i < stop; i++) out.push({ id: run.id(i), value: run.value(i) });
     const rest = sortedRest(b);
     if (rest.length === 0) return out;
-    const [from, to] = [gte.latin1Slice(0, gte.length), lt.latin1Slice(0, lt.length)];
+    const [from, to] = [gte.toString('latin1'), lt.toString('latin1')];
     return mergeRuns(
       out,
       rest.filter(({ id }) => id >= from && id < to),

@@ -110,6 +110,6 @@ export class RowWriter {
       this.key = this.#key.subarray(0, end);
     }
     this.#key[0] = bucket;
-    this.#key.latin1Write(id, 1, id.length);
+    this.#key.write(id, 1, 'latin1');
   }
 }

@@ -101,7 +101,8 @@ export class Run {
   id(position: number): string {
     const at = this.#rows[position * WORDS] as number;
     const start = at & 0xffff;
-    return (this.#pages[at >>> 16] as Buffer).latin1Slice(
+    return (this.#pages[at >>> 16] as Buffer).toString(
+      'latin1',
       start + 1,
       start + (this.#rows[position * WORDS + 1] as number),
     );

@@ -243,7 +243,7 @@ export class StoredBackend implements Backend {
 
   view(bucket: Bucket): BackendView {
     const rows = new Map(this.#overlay.range(bucket, FIRST_KEY, PAST_KEYS).map(({ id, value }) => [id, value]));
-    const overlay = { find: (_: number, key: Buffer) => rows.get(key.latin1Slice(0, key.length)) };
+    const overlay = { find: (_: number, key: Buffer) => rows.get(key.toString('latin1')) };
     const snapshot = this.#snapshot();
     return { getMany: (_, keys, cb) => this.#getMany(overlay, snapshot, bucket, keys, cb), close: snapshot.close };
   }

@@ -17,7 +17,7 @@ import { call } from './rpc.js';
 const OPEN_END = '\0';
 
 export function keyOf(text: string): string {
-  return bytesOf(text).latin1Slice();
+  return bytesOf(text).toString('latin1');
 }
 
 /** @returns key and range end, from the arguments and the flags --prefix and --from-key. @throws Fail (128) */

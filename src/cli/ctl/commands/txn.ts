@@ -79,7 +79,7 @@ export function parseCompare(line: string): wire.Compare {
   const result = own(RESULTS, op);
   if (result === undefined) throw invalid(`malformed comparison: ${line} (unknown operator ${op})`);
   const compare = wire.makeCompare();
-  compare.key = key.latin1Slice();
+  compare.key = key.toString('latin1');
   compare.result = result;
   setOperand(compare, target, value, line);
   return compare;

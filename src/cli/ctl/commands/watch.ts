@@ -94,7 +94,10 @@ async function show(context: Context, watch: Watch, exec: readonly string[]): Pr
 }
 
 function toOutput(batch: WatchBatch): wire.WatchResponse {
-  const kv = (from: WatchBatch['events'][number]['kv']): wire.KeyValue => ({ ...from, key: from.key.latin1Slice() });
+  const kv = (from: WatchBatch['events'][number]['kv']): wire.KeyValue => ({
+    ...from,
+    key: from.key.toString('latin1'),
+  });
   const events = batch.events.map((e) => ({
     type: e.type === 'delete' ? 1 : 0,
     kv: kv(e.kv),

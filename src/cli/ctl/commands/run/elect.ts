@@ -82,7 +82,7 @@ async function follow(context: Context, prefix: string, { signal }: Interruption
       for (const { type, kv } of batch.events) {
         deleted = type === 'delete';
         if (deleted) break;
-        shown({ ...reply, header: batch.header, kvs: [{ ...kv, key: kv.key.latin1Slice() }] });
+        shown({ ...reply, header: batch.header, kvs: [{ ...kv, key: kv.key.toString('latin1') }] });
       }
       if (deleted) break;
     }
@@ -100,7 +100,7 @@ async function firstPut(
   const [from, to] = [Buffer.from(prefix, 'latin1'), Buffer.from(rangeEnd, 'latin1')];
   for await (const batch of context.client.watch(from, { rangeEnd: to, startRevision, signal })) {
     const put = batch.events.find((event) => event.type === 'put');
-    if (put !== undefined) return { ...put.kv, key: put.kv.key.latin1Slice() };
+    if (put !== undefined) return { ...put.kv, key: put.kv.key.toString('latin1') };
   }
   return null;
 }

@@ -25,7 +25,7 @@ export async function runLock(context: Context, args: string[]): Promise<void> {
   const interrupted = interruption(context.io);
   await orFail(mutex.lock({ signal: interrupted.signal }).catch(interrupted.rethrow));
   if (command.length > 0) return runCommand(context, mutex, command);
-  const reply = await orFail(call(context, wire.KV.Range, { key: mutex.key!.latin1Slice() }, 'read'));
+  const reply = await orFail(call(context, wire.KV.Range, { key: mutex.key!.toString('latin1') }, 'read'));
   if (reply.kvs.length === 0) throw new Fail(Exit.ERROR, 'lock lost on init');
   context.printer.print(RANGE, reply);
   const lost = await Promise.race([session.lost, interrupted.done]);

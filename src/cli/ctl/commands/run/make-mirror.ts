@@ -34,7 +34,8 @@ export async function runMakeMirror(context: Context, args: string[]): Promise<v
 async function mirror({ client, flags }: Context, to: KeelClient, counted: { keys: number }): Promise<void> {
   const prefix = keyOf(flags.string('prefix'));
   const replacement = flags.bool('no-dest-prefix') ? '' : keyOf(flags.string('dest-prefix')) || prefix;
-  const rename = (key: Buffer): Buffer => Buffer.from(replacement + key.latin1Slice().slice(prefix.length), 'latin1');
+  const rename = (key: Buffer): Buffer =>
+    Buffer.from(replacement + key.toString('latin1').slice(prefix.length), 'latin1');
   const range = { key: prefix === '' ? '\0' : prefix, end: prefix === '' ? '\0' : bytePrefixEnd(prefix) };
   const untimed = { timeoutMs: 0 };
   let revision = Math.max(0, flags.int('rev') - 1);
@@ -49,7 +50,7 @@ async function mirror({ client, flags }: Context, to: KeelClient, counted: { key
         counted.keys++;
       }
       if (!more) break;
-      key = `${kvs[kvs.length - 1]!.key.latin1Slice()}\0`;
+      key = `${kvs[kvs.length - 1]!.key.toString('latin1')}\0`;
     }
   }
   const opsMax = flags.int('max-txn-ops');
