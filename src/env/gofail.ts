@@ -1,28 +1,17 @@
 import { writeSync } from 'node:fs';
 import type { MessagePort } from 'node:worker_threads';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
+import { FAILPOINTS, setFailpointListener } from '../util/failpoints.js';
 import type { Term, Terms } from './gofail-terms.js';
 import { parseSettings, parseTerms, sleepMs } from './gofail-terms.js';
 import type { GofailListening, GofailRequest, GofailResponse } from './gofail-worker.js';
 import { gofailWorker, REQUESTS, RESPONSES } from './gofail-worker.js';
+import { threadProgram } from './thread-program.js';
 
 /** How long a panic waits for pending responses, so that the client that enabled it gets its own. */
 const LAST_ANSWERS_MS = 200;
 
-/** Names of the failpoints in all loaded modules. */
-const known = new Set<string>();
-let running: Gofail | null = null;
-
-/**
- * Declares a failpoint: a place in the code where a test can make the process panic, sleep or print. Names are those of
- * etcd's at the same places. `gofail-hooks.ts` writes the calls.
- * @returns acts as the terms say; may not return
- */
-export function failpoint(name: string): () => void {
-  if (known.has(name)) throw new Error(`failpoint ${name} is declared twice`);
-  known.add(name);
-  return () => running?.hit(name);
-}
+const known: ReadonlySet<string> = new Set(FAILPOINTS);
 
 /** Invalid GOFAIL_FAILPOINTS, or a GOFAIL_HTTP that cannot be listened on. */
 export class GofailError extends Error {
@@ -55,7 +44,7 @@ export class Gofail {
     const gofail = new Gofail();
     const parsed = parseSettings(settings);
     if (parsed === null) throw new GofailError(`fail to parse failpoint: bad failpoint ${JSON.stringify(settings)}`);
-    running = gofail;
+    setFailpointListener((name) => gofail.hit(name));
     // As in gofail, ignore unknown names, which may be of another version, and leave a failpoint with invalid terms off.
     for (const [name, terms] of parsed) {
       const problem = gofail.enable(name, terms);
@@ -83,7 +72,7 @@ export class Gofail {
 
   /** Ends the HTTP thread; no failpoint acts any more. */
   async stop(): Promise<void> {
-    running = null;
+    setFailpointListener(null);
     this.#port?.close();
     await this.#worker?.terminate();
   }
@@ -143,8 +132,7 @@ export class Gofail {
     const port = Number(address.slice(colon + 1));
     if (colon < 0 || !Number.isInteger(port)) throw new GofailError(`GOFAIL_HTTP: bad address ${address}`);
     const { port1, port2 } = new MessageChannel();
-    const text = `(${gofailWorker.toString()})(require)`;
-    const worker = new Worker(text, {
+    const worker = new Worker(threadProgram(gofailWorker), {
       eval: true,
       name: 'gofail',
       workerData: { host, port, signals: this.#signals, channel: port2 },

@@ -1,4 +1,5 @@
 import { Bucket } from '../storage/backend/index.js';
+import { failpoint } from '../util/failpoints.js';
 import type { Cut } from './histories.js';
 import type { Keyspace } from './keyspace.js';
 import type { Leaf } from './leaf.js';
@@ -73,9 +74,9 @@ export class Compactor {
   schedule(revision: number): void {
     const space = this.#space;
     space.compactRev = revision;
-    // gofail: compactBeforeCommitScheduledCompact
+    failpoint('compactBeforeCommitScheduledCompact');
     putMark(space, SCHEDULED_COMPACT, revision);
-    // gofail: compactAfterCommitScheduledCompact
+    failpoint('compactAfterCommitScheduledCompact');
   }
 
   /** Calls back once all rows below the current compact revision are deleted. */
@@ -119,9 +120,9 @@ export class Compactor {
       }
       this.#walkLeaf(leaf);
     }
-    // gofail: compactBeforeCommitBatch
+    failpoint('compactBeforeCommitBatch');
     space.backend.endLocal();
-    // gofail: compactAfterCommitBatch
+    failpoint('compactAfterCommitBatch');
     return this.pending;
   }
 
@@ -245,9 +246,9 @@ export class Compactor {
     space.rowsMayBeGone = false;
     if (target === space.finishedCompactRev) return;
     space.finishedCompactRev = target;
-    // gofail: compactBeforeSetFinishedCompact
+    failpoint('compactBeforeSetFinishedCompact');
     putMark(space, FINISHED_COMPACT, target);
-    // gofail: compactAfterSetFinishedCompact
+    failpoint('compactAfterSetFinishedCompact');
     if (lowest <= target) {
       space.backend.reclaim(Bucket.key, encodeRevision(lowest, 0, false), encodeRevision(target + 1, 0, false));
     }

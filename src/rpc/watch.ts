@@ -1,5 +1,6 @@
 import type { WatchPart, WatchSink, WatchStream } from '../mvcc/index.js';
 import type { MemberApi, ServerError } from '../server/index.js';
+import { failpoint } from '../util/failpoints.js';
 import type { WatchCreateRequest, WatchId } from '../wire/index.js';
 import { decodeWatchRequest, encodeWatchResponse, Watch, WatchKind, WireError } from '../wire/index.js';
 import type { Audit } from './audit.js';
@@ -105,7 +106,7 @@ class WatchCall implements StreamHandlers, WatchSink {
 
   send(part: WatchPart): boolean {
     const header = headerOf(this.#member, part.revision);
-    // gofail: beforeSendWatchResponse
+    failpoint('beforeSendWatchResponse');
     const hasRoom = this.#call.send(encodeWatchResponse(header, part.watchId, part, part.events));
     if (!hasRoom) this.#full = true;
     return hasRoom;

@@ -1,5 +1,6 @@
 import type { DeleteRangeResult, HashKvResult, PutResult, RangeResult, TxnResult, WatchHub } from '../mvcc/index.js';
 import { isTxnReadonly, isTxnSerializable } from '../mvcc/index.js';
+import { failpoint } from '../util/failpoints.js';
 import type { Logger } from '../util/log.js';
 import { ETCD_VERSION, KEEL_VERSION, STORAGE_VERSION } from '../util/versions.js';
 import type { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from '../wire/index.js';
@@ -230,7 +231,7 @@ export class Member implements MemberApi, MemberEvents {
       { id: id.toString(), keys },
       this.#services.deadlines.of(ctx),
       (cb) => {
-        // gofail: beforeLookupWhenLeaseTimeToLive
+        failpoint('beforeLookupWhenLeaseTimeToLive');
         this.#services.leases.timeToLive(id, keys, cb);
       },
       (err, times) => (err === null ? done.ok(times as LeaseTimeToLive) : done.fail(err)),

@@ -4,16 +4,17 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { failpoint, Gofail } from '../../src/env/gofail.js';
+import { Gofail } from '../../src/env/gofail.js';
+import { FAILPOINTS, failpoint } from '../../src/util/failpoints.js';
 
-const first = failpoint('firstPlace');
-failpoint('secondPlace');
+const first = () => failpoint('afterCommit');
+const listing = (terms: Record<string, string>) => FAILPOINTS.map((name) => `${name}=${terms[name] ?? ''}\n`).join('');
 
 let gofail: Gofail;
 let port: number;
 
 beforeEach(async () => {
-  gofail = (await Gofail.start({ GOFAIL_HTTP: '127.0.0.1:0', GOFAIL_FAILPOINTS: 'secondPlace=off;unknown=panic' }))!;
+  gofail = (await Gofail.start({ GOFAIL_HTTP: '127.0.0.1:0', GOFAIL_FAILPOINTS: 'beforeCommit=off;unknown=panic' }))!;
   port = Number(gofail.address!.split(':')[1]);
 });
 
@@ -47,43 +48,43 @@ const ok = (text: string) =>
 
 describe('GOFAIL_HTTP', () => {
   test('GET / lists all failpoints with their terms', async () => {
-    expect(await ask('GET /')).toBe(ok('firstPlace=\nsecondPlace=off\n'));
+    expect(await ask('GET /')).toBe(ok(listing({ beforeCommit: 'off' })));
   });
 
   test('PUT enables a failpoint, GET shows it, DELETE disables it', async () => {
-    expect(await ask('PUT /firstPlace', 'sleep("1ms")')).toBe(NO_CONTENT);
-    expect(await ask('GET /firstPlace')).toBe(ok('sleep("1ms")\n'));
-    expect(await ask('GET /firstPlace/count')).toBe(ok('0'));
+    expect(await ask('PUT /afterCommit', 'sleep("1ms")')).toBe(NO_CONTENT);
+    expect(await ask('GET /afterCommit')).toBe(ok('sleep("1ms")\n'));
+    expect(await ask('GET /afterCommit/count')).toBe(ok('0'));
     first();
     first();
-    expect(await ask('GET /firstPlace/count')).toBe(ok('2'));
-    expect(await ask('DELETE /firstPlace')).toBe(NO_CONTENT);
-    expect(await ask('GET /')).toBe(ok('firstPlace=\nsecondPlace=off\n'));
+    expect(await ask('GET /afterCommit/count')).toBe(ok('2'));
+    expect(await ask('DELETE /afterCommit')).toBe(NO_CONTENT);
+    expect(await ask('GET /')).toBe(ok(listing({ beforeCommit: 'off' })));
   });
 
   test('PUT /failpoints sets several at once', async () => {
-    expect(await ask('PUT /failpoints', 'firstPlace=off;secondPlace=return("x")')).toBe(NO_CONTENT);
-    expect(await ask('GET /')).toBe(ok('firstPlace=off\nsecondPlace=return("x")\n'));
-    expect(await ask('PUT /failpoints', 'firstPlace')).toBe(
-      failed('400 Bad Request', 'fail to parse failpoint: bad failpoint "firstPlace"\n'),
+    expect(await ask('PUT /failpoints', 'afterCommit=off;beforeCommit=return("x")')).toBe(NO_CONTENT);
+    expect(await ask('GET /')).toBe(ok(listing({ afterCommit: 'off', beforeCommit: 'return("x")' })));
+    expect(await ask('PUT /failpoints', 'afterCommit')).toBe(
+      failed('400 Bad Request', 'fail to parse failpoint: bad failpoint "afterCommit"\n'),
     );
   });
 
   test.each([
     ['GET /nosuch', '404 Not Found', 'failed to GET: failpoint: failpoint does not exist\n\n'],
-    ['GET /firstPlace', '404 Not Found', 'failed to GET: failpoint: failpoint is disabled\n\n'],
+    ['GET /afterCommit', '404 Not Found', 'failed to GET: failpoint: failpoint is disabled\n\n'],
     ['GET /nosuch/count', '404 Not Found', 'failed to GET: failpoint: failpoint does not exist\n'],
-    ['GET /firstPlace/count', '500 Internal Server Error', 'failed to GET: failpoint: failpoint is disabled\n'],
+    ['GET /afterCommit/count', '500 Internal Server Error', 'failed to GET: failpoint: failpoint is disabled\n'],
     ['PUT /nosuch', '400 Bad Request', 'fail to set failpoint: failpoint: failpoint does not exist\n'],
-    ['PUT /firstPlace', '400 Bad Request', 'fail to set failpoint: failpoint: could not parse terms\n'],
+    ['PUT /afterCommit', '400 Bad Request', 'fail to set failpoint: failpoint: could not parse terms\n'],
     ['DELETE /nosuch', '400 Bad Request', 'failed to delete failpoint failpoint: failpoint does not exist\n'],
-    ['DELETE /firstPlace', '400 Bad Request', 'failed to delete failpoint failpoint: failpoint is disabled\n'],
+    ['DELETE /afterCommit', '400 Bad Request', 'failed to delete failpoint failpoint: failpoint is disabled\n'],
   ])('%s: %s', async (line, status, text) => {
     expect(await ask(line, line.startsWith('PUT') ? 'nonsense' : '')).toBe(failed(status, text));
   });
 
   test('refuses other methods', async () => {
-    expect(await ask('POST /firstPlace')).toBe(
+    expect(await ask('POST /afterCommit')).toBe(
       failed('405 Method Not Allowed', 'Method not allowed\n', 'Allow: PUT\r\n'),
     );
   });
@@ -95,7 +96,7 @@ describe('a failpoint that is hit', () => {
     const dir = mkdtempSync(join(tmpdir(), 'keel-gofail-'));
     const file = join(dir, 'answer');
     const answer = () => (existsSync(file) ? readFileSync(file, 'utf8') : '');
-    const script = `fetch('http://127.0.0.1:${port}/secondPlace', { method: 'DELETE' }).then((r) => {
+    const script = `fetch('http://127.0.0.1:${port}/beforeCommit', { method: 'DELETE' }).then((r) => {
       require('node:fs').writeFileSync(${JSON.stringify(file)}, String(r.status));
       process.exit();
     });`;
@@ -103,14 +104,14 @@ describe('a failpoint that is hit', () => {
     const gone = new Promise((resolve) => child.once('exit', resolve));
     const slept: number[] = [];
     for (const late = Date.now() + 20_000; slept.length < 5 || (answer() === '' && Date.now() < late); ) {
-      gofail.enable('firstPlace', '1*sleep(50)');
+      gofail.enable('afterCommit', '1*sleep(50)');
       const start = performance.now();
       first();
       slept.push(performance.now() - start);
     }
     // Only within a sleep could it be told: the loop has not turned.
     expect(answer()).toBe('204');
-    expect(gofail.disable('secondPlace')).toBe('failpoint: failpoint is disabled');
+    expect(gofail.disable('beforeCommit')).toBe('failpoint: failpoint is disabled');
     // The machine may stand still during one of them, and not during all.
     expect(Math.min(...slept)).toBeGreaterThan(49);
     expect(Math.min(...slept)).toBeLessThan(100);
@@ -120,10 +121,10 @@ describe('a failpoint that is hit', () => {
 
   test('does nothing when its terms are used up, or after the stop', async () => {
     const start = performance.now();
-    gofail.enable('firstPlace', '1*off');
+    gofail.enable('afterCommit', '1*off');
     first();
     first();
-    gofail.enable('firstPlace', 'sleep(60000)');
+    gofail.enable('afterCommit', 'sleep(60000)');
     await gofail.stop();
     first();
     expect(performance.now() - start).toBeLessThan(30_000);
@@ -132,7 +133,7 @@ describe('a failpoint that is hit', () => {
 
 describe('GOFAIL_FAILPOINTS', () => {
   test('enables failpoints at the start, and ignores unknown names', async () => {
-    expect(await ask('GET /secondPlace')).toBe(ok('off\n'));
+    expect(await ask('GET /beforeCommit')).toBe(ok('off\n'));
   });
 
   test('starts nothing if it is empty', async () => {

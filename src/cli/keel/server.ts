@@ -94,9 +94,8 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));
   let member: Awaited<ReturnType<typeof startMember>>;
   try {
-    const { GOFAIL_FAILPOINTS = '', GOFAIL_HTTP = '' } = process.env;
-    const start = GOFAIL_FAILPOINTS === '' && GOFAIL_HTTP === '' ? startMember : await startWithFailpoints(log);
-    member = await start({ ...config.options, config: config.member, logger });
+    if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
+    member = await startMember({ ...config.options, config: config.member, logger });
   } catch (err) {
     log.error('failed to start the member', { error: (err as Error).message });
     process.exitCode = 1;
@@ -138,19 +137,12 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
 
 /**
  * Starts etcd's failpoints, as its runtime does before anything else.
- * @returns startMember of the modules that this program was packed from: only their code has failpoints
  * @throws GofailError for a wrong setting
  */
-async function startWithFailpoints(log: Logger): Promise<typeof startMember> {
-  // Missing before Node 20.6.
-  const { register } = await import('node:module');
-  register('../../env/gofail-hooks.js', import.meta.url);
-  const load = (file: string): Promise<unknown> => import(new URL(`../../${file}`, import.meta.url).href);
-  const start = (await load('start-member.js')) as typeof import('../../start-member.js');
-  const { Gofail } = (await load('env/gofail.js')) as typeof import('../../env/gofail.js');
+async function startFailpoints(log: Logger): Promise<void> {
+  const { Gofail } = await import('../../env/gofail.js');
   const gofail = await Gofail.start(process.env);
   log.warn('failpoints are on: for tests only', { 'gofail-http': gofail?.address ?? '' });
-  return start.startMember;
 }
 
 /**

@@ -6,6 +6,7 @@ import { EntryType } from '../../raft/index.js';
 import type { Backend } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
 import { assert } from '../../util/assert.js';
+import { failpoint } from '../../util/failpoints.js';
 import type { Logger } from '../../util/log.js';
 import { compareVersions } from '../../util/versions.js';
 import type { InternalRequest } from '../../wire/index.js';
@@ -125,10 +126,10 @@ export class Applier {
     const expected = this.#state.backend.appliedIndex + 1 + this.#next;
     assert(entry.index === expected, () => `apply: entry ${entry.index} where ${expected} is next`);
     if (entry.type === EntryType.NORMAL) {
-      // gofail: beforeApplyOneEntryNormal
+      failpoint('beforeApplyOneEntryNormal');
       this.#normal(entry);
     } else if (entry.type === EntryType.CONF_CHANGE) {
-      // gofail: beforeApplyOneConfChange
+      failpoint('beforeApplyOneConfChange');
       this.#parts.confChanges.apply(entry);
     } else {
       throw new Error(`apply: this version knows no entry of type ${entry.type}`);

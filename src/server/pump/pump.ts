@@ -4,6 +4,7 @@ import { entryBytes, MessageKind, Role } from '../../raft/index.js';
 import type { Wal } from '../../storage/wal/index.js';
 import { assert } from '../../util/assert.js';
 import type { Env } from '../../util/env.js';
+import { failpoint } from '../../util/failpoints.js';
 import { diskTimes, exponential } from '../../util/histogram.js';
 import { RingBuffer } from '../../util/ring-buffer.js';
 import { entryWire } from '../../wire/index.js';
@@ -145,7 +146,7 @@ export class Pump {
 
   #handle(ready: Ready): void {
     if (ready.softState !== null) this.#parts.leadership.changed(ready.softState);
-    // gofail: raftBeforeLeaderSend if this.isLeader
+    if (this.isLeader) failpoint('raftBeforeLeaderSend');
     for (const message of ready.messages) this.#send(message);
     for (const state of ready.readStates) this.#reads.confirmed(state.ctx, state.index);
     if (ready.committedEntries.length > 0) this.#toApply.push(ready.committedEntries);
@@ -188,7 +189,7 @@ export class Pump {
     const { hardState, entries } = flight.ready;
     for (const entry of entries) entryWire(entry);
     if (entries.length > 0) this.walBatches.observe(entries.length);
-    // gofail: raftBeforeSave
+    failpoint('raftBeforeSave');
     if (hardState !== null) this.#commitWritten = hardState.commit;
     const { clock } = this.#env;
     const start = clock.now();
@@ -196,7 +197,7 @@ export class Pump {
     this.#wal.save(hardState, entries as never, true, (err) => {
       if (err !== null) return this.#env.fatal(err);
       this.walSync.observe((clock.now() - start) / 1000);
-      // gofail: raftAfterSave
+      failpoint('raftAfterSave');
       this.#durable(flight);
       // Acknowledgements leave in this turn, unless others are about to follow.
       if (this.#inFlight.length === 0) this.#hub.flush();
@@ -222,7 +223,7 @@ export class Pump {
       if (err !== null) this.#env.fatal(err);
       return err !== null;
     };
-    // gofail: raftBeforeSaveSnap
+    failpoint('raftBeforeSaveSnap');
     this.#wal.save(before, [], before !== null, (saveError) => {
       if (failed(saveError)) return;
       this.#parts.installer.install(flight.ready, () => {
@@ -230,16 +231,16 @@ export class Pump {
           walSnapshot(snapshot),
           (recordError) => {
             if (failed(recordError)) return;
-            // gofail: raftAfterSaveSnap
+            failpoint('raftAfterSaveSnap');
             if (hardState !== null) this.#commitWritten = hardState.commit;
             this.#wal.save(hardState, [], hardState !== null, (err) => {
               if (failed(err)) return;
-              // gofail: raftBeforeApplySnap
+              failpoint('raftBeforeApplySnap');
               this.#installing = false;
               this.#durable(flight);
-              // gofail: raftAfterApplySnap
+              failpoint('raftAfterApplySnap');
               this.#wal.release(snapshot.index);
-              // gofail: raftAfterWALRelease
+              failpoint('raftAfterWALRelease');
               this.#parts.waker.wake();
             });
           },
@@ -254,7 +255,7 @@ export class Pump {
     let last = 0;
     for (let head = this.#inFlight.peek(); head?.durable === true; head = this.#inFlight.peek()) {
       this.#inFlight.shift();
-      // gofail: raftBeforeFollowerSend if !this.isLeader
+      if (!this.isLeader) failpoint('raftBeforeFollowerSend');
       for (const message of head.ready.messagesAfterPersist) this.#send(message);
       last = head.ready.token;
     }

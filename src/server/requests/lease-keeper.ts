@@ -1,5 +1,6 @@
 import type { Lessor } from '../../lease/index.js';
 import type { Clock } from '../../util/env.js';
+import { failpoint } from '../../util/failpoints.js';
 import type { LeaseTimeToLive } from '../api.js';
 import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
@@ -129,7 +130,7 @@ export class LeaseKeeper {
     // The renewal counts as in time now, however long the line makes its round. More time is safe even on a deposed leader.
     this.#lessor.hold(id, this.#clock.now());
     this.#onLeader(cb, (confirmedAt) => {
-      // gofail: beforeCheckpointInLeaseRenew
+      failpoint('beforeCheckpointInLeaseRenew');
       if (this.#lessor.mustClear(id)) {
         const retry = { ok: () => this.renew(id, cb), fail: (err: ServerError) => cb(err, null) };
         return this.#parts.log.clearCheckpoint(id, retry);

@@ -1,5 +1,6 @@
 import type { PeerAnswer } from '../../peer/index.js';
 import type { Backend } from '../../storage/backend/index.js';
+import { failpoint } from '../../util/failpoints.js';
 import { hex } from '../../util/hex.js';
 import type { ServerError } from '../errors.js';
 import type { ClusterVersion } from '../members/cluster-version.js';
@@ -43,10 +44,10 @@ export class PeerQuestions {
           }),
         } satisfies MembersAnswer);
       case 'lease-renew':
-        // gofail: beforeServeHTTPLeaseRenew
+        failpoint('beforeServeHTTPLeaseRenew');
         return leases.renew(BigInt(id), settle);
       case 'lease-ttl':
-        // gofail: beforeLookupWhenForwardLeaseTimeToLive
+        failpoint('beforeLookupWhenForwardLeaseTimeToLive');
         return leases.timeToLive(BigInt(id), keys === true, settle);
       case 'conf-change':
         return changes.onRequest(body, reply);

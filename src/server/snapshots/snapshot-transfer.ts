@@ -5,6 +5,7 @@ import type { StoredBackend } from '../../storage/backend/index.js';
 import type { SnapshotHeader } from '../../storage/snapshot/index.js';
 import { exportSnapshot, SnapshotImport } from '../../storage/snapshot/index.js';
 import type { Env } from '../../util/env.js';
+import { failpoint } from '../../util/failpoints.js';
 import { hex } from '../../util/hex.js';
 import type { Logger } from '../../util/log.js';
 import { parseConfState } from '../members/conf-changes.js';
@@ -171,7 +172,7 @@ export class SnapshotTransfer {
       return cb(new Error(`no rows for the snapshot at index ${ready.snapshot?.index}`));
     }
     this.#installing = true;
-    // gofail: applyBeforeOpenSnapshot
+    failpoint('applyBeforeOpenSnapshot');
     arrived.rows.install(cb);
   }
 

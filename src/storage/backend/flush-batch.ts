@@ -1,13 +1,14 @@
 import type { Clock, IoCallback, KvBatch, KvStore } from '../../util/env.js';
+import { failpoint } from '../../util/failpoints.js';
 import type { Histogram } from '../../util/histogram.js';
 import type { Counters } from './counters.js';
 import { putCounters } from './counters.js';
 
 /** Creates the batch of a flush. */
 export function startFlush(store: KvStore): KvBatch {
-  // gofail: beforeStartDBTxn
+  failpoint('beforeStartDBTxn');
   const batch = store.newBatch();
-  // gofail: afterStartDBTxn
+  failpoint('afterStartDBTxn');
   return batch;
 }
 
@@ -21,14 +22,14 @@ export function writeFlush(
   { clock, commits }: { clock: Clock; commits: Histogram },
   cb: IoCallback,
 ): void {
-  // gofail: commitBeforePreCommitHook
+  failpoint('commitBeforePreCommitHook');
   putCounters(batch, counters, before);
-  // gofail: commitAfterPreCommitHook
-  // gofail: beforeCommit
+  failpoint('commitAfterPreCommitHook');
+  failpoint('beforeCommit');
   const start = clock.now();
   batch.write({ sync: true }, (err) => {
     commits.observe((clock.now() - start) / 1000);
-    // gofail: afterCommit
+    failpoint('afterCommit');
     cb(err);
   });
 }
