@@ -1,28 +1,21 @@
 /**
  * `node scripts/bundle.mjs DIST`: packs the programs into few files in place of the many that the compiler made of them:
  * reading and linking those takes longer than a command of keelctl itself, and half of a member's start. What a command
- * alone needs stays in a file of its own. @grpc/grpc-js is packed beside them, without its reflection.
+ * alone needs stays in a file of its own. Dependencies are not packed, so that `npm update` brings their fixes.
  */
-import { copyFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { copyFileSync, rmSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { rolldown } from 'rolldown';
 import { bundlePage } from './bundle-page.mjs';
 
 const dist = process.argv[2];
 const cli = join(dist, 'cli');
-const grpc = '@grpc/grpc-js';
-const require = createRequire(import.meta.url);
 const small = { minify: { mangle: false, compress: false, codegen: { removeWhitespace: true } } };
 
-await pack(
-  { input: { 'packed/grpc-js': require.resolve(grpc) }, external: ['@grpc/proto-loader'] },
-  { ...small, dir: cli, format: 'cjs', entryFileNames: '[name].cjs' },
-);
 await packPrograms(['keelctl', 'keelutl'], { ...small, chunkFileNames: named('') });
 // Its lines stay lines: they are in the stacks that people report, and in profiles.
 // The program of a thread lies beside the code that names it.
-await packPrograms(['keel', 'keel/kube-controllers'], { chunkFileNames: named('keel-'), comments: { jsdoc: false } });
+await packPrograms(['keel', 'keel/kube-controllers'], { chunkFileNames: named('keel-'), comments: false });
 // Found beside the code that names it, and loaded by pods.
 copyFileSync(join(dist, 'kube', 'node', 'process', 'pod-net.cjs'), join(cli, 'packed', 'pod-net.cjs'));
 // Likewise; it is the program of a thread.
@@ -37,11 +30,10 @@ async function packPrograms(names, to) {
   await pack(
     {
       input: Object.fromEntries(names.map((name) => [name.replace(/^.+\//, 'packed/'), join(cli, `${name}.js`)])),
-      external: (id) => id !== grpc && isPackage(id),
+      external: isPackage,
       makeAbsoluteExternalsRelative: false,
       // The global one is a getter, which optimized code asks each time: 12 ns.
       transform: { inject: { Buffer: ['node:buffer', 'Buffer'] } },
-      plugins: [{ name: 'packed-grpc', resolveId: usePackedGrpc }],
     },
     { dir: cli, format: 'esm', entryFileNames: '[name].js', ...to },
   );
@@ -60,19 +52,7 @@ function isPackage(id) {
 
 async function pack(options, to) {
   const bundle = await rolldown({ platform: 'node', logLevel: 'warn', ...options });
-  const { output } = await bundle.write(to);
-  await bundle.close();
   // One character above Latin-1 makes V8 keep a whole file at two bytes each, for as long as the program runs.
-  for (const { code, fileName } of output) if (code !== undefined) writeFileSync(join(to.dir, fileName), inAscii(code));
+  await bundle.write({ charset: 'ascii', ...to });
+  await bundle.close();
 }
-
-function inAscii(code) {
-  return code.replace(/[\u0080-\uffff]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
-}
-
-/** Every chunk that loads grpc-js lies in packed/. */
-function usePackedGrpc(id) {
-  return id === grpc ? { id: './grpc-js.cjs', external: true } : null;
-}
-
-if (!existsSync(join(cli, 'packed', 'grpc-js.cjs'))) throw new Error('nothing was packed');

@@ -1,5 +1,5 @@
 /** The programs start from few files: what a command alone needs is loaded when it is called. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseAst } from 'vitest/node';
@@ -42,10 +42,17 @@ describe.skipIf(!keelBuilt())('packed programs', () => {
     expect(packages.sort()).toEqual(['classic-level', 'msgpackr', 'prom-client/lib/registry.js']);
   });
 
-  test('include grpc-js', () => {
-    expect(existsSync(join(cli, 'packed', 'grpc-js.cjs'))).toBe(true);
-    const chunks = readdirSync(join(cli, 'packed')).filter((name) => name.endsWith('.js'));
-    const text = chunks.map((name) => readFileSync(join(cli, 'packed', name), 'utf8')).join('\n');
-    expect(text.match(/\([`'"]\.\/grpc-js\.cjs[`'"]\)/g)).toHaveLength(2);
+  const texts = (): string[] =>
+    readdirSync(join(cli, 'packed'))
+      .filter((name) => name.endsWith('js'))
+      .map((name) => readFileSync(join(cli, 'packed', name), 'utf8'));
+
+  test('load the installed grpc-js, and hold no copy of it', () => {
+    expect(texts().filter((text) => /\([`'"]@grpc\/grpc-js[`'"]\)/.test(text))).toHaveLength(2);
+    expect(texts().filter((text) => text.includes('GRPC_NODE_VERBOSITY'))).toHaveLength(0);
+  });
+
+  test('are Latin-1, which V8 keeps at one byte a character', () => {
+    expect(texts().flatMap((text) => text.match(/.*[\u0100-\uffff].*/g) ?? [])).toEqual([]);
   });
 });
