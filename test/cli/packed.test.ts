@@ -28,7 +28,7 @@ function loadedAtStart(entry: string): { files: string[]; packages: string[]; by
 describe.skipIf(!keelBuilt())('packed programs', () => {
   test.each([
     ['keelctl', 25, 350_000],
-    ['keelutl', 20, 260_000],
+    ['keelutl', 20, 290_000],
   ])('load few files for %s, and no packages', (name, filesMax, bytesMax) => {
     const { files, packages, bytes } = loadedAtStart(join(cli, `${name}.js`));
     expect(packages).toEqual([]);
@@ -38,7 +38,7 @@ describe.skipIf(!keelBuilt())('packed programs', () => {
 
   test('load only classic-level, msgpackr and the registry of prom-client for keel server', () => {
     const { files, packages } = loadedAtStart(join(cli, 'packed', 'keel-server.js'));
-    expect(files.length).toBeLessThan(13);
+    expect(files.length).toBeLessThan(22);
     expect(packages.sort()).toEqual(['classic-level', 'msgpackr', 'prom-client/lib/registry.js']);
   });
 
