@@ -46,7 +46,8 @@ export class BcryptThread {
     if (this.#worker !== null) return this.#worker;
     const worker = new Worker(threadProgram(bcryptWorker), {
       eval: true,
-      workerData: { module: createRequire(import.meta.url).resolve('bcryptjs') },
+      // A bundle in CommonJS has no import.meta.url.
+      workerData: { module: createRequire(import.meta.url ?? __filename).resolve('bcryptjs') },
       execArgv: [],
       env: {},
       resourceLimits: { maxYoungGenerationSizeMb: 8, maxOldGenerationSizeMb: 64, stackSizeMb: 1 },

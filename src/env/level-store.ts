@@ -332,9 +332,16 @@ function ioError(err: unknown, doing: string): IoError {
   else if (code === 'LEVEL_CORRUPTION' || /^Corruption: /.test(message)) code = 'ERR_CORRUPT';
   else if (/does not exist \(create_if_missing is false\)/.test(message)) code = 'ERR_MISSING';
   else if (code === 'LEVEL_DATABASE_NOT_OPEN' || code === 'LEVEL_ITERATOR_NOT_OPEN') code = 'ERR_CLOSED';
+  else if (namesMissingManifest(message)) code = 'ENOENT';
   else if (!/^(E[A-Z]+|ERR_[A-Z]+)$/.test(code)) code = TEXTS.find(([text]) => message.includes(text))?.[1] ?? 'EIO';
   const text = code === 'ERR_LOCKED' ? `another process has it open (${message})` : message;
   return Object.assign(new Error(`${doing}: ${text}`, { cause: err }), { code });
+}
+
+/** Looks at the disk, since Windows gives the reason in its user's language. */
+function namesMissingManifest(message: string): boolean {
+  const path = /^IO error: (.+\/MANIFEST-\d+)(?::|$)/.exec(message)?.[1];
+  return process.platform === 'win32' && path !== undefined && !fs.existsSync(path);
 }
 
 /** Errors like "Database failed to open" have the reason in their cause. */

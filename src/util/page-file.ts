@@ -40,6 +40,8 @@ export class PageFile {
   }
 
   #load(): { plain: Buffer; packed: Buffer; tag: string } | null {
+    // A member that was bundled as CommonJS has neither the pages nor import.meta.url.
+    if (import.meta.url === undefined) return null;
     // The packed programs lie one folder deeper than this file.
     const places = ['../ui/', '../../ui/'].map((folder) => new URL(`${folder}${this.#name}`, import.meta.url));
     const place = places.find((url) => existsSync(url));

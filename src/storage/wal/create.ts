@@ -1,10 +1,10 @@
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import type { Disk, DiskFile } from '../../util/env.js';
 import type { HardState, Metadata } from '../../wire/index.js';
 import { EMPTY, Metadata as MetadataCodec, WalRecordType, WalSnapshot as WalSnapshotCodec } from '../../wire/index.js';
 import { WalEncoder } from './encoder.js';
 import type { SegmentName } from './format.js';
-import { isTemporary, segmentName } from './format.js';
+import { isTemporary, pathIn, segmentName } from './format.js';
 import { encodeBoth, encodePromise, markPath } from './mark.js';
 import type { WalPoint } from './types.js';
 
@@ -59,7 +59,7 @@ export function createFolder(disk: Disk, dir: string, beginning: Beginning): Tai
   if (hardState !== null) encoder.hardState(hardState);
   const head = Buffer.concat(encoder.finish());
   const name = segmentName(0, 0);
-  const making = join(dir, '0.tmp');
+  const making = pathIn(dir, '0.tmp');
   const first = disk.open(making, { create: true });
   first.truncateSync(beginning.segmentBytes);
   first.writeSync(0, head);
@@ -73,10 +73,10 @@ export function createFolder(disk: Disk, dir: string, beginning: Beginning): Tai
   mark.syncSync();
   // Make the mark durable before the segment is named: a replaced log's mark must not come back with its old content.
   disk.fsyncDir(dirname(dir));
-  disk.rename(making, join(dir, name));
+  disk.rename(making, pathIn(dir, name));
   fsyncUpwards(disk, dir);
   return {
-    file: disk.open(join(dir, name), { create: false }),
+    file: disk.open(pathIn(dir, name), { create: false }),
     offset: head.length,
     crc: encoder.crc,
     segments: [{ name, sequence: 0, index: 0 }],
@@ -92,7 +92,7 @@ export function createFolder(disk: Disk, dir: string, beginning: Beginning): Tai
 
 /** Removes unfinished segments that a crash left behind. */
 export function removeTemporary(disk: Disk, dir: string): void {
-  for (const name of disk.list(dir)) if (isTemporary(name)) disk.unlink(join(dir, name));
+  for (const name of disk.list(dir)) if (isTemporary(name)) disk.unlink(pathIn(dir, name));
 }
 
 /** Fsyncs a folder and all above it, since their names may be new, even if an earlier process made them. */

@@ -1,10 +1,10 @@
-import { join } from 'node:path';
 import { crc32c } from '../../util/crc32c.js';
 import type { Disk } from '../../util/env.js';
 import type { Entry } from '../../wire/index.js';
 import { decodeEntry, WalRecordType } from '../../wire/index.js';
 import { WalError } from './errors.js';
 import type { SegmentName } from './format.js';
+import { pathIn } from './format.js';
 import { SegmentReader } from './segment-reader.js';
 
 /** Bytes of records that one call reads at most, since it blocks the thread. */
@@ -86,7 +86,7 @@ export class WalCursor {
   #reader(): SegmentReader {
     const segment = this.#segments.find(({ sequence }) => sequence === this.#sequence);
     if (segment === undefined) throw new WalError('ERR_WAL_MISSING', `no segment has entry ${this.#next}`, this.#dir);
-    const reader = new SegmentReader(this.#disk, join(this.#dir, segment.name));
+    const reader = new SegmentReader(this.#disk, pathIn(this.#dir, segment.name));
     reader.offset = this.#offset;
     return reader;
   }

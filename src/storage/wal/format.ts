@@ -90,3 +90,8 @@ export function putVarint(buf: Buffer, at: number, n: number): number {
   buf[p++] = v;
   return p;
 }
+
+/** Joins with a slash, which every system takes. On Windows `join` makes backslashes, which the simulated disk does not. */
+export function pathIn(dir: string, name: string): string {
+  return `${dir}/${name}`;
+}

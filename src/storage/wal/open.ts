@@ -1,11 +1,10 @@
-import { join } from 'node:path';
 import { crc32c } from '../../util/crc32c.js';
 import type { Disk } from '../../util/env.js';
 import type { Metadata } from '../../wire/index.js';
 import { Metadata as MetadataCodec, WalRecordType } from '../../wire/index.js';
 import { WalError } from './errors.js';
 import type { SegmentName } from './format.js';
-import { segmentsAmong } from './format.js';
+import { pathIn, segmentsAmong } from './format.js';
 import type { Mark } from './mark.js';
 import { readMark } from './mark.js';
 import { Replay } from './replay.js';
@@ -109,7 +108,7 @@ function earlier(disk: Disk, dir: string, segments: SegmentName[], start: number
   let i = start;
   for (let bytes = 0; i > 0 && bytes < EARLIER_BYTES; i--) {
     if (segments[i]!.index <= index + 1 || segments[i - 1]!.sequence !== segments[i]!.sequence - 1) break;
-    bytes += disk.size(join(dir, segments[i - 1]!.name));
+    bytes += disk.size(pathIn(dir, segments[i - 1]!.name));
   }
   return i;
 }
@@ -139,7 +138,7 @@ class LogReader {
 
   /** Reads a segment to its end or its first damage. The reader's `reason` is '' at a sound end. */
   read(segment: SegmentName): SegmentReader {
-    const reader = new SegmentReader(this.#disk, join(this.#dir, segment.name));
+    const reader = new SegmentReader(this.#disk, pathIn(this.#dir, segment.name));
     const mark = this.#mark !== null && this.#mark.sequence === segment.sequence ? this.#mark : null;
     this.#head(reader, segment);
     for (;;) {

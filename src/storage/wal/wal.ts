@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { assert } from '../../util/assert.js';
 import type { Disk, DiskFile, IoCallback } from '../../util/env.js';
 import { RingBuffer } from '../../util/ring-buffer.js';
@@ -10,7 +10,7 @@ import { WalCursor } from './cursor.js';
 import { WalEncoder } from './encoder.js';
 import { WalError } from './errors.js';
 import type { SegmentName } from './format.js';
-import { segmentName, segmentsAmong } from './format.js';
+import { pathIn, segmentName, segmentsAmong } from './format.js';
 import { encodeBoth, encodeMark, encodePromise, markPath, readMark, slotOffset } from './mark.js';
 import { readLog } from './open.js';
 import type { WalOpened, WalOptions, WalPoint, WalPromise } from './types.js';
@@ -131,7 +131,7 @@ export class Wal {
     removeTemporary(disk, dir);
 
     const last = segments[segments.length - 1]!;
-    const file = disk.open(join(dir, last.name), { create: false });
+    const file = disk.open(pathIn(dir, last.name), { create: false });
     const mark = disk.open(markPath(dir), { create: true });
     let { offset, crc } = found;
     let counter = found.mark?.counter ?? CREATION_COUNTER;
@@ -332,7 +332,7 @@ export class Wal {
     while (this.#settledSegments > this.#maxWals && this.#segments[1]!.index <= index) {
       // A deleted file that reappears after a crash is harmless: open starts after the last hole.
       this.#discards++;
-      this.#disk.discard(join(this.#dir, this.#segments[0]!.name), this.#onDiscarded);
+      this.#disk.discard(pathIn(this.#dir, this.#segments[0]!.name), this.#onDiscarded);
       this.#segments.shift();
       this.#settledSegments--;
     }
@@ -477,7 +477,7 @@ export class Wal {
   #prepare(): void {
     try {
       // etcd alternates between two names; ours are unique, as the rename of the last cut may still be queued.
-      const path = join(this.#dir, `${this.#sequence + 1}.tmp`);
+      const path = pathIn(this.#dir, `${this.#sequence + 1}.tmp`);
       this.#next = this.#disk.open(path, { create: true });
       this.#next.truncate(this.#segmentBytes);
       this.#expect(null);
@@ -517,7 +517,7 @@ export class Wal {
     // Do not name the segment if the end of the one before was not synced.
     next.after(old);
     old.close();
-    next.rename(join(this.#dir, name));
+    next.rename(pathIn(this.#dir, name));
     next.syncDir();
     this.#segments.push({ name, sequence, index: this.#lastIndex + 1 });
     this.#expect(null);
