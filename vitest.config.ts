@@ -59,6 +59,7 @@ export default defineConfig({
     setupFiles: ['test/support/setup.ts'],
     environment: 'node',
     pool: 'forks',
+    runner: './test/support/runner.ts',
     // Files share a process for each core, one behind the other: a quarter of the time went into loading the same modules again.
     isolate: false,
     maxWorkers: Math.max(2, availableParallelism()),

@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, test } from 'vitest';
 import { REPO_ROOT } from './support/binaries.js';
-import { lacks } from './support/systems.js';
+import { needsSystem } from './support/systems.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-guest-'));
 afterAll(() => rmSync(dir, { recursive: true }));
@@ -35,7 +35,7 @@ async function run(program: string): Promise<{ printed: unknown; stderr: string 
   return { printed: JSON.parse(stdout), stderr };
 }
 
-describe.skipIf(lacks('linux', 'what a member leaves in its process'))('a member inside a program', () => {
+describe('a member inside a program', needsSystem('linux'), () => {
   test('leaves no map, thread, descriptor, timer, listener, observer, flag or global behind', async () => {
     const { printed } = await run(`
       import { createHook } from 'node:async_hooks';

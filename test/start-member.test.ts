@@ -13,6 +13,7 @@ import { awakeMs } from './support/awake.js';
 import { REPO_ROOT } from './support/binaries.js';
 import { decode, encode } from './support/etcd-proto.js';
 import { freePorts } from './support/ports.js';
+import { needsSystem } from './support/systems.js';
 
 let dir = '';
 const running: RunningMember[] = [];
@@ -142,7 +143,7 @@ describe('a member started by startMember', () => {
     await Promise.all(deaf.map((stream) => stream.ended));
   });
 
-  test('listens on a socket file, also on one left behind by a killed member', async () => {
+  test('listens on a socket file, also on one left behind by a killed member', needsSystem('posix'), async () => {
     const path = join(dir, 'sock');
     const member = await start({ listenClientUrls: [`unix://${path}`] });
     expect(member.clientUrls).toEqual([`unix://${path}`]);

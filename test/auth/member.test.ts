@@ -8,6 +8,7 @@ import type { WatchRequest } from '../../src/wire/index.js';
 import { Auth, Election, KV, Lock, WatchCreateRequest, WatchKind } from '../../src/wire/index.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
+import { needsSystem } from '../support/systems.js';
 import { AuthCaller } from './support/caller.js';
 import { perm, put, READ, READWRITE, range } from './support/story.js';
 
@@ -229,7 +230,7 @@ describe('a member with auth enabled', () => {
     expect(await caller.login('root', 'r')).toBe('OK');
   });
 
-  it('writes callers and requests to the audit log, without secrets', async () => {
+  it('writes callers and requests to the audit log, without secrets', needsSystem('posix'), async () => {
     const folder = mkdtempSync(join(tmpdir(), 'keel-audit-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'audit.jsonl');

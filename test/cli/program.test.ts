@@ -10,6 +10,7 @@ import { KeelClient } from '../../src/client/index.js';
 import { Cluster } from '../support/cluster.js';
 import { keelctlProgram, runKeelctl, runKeelctlProgram } from '../support/ctl.js';
 import { describeStores } from '../support/stores.js';
+import { needsSystem } from '../support/systems.js';
 
 describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
   describeStores('on a store', (kind) => {
@@ -70,7 +71,7 @@ describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
       expect(Buffer.from(got.out, 'latin1')).toEqual(Buffer.concat([value, Buffer.from('\n')]));
     });
 
-    it('accepts keys and values with any bytes, from the command line and in txn', async () => {
+    it('accepts keys and values with any bytes, from the command line and in txn', needsSystem('posix'), async () => {
       const ctl = [process.execPath, keelctlProgram, ...at].join(' ');
       const put = String.raw`${ctl} put "$(printf 'no\377text')" "$(printf '\376')"`;
       const txn = String.raw`printf '\n%s\n\n\n' 'put "no\xfdtext" "\xfc"' | ${ctl} txn`;
@@ -109,7 +110,7 @@ describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
       expect(printed.Events[2].type).toBe(1);
     });
 
-    it('runs a program for each event', async () => {
+    it('runs a program for each event', needsSystem('posix'), async () => {
       const { header } = await client.put('x', 'a "b"');
       const script = 'env | grep ETCD_WATCH | sort; echo "arg $1"';
       const run = await until(
@@ -163,7 +164,7 @@ describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
         expect(existsSync(path) || existsSync(`${path}.part`)).toBe(false);
         return;
       }
-      expect(run.out).toMatch(new RegExp(`^Snapshot saved at ${path}\n`));
+      expect(run.out.split('\n')[0]).toBe(`Snapshot saved at ${path}`);
       expect(readFileSync(path).length % 512).toBe(32);
       expect(existsSync(`${path}.part`)).toBe(false);
     });

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { REPO_ROOT } from '../support/binaries.js';
+import { needsSystem } from '../support/systems.js';
 
 let dir: string;
 
@@ -41,7 +42,7 @@ async function interrupted(env: Record<string, string> = {}): Promise<{ code: nu
 /** A compiler that begins at once and does not come to an end. */
 const SLOW_TSC = `require('node:fs').mkdirSync(process.argv.at(-1)); console.log('begun'); setTimeout(() => {}, 10000);`;
 
-test('Ctrl-C while npm installs ends npm at once, and the next start installs anew', async () => {
+test('Ctrl-C while npm installs ends npm at once, and the next start installs anew', needsSystem('posix'), async () => {
   write('node_modules/.package-lock.json', '{"packages":{"node_modules/gone":{}}}');
   write(
     'npm.js',
@@ -55,17 +56,21 @@ test('Ctrl-C while npm installs ends npm at once, and the next start installs an
   expect(readdirSync(join(dir, 'node_modules'))).toEqual([]);
 });
 
-test('Ctrl-C while it builds leaves no half of a build, nor does a build that was killed before', async () => {
-  write('node_modules/.package-lock.json', '{"packages":{}}');
-  write('scripts/bundle.mjs', '');
-  write('node_modules/typescript/bin/tsc', SLOW_TSC);
-  // No process has such a number.
-  write('dist.99999999/a.js', '');
-  write('dist.lock/pid', '99999999');
-  const { code, left } = await interrupted();
-  expect(code).toBe(130);
-  expect(left.filter((name) => name.startsWith('dist'))).toEqual([]);
-});
+test(
+  'Ctrl-C while it builds leaves no half of a build, nor does a build that was killed before',
+  needsSystem('posix'),
+  async () => {
+    write('node_modules/.package-lock.json', '{"packages":{}}');
+    write('scripts/bundle.mjs', '');
+    write('node_modules/typescript/bin/tsc', SLOW_TSC);
+    // No process has such a number.
+    write('dist.99999999/a.js', '');
+    write('dist.lock/pid', '99999999');
+    const { code, left } = await interrupted();
+    expect(code).toBe(130);
+    expect(left.filter((name) => name.startsWith('dist'))).toEqual([]);
+  },
+);
 
 test('two first starts at once install once, and a package whose folder is gone is installed again', async () => {
   const list = '{"packages":{"node_modules/a":{"version":"1.0.0"}}}';

@@ -7,6 +7,7 @@ import { TcpProxy } from '../../src/testing/tcp-proxy.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
 import { awakeMs } from '../support/awake.js';
+import { needsSystem } from '../support/systems.js';
 
 test.each([
   ['127.0.0.1:2379', 'dns:127.0.0.1:2379', null],
@@ -65,7 +66,7 @@ describe('connecting to a member', () => {
     );
   });
 
-  test('works again after its host name changed to another address', async () => {
+  test('works again after its host name changed to another address', needsSystem('loopback'), async () => {
     const { port } = new URL(`http://${member.endpoint}`);
     let address = '127.0.0.1';
     const lookup = vi.spyOn(dns.promises, 'lookup').mockImplementation((async () => [{ address, family: 4 }]) as never);

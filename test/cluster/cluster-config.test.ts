@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { loadClusterConfig, memberArgs, parseClusterConfig } from '../../src/cluster/cluster-config.js';
 
@@ -21,7 +21,7 @@ describe('cluster.config.json', () => {
     });
     expect(memberArgs(config, config.members[0]!)).toEqual([
       '--name=a',
-      '--data-dir=/srv/data/a',
+      `--data-dir=${resolve('/srv/data/a')}`,
       '--listen-client-urls=http://127.0.0.1:10',
       '--advertise-client-urls=http://127.0.0.1:10',
       '--listen-peer-urls=http://127.0.0.1:11',

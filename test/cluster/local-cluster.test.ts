@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import { KEEL_PROGRAM } from '../support/binaries.js';
 import { freePorts } from '../support/ports.js';
+import { needsSystem } from '../support/systems.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-local-'));
 const configFile = join(dir, 'cluster.config.json');
@@ -158,29 +159,33 @@ describe('keel cluster', () => {
     expect(readdirSync(dir)).not.toContain('other.etcd');
   });
 
-  test('stops all members at SIGINT, and keel server then refuses the folder of another member', async () => {
-    const exited = new Promise<number | null>((resolve) => up.once('exit', resolve));
-    up.kill('SIGINT');
-    expect(await exited).toBe(0);
-    expect(output.match(/keel: n\d ended$/gm)).toHaveLength(4); // n2 twice
-    expect((await keel(['cluster', 'status'])).stderr).toMatch(
-      /no cluster is running on .*data; start it with "keel cluster up"/,
-    );
+  test(
+    'stops all members at SIGINT, and keel server then refuses the folder of another member',
+    needsSystem('posix'),
+    async () => {
+      const exited = new Promise<number | null>((resolve) => up.once('exit', resolve));
+      up.kill('SIGINT');
+      expect(await exited).toBe(0);
+      expect(output.match(/keel: n\d ended$/gm)).toHaveLength(4); // n2 twice
+      expect((await keel(['cluster', 'status'])).stderr).toMatch(
+        /no cluster is running on .*data; start it with "keel cluster up"/,
+      );
 
-    const [peer] = await freePorts(1);
-    const { code, stderr } = await keel([
-      'server',
-      '--name=stranger',
-      '--data-dir=data/n1',
-      '--initial-cluster-token=other',
-      `--listen-peer-urls=http://127.0.0.1:${peer}`,
-      `--initial-advertise-peer-urls=http://127.0.0.1:${peer}`,
-      '--listen-client-urls=http://127.0.0.1:0',
-      '--advertise-client-urls=http://127.0.0.1:0',
-    ]);
-    expect(stderr).toMatch(
-      /data\/n1 belongs to member \\"n1\\" \([0-9a-f]+ of cluster [0-9a-f]+\), not \\"stranger\\"/,
-    );
-    expect(code).toBe(1);
-  });
+      const [peer] = await freePorts(1);
+      const { code, stderr } = await keel([
+        'server',
+        '--name=stranger',
+        '--data-dir=data/n1',
+        '--initial-cluster-token=other',
+        `--listen-peer-urls=http://127.0.0.1:${peer}`,
+        `--initial-advertise-peer-urls=http://127.0.0.1:${peer}`,
+        '--listen-client-urls=http://127.0.0.1:0',
+        '--advertise-client-urls=http://127.0.0.1:0',
+      ]);
+      expect(stderr).toMatch(
+        /data\/n1 belongs to member \\"n1\\" \([0-9a-f]+ of cluster [0-9a-f]+\), not \\"stranger\\"/,
+      );
+      expect(code).toBe(1);
+    },
+  );
 });

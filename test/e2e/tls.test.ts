@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import * as http2 from 'node:http2';
 import * as https from 'node:https';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import * as tls from 'node:tls';
 import { Etcd3 } from 'etcd3';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -14,6 +14,7 @@ import type { CertFiles } from '../support/certificates.js';
 import { Authority } from '../support/certificates.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 import { freePorts } from '../support/ports.js';
+import { needsSystem } from '../support/systems.js';
 import { needs } from '../support/tiers.js';
 import { TlsBench } from '../support/tls-bench.js';
 
@@ -241,11 +242,15 @@ describe('the words of keelctl, which are those of etcdctl', () => {
   const cases: [string, () => string[], string][] = [
     ['no such file', () => ['--cacert=nowhere.pem'], 'open nowhere.pem: no such file or directory'],
     ['a folder', () => [`--cacert=${tmpdir()}`], `read ${tmpdir()}: is a directory`],
-    ['no key', () => [`--cert=${root.cert}`], 'KeyFile and CertFile must both be present[key: , cert: <dir>/root.pem]'],
+    [
+      'no key',
+      () => [`--cert=${root.cert}`],
+      `KeyFile and CertFile must both be present[key: , cert: <dir>${sep}root.pem]`,
+    ],
     [
       'no certificate',
       () => [`--key=${root.key}`],
-      'KeyFile and CertFile must both be present[key: <dir>/root.key, cert: ]',
+      `KeyFile and CertFile must both be present[key: <dir>${sep}root.key, cert: ]`,
     ],
     ['an empty name', () => ['--cert='], 'empty string is passed to --cert option'],
     [
@@ -445,7 +450,7 @@ describe('certificates come and go', () => {
     expect(await shown()).toBe('third');
   });
 
-  test('--auto-tls makes a certificate once, and keeps it', async () => {
+  test('--auto-tls makes a certificate once, and keeps it', needsSystem('posix'), async () => {
     const first = await bench.start({ clientTls: { auto: true, autoYears: 2 } });
     await first.ready;
     const folder = join(bench.dir, 'data', 'fixtures', 'client');
@@ -523,7 +528,7 @@ describe('where it listens', () => {
     ).rejects.toThrow('client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url');
   });
 
-  test('a socket file, with and without TLS', async () => {
+  test('a socket file, with and without TLS', needsSystem('posix'), async () => {
     const paths = ['plain', 'secure'].map((name) => join(bench.dir, `${name}.sock`)) as [string, string];
     const member = await bench.start({
       listenClientUrls: [`unix://${paths[0]}`, `unixs://${paths[1]}`],

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
-import fs, { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import fs, { mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -12,6 +13,9 @@ import { threadProgram } from '../../src/env/thread-program.js';
 import type { DiskFile } from '../../src/util/env.js';
 import { Rng } from '../../src/util/rng.js';
 
+const isWindows = process.platform === 'win32';
+const TOO_LONG = isWindows ? 'ENOENT' : 'ENAMETOOLONG';
+
 let dir = '';
 const disks: RealDisk[] = [];
 
@@ -21,7 +25,8 @@ beforeEach(() => {
 afterEach(async () => {
   vi.restoreAllMocks();
   for (const disk of disks.splice(0)) await new Promise<void>((done) => disk.stop(done));
-  rmSync(dir, { recursive: true, force: true });
+  // Some tests leave files open, whose folder Windows does not remove.
+  await rm(dir, { recursive: true }).catch((err) => expect(isWindows, err.message).toBe(true));
 });
 
 /** A policy that does not depend on this machine's disk and load. */
@@ -54,7 +59,7 @@ describe('synchronous calls of the disk', () => {
     file.writeSync(2, Buffer.from('hello'));
     file.syncSync();
     expect(file.size).toBe(7);
-    expect(statSync(join(dir, 'z')).mode & 0o777).toBe(0o600);
+    if (!isWindows) expect(statSync(join(dir, 'z')).mode & 0o777).toBe(0o600);
     expect(disk.read(join(dir, 'z'), 1, 100)).toEqual(Buffer.from('\0hello'));
     expect(disk.read(join(dir, 'z'), 9, 100).length).toBe(0);
     disk.rename(join(dir, 'z'), join(dir, 'y'));
@@ -187,10 +192,10 @@ describe.each([
     file.rename(join(dir, 'f2'));
     await synced(file);
     file.rename(`${dir}/${'n'.repeat(300)}`);
-    await expect(synced(file)).rejects.toMatchObject({ code: 'ENAMETOOLONG' });
+    await expect(synced(file)).rejects.toMatchObject({ code: TOO_LONG });
     file.write(0, [Buffer.from('never')]);
-    await expect(synced(file)).rejects.toMatchObject({ code: 'ENAMETOOLONG' });
-    await expect(flushed(file)).rejects.toMatchObject({ code: 'ENAMETOOLONG' });
+    await expect(synced(file)).rejects.toMatchObject({ code: TOO_LONG });
+    await expect(flushed(file)).rejects.toMatchObject({ code: TOO_LONG });
     expect(readFileSync(join(dir, 'f2'), 'latin1')).toBe('x');
     other.write(0, [Buffer.from('y')]);
     await synced(other);
@@ -206,7 +211,7 @@ describe.each([
     file.rename(`${dir}/${'n'.repeat(300)}`);
     next.after(file);
     next.rename(join(dir, 'final'));
-    await expect(synced(next)).rejects.toMatchObject({ code: 'ENAMETOOLONG' });
+    await expect(synced(next)).rejects.toMatchObject({ code: TOO_LONG });
     expect(disk.list(dir)).toEqual(['1.tmp', 'f']);
   });
 
@@ -218,7 +223,7 @@ describe.each([
     const err = await new Promise<Error | null>((done) =>
       file.sync(done, { file: mark, offset: 0, bytes: Buffer.from('n') }),
     );
-    expect(err).toMatchObject({ code: 'ENAMETOOLONG' });
+    expect(err).toMatchObject({ code: TOO_LONG });
     expect(readFileSync(join(dir, 'mark')).length).toBe(0);
     await closed(mark);
   });
@@ -258,8 +263,8 @@ describe.each([
     const disk = makeDisk(false, policy);
     const file = disk.open(join(dir, 'f'), { create: true });
     file.rename(`${dir}/${'n'.repeat(300)}`);
-    await expect(synced(file)).rejects.toMatchObject({ code: 'ENAMETOOLONG' });
-    await expect(closed(file)).rejects.toMatchObject({ code: 'ENAMETOOLONG' });
+    await expect(synced(file)).rejects.toMatchObject({ code: TOO_LONG });
+    await expect(closed(file)).rejects.toMatchObject({ code: TOO_LONG });
     await expect(closed(disk.open(join(dir, 'g'), { create: true }))).resolves.toBeUndefined();
   });
 });

@@ -4,6 +4,7 @@ import { RealNet } from '../../src/env/real-net.js';
 import type { TlsDialer } from '../../src/env/tls/index.js';
 import type { Conn, NetListener } from '../../src/util/env.js';
 import { NameServer } from '../support/name-server.js';
+import { needsSystem } from '../support/systems.js';
 
 const net = new RealNet();
 const open: { destroy?: () => void; close?: () => void }[] = [];
@@ -104,14 +105,18 @@ test('a refused connection closes with ECONNREFUSED', async () => {
   expect(await event(dial(listener.address), 'onClose')).toMatchObject({ code: 'ECONNREFUSED' });
 });
 
-test('a refused connection to a name with two addresses gives the reason of each', async () => {
-  const server = await NameServer.start();
-  open.push(server);
-  server.known.set('two.test', ['127.0.0.2', '127.0.0.1']);
-  const err = await event(new RealNet(server.names()).dial('two.test:1'), 'onClose');
-  expect(err.code).toBe('ECONNREFUSED');
-  expect(err.message).toBe('connect ECONNREFUSED 127.0.0.2:1; connect ECONNREFUSED 127.0.0.1:1');
-});
+test(
+  'a refused connection to a name with two addresses gives the reason of each',
+  needsSystem('loopback'),
+  async () => {
+    const server = await NameServer.start();
+    open.push(server);
+    server.known.set('two.test', ['127.0.0.2', '127.0.0.1']);
+    const err = await event(new RealNet(server.names()).dial('two.test:1'), 'onClose');
+    expect(err.code).toBe('ECONNREFUSED');
+    expect(err.message).toBe('connect ECONNREFUSED 127.0.0.2:1; connect ECONNREFUSED 127.0.0.1:1');
+  },
+);
 
 test('a connection closed by the peer has no error and refuses writes', async () => {
   const listener = await listen((conn) => conn.destroy());

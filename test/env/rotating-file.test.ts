@@ -6,6 +6,7 @@ import { afterAll, beforeEach, describe, expect, test } from 'vitest';
 import { JsonLogger } from '../../src/env/json-logger.js';
 import type { Rotation } from '../../src/env/rotating-file.js';
 import { RotatingFile } from '../../src/env/rotating-file.js';
+import { needsSystem } from '../support/systems.js';
 
 const rotation: Rotation = { maxBytes: 10, maxAgeMs: 0, maxBackups: 0, localTime: false, compress: false };
 const DAY = Date.parse('2026-01-02T15:04:05.678Z');
@@ -87,7 +88,7 @@ describe('a log file that rotates', () => {
     expect(texts.sort()).toEqual(['aaaaaaaaa\n', 'bbbbbbbbb\n']);
   });
 
-  test('continues with the open file when its folder is deleted', () => {
+  test('continues with the open file when its folder is deleted', needsSystem('posix'), () => {
     const file = open();
     write(file, '123456789');
     rmSync(dir, { recursive: true });

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { RotatingLines } from '../../src/env/line-file.js';
 import { describeRequest } from '../../src/wire/index.js';
 import { RawClient } from '../support/raw-client.js';
+import { needsSystem } from '../support/systems.js';
 import { startTestMember } from './support/member.js';
 
 test('slow calls and applies are logged without values', async () => {
@@ -56,7 +57,7 @@ test('the description of a request contains no password and no value', () => {
   expect(line).toBe('name:"alice" compare_count:2 id:5');
 });
 
-test('a rotating log file is renamed when it is full', async () => {
+test('a rotating log file is renamed when it is full', needsSystem('posix'), async () => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-lines-'));
   const path = join(dir, 'audit.log');
   const errors: Error[] = [];

@@ -1,5 +1,7 @@
 /** Needs of tests that not every system meets. */
 import { createServer } from 'node:net';
+import type { TestOptions } from 'vitest';
+import { skipFor } from './tiers.js';
 
 const hasLoopbackRange = await new Promise<boolean>((resolve) => {
   const server = createServer().once('error', () => resolve(false));
@@ -8,15 +10,38 @@ const hasLoopbackRange = await new Promise<boolean>((resolve) => {
 
 const NEEDS = {
   linux: [process.platform === 'linux', 'Linux'],
-  posix: [process.platform !== 'win32', 'signals, file modes, unix sockets or a shell, which Windows lacks'],
+  posix: [
+    process.platform !== 'win32',
+    'signals, links, file modes, unix sockets or a shell, as Windows does not have them',
+  ],
   loopback: [hasLoopbackRange, 'addresses of 127.0.0.0/8 besides 127.0.0.1'],
 } as const;
 
 export type Need = keyof typeof NEEDS;
 
-/** For `skipIf`. Says on the terminal what is left out and why. */
-export function lacks(need: Need, what: string): boolean {
+/** Options of a test that is skipped, with the reason, on a system that does not meet the need. */
+export function needsSystem(need: Need): TestOptions {
   const [isMet, text] = NEEDS[need];
-  if (!isMet) console.warn(`SKIPPED ${what}: needs ${text}`);
-  return !isMet;
+  return skipFor(!isMet && `it needs ${text}`);
+}
+
+/** Files and folders below test/ that have a need as a whole. A single test uses `needsSystem`. */
+const FILES: Readonly<Record<Need, readonly string[]>> = {
+  linux: ['kube/node/process/', 'kube/node/network/service-proxy', 'env/journal', 'e2e/soak', 'interop/patroni'],
+  posix: [
+    'storage/wal/kill',
+    'docs/',
+    'cluster/supervisor',
+    'cluster/left-behind',
+    'cluster/tls',
+    'e2e/package',
+    'e2e/kill',
+  ],
+  loopback: ['kube/node/network/dns-and-ingress', 'kube/app/address-ranges'],
+};
+
+/** @param file path from the root, with slashes */
+export function needsOf(file: string): Need[] {
+  const needs = Object.keys(FILES) as Need[];
+  return needs.filter((need) => FILES[need].some((start) => file.startsWith(`test/${start}`)));
 }

@@ -8,7 +8,7 @@ import { afterAll, expect, test } from 'vitest';
 import { fileNames } from '../../src/env/file-names.js';
 import { ListenError, nullLogger, startMember } from '../../src/index.js';
 import { REPO_ROOT } from '../support/binaries.js';
-import { lacks } from '../support/systems.js';
+import { needsSystem } from '../support/systems.js';
 
 const dir = fs.mkdtempSync(join(tmpdir(), 'keel-folders-'));
 afterAll(() => fs.rmSync(dir, { recursive: true }));
@@ -57,14 +57,12 @@ test('a rename waits for a program that has the file open, on Windows alone', ()
   expect(() => fileNames({ renameSync } as never, false).rename('a', 'b')).toThrow('EPERM');
 });
 
-test.skipIf(lacks('posix', 'folders that cannot be listed'))(
-  'a member starts and restarts below a folder that cannot be listed',
-  async () => {
-    const hidden = join(dir, 'hidden');
-    fs.mkdirSync(hidden);
-    fs.chmodSync(dir, 0o711);
-    fs.chmodSync(hidden, 0o333);
-    const program = `
+test('a member starts and restarts below a folder that cannot be listed', needsSystem('posix'), async () => {
+  const hidden = join(dir, 'hidden');
+  fs.mkdirSync(hidden);
+  fs.chmodSync(dir, 0o711);
+  fs.chmodSync(hidden, 0o333);
+  const program = `
       import { nullLogger, startMember } from '${pathToFileURL(join(REPO_ROOT, 'dist', 'index.js'))}';
       const run = async (dataDir) => {
         const keel = await startMember({ config: { dataDir }, listenPeerUrls: [], listenClientUrls: [], logger: nullLogger });
@@ -75,11 +73,10 @@ test.skipIf(lacks('posix', 'folders that cannot be listed'))(
       if (process.getuid() === 0) process.setuid(65534);
       for (const dataDir of ['data', 'data', 'a/b/data']) await run(${JSON.stringify(hidden)} + '/' + dataDir);
       console.log('served');`;
-    const ran = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program]);
-    const { stdout } = await ran.finally(() => fs.chmodSync(hidden, 0o700));
-    expect(stdout).toBe('served\n');
-  },
-);
+  const ran = promisify(execFile)(process.execPath, ['--input-type=module', '-e', program]);
+  const { stdout } = await ran.finally(() => fs.chmodSync(hidden, 0o700));
+  expect(stdout).toBe('served\n');
+});
 
 test('a unix socket that the system cannot make is refused with the way out', async () => {
   const listenClientUrls = [`unix://${join(dir, 'x'.repeat(110))}`];

@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { onPath, REPO_ROOT } from '../support/binaries.js';
+import { skipFor } from '../support/tiers.js';
 
-const hasWine = onPath('wine') !== undefined;
-if (!hasWine) console.warn("SKIPPED Keel with Windows' node.exe: no wine on PATH");
+const withWine = { timeout: 900_000, ...skipFor(onPath('wine') === undefined && 'no wine on PATH') };
 
 function lane(name: string): void {
   const { status, stdout, stderr } = spawnSync(process.execPath, [join(REPO_ROOT, 'scripts', 'lane.mjs'), name]);
@@ -13,6 +13,4 @@ function lane(name: string): void {
 
 test('the programs and the library work on this system', { timeout: 900_000 }, () => lane('system'));
 
-test.skipIf(!hasWine)("the programs and the library work with Windows' node.exe under Wine", { timeout: 900_000 }, () =>
-  lane('windows'),
-);
+test("the programs and the library work with Windows' node.exe under Wine", withWine, () => lane('windows'));

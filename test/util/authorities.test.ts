@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { systemAuthorities } from '../../src/util/authorities.js';
 
@@ -23,7 +23,7 @@ test('SSL_CERT_FILE and SSL_CERT_DIR replace the system’s authorities, and NOD
   mkdirSync(dir);
   file('dir/two', `${pem('two')}\r\n${pem('one')}\n`);
   file('dir/README', 'no certificate');
-  expect(found({ SSL_CERT_FILE: one, SSL_CERT_DIR: `${dir}:${join(folder, 'nowhere')}` })).toEqual([
+  expect(found({ SSL_CERT_FILE: one, SSL_CERT_DIR: `${dir}${delimiter}${join(folder, 'nowhere')}` })).toEqual([
     pem('one'),
     pem('two'),
   ]);

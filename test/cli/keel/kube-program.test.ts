@@ -13,6 +13,7 @@ import { KeelClient } from '../../../src/client/index.js';
 import { makeCertificate } from '../../../src/util/certificate.js';
 import { KEEL_PROGRAM, missing } from '../../support/binaries.js';
 import { freePorts } from '../../support/ports.js';
+import { needsSystem } from '../../support/systems.js';
 
 const reason = missing('keel');
 
@@ -109,19 +110,23 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
         .end();
     });
 
-  test('starts with an embedded store, prints its kubeconfig and ends cleanly, twice on one folder', async () => {
-    for (const round of [1, 2]) {
-      const running = keel(['kube', '--data-dir', dir, '--secure-port=0']);
-      const [, kubeconfig = ''] = await running.until(/export KUBECONFIG=(.*)\n/);
-      expect(running.stdout).toMatch(
-        /^keel: Kubernetes API at https:\/\/127\.0\.0\.1:\d+, ready in \d+\.\d\d s; store: embedded\n/,
-      );
-      expect(await readyz(kubeconfig), `round ${round}`).toBe('200 ok');
-      expect(statSync(join(dir, 'etcd', 'member')).isDirectory()).toBe(true);
-      expect(await running.stop('SIGTERM')).toBe(0);
-      expect(running.stderr).not.toMatch(/"level":"(error|fatal|panic)"/);
-    }
-  });
+  test(
+    'starts with an embedded store, prints its kubeconfig and ends cleanly, twice on one folder',
+    needsSystem('posix'),
+    async () => {
+      for (const round of [1, 2]) {
+        const running = keel(['kube', '--data-dir', dir, '--secure-port=0']);
+        const [, kubeconfig = ''] = await running.until(/export KUBECONFIG=(.*)\n/);
+        expect(running.stdout).toMatch(
+          /^keel: Kubernetes API at https:\/\/127\.0\.0\.1:\d+, ready in \d+\.\d\d s; store: embedded\n/,
+        );
+        expect(await readyz(kubeconfig), `round ${round}`).toBe('200 ok');
+        expect(statSync(join(dir, 'etcd', 'member')).isDirectory()).toBe(true);
+        expect(await running.stop('SIGTERM')).toBe(0);
+        expect(running.stderr).not.toMatch(/"level":"(error|fatal|panic)"/);
+      }
+    },
+  );
 
   test('names the flag for a free port if another program has the port', async () => {
     const other = createServer().listen(0, '127.0.0.1');
@@ -133,7 +138,7 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
     other.close();
   });
 
-  test('starts as envtest starts a kube-apiserver, by the programs of keel envtest', async () => {
+  test('starts as envtest starts a kube-apiserver, by the programs of keel envtest', needsSystem('posix'), async () => {
     const assets = join(dir, "it's here");
     expect(await keel(['envtest', assets]).until(/^export KUBEBUILDER_ASSETS=(.*)\n/)).toBeTruthy();
     const ca = makeCertificate({ commonName: 'ca', isCa: true });
@@ -176,7 +181,7 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
     expect(answer.statusCode).toBe(404);
     expect(await running.stop('SIGTERM')).toBe(0);
     await etcd.stop('SIGTERM');
-  }, 60_000);
+  });
 
   test.skipIf(process.platform !== 'linux')('opens no port for its embedded store', async () => {
     const running = keel(['kube', '--data-dir', dir, '--secure-port=0']);
@@ -206,7 +211,7 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
     await running.stop('SIGTERM');
   });
 
-  test('ends cleanly at a signal sent as soon as it prints its address', async () => {
+  test('ends cleanly at a signal sent as soon as it prints its address', needsSystem('posix'), async () => {
     const running = keel(['kube', '--data-dir', dir, '--secure-port=0'], 'export KUBECONFIG=');
     await expect.poll(() => running.code).not.toBeNull();
     expect(running.code).toBe(0);

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { etcdBinary, KEEL_PROGRAM, keelBuilt } from '../../support/binaries.js';
 import { freePorts } from '../../support/ports.js';
+import { needsSystem } from '../../support/systems.js';
 import { needs } from '../../support/tiers.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'keel-server-'));
@@ -122,57 +123,64 @@ describe.skipIf(!keelBuilt())('keel server', () => {
     });
   });
 
-  test('reads its configuration file, writes its logs, notifies systemd, and changes its log level at SIGUSR2', async () => {
-    const [client, peer] = await freePorts(2);
-    const dir = join(folder, 'member');
-    const bin = join(folder, 'bin');
-    mkdirSync(bin);
-    writeFileSync(
-      join(bin, 'systemd-notify'),
-      // It takes longer than a member's stop.
-      `#!/bin/sh\n[ "$1" = STOPPING=1 ] && sleep 0.5\necho "$NOTIFY_SOCKET $@" >> '${join(folder, 'notified')}'\n`,
-    );
-    chmodSync(join(bin, 'systemd-notify'), 0o755);
-    const log = join(folder, 'a.log');
-    writeFileSync(
-      join(folder, 'keel.yaml'),
-      `name: m\ndata-dir: ${dir}\nlisten-client-urls: http://127.0.0.1:${client}\nadvertise-client-urls: http://127.0.0.1:${client}\nlisten-peer-urls: http://127.0.0.1:${peer}\ninitial-advertise-peer-urls: http://127.0.0.1:${peer}\nmax-snapshots: 3\nlog-outputs: [${log}, stdout]\n`,
-    );
-    const env = {
-      PATH: `${bin}:${clean.PATH}`,
-      NOTIFY_SOCKET: '/run/none',
-      ETCD_NAME: 'ignored',
-      KEEL_CONFIG_FILE: 'keel.yaml',
-    };
-    const child = spawn(process.execPath, [KEEL_PROGRAM, '--name=ignored-too'], { cwd: folder, env });
-    let out = '';
-    child.stdout.on('data', (chunk) => {
-      out += chunk;
-    });
-    try {
-      const text = () => (existsSync(log) ? readFileSync(log, 'utf8') : '');
-      await expect.poll(text, { timeout: 20_000 }).toContain('successfully notified init daemon');
-      expect(readFileSync(join(folder, 'notified'), 'utf8')).toBe('/run/none READY=1\n');
-      const lines = text()
-        .trim()
-        .split('\n')
-        .map((line) => JSON.parse(line));
-      expect(lines[0].msg).toMatch(/^loaded server configuration/);
-      expect(lines.filter(({ msg }) => msg.startsWith('--max-snapshots has no effect here'))).toHaveLength(1);
-      expect(lines.find(({ msg }) => msg === 'starting an etcd server')).toMatchObject({ name: 'm', 'data-dir': dir });
-      for (const to of ['debug', 'info']) {
-        child.kill('SIGUSR2');
-        await expect.poll(text).toMatch(new RegExp(`"msg":"changed the log level",.*"to":"${to}"`));
+  test(
+    'reads its configuration file, writes its logs, notifies systemd, and changes its log level at SIGUSR2',
+    needsSystem('posix'),
+    async () => {
+      const [client, peer] = await freePorts(2);
+      const dir = join(folder, 'member');
+      const bin = join(folder, 'bin');
+      mkdirSync(bin);
+      writeFileSync(
+        join(bin, 'systemd-notify'),
+        // It takes longer than a member's stop.
+        `#!/bin/sh\n[ "$1" = STOPPING=1 ] && sleep 0.5\necho "$NOTIFY_SOCKET $@" >> '${join(folder, 'notified')}'\n`,
+      );
+      chmodSync(join(bin, 'systemd-notify'), 0o755);
+      const log = join(folder, 'a.log');
+      writeFileSync(
+        join(folder, 'keel.yaml'),
+        `name: m\ndata-dir: ${dir}\nlisten-client-urls: http://127.0.0.1:${client}\nadvertise-client-urls: http://127.0.0.1:${client}\nlisten-peer-urls: http://127.0.0.1:${peer}\ninitial-advertise-peer-urls: http://127.0.0.1:${peer}\nmax-snapshots: 3\nlog-outputs: [${log}, stdout]\n`,
+      );
+      const env = {
+        PATH: `${bin}:${clean.PATH}`,
+        NOTIFY_SOCKET: '/run/none',
+        ETCD_NAME: 'ignored',
+        KEEL_CONFIG_FILE: 'keel.yaml',
+      };
+      const child = spawn(process.execPath, [KEEL_PROGRAM, '--name=ignored-too'], { cwd: folder, env });
+      let out = '';
+      child.stdout.on('data', (chunk) => {
+        out += chunk;
+      });
+      try {
+        const text = () => (existsSync(log) ? readFileSync(log, 'utf8') : '');
+        await expect.poll(text, { timeout: 20_000 }).toContain('successfully notified init daemon');
+        expect(readFileSync(join(folder, 'notified'), 'utf8')).toBe('/run/none READY=1\n');
+        const lines = text()
+          .trim()
+          .split('\n')
+          .map((line) => JSON.parse(line));
+        expect(lines[0].msg).toMatch(/^loaded server configuration/);
+        expect(lines.filter(({ msg }) => msg.startsWith('--max-snapshots has no effect here'))).toHaveLength(1);
+        expect(lines.find(({ msg }) => msg === 'starting an etcd server')).toMatchObject({
+          name: 'm',
+          'data-dir': dir,
+        });
+        for (const to of ['debug', 'info']) {
+          child.kill('SIGUSR2');
+          await expect.poll(text).toMatch(new RegExp(`"msg":"changed the log level",.*"to":"${to}"`));
+        }
+        const ended = new Promise((resolve) => child.once('close', (_code, signal) => resolve(signal)));
+        child.kill('SIGTERM');
+        expect(await ended).toBe('SIGTERM');
+        expect(out).toBe(text());
+        expect(readFileSync(join(folder, 'notified'), 'utf8')).toContain('/run/none STOPPING=1\n');
+      } finally {
+        child.kill('SIGKILL');
       }
-      const ended = new Promise((resolve) => child.once('close', (_code, signal) => resolve(signal)));
-      child.kill('SIGTERM');
-      expect(await ended).toBe('SIGTERM');
-      expect(out).toBe(text());
-      expect(readFileSync(join(folder, 'notified'), 'utf8')).toContain('/run/none STOPPING=1\n');
-    } finally {
-      child.kill('SIGKILL');
-    }
-  });
+    },
+  );
 
   test('logs an error if no command can notify systemd', async () => {
     const { notifySystemd } = await import('../../../src/cli/keel/systemd.js');

@@ -17,6 +17,7 @@ import { sha256 } from '../../../src/util/sha.js';
 import { KeyValue } from '../../../src/wire/index.js';
 import type { Row } from '../../storage/bbolt/support.js';
 import { write } from '../../storage/bbolt/support.js';
+import { needsSystem } from '../../support/systems.js';
 import { runKeelutl } from '../../support/utl.js';
 
 let dir: string;
@@ -155,7 +156,7 @@ describe('keelutl snapshot restore', () => {
     expect(existsSync(at('d'))).toBe(false);
   });
 
-  it('writes the log to another disk that is mounted or linked at member/wal', async () => {
+  it('writes the log to another disk that is mounted or linked at member/wal', needsSystem('posix'), async () => {
     writeFileSync(at('s.db'), await snapshot());
     mkdirSync(at('disk/lost+found'), { recursive: true });
     mkdirSync(at('d/member'), { recursive: true });
@@ -222,7 +223,10 @@ describe('keelutl snapshot restore', () => {
     expect((await restore('s.db', 'cut')).code).toBe(0);
     expect(readdirSync(at('cut'))).toEqual(['member']);
     const again = await restore('s.db', 'empty');
-    expect([again.code, again.err]).toEqual([1, `Error: data-dir "${at('empty')}" not empty or could not be read\n`]);
+    expect([again.code, again.err]).toEqual([
+      1,
+      `Error: data-dir ${JSON.stringify(at('empty'))} not empty or could not be read\n`,
+    ]);
     writeFileSync(at('file'), 'x');
     expect((await restore('s.db', 'file')).code).toBe(1);
   });

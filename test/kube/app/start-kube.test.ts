@@ -12,6 +12,7 @@ import type { LogLine } from '../../../src/util/log.js';
 import { memoryLogger, nullLogger } from '../../../src/util/log.js';
 import { startTestMember } from '../../rpc/support/member.js';
 import { freePorts } from '../../support/ports.js';
+import { needsSystem } from '../../support/systems.js';
 import { ApiClient } from '../support/api-client.js';
 import type { Plane } from '../support/plane.js';
 
@@ -31,7 +32,7 @@ function start(more: Partial<KubeOptions> = {}) {
   return startKube({ endpoints: [member.endpoint], dataDir, port: 0, log: nullLogger, ...more });
 }
 
-test('a second start finds keys, certificates and objects as they were', async () => {
+test('a second start finds keys, certificates and objects as they were', needsSystem('posix'), async () => {
   const first = await start();
   const files = [
     'ca.crt',

@@ -23,7 +23,7 @@ test('damage anywhere in the log of a real LevelDB is detected, or leaves the st
     await flush(backend);
   }
   // What a power cut would leave, taken while the store is open.
-  cpSync(`${temp.dir}/keel`, `${temp.dir}/image`, { recursive: true });
+  cpSync(`${temp.dir}/keel`, `${temp.dir}/image`, { recursive: true, filter: (path) => !path.endsWith('LOCK') });
   await done((cb) => backend.close(cb));
   const log = readdirSync(`${temp.dir}/image/db-1`).filter((name) => name.endsWith('.log'));
   expect(log.length).toBe(1);
