@@ -160,7 +160,8 @@ test('defaults that double at each level are refused', async () => {
   let schema: object = { type: 'object' };
   for (let i = 0; i < 20; i++)
     schema = { type: 'object', properties: { a: { type: 'array', items: schema, default: [{}, {}] } } };
-  expect((await (await define('trees', schema))('a', {})).status).toBe(413);
+  const { json } = await (await define('trees', schema))('a', {});
+  expect([json.code, json.message]).toEqual([413, 'Request entity too large: limit is 3145728']);
 });
 
 test('columns of a custom resource read long lists, and compare no objects', async () => {

@@ -43,6 +43,9 @@ const MAIN_RUN_MS = 1500;
 const CRASH_RUN_MS = 50;
 const LOG_CHARS_MAX = 4096;
 
+/** Steps by container: the rules are asked for at each probe and line of the log, and a script may be long. */
+const parsed = new WeakMap<Container, SimRules['steps']>();
+
 export function rulesOf(pod: Pod, container: Container, role: ContainerRole): SimRules {
   const annotations = pod.metadata.annotations ?? {};
   const text = (rule: string): string | undefined =>
@@ -54,7 +57,9 @@ export function rulesOf(pod: Pod, container: Container, role: ContainerRole): Si
   const tag: string = /:([^/:]+)$/.exec(container.image ?? '')?.[1] ?? '';
   const exitCode = text('exit-code') === undefined ? undefined : Number(text('exit-code')) | 0;
   const crashes = text('crash') === 'true' || tag === 'crash';
-  const steps = stepsOf([...(container.command ?? []), ...(container.args ?? [])]);
+  const { command = [], args = [] } = container;
+  if (!parsed.has(container)) parsed.set(container, stepsOf([...command, ...args]));
+  const steps = parsed.get(container) ?? null;
   const run = ms('run-for') ?? (crashes ? CRASH_RUN_MS : exitCode !== undefined ? CRASH_RUN_MS : undefined);
   const usual = steps !== null ? null : usualRun(pod, role);
   return {

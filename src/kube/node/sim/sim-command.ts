@@ -14,8 +14,6 @@ const SHELLS = new Set(['sh', 'bash', 'ash', '/bin/sh', '/bin/bash', '/bin/ash']
 const LOOP_PAUSE_MS = 1000;
 /** Least sleep that counts as such a pause. */
 const SLEEP_MS_MIN = 10;
-/** A longer command is not understood. It is parsed often, in the thread of the server. */
-const COMMAND_CHARS_MAX = 4096;
 
 /** Effects of a simulated program. */
 export interface SimActor {
@@ -46,7 +44,7 @@ export function playSteps(steps: readonly SimStep[], actor: SimActor, from = 0):
 
 /** @returns null if the command is not understood */
 export function stepsOf(words: readonly string[]): readonly SimStep[] | null {
-  if (words.length === 0 || words.join(' ').length > COMMAND_CHARS_MAX) return null;
+  if (words.length === 0) return null;
   const [program = '', flag = '', script] = words;
   if (!SHELLS.has(program)) return stepOf(words);
   if (!/^-\w*c$/.test(flag) || script === undefined) return null;
