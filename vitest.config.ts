@@ -29,7 +29,7 @@ const shipped = {
 };
 
 /** It puts another module in the place of one of ours, which only the sources let it. */
-const OF_SOURCES = 'test/rpc/grpc-js.long.test.ts';
+const OF_SOURCES = 'test/store/rpc/grpc-js.long.test.ts';
 
 const EVERY = 'test/**/*.test.ts';
 const projects = [

@@ -17,10 +17,10 @@ await packPrograms(['keelctl', 'keelutl'], { ...small, chunkFileNames: named('')
 // The program of a thread lies beside the code that names it.
 await packPrograms(['keel', 'keel/kube-controllers'], { chunkFileNames: named('keel-'), comments: false });
 // Found beside the code that names it, and loaded by pods.
-copyFileSync(join(dist, 'kube', 'node', 'process', 'pod-net.cjs'), join(cli, 'packed', 'pod-net.cjs'));
+copyFileSync(join(dist, 'kube', 'node', 'process', 'network', 'pod-net.cjs'), join(cli, 'packed', 'pod-net.cjs'));
 // Likewise; it is the program of a thread.
 await pack(
-  { input: { 'yaml-worker': join(dist, 'kube', 'server', 'yaml-worker.js') }, external: isPackage },
+  { input: { 'yaml-worker': join(dist, 'kube', 'apiserver', 'http', 'yaml-worker.js') }, external: isPackage },
   { ...small, dir: join(cli, 'packed'), format: 'esm', entryFileNames: '[name].js' },
 );
 

@@ -154,9 +154,9 @@ export async function ensureBenchBuilt() {
   await ensureProgramsBuilt({ folder: 'bench', out: 'dist-bench', config: 'tsconfig.bench.json' });
 }
 
-/** test/lanes/ (the runs with real processes) and what it needs, into dist-lanes/test/lanes. */
-export async function ensureLanesBuilt() {
-  await ensureProgramsBuilt({ folder: 'test/lanes', out: 'dist-lanes', config: 'tsconfig.lanes.json' });
+/** test/suites/ (the runs with real processes) and what it needs, into dist-suites/test/suites. */
+export async function ensureSuitesBuilt() {
+  await ensureProgramsBuilt({ folder: 'test/suites', out: 'dist-suites', config: 'tsconfig.suites.json' });
 }
 
 /**
@@ -169,9 +169,9 @@ async function ensureProgramsBuilt({ folder, out, config }) {
     'test/support',
     'test/sim/support',
     'test/fuzz',
-    'test/h2',
-    'test/storage',
-    'test/wire',
+    'test/base/h2',
+    'test/store/storage',
+    'test/base/wire',
     'bench/load',
   ];
   const stamp = sourceHash([folder, ...shared, 'src', 'tsconfig.json', config]);

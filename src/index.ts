@@ -8,11 +8,14 @@
  *
  * The client for TypeScript is `keel/client`.
  */
-export { JsonLogger, type JsonLoggerOptions } from './env/json-logger.js';
-export type { Rotation } from './env/rotating-file.js';
-export { TlsError, tlsVersions } from './env/tls/index.js';
-export { ListenError } from './listen-url.js';
-export type { TlsOptions } from './listeners.js';
+export { JsonLogger, type JsonLoggerOptions } from './base/env/json-logger.js';
+export type { Rotation } from './base/env/rotating-file.js';
+export { TlsError, tlsVersions } from './base/env/tls/index.js';
+export { type LogFields, type Logger, type LogLevel, nullLogger } from './base/util/log.js';
+export { ListenError } from './store/embed/listen-url.js';
+export type { TlsOptions } from './store/embed/listeners.js';
+export { type RunningMember, startMember } from './store/embed/start-member.js';
+export { type MemberConfig, memberDefaults, type StartOptions } from './store/embed/start-options.js';
 export {
   asListed,
   ConfigError,
@@ -27,7 +30,4 @@ export {
   restoreMember,
   type SnapshotFile,
   validate as validateConfig,
-} from './server/index.js';
-export { type RunningMember, startMember } from './start-member.js';
-export { type MemberConfig, memberDefaults, type StartOptions } from './start-options.js';
-export { type LogFields, type Logger, type LogLevel, nullLogger } from './util/log.js';
+} from './store/server/index.js';

@@ -73,8 +73,8 @@ export async function apiTypesFile() {
   // The tables are bundled from source, since the project does not compile until its types match them.
   const { build } = await import('esbuild');
   const contents = `
-    export { allRefs, isTopLevel } from './src/kube/machinery/types/groups.ts';
-    export { schemaOf } from './src/kube/machinery/types/index.ts';`;
+    export { allRefs, isTopLevel } from './src/kube/api/types/groups.ts';
+    export { schemaOf } from './src/kube/api/types/index.ts';`;
   const options = {
     stdin: { contents, resolveDir: root },
     bundle: true,
@@ -84,5 +84,5 @@ export async function apiTypesFile() {
   };
   const [{ text }] = (await build(options)).outputFiles;
   const tables = await import(`data:text/javascript,${encodeURIComponent(text)}`);
-  return { 'src/kube/machinery/api-types.ts': apiTypes(tables) };
+  return { 'src/kube/api/api-types.ts': apiTypes(tables) };
 }

@@ -2,7 +2,7 @@
 import { code, importBuilt, page, table } from './pages.mjs';
 
 export async function errorsPage() {
-  const errors = await importBuilt('src/rpc/errors.ts');
+  const errors = await importBuilt('src/store/rpc/errors.ts');
   const names = new Map(Object.entries(errors.Code).map(([name, number]) => [number, name]));
   const row = ([subject, status]) => [
     subject,

@@ -34,7 +34,7 @@ export const PACKAGES = [
 /** The only types taken from meta/v1, besides those that a field names. Discovery and Tables are written without a schema. */
 export const META_TYPES = ['DeleteOptions', 'ListMeta', 'PartialObjectMetadata', 'Patch', 'Status'];
 
-/** Types with a JSON form of their own, and their names in the tables. src/kube/machinery/types/special.ts has their schemas. */
+/** Types with a JSON form of their own, and their names in the tables. src/kube/api/types/special.ts has their schemas. */
 export const OPAQUE_TYPES = new Map([
   ...[
     'meta.v1/Time',

@@ -1,4 +1,4 @@
-/** Makes the type tables (grammar: src/kube/machinery/types/line.ts) from the struct tags and markers of Kubernetes' Go types. */
+/** Makes the type tables (grammar: src/kube/api/types/line.ts) from the struct tags and markers of Kubernetes' Go types. */
 import { say } from '../ensure.mjs';
 import { readGoPackage } from './go-types.mjs';
 import { CHANGED_FIELDS, META_TYPES, NEWER_FIELDS, NEWER_TYPES, OPAQUE_TYPES, PACKAGES } from './kube-choices.mjs';
@@ -17,12 +17,12 @@ export async function kubeTables() {
     say(`Kubernetes ${version} has ${entry}: remove it from kube-choices.mjs`);
   const [major, minor] = version.split('.');
   return {
-    'src/kube/machinery/types/tables.ts': `${HEAD}
+    'src/kube/api/types/tables.ts': `${HEAD}
 /** Wire types by group and version, one message a line (grammar: \`line.ts\`). */
 export const TABLES: Readonly<Record<string, string>> = {
 ${PACKAGES.map((path) => tableText(tableOf(path), messages)).join('')}};
 `,
-    'src/kube/machinery/types/version.ts': `${HEAD}
+    'src/kube/api/types/version.ts': `${HEAD}
 /** The release that the type tables describe, as /version reports it. */
 export const KUBERNETES_VERSION = { major: '${major}', minor: '${minor}', gitVersion: 'v${version}+keel' } as const;
 `,

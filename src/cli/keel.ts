@@ -55,7 +55,7 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
 }
 
 async function unknown(word: string): Promise<string> {
-  const { didYouMean } = await import('../util/meant.js');
+  const { didYouMean } = await import('../base/util/did-you-mean.js');
   const { ROOT } = await import('./ctl/tree.js');
   const isClients = ROOT.commands?.some(({ name }) => name === word);
   const meant = isClients

@@ -1,4 +1,4 @@
-import * as wire from '../wire/index.js';
+import * as wire from '../base/wire/index.js';
 import type { Bytes, KeyRange } from './bytes.js';
 import { fromKey, resolveRange } from './bytes.js';
 import type { Caller, CallOptions } from './caller.js';

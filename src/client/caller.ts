@@ -1,12 +1,12 @@
 import { setMaxListeners } from 'node:events';
-import type { Input, Rpc } from '../wire/index.js';
+import type { Input, Rpc } from '../base/wire/index.js';
+import { Turns } from './concurrency/turns.js';
 import type { ClientCore } from './core/client-core.js';
 import type { Repeat, Status } from './core/status.js';
 import { GrpcCode } from './core/status.js';
 import { encode, unfit } from './encode.js';
 import { KeelError } from './errors.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf } from './option-names.js';
-import { Turns } from './turns.js';
 
 /** Settings of one call. */
 export interface CallOptions {

@@ -1,4 +1,4 @@
-import * as wire from '../wire/index.js';
+import * as wire from '../base/wire/index.js';
 import type { Caller, CallOptions } from './caller.js';
 import { callOptions, callPart } from './option-names.js';
 import type { Header } from './results.js';

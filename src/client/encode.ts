@@ -1,4 +1,4 @@
-import type { AnyCodec, Codec, Input, NamedField } from '../wire/index.js';
+import type { AnyCodec, Codec, Input, NamedField } from '../base/wire/index.js';
 import { KeelError } from './errors.js';
 
 /** Encodes a message with values from the program. @throws KeelError ERR_INVALID_ARGUMENT naming the field */

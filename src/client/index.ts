@@ -3,6 +3,11 @@ export { AuthService, type Permission, type PermissionKind } from './auth.js';
 export { type Bytes, type KeyRange, prefixEnd } from './bytes.js';
 export type { Caller, CallOptions } from './caller.js';
 export { ClusterService, type Member, type MembersResult } from './cluster.js';
+export { Election } from './concurrency/election.js';
+export { Mutex } from './concurrency/mutex.js';
+export { Session, type SessionOptions } from './concurrency/session.js';
+export type { Isolation, StmOptions, Transaction } from './concurrency/stm.js';
+export type { HeldLock, LockOptions } from './concurrency/with-lock.js';
 export type { ClientEnv } from './core/env.js';
 export { GrpcCode, type Status } from './core/status.js';
 export type {
@@ -15,7 +20,6 @@ export type {
   StreamHandlers,
   UnaryDone,
 } from './core/transport.js';
-export { Election } from './election.js';
 export { type ErrorCode, KeelError } from './errors.js';
 export type { StandardSchema } from './formats.js';
 export { GrpcDialer, type GrpcDialerOptions, type TlsOptions } from './grpc-transport.js';
@@ -36,7 +40,6 @@ export {
   type SnapshotChunk,
   type StatusResult,
 } from './maintenance.js';
-export { Mutex } from './mutex.js';
 export { Namespace } from './namespace.js';
 export {
   Compare,
@@ -61,8 +64,5 @@ export type {
   WatchEvent,
 } from './results.js';
 export type { ScanOptions } from './scan.js';
-export { Session, type SessionOptions } from './session.js';
-export type { Isolation, StmOptions, Transaction } from './stm.js';
 export { type ValueOptions, Values } from './values.js';
 export { Watch, type WatchBatch, type WatchEvents, type WatchOptions } from './watch.js';
-export type { HeldLock, LockOptions } from './with-lock.js';

@@ -1,5 +1,5 @@
-import { optionCheck } from '../util/option-check.js';
-import { AuthenticateRequest } from '../wire/index.js';
+import { optionCheck } from '../base/util/option-check.js';
+import { AuthenticateRequest } from '../base/wire/index.js';
 import { AuthService } from './auth.js';
 import type { CallOptions } from './caller.js';
 import { Caller } from './caller.js';

@@ -1,4 +1,4 @@
-import * as wire from '../wire/index.js';
+import * as wire from '../base/wire/index.js';
 import type { Bytes } from './bytes.js';
 import type { Caller, CallOptions } from './caller.js';
 import type { DeleteOptions, GetOptions, PutOptions, TxnSpec } from './ops.js';

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import * as wire from '../wire/index.js';
+import * as wire from '../base/wire/index.js';
 import { fromKey } from './bytes.js';
 import type { Caller, CallOptions } from './caller.js';
 import type { LeaseKeeper, LeaseLoss, LeaseSink } from './core/lease-keeper.js';

@@ -2,6 +2,10 @@ import { BasicClient } from './basic-client.js';
 import type { Bytes } from './bytes.js';
 import { toBuffer, toKey } from './bytes.js';
 import type { CallOptions } from './caller.js';
+import type { StmOptions, Transaction } from './concurrency/stm.js';
+import { stm, update } from './concurrency/stm.js';
+import type { HeldLock, LockOptions } from './concurrency/with-lock.js';
+import { withLock } from './concurrency/with-lock.js';
 import type { StandardSchema } from './formats.js';
 import { BYTES, json, TEXT } from './formats.js';
 import type { RegisterOptions } from './registration.js';
@@ -9,11 +13,7 @@ import { Registration } from './registration.js';
 import type { KeyValue } from './results.js';
 import type { ScanOptions } from './scan.js';
 import { scan } from './scan.js';
-import type { StmOptions, Transaction } from './stm.js';
-import { stm, update } from './stm.js';
 import { Values } from './values.js';
-import type { HeldLock, LockOptions } from './with-lock.js';
-import { withLock } from './with-lock.js';
 
 /**
  * The keys with a prefix, which is added to every key that goes in and taken from every key that comes out. A KeelClient

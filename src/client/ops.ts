@@ -1,5 +1,5 @@
-import type { TxnRequest } from '../wire/index.js';
-import * as wire from '../wire/index.js';
+import type { TxnRequest } from '../base/wire/index.js';
+import * as wire from '../base/wire/index.js';
 import {
   CompareResult,
   CompareTarget,
@@ -13,7 +13,7 @@ import {
   SortOrder,
   SortTarget,
   TargetUnion,
-} from '../wire/index.js';
+} from '../base/wire/index.js';
 import type { Bytes, KeyRange } from './bytes.js';
 import { resolveRange, toBuffer, toKey } from './bytes.js';
 import { checked, unfit } from './encode.js';

@@ -1,5 +1,5 @@
-import type { OptionNames, OptionRules } from '../util/option-check.js';
-import { optionCheck } from '../util/option-check.js';
+import type { OptionNames, OptionRules } from '../base/util/option-check.js';
+import { optionCheck } from '../base/util/option-check.js';
 import { unfit } from './encode.js';
 import { KeelError } from './errors.js';
 

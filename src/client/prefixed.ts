@@ -1,5 +1,5 @@
-import type * as wire from '../wire/index.js';
-import { makeRequestOp, OpKind } from '../wire/index.js';
+import type * as wire from '../base/wire/index.js';
+import { makeRequestOp, OpKind } from '../base/wire/index.js';
 import { bytePrefixEnd, OPEN_END } from './bytes.js';
 import { GrpcCode } from './core/status.js';
 import { KeelError } from './errors.js';

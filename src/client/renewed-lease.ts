@@ -1,4 +1,4 @@
-import * as wire from '../wire/index.js';
+import * as wire from '../base/wire/index.js';
 import type { BasicClient } from './basic-client.js';
 import { GrpcCode } from './core/status.js';
 import { KeelError } from './errors.js';

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import type * as wire from '../wire/index.js';
-import { OpKind } from '../wire/index.js';
+import type * as wire from '../base/wire/index.js';
+import { OpKind } from '../base/wire/index.js';
 import { fromKey } from './bytes.js';
 
 /** State of the store, part of every response. */

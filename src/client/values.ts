@@ -1,6 +1,8 @@
 import type { BasicClient } from './basic-client.js';
 import type { Bytes } from './bytes.js';
 import type { CallOptions } from './caller.js';
+import type { StmOptions, Transaction } from './concurrency/stm.js';
+import { stm, update } from './concurrency/stm.js';
 import type { Format } from './formats.js';
 import { roundTrip } from './formats.js';
 import { LiveMap } from './live-map.js';
@@ -11,8 +13,6 @@ import { Registration } from './registration.js';
 import type { PutResult } from './results.js';
 import type { ScanOptions } from './scan.js';
 import { scan } from './scan.js';
-import type { StmOptions, Transaction } from './stm.js';
-import { stm, update } from './stm.js';
 
 /** Options of Values.get. */
 export interface ValueOptions extends CallOptions {

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
-import { setImmediate } from '../util/real-timers.js';
-import { FilterType, WatchCreateRequest } from '../wire/index.js';
+import { setImmediate } from '../base/util/real-timers.js';
+import { FilterType, WatchCreateRequest } from '../base/wire/index.js';
 import type { Bytes, KeyRange } from './bytes.js';
 import { resolveRange } from './bytes.js';
 import type { WatchMux } from './core/watch-mux.js';

@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
+import { readText } from '../base/util/text-file.js';
 import type { TlsOptions } from '../client/index.js';
-import { readText } from '../util/text-file.js';
 
 /** Invalid configuration. The message is one line with the file, the place in it and the reason. */
 export class ClusterConfigError extends Error {

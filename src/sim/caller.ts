@@ -1,4 +1,4 @@
-import type { CallContext } from '../server/index.js';
+import type { CallContext } from '../store/server/index.js';
 
 /** User name of all clients except those that test permissions. Ignored while auth is off. */
 export const ROOT_NAME = 'root';

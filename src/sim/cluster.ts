@@ -1,8 +1,8 @@
-import type { InitialMember, Member, MemberConfig, MemberTuning } from '../server/index.js';
-import { defaultTuning, memberDefaults } from '../server/index.js';
-import type { Logger } from '../util/log.js';
-import { nullLogger } from '../util/log.js';
-import { Rng } from '../util/rng.js';
+import type { Logger } from '../base/util/log.js';
+import { nullLogger } from '../base/util/log.js';
+import { Rng } from '../base/util/rng.js';
+import type { InitialMember, Member, MemberConfig, MemberTuning } from '../store/server/index.js';
+import { defaultTuning, memberDefaults } from '../store/server/index.js';
 import type { SimDiskOptions } from './disk-faults.js';
 import { Engine } from './engine.js';
 import type { NetOptions } from './net.js';

@@ -1,5 +1,5 @@
-import type { IoCallback } from '../util/env.js';
-import type { Rng } from '../util/rng.js';
+import type { IoCallback } from '../base/util/env.js';
+import type { Rng } from '../base/util/rng.js';
 
 /** File as the queue sees it. */
 export interface QueuedFile {

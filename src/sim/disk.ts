@@ -1,6 +1,6 @@
-import { assert } from '../util/assert.js';
-import type { Disk, DiskFile, IoCallback, IoError } from '../util/env.js';
-import type { Rng } from '../util/rng.js';
+import { assert } from '../base/util/assert.js';
+import type { Disk, DiskFile, IoCallback, IoError } from '../base/util/env.js';
+import type { Rng } from '../base/util/rng.js';
 import type { CrashMode, SetFault, SimDiskOptions } from './disk-faults.js';
 import { diskDefaults } from './disk-faults.js';
 import { SimDiskQueue } from './disk-queue.js';

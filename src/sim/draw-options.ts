@@ -1,6 +1,6 @@
-import type { MemberConfig, MemberTuning } from '../server/index.js';
-import { defaultTuning } from '../server/index.js';
-import { Rng } from '../util/rng.js';
+import { Rng } from '../base/util/rng.js';
+import type { MemberConfig, MemberTuning } from '../store/server/index.js';
+import { defaultTuning } from '../store/server/index.js';
 import type { FaultKind } from './faults/kinds.js';
 import { FAULT_KINDS } from './faults/registry.js';
 import type { Overrides, Profile, SimOptions } from './options.js';

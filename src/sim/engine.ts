@@ -1,4 +1,4 @@
-import type { Rng } from '../util/rng.js';
+import type { Rng } from '../base/util/rng.js';
 import type { SimEvent } from './event-heap.js';
 import { EventHeap } from './event-heap.js';
 

@@ -1,5 +1,5 @@
-import type { Conn, IoError } from '../util/env.js';
-import { RingBuffer } from '../util/ring-buffer.js';
+import type { Conn, IoError } from '../base/util/env.js';
+import { RingBuffer } from '../base/util/ring-buffer.js';
 import type { Engine, Life } from './engine.js';
 import type { Line, Sender } from './net-line.js';
 
@@ -16,7 +16,7 @@ export interface Routes {
   whenPresent(a: string, b: string, fn: () => void): void;
 }
 
-/** Pending bytes from which `write` returns false, as in env/real-net.ts. */
+/** Pending bytes from which `write` returns false, as in base/env/real-net.ts. */
 const HIGH_WATER = 1 << 20;
 /** Send buffer of the kernel before a shaped line. Its bytes are not pending, and are sent even after `destroy`. */
 const SOCKET_BYTES = 64 << 10;

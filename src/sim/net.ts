@@ -1,5 +1,5 @@
-import type { Conn, Net, NetListener } from '../util/env.js';
-import type { Rng } from '../util/rng.js';
+import type { Conn, Net, NetListener } from '../base/util/env.js';
+import type { Rng } from '../base/util/rng.js';
 import type { Engine, Life } from './engine.js';
 import type { Routes } from './net-conn.js';
 import { netError, SimConn } from './net-conn.js';

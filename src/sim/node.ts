@@ -1,10 +1,10 @@
-import type { InitialMember, Member, MemberConfig } from '../server/index.js';
-import { openMember, restoreMember } from '../server/index.js';
-import type { BboltReader } from '../storage/bbolt/index.js';
-import type { Env } from '../util/env.js';
-import type { Logger } from '../util/log.js';
-import { nullLogger } from '../util/log.js';
-import type { Rng } from '../util/rng.js';
+import type { Env } from '../base/util/env.js';
+import type { Logger } from '../base/util/log.js';
+import { nullLogger } from '../base/util/log.js';
+import type { Rng } from '../base/util/rng.js';
+import type { InitialMember, Member, MemberConfig } from '../store/server/index.js';
+import { openMember, restoreMember } from '../store/server/index.js';
+import type { BboltReader } from '../store/storage/bbolt/index.js';
 import { simCrypto } from './crypto.js';
 import type { CrashMode } from './disk.js';
 import { SimDisk } from './disk.js';

@@ -1,4 +1,4 @@
-import type { MemberConfig, MemberTuning } from '../server/index.js';
+import type { MemberConfig, MemberTuning } from '../store/server/index.js';
 import type { FaultKind } from './faults/kinds.js';
 
 /**

@@ -1,6 +1,6 @@
-import type { Completion, Member, SnapshotFile } from '../server/index.js';
-import { BboltReader } from '../storage/bbolt/index.js';
-import type { Rng } from '../util/rng.js';
+import type { Rng } from '../base/util/rng.js';
+import type { Completion, Member, SnapshotFile } from '../store/server/index.js';
+import { BboltReader } from '../store/storage/bbolt/index.js';
 import type { Response, SimpleOp } from './checkers/index.js';
 import { SimCluster } from './cluster.js';
 import { send } from './workload/requests.js';

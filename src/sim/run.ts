@@ -1,7 +1,7 @@
-import { bootstrapNew } from '../server/start/bootstrap.js';
-import type { Logger } from '../util/log.js';
-import { nullLogger } from '../util/log.js';
-import { Rng } from '../util/rng.js';
+import type { Logger } from '../base/util/log.js';
+import { nullLogger } from '../base/util/log.js';
+import { Rng } from '../base/util/rng.js';
+import { bootstrapNew } from '../store/server/boot/bootstrap.js';
 import type { Violation } from './checkers/index.js';
 import { finalChecks } from './checks/final.js';
 import { Hasher } from './checks/hasher.js';

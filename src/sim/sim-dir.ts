@@ -1,4 +1,4 @@
-import type { Rng } from '../util/rng.js';
+import type { Rng } from '../base/util/rng.js';
 import type { PowerCut } from './sim-inode.js';
 import { SimInode } from './sim-inode.js';
 

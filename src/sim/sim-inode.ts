@@ -1,4 +1,4 @@
-import type { Rng } from '../util/rng.js';
+import type { Rng } from '../base/util/rng.js';
 import { SparseImage } from './sparse-image.js';
 
 /** Fate of unsynced changes of a file or directory at a power cut. */

@@ -1,4 +1,4 @@
-import { assert } from '../util/assert.js';
+import { assert } from '../base/util/assert.js';
 import type {
   Disk,
   IoCallback,
@@ -11,8 +11,8 @@ import type {
   KvSnapshot,
   KvStore,
   KvStores,
-} from '../util/env.js';
-import type { Rng } from '../util/rng.js';
+} from '../base/util/env.js';
+import type { Rng } from '../base/util/rng.js';
 import type { SimOp, SimRow } from './store-rows.js';
 import { SimRows } from './store-rows.js';
 

@@ -1,5 +1,5 @@
+import { optionCheck } from '../base/util/option-check.js';
 import type { HttpApiClient } from '../kube/kit/index.js';
-import { optionCheck } from '../util/option-check.js';
 import { checkFlags } from './flags.js';
 import { Keeper } from './keeper.js';
 import type { Flags } from './keeper-api.js';

@@ -1,6 +1,6 @@
-import { isHttp } from '../peer/foreign-client.js';
-import { decodeHello } from '../peer/handshake.js';
-import { hex } from '../util/hex.js';
+import { hex } from '../base/util/hex.js';
+import { isHttp } from '../store/peer/foreign-client.js';
+import { decodeHello } from '../store/peer/handshake.js';
 import { TcpProxy } from './tcp-proxy.js';
 
 const HEADER_BYTES = 5;

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import { runInThisContext } from 'node:vm';
+import * as timers from '../base/util/real-timers.js';
 import type { Grpc } from '../client/grpc-channel.js';
-import * as timers from '../util/real-timers.js';
 
 /**
  * Loads a second copy of the installed grpc-js, with real timers in the scope of its files. The usual copy calls the global

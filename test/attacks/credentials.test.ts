@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import * as tls from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { RequestOp } from '../../src/wire/index.js';
+import type { RequestOp } from '../../src/base/wire/index.js';
 import {
   Auth,
   Compare,
@@ -20,9 +20,9 @@ import {
   TxnRequest,
   WatchCreateRequest,
   WatchKind,
-} from '../../src/wire/index.js';
-import { AuthCaller } from '../auth/support/caller.js';
-import { perm, READ } from '../auth/support/story.js';
+} from '../../src/base/wire/index.js';
+import { AuthCaller } from '../store/auth/support/caller.js';
+import { perm, READ } from '../store/auth/support/story.js';
 import type { CertFiles } from '../support/certificates.js';
 import { Authority } from '../support/certificates.js';
 import { Honest } from './support/honest.js';

@@ -1,7 +1,7 @@
 // @module-tag extended
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Header } from '../h2/support/wire.js';
+import type { Header } from '../base/h2/support/wire.js';
 import {
   block,
   data,
@@ -16,7 +16,7 @@ import {
   T,
   u32,
   windowUpdate,
-} from '../h2/support/wire.js';
+} from '../base/h2/support/wire.js';
 import { encode } from '../support/etcd-proto.js';
 import { Honest } from './support/honest.js';
 import { pause, RawH2, times } from './support/raw-h2.js';

@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Auth, KV } from '../../src/wire/index.js';
-import { AuthCaller } from '../auth/support/caller.js';
-import { perm, READ } from '../auth/support/story.js';
-import { headers, PREFACE, request, settings, settingsAck } from '../h2/support/wire.js';
+import { Auth, KV } from '../../src/base/wire/index.js';
+import { headers, PREFACE, request, settings, settingsAck } from '../base/h2/support/wire.js';
+import { AuthCaller } from '../store/auth/support/caller.js';
+import { perm, READ } from '../store/auth/support/story.js';
 import { Honest } from './support/honest.js';
 import { pause, RawH2 } from './support/raw-h2.js';
 import { report } from './support/report.js';

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import type { Header } from '../h2/support/wire.js';
-import { data, headers, message, settings, T, windowUpdate } from '../h2/support/wire.js';
+import type { Header } from '../base/h2/support/wire.js';
+import { data, headers, message, settings, T, windowUpdate } from '../base/h2/support/wire.js';
 import { encode } from '../support/etcd-proto.js';
 import { fill } from './support/fill.js';
 import { Honest } from './support/honest.js';

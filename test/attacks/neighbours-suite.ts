@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Header } from '../h2/support/wire.js';
-import { data, headers, message, windowUpdate } from '../h2/support/wire.js';
+import type { Header } from '../base/h2/support/wire.js';
+import { data, headers, message, windowUpdate } from '../base/h2/support/wire.js';
 import { Cluster } from '../support/cluster.js';
 import { encode } from '../support/etcd-proto.js';
 import { RawClient } from '../support/raw-client.js';

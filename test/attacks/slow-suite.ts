@@ -12,7 +12,7 @@ import {
   settings,
   settingsAck,
   T,
-} from '../h2/support/wire.js';
+} from '../base/h2/support/wire.js';
 import { Authority } from '../support/certificates.js';
 import { Honest } from './support/honest.js';
 import { pause } from './support/raw-h2.js';

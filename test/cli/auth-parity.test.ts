@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { TestMember } from '../rpc/support/member.js';
-import { startTestMember } from '../rpc/support/member.js';
+import type { TestMember } from '../store/rpc/support/member.js';
+import { startTestMember } from '../store/rpc/support/member.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult, CtlRun } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';

@@ -4,14 +4,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { read, readPair } from '../../src/base/env/tls/files.js';
+import { makeCertificate } from '../../src/base/pki/certificate.js';
+import { readText } from '../../src/base/util/text-file.js';
 import { readConfigFile } from '../../src/cli/keel/config-file.js';
 import { serverFlags } from '../../src/cli/keel/server-flags.js';
 import { loadClusterConfig } from '../../src/cluster/cluster-config.js';
-import { read, readPair } from '../../src/env/tls/files.js';
 import { fromKubeconfig } from '../../src/kube/kit/index.js';
 import { Images } from '../../src/kube/node/process/images.js';
-import { makeCertificate } from '../../src/util/certificate.js';
-import { readText } from '../../src/util/text-file.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'keel-saved-'));
 const path = join(folder, 'file');

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { formatDurationMs, parseDurationMs } from '../../src/base/go/duration.js';
+import { quote, unquote } from '../../src/base/go/quote.js';
+import { parseBool, parseInteger } from '../../src/base/go/strconv.js';
 import { parseCompare } from '../../src/cli/ctl/commands/txn.js';
 import { splitWords } from '../../src/cli/ctl/commands/words.js';
 import { formatBytes } from '../../src/cli/ctl/format-bytes.js';
 import { bytesOf, textOf } from '../../src/cli/ctl/raw-text.js';
-import { formatDurationMs, parseDurationMs } from '../../src/util/go/duration.js';
-import { quote, unquote } from '../../src/util/go/quote.js';
-import { parseBool, parseInteger } from '../../src/util/go/strconv.js';
 import { check } from '../support/fc.js';
 
 describe('textOf()', () => {

@@ -4,8 +4,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vite
 import { parseEndpoint } from '../../src/client/endpoint.js';
 import { KeelClient } from '../../src/client/index.js';
 import { TcpProxy } from '../../src/testing/tcp-proxy.js';
-import type { TestMember } from '../rpc/support/member.js';
-import { startTestMember } from '../rpc/support/member.js';
+import type { TestMember } from '../store/rpc/support/member.js';
+import { startTestMember } from '../store/rpc/support/member.js';
 import { awakeMs } from '../support/awake.js';
 import { needsSystem } from '../support/systems.js';
 

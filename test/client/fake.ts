@@ -1,3 +1,4 @@
+import { Rng } from '../../src/base/util/rng.js';
 import type { ClientEnv } from '../../src/client/core/env.js';
 import type { Status } from '../../src/client/core/status.js';
 import { makeStatus, OK } from '../../src/client/core/status.js';
@@ -11,7 +12,6 @@ import type {
   StreamHandlers,
   UnaryDone,
 } from '../../src/client/core/transport.js';
-import { Rng } from '../../src/util/rng.js';
 
 interface Timer {
   at: number;

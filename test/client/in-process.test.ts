@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { nullLogger } from '../../src/base/util/log.js';
 import { KeelClient } from '../../src/client/index.js';
 import { startMember } from '../../src/index.js';
-import { nullLogger } from '../../src/util/log.js';
-import type { TestMember } from '../rpc/support/member.js';
-import { startTestMember } from '../rpc/support/member.js';
+import type { TestMember } from '../store/rpc/support/member.js';
+import { startTestMember } from '../store/rpc/support/member.js';
 
 describe('a client in the same process as its member', () => {
   let member: TestMember;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, makeResponseHeader } from '../../src/base/wire/index.js';
 import { ClientCore } from '../../src/client/core/client-core.js';
 import type { LeaseSink } from '../../src/client/core/lease-keeper.js';
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse, makeResponseHeader } from '../../src/wire/index.js';
 import type { FakeStream } from './fake.js';
 import { FakeNetwork, VirtualTime } from './fake.js';
 

@@ -6,8 +6,8 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { KeelClientOptions } from '../../src/client/index.js';
 import { KeelClient } from '../../src/client/index.js';
 import { TcpProxy } from '../../src/testing/tcp-proxy.js';
-import type { TestMember } from '../rpc/support/member.js';
-import { startTestMember } from '../rpc/support/member.js';
+import type { TestMember } from '../store/rpc/support/member.js';
+import { startTestMember } from '../store/rpc/support/member.js';
 
 let member: TestMember;
 let port: number;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { AuthenticateResponse } from '../../src/base/wire/index.js';
 import { ClientCore } from '../../src/client/core/client-core.js';
 import type { Balance } from '../../src/client/core/endpoints.js';
 import type { Repeat, Status } from '../../src/client/core/status.js';
 import { GrpcCode, judge, makeStatus } from '../../src/client/core/status.js';
-import { AuthenticateResponse } from '../../src/wire/index.js';
 import { FakeNetwork, VirtualTime } from './fake.js';
 
 const REPLY = Buffer.from('reply');

@@ -1,8 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ClientCore } from '../../src/client/core/client-core.js';
-import type { WatchBatch, WatchEnd, Watcher, WatchSpec } from '../../src/client/core/watcher.js';
-import type { Event } from '../../src/wire/index.js';
+import type { Event } from '../../src/base/wire/index.js';
 import {
   AuthenticateResponse,
   decodeWatchRequest,
@@ -11,7 +9,9 @@ import {
   makeWatchResponse,
   WatchKind,
   WatchResponse,
-} from '../../src/wire/index.js';
+} from '../../src/base/wire/index.js';
+import { ClientCore } from '../../src/client/core/client-core.js';
+import type { WatchBatch, WatchEnd, Watcher, WatchSpec } from '../../src/client/core/watcher.js';
 import { check } from '../support/fc.js';
 import type { FakeStream } from './fake.js';
 import { FakeNetwork, VirtualTime } from './fake.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Auth, KV } from '../../src/wire/index.js';
-import { AuthCaller } from '../auth/support/caller.js';
-import { perm, put, READ, range } from '../auth/support/story.js';
+import { Auth, KV } from '../../src/base/wire/index.js';
+import { AuthCaller } from '../store/auth/support/caller.js';
+import { perm, put, READ, range } from '../store/auth/support/story.js';
 import { missing } from '../support/binaries.js';
 import { withCluster } from '../support/cluster.js';
 

@@ -9,9 +9,9 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { crc32c } from '../../src/base/util/crc32c.js';
 import { KeelClient } from '../../src/client/index.js';
-import { KEEL_FORMAT } from '../../src/storage/backend/keel-file.js';
-import { crc32c } from '../../src/util/crc32c.js';
+import { KEEL_FORMAT } from '../../src/store/storage/backend/keel-file.js';
 import { REPO_ROOT, sayIfMissing } from '../support/binaries.js';
 import { packFolder, unpackFolder } from '../support/data-folder.js';
 import { MemberProcess } from '../support/member-process.js';

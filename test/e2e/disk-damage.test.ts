@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Rng } from '../../src/util/rng.js';
+import { Rng } from '../../src/base/util/rng.js';
 import { keelBuilt } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { hostsMissing } from '../lanes/hosts/trial.js';
+import { hostsMissing } from '../suites/hosts/trial.js';
 import { REPO_ROOT } from '../support/binaries.js';
 
 const reason = hostsMissing();
@@ -10,7 +10,7 @@ if (reason) console.warn(`SKIPPED test hosts: ${reason}`);
 test.skipIf(reason).each(['leader-vanishes-in-snapshot', 'leader-disk', 'thin-snapshot', 'long-line', 'silent-names'])(
   'on test hosts, writes go on, members get level and no write or lease is lost: %s',
   (fault) => {
-    const args = ['scripts/lane.mjs', 'hosts', '--only', fault];
+    const args = ['scripts/suite.mjs', 'hosts', '--only', fault];
     const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: REPO_ROOT, encoding: 'utf8' });
     expect(status, stdout + stderr).toBe(0);
     expect(stdout).toMatch(new RegExp(`^\\| \`${fault}\`.* \\| 0 of [1-9]\\d* \\|.*\\| ok \\|$`, 'm'));

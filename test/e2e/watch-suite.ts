@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Rng } from '../../src/util/rng.js';
-import type { Event, RequestOp, WatchResponse } from '../../src/wire/index.js';
+import { Rng } from '../../src/base/util/rng.js';
+import type { Event, RequestOp, WatchResponse } from '../../src/base/wire/index.js';
 import {
   CompactionRequest,
   decodeTxnResponse,
@@ -16,8 +16,8 @@ import {
   WatchCreateRequest,
   WatchKind,
   WatchProgressRequest,
-} from '../../src/wire/index.js';
-import { H2Client } from '../rpc/support/h2-client.js';
+} from '../../src/base/wire/index.js';
+import { H2Client } from '../store/rpc/support/h2-client.js';
 import { missing } from '../support/binaries.js';
 import type { Cluster } from '../support/cluster.js';
 import { withCluster } from '../support/cluster.js';

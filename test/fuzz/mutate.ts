@@ -1,4 +1,4 @@
-import { Rng } from '../../src/util/rng.js';
+import { Rng } from '../../src/base/util/rng.js';
 
 /** Mutations do not grow an input beyond this. */
 export const INPUT_BYTES_MAX = 1 << 20;

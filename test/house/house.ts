@@ -217,7 +217,7 @@ const PACKAGES: Record<string, readonly string[]> = {
 
 /**
  * The offences of one file of src/ against the direction of imports, as
- * `src/raft/log.ts:3: imports ../server/pump.js: raft does not see server`.
+ * `src/store/raft/log.ts:3: imports ../server/pump.js: raft does not see server`.
  */
 export function importOffences(file: SourceFile): string[] {
   const offences: string[] = [];
@@ -264,7 +264,7 @@ function roomOffence(from: string, to: string, typeOnly: boolean): string | unde
   if (rank(ROOMS, from) < 0) return `${from} is no room of the house`;
   if (to !== 'index' && rank(ROOMS, to) < 0) return `${to} is no room of the house`;
   if (SEES_ONLY[from] !== undefined && !SEES_ONLY[from].includes(to)) return `${from} does not see ${to}`;
-  if (to === 'env' && !IMPORTS_ENV.includes(from)) return `${from} is handed its environment (util/env.ts)`;
+  if (to === 'env' && !IMPORTS_ENV.includes(from)) return `${from} is handed its environment (base/util/env.ts)`;
   if (to === 'index') return SEES_ONLY[from]?.includes('index') ? undefined : `${from} lies below src/index.ts`;
   return rank(ROOMS, from) < rank(ROOMS, to) ? undefined : `${from} does not see ${to}`;
 }

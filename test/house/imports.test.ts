@@ -14,33 +14,38 @@ describe('the direction of imports', () => {
   });
 
   test.each([
-    ['up', 'src/raft/log.ts', '../server/pump.js', 'raft does not see server'],
-    ['up from a folder in a room', 'src/storage/wal/wal.ts', '../../mvcc/index.js', 'storage does not see mvcc'],
-    ['sideways', 'src/lease/lessor.ts', '../mvcc/index.js', 'lease does not see mvcc'],
-    ['util to a room', 'src/util/rng.ts', '../wire/index.js', 'util does not see wire'],
-    ['the real machine below the top', 'src/server/pump.ts', '../env/index.js', 'server is handed its environment'],
+    ['up', 'src/store/raft/log.ts', '../server/pump.js', 'raft does not see server'],
+    ['up from a folder in a room', 'src/store/storage/wal/wal.ts', '../../mvcc/index.js', 'storage does not see mvcc'],
+    ['sideways', 'src/store/lease/lessor.ts', '../mvcc/index.js', 'lease does not see mvcc'],
+    ['util to a room', 'src/base/util/rng.ts', '../wire/index.js', 'util does not see wire'],
+    [
+      'the real machine below the top',
+      'src/store/server/pump.ts',
+      '../env/index.js',
+      'server is handed its environment',
+    ],
     ['the simulator', 'src/cli/keel.ts', '../sim/index.js', 'nothing imports sim'],
     ['the real machine in the simulator', 'src/sim/cluster.ts', '../env/index.js', 'sim sees types of env only'],
     ['the member from the client', 'src/client/watch.ts', '../server/api.js', 'client does not see server'],
     ['the member from the cluster', 'src/cluster/up.ts', '../server/api.js', 'cluster does not see server'],
     ['the member from testing', 'src/testing/cluster.ts', '../index.js', 'testing does not see index'],
     ['the member past its front door', 'src/cli/keel.ts', '../rpc/kv.js', 'cli does not see rpc'],
-    ['the store from kube', 'src/kube/registry/store.ts', '../../mvcc/index.js', 'kube does not see mvcc'],
-    ['etcd from h2', 'src/h2/frames.ts', '../wire/index.js', 'h2 does not see wire'],
-    ['the front door from below', 'src/rpc/kv.ts', '../index.js', 'rpc lies below src/index.ts'],
-    ['kube, up', 'src/kube/machinery/patch.ts', '../kinds/pod.js', 'kube/machinery does not see kube/kinds'],
+    ['the store from kube', 'src/kube/apiserver/registry/store.ts', '../../mvcc/index.js', 'kube does not see mvcc'],
+    ['etcd from h2', 'src/base/h2/frames.ts', '../wire/index.js', 'h2 does not see wire'],
+    ['the front door from below', 'src/store/rpc/kv.ts', '../index.js', 'rpc lies below src/index.ts'],
+    ['kube, up', 'src/kube/api/patch.ts', '../kinds/pod.js', 'kube/machinery does not see kube/kinds'],
     [
       'kube, sideways',
       'src/kube/scheduler/fit.ts',
       '../controllers/job.js',
       'kube/scheduler does not see kube/controllers',
     ],
-    ['a room that is none', 'src/raft/log.ts', '../helpers/x.js', 'helpers is no room of the house'],
+    ['a room that is none', 'src/store/raft/log.ts', '../helpers/x.js', 'helpers is no room of the house'],
     ['a room that is none, from within', 'src/helpers/x.ts', '../util/x.js', 'helpers is no room of the house'],
-    ['out of src', 'src/raft/log.ts', '../../test/support/fc.js', 'outside of src'],
-    ['without .js', 'src/raft/log.ts', './progress', 'a relative import ends in .js'],
-    ['a package of another room', 'src/server/pump.ts', 'classic-level', 'classic-level is for env'],
-    ['a package of nobody', 'src/server/pump.ts', 'lodash/map', 'lodash is not a package that src may use'],
+    ['out of src', 'src/store/raft/log.ts', '../../test/support/fc.js', 'outside of src'],
+    ['without .js', 'src/store/raft/log.ts', './progress', 'a relative import ends in .js'],
+    ['a package of another room', 'src/store/server/pump.ts', 'classic-level', 'classic-level is for env'],
+    ['a package of nobody', 'src/store/server/pump.ts', 'lodash/map', 'lodash is not a package that src may use'],
     ['a built-in without its prefix', 'src/cli/keel.ts', 'fs', 'write node:fs'],
   ])('catches %s', (_name, path, specifier, why) => {
     const offences = offencesOf(path, '../util/assert.js', specifier).filter((o) => !o.includes('util/assert'));
@@ -49,13 +54,13 @@ describe('the direction of imports', () => {
   });
 
   test.each([
-    ['src/raft/log.ts', '../wire/index.js', '../util/rng.js', './progress.js'],
-    ['src/server/pump.ts', '../raft/index.js', '../mvcc/index.js', '../auth/index.js', '../peer/api.js'],
+    ['src/store/raft/log.ts', '../wire/index.js', '../util/rng.js', './progress.js'],
+    ['src/store/server/pump.ts', '../raft/index.js', '../mvcc/index.js', '../auth/index.js', '../peer/api.js'],
     ['src/cli/keel.ts', '../index.js', '../client/index.js', '../env/index.js', 'node:fs'],
     ['src/index.ts', './env/index.js', './rpc/index.js', './server/index.js', './client/index.js'],
     ['src/sim/cluster.ts', '../server/index.js', '../client/core/watcher.js'],
     ['src/kube/app/start.ts', '../controllers/job.js', '../server/https.js', '../../client/index.js'],
-    ['src/kube/server/pipeline.ts', '../authn/index.js', '../kinds/pod.js'],
+    ['src/kube/apiserver/http/pipeline.ts', '../authn/index.js', '../kinds/pod.js'],
   ])('lets %s see what lies below', (path, ...specifiers) => {
     expect(offencesOf(path, ...specifiers)).toEqual([]);
   });

@@ -42,8 +42,8 @@ describe('sans-I/O', () => {
     ['globalThis.setTimeout(f, 1);', 'globalThis.setTimeout'],
     ['process.nextTick(f);', 'process.nextTick'],
   ])('catches %s', (text, what) => {
-    expect(sansIoOffences({ path: 'src/raft/x.ts', text: `// on line two\n${text}` })).toContain(
-      `src/raft/x.ts:2: ${what}`,
+    expect(sansIoOffences({ path: 'src/store/raft/x.ts', text: `// on line two\n${text}` })).toContain(
+      `src/store/raft/x.ts:2: ${what}`,
     );
   });
 
@@ -54,7 +54,7 @@ describe('sans-I/O', () => {
       this.clock.setTimeout(1);
       const x = { Date: 1, process: Math.floor(2) };
     `;
-    expect(sansIoOffences({ path: 'src/raft/x.ts', text })).toEqual([]);
+    expect(sansIoOffences({ path: 'src/store/raft/x.ts', text })).toEqual([]);
   });
 });
 
@@ -121,8 +121,12 @@ describe('documents', () => {
   });
 
   test('knows a path when it sees one', () => {
-    const text = 'See `src/raft/DESIGN.md`, `raft/` and `ARCHITECTURE.md`; `npm test`; `test/house/`.';
-    expect(pathsNamedIn({ path: 'x.md', text })).toEqual(['src/raft/DESIGN.md', 'ARCHITECTURE.md', 'test/house/']);
+    const text = 'See `src/store/raft/DESIGN.md`, `raft/` and `ARCHITECTURE.md`; `npm test`; `test/house/`.';
+    expect(pathsNamedIn({ path: 'x.md', text })).toEqual([
+      'src/store/raft/DESIGN.md',
+      'ARCHITECTURE.md',
+      'test/house/',
+    ]);
   });
 });
 

@@ -1,10 +1,10 @@
 // @module-tag extended
 /** The short run of `npm run test:clients`, with the clients that it has installed, and the npm package etcd3. */
 import { expect, test } from 'vitest';
-import { cacheFolder, isAtHand, PROGRAMS } from '../lanes/clients/programs.js';
-import { failuresOf, runClients } from '../lanes/clients/run.js';
-import { table } from '../lanes/clients/table.js';
-import { parseCall, Tally } from '../lanes/clients/tally.js';
+import { cacheFolder, isAtHand, PROGRAMS } from '../suites/clients/programs.js';
+import { failuresOf, runClients } from '../suites/clients/run.js';
+import { table } from '../suites/clients/table.js';
+import { parseCall, Tally } from '../suites/clients/tally.js';
 import { sayIfMissing } from '../support/binaries.js';
 
 const cache = cacheFolder();

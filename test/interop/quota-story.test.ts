@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { TestMember } from '../rpc/support/member.js';
-import { startTestMember } from '../rpc/support/member.js';
+import type { TestMember } from '../store/rpc/support/member.js';
+import { startTestMember } from '../store/rpc/support/member.js';
 import type { Program } from '../support/binaries.js';
 import { etcdBinary } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { KubeObject } from '../../src/kube/machinery/object.js';
+import type { KubeObject } from '../../src/kube/api/object.js';
 import { doubled } from '../support/kube-chaos/doubled.js';
 import type { Fault } from '../support/kube-chaos/faults.js';
 import { reignsOf, rivals } from '../support/kube-chaos/leaders.js';

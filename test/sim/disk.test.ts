@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import type { DiskFile } from '../../src/base/util/env.js';
+import { Rng } from '../../src/base/util/rng.js';
 import type { CrashMode, SimDiskOptions } from '../../src/sim/disk.js';
 import { SimDisk } from '../../src/sim/disk.js';
-import type { DiskFile } from '../../src/util/env.js';
-import { Rng } from '../../src/util/rng.js';
 import { check } from '../support/fc.js';
 import { VirtualTime } from '../support/virtual-time.js';
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Member } from '../../src/server/index.js';
+import { encodePutRequest, makePutRequest } from '../../src/base/wire/index.js';
 import { SimCluster } from '../../src/sim/cluster.js';
 import type { SimNode } from '../../src/sim/node.js';
-import { encodePutRequest, makePutRequest } from '../../src/wire/index.js';
+import type { Member } from '../../src/store/server/index.js';
 
 /** Scripts for bugs that seeds of the simulator have found: each repeats the sequence of events that showed one. */
 

@@ -5,6 +5,8 @@
  */
 import { setImmediate as settled } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import type { Env } from '../../src/base/util/env.js';
+import { Rng } from '../../src/base/util/rng.js';
 import type { Compare, LiveMap } from '../../src/client/index.js';
 import { KeelClient, KeelError, Mutex, Op, Session } from '../../src/client/index.js';
 import { SimCluster } from '../../src/sim/cluster.js';
@@ -14,8 +16,6 @@ import { drawFaults } from '../../src/sim/faults/draw.js';
 import { FaultInjector } from '../../src/sim/faults/injector.js';
 import { SimDialer } from '../../src/sim/rpc/dialer.js';
 import { serveClients } from '../../src/sim/rpc/service.js';
-import type { Env } from '../../src/util/env.js';
-import { Rng } from '../../src/util/rng.js';
 
 const SEEDS = Array.from({ length: Number(process.env.KEEL_RECIPE_SEEDS ?? 4) }, (_, i) => i + 1);
 const LOAD_MS = 40_000;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import type { KvStore } from '../../src/base/util/env.js';
 import type { SimLevelOptions } from '../../src/sim/store.js';
-import type { KvStore } from '../../src/util/env.js';
-import { b, storeSuite } from '../env/store-suite.js';
-import { SimWorld } from '../storage/support/sim-world.js';
+import { b, storeSuite } from '../base/env/store-suite.js';
+import { SimWorld } from '../store/storage/support/sim-world.js';
 import { defaultSeed } from '../support/slow.js';
 
 storeSuite('SimLevel', () => {

@@ -1,8 +1,8 @@
-/** Chains of certificates, usual and odd, each with Go's verdict. test/util/x509.long.test.ts asks Go itself. */
+/** Chains of certificates, usual and odd, each with Go's verdict. test/base/pki/x509.long.test.ts asks Go itself. */
 import type { KeyObject, KeyPairKeyObjectResult } from 'node:crypto';
 import { constants, generateKeyPairSync, randomBytes, sign } from 'node:crypto';
-import { addressBytes } from '../../src/util/addresses.js';
-import { bitString, der, explicit, integer, oid, pem, sequence, Tag, time, utf8 } from '../../src/util/der.js';
+import { bitString, der, explicit, integer, oid, pem, sequence, Tag, time, utf8 } from '../../src/base/pki/der.js';
+import { addressBytes } from '../../src/base/util/addresses.js';
 
 const HOUR_MS = 3_600_000;
 const TRUE = der(Tag.BOOLEAN, Buffer.from([0xff]));

@@ -2,9 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { CertificateSpec, KeyAndCertificate } from '../../src/util/certificate.js';
-import { makeCertificate, signed, subjectOf } from '../../src/util/certificate.js';
-import { integer, oid, pem, sequence, time } from '../../src/util/der.js';
+import type { CertificateSpec, KeyAndCertificate } from '../../src/base/pki/certificate.js';
+import { makeCertificate, signed, subjectOf } from '../../src/base/pki/certificate.js';
+import { integer, oid, pem, sequence, time } from '../../src/base/pki/der.js';
 
 const HOUR_MS = 3_600_000;
 

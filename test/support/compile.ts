@@ -9,7 +9,7 @@ const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 /**
  * Compiles a few modules of src/, and what they import, into a folder of their own, for tests that need a program in a
  * child process but not a whole build. No type checks.
- * @param files below src/, e.g. `storage/wal/index.ts`
+ * @param files below src/, e.g. `store/storage/wal/index.ts`
  * @returns the folder, laid out as dist/, and a function that removes it
  */
 export function compile(files: readonly string[]): { dir: string; remove: () => void } {

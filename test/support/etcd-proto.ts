@@ -2,7 +2,7 @@ import protobuf from 'protobufjs';
 
 /**
  * The part of the wire contract that the tests' raw client speaks, described a second time and read by protobuf.js:
- * a mistake in src/wire must not hide behind the same mistake in its test.
+ * a mistake in src/base/wire must not hide behind the same mistake in its test.
  */
 const SOURCE = `
 syntax = "proto3";

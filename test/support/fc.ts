@@ -4,7 +4,7 @@ import fc from 'fast-check';
  * Runs fast-check properties with the seed, path and number of runs taken from the environment, and prints on
  * failure what reproduces it:
  *
- *   KEEL_FC_SEED=123 KEEL_FC_PATH=4:2 npx vitest run test/mvcc/model.test.ts
+ *   KEEL_FC_SEED=123 KEEL_FC_PATH=4:2 npx vitest run test/store/mvcc/model.test.ts
  *
  * KEEL_FC_RUNS raises (or lowers) the number of runs of every property, e.g. for a night's soak.
  */

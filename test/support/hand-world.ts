@@ -1,8 +1,8 @@
+import { nullLogger } from '../../src/base/util/log.js';
+import type { KubeObject } from '../../src/kube/api/object.js';
 import type { ControllerContext, Gvr, Informer, InformerHandler, ResourceClient } from '../../src/kube/kit/api.js';
 import { ApiStatusError } from '../../src/kube/kit/index.js';
-import type { KubeObject } from '../../src/kube/machinery/object.js';
-import { KeyQueue } from '../../src/kube/machinery/work-queue.js';
-import { nullLogger } from '../../src/util/log.js';
+import { KeyQueue } from '../../src/kube/util/work-queue.js';
 import { HandClock } from './hand-clock.js';
 
 const keyOf = ({ metadata }: KubeObject): string => `${metadata.namespace ?? ''}/${metadata.name}`;

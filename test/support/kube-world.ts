@@ -1,3 +1,6 @@
+import type { LogLine } from '../../src/base/util/log.js';
+import { memoryLogger } from '../../src/base/util/log.js';
+import type { KubeObject } from '../../src/kube/api/object.js';
 import type { KubeOptions } from '../../src/kube/app/index.js';
 import type {
   ApiClient,
@@ -8,9 +11,6 @@ import type {
   StartController,
 } from '../../src/kube/kit/api.js';
 import { controllerContext, fromKubeconfig, HttpApiClient, isNotFound } from '../../src/kube/kit/index.js';
-import type { KubeObject } from '../../src/kube/machinery/object.js';
-import type { LogLine } from '../../src/util/log.js';
-import { memoryLogger } from '../../src/util/log.js';
 import { Kubectl } from '../kube/support/kubectl.js';
 import type { PlaneStore } from '../kube/support/plane.js';
 import { Plane } from '../kube/support/plane.js';

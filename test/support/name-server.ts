@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { isIPv4 } from 'node:net';
 import type { Answer } from 'dns-packet';
 import { decode, encode } from 'dns-packet';
-import type { NameSettings } from '../../src/util/name-settings.js';
-import { parseNameSettings } from '../../src/util/name-settings.js';
-import { Names } from '../../src/util/names.js';
+import { Names } from '../../src/base/util/name-lookup.js';
+import type { NameSettings } from '../../src/base/util/resolver-settings.js';
+import { parseNameSettings } from '../../src/base/util/resolver-settings.js';
 
 const NAME_ERROR = 3;
 

@@ -1,6 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { nullLogger } from '../../src/base/util/log.js';
+import type { KubeObject } from '../../src/kube/api/object.js';
 import { startKube } from '../../src/kube/app/index.js';
 import { nodeIpam } from '../../src/kube/controllers/node-ipam.js';
 import {
@@ -11,9 +13,7 @@ import {
   PODS,
   SERVICE_ACCOUNTS,
 } from '../../src/kube/kit/index.js';
-import type { KubeObject } from '../../src/kube/machinery/object.js';
 import { startScheduler } from '../../src/kube/scheduler/index.js';
-import { nullLogger } from '../../src/util/log.js';
 import { simNodes } from './sim-nodes.js';
 
 export interface ScheduleLoad {

@@ -1,6 +1,6 @@
+import type { KubeObject } from '../../src/kube/api/object.js';
 import type { ControllerContext } from '../../src/kube/kit/index.js';
 import { isConflict, isNotFound, PODS } from '../../src/kube/kit/index.js';
-import type { KubeObject } from '../../src/kube/machinery/object.js';
 
 /**
  * Plays scheduler and kubelet of all nodes through the API: binds pods, makes them Running and Ready, and lets go of

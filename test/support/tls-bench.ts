@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { LogLine } from '../../src/base/util/log.js';
+import { memoryLogger } from '../../src/base/util/log.js';
 import type { RunningMember, StartOptions } from '../../src/index.js';
 import { startMember } from '../../src/index.js';
-import type { LogLine } from '../../src/util/log.js';
-import { memoryLogger } from '../../src/util/log.js';
 
 const QUICK = { heartbeatMs: 20, electionMs: 200 };
 

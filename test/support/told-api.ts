@@ -1,5 +1,5 @@
+import type { KubeObject } from '../../src/kube/api/object.js';
 import type { ApiClient, Gvr, WatchEventFromServer } from '../../src/kube/kit/index.js';
-import type { KubeObject } from '../../src/kube/machinery/object.js';
 
 interface Write {
   readonly verb: 'create' | 'update' | 'patch' | 'delete';

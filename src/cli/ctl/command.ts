@@ -1,4 +1,4 @@
-import { meantBy } from '../../util/meant.js';
+import { meantBy } from '../../base/util/did-you-mean.js';
 import type { Context } from './context.js';
 import type { FlagSpec } from './flags.js';
 import { takesNext } from './flags.js';

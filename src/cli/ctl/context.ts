@@ -1,7 +1,7 @@
+import { readAuthorities, readPair } from '../../base/env/tls/files.js';
+import { TlsError } from '../../base/env/tls/settings.js';
 import type { KeelClientOptions } from '../../client/index.js';
 import { KeelClient, KeelError } from '../../client/index.js';
-import { readAuthorities, readPair } from '../../env/tls/files.js';
-import { TlsError } from '../../env/tls/settings.js';
 import { badArgs, Exit, Fail } from './fail.js';
 import type { Flags } from './flags.js';
 import type { Io } from './io.js';

@@ -1,6 +1,6 @@
-import { parseDurationMs } from '../../util/go/duration.js';
-import { quote } from '../../util/go/quote.js';
-import { parseBool, parseInteger } from '../../util/go/strconv.js';
+import { parseDurationMs } from '../../base/go/duration.js';
+import { quote } from '../../base/go/quote.js';
+import { parseBool, parseInteger } from '../../base/go/strconv.js';
 
 export type FlagType = 'bool' | 'string' | 'int' | 'uint' | 'duration' | 'strings';
 

@@ -1,7 +1,7 @@
-import { parseUrls } from '../../util/go/url.js';
-import { nearest } from '../../util/meant.js';
-import { own } from '../../util/own.js';
-import { readText } from '../../util/text-file.js';
+import { parseUrls } from '../../base/go/url.js';
+import { nearest } from '../../base/util/did-you-mean.js';
+import { own } from '../../base/util/own.js';
+import { readText } from '../../base/util/text-file.js';
 import type { Flag, Note, Parsed } from './flag-set.js';
 import { defaults, FlagError } from './flag-set.js';
 import type { FlagValue } from './flag-value.js';

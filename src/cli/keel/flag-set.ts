@@ -1,4 +1,4 @@
-import { didYouMean, nearest } from '../../util/meant.js';
+import { didYouMean, nearest } from '../../base/util/did-you-mean.js';
 import type { Flag, FlagKind, FlagValue } from './flag-value.js';
 import { parseValue } from './flag-value.js';
 

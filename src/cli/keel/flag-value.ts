@@ -1,6 +1,6 @@
-import { parseDurationMs } from '../../util/go/duration.js';
-import { parseBool } from '../../util/go/strconv.js';
-import { parseUrls } from '../../util/go/url.js';
+import { parseDurationMs } from '../../base/go/duration.js';
+import { parseBool } from '../../base/go/strconv.js';
+import { parseUrls } from '../../base/go/url.js';
 
 /** Type of a flag's value. Durations are Go's (`1h30m`, `500ms`); `milliseconds` are plain integers. */
 export type FlagKind = 'string' | 'bool' | 'int' | 'uint' | 'milliseconds' | 'duration' | 'urls';

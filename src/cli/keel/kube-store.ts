@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { JsonLogger } from '../../env/json-logger.js';
+import type { JsonLogger } from '../../base/env/json-logger.js';
 import type { RunningMember } from '../../index.js';
 import { startMember } from '../../index.js';
 import type { StorePki } from '../../kube/app/index.js';

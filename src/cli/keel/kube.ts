@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { growHeapFreely } from '../../base/env/heap.js';
+import { JsonLogger } from '../../base/env/json-logger.js';
+import type { LogLevel } from '../../base/util/log.js';
+import { readPem, readText } from '../../base/util/text-file.js';
 import { SERVES, SUPERVISED } from '../../cluster/member-process.js';
-import { growHeapFreely } from '../../env/heap.js';
-import { JsonLogger } from '../../env/json-logger.js';
 import type { AuthorizationMode, KubeOptions, LeaseTiming, RunningKube } from '../../kube/app/index.js';
 import { KubeConfigError, startKube } from '../../kube/app/index.js';
-import type { LogLevel } from '../../util/log.js';
-import { readPem, readText } from '../../util/text-file.js';
 import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
 import type { Parsed } from './flag-set.js';
 import { FlagError, parseLine, UsageError } from './flag-set.js';

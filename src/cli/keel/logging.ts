@@ -1,8 +1,8 @@
-import { journal } from '../../env/journal.js';
-import { JsonLogger } from '../../env/json-logger.js';
-import type { Rotation } from '../../env/rotating-file.js';
-import type { LogLevel } from '../../util/log.js';
-import { LOG_LEVELS } from '../../util/log.js';
+import { journal } from '../../base/env/journal.js';
+import { JsonLogger } from '../../base/env/json-logger.js';
+import type { Rotation } from '../../base/env/rotating-file.js';
+import type { LogLevel } from '../../base/util/log.js';
+import { LOG_LEVELS } from '../../base/util/log.js';
 import { FlagError } from './flag-set.js';
 
 /** Settings of the log flags. */

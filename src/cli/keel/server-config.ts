@@ -1,7 +1,7 @@
+import { parseDurationMs } from '../../base/go/duration.js';
+import { parseUrl } from '../../base/go/url.js';
 import type { MemberConfig, StartOptions } from '../../index.js';
 import { ConfigError, memberDefaults, validateConfig } from '../../index.js';
-import { parseDurationMs } from '../../util/go/duration.js';
-import { parseUrl } from '../../util/go/url.js';
 import { byEitherName, featureGates, mustUseOneName } from './feature-gates.js';
 import type { Flag, Parsed } from './flag-set.js';
 import { FlagError } from './flag-set.js';

@@ -1,8 +1,8 @@
+import { growHeapFreely } from '../../base/env/heap.js';
+import { JsonLogger } from '../../base/env/json-logger.js';
+import type { Logger } from '../../base/util/log.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
-import { growHeapFreely } from '../../env/heap.js';
-import { JsonLogger } from '../../env/json-logger.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
-import type { Logger } from '../../util/log.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
 import { readConfigFile } from './config-file.js';
 import type { Parsed } from './flag-set.js';
@@ -140,7 +140,7 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
  * @throws GofailError for a wrong setting
  */
 async function startFailpoints(log: Logger): Promise<void> {
-  const { Gofail } = await import('../../env/gofail.js');
+  const { Gofail } = await import('../../base/env/gofail.js');
   const gofail = await Gofail.start(process.env);
   log.warn('failpoints are on: for tests only', { 'gofail-http': gofail?.address ?? '' });
 }

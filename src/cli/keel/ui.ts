@@ -1,7 +1,7 @@
 /** `keel ui URL...`: the page of a member, for an etcd, which has none. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { PageFile } from '../../util/page-file.js';
+import { PageFile } from '../../base/util/page-file.js';
 
 const USAGE = `Usage:
 

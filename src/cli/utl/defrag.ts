@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { BackendError } from '../../storage/backend/index.js';
-import { formatDurationMs } from '../../util/go/duration.js';
+import { formatDurationMs } from '../../base/go/duration.js';
+import { BackendError } from '../../store/storage/backend/index.js';
 import type { Context } from '../ctl/context.js';
 import { Exit, Fail } from '../ctl/fail.js';
 import { FlagError } from '../ctl/flags.js';
 import { formatBytes } from '../ctl/format-bytes.js';
 import { done, withEnv } from './env.js';
-import { withStore } from './folder.js';
 import { log } from './log.js';
+import { withStore } from './stopped-store.js';
 
 /** Runs `defrag`: frees the space of deleted rows in a stopped member's store. */
 export async function runDefrag({ flags, io }: Context): Promise<void> {

@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import type { RandomRead } from '../../storage/bbolt/index.js';
-import { Sha256 } from '../../util/sha.js';
+import { Sha256 } from '../../base/util/sha.js';
+import type { RandomRead } from '../../store/storage/bbolt/index.js';
 
 const TRAILER_BYTES = 32;
 const SECTOR_BYTES = 512;

@@ -1,4 +1,4 @@
-import { memberDefaults } from '../../start-options.js';
+import { memberDefaults } from '../../store/embed/start-options.js';
 import { flag } from '../ctl/flags.js';
 
 const { name: NAME, advertisePeerUrls, initialClusterToken } = memberDefaults();

@@ -1,7 +1,7 @@
-import type { RealEnv } from '../../env/real-env.js';
-import type { RestingRows } from '../../mvcc/index.js';
-import { hashRows } from '../../mvcc/index.js';
-import { BboltReader, FileRows } from '../../storage/bbolt/index.js';
+import type { RealEnv } from '../../base/env/real-env.js';
+import type { RestingRows } from '../../store/mvcc/index.js';
+import { hashRows } from '../../store/mvcc/index.js';
+import { BboltReader, FileRows } from '../../store/storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
 import { Exit, Fail } from '../ctl/fail.js';
 import { FlagError } from '../ctl/flags.js';
@@ -10,7 +10,7 @@ import type { Output } from '../ctl/printers/output.js';
 import { Printer } from '../ctl/printers/printer.js';
 import { done, withEnv } from './env.js';
 import { DatabaseFile } from './file.js';
-import { isFolder, withStore } from './folder.js';
+import { isFolder, withStore } from './stopped-store.js';
 
 interface Hash {
   readonly hash: number;

@@ -1,10 +1,10 @@
-import { STORAGE_VERSION } from '../../util/versions.js';
+import { STORAGE_VERSION } from '../../base/util/versions.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { FlagError } from '../ctl/flags.js';
 import { withEnv } from './env.js';
-import { withStore } from './folder.js';
 import { log } from './log.js';
+import { withStore } from './stopped-store.js';
 
 const CURRENT = STORAGE_VERSION.split('.').slice(0, 2).join('.');
 

@@ -1,14 +1,14 @@
 import { closeSync, fsyncSync, openSync, renameSync, unlinkSync, writeSync } from 'node:fs';
+import { Sha256 } from '../../base/util/sha.js';
 import type { SnapshotFile } from '../../index.js';
 import { openClientSnapshot } from '../../index.js';
-import { Sha256 } from '../../util/sha.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
 import { done, withEnv } from './env.js';
 import { reason } from './file.js';
-import { withStore } from './folder.js';
 import { log } from './log.js';
+import { withStore } from './stopped-store.js';
 
 /** Runs `snapshot save`: writes the store of a stopped member to a snapshot file. */
 export async function runSave(context: Context, args: string[]): Promise<void> {

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import type { FileStatus } from '../../storage/bbolt/index.js';
-import { BboltReader, fileStatus } from '../../storage/bbolt/index.js';
+import type { FileStatus } from '../../store/storage/bbolt/index.js';
+import { BboltReader, fileStatus } from '../../store/storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';

@@ -1,4 +1,4 @@
-import { AuthenticateRequest, AuthenticateResponse } from '../../wire/index.js';
+import { AuthenticateRequest, AuthenticateResponse } from '../../base/wire/index.js';
 import type { Balance } from './endpoints.js';
 import { Endpoints } from './endpoints.js';
 import type { ClientEnv } from './env.js';

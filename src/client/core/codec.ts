@@ -1,4 +1,4 @@
-import type { WatchId } from '../../wire/index.js';
+import type { WatchId } from '../../base/wire/index.js';
 import {
   decodeWatchResponse,
   encodeWatchRequest,
@@ -9,7 +9,7 @@ import {
   WatchCreateRequest,
   WatchKind,
   WatchProgressRequest,
-} from '../../wire/index.js';
+} from '../../base/wire/index.js';
 import type { WatchSpec } from './watcher.js';
 
 /** Messages that the core itself reads and writes. */

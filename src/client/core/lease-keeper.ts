@@ -1,5 +1,5 @@
-import type { TimerHandle } from '../../util/env.js';
-import type { LeaseKeepAliveResponse } from '../../wire/index.js';
+import type { TimerHandle } from '../../base/util/env.js';
+import type { LeaseKeepAliveResponse } from '../../base/wire/index.js';
 import { decodeKeepAlive, encodeKeepAlive } from './codec.js';
 import type { Status } from './status.js';
 import { CLOSED } from './status.js';

@@ -1,4 +1,4 @@
-import type { TimerHandle } from '../../util/env.js';
+import type { TimerHandle } from '../../base/util/env.js';
 import type { Endpoint } from './endpoints.js';
 import type { Status } from './status.js';
 import { cannotServe, judgeStream } from './status.js';

@@ -1,5 +1,5 @@
-import { assert } from '../../util/assert.js';
-import type { TimerHandle } from '../../util/env.js';
+import { assert } from '../../base/util/assert.js';
+import type { TimerHandle } from '../../base/util/env.js';
 import type { Endpoint } from './endpoints.js';
 import type { Repeat, Status } from './status.js';
 import { CANCELED, CLOSED, cannotServe, deadlineExceeded, GrpcCode, judge, NOT_FOR_LEARNERS, OK } from './status.js';

@@ -1,5 +1,5 @@
-import type { TimerHandle } from '../../util/env.js';
-import type { Event, WatchId, WatchResponse } from '../../wire/index.js';
+import type { TimerHandle } from '../../base/util/env.js';
+import type { Event, WatchId, WatchResponse } from '../../base/wire/index.js';
 import { decodeWatch, encodeWatchCancel, encodeWatchCreate, WATCH_PROGRESS } from './codec.js';
 import type { Status } from './status.js';
 import { CLOSED, GrpcCode, isTokenStale } from './status.js';

@@ -1,4 +1,4 @@
-import type { Event, WatchId } from '../../wire/index.js';
+import type { Event, WatchId } from '../../base/wire/index.js';
 
 /** Fields of WatchCreateRequest. */
 export interface WatchSpec {

@@ -4,10 +4,10 @@
  */
 import type { Server } from 'node:net';
 import { createServer } from 'node:net';
+import type { Logger } from '../../base/util/log.js';
 import type { KeelClient } from '../../client/index.js';
-import type { Logger } from '../../util/log.js';
-import { numberToIpv4, parseIpv4Range } from '../kinds/index.js';
-import { DEFAULT_PREFIX, decodeStored } from '../registry/index.js';
+import { numberToIpv4, parseIpv4Range } from '../apiserver/kinds/index.js';
+import { DEFAULT_PREFIX, decodeStored } from '../apiserver/registry/index.js';
 import type { KubeOptions } from './options.js';
 import { KubeConfigError } from './options.js';
 

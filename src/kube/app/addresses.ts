@@ -1,7 +1,7 @@
 /** Addresses and names of the server. */
 import { isIPv6 } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
-import { numberToIpv4, parseIpv4Range } from '../kinds/ip.js';
+import { numberToIpv4, parseIpv4Range } from '../apiserver/kinds/ip.js';
 import { KubeConfigError } from './options.js';
 
 const WILDCARDS = ['0.0.0.0', '::', ''];

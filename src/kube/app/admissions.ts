@@ -1,8 +1,9 @@
 /** Checks the flags of admission, and finds the Services that webhooks name. */
-import type { ServiceResolver } from '../admission/index.js';
-import { ADMISSION_PLUGINS } from '../admission/index.js';
-import { ApiError } from '../machinery/api-error.js';
-import type { Reach, ServiceAddresses } from '../server/index.js';
+
+import { ApiError } from '../api/api-error.js';
+import type { ServiceResolver } from '../apiserver/admission/index.js';
+import { ADMISSION_PLUGINS } from '../apiserver/admission/index.js';
+import type { Reach, ServiceAddresses } from '../apiserver/http/index.js';
 import type { KubeOptions } from './options.js';
 import { KubeConfigError } from './options.js';
 

@@ -1,7 +1,7 @@
 /** Repairs the records of Services' addresses and node ports, at the start and every few minutes. */
-import type { Logger } from '../../util/log.js';
-import type { RepairOptions } from '../kinds/index.js';
-import { repairAllocations } from '../kinds/index.js';
+import type { Logger } from '../../base/util/log.js';
+import type { RepairOptions } from '../apiserver/kinds/index.js';
+import { repairAllocations } from '../apiserver/kinds/index.js';
 
 const INTERVAL_MS = 180_000;
 

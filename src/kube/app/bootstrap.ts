@@ -1,12 +1,12 @@
 /** Creates the objects that every cluster starts with. Idempotent. Source: kubernetes storage layout and defaults. */
 import { randomUUID } from 'node:crypto';
-import type { Kind, Kinds } from '../kinds/kind.js';
-import { ApiError } from '../machinery/api-error.js';
-import type { KubeObject } from '../machinery/object.js';
-import { timeText } from '../machinery/time-text.js';
-import type { ObjectStore } from '../registry/index.js';
-import type { Resources } from '../rest/resource.js';
-import { serverContext } from '../rest/server-user.js';
+import { ApiError } from '../api/api-error.js';
+import type { KubeObject } from '../api/object.js';
+import { timeText } from '../api/time-text.js';
+import type { Kind, Kinds } from '../apiserver/kinds/kind.js';
+import type { ObjectStore } from '../apiserver/registry/index.js';
+import type { Resources } from '../apiserver/rest/resource.js';
+import { serverContext } from '../apiserver/rest/server-user.js';
 
 export interface BootstrapOptions {
   readonly kinds: Kinds;

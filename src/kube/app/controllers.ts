@@ -2,8 +2,9 @@
 
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import type { KeyAndCertificate } from '../../util/certificate.js';
-import { given } from '../../util/given.js';
+import type { KeyAndCertificate } from '../../base/pki/certificate.js';
+import { given } from '../../base/util/given.js';
+import { parseIpv4Range } from '../apiserver/kinds/ip.js';
 import { certificateSigning } from '../controllers/certificate-signing.js';
 import { startClusterRoleAggregation } from '../controllers/cluster-role-aggregation.js';
 import { startCronJobs } from '../controllers/cron-job/index.js';
@@ -30,7 +31,6 @@ import { startStatefulSets } from '../controllers/stateful-set/index.js';
 import { startClaimProtection, startVolumeProtection } from '../controllers/storage-protection.js';
 import { tokenSecrets } from '../controllers/token-secrets.js';
 import { startTtlAfterFinished } from '../controllers/ttl-after-finished.js';
-import { parseIpv4Range } from '../kinds/ip.js';
 import type { ApiClientOptions, Controller, Logger, StartController } from '../kit/index.js';
 import { controllerContext, HttpApiClient, LeaderElection, LOST, REAL_CLOCK } from '../kit/index.js';
 import { startScheduler } from '../scheduler/index.js';

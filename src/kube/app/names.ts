@@ -1,10 +1,10 @@
 /** DNS server and ingress controller of a cluster whose Services are reachable on this machine. */
 
-import type { KeyAndCertificate } from '../../util/certificate.js';
-import { makeCertificate } from '../../util/certificate.js';
+import type { KeyAndCertificate } from '../../base/pki/certificate.js';
+import { makeCertificate } from '../../base/pki/certificate.js';
+import type { KubeObject } from '../api/object.js';
 import type { ApiClientOptions, Logger } from '../kit/index.js';
 import { controllerContext, HttpApiClient } from '../kit/index.js';
-import type { KubeObject } from '../machinery/object.js';
 import type { RunningDns } from '../node/network/dns/index.js';
 import { machineResolvConf, podResolvConf, resolvConfText, startClusterDns } from '../node/network/dns/index.js';
 import type { RunningIngress } from '../node/network/ingress/index.js';

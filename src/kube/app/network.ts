@@ -1,6 +1,7 @@
 /** Makes Services reachable on this machine. Runs beside a node whose pods are processes here. */
+
+import type { Pod } from '../api/api-types.js';
 import type { ControllerContext } from '../kit/index.js';
-import type { Pod } from '../machinery/api-types.js';
 import type { Kubelet } from '../node/index.js';
 import type { LocalNode } from '../node/network/index.js';
 import { PodAddresses, PolicyGate, ServiceProxy, ServiceTable } from '../node/network/index.js';

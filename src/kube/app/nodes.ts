@@ -1,13 +1,13 @@
 /** Nodes that run in this process, beside the server and its controllers. */
-import { given } from '../../util/given.js';
+import { given } from '../../base/util/given.js';
+import type { NodeAgent, NodeAgents } from '../apiserver/http/index.js';
+import { KUBERNETES_VERSION } from '../apiserver/http/index.js';
 import type { ApiClientOptions, Logger } from '../kit/index.js';
 import { controllerContext, HttpApiClient } from '../kit/index.js';
 import type { Kubelet, KubeletOptions, ProcessNodeOptions, SimNodesOptions } from '../node/index.js';
 import { agentOf, checkAddresses, Images, offerStorageClass, startProcessNode, startSimNodes } from '../node/index.js';
 import { startLoadBalancers } from '../node/network/index.js';
 import { refusalOf } from '../scheduler/index.js';
-import type { NodeAgent, NodeAgents } from '../server/index.js';
-import { KUBERNETES_VERSION } from '../server/index.js';
 import { startNetwork } from './network.js';
 import { KubeConfigError } from './options.js';
 

@@ -1,7 +1,8 @@
 /** Options of `keel kube`, after its flags were parsed. */
+
+import type { Logger } from '../../base/util/log.js';
 import type { Dialer, TlsOptions } from '../../client/index.js';
-import type { Logger } from '../../util/log.js';
-import type { NodeAgents } from '../server/index.js';
+import type { NodeAgents } from '../apiserver/http/index.js';
 
 export type AuthorizationMode = 'RBAC' | 'AlwaysAllow';
 

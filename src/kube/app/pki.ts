@@ -6,9 +6,9 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
-import type { CertificateSpec, KeyAndCertificate } from '../../util/certificate.js';
-import { makeCertificate } from '../../util/certificate.js';
-import { newTokenKey } from '../authn/index.js';
+import type { CertificateSpec, KeyAndCertificate } from '../../base/pki/certificate.js';
+import { makeCertificate } from '../../base/pki/certificate.js';
+import { newTokenKey } from '../apiserver/authn/index.js';
 
 export interface Pki {
   /** Signs certificates of servers and clients. */

@@ -1,5 +1,5 @@
 import type { MessagePort } from 'node:worker_threads';
-import { StreamSocket } from '../machinery/stream-socket.js';
+import { StreamSocket } from '../util/stream-socket.js';
 
 /** A writer waits while the other end has not read so much. */
 const UNREAD_MAX = 256 * 1024;

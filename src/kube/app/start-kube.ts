@@ -2,12 +2,13 @@
 
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { given } from '../../base/util/given.js';
+import type { Logger } from '../../base/util/log.js';
 import type { KeelClient } from '../../client/index.js';
-import { given } from '../../util/given.js';
-import type { Logger } from '../../util/log.js';
-import { AdmissionChain, CachedReader, plugAdmission, WebhookClient } from '../admission/index.js';
-import { CertificateAuthorities, DEFAULT_ISSUER, makeAuthentication, TokenKeys } from '../authn/index.js';
-import type { Authorizer } from '../authz/index.js';
+import type { ApiError } from '../api/api-error.js';
+import { AdmissionChain, CachedReader, plugAdmission, WebhookClient } from '../apiserver/admission/index.js';
+import { CertificateAuthorities, DEFAULT_ISSUER, makeAuthentication, TokenKeys } from '../apiserver/authn/index.js';
+import type { Authorizer } from '../apiserver/authz/index.js';
 import {
   authorizationReviews,
   bootstrapRbac,
@@ -17,23 +18,22 @@ import {
   RbacEscalation,
   signerGuard,
   WatchedRbac,
-} from '../authz/index.js';
-import { ApiServices, DefinitionController, extensionKinds } from '../crd/index.js';
-import type { Kind } from '../kinds/index.js';
-import { builtinKinds, serviceRanges, storedAllocators } from '../kinds/index.js';
-import type { ApiError } from '../machinery/api-error.js';
-import type { ObjectStore, Registry } from '../registry/index.js';
-import { openRegistry } from '../registry/index.js';
-import { liveReader } from '../rest/live-reader.js';
-import { storeSpecOf } from '../rest/object-view.js';
-import { openResources } from '../rest/open-resources.js';
-import { openServer, Reach, ServiceAddresses, Ways } from '../server/index.js';
+} from '../apiserver/authz/index.js';
+import { ApiServices, DefinitionController, extensionKinds } from '../apiserver/crd/index.js';
+import { openServer, Reach, ServiceAddresses, Ways } from '../apiserver/http/index.js';
+import type { Kind } from '../apiserver/kinds/index.js';
+import { builtinKinds, serviceRanges, storedAllocators } from '../apiserver/kinds/index.js';
+import type { ObjectStore, Registry } from '../apiserver/registry/index.js';
+import { openRegistry } from '../apiserver/registry/index.js';
+import { liveReader } from '../apiserver/rest/live-reader.js';
+import { storeSpecOf } from '../apiserver/rest/object-view.js';
+import { openResources } from '../apiserver/rest/open-resources.js';
 import { addressRanges } from './address-ranges.js';
 import { advertisedAddress, firstServiceIp, isOwnAddress, localHost, serverHosts } from './addresses.js';
 import { checkPlugins, webhookServices } from './admissions.js';
 import { startAllocationRepairs } from './allocation-repairs.js';
-import { startBeside } from './beside-server.js';
 import { bootstrap } from './bootstrap.js';
+import { startComponents } from './components.js';
 import { controllersFor, selectControllers } from './controllers.js';
 import { kubeconfig } from './kubeconfig.js';
 import { checkProcessNode, LocalAgents } from './nodes.js';
@@ -89,7 +89,7 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
     const file = resolve(options.kubeconfig ?? join(dataDir, 'admin.kubeconfig'));
     const { pki } = site;
     writeSecret(file, kubeconfig({ server: url, ca: options.serverCert ?? pki.ca.cert, ...pki.admin }));
-    const beside = await startBeside({
+    const beside = await startComponents({
       options,
       client: { server: url, connect: () => api.server.connect(ADMIN) },
       serve: (connection) => api.server.serve(connection, ADMIN),

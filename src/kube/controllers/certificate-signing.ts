@@ -2,12 +2,12 @@
  * Signs approved certificate requests of API clients. Source: Kubernetes certificate signing requests, built-in
  * signers.
  */
-import type { KeyAndCertificate } from '../../util/certificate.js';
-import { signRequest } from '../../util/signing-request.js';
+import type { KeyAndCertificate } from '../../base/pki/certificate.js';
+import { signRequest } from '../../base/pki/signing-request.js';
+import { hasCondition } from '../api/conditions.js';
+import { timeText } from '../api/time-text.js';
 import type { StartController } from '../kit/index.js';
 import { on, runController, SIGNING_REQUESTS } from '../kit/index.js';
-import { hasCondition } from '../machinery/conditions.js';
-import { timeText } from '../machinery/time-text.js';
 
 const CLIENT_SIGNER = 'kubernetes.io/kube-apiserver-client';
 const OPTIONAL = ['digital signature', 'key encipherment'];

@@ -1,10 +1,11 @@
 /** Objects that others own by selector, such as the pods of ReplicaSets. */
+
+import type { KubeObject } from '../api/object.js';
+import type { LabelSelector } from '../api/selectors/label-selector.js';
+import { labelSelectorOf, matchesLabels } from '../api/selectors/label-selector.js';
 import type { ControllerContext, Expectations, Informer, Source } from '../kit/index.js';
 import { claim, controllerOf, keyOf } from '../kit/index.js';
-import type { LabelSelector } from '../machinery/label-selector.js';
-import { labelSelectorOf, matchesLabels } from '../machinery/label-selector.js';
-import type { KubeObject } from '../machinery/object.js';
-import { sameMeaning } from './same.js';
+import { sameMeaning } from './semantic-equality.js';
 
 export interface ChildrenOptions<O extends KubeObject = KubeObject, C extends KubeObject = KubeObject> {
   readonly children: Informer<C>;

@@ -1,9 +1,9 @@
 /** Fills ClusterRoles that have an aggregationRule with the rules of all ClusterRoles that it selects. */
 import { isDeepStrictEqual } from 'node:util';
+import type { ClusterRole, PolicyRule } from '../api/api-types.js';
+import { labelSelectorOf, matchesLabels } from '../api/selectors/label-selector.js';
 import type { StartController } from '../kit/index.js';
 import { CLUSTER_ROLES, on, runController } from '../kit/index.js';
-import type { ClusterRole, PolicyRule } from '../machinery/api-types.js';
-import { labelSelectorOf, matchesLabels } from '../machinery/label-selector.js';
 
 export const startClusterRoleAggregation: StartController = (context) => {
   const roles = context.informers.of(CLUSTER_ROLES);

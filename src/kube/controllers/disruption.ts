@@ -1,4 +1,11 @@
 /** Keeps the status of PodDisruptionBudgets, which decides on evictions. Source: Kubernetes disruptions. */
+
+import type { LabelSelector, Pod, PodDisruptionBudget } from '../api/api-types.js';
+import { withCondition } from '../api/conditions.js';
+import { getMember } from '../api/json-value.js';
+import type { OwnerReference } from '../api/object.js';
+import { parseApiVersion } from '../api/object.js';
+import { labelSelectorOf, matchesLabels } from '../api/selectors/label-selector.js';
 import { discoverKind } from '../kit/discovery.js';
 import type { ApiClient, ControllerContext, EventRecorder, StartController } from '../kit/index.js';
 import {
@@ -12,15 +19,9 @@ import {
   runController,
   soonest,
 } from '../kit/index.js';
-import type { LabelSelector, Pod, PodDisruptionBudget } from '../machinery/api-types.js';
-import { withCondition } from '../machinery/conditions.js';
-import { getMember } from '../machinery/json-value.js';
-import { labelSelectorOf, matchesLabels } from '../machinery/label-selector.js';
-import type { OwnerReference } from '../machinery/object.js';
-import { parseApiVersion } from '../machinery/object.js';
 import { scaledValue } from './int-or-percent.js';
 import { isFinished, isReady, isTerminating } from './pods.js';
-import { sameStatus } from './same.js';
+import { sameStatus } from './semantic-equality.js';
 
 /** A granted eviction expires after this time if the pod was not deleted. */
 const DISRUPTED_MS = 120_000;

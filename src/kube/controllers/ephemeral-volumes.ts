@@ -1,5 +1,6 @@
 /** Creates the claims for ephemeral volumes of pods. Source: Kubernetes generic ephemeral volumes. */
-import { given } from '../../util/given.js';
+import { given } from '../../base/util/given.js';
+import type { PersistentVolumeClaimTemplate, Pod } from '../api/api-types.js';
 import type { StartController } from '../kit/index.js';
 import {
   controllerOf,
@@ -13,7 +14,6 @@ import {
   PODS,
   runController,
 } from '../kit/index.js';
-import type { PersistentVolumeClaimTemplate, Pod } from '../machinery/api-types.js';
 import { isTerminating } from './pods.js';
 
 function templatesOf(pod: Pod): [volume: string, template: PersistentVolumeClaimTemplate][] {

@@ -1,4 +1,6 @@
 /** Keeps in every namespace the service account `default` and the ConfigMap `kube-root-ca.crt`, which pods mount. */
+
+import type { KubeObject } from '../api/object.js';
 import type { Gvr, StartController } from '../kit/index.js';
 import {
   CONFIG_MAPS,
@@ -10,7 +12,6 @@ import {
   runController,
   SERVICE_ACCOUNTS,
 } from '../kit/index.js';
-import type { KubeObject } from '../machinery/object.js';
 import { isTerminating } from './pods.js';
 
 const CA_DESCRIPTION =

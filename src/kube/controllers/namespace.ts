@@ -2,12 +2,13 @@
  * Deletes the content of namespaces that are being deleted, then their finalizer. Source: Kubernetes namespaces,
  * deletion.
  */
+
+import type { Remaining } from '../api/namespace-conditions.js';
+import { namespaceConditions } from '../api/namespace-conditions.js';
 import type { ServedResource } from '../kit/discovery.js';
 import { discoverResources } from '../kit/discovery.js';
 import type { ControllerContext, StartController } from '../kit/index.js';
 import { isNotFound, keyOf, NAMESPACES, on, orNull, runController } from '../kit/index.js';
-import type { Remaining } from '../machinery/namespace-conditions.js';
-import { namespaceConditions } from '../machinery/namespace-conditions.js';
 import { isTerminating } from './pods.js';
 import { writeStatus } from './write-status.js';
 

@@ -1,6 +1,6 @@
 /** Assigns each node a range of pod addresses out of the cluster's range (Kubernetes node IPAM controller). */
 
-import { numberToIpv4, parseIpv4Range } from '../kinds/ip.js';
+import { numberToIpv4, parseIpv4Range } from '../apiserver/kinds/ip.js';
 import type { StartController } from '../kit/index.js';
 import { keyOf, NODES, on, orNull, runController } from '../kit/index.js';
 

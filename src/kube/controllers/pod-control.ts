@@ -1,4 +1,7 @@
 /** Creates and deletes pods for an owner, and reports this in Events. */
+
+import type { Pod, PodTemplateSpec } from '../api/api-types.js';
+import type { KubeObject } from '../api/object.js';
 import type { ControllerContext, Draft, EventRecorder, Informer, ResourceClient, Source } from '../kit/index.js';
 import {
   controllerRef,
@@ -11,8 +14,6 @@ import {
   PODS,
   slowStart,
 } from '../kit/index.js';
-import type { Pod, PodTemplateSpec } from '../machinery/api-types.js';
-import type { KubeObject } from '../machinery/object.js';
 
 export class PodControl {
   readonly recorder: EventRecorder;

@@ -2,10 +2,11 @@
  * Deletes pods that no other controller deletes: on nodes that no longer exist, deleted before they had a node, or
  * finished and too many. Source: Kubernetes pod garbage collector.
  */
+
+import type { Pod } from '../api/api-types.js';
+import { withCondition } from '../api/conditions.js';
 import type { ControllerContext, StartController } from '../kit/index.js';
 import { keyOf, NODES, orNull, PODS, reads, runController } from '../kit/index.js';
-import type { Pod } from '../machinery/api-types.js';
-import { withCondition } from '../machinery/conditions.js';
 import { byAge, isFinished, isTerminating } from './pods.js';
 
 const NAME = 'pod-garbage-collector-controller';

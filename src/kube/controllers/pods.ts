@@ -1,9 +1,9 @@
 /** State of pods, as controllers need it. Source: Kubernetes pod life cycle. */
 
+import type { Pod } from '../api/api-types.js';
+import { conditionOf, hasCondition } from '../api/conditions.js';
+import type { KubeObject } from '../api/object.js';
 import { soonest } from '../kit/index.js';
-import type { Pod } from '../machinery/api-types.js';
-import { conditionOf, hasCondition } from '../machinery/conditions.js';
-import type { KubeObject } from '../machinery/object.js';
 
 export function podPhase(pod: Pod): string {
   return pod.status.phase ?? '';

@@ -3,15 +3,15 @@
  * written; this controller counts what was deleted, shrank or was missed. Source: Kubernetes resource quotas.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { countedKinds, isCounted, recount } from '../admission/quota-recount.js';
-import { usageOf } from '../admission/quota-usage.js';
-import { amountsOf } from '../admission/resource-amounts.js';
+import type { ResourceName } from '../api/api-error.js';
+import type { ResourceQuota } from '../api/api-types.js';
+import type { KubeObject } from '../api/object.js';
+import { countedKinds, isCounted, recount } from '../apiserver/admission/quota-recount.js';
+import { usageOf } from '../apiserver/admission/quota-usage.js';
+import { amountsOf } from '../apiserver/admission/resource-amounts.js';
 import { discoverResources } from '../kit/discovery.js';
 import type { ControllerContext, Informer, StartController } from '../kit/index.js';
 import { keyOf, on, orNull, RESOURCE_QUOTAS, runController, splitKey } from '../kit/index.js';
-import type { ResourceName } from '../machinery/api-error.js';
-import type { ResourceQuota } from '../machinery/api-types.js';
-import type { KubeObject } from '../machinery/object.js';
 
 const NAME = 'resourcequota-controller';
 const RESYNC_MS = 5 * 60_000;

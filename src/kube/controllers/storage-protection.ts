@@ -2,6 +2,9 @@
  * Removes the finalizers of StorageObjectInUseProtection from deleted claims that no pod uses, and from deleted volumes
  * that are not bound.
  */
+
+import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../api/api-types.js';
+import { claimsOf } from '../api/pod-claims.js';
 import type { Gvr, Source, StartController } from '../kit/index.js';
 import {
   keyOf,
@@ -13,8 +16,6 @@ import {
   runController,
   splitKey,
 } from '../kit/index.js';
-import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../machinery/api-types.js';
-import { claimsOf } from '../machinery/pod-claims.js';
 import { isTerminating } from './pods.js';
 
 export const startVolumeProtection = protection<PersistentVolume>({

@@ -3,9 +3,10 @@
  * the Secret revokes it. The Secrets are deleted with their service account. Source: Kubernetes service accounts,
  * manually created tokens.
  */
+
+import type { Secret } from '../api/api-types.js';
 import type { StartController } from '../kit/index.js';
 import { keyOf, on, orNull, runController, SECRETS, SERVICE_ACCOUNTS, splitKey } from '../kit/index.js';
-import type { Secret } from '../machinery/api-types.js';
 import { isTerminating } from './pods.js';
 
 const TYPE = 'kubernetes.io/service-account-token';

@@ -1,8 +1,9 @@
 /** Deletes Jobs some time after they have ended. Source: Kubernetes TTL-after-finished. */
+
+import type { Job } from '../api/api-types.js';
+import { conditionOf } from '../api/conditions.js';
 import type { StartController } from '../kit/index.js';
 import { JOBS, keyOf, on, orNull, runController, splitKey } from '../kit/index.js';
-import type { Job } from '../machinery/api-types.js';
-import { conditionOf } from '../machinery/conditions.js';
 
 /** Returns when the Job is to be deleted in ms, or undefined if it may stay. */
 export function expiryOf(job: Job): number | undefined {

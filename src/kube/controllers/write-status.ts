@@ -1,8 +1,9 @@
 /** Writes statuses through the status subresource, if they have changed. */
+
+import type { KubeObject } from '../api/object.js';
 import type { ResourceClient } from '../kit/index.js';
 import { isConflict } from '../kit/index.js';
-import type { KubeObject } from '../machinery/object.js';
-import { sameStatus } from './same.js';
+import { sameStatus } from './semantic-equality.js';
 
 /**
  * Writes a status that only this controller owns. After a conflict it is written into the changed object.

@@ -1,4 +1,4 @@
-import type { Status, StatusDetails } from '../machinery/api-error.js';
+import type { Status, StatusDetails } from '../api/api-error.js';
 
 /** Refusal by the API server. Programs test its `reason`: `NotFound`, `Conflict`, `AlreadyExists` ... */
 export class ApiStatusError extends Error {

@@ -2,9 +2,10 @@
  * Interfaces that controllers are written against: API client, informers, work queue, events, time. Controllers reach
  * the server only over HTTP, as a user's program does. The implementations are in this folder; tests pass others.
  */
-import type { KubeClock } from '../machinery/clock.js';
-import type { JsonObject, KubeObject, ListMeta } from '../machinery/object.js';
-import type { WorkQueue } from '../machinery/work-queue.js';
+
+import type { JsonObject, KubeObject, ListMeta } from '../api/object.js';
+import type { KubeClock } from '../util/clock.js';
+import type { WorkQueue } from '../util/work-queue.js';
 
 export type { KubeClock, WorkQueue };
 

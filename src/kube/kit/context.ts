@@ -1,6 +1,6 @@
-import { optionCheck } from '../../util/option-check.js';
-import { guardedClock } from '../machinery/clock.js';
-import { KeyQueue } from '../machinery/work-queue.js';
+import { optionCheck } from '../../base/util/option-check.js';
+import { guardedClock } from '../util/clock.js';
+import { KeyQueue } from '../util/work-queue.js';
 import type { ApiClient, ControllerContext, KubeClock, Logger } from './api.js';
 import { ApiEventRecorder } from './event-recorder.js';
 import { SharedInformers } from './informers.js';

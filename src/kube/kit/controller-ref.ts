@@ -1,5 +1,5 @@
 /** Returns the owner reference that is marked as the controller. */
-import type { KubeObject, OwnerReference } from '../machinery/object.js';
+import type { KubeObject, OwnerReference } from '../api/object.js';
 import type { ResourceClient } from './api.js';
 import { ApiStatusError, isNotFound } from './api-status-error.js';
 

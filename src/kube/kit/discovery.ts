@@ -1,5 +1,5 @@
 /** Resources that a server offers, each in the preferred version of its group. */
-import { parseApiVersion } from '../machinery/object.js';
+import { parseApiVersion } from '../api/object.js';
 import type { ApiClient, Gvr } from './api.js';
 
 export interface ServedResource {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { KubeObject } from '../machinery/object.js';
-import { timeText } from '../machinery/time-text.js';
+import type { KubeObject } from '../api/object.js';
+import { timeText } from '../api/time-text.js';
 import type { ApiClient, EventRecorder, KubeClock, Logger } from './api.js';
 import { isNamespaceTerminating, orNull } from './api-status-error.js';
 import { EVENTS } from './resources.js';

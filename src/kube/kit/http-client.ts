@@ -2,12 +2,12 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import type { Duplex } from 'node:stream';
-import { given } from '../../util/given.js';
-import { optionCheck } from '../../util/option-check.js';
-import { setTimeout } from '../../util/real-timers.js';
-import type { JsonObject, KubeObject } from '../machinery/object.js';
-import { failOnUpgrade } from '../machinery/unasked-upgrade.js';
-import { jsonText, parseWhole } from '../machinery/whole-json.js';
+import { given } from '../../base/util/given.js';
+import { optionCheck } from '../../base/util/option-check.js';
+import { setTimeout } from '../../base/util/real-timers.js';
+import { jsonText, parseWhole } from '../api/encoding/whole-json.js';
+import type { JsonObject, KubeObject } from '../api/object.js';
+import { failOnUpgrade } from '../util/unasked-upgrade.js';
 import type {
   ApiClient,
   DeleteQuery,

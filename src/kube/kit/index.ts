@@ -1,10 +1,10 @@
 /**
  * Public entry of the kit for controllers and operators: `import { ... } from 'keel/kube'`. See docs/kubernetes/controllers.md.
  */
-export type * from '../machinery/api-types.js';
-export { REAL_CLOCK, sleep } from '../machinery/clock.js';
-export type { KubeObject, ObjectMeta } from '../machinery/object.js';
-export { KeyQueue } from '../machinery/work-queue.js';
+export type * from '../api/api-types.js';
+export type { KubeObject, ObjectMeta } from '../api/object.js';
+export { REAL_CLOCK, sleep } from '../util/clock.js';
+export { KeyQueue } from '../util/work-queue.js';
 export type * from './api.js';
 export {
   ApiStatusError,

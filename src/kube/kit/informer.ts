@@ -1,6 +1,6 @@
-import { given } from '../../util/given.js';
-import { sleep } from '../machinery/clock.js';
-import type { KubeObject } from '../machinery/object.js';
+import { given } from '../../base/util/given.js';
+import type { KubeObject } from '../api/object.js';
+import { sleep } from '../util/clock.js';
 import type { Gvr, Informer, InformerHandler, KubeClock, Logger, ResourceClient, WatchEventFromServer } from './api.js';
 import { ApiStatusError, isExpired } from './api-status-error.js';
 

@@ -1,5 +1,5 @@
-import { sleep } from '../machinery/clock.js';
-import type { KubeObject } from '../machinery/object.js';
+import type { KubeObject } from '../api/object.js';
+import { sleep } from '../util/clock.js';
 import type { ApiClient, KubeClock, Logger } from './api.js';
 import { isAlreadyExists, isConflict, orNull } from './api-status-error.js';
 import { LEASES } from './resources.js';

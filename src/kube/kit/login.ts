@@ -1,8 +1,8 @@
 /** Credentials that change while a client runs. */
 import { spawn } from 'node:child_process';
-import { given } from '../../util/given.js';
-import { clearTimeout, RealDate, setTimeout } from '../../util/real-timers.js';
-import { readText } from '../../util/text-file.js';
+import { given } from '../../base/util/given.js';
+import { clearTimeout, RealDate, setTimeout } from '../../base/util/real-timers.js';
+import { readText } from '../../base/util/text-file.js';
 
 export interface Credentials {
   readonly token?: string;

@@ -1,4 +1,4 @@
-import type { KubeObject } from '../machinery/object.js';
+import type { KubeObject } from '../api/object.js';
 
 /** Returns the number of a named port of the pod's containers and sidecars, or undefined. */
 export function namedPort(pod: KubeObject, name: string, protocol: string): number | undefined {

@@ -1,6 +1,7 @@
 /** Selects nodes for pods and volumes (core/v1 NodeSelector): terms are ORed, the requirements within one are ANDed. */
-import { meets } from '../machinery/label-selector.js';
-import type { KubeObject } from '../machinery/object.js';
+
+import type { KubeObject } from '../api/object.js';
+import { meets } from '../api/selectors/label-selector.js';
 
 interface Requirement {
   readonly key: string;

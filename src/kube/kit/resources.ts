@@ -1,6 +1,6 @@
 /** Resources that Keel's controllers use. */
-import type * as t from '../machinery/api-types.js';
-import type { KubeObject } from '../machinery/object.js';
+import type * as t from '../api/api-types.js';
+import type { KubeObject } from '../api/object.js';
 import type { Gvr } from './api.js';
 
 /** @param group empty for core */

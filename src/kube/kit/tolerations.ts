@@ -1,6 +1,6 @@
 /** Matches tolerations with taints (core/v1 Toleration). */
-import type { Taint, Toleration } from '../machinery/api-types.js';
-import type { KubeObject } from '../machinery/object.js';
+import type { Taint, Toleration } from '../api/api-types.js';
+import type { KubeObject } from '../api/object.js';
 
 export function tolerationsOf(pod: KubeObject): readonly Toleration[] {
   return pod.spec?.tolerations ?? [];

@@ -1,6 +1,7 @@
 /** Runs the probes of one container: startup before the others, each with its own period. Source: core/v1 Probe. */
+
+import type { Container, Probe } from '../api/api-types.js';
 import type { KubeClock } from '../kit/index.js';
-import type { Container, Probe } from '../machinery/api-types.js';
 import type { ProbeKind, ProbeOutcome } from './runtime.js';
 
 export interface ProbeListener {

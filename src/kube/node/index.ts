@@ -6,7 +6,7 @@ export { processName } from './node-claim.js';
 export type { NodeFacts } from './node-object.js';
 export { PodIps } from './pod-ips.js';
 export { Images } from './process/images.js';
-export { PodNetwork } from './process/pod-network.js';
+export { PodNetwork } from './process/network/pod-network.js';
 export { checkAddresses, type ProcessNodeOptions, startProcessNode } from './process/process-node.js';
 export type * from './runtime.js';
 export { RuntimeError } from './runtime.js';

@@ -1,9 +1,9 @@
 /** Node agent: registers its node, and runs the pods that are bound to it. */
 
+import type { Node, Pod } from '../api/api-types.js';
+import { hasCondition } from '../api/conditions.js';
 import type { ApiClient, ControllerContext, EventRecorder } from '../kit/index.js';
 import { ApiEventRecorder, ApiStatusError, isNotFound, NODES, PODS } from '../kit/index.js';
-import type { Node, Pod } from '../machinery/api-types.js';
-import { hasCondition } from '../machinery/conditions.js';
 import { NodeHeartbeat } from './node-heartbeat.js';
 import type { NodeFacts } from './node-object.js';
 import type { RestartBackoff } from './pod-container.js';

@@ -4,7 +4,7 @@
  * the Lease changes.
  */
 import { hostname } from 'node:os';
-import type { Lease } from '../machinery/api-types.js';
+import type { Lease } from '../api/api-types.js';
 import { isAlive } from './process/processes.js';
 
 export const HOLDER = 'node.keel/process';

@@ -1,7 +1,7 @@
 /** The Node that a kubelet registers and keeps up to date. Source: core/v1 Node. */
-import type { Node, NodeCondition, NodeStatus } from '../machinery/api-types.js';
-import { timeText } from '../machinery/time-text.js';
-import { NODE_SERVER } from '../server/index.js';
+import type { Node, NodeCondition, NodeStatus } from '../api/api-types.js';
+import { timeText } from '../api/time-text.js';
+import { NODE_SERVER } from '../apiserver/http/index.js';
 
 export interface NodeFacts {
   readonly name: string;

@@ -1,9 +1,9 @@
 /** Starts one container of a pod, restarts it with back-off, probes it, and stops it. */
-import { formatDurationMs } from '../../util/go/duration.js';
+import { formatDurationMs } from '../../base/go/duration.js';
+import type { Container, ContainerState, ContainerStatus, Pod } from '../api/api-types.js';
+import { secondsToMs } from '../api/encoding/whole-json.js';
+import { timeText } from '../api/time-text.js';
 import type { EventRecorder, KubeClock } from '../kit/index.js';
-import type { Container, ContainerState, ContainerStatus, Pod } from '../machinery/api-types.js';
-import { timeText } from '../machinery/time-text.js';
-import { secondsToMs } from '../machinery/whole-json.js';
 import { ContainerProbes, PROOF_MS } from './container-probes.js';
 import type { ContainerRole, Exit, ProbeKind, RunningContainer, Runtime } from './runtime.js';
 import { RuntimeError } from './runtime.js';

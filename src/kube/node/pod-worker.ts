@@ -6,9 +6,10 @@
  *
  * `sync` checks everything and starts what is due. It runs again whenever a start, a container or a timer ends.
  */
+
+import type { Container, Pod, PodCondition } from '../api/api-types.js';
+import { secondsToMs } from '../api/encoding/whole-json.js';
 import type { EventRecorder, KubeClock, Logger } from '../kit/index.js';
-import type { Container, Pod, PodCondition } from '../machinery/api-types.js';
-import { secondsToMs } from '../machinery/whole-json.js';
 import type { ContainerHost, RestartBackoff } from './pod-container.js';
 import { graceOf, PodContainer } from './pod-container.js';
 import type { PodIps } from './pod-ips.js';

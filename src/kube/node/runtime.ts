@@ -3,8 +3,8 @@
  * stopped and restarted, and reports their status. Times are ms since the epoch.
  */
 import type { Duplex } from 'node:stream';
-import type { Container, LifecycleHandler, Pod, Probe } from '../machinery/api-types.js';
-import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession, AgentUsage } from '../server/index.js';
+import type { Container, LifecycleHandler, Pod, Probe } from '../api/api-types.js';
+import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession, AgentUsage } from '../apiserver/http/index.js';
 import type { PodIps } from './pod-ips.js';
 
 export interface Exit {

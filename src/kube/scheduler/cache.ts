@@ -1,6 +1,7 @@
 /** All nodes with their pods, including assumed pods: those placed here whose binding the API has not confirmed yet. */
+
+import type { Node } from '../api/api-types.js';
 import type { Informers } from '../kit/index.js';
-import type { Node } from '../machinery/api-types.js';
 import { NodeInfo } from './node-info.js';
 import type { PodInfo } from './pod-info.js';
 

@@ -1,8 +1,9 @@
 /** Tells unbound claims (WaitForFirstConsumer) the pod's node and waits until they are bound, before the pod is. */
+
+import type { Pod } from '../api/api-types.js';
+import { claimsOf } from '../api/pod-claims.js';
 import type { ControllerContext } from '../kit/index.js';
 import { PERSISTENT_VOLUME_CLAIMS, sleep } from '../kit/index.js';
-import type { Pod } from '../machinery/api-types.js';
-import { claimsOf } from '../machinery/pod-claims.js';
 
 const SELECTED_NODE = 'volume.kubernetes.io/selected-node';
 const WAIT_MS = 30_000;

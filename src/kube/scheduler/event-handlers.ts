@@ -1,5 +1,6 @@
 /** Keeps the scheduler's cache and queue up to date with the API (kube-scheduler, eventhandlers.go). */
 import { isDeepStrictEqual } from 'node:util';
+import type { Node, Pod } from '../api/api-types.js';
 import type { Informers } from '../kit/index.js';
 import {
   NAMESPACES,
@@ -9,7 +10,6 @@ import {
   PODS,
   STORAGE_CLASSES,
 } from '../kit/index.js';
-import type { Node, Pod } from '../machinery/api-types.js';
 import type { SchedulerCache } from './cache.js';
 import { podInfo } from './pod-info.js';
 import type { SchedulingQueue } from './queue.js';

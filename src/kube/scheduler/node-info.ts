@@ -1,6 +1,6 @@
-import { amountsOf } from '../admission/resource-amounts.js';
+import type { Node } from '../api/api-types.js';
+import { amountsOf } from '../apiserver/admission/resource-amounts.js';
 import type { Taint } from '../kit/index.js';
-import type { Node } from '../machinery/api-types.js';
 import type { HostPort, PodInfo, Requests } from './pod-info.js';
 import { numbersOf } from './pod-info.js';
 

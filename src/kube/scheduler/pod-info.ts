@@ -1,10 +1,10 @@
-import { podRequests } from '../admission/pod-resources.js';
-import type { Amounts } from '../admission/resource-amounts.js';
-import { amountsOf } from '../admission/resource-amounts.js';
-import type { Pod, PodAffinity, PodAffinityTerm, PodSpec } from '../machinery/api-types.js';
-import type { Quantity } from '../machinery/quantity.js';
-import { quantityMillis, quantityValue } from '../machinery/quantity.js';
-import { labelSelectorOf } from '../machinery/selectors.js';
+import type { Pod, PodAffinity, PodAffinityTerm, PodSpec } from '../api/api-types.js';
+import type { Quantity } from '../api/quantity.js';
+import { quantityMillis, quantityValue } from '../api/quantity.js';
+import { labelSelectorOf } from '../api/selectors/selectors.js';
+import { podRequests } from '../apiserver/admission/pod-resources.js';
+import type { Amounts } from '../apiserver/admission/resource-amounts.js';
+import { amountsOf } from '../apiserver/admission/resource-amounts.js';
 
 /** Amounts by resource: cpu in thousandths, all others in whole units (bytes, counts). */
 export type Requests = ReadonlyMap<string, number>;

@@ -1,6 +1,6 @@
 /** Chooses the pods to preempt for one that fits no node (kube-scheduler, DefaultPreemption). Pure. */
-import type { PodDisruptionBudget } from '../machinery/api-types.js';
-import { labelSelectorOf, matchesLabels } from '../machinery/selectors.js';
+import type { PodDisruptionBudget } from '../api/api-types.js';
+import { labelSelectorOf, matchesLabels } from '../api/selectors/selectors.js';
 import type { SchedulerCache } from './cache.js';
 import type { NodeInfo } from './node-info.js';
 import { checkChanged } from './placement.js';

@@ -1,6 +1,7 @@
 /** The check of a kubelet for pods that name their node themselves, and so have passed no scheduler. */
+
+import type { Node, Pod } from '../api/api-types.js';
 import type { Informers } from '../kit/index.js';
-import type { Node, Pod } from '../machinery/api-types.js';
 import { NodeInfo } from './node-info.js';
 import { nodeAffinity } from './plugins/node-affinity.js';
 import { nodePorts } from './plugins/node-ports.js';

@@ -1,3 +1,5 @@
+import type { JsonObject } from '../api/object.js';
+import { timeText } from '../api/time-text.js';
 import type { ControllerContext, EventRecorder } from '../kit/index.js';
 import {
   ApiStatusError,
@@ -11,8 +13,6 @@ import {
   SERVICES,
   STORAGE_CLASSES,
 } from '../kit/index.js';
-import type { JsonObject } from '../machinery/object.js';
-import { timeText } from '../machinery/time-text.js';
 import { SchedulerCache } from './cache.js';
 import { bindClaims } from './claim-binding.js';
 import { addEventHandlers } from './event-handlers.js';

@@ -1,4 +1,4 @@
-import { unreachable } from '../../util/assert.js';
+import { unreachable } from '../../base/util/assert.js';
 import type { KvEvent, LogRevision, OpRecord, Response, Violation } from './history.js';
 import { describe, isLinearizable } from './history.js';
 import type { ModelState } from './model.js';

@@ -1,4 +1,4 @@
-import type { DeleteRangeRequest, InternalRequest, PutRequest, RequestOp, TxnRequest } from '../../wire/index.js';
+import type { DeleteRangeRequest, InternalRequest, PutRequest, RequestOp, TxnRequest } from '../../base/wire/index.js';
 import {
   AuthRoleAddRequest,
   AuthRoleDeleteRequest,
@@ -16,7 +16,7 @@ import {
   LeaseRevokeRequest,
   OpKind,
   PermissionType,
-} from '../../wire/index.js';
+} from '../../base/wire/index.js';
 import type { Kv } from '../checkers/index.js';
 
 /**

@@ -1,4 +1,4 @@
-import type { Compare, PutRequest, RequestOp, TxnRequest } from '../../wire/index.js';
+import type { Compare, PutRequest, RequestOp, TxnRequest } from '../../base/wire/index.js';
 import {
   AlarmAction,
   AlarmRequest,
@@ -13,7 +13,7 @@ import {
   LeaseGrantRequest,
   LeaseRevokeRequest,
   OpKind,
-} from '../../wire/index.js';
+} from '../../base/wire/index.js';
 import type { CompareOp, InnerOp, SimpleOp, TxnOp } from '../checkers/index.js';
 
 /** A committed entry in the terms of the model. */

@@ -1,4 +1,4 @@
-import { ConfChange, ConfChangeType } from '../../wire/index.js';
+import { ConfChange, ConfChangeType } from '../../base/wire/index.js';
 
 /** Maximum number of learners at a time, where the entry names none: the servers' default. */
 const LEARNERS_MAX = 1;

@@ -1,5 +1,5 @@
-import type { Completion, Member } from '../../server/index.js';
-import { CompactionRequest } from '../../wire/index.js';
+import { CompactionRequest } from '../../base/wire/index.js';
+import type { Completion, Member } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import { send } from '../workload/requests.js';
 

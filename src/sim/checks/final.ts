@@ -1,7 +1,7 @@
-import { requestTimeoutMs } from '../../server/config.js';
-import type { Member } from '../../server/index.js';
-import type { Rng } from '../../util/rng.js';
-import { makeRangeRequest } from '../../wire/index.js';
+import type { Rng } from '../../base/util/rng.js';
+import { makeRangeRequest } from '../../base/wire/index.js';
+import { requestTimeoutMs } from '../../store/server/config.js';
+import type { Member } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { Kv, OpRecord, Violation, WatchRecord } from '../checkers/index.js';
 import { checkHistory, checkWatches } from '../checkers/index.js';

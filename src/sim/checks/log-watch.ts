@@ -1,4 +1,4 @@
-import { crc32c } from '../../util/crc32c.js';
+import { crc32c } from '../../base/util/crc32c.js';
 
 /** Fields of an entry that are checked. */
 export interface LoggedEntry {
@@ -8,7 +8,7 @@ export interface LoggedEntry {
   readonly data: Buffer;
 }
 
-/** Part of raft's state that is checked (raft/raft.ts). */
+/** Part of raft's state that is checked (store/raft/raft.ts). */
 export interface LogView {
   readonly term: number;
   readonly firstIndex: number;

@@ -1,6 +1,6 @@
-import { EntryType, Role } from '../../raft/index.js';
-import type { Member } from '../../server/index.js';
-import { crc32c } from '../../util/crc32c.js';
+import { crc32c } from '../../base/util/crc32c.js';
+import { EntryType, Role } from '../../store/raft/index.js';
+import type { Member } from '../../store/server/index.js';
 import type { Violation } from '../checkers/index.js';
 import type { SimNode } from '../node.js';
 import { authText } from './auth-model.js';

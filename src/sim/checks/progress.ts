@@ -1,5 +1,5 @@
-import { requestTimeoutMs } from '../../server/config.js';
-import { joinTimeoutMs } from '../../server/start/join.js';
+import { joinTimeoutMs } from '../../store/server/boot/join.js';
+import { requestTimeoutMs } from '../../store/server/config.js';
 import type { SimCluster } from '../cluster.js';
 import type { FaultInjector } from '../faults/injector.js';
 import type { SimNode } from '../node.js';

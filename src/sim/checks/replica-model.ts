@@ -1,4 +1,4 @@
-import { AlarmType, decodeInternalRequest } from '../../wire/index.js';
+import { AlarmType, decodeInternalRequest } from '../../base/wire/index.js';
 import type { Kv, KvEvent, LogRevision, SimpleOp, TxnOp } from '../checkers/index.js';
 import { applyEvents, evaluate } from '../checkers/index.js';
 import { holds } from '../checkers/model.js';

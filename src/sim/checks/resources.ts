@@ -1,4 +1,4 @@
-/** Resources of a member that are checked (server/figures.ts). */
+/** Resources of a member that are checked (store/server/metrics.ts). */
 export interface Held {
   readonly name: string;
   readonly watchStreams: number;

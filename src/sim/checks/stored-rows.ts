@@ -1,5 +1,5 @@
-import { readLeases } from '../../lease/index.js';
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
+import { readLeases } from '../../store/lease/index.js';
 import type { SimCluster } from '../cluster.js';
 import type { SimNode } from '../node.js';
 import type { Oracle } from './oracle.js';

@@ -1,4 +1,4 @@
-import { EntryType, Role } from '../../raft/index.js';
+import { EntryType, Role } from '../../store/raft/index.js';
 import type { SimNode } from '../node.js';
 import type { FaultSpec } from './kinds.js';
 import type { FaultScene } from './scene.js';

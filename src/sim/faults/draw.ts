@@ -1,4 +1,4 @@
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
 import type { SimOptions } from '../options.js';
 import type { FaultEvent, FaultKind } from './kinds.js';
 import { faultOf } from './registry.js';

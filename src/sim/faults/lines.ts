@@ -1,4 +1,4 @@
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
 import type { LineShape } from '../net-line.js';
 import type { FaultSpec } from './kinds.js';
 import { LASTING_MS } from './kinds.js';

@@ -1,4 +1,4 @@
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
 import type { SimNode } from '../node.js';
 
 /** Kills a member and damages its stored log or store. @returns a description for the timeline */

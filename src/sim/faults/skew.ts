@@ -1,6 +1,6 @@
-import { memberFolder, noteDamage } from '../../server/damage/damage.js';
-import { Bucket } from '../../storage/backend/index.js';
-import { AlarmAction, AlarmType } from '../../wire/index.js';
+import { AlarmAction, AlarmType } from '../../base/wire/index.js';
+import { memberFolder, noteDamage } from '../../store/server/replication/damage.js';
+import { Bucket } from '../../store/storage/backend/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { SimCluster } from '../cluster.js';
 import type { SimNode } from '../node.js';

@@ -7,7 +7,9 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     alias: '62',
     breaks: 'a restarted member counts auth revisions from 1 again',
     settings: focus(['crash'], { others: { auth: 1 } }),
-    edits: [{ file: 'auth/auth-tables.js', from: 'if (key.equals(REVISION) && value.length === 8)', to: 'if (false)' }],
+    edits: [
+      { file: 'store/auth/auth-tables.js', from: 'if (key.equals(REVISION) && value.length === 8)', to: 'if (false)' },
+    ],
   },
   {
     name: 'auth-not-loaded-from-snapshot',
@@ -17,7 +19,7 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     needs: keepsShortLog,
     edits: [
       {
-        file: 'server/snapshots/snapshot-install.js',
+        file: 'store/server/replication/snapshots/snapshot-install.js',
         from: 'loadTables(backend, membership, alarms, auth,',
         to: 'loadTables(backend, membership, alarms, { load() {} },',
       },

@@ -8,24 +8,24 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     breaks: 'a deposed leader goes on to revoke leases, which may have been renewed since',
     settings: focus(['pause', 'isolate'], { leaseHolders: 8, opsPerSecond: 20, loadMs: 16_000, faultEveryMs: 1500 }),
     edits: [
-      { file: 'lease/lessor.js', from: 'this.#primary = false;', to: 'return;' },
+      { file: 'store/lease/lessor.js', from: 'this.#primary = false;', to: 'return;' },
       {
-        file: 'server/requests/lease-keeper.js',
+        file: 'store/server/requests/lease-keeper.js',
         from: 'if (term === 0 || now < this.#nextCheck',
         to: 'if ((term === 0 && !this.#lessor.isPrimary) || now < this.#nextCheck',
       },
       {
-        file: 'server/requests/lease-keeper.js',
+        file: 'store/server/requests/lease-keeper.js',
         from: 'this.#checking = true;',
         to: 'if (this.#lessor.isPrimary) return this.#revokeExpired(); this.#checking = true;',
       },
       {
-        file: 'server/assemble.js',
+        file: 'store/server/boot/assemble.js',
         from: 'new LeaseLog({ ...base,',
         to: 'new LeaseLog({ ...base, proposals,',
       },
       {
-        file: 'server/requests/lease-log.js',
+        file: 'store/server/requests/lease-log.js',
         from: 'raft.propose([data]);',
         to: `if (raft.propose([data]) !== 'accepted' && this.#parts.lessor.isPrimary)
                this.#parts.proposals.addForeign(data, Number.POSITIVE_INFINITY);`,
@@ -37,6 +37,8 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     alias: '56',
     breaks: 'an expired lease is renewed while its revoke is under way',
     settings: focus([], { members: 1, leaseHolders: 12, opsPerSecond: 20, loadMs: 16_000, driftPpm: 50 }),
-    edits: [{ file: 'lease/lessor.js', from: "if (lease.expiry <= now) return 'expired-pending-revoke';", to: '' }],
+    edits: [
+      { file: 'store/lease/lessor.js', from: "if (lease.expiry <= now) return 'expired-pending-revoke';", to: '' },
+    ],
   },
 ];

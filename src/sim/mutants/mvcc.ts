@@ -1,7 +1,11 @@
 import type { Edit, Mutant } from './mutant.js';
 import { focus, keepsShortLog } from './mutant.js';
 
-const TOMBSTONE_DROPPED: Edit = { file: 'mvcc/compactor.js', from: 'if (main === this.#target) return true;', to: '' };
+const TOMBSTONE_DROPPED: Edit = {
+  file: 'store/mvcc/compactor.js',
+  from: 'if (main === this.#target) return true;',
+  to: '',
+};
 
 export const MVCC_MUTANTS: readonly Mutant[] = [
   {
@@ -11,7 +15,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     settings: focus([], { members: 1, watchers: 24, keys: 4, opsPerSecond: 200, loadMs: 16_000 }),
     edits: [
       TOMBSTONE_DROPPED,
-      { file: 'mvcc/load.js', from: 'space.currentRev = Math.max(space.currentRev, space.compactRev);', to: '' },
+      { file: 'store/mvcc/load.js', from: 'space.currentRev = Math.max(space.currentRev, space.compactRev);', to: '' },
     ],
   },
   {
@@ -20,7 +24,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     breaks: "whether a transaction is refused depends on the member's own progress in compaction",
     settings: focus([], { opsPerSecond: 200, clients: 8 }),
     needs: ({ config }) => config.compactionSleepMs >= 10 && config.compactionBatchLimit < 10,
-    edits: [{ file: 'mvcc/apply-txn.js', from: 'space.compactRev)', to: 'space.finishedCompactRev)' }],
+    edits: [{ file: 'store/mvcc/apply-txn.js', from: 'space.compactRev)', to: 'space.finishedCompactRev)' }],
   },
   {
     name: 'mvcc-txn-half-applied',
@@ -29,7 +33,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     settings: focus([], { members: 1, opsPerSecond: 200 }),
     edits: [
       {
-        file: 'mvcc/apply-txn.js',
+        file: 'store/mvcc/apply-txn.js',
         from: 'return refusePuts(space, leases, path) ?? refuseRanges(space, path);',
         to: 'return null;',
       },
@@ -42,7 +46,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     settings: focus([], { members: 1, watchers: 8 }),
     edits: [
       {
-        file: 'mvcc/watch-hub.js',
+        file: 'store/mvcc/watch/watch-hub.js',
         from: 'return watcher.state === SYNCED && currentRev >= watcher.startRev && currentRev + 1 >= watcher.next;',
         to: 'return true;',
       },
@@ -56,7 +60,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     needs: keepsShortLog,
     edits: [
       {
-        file: 'mvcc/watch-hub.js',
+        file: 'store/mvcc/watch/watch-hub.js',
         from: 'watcher.next = Math.max(watcher.next, lastSeen + 1);',
         to: 'watcher.next = Math.max(1, watcher.startRev);',
       },
@@ -67,7 +71,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     alias: '45',
     breaks: 'the event that finds a stream full is lost',
     settings: focus([], { members: 1, watchers: 8 }),
-    edits: [{ file: 'mvcc/watch-hub.js', from: 'watcher.next = main;', to: 'watcher.next = main + 1;' }],
+    edits: [{ file: 'store/mvcc/watch/watch-hub.js', from: 'watcher.next = main;', to: 'watcher.next = main + 1;' }],
   },
   {
     name: 'mvcc-compaction-drops-tombstone',
@@ -83,12 +87,12 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     settings: focus(['clog', 'isolate'], { watchers: 12 }),
     edits: [
       {
-        file: 'mvcc/watch-hub.js',
+        file: 'store/mvcc/watch/watch-hub.js',
         from: 'watcher.state !== SYNCED || !watcher.wants(change)',
         to: 'watcher.state !== SYNCED || !(watcher.wants(change) || change.main < watcher.next)',
       },
       {
-        file: 'mvcc/watch-hub.js',
+        file: 'store/mvcc/watch/watch-hub.js',
         from: 'if (!watcher.wants(change))',
         to: 'if (!(watcher.wants(change) || change.main < watcher.next))',
       },
@@ -101,7 +105,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     settings: focus([], { members: 1, watchers: 48, keys: 4, opsPerSecond: 20 }),
     edits: [
       {
-        file: 'mvcc/watch-hub.js',
+        file: 'store/mvcc/watch/watch-hub.js',
         from: 'if (watcher.next > currentRev) this.#sync(watcher); else if (watcher.next < compactRev)',
         to: 'if (watcher.next >= currentRev) this.#sync(watcher); else if (watcher.next < compactRev)',
       },
@@ -113,6 +117,6 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     breaks: 'watches that lag get nothing more after the install of a snapshot',
     settings: focus(['late-snapshot'], { watchers: 12, faultEveryMs: 1500 }),
     needs: keepsShortLog,
-    edits: [{ file: 'mvcc/watch-hub.js', from: 'else if (watcher.state !== UNSYNCED) {', to: 'else {' }],
+    edits: [{ file: 'store/mvcc/watch/watch-hub.js', from: 'else if (watcher.state !== UNSYNCED) {', to: 'else {' }],
   },
 ];

@@ -16,7 +16,11 @@ function hasWideWindow({ tuning }: SimOptions): boolean {
 const THIN = lasting(['thin-line'], { others: { 'bulk-writers': 1 } });
 const READERS = { others: { 'slow-readers': 1 }, loadMs: 3000 };
 
-const NO_HAND_OVER: Edit = { file: 'server/pump/disk-watch.js', from: 'raft.transferLeadership(target);', to: '' };
+const NO_HAND_OVER: Edit = {
+  file: 'store/server/replication/disk-watch.js',
+  from: 'raft.transferLeadership(target);',
+  to: '',
+};
 
 /** Bugs that lose no data, and stop the cluster or a member on a slow line, a hanging disk or a silent host. */
 export const PROGRESS_MUTANTS: readonly Mutant[] = [
@@ -24,8 +28,12 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     name: 'peer-snapshot-awaited-for-ever',
     breaks: 'a member waits for the rest of a snapshot whose sender has vanished, and refuses all others',
     edits: [
-      { file: 'peer/inbound.js', from: '? SNAPSHOT_STALL_MS :', to: '? 1e9 :' },
-      { file: 'server/snapshots/snapshot-transfer.js', from: ' && from !== this.#raft.leader', to: '' },
+      { file: 'store/peer/inbound.js', from: '? SNAPSHOT_STALL_MS :', to: '? 1e9 :' },
+      {
+        file: 'store/server/replication/snapshots/snapshot-transfer.js',
+        from: ' && from !== this.#raft.leader',
+        to: '',
+      },
     ],
     settings: lasting(['snapshot-cut'], { faultEveryMs: 2500 }),
     needs: keepsShortLog,
@@ -35,7 +43,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     breaks: 'a snapshot is sent to the first peer URL alone',
     edits: [
       {
-        file: 'peer/hub.js',
+        file: 'store/peer/hub.js',
         from: '{ to, addresses, source }',
         to: "{ to, addresses: [this.#links.get(to).urls[0].replace('http://', '')], source }",
       },
@@ -47,8 +55,8 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     name: 'peer-busy-line-taken-for-dead',
     breaks: 'a connection is closed because the answer to a ping waits behind a large frame',
     edits: [
-      { file: 'peer/inbound.js', from: 'this.#write(FrameType.Alive, null);', to: ';' },
-      { file: 'peer/link.js', from: 'message.kind === MessageKind.App ?', to: 'false ?' },
+      { file: 'store/peer/inbound.js', from: 'this.#write(FrameType.Alive, null);', to: ';' },
+      { file: 'store/peer/link.js', from: 'message.kind === MessageKind.App ?', to: 'false ?' },
     ],
     settings: THIN,
     needs: (options) => hasWideWindow(options) && !options.mixedConfig && options.config.snapshotCount > 1000,
@@ -56,14 +64,18 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: 'peer-dial-ends-before-look-up',
     breaks: 'a dial is given up before a slow resolver has answered',
-    edits: [{ file: 'peer/dial.js', from: 'const DIAL_MS = 30_000;', to: 'const DIAL_MS = 1000;' }],
+    edits: [{ file: 'store/peer/dial.js', from: 'const DIAL_MS = 30_000;', to: 'const DIAL_MS = 1000;' }],
     settings: lasting(['slow-name']),
   },
   {
     name: 'server-log-cut-during-snapshot',
     breaks: 'the log is cut while a snapshot is sent, so that its receiver needs the next one',
     edits: [
-      { file: 'server/snapshots/snapshot-transfer.js', from: 'this.#kept.hold(to, this.#raft.appliedIndex);', to: '' },
+      {
+        file: 'store/server/replication/snapshots/snapshot-transfer.js',
+        from: 'this.#kept.hold(to, this.#raft.appliedIndex);',
+        to: '',
+      },
     ],
     settings: THIN,
     needs: (options) => keepsShortLog(options) && hasWideWindow(options),
@@ -71,7 +83,9 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: 'server-read-index-last-attempt-only',
     breaks: 'the answer to a read index is dropped once it was asked for again',
-    edits: [{ file: 'server/requests/read-index.js', from: 'if (ctx > this.#ctx)', to: 'if (ctx !== this.#ctx)' }],
+    edits: [
+      { file: 'store/server/replication/read-index.js', from: 'if (ctx > this.#ctx)', to: 'if (ctx !== this.#ctx)' },
+    ],
     settings: lasting(['long-line']),
     needs: hasWideWindow,
   },
@@ -86,8 +100,8 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     breaks: 'a leader whose disk hangs lets leases expire that it could not renew',
     edits: [
       NO_HAND_OVER,
-      { file: 'server/requests/lease-keeper.js', from: 'this.#lessor.hold(id, this.#clock.now());', to: '' },
-      { file: 'server/requests/lease-keeper.js', from: 'stallMs > STALL_TIMEOUTS * extendMs', to: 'false' },
+      { file: 'store/server/requests/lease-keeper.js', from: 'this.#lessor.hold(id, this.#clock.now());', to: '' },
+      { file: 'store/server/requests/lease-keeper.js', from: 'stallMs > STALL_TIMEOUTS * extendMs', to: 'false' },
     ],
     settings: lasting(['disk-hang'], { progress: false, loadMs: 20_000, opsPerSecond: 20, others: { renewers: 2 } }),
   },
@@ -96,7 +110,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     breaks: 'each member judges a new learner by its own --max-learners',
     edits: [
       {
-        file: 'server/members/conf-changes.js',
+        file: 'store/server/state/conf-changes.js',
         from: 'membership.check(change, change.maxLearners)',
         to: 'membership.check(change, this.#maxLearners)',
       },
@@ -106,7 +120,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: 'server-promotion-refused-when-repeated',
     breaks: 'a promotion whose answer was lost is sent again, and its caller is told that the member is no learner',
-    edits: [{ file: 'server/member.js', from: 'mayBeDone = !wasVoter;', to: '' }],
+    edits: [{ file: 'store/server/boot/member.js', from: 'mayBeDone = !wasVoter;', to: '' }],
     settings: focus(['break'], { faultEveryMs: 40, loadMs: 30_000, opsPerSecond: 5, others: { operators: 1 } }),
     needs: ({ net, config }) => net.maxDelayUs >= 5000 && !config.strictReconfigCheck,
   },
@@ -115,7 +129,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     breaks: 'a compaction waits until no read is under way',
     edits: [
       {
-        file: 'mvcc/read-queue.js',
+        file: 'store/mvcc/read-queue.js',
         from: 'const jobs = [...this.#jobs];',
         to: 'const jobs = [...this.#jobs]; if (jobs.length > 0) return false;',
       },
@@ -125,7 +139,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: 'mvcc-compaction-under-reader',
     breaks: 'a compaction deletes rows that a slow reader has yet to take',
-    edits: [{ file: 'mvcc/read-job.js', from: 'this.view ?? space.backend', to: 'space.backend' }],
+    edits: [{ file: 'store/mvcc/read-job.js', from: 'this.view ?? space.backend', to: 'space.backend' }],
     settings: focus([], { ...READERS, loadMs: 8000 }),
   },
 ];

@@ -8,9 +8,9 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     settings: focus(['conf-race'], { others: { operators: 1 }, opsPerSecond: 20, faultEveryMs: 100 }),
     needs: ({ config, tuning }) => !config.strictReconfigCheck && tuning.maxAppendBytes >= 1000,
     edits: [
-      { file: 'raft/raft.js', from: "if (!r.hasCommittedInTerm) return 'dropped-term-not-committed';", to: '' },
-      { file: 'raft/core.js', from: 'this.pendingConfIndex = this.log.lastIndex;', to: '' },
-      { file: 'raft/core.js', from: 'this.log.commitTo(this.log.confChangesProveCommitted());', to: '' },
+      { file: 'store/raft/raft.js', from: "if (!r.hasCommittedInTerm) return 'dropped-term-not-committed';", to: '' },
+      { file: 'store/raft/core.js', from: 'this.pendingConfIndex = this.log.lastIndex;', to: '' },
+      { file: 'store/raft/core.js', from: 'this.log.commitTo(this.log.confChangesProveCommitted());', to: '' },
     ],
   },
   {
@@ -20,19 +20,19 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     needs: ({ config }) => !config.strictReconfigCheck,
     edits: [
       {
-        file: 'raft/raft.js',
+        file: 'store/raft/raft.js',
         from: "return r.pendingConfIndex > r.log.applied ? 'dropped-conf-pending' : null;",
         to: 'return null;',
       },
-      { file: 'raft/election.js', from: 'if (r.log.hasUnappliedConfChange())', to: 'if (false)' },
-      { file: 'raft/core.js', from: 'this.log.commitTo(this.log.confChangesProveCommitted());', to: '' },
+      { file: 'store/raft/election.js', from: 'if (r.log.hasUnappliedConfChange())', to: 'if (false)' },
+      { file: 'store/raft/core.js', from: 'this.log.commitTo(this.log.confChangesProveCommitted());', to: '' },
     ],
   },
   {
     name: 'raft-read-index-before-own-commit',
     breaks: 'a new leader answers ReadIndex before it has committed in its term',
     settings: focus(['crash-acked'], { others: { verifiers: 2 }, loadMs: 20_000, faultEveryMs: 1500 }),
-    edits: [{ file: 'raft/read-index.js', from: 'if (!r.hasCommittedInTerm) {', to: 'if (false) {' }],
+    edits: [{ file: 'store/raft/read-index.js', from: 'if (!r.hasCommittedInTerm) {', to: 'if (false) {' }],
   },
   {
     name: 'raft-read-index-reuses-round',
@@ -40,7 +40,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     settings: focus(['crash-acked'], { others: { verifiers: 2 }, clients: 12, faultEveryMs: 3000, progress: true }),
     edits: [
       {
-        file: 'raft/reads.js',
+        file: 'store/raft/reads.js',
         from: 'round: this.round + 1,',
         to: 'round: this.#pending.length > 0 ? this.round : this.round + 1,',
       },
@@ -57,7 +57,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     }),
     edits: [
       {
-        file: 'raft/read-index.js',
+        file: 'store/raft/read-index.js',
         from: 'if (!r.hasCommittedInTerm) {',
         to: 'answer(r, ctx, from, r.log.committed); return true; if (false) {',
       },
@@ -68,7 +68,9 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     breaks: 'a page of committed entries is taken for all of them',
     settings: focus(['crash']),
     needs: ({ tuning }) => tuning.maxCommittedBytesPerReady <= 300,
-    edits: [{ file: 'raft/log.js', from: 'this.#applying += page.length;', to: 'this.#applying = this.#applicable;' }],
+    edits: [
+      { file: 'store/raft/log.js', from: 'this.#applying += page.length;', to: 'this.#applying = this.#applicable;' },
+    ],
   },
   {
     name: 'raft-append-term-zero',
@@ -77,12 +79,12 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     needs: (options) => keepsShortLog(options) && options.tuning.maxInflightMessages <= 2,
     edits: [
       {
-        file: 'raft/replication.js',
+        file: 'store/raft/replication.js',
         from: 'r.olderLog?.termAt(p.id, prev) ?? -1',
         to: 'Math.max(r.olderLog?.termAt(p.id, prev) ?? -1, withEntries ? -1 : 0)',
       },
-      { file: 'raft/replication.js', from: 'assert(prev === 0 || prevTerm > 0,', to: 'assert(true,' },
-      { file: 'raft/log.js', from: 'this.term(index) === term;', to: 'Math.max(this.term(index), 0) === term;' },
+      { file: 'store/raft/replication.js', from: 'assert(prev === 0 || prevTerm > 0,', to: 'assert(true,' },
+      { file: 'store/raft/log.js', from: 'this.term(index) === term;', to: 'Math.max(this.term(index), 0) === term;' },
     ],
   },
   {
@@ -91,14 +93,14 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     settings: focus(['late-snapshot', 'break'], { loadMs: 16_000, faultEveryMs: 2000 }),
     needs: keepsShortLog,
     edits: [
-      { file: 'raft/follower.js', from: 'if (r.log.hasPendingSnapshot)', to: 'if (false)' },
+      { file: 'store/raft/follower.js', from: 'if (r.log.hasPendingSnapshot)', to: 'if (false)' },
       {
-        file: 'server/snapshots/snapshot-transfer.js',
+        file: 'store/server/replication/snapshots/snapshot-transfer.js',
         from: 'this.#installing || this.#arrived !== null',
         to: 'false',
       },
       // With the log kept, only a change of leaders within the install would bring a second one.
-      { file: 'raft/replication.js', from: 'r.olderLog?.termAt(p.id, prev) ?? -1', to: '-1' },
+      { file: 'store/raft/replication.js', from: 'r.olderLog?.termAt(p.id, prev) ?? -1', to: '-1' },
     ],
   },
   {
@@ -107,7 +109,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     settings: focus(['thin-quorum'], { loadMs: 20_000, faultEveryMs: 3000 }),
     edits: [
       {
-        file: 'raft/core.js',
+        file: 'store/raft/core.js',
         from: 'if (self !== undefined) self.next = this.log.lastIndex + 1; this.mustReplicate = true;',
         to: `if (self !== undefined) { self.next = this.log.lastIndex + 1; self.match = this.log.lastIndex; }
              this.mustReplicate = true;

@@ -7,7 +7,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     alias: '5',
     breaks: 'a late answer to a read index confirms reads that came after it',
     settings: focus(['clog'], { others: { verifiers: 2 }, clients: 12 }),
-    edits: [{ file: 'server/requests/read-index.js', from: '&& round.ctx <= ctx', to: '' }],
+    edits: [{ file: 'store/server/replication/read-index.js', from: '&& round.ctx <= ctx', to: '' }],
   },
   {
     name: 'server-divergence-ignored',
@@ -15,7 +15,11 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     breaks: 'a member whose state differs goes on, leads, and sends its state to others',
     settings: focus(['skew']),
     edits: [
-      { file: 'server/upkeep/divergence.js', from: 'this.#off = options.everyMs === 0;', to: 'this.#off = true;' },
+      {
+        file: 'store/server/maintenance/divergence.js',
+        from: 'this.#off = options.everyMs === 0;',
+        to: 'this.#off = true;',
+      },
     ],
   },
   {
@@ -26,7 +30,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     needs: keepsShortLog,
     edits: [
       {
-        file: 'server/member.js',
+        file: 'store/server/boot/member.js',
         from: 'this.#reads.read({ ready: now, fail: (err) => done.fail(err) }, true);',
         to: 'now();',
       },
@@ -39,13 +43,17 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     settings: focus(['wall-jump'], { leaseHolders: 3 }),
     edits: [
       {
-        file: 'server/requests/lease-keeper.js',
+        file: 'store/server/requests/lease-keeper.js',
         from: 'this.#clock = parts.clock;',
         to: 'this.#clock = { now: () => parts.clock.wall() };',
       },
-      { file: 'server/requests/lease-keeper.js', from: '}, this.#clock.now());', to: '}, this.#parts.clock.now());' },
       {
-        file: 'server/requests/lease-keeper.js',
+        file: 'store/server/requests/lease-keeper.js',
+        from: '}, this.#clock.now());',
+        to: '}, this.#parts.clock.now());',
+      },
+      {
+        file: 'store/server/requests/lease-keeper.js',
         from: 'now, confirmedAt)',
         to: 'now, confirmedAt + now - this.#parts.clock.now())',
       },
@@ -59,11 +67,11 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     needs: keepsShortLog,
     edits: [
       {
-        file: 'server/members/membership.js',
+        file: 'store/server/state/membership.js',
         from: 'this.#put(known.promoted());',
         to: 'this.#members.set(known.id, known.promoted());',
       },
-      { file: 'server/members/membership.js', from: '.withRoleIn(rows.confState)', to: '' },
+      { file: 'store/server/state/membership.js', from: '.withRoleIn(rows.confState)', to: '' },
     ],
   },
 ];

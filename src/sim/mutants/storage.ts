@@ -2,7 +2,7 @@ import type { Edit, Mutant } from './mutant.js';
 import { focus, keepsShortLog } from './mutant.js';
 
 const UNSYNCED_FLUSH: Edit = {
-  file: 'storage/backend/flush-batch.js',
+  file: 'store/storage/backend/flush-batch.js',
   from: 'batch.write({ sync: true }',
   to: 'batch.write({ sync: false }',
 };
@@ -13,8 +13,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     breaks: 'damage in the synced log is taken for a torn tail, and acknowledged entries vanish',
     settings: focus(['thin-rot'], { faultEveryMs: 3000 }),
     edits: [
-      { file: 'storage/wal/open.js', from: 'const mark = readMark(disk, dir);', to: 'const mark = null;' },
-      { file: 'storage/wal/open.js', from: ' || (cut !== null && mark === null)', to: '' },
+      { file: 'store/storage/wal/open.js', from: 'const mark = readMark(disk, dir);', to: 'const mark = null;' },
+      { file: 'store/storage/wal/open.js', from: ' || (cut !== null && mark === null)', to: '' },
     ],
   },
   {
@@ -24,7 +24,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     needs: ({ config }) => config.quotaBackendBytes === 0,
     edits: [
       {
-        file: 'storage/wal/open.js',
+        file: 'store/storage/wal/open.js',
         from: 'metadata: log.metadata,',
         to: 'metadata: cut === null ? log.metadata : (() => { throw rot(tail, cut.reason); })(),',
       },
@@ -35,15 +35,17 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     breaks: 'the folder is not synced after a create or rename, and a power cut removes the whole new segment',
     settings: focus(['crash-all']),
     edits: [
-      { file: 'storage/wal/create.js', from: 'fsyncUpwards(disk, dir);', to: '' },
-      { file: 'storage/wal/wal.js', from: 'next.syncDir();', to: '' },
+      { file: 'store/storage/wal/create.js', from: 'fsyncUpwards(disk, dir);', to: '' },
+      { file: 'store/storage/wal/wal.js', from: 'next.syncDir();', to: '' },
     ],
   },
   {
     name: 'wal-sync-retry',
     breaks: 'a failed fsync counts as done, although the kernel has dropped the pages',
     settings: focus(['sync-error', 'crash'], { members: 1 }),
-    edits: [{ file: 'storage/wal/wal.js', from: '#onDone = (err) => {', to: '#onDone = () => { const err = null;' }],
+    edits: [
+      { file: 'store/storage/wal/wal.js', from: '#onDone = (err) => {', to: '#onDone = () => { const err = null;' },
+    ],
   },
   {
     name: 'backend-index-ahead',
@@ -52,12 +54,12 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     needs: ({ tuning }) => tuning.flushIntervalMs <= 20,
     edits: [
       {
-        file: 'storage/backend/flush-batch.js',
+        file: 'store/storage/backend/flush-batch.js',
         from: 'const batch = store.newBatch();',
         to: 'const batch = Object.assign(store.newBatch(), { ahead: store.newBatch() });',
       },
       {
-        file: 'storage/backend/flush-batch.js',
+        file: 'store/storage/backend/flush-batch.js',
         from: 'putCounters(batch, counters, before);',
         to: `putCounters(batch.ahead, counters, before);
              return batch.ahead.write({ sync: true }, (err) => err !== null ? cb(err) : batch.write({ sync: true }, cb));`,
@@ -70,9 +72,9 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     settings: focus(['isolate']),
     needs: keepsShortLog,
     edits: [
-      { file: 'storage/backend/stored-backend.js', from: 'this.#overlay.drop();', to: 'if (false) {' },
+      { file: 'store/storage/backend/stored-backend.js', from: 'this.#overlay.drop();', to: 'if (false) {' },
       {
-        file: 'storage/backend/stored-backend.js',
+        file: 'store/storage/backend/stored-backend.js',
         from: 'this.#hash = new StateHash(c.stateHash ?? UNKNOWN_HASH); if (this.#full) {',
         to: 'this.#hash = new StateHash(c.stateHash ?? UNKNOWN_HASH); } this.#flusher.applied(); if (this.#full) {',
       },
@@ -88,7 +90,10 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'backend-hole-ignored',
     breaks: 'the same, and missing flushes are ignored at the next open',
     settings: focus(['crash-all'], { faultEveryMs: 1500 }),
-    edits: [UNSYNCED_FLUSH, { file: 'storage/backend/load.js', from: 'checkNumbers(counters, numbers);', to: '' }],
+    edits: [
+      UNSYNCED_FLUSH,
+      { file: 'store/storage/backend/load.js', from: 'checkNumbers(counters, numbers);', to: '' },
+    ],
   },
   {
     name: 'backend-deletion-forgotten',
@@ -96,7 +101,11 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     settings: focus([], { leaseHolders: 8, opsPerSecond: 20 }),
     needs: ({ tuning }) => tuning.flushIntervalMs >= 500,
     edits: [
-      { file: 'storage/backend/cursor.js', from: 'if (order === 0)', to: 'if (order === 0 && over.value !== null)' },
+      {
+        file: 'store/storage/backend/cursor.js',
+        from: 'if (order === 0)',
+        to: 'if (order === 0 && over.value !== null)',
+      },
     ],
   },
 ];

@@ -1,3 +1,4 @@
+import type { Conn, Net, TimerHandle, Timers } from '../../base/util/env.js';
 import type { Status } from '../../client/core/status.js';
 import { GrpcCode, makeStatus, OK } from '../../client/core/status.js';
 import type {
@@ -9,7 +10,6 @@ import type {
   StreamHandlers,
   UnaryDone,
 } from '../../client/core/transport.js';
-import type { Conn, Net, TimerHandle, Timers } from '../../util/env.js';
 import type { Frame } from './frames.js';
 import { decodeFrame, encodeFrame } from './frames.js';
 

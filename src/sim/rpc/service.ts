@@ -1,8 +1,8 @@
-import { StreamCall, UnaryCall } from '../../rpc/call.js';
-import type { Status, StreamRoute, UnaryRoute } from '../../rpc/index.js';
-import { Router } from '../../rpc/router.js';
-import type { Member } from '../../server/index.js';
-import type { Conn, Env } from '../../util/env.js';
+import type { Conn, Env } from '../../base/util/env.js';
+import { StreamCall, UnaryCall } from '../../store/rpc/call.js';
+import type { Status, StreamRoute, UnaryRoute } from '../../store/rpc/index.js';
+import { Router } from '../../store/rpc/router.js';
+import type { Member } from '../../store/server/index.js';
 import { ROOT_NAME } from '../caller.js';
 import type { Frame } from './frames.js';
 import { decodeFrame, encodeFrame } from './frames.js';

@@ -1,4 +1,4 @@
-import type { Logger } from '../../util/log.js';
+import type { Logger } from '../../base/util/log.js';
 import type { FaultEvent } from '../faults/kinds.js';
 import type { SimOptions } from '../options.js';
 import type { RunResult } from '../run.js';

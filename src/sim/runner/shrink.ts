@@ -1,4 +1,4 @@
-import { Rng } from '../../util/rng.js';
+import { Rng } from '../../base/util/rng.js';
 import { drawFaults } from '../faults/draw.js';
 import type { FaultEvent } from '../faults/kinds.js';
 import type { Overrides, SimOptions } from '../options.js';

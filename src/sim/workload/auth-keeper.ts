@@ -1,6 +1,5 @@
-import type { CallContext, Completion, Member } from '../../server/index.js';
-import type { Rng } from '../../util/rng.js';
-import type { Codec, Input } from '../../wire/index.js';
+import type { Rng } from '../../base/util/rng.js';
+import type { Codec, Input } from '../../base/wire/index.js';
 import {
   AuthDisableRequest,
   AuthEnableRequest,
@@ -15,7 +14,8 @@ import {
   AuthUserRevokeRoleRequest,
   InternalKind,
   UserAddOptions,
-} from '../../wire/index.js';
+} from '../../base/wire/index.js';
+import type { CallContext, Completion, Member } from '../../store/server/index.js';
 import { AS_ROOT, ROOT_NAME } from '../caller.js';
 import { AuthUser } from './auth-user.js';
 import type { ClientKind, SimClient } from './sim-client.js';

@@ -1,5 +1,5 @@
-import type { CallContext, Completion, Member } from '../../server/index.js';
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
+import type { CallContext, Completion, Member } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { GrantOp, Op, OpRecord, Response, SimpleOp, TxnOp } from '../checkers/index.js';
 import { send } from './requests.js';

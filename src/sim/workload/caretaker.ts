@@ -1,6 +1,6 @@
-import type { AlarmMember, Completion, Member } from '../../server/index.js';
-import type { Rng } from '../../util/rng.js';
-import { AlarmAction, AlarmType, CompactionRequest } from '../../wire/index.js';
+import type { Rng } from '../../base/util/rng.js';
+import { AlarmAction, AlarmType, CompactionRequest } from '../../base/wire/index.js';
+import type { AlarmMember, Completion, Member } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { Violation } from '../checkers/index.js';
 import type { SimNode } from '../node.js';

@@ -1,4 +1,4 @@
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
 import type { Profile } from '../options.js';
 import { authKeepers } from './auth-keeper.js';
 import { bulkWriters } from './bulk-writer.js';

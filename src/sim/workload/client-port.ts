@@ -1,5 +1,5 @@
-import type { Completion, Member, ServerError } from '../../server/index.js';
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
+import type { Completion, Member, ServerError } from '../../store/server/index.js';
 import type { Engine, SimTimer } from '../engine.js';
 import type { FaultInjector } from '../faults/injector.js';
 import type { SimNode } from '../node.js';

@@ -1,6 +1,6 @@
+import type { Env } from '../../base/util/env.js';
+import type { Rng } from '../../base/util/rng.js';
 import { ClientCore } from '../../client/core/client-core.js';
-import type { Env } from '../../util/env.js';
-import type { Rng } from '../../util/rng.js';
 import { Life } from '../engine.js';
 import type { SimNode } from '../node.js';
 import { SimDialer } from '../rpc/dialer.js';

@@ -1,7 +1,7 @@
+import type { Rng } from '../../base/util/rng.js';
+import { CompactionRequest, KV } from '../../base/wire/index.js';
 import type { Status } from '../../client/core/status.js';
 import { KeelError } from '../../client/errors.js';
-import type { Rng } from '../../util/rng.js';
-import { CompactionRequest, KV } from '../../wire/index.js';
 import type { Kv, Response, SimpleOp, TxnOp } from '../checkers/index.js';
 import type { CoreHost } from './core-host.js';
 import { decodeReply, encodeOp } from './requests.js';

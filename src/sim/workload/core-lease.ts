@@ -1,7 +1,12 @@
+import type { Rng } from '../../base/util/rng.js';
+import type { LeaseKeepAliveResponse } from '../../base/wire/index.js';
+import {
+  LeaseGrantRequest,
+  LeaseGrantResponse,
+  LeaseKeepAliveRequest,
+  Lease as LeaseRpc,
+} from '../../base/wire/index.js';
 import type { LeaseLoss, LeaseSink } from '../../client/core/lease-keeper.js';
-import type { Rng } from '../../util/rng.js';
-import type { LeaseKeepAliveResponse } from '../../wire/index.js';
-import { LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, Lease as LeaseRpc } from '../../wire/index.js';
 import type { GrantOp } from '../checkers/index.js';
 import type { CoreHost } from './core-host.js';
 import type { Workload } from './workload.js';

@@ -1,5 +1,4 @@
-import type { OneStream } from '../../client/core/one-stream.js';
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
 import {
   CampaignRequest,
   CampaignResponse,
@@ -15,7 +14,8 @@ import {
   ResignResponse,
   UnlockRequest,
   UnlockResponse,
-} from '../../wire/index.js';
+} from '../../base/wire/index.js';
+import type { OneStream } from '../../client/core/one-stream.js';
 import type { Denial, Holding, OpRecord, SeenLeader, SimpleOp, TxnOp, Violation } from '../checkers/index.js';
 import { checkLocks } from '../checkers/index.js';
 import { CoreHost } from './core-host.js';

@@ -1,12 +1,12 @@
-import type { Status } from '../../client/core/status.js';
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
 import {
   LeaseGrantRequest,
   LeaseGrantResponse,
   LeaseRevokeRequest,
   LeaseRevokeResponse,
   Lease as LeaseRpc,
-} from '../../wire/index.js';
+} from '../../base/wire/index.js';
+import type { Status } from '../../client/core/status.js';
 import type { Op, OpRecord, Response, SimpleOp } from '../checkers/index.js';
 import type { CoreHost } from './core-host.js';
 import { decodeReply, encodeOp } from './requests.js';

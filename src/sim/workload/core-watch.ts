@@ -1,7 +1,7 @@
+import type { Rng } from '../../base/util/rng.js';
+import { EventType, FilterType } from '../../base/wire/index.js';
 import type { WatchMux } from '../../client/core/watch-mux.js';
 import type { WatchBatch as Delivered, WatchEnd, Watcher, WatchSink, WatchSpec } from '../../client/core/watcher.js';
-import type { Rng } from '../../util/rng.js';
-import { EventType, FilterType } from '../../wire/index.js';
 import type { Violation, WatchRecord } from '../checkers/index.js';
 import { checkWatches } from '../checkers/index.js';
 import { tombstone } from '../checkers/model.js';

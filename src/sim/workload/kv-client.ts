@@ -1,6 +1,6 @@
-import type { Completion, Member } from '../../server/index.js';
-import type { Rng } from '../../util/rng.js';
-import { CompactionRequest } from '../../wire/index.js';
+import type { Rng } from '../../base/util/rng.js';
+import { CompactionRequest } from '../../base/wire/index.js';
+import type { Completion, Member } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { CompareOp, InnerOp, Kv, Response, SimpleOp, TxnOp } from '../checkers/index.js';
 import type { SimNode } from '../node.js';

@@ -1,5 +1,5 @@
-import { leaseTtlMin } from '../../server/config.js';
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
+import { leaseTtlMin } from '../../store/server/config.js';
 import { AS_ROOT } from '../caller.js';
 import type { GrantOp, OpRecord, Response } from '../checkers/index.js';
 import type { SimNode } from '../node.js';

@@ -1,6 +1,6 @@
-import type { Completion, Member, SnapshotFile } from '../../server/index.js';
-import { ServerError } from '../../server/index.js';
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
+import type { Completion, Member, SnapshotFile } from '../../store/server/index.js';
+import { ServerError } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { Violation } from '../checkers/index.js';
 import type { ClientKind, SimClient } from './sim-client.js';

@@ -1,5 +1,5 @@
-import type { MemberInfo } from '../../server/index.js';
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
+import type { MemberInfo } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { SimNode } from '../node.js';
 import type { ClientKind, SimClient } from './sim-client.js';

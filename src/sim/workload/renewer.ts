@@ -1,4 +1,4 @@
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
 import { AS_ROOT } from '../caller.js';
 import { Conditions } from '../checks/conditions.js';
 import type { SimNode } from '../node.js';

@@ -1,5 +1,4 @@
-import type { CallContext, Completion, Member } from '../../server/index.js';
-import type { KeyValue, RequestOp, ResponseOp, ResponsePart, TxnRequest } from '../../wire/index.js';
+import type { KeyValue, RequestOp, ResponseOp, ResponsePart, TxnRequest } from '../../base/wire/index.js';
 import {
   CompareResult,
   CompareTarget,
@@ -21,7 +20,8 @@ import {
   RangeResponse,
   TargetUnion,
   TxnResponse,
-} from '../../wire/index.js';
+} from '../../base/wire/index.js';
+import type { CallContext, Completion, Member } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type {
   CompareOp,

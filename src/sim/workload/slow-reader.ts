@@ -1,8 +1,8 @@
-import type { LargeRows } from '../../mvcc/index.js';
-import type { Completion, Member } from '../../server/index.js';
-import { ServerError } from '../../server/index.js';
-import type { Rng } from '../../util/rng.js';
-import { makeRangeRequest } from '../../wire/index.js';
+import type { Rng } from '../../base/util/rng.js';
+import { makeRangeRequest } from '../../base/wire/index.js';
+import type { LargeRows } from '../../store/mvcc/index.js';
+import type { Completion, Member } from '../../store/server/index.js';
+import { ServerError } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { Kv, Response, SimpleOp } from '../checkers/index.js';
 import type { SimNode } from '../node.js';

@@ -1,4 +1,4 @@
-import type { Rng } from '../../util/rng.js';
+import type { Rng } from '../../base/util/rng.js';
 import type { Response } from '../checkers/index.js';
 import type { SimNode } from '../node.js';
 import { send } from './requests.js';

@@ -1,7 +1,7 @@
-import type { WatchPart } from '../../mvcc/types.js';
-import type { Rng } from '../../util/rng.js';
-import type { WatchCreateRequest } from '../../wire/index.js';
-import { Event as EventCodec, EventType, FilterType } from '../../wire/index.js';
+import type { Rng } from '../../base/util/rng.js';
+import type { WatchCreateRequest } from '../../base/wire/index.js';
+import { Event as EventCodec, EventType, FilterType } from '../../base/wire/index.js';
+import type { WatchPart } from '../../store/mvcc/types.js';
 import type { WatchBatch, WatchRecord } from '../checkers/index.js';
 import { tombstone } from '../checkers/model.js';
 import type { SimTimer } from '../engine.js';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { clock } from '../views/figures.js';
+import { clock } from '../views/number-formats.js';
 import { getJson } from './call.js';
 
 interface KubeEvent {

@@ -3,8 +3,8 @@ import type { Bytes } from '../api/bytes.js';
 import { ApiError, needsLogin } from '../api/call.js';
 import { countKeys, listKeys } from '../api/kv.js';
 import type { Change } from '../api/watch.js';
-import type { Folder, Leaf } from './folders.js';
-import { addKey, childFolder, loadChildren, newFolder, removeKey } from './folders.js';
+import type { Folder, Leaf } from './key-prefixes.js';
+import { addKey, childFolder, loadChildren, newFolder, removeKey } from './key-prefixes.js';
 import { search, selection } from './place.js';
 
 export interface TreeRow {

@@ -4,7 +4,7 @@ import { BACK } from '../api/watch.js';
 import type { ChangeRow } from '../state/changes.js';
 import { error, isPaused, pause, shownChanges, state } from '../state/changes.js';
 import { openKey, selection } from '../state/place.js';
-import { clock, grouped } from './figures.js';
+import { clock, grouped } from './number-formats.js';
 import { Window } from './window.js';
 
 const ROW_HEIGHT = 26;

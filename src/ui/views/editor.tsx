@@ -5,7 +5,7 @@ import type { Entry } from '../api/kv.js';
 import { writeKey } from '../api/kv.js';
 import { edited, fromLines, toLines } from '../api/line-ends.js';
 import { askToDrop, useUnsaved } from '../state/unsaved.js';
-import { grouped } from './figures.js';
+import { grouped } from './number-formats.js';
 import { Value } from './value.js';
 
 interface Props {

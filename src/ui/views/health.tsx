@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { needsLogin } from '../api/call.js';
 import type { Leadership, MemberRow } from '../state/members.js';
 import { leaderId, leadership, members, membersError } from '../state/members.js';
-import { clock } from './figures.js';
+import { clock } from './number-formats.js';
 
 type Tone = 'good' | 'warn' | 'bad' | 'none';
 

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { preview } from '../api/bytes.js';
 import type { Entry } from '../api/kv.js';
 import { getKey } from '../api/kv.js';
-import { grouped } from './figures.js';
+import { grouped } from './number-formats.js';
 
 interface Props {
   readonly newest: Entry;

@@ -8,9 +8,9 @@ import { changeOfKey } from '../state/changes.js';
 import { close } from '../state/place.js';
 import { DeleteQuestion } from './delete-question.js';
 import { Editor } from './editor.js';
-import { grouped, size } from './figures.js';
 import { History } from './history.js';
 import { LeaseTime } from './lease-time.js';
+import { grouped, size } from './number-formats.js';
 import { Value } from './value.js';
 
 /** A key: its value, its revisions, and what can be done with it. */

@@ -1,13 +1,13 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { fromText, shown } from '../api/bytes.js';
-import { placeOf } from '../state/folders.js';
+import { placeOf } from '../state/key-prefixes.js';
 import { openFolder, openKey, search, selection } from '../state/place.js';
 import type { TreeRow } from '../state/tree.js';
 import { count, load, open, root, rows, shut } from '../state/tree.js';
 import { unsaved } from '../state/unsaved.js';
-import { grouped } from './figures.js';
 import { NewKey } from './new-key.js';
+import { grouped } from './number-formats.js';
 import { Window } from './window.js';
 
 const ROW_HEIGHT = 26;

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { read } from '../api/call.js';
 import type { LeaseAnswer } from '../api/messages.js';
-import { duration } from './figures.js';
+import { duration } from './number-formats.js';
 
 const POLL_MS = 1000;
 

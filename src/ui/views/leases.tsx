@@ -4,8 +4,8 @@ import { fromBase64, shown } from '../api/bytes.js';
 import { read } from '../api/call.js';
 import type { LeaseAnswer } from '../api/messages.js';
 import { openKey } from '../state/place.js';
-import { duration, grouped } from './figures.js';
 import { leaseName } from './lease-time.js';
+import { duration, grouped } from './number-formats.js';
 
 interface Lease {
   readonly id: string;

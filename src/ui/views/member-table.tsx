@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import type { MemberRow } from '../state/members.js';
 import { commitIndex, leaderId, members } from '../state/members.js';
 import { roundTrips } from '../state/round-trips.js';
-import { grouped, size } from './figures.js';
+import { grouped, size } from './number-formats.js';
 
 export function MemberTable(): JSX.Element | null {
   if (members.value.length === 0) return null;

@@ -3,7 +3,7 @@ import { useMemo, useState } from 'preact/hooks';
 import type { Bytes } from '../api/bytes.js';
 import type { Format } from '../api/format.js';
 import { formatsOf, formatted } from '../api/format.js';
-import { size } from './figures.js';
+import { size } from './number-formats.js';
 
 /** Longer values are cut, since laying out a megabyte of text takes seconds. */
 const SHOWN_MAX = 64 << 10;

@@ -1,5 +1,5 @@
 import * as net from 'node:net';
-import { FrameLog, frame, PREFACE, settings, settingsAck, T } from '../../h2/support/wire.js';
+import { FrameLog, frame, PREFACE, settings, settingsAck, T } from '../../base/h2/support/wire.js';
 
 /** A client of HTTP/2 that sends what it likes, over a real socket. */
 export class RawH2 {

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { nullLogger } from '../../../src/base/util/log.js';
 import { startMember } from '../../../src/index.js';
-import { nullLogger } from '../../../src/util/log.js';
 import { runKeelutl } from '../../support/utl.js';
 
 describe('keelutl migrate', () => {

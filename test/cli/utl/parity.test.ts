@@ -4,11 +4,11 @@ import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { encodeRevision } from '../../../src/mvcc/index.js';
-import { sha256 } from '../../../src/util/sha.js';
-import { KeyValue } from '../../../src/wire/index.js';
-import type { Row } from '../../storage/bbolt/support.js';
-import { write } from '../../storage/bbolt/support.js';
+import { sha256 } from '../../../src/base/util/sha.js';
+import { KeyValue } from '../../../src/base/wire/index.js';
+import { encodeRevision } from '../../../src/store/mvcc/index.js';
+import type { Row } from '../../store/storage/bbolt/support.js';
+import { write } from '../../store/storage/bbolt/support.js';
 import { etcdutlBinary } from '../../support/binaries.js';
 import type { CtlResult } from '../../support/ctl.js';
 import { needs } from '../../support/tiers.js';

@@ -12,11 +12,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { encodeRevision } from '../../../src/mvcc/index.js';
-import { sha256 } from '../../../src/util/sha.js';
-import { KeyValue } from '../../../src/wire/index.js';
-import type { Row } from '../../storage/bbolt/support.js';
-import { write } from '../../storage/bbolt/support.js';
+import { sha256 } from '../../../src/base/util/sha.js';
+import { KeyValue } from '../../../src/base/wire/index.js';
+import { encodeRevision } from '../../../src/store/mvcc/index.js';
+import type { Row } from '../../store/storage/bbolt/support.js';
+import { write } from '../../store/storage/bbolt/support.js';
 import { needsSystem } from '../../support/systems.js';
 import { runKeelutl } from '../../support/utl.js';
 
@@ -111,7 +111,7 @@ describe('keelutl snapshot restore', () => {
 
     expect((await runKeelutl(['snapshot', 'save', at('again.db'), '--data-dir', at('m1')])).code).toBe(0);
     expect((await runKeelutl(['hashkv', at('again.db')])).out).toBe(hash);
-    const { readAll } = await import('../../storage/bbolt/support.js');
+    const { readAll } = await import('../../store/storage/bbolt/support.js');
     const rows = readAll(readFileSync(at('again.db')).subarray(0, -32));
     const kept = (name: string) => rows.filter(([bucket]) => bucket === name);
     for (const name of ['key', 'lease', 'authUsers']) {

@@ -1,7 +1,15 @@
 /** Expressions: parsed, checked and evaluated up to the limit of their cost. */
-import { functions } from '../../../src/kube/cel/functions/index.js';
-import type { CelType } from '../../../src/kube/cel/index.js';
-import { CompileError, CostExceeded, compile, DYN, evaluate, fromJson, listOf } from '../../../src/kube/cel/index.js';
+import { functions } from '../../../src/kube/api/cel/functions/index.js';
+import type { CelType } from '../../../src/kube/api/cel/index.js';
+import {
+  CompileError,
+  CostExceeded,
+  compile,
+  DYN,
+  evaluate,
+  fromJson,
+  listOf,
+} from '../../../src/kube/api/cel/index.js';
 import type { FuzzTarget } from '../target.js';
 import type { Draw } from './draw.js';
 import { declared, drawn } from './draw.js';

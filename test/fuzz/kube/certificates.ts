@@ -1,10 +1,9 @@
 /** X.509 as the store and the Kubernetes API verify it, certificate requests, and revocation lists. */
 import assert from 'node:assert';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { revokedSerials } from '../../../src/env/tls/revocation.js';
-import { CertificateAuthorities } from '../../../src/kube/authn/index.js';
-import { certify, makeCertificate, signed, subjectOf } from '../../../src/util/certificate.js';
-import { parseCertificateRequest } from '../../../src/util/certificate-request.js';
+import { revokedSerials } from '../../../src/base/env/tls/revocation.js';
+import { certify, makeCertificate, signed, subjectOf } from '../../../src/base/pki/certificate.js';
+import { parseCertificateRequest } from '../../../src/base/pki/certificate-request.js';
 import {
   bitString,
   der,
@@ -17,10 +16,11 @@ import {
   Tag,
   time,
   utf8,
-} from '../../../src/util/der.js';
-import { altNames } from '../../../src/util/x509/hosts.js';
-import { Certificate } from '../../../src/util/x509/parse.js';
-import { Trust } from '../../../src/util/x509/trust.js';
+} from '../../../src/base/pki/der.js';
+import { altNames } from '../../../src/base/pki/x509/hosts.js';
+import { Certificate } from '../../../src/base/pki/x509/parse.js';
+import { Trust } from '../../../src/base/pki/x509/trust.js';
+import { CertificateAuthorities } from '../../../src/kube/apiserver/authn/index.js';
 import type { FuzzTarget } from '../target.js';
 import type { Draw } from './draw.js';
 import { declared, drawn } from './draw.js';

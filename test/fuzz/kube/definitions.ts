@@ -1,13 +1,14 @@
 /** Schemas of custom resources. An input is JSON: a version of a definition, and an object of it. */
-import { customKinds } from '../../../src/kube/crd/custom-kind.js';
-import type { Definition } from '../../../src/kube/crd/definition.js';
-import { definitionKind } from '../../../src/kube/crd/definition-kind.js';
-import { acceptObject } from '../../../src/kube/machinery/accept.js';
-import { applyServerSide } from '../../../src/kube/machinery/apply/server-side-apply.js';
-import { parseJsonText, TextError } from '../../../src/kube/machinery/json-text.js';
-import type { JsonObject, Loose } from '../../../src/kube/machinery/object.js';
-import { finish } from '../../../src/kube/machinery/turn.js';
-import { jsonText } from '../../../src/kube/machinery/whole-json.js';
+
+import { acceptObject } from '../../../src/kube/api/encoding/accept.js';
+import { parseJsonText, TextError } from '../../../src/kube/api/encoding/json-text.js';
+import { jsonText } from '../../../src/kube/api/encoding/whole-json.js';
+import type { JsonObject, Loose } from '../../../src/kube/api/object.js';
+import { applyServerSide } from '../../../src/kube/api/patch/apply/server-side-apply.js';
+import { customKinds } from '../../../src/kube/apiserver/crd/custom-kind.js';
+import type { Definition } from '../../../src/kube/apiserver/crd/definition.js';
+import { definitionKind } from '../../../src/kube/apiserver/crd/definition-kind.js';
+import { finish } from '../../../src/kube/util/turn.js';
 import type { FuzzTarget } from '../target.js';
 import { create, JSON_WORDS, NOW } from './bodies.js';
 import type { Draw } from './draw.js';

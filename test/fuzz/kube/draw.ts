@@ -1,7 +1,7 @@
 /** Building blocks of the generators: choices, and the names, texts and numbers that parsers get wrong. */
 import fc from 'fast-check';
-import { ApiError } from '../../../src/kube/machinery/api-error.js';
-import type { Loose } from '../../../src/kube/machinery/object.js';
+import { ApiError } from '../../../src/kube/api/api-error.js';
+import type { Loose } from '../../../src/kube/api/object.js';
 
 const NAMES = 'a b c name app cpu constructor toString valueOf prototype length toJSON then $patch a.b a/b 0'.split(
   ' ',

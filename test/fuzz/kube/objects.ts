@@ -1,13 +1,13 @@
 /** Objects of the built-in kinds: a valid one with some members changed as its schema allows, or does not. */
 
-import { builtinKindList } from '../../../src/kube/kinds/index.js';
-import type { Kind } from '../../../src/kube/kinds/kind.js';
-import { copyJson, getMember, isJsonObject, setMember } from '../../../src/kube/machinery/json-value.js';
-import type { Loose } from '../../../src/kube/machinery/object.js';
-import { apiVersionOf } from '../../../src/kube/machinery/object.js';
-import type { Schema } from '../../../src/kube/machinery/schema.js';
-import { jsonText } from '../../../src/kube/machinery/whole-json.js';
-import * as samples from '../../kube/kinds/samples.js';
+import { jsonText } from '../../../src/kube/api/encoding/whole-json.js';
+import { copyJson, getMember, isJsonObject, setMember } from '../../../src/kube/api/json-value.js';
+import type { Loose } from '../../../src/kube/api/object.js';
+import { apiVersionOf } from '../../../src/kube/api/object.js';
+import type { Schema } from '../../../src/kube/api/schema/schema.js';
+import { builtinKindList } from '../../../src/kube/apiserver/kinds/index.js';
+import type { Kind } from '../../../src/kube/apiserver/kinds/kind.js';
+import * as samples from '../../kube/apiserver/kinds/samples.js';
 import type { Draw } from './draw.js';
 
 export const KINDS = builtinKindList();

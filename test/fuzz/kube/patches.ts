@@ -1,14 +1,15 @@
 /** Patches of all four types. An input is JSON: the object, then each patch with its type. */
-import type { Kind } from '../../../src/kube/kinds/kind.js';
-import { acceptObject } from '../../../src/kube/machinery/accept.js';
-import { applyServerSide, LAST_APPLIED } from '../../../src/kube/machinery/apply/server-side-apply.js';
-import { parseJsonText, TextError } from '../../../src/kube/machinery/json-text.js';
-import { isJsonObject } from '../../../src/kube/machinery/json-value.js';
-import type { KubeObject, Loose } from '../../../src/kube/machinery/object.js';
-import { finish } from '../../../src/kube/machinery/turn.js';
-import { jsonText } from '../../../src/kube/machinery/whole-json.js';
-import { canonicalConfig, checkConfig, patched } from '../../../src/kube/rest/patcher.js';
-import type { Patch, WriteContext } from '../../../src/kube/rest/resource.js';
+
+import { acceptObject } from '../../../src/kube/api/encoding/accept.js';
+import { parseJsonText, TextError } from '../../../src/kube/api/encoding/json-text.js';
+import { jsonText } from '../../../src/kube/api/encoding/whole-json.js';
+import { isJsonObject } from '../../../src/kube/api/json-value.js';
+import type { KubeObject, Loose } from '../../../src/kube/api/object.js';
+import { applyServerSide, LAST_APPLIED } from '../../../src/kube/api/patch/apply/server-side-apply.js';
+import type { Kind } from '../../../src/kube/apiserver/kinds/kind.js';
+import { canonicalConfig, checkConfig, patched } from '../../../src/kube/apiserver/rest/patcher.js';
+import type { Patch, WriteContext } from '../../../src/kube/apiserver/rest/resource.js';
+import { finish } from '../../../src/kube/util/turn.js';
 import type { FuzzTarget } from '../target.js';
 import { create, JSON_WORDS, mustSurvive, NOW } from './bodies.js';
 import type { Draw } from './draw.js';

@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import type { Loose } from '../../../src/kube/machinery/object.js';
-import { jsonText } from '../../../src/kube/machinery/whole-json.js';
+import { jsonText } from '../../../src/kube/api/encoding/whole-json.js';
+import type { Loose } from '../../../src/kube/api/object.js';
 
 /** The namespace of the process is ours alone, so the ports are free. */
 export const ADDRESSES = {

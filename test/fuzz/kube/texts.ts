@@ -1,19 +1,23 @@
 /** Parsers of short texts: selectors, quantities, schedules, and the small ones together. */
 import assert from 'node:assert';
-import { hasFormat } from '../../../src/kube/crd/formats.js';
-import { isCidr, liesWithin, parseIpv4Range } from '../../../src/kube/kinds/ip.js';
-import { parseSchedule } from '../../../src/kube/machinery/cron/schedule.js';
-import { wallText } from '../../../src/kube/machinery/cron/wall-clock.js';
-import { matchesFields, parseFieldSelector } from '../../../src/kube/machinery/field-selector.js';
-import { parseJsonPath, readJsonPath } from '../../../src/kube/machinery/json-path.js';
-import { matchesLabels, parseLabelSelector, printLabelSelector } from '../../../src/kube/machinery/label-selector.js';
-import { findPattern, patternProblem } from '../../../src/kube/machinery/pattern.js';
-import { formatQuantity, parseQuantity, QuantityError } from '../../../src/kube/machinery/quantity.js';
-import { canonicalMicroTime } from '../../../src/kube/machinery/time-text.js';
+import { parseSchedule } from '../../../src/kube/api/cron/schedule.js';
+import { wallText } from '../../../src/kube/api/cron/wall-clock.js';
+import { findPattern, patternProblem } from '../../../src/kube/api/pattern.js';
+import { formatQuantity, parseQuantity, QuantityError } from '../../../src/kube/api/quantity.js';
+import { matchesFields, parseFieldSelector } from '../../../src/kube/api/selectors/field-selector.js';
+import { parseJsonPath, readJsonPath } from '../../../src/kube/api/selectors/json-path.js';
+import {
+  matchesLabels,
+  parseLabelSelector,
+  printLabelSelector,
+} from '../../../src/kube/api/selectors/label-selector.js';
+import { canonicalMicroTime } from '../../../src/kube/api/time-text.js';
+import { hasFormat } from '../../../src/kube/apiserver/crd/formats.js';
+import { negotiate } from '../../../src/kube/apiserver/http/negotiation.js';
+import { parseRequestInfo } from '../../../src/kube/apiserver/http/request-info.js';
+import { isCidr, liesWithin, parseIpv4Range } from '../../../src/kube/apiserver/kinds/ip.js';
+import { decodeContinue } from '../../../src/kube/apiserver/registry/continue-token.js';
 import { stepsOf } from '../../../src/kube/node/sim/sim-command.js';
-import { decodeContinue } from '../../../src/kube/registry/continue-token.js';
-import { negotiate } from '../../../src/kube/server/negotiation.js';
-import { parseRequestInfo } from '../../../src/kube/server/request-info.js';
 import type { FuzzTarget } from '../target.js';
 import type { Draw } from './draw.js';
 import { declared, drawn } from './draw.js';

@@ -1,12 +1,18 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { encodeRevision } from '../../../src/mvcc/index.js';
-import { BUCKET_ELEMENT, metaPage, NO_FREELIST, PAGE_BYTES, PageFlag } from '../../../src/storage/bbolt/format.js';
-import { BboltError, fileStatus, mustKnownVersion, mustReadable } from '../../../src/storage/bbolt/index.js';
-import { TreeWriter } from '../../../src/storage/bbolt/tree-writer.js';
-import { STORAGE_VERSION } from '../../../src/util/versions.js';
-import { KeyValue } from '../../../src/wire/index.js';
-import { readerOf } from '../../storage/bbolt/support.js';
+import { STORAGE_VERSION } from '../../../src/base/util/versions.js';
+import { KeyValue } from '../../../src/base/wire/index.js';
+import { encodeRevision } from '../../../src/store/mvcc/index.js';
+import {
+  BUCKET_ELEMENT,
+  metaPage,
+  NO_FREELIST,
+  PAGE_BYTES,
+  PageFlag,
+} from '../../../src/store/storage/bbolt/format.js';
+import { BboltError, fileStatus, mustKnownVersion, mustReadable } from '../../../src/store/storage/bbolt/index.js';
+import { TreeWriter } from '../../../src/store/storage/bbolt/tree-writer.js';
+import { readerOf } from '../../store/storage/bbolt/support.js';
 import type { FuzzTarget } from '../target.js';
 import { accepts, anyOf, bytes, joinParts, SEPARATOR, splitParts } from './parts.js';
 

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
-import { Decoding } from '../../../src/peer/etcd/byte-queue.js';
-import { RaftCodec } from '../../../src/peer/etcd/raft-codec.js';
-import { framed, streamDecoder, streamEncoder } from '../../../src/peer/etcd/streams.js';
-import { isMalformed } from '../../../src/peer/malformed.js';
-import { MessageKind } from '../../../src/raft/index.js';
-import { Rng } from '../../../src/util/rng.js';
-import { RaftMessage } from '../../../src/wire/index.js';
+import { Rng } from '../../../src/base/util/rng.js';
+import { RaftMessage } from '../../../src/base/wire/index.js';
+import { Decoding } from '../../../src/store/peer/etcd/byte-queue.js';
+import { RaftCodec } from '../../../src/store/peer/etcd/raft-codec.js';
+import { framed, streamDecoder, streamEncoder } from '../../../src/store/peer/etcd/streams.js';
+import { isMalformed } from '../../../src/store/peer/malformed.js';
+import { MessageKind } from '../../../src/store/raft/index.js';
 import type { FuzzTarget } from '../target.js';
 import { asProtobuf, oddMessage } from './messages.js';
 import { chunksOf, part } from './parts.js';

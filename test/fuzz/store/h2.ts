@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { promisify } from 'node:util';
 import { gzip, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
-import { TestServer } from '../../h2/support/dial.js';
-import { block, call, F, frame, message, PREFACE, request, T, u32 } from '../../h2/support/wire.js';
+import { TestServer } from '../../base/h2/support/dial.js';
+import { block, call, F, frame, message, PREFACE, request, T, u32 } from '../../base/h2/support/wire.js';
 import type { FuzzTarget } from '../target.js';
 import { anyOf, bytes, chunksOf, joinParts, mostly, part, RAW, SEPARATOR, splitParts } from './parts.js';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { HpackDecoder } from '../../../src/h2/hpack/decoder.js';
-import { HpackEncoder, Indexing } from '../../../src/h2/hpack/encoder.js';
-import type { Field } from '../../../src/h2/hpack/field.js';
+import { HpackDecoder } from '../../../src/base/h2/hpack/decoder.js';
+import { HpackEncoder, Indexing } from '../../../src/base/h2/hpack/encoder.js';
+import type { Field } from '../../../src/base/h2/hpack/field.js';
 import type { FuzzTarget } from '../target.js';
 
 const TABLE_BYTES = 4096;

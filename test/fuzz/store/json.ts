@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { fromJson } from '../../../src/gateway/json/decode.js';
-import { toJson } from '../../../src/gateway/json/encode.js';
-import { JsonError } from '../../../src/gateway/json/json-error.js';
-import { JsonSplitter } from '../../../src/gateway/json/splitter.js';
-import type { AnyCodec } from '../../../src/wire/index.js';
-import { RPCS, TxnRequest } from '../../../src/wire/index.js';
+import type { AnyCodec } from '../../../src/base/wire/index.js';
+import { RPCS, TxnRequest } from '../../../src/base/wire/index.js';
+import { fromJson } from '../../../src/store/gateway/json/decode.js';
+import { toJson } from '../../../src/store/gateway/json/encode.js';
+import { JsonError } from '../../../src/store/gateway/json/json-error.js';
+import { JsonSplitter } from '../../../src/store/gateway/json/splitter.js';
 import type { FuzzTarget } from '../target.js';
 import { asJson, nestedTxn, oddMessage, PROTOTYPE_NAMES } from './messages.js';
 import { accepts, anyOf, chunksOf, mostly, part } from './parts.js';

@@ -5,15 +5,15 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { RunningMember } from '../../../src/start-member.js';
-import { startMember } from '../../../src/start-member.js';
-import { fileStatus } from '../../../src/storage/bbolt/index.js';
-import type { LogLine } from '../../../src/util/log.js';
-import { memoryLogger } from '../../../src/util/log.js';
-import type { Rpc } from '../../../src/wire/index.js';
-import { Maintenance } from '../../../src/wire/index.js';
-import { message } from '../../h2/support/wire.js';
-import { readerOf } from '../../storage/bbolt/support.js';
+import type { LogLine } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/log.js';
+import type { Rpc } from '../../../src/base/wire/index.js';
+import { Maintenance } from '../../../src/base/wire/index.js';
+import type { RunningMember } from '../../../src/store/embed/start-member.js';
+import { startMember } from '../../../src/store/embed/start-member.js';
+import { fileStatus } from '../../../src/store/storage/bbolt/index.js';
+import { message } from '../../base/h2/support/wire.js';
+import { readerOf } from '../../store/storage/bbolt/support.js';
 
 const ANY_PORT = ['http://127.0.0.1:0'];
 /** The advertised URLs stay the same over a restart. Nobody dials them. */

@@ -1,9 +1,19 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { httpMessage } from '../../../src/peer/etcd/http.js';
-import type { Rpc } from '../../../src/wire/index.js';
-import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, RPCS, TxnRequest } from '../../../src/wire/index.js';
-import { PREFACE, settings } from '../../h2/support/wire.js';
+import type { Rpc } from '../../../src/base/wire/index.js';
+import {
+  Auth,
+  Cluster,
+  Election,
+  KV,
+  Lease,
+  Lock,
+  Maintenance,
+  RPCS,
+  TxnRequest,
+} from '../../../src/base/wire/index.js';
+import { httpMessage } from '../../../src/store/peer/etcd/http.js';
+import { PREFACE, settings } from '../../base/h2/support/wire.js';
 import type { FuzzTarget } from '../target.js';
 import { frameOf, h2Parts } from './h2.js';
 import { JSON_WORDS } from './json.js';

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { AnyCodec, NamedField } from '../../../src/wire/index.js';
+import type { AnyCodec, NamedField } from '../../../src/base/wire/index.js';
 import { varint } from '../mutate.js';
 import { anyOf, bytes, mostly } from './parts.js';
 

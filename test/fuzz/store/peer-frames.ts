@@ -1,9 +1,9 @@
 import fc from 'fast-check';
-import type { PeerIdentity } from '../../../src/peer/api.js';
-import { encodeForward, encodeMessages, packr } from '../../../src/peer/envelope.js';
-import { FrameType, frameHeader } from '../../../src/peer/frame.js';
-import { encodeHello, encodeRefuse, encodeWelcome } from '../../../src/peer/handshake.js';
-import { PREFACE, settings } from '../../h2/support/wire.js';
+import type { PeerIdentity } from '../../../src/store/peer/api.js';
+import { encodeForward, encodeMessages, packr } from '../../../src/store/peer/envelope.js';
+import { FrameType, frameHeader } from '../../../src/store/peer/frame.js';
+import { encodeHello, encodeRefuse, encodeWelcome } from '../../../src/store/peer/handshake.js';
+import { PREFACE, settings } from '../../base/h2/support/wire.js';
 import type { FuzzTarget } from '../target.js';
 import { PROTOTYPE_NAMES } from './messages.js';
 import { anyOf, bytes, joinParts, mostly, part, RAW, SEPARATOR, splitParts } from './parts.js';

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import type { PeerHandlers, PeerIdentity, SnapshotSink } from '../../../src/peer/api.js';
-import { NetPeerHub } from '../../../src/peer/hub.js';
-import { Message, MessageKind } from '../../../src/raft/index.js';
-import { flawOfRequest } from '../../../src/server/requests/peer-request-shapes.js';
-import type { Conn, Env } from '../../../src/util/env.js';
-import { nullLogger } from '../../../src/util/log.js';
-import { Rng } from '../../../src/util/rng.js';
-import { Entry } from '../../../src/wire/index.js';
-import { FakeTime } from '../../h2/support/dial.js';
+import type { Conn, Env } from '../../../src/base/util/env.js';
+import { nullLogger } from '../../../src/base/util/log.js';
+import { Rng } from '../../../src/base/util/rng.js';
+import { Entry } from '../../../src/base/wire/index.js';
+import type { PeerHandlers, PeerIdentity, SnapshotSink } from '../../../src/store/peer/api.js';
+import { NetPeerHub } from '../../../src/store/peer/hub.js';
+import { Message, MessageKind } from '../../../src/store/raft/index.js';
+import { flawOfRequest } from '../../../src/store/server/replication/peer-request-shapes.js';
+import { FakeTime } from '../../base/h2/support/dial.js';
 import { anyOf, bytes, chunksOf, mostly } from './parts.js';
 
 export const US: PeerIdentity = { clusterId: 0xcn, memberId: 1n, version: '3.6.0', minClusterVersion: '3.0.0' };

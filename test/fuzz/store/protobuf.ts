@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import type { AnyCodec } from '../../../src/wire/index.js';
-import * as wire from '../../../src/wire/index.js';
-import { unknownField } from '../../wire/arbitraries.js';
+import type { AnyCodec } from '../../../src/base/wire/index.js';
+import * as wire from '../../../src/base/wire/index.js';
+import { unknownField } from '../../base/wire/arbitraries.js';
 import type { FuzzTarget } from '../target.js';
 import { asProtobuf, nestedTxn, oddMessage } from './messages.js';
 import { accepts, anyOf, mostly, part } from './parts.js';

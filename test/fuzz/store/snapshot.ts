@@ -1,12 +1,18 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import type { StoredBackend } from '../../../src/storage/backend/index.js';
-import { BUCKET_MAX, openBackend } from '../../../src/storage/backend/index.js';
-import { EMPTY_BYTES, rowBytes } from '../../../src/storage/backend/row.js';
-import { ChunkType, ChunkWriter, encodeHeader, encodeTotals, pushRow } from '../../../src/storage/snapshot/format.js';
-import type { SnapshotHeader } from '../../../src/storage/snapshot/index.js';
-import { SnapshotError, SnapshotImport } from '../../../src/storage/snapshot/index.js';
-import { SimWorld } from '../../storage/support/sim-world.js';
+import type { StoredBackend } from '../../../src/store/storage/backend/index.js';
+import { BUCKET_MAX, openBackend } from '../../../src/store/storage/backend/index.js';
+import { EMPTY_BYTES, rowBytes } from '../../../src/store/storage/backend/row.js';
+import {
+  ChunkType,
+  ChunkWriter,
+  encodeHeader,
+  encodeTotals,
+  pushRow,
+} from '../../../src/store/storage/snapshot/format.js';
+import type { SnapshotHeader } from '../../../src/store/storage/snapshot/index.js';
+import { SnapshotError, SnapshotImport } from '../../../src/store/storage/snapshot/index.js';
+import { SimWorld } from '../../store/storage/support/sim-world.js';
 import type { FuzzTarget } from '../target.js';
 import { JSON_WORDS } from './json.js';
 import { bytes, joinParts, mostly, part, RAW, SEPARATOR, splitParts } from './parts.js';

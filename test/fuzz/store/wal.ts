@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { WalEncoder } from '../../../src/storage/wal/encoder.js';
-import { segmentName } from '../../../src/storage/wal/format.js';
-import { Wal, WalError } from '../../../src/storage/wal/index.js';
-import { encodeMark, encodePromise, MARK_BYTES } from '../../../src/storage/wal/mark.js';
-import { crc32c } from '../../../src/util/crc32c.js';
-import { Entry, entryWire, HardState, Metadata, WalRecordType, WalSnapshot } from '../../../src/wire/index.js';
-import { DIR, diskWith, IDENTITY, MARK, show } from '../../storage/wal/harness.js';
+import { crc32c } from '../../../src/base/util/crc32c.js';
+import { Entry, entryWire, HardState, Metadata, WalRecordType, WalSnapshot } from '../../../src/base/wire/index.js';
+import { WalEncoder } from '../../../src/store/storage/wal/encoder.js';
+import { segmentName } from '../../../src/store/storage/wal/format.js';
+import { Wal, WalError } from '../../../src/store/storage/wal/index.js';
+import { encodeMark, encodePromise, MARK_BYTES } from '../../../src/store/storage/wal/mark.js';
+import { DIR, diskWith, IDENTITY, MARK, show } from '../../store/storage/wal/harness.js';
 import type { FuzzTarget } from '../target.js';
 import { accepts, anyOf, bytes, joinParts, mostly, part, RAW, SEPARATOR, splitParts } from './parts.js';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import type { LogLine } from '../../../src/base/util/log.js';
+import { memoryLogger, nullLogger } from '../../../src/base/util/log.js';
 import { localRanges, usualRanges } from '../../../src/kube/app/address-ranges.js';
-import type { LogLine } from '../../../src/util/log.js';
-import { memoryLogger, nullLogger } from '../../../src/util/log.js';
 
 const NEW = { kubernetesIp: undefined, log: nullLogger };
 const PAIR = /^127\.(\d+)\.0\.0\/12 127\.(\d+)\.0\.0\/16$/;

@@ -1,5 +1,7 @@
 // @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { nullLogger } from '../../../src/base/util/log.js';
+import { memorySockets } from '../../../src/kube/apiserver/http/memory-socket.js';
 import type { RunningControllers } from '../../../src/kube/app/controllers.js';
 import { controllersFor, selectControllers, startControllers } from '../../../src/kube/app/controllers.js';
 import type { StartController } from '../../../src/kube/kit/index.js';
@@ -12,8 +14,6 @@ import {
   LEASES,
   PODS,
 } from '../../../src/kube/kit/index.js';
-import { memorySockets } from '../../../src/kube/server/memory-socket.js';
-import { nullLogger } from '../../../src/util/log.js';
 import { Plane } from '../support/plane.js';
 
 const idle: StartController = () => ({ name: 'idle', stop: async () => {} });

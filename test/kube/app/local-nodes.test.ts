@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { nullLogger } from '../../../src/base/util/log.js';
 import { LocalAgents, startLocalNodes } from '../../../src/kube/app/nodes.js';
 import { fromKubeconfig, NODES, PODS, SERVICES } from '../../../src/kube/kit/index.js';
-import { nullLogger } from '../../../src/util/log.js';
 import { KubeWorld } from '../../support/kube-world.js';
 
 let world: KubeWorld;

@@ -3,8 +3,8 @@ import type { Informer, KubeConfig, ObjectCache, V1ConfigMap } from '@kubernetes
 import { CoreV1Api, makeInformer, Watch } from '@kubernetes/client-node';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
-import type { TestMember } from '../../rpc/support/member.js';
-import { startTestMember } from '../../rpc/support/member.js';
+import type { TestMember } from '../../store/rpc/support/member.js';
+import { startTestMember } from '../../store/rpc/support/member.js';
 import { freePorts } from '../../support/ports.js';
 import { Server, until } from '../support/server.js';
 import { configOf } from './config.js';

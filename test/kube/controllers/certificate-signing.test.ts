@@ -1,9 +1,9 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { makeCertificate } from '../../../src/base/pki/certificate.js';
+import { signRequest } from '../../../src/base/pki/signing-request.js';
 import { wrongUsage } from '../../../src/kube/controllers/certificate-signing.js';
 import { fromKubeconfig, HttpApiClient, PODS, SIGNING_REQUESTS } from '../../../src/kube/kit/index.js';
-import { makeCertificate } from '../../../src/util/certificate.js';
-import { signRequest } from '../../../src/util/signing-request.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { base64Of, certificateRequest, REQUEST_KEY } from '../support/certificate-request.js';
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { parseSchedule } from '../../../src/kube/api/cron/schedule.js';
+import { wallText } from '../../../src/kube/api/cron/wall-clock.js';
 import { startCronJobs } from '../../../src/kube/controllers/cron-job/index.js';
 import { CRON_JOBS, EVENTS, JOBS } from '../../../src/kube/kit/index.js';
-import { parseSchedule } from '../../../src/kube/machinery/cron/schedule.js';
-import { wallText } from '../../../src/kube/machinery/cron/wall-clock.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { SkipClock } from '../../support/skip-clock.js';
 import { extended } from '../../support/tiers.js';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { nullLogger } from '../../../src/base/util/log.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startDaemonSets } from '../../../src/kube/controllers/daemon-set/index.js';
 import { controllerContext } from '../../../src/kube/kit/index.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
-import { nullLogger } from '../../../src/util/log.js';
 import { ToldApi } from '../../support/told-api.js';
 
 const labels = { app: 'd' };

@@ -1,9 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import type { DaemonSet, Node, Pod } from '../../../src/kube/api/api-types.js';
 import { eligibility, nodeOf } from '../../../src/kube/controllers/daemon-set/eligible.js';
 import { startDaemonSets } from '../../../src/kube/controllers/daemon-set/index.js';
 import { rolling } from '../../../src/kube/controllers/daemon-set/plan.js';
 import { CONTROLLER_REVISIONS, DAEMON_SETS, EVENTS, NODES, PODS } from '../../../src/kube/kit/index.js';
-import type { DaemonSet, Node, Pod } from '../../../src/kube/machinery/api-types.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { TestKubelet } from '../../support/test-kubelet.js';
 

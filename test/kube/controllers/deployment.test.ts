@@ -1,5 +1,7 @@
 // @module-tag extended
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import type { Deployment, ReplicaSet } from '../../../src/kube/api/api-types.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startDeployments } from '../../../src/kube/controllers/deployment/index.js';
 import { maxSurge, maxUnavailable } from '../../../src/kube/controllers/deployment/numbers.js';
 import { shares } from '../../../src/kube/controllers/deployment/proportions.js';
@@ -9,8 +11,6 @@ import { fnv32a, podTemplateHash, safeEncode, sameTemplate } from '../../../src/
 import { startReplicaSets } from '../../../src/kube/controllers/replica-set/index.js';
 import type { ApiClient, ControllerContext, ResourceClient } from '../../../src/kube/kit/index.js';
 import { DEPLOYMENTS, EVENTS, PODS, REPLICA_SETS } from '../../../src/kube/kit/index.js';
-import type { Deployment, ReplicaSet } from '../../../src/kube/machinery/api-types.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { TestKubelet } from '../../support/test-kubelet.js';
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Pod } from '../../../src/kube/api/api-types.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import { budgetNumbers, startDisruption } from '../../../src/kube/controllers/disruption.js';
 import { DEPLOYMENTS, DISRUPTION_BUDGETS, EVENTS, PODS, REPLICA_SETS } from '../../../src/kube/kit/index.js';
-import type { Pod } from '../../../src/kube/machinery/api-types.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
 import { KubeWorld } from '../../support/kube-world.js';
 
 function pods(ready: number, unready = 0): Pod[] {

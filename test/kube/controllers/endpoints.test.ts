@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Endpoint, EndpointSlice, Pod, Service } from '../../../src/kube/api/api-types.js';
 import { startEndpointSlices } from '../../../src/kube/controllers/endpoint-slices/index.js';
 import { startEndpointSliceMirroring } from '../../../src/kube/controllers/endpoint-slices/mirroring.js';
 import { planSlices } from '../../../src/kube/controllers/endpoint-slices/slice-plan.js';
 import { startEndpoints } from '../../../src/kube/controllers/endpoints/index.js';
 import { subsetsOf, truncate } from '../../../src/kube/controllers/endpoints/subsets.js';
 import { ENDPOINT_SLICES, ENDPOINTS, PODS, SERVICES } from '../../../src/kube/kit/index.js';
-import type { Endpoint, EndpointSlice, Pod, Service } from '../../../src/kube/machinery/api-types.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { extended } from '../../support/tiers.js';
 import { kubectlBinary, rows } from '../support/kubectl.js';

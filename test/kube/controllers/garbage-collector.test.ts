@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { KubeObject, OwnerReference } from '../../../src/kube/api/object.js';
 import type { GraphNode } from '../../../src/kube/controllers/garbage-collector/graph.js';
 import { blockingDependents, OwnerGraph } from '../../../src/kube/controllers/garbage-collector/graph.js';
 import { startGarbageCollector } from '../../../src/kube/controllers/garbage-collector/index.js';
 import type { DeleteQuery, Gvr } from '../../../src/kube/kit/api.js';
 import { CONFIG_MAPS, DEPLOYMENTS, EVENTS, PODS, REPLICA_SETS } from '../../../src/kube/kit/index.js';
-import type { KubeObject, OwnerReference } from '../../../src/kube/machinery/object.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { needs } from '../../support/tiers.js';
 

@@ -3,6 +3,7 @@ import type { Server } from 'node:http';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { HorizontalPodAutoscalerBehavior, Pod } from '../../../src/kube/api/api-types.js';
 import { startAutoscalers } from '../../../src/kube/controllers/horizontal-pod-autoscaler/index.js';
 import { History, pace } from '../../../src/kube/controllers/horizontal-pod-autoscaler/pace.js';
 import { byValue, propose } from '../../../src/kube/controllers/horizontal-pod-autoscaler/proposal.js';
@@ -15,7 +16,6 @@ import {
 } from '../../../src/kube/controllers/horizontal-pod-autoscaler/replicas.js';
 import type { Gvr } from '../../../src/kube/kit/index.js';
 import { AUTOSCALERS, DEPLOYMENTS, EVENTS, HttpApiClient, PODS } from '../../../src/kube/kit/index.js';
-import type { HorizontalPodAutoscalerBehavior, Pod } from '../../../src/kube/machinery/api-types.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { SkipClock } from '../../support/skip-clock.js';
 import { kubectlBinary } from '../support/kubectl.js';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { nullLogger } from '../../../src/base/util/log.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startJobs } from '../../../src/kube/controllers/job/index.js';
 import { controllerContext } from '../../../src/kube/kit/index.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
-import { nullLogger } from '../../../src/util/log.js';
 import { SkipClock } from '../../support/skip-clock.js';
 import { ToldApi } from '../../support/told-api.js';
 

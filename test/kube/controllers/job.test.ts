@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Job, Pod } from '../../../src/kube/api/api-types.js';
 import { startGarbageCollector } from '../../../src/kube/controllers/garbage-collector/index.js';
 import { backoffIn, decide, wantedActive } from '../../../src/kube/controllers/job/decide.js';
 import { judge } from '../../../src/kube/controllers/job/failure-policy.js';
@@ -8,7 +9,6 @@ import { Indexes } from '../../../src/kube/controllers/job/indexes.js';
 import { TRACKING, tally } from '../../../src/kube/controllers/job/tally.js';
 import { expiryOf, startTtlAfterFinished } from '../../../src/kube/controllers/ttl-after-finished.js';
 import { EVENTS, JOBS, PODS } from '../../../src/kube/kit/index.js';
-import type { Job, Pod } from '../../../src/kube/machinery/api-types.js';
 import { check } from '../../support/fc.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { SkipClock } from '../../support/skip-clock.js';

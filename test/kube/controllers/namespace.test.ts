@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { namespaceConditions } from '../../../src/kube/api/namespace-conditions.js';
 import { startNamespaces } from '../../../src/kube/controllers/namespace.js';
 import { discoverResources } from '../../../src/kube/kit/discovery.js';
 import { CONFIG_MAPS, controllerContext, NAMESPACES, PODS } from '../../../src/kube/kit/index.js';
-import { namespaceConditions } from '../../../src/kube/machinery/namespace-conditions.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { extended } from '../../support/tiers.js';
 import { kubectlBinary } from '../support/kubectl.js';

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Node, Pod } from '../../../src/kube/api/api-types.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startTaintEviction } from '../../../src/kube/controllers/node-lifecycle/eviction.js';
 import { nodeLifecycle } from '../../../src/kube/controllers/node-lifecycle/index.js';
 import { staySeconds, wantedTaints } from '../../../src/kube/controllers/node-lifecycle/taints.js';
 import { startPodGc } from '../../../src/kube/controllers/pod-gc.js';
 import { LEASES, NODES, PODS } from '../../../src/kube/kit/index.js';
-import type { Node, Pod } from '../../../src/kube/machinery/api-types.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
 import { HandWorld } from '../../support/hand-world.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { SkipClock } from '../../support/skip-clock.js';

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../src/kube/api/api-types.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startPersistentVolumes } from '../../../src/kube/controllers/persistent-volume/index.js';
 import { bestMatch, misfit } from '../../../src/kube/controllers/persistent-volume/match.js';
 import { EVENTS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES } from '../../../src/kube/kit/index.js';
-import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../src/kube/machinery/api-types.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
 import { HandWorld } from '../../support/hand-world.js';
 import { KubeWorld } from '../../support/kube-world.js';
 

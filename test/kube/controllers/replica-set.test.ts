@@ -1,10 +1,10 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import type { Pod } from '../../../src/kube/api/api-types.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import { deletionOrder } from '../../../src/kube/controllers/replica-set/deletion-order.js';
 import { startReplicaSets, startReplicationControllers } from '../../../src/kube/controllers/replica-set/index.js';
 import type { Gvr } from '../../../src/kube/kit/index.js';
 import { EVENTS, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, RESOURCE_QUOTAS } from '../../../src/kube/kit/index.js';
-import type { Pod } from '../../../src/kube/machinery/api-types.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { SkipClock } from '../../support/skip-clock.js';
 import { TestKubelet } from '../../support/test-kubelet.js';

@@ -1,4 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import type { Pod, StatefulSet } from '../../../src/kube/api/api-types.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import { claimOwners } from '../../../src/kube/controllers/stateful-set/identity.js';
 import { startStatefulSets } from '../../../src/kube/controllers/stateful-set/index.js';
 import { NumberedPods } from '../../../src/kube/controllers/stateful-set/numbered-pods.js';
@@ -12,8 +14,6 @@ import {
   PODS,
   STATEFUL_SETS,
 } from '../../../src/kube/kit/index.js';
-import type { Pod, StatefulSet } from '../../../src/kube/machinery/api-types.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { TestKubelet } from '../../support/test-kubelet.js';
 

@@ -1,6 +1,7 @@
 // @module-tag extended
 /** The controllers that keep namespaces, roles and quotas in order, beside a server as `keel kube` starts them. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { KubeObject, ObjectMeta } from '../../../src/kube/api/object.js';
 import type { Gvr } from '../../../src/kube/kit/index.js';
 import {
   ApiStatusError,
@@ -14,7 +15,6 @@ import {
   SECRETS,
   SERVICE_ACCOUNTS,
 } from '../../../src/kube/kit/index.js';
-import type { KubeObject, ObjectMeta } from '../../../src/kube/machinery/object.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { planeStores } from '../support/plane.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import { judgeConnection, policyWorld } from '../../../src/kube/kit/index.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
 
 const namespace = (name: string, labels: Record<string, string> = {}): KubeObject => ({
   apiVersion: 'v1',

@@ -1,11 +1,11 @@
 /** What is measured is the time that has passed, and not what the wall's clock says. */
 import { expect, test } from 'vitest';
+import { nullLogger } from '../../../src/base/util/log.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { ApiClient } from '../../../src/kube/kit/index.js';
 import { LeaderElection, LOST } from '../../../src/kube/kit/index.js';
-import { sleep } from '../../../src/kube/machinery/clock.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
-import { KeyQueue } from '../../../src/kube/machinery/work-queue.js';
-import { nullLogger } from '../../../src/util/log.js';
+import { sleep } from '../../../src/kube/util/clock.js';
+import { KeyQueue } from '../../../src/kube/util/work-queue.js';
 import { HandClock } from '../../support/hand-clock.js';
 
 const HOUR = 3_600_000;

@@ -1,9 +1,9 @@
 /** The real kubectl over one object of every kind: stored, shown, unchanged by a second apply, patched, deleted. */
 import { expect, test } from 'vitest';
-import { builtinKindList } from '../../../src/kube/kinds/index.js';
-import type { Kind } from '../../../src/kube/kinds/kind.js';
-import { apiVersionOf } from '../../../src/kube/machinery/object.js';
-import * as samples from '../kinds/samples.js';
+import { apiVersionOf } from '../../../src/kube/api/object.js';
+import { builtinKindList } from '../../../src/kube/apiserver/kinds/index.js';
+import type { Kind } from '../../../src/kube/apiserver/kinds/kind.js';
+import * as samples from '../apiserver/kinds/samples.js';
 import { describeKubectl, rows } from '../support/kubectl.js';
 
 const { CONTAINER, WORKLOAD } = samples;

@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
+import { nullLogger } from '../../../src/base/util/log.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { ApiClient, Gvr } from '../../../src/kube/kit/index.js';
 import { LEASES, REAL_CLOCK } from '../../../src/kube/kit/index.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
 import { NodeHeartbeat } from '../../../src/kube/node/node-heartbeat.js';
-import { nullLogger } from '../../../src/util/log.js';
 import { HandWorld } from '../../support/hand-world.js';
 
 const FACTS = {

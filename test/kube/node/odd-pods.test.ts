@@ -1,15 +1,15 @@
 /** Pods that the API accepts cannot end or occupy the process of their node. */
 import { expect, test, vi } from 'vitest';
+import type { LogLine } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/log.js';
+import type { Pod } from '../../../src/kube/api/api-types.js';
 import type { ApiClient } from '../../../src/kube/kit/index.js';
 import { controllerContext, REAL_CLOCK } from '../../../src/kube/kit/index.js';
-import type { Pod } from '../../../src/kube/machinery/api-types.js';
 import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
 import { PodWorker } from '../../../src/kube/node/pod-worker.js';
 import { expand, expandAll } from '../../../src/kube/node/process/environment.js';
 import { stepsOf } from '../../../src/kube/node/sim/sim-command.js';
 import { SimRuntime } from '../../../src/kube/node/sim/sim-runtime.js';
-import type { LogLine } from '../../../src/util/log.js';
-import { memoryLogger } from '../../../src/util/log.js';
 
 test('an exception in a timer of a controller or node is logged', async () => {
   const lines: LogLine[] = [];

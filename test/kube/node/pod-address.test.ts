@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
+import { nullLogger } from '../../../src/base/util/log.js';
 import { REAL_CLOCK } from '../../../src/kube/kit/index.js';
 import { PodIps, SimRuntime } from '../../../src/kube/node/index.js';
 import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
 import { PodWorker } from '../../../src/kube/node/pod-worker.js';
-import { nullLogger } from '../../../src/util/log.js';
 import { podOf } from './pod-of.js';
 
 test('a finished pod keeps its address until its final status is sent', async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import type { PodStatus } from '../../../src/kube/api/api-types.js';
 import { REAL_CLOCK } from '../../../src/kube/kit/index.js';
-import type { PodStatus } from '../../../src/kube/machinery/api-types.js';
 import type { RunningContainer, Runtime } from '../../../src/kube/node/index.js';
 import { PodIps } from '../../../src/kube/node/index.js';
 import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { PodStatus } from '../../../src/kube/machinery/api-types.js';
+import { nullLogger } from '../../../src/base/util/log.js';
+import type { PodStatus } from '../../../src/kube/api/api-types.js';
 import type { Exit, Runtime, StartRequest } from '../../../src/kube/node/index.js';
 import { PodIps } from '../../../src/kube/node/index.js';
 import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';
 import { PodWorker } from '../../../src/kube/node/pod-worker.js';
-import { nullLogger } from '../../../src/util/log.js';
 import { HandClock } from '../../support/hand-clock.js';
 import { podOf } from './pod-of.js';
 

@@ -1,4 +1,4 @@
-import type { Pod } from '../../../src/kube/machinery/api-types.js';
+import type { Pod } from '../../../src/kube/api/api-types.js';
 
 /** A pod with as few members as the test needs. */
 export function podOf(containers: readonly object[], spec: object = {}, status: object = {}): Pod {

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
+import type { Pod } from '../../../src/kube/api/api-types.js';
+import type { JsonObject } from '../../../src/kube/api/object.js';
 import type { ApiClient } from '../../../src/kube/kit/index.js';
 import { REAL_CLOCK } from '../../../src/kube/kit/index.js';
-import type { Pod } from '../../../src/kube/machinery/api-types.js';
-import type { JsonObject } from '../../../src/kube/machinery/object.js';
 import type { Runtime } from '../../../src/kube/node/index.js';
 import { PodIps } from '../../../src/kube/node/index.js';
 import { RESTART_BACKOFF } from '../../../src/kube/node/pod-container.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Node, Pod } from '../../../src/kube/machinery/api-types.js';
+import type { Node, Pod } from '../../../src/kube/api/api-types.js';
 import { fitMessage, preemptionMessage } from '../../../src/kube/scheduler/fit-error.js';
 import { podInfo } from '../../../src/kube/scheduler/pod-info.js';
 import { node, outcome, pod, viewOf } from './world.js';

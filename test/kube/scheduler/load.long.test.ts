@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startTestMember } from '../../rpc/support/member.js';
+import { startTestMember } from '../../store/rpc/support/member.js';
 import { scheduleLoad } from '../../support/schedule-load.js';
 
 let member: Awaited<ReturnType<typeof startTestMember>>;

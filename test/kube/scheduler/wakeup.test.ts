@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
+import { nullLogger } from '../../../src/base/util/log.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { ApiClient, ControllerContext, Gvr, Informer, InformerHandler } from '../../../src/kube/kit/index.js';
 import { REAL_CLOCK } from '../../../src/kube/kit/index.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
 import { Scheduler } from '../../../src/kube/scheduler/scheduler.js';
-import { nullLogger } from '../../../src/util/log.js';
 import { node, pod } from './world.js';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

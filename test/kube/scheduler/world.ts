@@ -1,5 +1,5 @@
+import type { Node, Pod } from '../../../src/kube/api/api-types.js';
 import type { Gvr, Informer } from '../../../src/kube/kit/index.js';
-import type { Node, Pod } from '../../../src/kube/machinery/api-types.js';
 import { SchedulerCache } from '../../../src/kube/scheduler/cache.js';
 import { placePod } from '../../../src/kube/scheduler/placement.js';
 import { podInfo } from '../../../src/kube/scheduler/pod-info.js';

@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { makeCertificate } from '../../../src/util/certificate.js';
+import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import type { Plane } from './plane.js';
 
 export interface Answer {

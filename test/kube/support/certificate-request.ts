@@ -1,6 +1,6 @@
 import type { KeyObject } from 'node:crypto';
 import { generateKeyPairSync, sign } from 'node:crypto';
-import { bitString, der, explicit, integer, oid, pem, sequence, Tag, utf8 } from '../../../src/util/der.js';
+import { bitString, der, explicit, integer, oid, pem, sequence, Tag, utf8 } from '../../../src/base/pki/der.js';
 
 const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 /** Of all requests that are made here. */

@@ -1,11 +1,12 @@
 /** Kinds and objects in memory behind the interfaces of rest and kinds: what authz and admission are tested on. */
-import type { Kind, Kinds, ObjectReader } from '../../../src/kube/kinds/kind.js';
-import { ApiError, alreadyExists, conflict, notFound } from '../../../src/kube/machinery/api-error.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
-import { EncodedObject, ObjectList } from '../../../src/kube/registry/index.js';
-import type { StoreEvent, WatchSink } from '../../../src/kube/registry/object-store.js';
-import type { AdmissionRequest } from '../../../src/kube/rest/admission.js';
-import type { DeleteOptions, Resource, Resources, WriteContext } from '../../../src/kube/rest/resource.js';
+
+import { ApiError, alreadyExists, conflict, notFound } from '../../../src/kube/api/api-error.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
+import type { Kind, Kinds, ObjectReader } from '../../../src/kube/apiserver/kinds/kind.js';
+import { EncodedObject, ObjectList } from '../../../src/kube/apiserver/registry/index.js';
+import type { StoreEvent, WatchSink } from '../../../src/kube/apiserver/registry/object-store.js';
+import type { AdmissionRequest } from '../../../src/kube/apiserver/rest/admission.js';
+import type { DeleteOptions, Resource, Resources, WriteContext } from '../../../src/kube/apiserver/rest/resource.js';
 
 export function fakeKind(group: string, plural: string, kind: string, namespaced = true): Kind {
   return {

@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { LogLine } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/log.js';
 import type { KubeOptions, RunningKube } from '../../../src/kube/app/index.js';
 import { startKube } from '../../../src/kube/app/index.js';
 import { fromKubeconfig, HttpApiClient, orNull, SERVICE_ACCOUNTS } from '../../../src/kube/kit/index.js';
-import type { LogLine } from '../../../src/util/log.js';
-import { memoryLogger } from '../../../src/util/log.js';
-import { startTestMember } from '../../rpc/support/member.js';
+import { startTestMember } from '../../store/rpc/support/member.js';
 import { Cluster } from '../../support/cluster.js';
 
 /** What a control plane of tests keeps its state in. */

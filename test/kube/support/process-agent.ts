@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { PassThrough } from 'node:stream';
-import type { AgentCommand, AgentSession, NodeAgent, NodeAgents } from '../../../src/kube/server/index.js';
+import type { AgentCommand, AgentSession, NodeAgent, NodeAgents } from '../../../src/kube/apiserver/http/index.js';
 
 /**
  * A node whose containers are this machine: commands are processes, ports are those of loopback. What a container's

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { nullLogger } from '../../../src/base/util/log.js';
 import type { KubeOptions, RunningKube } from '../../../src/kube/app/index.js';
-import { nullLogger } from '../../../src/util/log.js';
 import { freePorts } from '../../support/ports.js';
 import { startFitKube } from './plane.js';
 

@@ -1,9 +1,9 @@
 import { describe } from 'vitest';
 import type { KeelClientOptions } from '../../../src/client/index.js';
 import { KeelClient } from '../../../src/client/index.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
-import type { RegistryOptions } from '../../../src/kube/registry/index.js';
-import { openRegistry } from '../../../src/kube/registry/index.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
+import type { RegistryOptions } from '../../../src/kube/apiserver/registry/index.js';
+import { openRegistry } from '../../../src/kube/apiserver/registry/index.js';
 import type {
   ObjectStore,
   Registry,
@@ -11,8 +11,8 @@ import type {
   StoreSpec,
   StoreWatch,
   WatchOptions,
-} from '../../../src/kube/registry/object-store.js';
-import { startTestMember } from '../../rpc/support/member.js';
+} from '../../../src/kube/apiserver/registry/object-store.js';
+import { startTestMember } from '../../store/rpc/support/member.js';
 import type { StoreKind } from '../../support/binaries.js';
 import { Cluster } from '../../support/cluster.js';
 import { needs } from '../../support/tiers.js';

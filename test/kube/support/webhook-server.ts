@@ -2,7 +2,7 @@
 import type { Server } from 'node:https';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { makeCertificate } from '../../../src/util/certificate.js';
+import { makeCertificate } from '../../../src/base/pki/certificate.js';
 
 export interface ReviewRequest {
   uid: string;

@@ -1,9 +1,5 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import type { Kv } from '../../../src/sim/checkers/index.js';
-import { AuthModel } from '../../../src/sim/checks/auth-model.js';
-import { drawOptions } from '../../../src/sim/draw-options.js';
-import { run } from '../../../src/sim/run.js';
-import type { Codec, Input } from '../../../src/wire/index.js';
+import type { Codec, Input } from '../../../src/base/wire/index.js';
 import {
   AuthDisableRequest,
   AuthEnableRequest,
@@ -27,7 +23,11 @@ import {
   makeRequestOp,
   makeTxnRequest,
   OpKind,
-} from '../../../src/wire/index.js';
+} from '../../../src/base/wire/index.js';
+import type { Kv } from '../../../src/sim/checkers/index.js';
+import { AuthModel } from '../../../src/sim/checks/auth-model.js';
+import { drawOptions } from '../../../src/sim/draw-options.js';
+import { run } from '../../../src/sim/run.js';
 
 const [READ, WRITE, BOTH] = [0, 1, 2];
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import { encodePutRequest, entryWire, makePutRequest } from '../../../src/base/wire/index.js';
 import type { LoggedEntry, LogView } from '../../../src/sim/checks/log-watch.js';
 import { LogWatch } from '../../../src/sim/checks/log-watch.js';
 import { Oracle } from '../../../src/sim/checks/oracle.js';
 import { SimCluster } from '../../../src/sim/cluster.js';
 import type { SimNode } from '../../../src/sim/node.js';
-import { encodePutRequest, entryWire, makePutRequest } from '../../../src/wire/index.js';
 
 /** A log whose entries are written one letter each, its term before it: `1a 1b 2c`. */
 class Log implements LogView {

@@ -1,17 +1,17 @@
 import { expect } from 'vitest';
-import type { Completion, Member, MemberConfig, MemberTuning } from '../../../src/server/index.js';
-import { SimCluster } from '../../../src/sim/cluster.js';
-import type { SimNode } from '../../../src/sim/node.js';
-import { restoreMembers } from '../../../src/sim/restored.js';
-import type { LogLine } from '../../../src/util/log.js';
-import { memoryLogger } from '../../../src/util/log.js';
+import type { LogLine } from '../../../src/base/util/log.js';
+import { memoryLogger } from '../../../src/base/util/log.js';
 import {
   CompactionRequest,
   decodeKeyValue,
   encodePutRequest,
   makePutRequest,
   makeRangeRequest,
-} from '../../../src/wire/index.js';
+} from '../../../src/base/wire/index.js';
+import { SimCluster } from '../../../src/sim/cluster.js';
+import type { SimNode } from '../../../src/sim/node.js';
+import { restoreMembers } from '../../../src/sim/restored.js';
+import type { Completion, Member, MemberConfig, MemberTuning } from '../../../src/store/server/index.js';
 
 const NO_DEADLINE = { deadline: 0 };
 

@@ -1,5 +1,5 @@
-import type { Member } from '../../../src/server/index.js';
 import type { SimNode } from '../../../src/sim/node.js';
+import type { Member } from '../../../src/store/server/index.js';
 import type { LabOptions } from './disk-lab.js';
 import { DiskLab } from './disk-lab.js';
 

@@ -3,7 +3,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { chmodSync, copyFileSync, createWriteStream, existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { makeCertificate } from '../../../src/util/certificate.js';
+import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import { findProgram, KEEL_PROGRAM } from '../binaries.js';
 import { MemberProcess } from '../member-process.js';
 

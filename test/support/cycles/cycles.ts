@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Rng } from '../../../src/util/rng.js';
+import { Rng } from '../../../src/base/util/rng.js';
 import type { StoreKind } from '../binaries.js';
 import { Cluster } from '../cluster.js';
 import type { EpochReport } from './epoch.js';

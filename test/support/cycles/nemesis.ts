@@ -1,4 +1,4 @@
-import type { Rng } from '../../../src/util/rng.js';
+import type { Rng } from '../../../src/base/util/rng.js';
 import { now } from '../chaos/workload.js';
 import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';

@@ -1,4 +1,4 @@
-import type { Rng } from '../../../src/util/rng.js';
+import type { Rng } from '../../../src/base/util/rng.js';
 
 /** A cluster's settings, drawn anew for every round. */
 export interface RoundPlan {

@@ -3,7 +3,7 @@ import protobuf from 'protobufjs';
 import { REPO_ROOT } from '../binaries.js';
 
 /**
- * The contract as proto/ has it, read by protobuf.js: nothing of src/wire takes part in the comparison. Messages are
+ * The contract as proto/ has it, read by protobuf.js: nothing of src/base/wire takes part in the comparison. Messages are
  * plain objects by the names of the .proto files. A field that is there is sent, even if it is empty or zero, and an
  * enum may have any number. Bytes are latin1 strings, 64-bit integers numbers or decimal strings.
  */

@@ -1,7 +1,7 @@
-import { checkRange, checkTxn } from '../../../src/mvcc/index.js';
-import { settleTxnEnds } from '../../../src/rpc/range-end.js';
-import type { RequestOp, TxnRequest } from '../../../src/wire/index.js';
-import { OpKind, RangeRequest as RangeCodec, TxnRequest as TxnCodec } from '../../../src/wire/index.js';
+import type { RequestOp, TxnRequest } from '../../../src/base/wire/index.js';
+import { OpKind, RangeRequest as RangeCodec, TxnRequest as TxnCodec } from '../../../src/base/wire/index.js';
+import { checkRange, checkTxn } from '../../../src/store/mvcc/index.js';
+import { settleTxnEnds } from '../../../src/store/rpc/range-end.js';
 import { sleep } from '../member-process.js';
 import type { Json, Method } from './contract.js';
 import { decode, encode, method } from './contract.js';
@@ -352,7 +352,7 @@ function deadly(bytes: Buffer): boolean {
 
 /**
  * A transaction that changes a key twice and that etcd's check of duplicates lets pass: a real etcd does not survive the
- * compaction of what it leaves (test/mvcc/differential.test.ts has these, last in a history).
+ * compaction of what it leaves (test/store/mvcc/differential.test.ts has these, last in a history).
  */
 function ruinous(bytes: Buffer): boolean {
   const req = TxnCodec.decode(bytes);

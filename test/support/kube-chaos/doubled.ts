@@ -1,5 +1,5 @@
 /** What may not be so at any moment, whatever fails. */
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
+import type { KubeObject } from '../../../src/kube/api/object.js';
 
 /** Addresses that two pods, and addresses or ports that two Services have at once. Each list is of one moment. */
 export function doubled(pods: readonly KubeObject[], services: readonly KubeObject[]): string[] {

@@ -1,6 +1,6 @@
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { DeleteQuery, Gvr } from '../../../src/kube/kit/index.js';
 import { isAlreadyExists, isConflict, isNotFound } from '../../../src/kube/kit/index.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
 import type { SteadyClient } from './steady-client.js';
 import { UnknownFate } from './steady-client.js';
 

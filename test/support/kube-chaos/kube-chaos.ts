@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { equalJson } from '../../../src/kube/api/json-value.js';
 import { NODES, PODS, SERVICES } from '../../../src/kube/kit/index.js';
-import { equalJson } from '../../../src/kube/machinery/json-value.js';
 import { sleep } from '../member-process.js';
 import { doubled } from './doubled.js';
 import { Faults } from './faults.js';

@@ -1,4 +1,4 @@
-import type { JsonObject, KubeObject } from '../../../src/kube/machinery/object.js';
+import type { JsonObject, KubeObject } from '../../../src/kube/api/object.js';
 
 export const NAMESPACE = 'chaos';
 

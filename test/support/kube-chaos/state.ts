@@ -1,3 +1,4 @@
+import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { Gvr } from '../../../src/kube/kit/index.js';
 import {
   CONFIG_MAPS,
@@ -11,7 +12,6 @@ import {
   SERVICES,
   STATEFUL_SETS,
 } from '../../../src/kube/kit/index.js';
-import type { KubeObject } from '../../../src/kube/machinery/object.js';
 import type { SteadyClient } from './steady-client.js';
 
 const KINDS = {

@@ -1,5 +1,5 @@
 /** What must be so when nothing has failed for a while: every status is its spec's, and nothing is left over. */
-import type { KubeObject, Loose, OwnerReference } from '../../../src/kube/machinery/object.js';
+import type { KubeObject, Loose, OwnerReference } from '../../../src/kube/api/object.js';
 import type { State } from './state.js';
 
 /** A record of an address that no Service has is taken back after a minute, by the look that servers take every three. */

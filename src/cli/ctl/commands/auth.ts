@@ -1,5 +1,5 @@
+import * as wire from '../../../base/wire/index.js';
 import { KeelError } from '../../../client/index.js';
-import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { orFail } from '../context.js';

@@ -1,4 +1,4 @@
-import * as wire from '../../../wire/index.js';
+import * as wire from '../../../base/wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { orFail } from '../context.js';

@@ -1,6 +1,6 @@
+import { formatDurationMs } from '../../../base/go/duration.js';
+import * as wire from '../../../base/wire/index.js';
 import { KeelError } from '../../../client/index.js';
-import { formatDurationMs } from '../../../util/go/duration.js';
-import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { errorText } from '../context.js';

@@ -1,4 +1,4 @@
-import { parseInteger } from '../../../util/go/strconv.js';
+import { parseInteger } from '../../../base/go/strconv.js';
 import { badArgs } from '../fail.js';
 
 /** @throws Fail (128) */

@@ -1,7 +1,7 @@
+import { quoteLatin1 } from '../../../base/go/quote.js';
+import { parseInteger } from '../../../base/go/strconv.js';
+import * as wire from '../../../base/wire/index.js';
 import type { KeelError } from '../../../client/index.js';
-import { quoteLatin1 } from '../../../util/go/quote.js';
-import { parseInteger } from '../../../util/go/strconv.js';
-import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { errorText, orFail } from '../context.js';

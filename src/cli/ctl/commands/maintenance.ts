@@ -1,8 +1,8 @@
 import { closeSync, fsyncSync, openSync, renameSync, unlinkSync, writeSync } from 'node:fs';
-import { formatDurationMs } from '../../../util/go/duration.js';
-import { parseInteger } from '../../../util/go/strconv.js';
-import { setLongTimeout } from '../../../util/timeout.js';
-import * as wire from '../../../wire/index.js';
+import { formatDurationMs } from '../../../base/go/duration.js';
+import { parseInteger } from '../../../base/go/strconv.js';
+import { setLongTimeout } from '../../../base/util/timeout.js';
+import * as wire from '../../../base/wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { errorText, orFail } from '../context.js';

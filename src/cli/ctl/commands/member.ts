@@ -1,6 +1,6 @@
-import { quote } from '../../../util/go/quote.js';
-import { memberUrlError } from '../../../util/go/url.js';
-import * as wire from '../../../wire/index.js';
+import { quote } from '../../../base/go/quote.js';
+import { memberUrlError } from '../../../base/go/url.js';
+import * as wire from '../../../base/wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { orFail } from '../context.js';

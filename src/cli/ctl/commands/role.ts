@@ -1,6 +1,6 @@
+import { quote, quoteLatin1 } from '../../../base/go/quote.js';
+import * as wire from '../../../base/wire/index.js';
 import { bytePrefixEnd } from '../../../client/bytes.js';
-import { quote, quoteLatin1 } from '../../../util/go/quote.js';
-import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { orFail } from '../context.js';

@@ -1,5 +1,5 @@
+import type * as wire from '../../../base/wire/index.js';
 import { KeelError } from '../../../client/index.js';
-import type * as wire from '../../../wire/index.js';
 import type { Context } from '../context.js';
 import { statusText } from '../context.js';
 

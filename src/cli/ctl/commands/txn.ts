@@ -1,7 +1,7 @@
-import { quote, unquote } from '../../../util/go/quote.js';
-import { parseInteger } from '../../../util/go/strconv.js';
-import { own } from '../../../util/own.js';
-import * as wire from '../../../wire/index.js';
+import { quote, unquote } from '../../../base/go/quote.js';
+import { parseInteger } from '../../../base/go/strconv.js';
+import { own } from '../../../base/util/own.js';
+import * as wire from '../../../base/wire/index.js';
 import type { Command } from '../command.js';
 import { match } from '../command.js';
 import type { Context } from '../context.js';

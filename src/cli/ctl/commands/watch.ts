@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
+import { quote } from '../../../base/go/quote.js';
+import * as wire from '../../../base/wire/index.js';
 import type { Watch, WatchBatch, WatchOptions } from '../../../client/index.js';
 import { KeelError } from '../../../client/index.js';
-import { quote } from '../../../util/go/quote.js';
-import * as wire from '../../../wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { statusText } from '../context.js';

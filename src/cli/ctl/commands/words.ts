@@ -1,4 +1,4 @@
-import { unquote } from '../../../util/go/quote.js';
+import { unquote } from '../../../base/go/quote.js';
 import { textOf } from '../raw-text.js';
 
 const WORD = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\s]\S*/g;

@@ -1,5 +1,5 @@
-import { quote } from '../../../util/go/quote.js';
-import * as wire from '../../../wire/index.js';
+import { quote } from '../../../base/go/quote.js';
+import * as wire from '../../../base/wire/index.js';
 import { formatBytes } from '../format-bytes.js';
 import { jsonList, jsonMessage, jsonObject } from './json.js';
 import type { Output } from './output.js';

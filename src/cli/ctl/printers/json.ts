@@ -1,4 +1,4 @@
-import * as wire from '../../../wire/index.js';
+import * as wire from '../../../base/wire/index.js';
 
 /** Encoded JSON. */
 export class Json {

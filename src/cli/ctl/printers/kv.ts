@@ -1,5 +1,5 @@
-import { quote, quoteLatin1 } from '../../../util/go/quote.js';
-import * as wire from '../../../wire/index.js';
+import { quote, quoteLatin1 } from '../../../base/go/quote.js';
+import * as wire from '../../../base/wire/index.js';
 import { jsonMessage, jsonObject } from './json.js';
 import type { FieldLine, Output } from './output.js';
 import { headerFields, leaseId } from './output.js';

@@ -1,4 +1,4 @@
-import type * as wire from '../../../wire/index.js';
+import type * as wire from '../../../base/wire/index.js';
 import type { Json } from './json.js';
 
 /**

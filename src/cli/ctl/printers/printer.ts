@@ -1,4 +1,4 @@
-import * as wire from '../../../wire/index.js';
+import * as wire from '../../../base/wire/index.js';
 import { Exit, Fail } from '../fail.js';
 import type { Io } from '../io.js';
 import { jsonMessage } from './json.js';

@@ -1,6 +1,6 @@
-import type { MemberConfig, moved, StartOptions } from '../../../start-options.js';
-import { memberDefaults } from '../../../start-options.js';
-import { formatDurationMs } from '../../../util/go/duration.js';
+import { formatDurationMs } from '../../../base/go/duration.js';
+import type { MemberConfig, moved, StartOptions } from '../../../store/embed/start-options.js';
+import { memberDefaults } from '../../../store/embed/start-options.js';
 import type { Flag, FlagKind } from '../flag-set.js';
 
 export interface Extra extends Partial<Pick<Flag, 'shown' | 'choices' | 'inert' | 'unbuilt'>> {

@@ -1,4 +1,4 @@
-import { memberDefaults } from '../../../start-options.js';
+import { memberDefaults } from '../../../store/embed/start-options.js';
 import { group } from './declare.js';
 
 const NO_BBOLT = 'the store is not a bbolt file';

@@ -1,4 +1,4 @@
-import { memberDefaults } from '../../../start-options.js';
+import { memberDefaults } from '../../../store/embed/start-options.js';
 import { group } from './declare.js';
 
 const OWN_CALLS = { inert: 'the gateway calls within the process' };

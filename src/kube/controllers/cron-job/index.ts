@@ -1,8 +1,8 @@
 /** Creates Jobs on a schedule. Source: Kubernetes CronJobs. */
 import type { StartController } from '../../kit/index.js';
 import { CRON_JOBS, controllerOf, JOBS, on, runController } from '../../kit/index.js';
-import { sameStatus } from '../same.js';
-import { Written } from '../written.js';
+import { sameStatus } from '../semantic-equality.js';
+import { Written } from '../written-objects.js';
 import { CronJobSync } from './sync.js';
 
 const NAME = 'cronjob-controller';

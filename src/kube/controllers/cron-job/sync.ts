@@ -1,3 +1,10 @@
+import type { CronJob, CronJobStatus, Job, ObjectReference } from '../../api/api-types.js';
+import { conditionOf, hasCondition } from '../../api/conditions.js';
+import type { Schedule } from '../../api/cron/schedule.js';
+import { parseSchedule } from '../../api/cron/schedule.js';
+import { wallText } from '../../api/cron/wall-clock.js';
+import { secondsToMs } from '../../api/encoding/whole-json.js';
+import { timeText } from '../../api/time-text.js';
 import type { ApiClient, EventRecorder, KubeClock, ResourceClient } from '../../kit/index.js';
 import {
   CRON_JOBS,
@@ -8,13 +15,6 @@ import {
   JOBS,
   orNull,
 } from '../../kit/index.js';
-import type { CronJob, CronJobStatus, Job, ObjectReference } from '../../machinery/api-types.js';
-import { conditionOf, hasCondition } from '../../machinery/conditions.js';
-import type { Schedule } from '../../machinery/cron/schedule.js';
-import { parseSchedule } from '../../machinery/cron/schedule.js';
-import { wallText } from '../../machinery/cron/wall-clock.js';
-import { timeText } from '../../machinery/time-text.js';
-import { secondsToMs } from '../../machinery/whole-json.js';
 import { isTerminating } from '../pods.js';
 
 const MISSED_MAX = 100;

@@ -1,8 +1,9 @@
 /** Decides which nodes run a pod of a DaemonSet, and makes these pods (Kubernetes DaemonSet). */
+
+import type { DaemonSet, Node, Pod, Toleration } from '../../api/api-types.js';
 import type { Draft } from '../../kit/index.js';
 import { wantsNode } from '../../kit/node-selector.js';
 import { isTolerated, tolerationsOf } from '../../kit/tolerations.js';
-import type { DaemonSet, Node, Pod, Toleration } from '../../machinery/api-types.js';
 import { podOfTemplate } from '../pod-control.js';
 import { REVISION_HASH } from '../revisions/history.js';
 

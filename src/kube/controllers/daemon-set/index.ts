@@ -1,12 +1,13 @@
 /** DaemonSet controller: runs one pod on each eligible node. */
+
+import type { DaemonSet, Node, Pod } from '../../api/api-types.js';
 import type { Controller, ControllerContext, Informer, StartController } from '../../kit/index.js';
 import { DAEMON_SETS, keyOf, lookUp, NODES, on, PODS, runController, soonest } from '../../kit/index.js';
-import type { DaemonSet, Node, Pod } from '../../machinery/api-types.js';
 import { Children } from '../children.js';
 import { PodControl } from '../pod-control.js';
 import { isTerminating, nextAvailable } from '../pods.js';
 import { hashOf, REVISION_HASH, RevisionHistory } from '../revisions/history.js';
-import { sameMeaning } from '../same.js';
+import { sameMeaning } from '../semantic-equality.js';
 import { writeStatus } from '../write-status.js';
 import { daemonPod, nodeOf } from './eligible.js';
 import type { Plan, PlanInput } from './plan.js';

@@ -1,5 +1,5 @@
 /** Plans the next actions of a DaemonSet as values: pods to delete, and nodes that get one (Kubernetes DaemonSet). */
-import type { DaemonSet, Node, Pod } from '../../machinery/api-types.js';
+import type { DaemonSet, Node, Pod } from '../../api/api-types.js';
 import { scaledValue } from '../int-or-percent.js';
 import { byAge, isAvailable, isFinished, isReady, isTerminating } from '../pods.js';
 import { REVISION_HASH } from '../revisions/history.js';

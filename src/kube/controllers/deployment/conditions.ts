@@ -1,7 +1,7 @@
 /** Conditions of a Deployment's status. */
-import type { Deployment, DeploymentCondition, DeploymentStatus, ReplicaSet } from '../../machinery/api-types.js';
-import { conditionOf, withCondition } from '../../machinery/conditions.js';
-import { timeText } from '../../machinery/time-text.js';
+import type { Deployment, DeploymentCondition, DeploymentStatus, ReplicaSet } from '../../api/api-types.js';
+import { conditionOf, withCondition } from '../../api/conditions.js';
+import { timeText } from '../../api/time-text.js';
 import { availableOf, maxUnavailable, replicasOf, totalOf } from './numbers.js';
 
 type CountedStatus = ReturnType<typeof countedStatus>;

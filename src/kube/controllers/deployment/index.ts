@@ -1,7 +1,8 @@
 /** Deployment controller: replaces pods step by step when their template changes. */
+
+import type { Pod, ReplicaSet } from '../../api/api-types.js';
 import type { StartController } from '../../kit/index.js';
 import { controllerOf, DEPLOYMENTS, keyOf, lookUp, on, PODS, REPLICA_SETS, runController } from '../../kit/index.js';
-import type { Pod, ReplicaSet } from '../../machinery/api-types.js';
 import { Children } from '../children.js';
 import { isFinished } from '../pods.js';
 import { deadlineAt } from './conditions.js';

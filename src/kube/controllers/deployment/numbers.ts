@@ -1,6 +1,7 @@
 /** Bounds for the number of a Deployment's pods, and the numbers noted on its ReplicaSets (Kubernetes Deployment). */
+
+import type { Deployment, ReplicaSet } from '../../api/api-types.js';
 import type { Draft } from '../../kit/index.js';
-import type { Deployment, ReplicaSet } from '../../machinery/api-types.js';
 import { scaledValue } from '../int-or-percent.js';
 
 export const REVISION = 'deployment.kubernetes.io/revision';

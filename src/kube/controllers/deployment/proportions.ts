@@ -2,7 +2,7 @@
  * Shares a change of replicas during a rollout among the ReplicaSets, in proportion to their sizes (Kubernetes
  * Deployment).
  */
-import type { Deployment, ReplicaSet } from '../../machinery/api-types.js';
+import type { Deployment, ReplicaSet } from '../../api/api-types.js';
 import { byAge } from '../pods.js';
 import { MAX_REPLICAS, maxSurge, numberIn, replicasOf, totalOf } from './numbers.js';
 

@@ -2,7 +2,7 @@
  * Sizes in a rolling update: how far the new ReplicaSet may grow, and how far the old ones may shrink (Kubernetes
  * Deployment).
  */
-import type { Deployment, ReplicaSet } from '../../machinery/api-types.js';
+import type { Deployment, ReplicaSet } from '../../api/api-types.js';
 import { byAge } from '../pods.js';
 import { availableOf, isRolling, maxSurge, maxUnavailable, replicasOf, totalOf } from './numbers.js';
 

@@ -1,10 +1,10 @@
+import type { Deployment, DeploymentStatus, Pod, ReplicaSet } from '../../api/api-types.js';
+import { conditionOf } from '../../api/conditions.js';
 import type { EventRecorder, KubeClock, ResourceClient } from '../../kit/index.js';
 import { ApiStatusError, controllerOf, isAlreadyExists, isNamespaceTerminating, orNull } from '../../kit/index.js';
-import type { Deployment, DeploymentStatus, Pod, ReplicaSet } from '../../machinery/api-types.js';
-import { conditionOf } from '../../machinery/conditions.js';
 import { sameTemplate } from '../pod-template-hash.js';
 import { isFinished } from '../pods.js';
-import { sameMeaning, sameStatus } from '../same.js';
+import { sameMeaning, sameStatus } from '../semantic-equality.js';
 import { countedStatus, hasDeadline, isComplete, rolloutStatus, setCondition } from './conditions.js';
 import { availableOf, DESIRED_REPLICAS, isRolling, numberIn, REVISION, replicasOf } from './numbers.js';
 import { shares } from './proportions.js';

@@ -1,7 +1,8 @@
 /** The ReplicaSets of a Deployment as values: finds the new one, makes it, and computes annotations. */
+
+import type { Deployment, ReplicaSet } from '../../api/api-types.js';
 import type { Draft } from '../../kit/index.js';
 import { controllerRef } from '../../kit/index.js';
-import type { Deployment, ReplicaSet } from '../../machinery/api-types.js';
 import { POD_TEMPLATE_HASH, podTemplateHash, sameTemplate } from '../pod-template-hash.js';
 import { byAge } from '../pods.js';
 import {

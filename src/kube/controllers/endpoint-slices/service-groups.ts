@@ -1,6 +1,6 @@
 /** Groups the endpoints of a Service's pods, or of manually created Endpoints, for slices. */
-import { given } from '../../../util/given.js';
-import type { Endpoint, EndpointAddress, EndpointPort, Endpoints, Pod, Service } from '../../machinery/api-types.js';
+import { given } from '../../../base/util/given.js';
+import type { Endpoint, EndpointAddress, EndpointPort, Endpoints, Pod, Service } from '../../api/api-types.js';
 import { compare, hostnameIn, isReachable, podReference, portsAt } from '../endpoints/service-pods.js';
 import { ADDRESSES_MAX } from '../endpoints/subsets.js';
 import { isReady, isTerminating } from '../pods.js';

@@ -1,6 +1,6 @@
 /** Assigns endpoints to slices of limited size, with few writes. Source: Kubernetes EndpointSlices. */
-import type { Endpoint, EndpointPort, EndpointSlice } from '../../machinery/api-types.js';
-import { equalJson } from '../../machinery/json-value.js';
+import type { Endpoint, EndpointPort, EndpointSlice } from '../../api/api-types.js';
+import { equalJson } from '../../api/json-value.js';
 
 export const SLICE_ENDPOINTS_MAX = 100;
 export const SERVICE_NAME = 'kubernetes.io/service-name';

@@ -1,9 +1,9 @@
+import type { EndpointSlice, Endpoints, Service } from '../../api/api-types.js';
+import { equalJson } from '../../api/json-value.js';
 import type { ControllerContext, Source } from '../../kit/index.js';
 import { controllerRef, ENDPOINT_SLICES, isNamespaceTerminating, on, orNull } from '../../kit/index.js';
-import type { EndpointSlice, Endpoints, Service } from '../../machinery/api-types.js';
-import { equalJson } from '../../machinery/json-value.js';
 import { TRIGGER_TIME } from '../endpoints/service-pods.js';
-import { Written } from '../written.js';
+import { Written } from '../written-objects.js';
 import type { SliceGroup } from './slice-plan.js';
 import { MANAGED_BY, planSlices, SERVICE_NAME } from './slice-plan.js';
 

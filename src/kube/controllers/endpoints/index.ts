@@ -1,4 +1,7 @@
 /** Keeps the Endpoints of Services that select pods. Source: Kubernetes Endpoints. */
+
+import type { Endpoints, Pod, Service } from '../../api/api-types.js';
+import { equalJson } from '../../api/json-value.js';
 import type { StartController } from '../../kit/index.js';
 import {
   ENDPOINTS,
@@ -15,8 +18,6 @@ import {
   SERVICES,
   splitKey,
 } from '../../kit/index.js';
-import type { Endpoints, Pod, Service } from '../../machinery/api-types.js';
-import { equalJson } from '../../machinery/json-value.js';
 import { isTerminating } from '../pods.js';
 import { hasPods, LEADER, labelsFor, podsOfServices, selects, TRIGGER_TIME, triggerTime } from './service-pods.js';
 import { subsetsOf, truncate } from './subsets.js';

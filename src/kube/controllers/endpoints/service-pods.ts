@@ -1,10 +1,10 @@
 /** Ports and hosts of a Service's pods, for both Endpoints and EndpointSlices. */
-import { given } from '../../../util/given.js';
+import { given } from '../../../base/util/given.js';
+import type { EndpointPort, Pod, Service } from '../../api/api-types.js';
+import { conditionOf } from '../../api/conditions.js';
+import { labelSelectorOfMap, matchesLabels } from '../../api/selectors/label-selector.js';
 import type { Informer, Source } from '../../kit/index.js';
 import { keyOf, namedPort, on } from '../../kit/index.js';
-import type { EndpointPort, Pod, Service } from '../../machinery/api-types.js';
-import { conditionOf } from '../../machinery/conditions.js';
-import { labelSelectorOfMap, matchesLabels } from '../../machinery/label-selector.js';
 import { isFinished } from '../pods.js';
 
 export const TRIGGER_TIME = 'endpoints.kubernetes.io/last-change-trigger-time';

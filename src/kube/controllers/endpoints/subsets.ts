@@ -1,6 +1,6 @@
 /** Builds the subsets of a Service's Endpoints from its pods. Source: Kubernetes Endpoints. */
-import { given } from '../../../util/given.js';
-import type { EndpointAddress, EndpointPort, EndpointSubset, Pod, Service } from '../../machinery/api-types.js';
+import { given } from '../../../base/util/given.js';
+import type { EndpointAddress, EndpointPort, EndpointSubset, Pod, Service } from '../../api/api-types.js';
 import { isReady, isTerminating } from '../pods.js';
 import { compare, hostnameIn, isReachable, podReference, portsAt } from './service-pods.js';
 

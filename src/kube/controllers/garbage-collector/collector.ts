@@ -1,6 +1,6 @@
+import type { KubeObject, OwnerReference } from '../../api/object.js';
 import type { ControllerContext, EventRecorder, ResourceClient, WorkQueue } from '../../kit/api.js';
 import { orNull } from '../../kit/api-status-error.js';
-import type { KubeObject, OwnerReference } from '../../machinery/object.js';
 import type { GraphNode, Identity } from './graph.js';
 import { blockingDependents, FOREGROUND, ORPHAN, OwnerGraph } from './graph.js';
 import { Monitors } from './monitors.js';

@@ -3,8 +3,8 @@
  * Owners that were referenced but not seen yet are in the graph with `observed: false`, because watches of different
  * resources have no common order.
  */
-import type { KubeObject, OwnerReference } from '../../machinery/object.js';
-import { parseApiVersion } from '../../machinery/object.js';
+import type { KubeObject, OwnerReference } from '../../api/object.js';
+import { parseApiVersion } from '../../api/object.js';
 
 export const FOREGROUND = 'foregroundDeletion';
 export const ORPHAN = 'orphan';

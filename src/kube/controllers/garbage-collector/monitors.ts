@@ -1,12 +1,13 @@
 /** Watches every deletable resource that discovery lists, including custom resources that are added or removed. */
+
+import type { KubeObject } from '../../api/object.js';
+import { parseApiVersion } from '../../api/object.js';
 import type { ControllerContext, Gvr, Informer } from '../../kit/api.js';
 import type { ServedResource } from '../../kit/discovery.js';
 import { discoverResources } from '../../kit/discovery.js';
 import type { Source } from '../../kit/index.js';
 import { ListWatchInformer } from '../../kit/informer.js';
 import * as shared from '../../kit/resources.js';
-import type { KubeObject } from '../../machinery/object.js';
-import { parseApiVersion } from '../../machinery/object.js';
 import type { OwnerGraph } from './graph.js';
 
 const REFRESH_MS = 30_000;

@@ -1,13 +1,14 @@
 /** HorizontalPodAutoscaler controller: adjusts the size of each target to its load, every 15 s. */
+
+import type { Pod } from '../../api/api-types.js';
+import type { LabelSelector } from '../../api/selectors/selectors.js';
+import { matchesLabels } from '../../api/selectors/selectors.js';
 import type { StartController } from '../../kit/index.js';
 import { AUTOSCALERS, keyOf, on, PODS, reads, runController, splitKey } from '../../kit/index.js';
-import type { Pod } from '../../machinery/api-types.js';
-import type { LabelSelector } from '../../machinery/selectors.js';
-import { matchesLabels } from '../../machinery/selectors.js';
 import { isTerminating } from '../pods.js';
-import { sameMeaning } from '../same.js';
+import { sameMeaning } from '../semantic-equality.js';
 import { writeStatus } from '../write-status.js';
-import { Written } from '../written.js';
+import { Written } from '../written-objects.js';
 import { History } from './pace.js';
 import { syncAutoscaler } from './sync.js';
 

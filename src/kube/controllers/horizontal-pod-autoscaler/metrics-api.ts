@@ -1,15 +1,15 @@
 /** Reads metrics of pods and other objects from metrics.k8s.io, custom.metrics.k8s.io and external.metrics.k8s.io. */
 
-import { parseDurationMs } from '../../../util/go/duration.js';
+import { parseDurationMs } from '../../../base/go/duration.js';
+import type { MetricIdentifier } from '../../api/api-types.js';
+import { getMember } from '../../api/json-value.js';
+import type { Loose } from '../../api/object.js';
+import { parseApiVersion, qualifiedResource } from '../../api/object.js';
+import { parseQuantity, quantityMillis } from '../../api/quantity.js';
+import { labelSelectorOf, printLabelSelector } from '../../api/selectors/label-selector.js';
 import { discoverKind, versionsOf } from '../../kit/discovery.js';
 import type { ApiClient } from '../../kit/index.js';
 import { ApiStatusError, POD_METRICS } from '../../kit/index.js';
-import type { MetricIdentifier } from '../../machinery/api-types.js';
-import { getMember } from '../../machinery/json-value.js';
-import { labelSelectorOf, printLabelSelector } from '../../machinery/label-selector.js';
-import type { Loose } from '../../machinery/object.js';
-import { parseApiVersion, qualifiedResource } from '../../machinery/object.js';
-import { parseQuantity, quantityMillis } from '../../machinery/quantity.js';
 import type { Sample } from './replicas.js';
 
 const CUSTOM = 'custom.metrics.k8s.io';

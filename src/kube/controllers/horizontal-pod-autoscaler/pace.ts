@@ -2,7 +2,7 @@
  * Limits how fast a target follows its load, by its recent recommendations and changes. Uses neither clock nor client.
  * Source: Kubernetes horizontal pod autoscaling, configurable scaling behavior.
  */
-import type { HorizontalPodAutoscalerBehavior, HPAScalingRules } from '../../machinery/api-types.js';
+import type { HorizontalPodAutoscalerBehavior, HPAScalingRules } from '../../api/api-types.js';
 
 /** Default window for scaling down: the highest recommendation within it counts. */
 const DOWN_WINDOW_SECONDS = 300;

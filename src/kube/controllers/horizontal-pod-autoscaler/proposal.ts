@@ -1,8 +1,9 @@
 /** Evaluates one metric of an autoscaler: its current value, and how many replicas it asks for. */
+
+import type * as api from '../../api/api-types.js';
+import type { Loose } from '../../api/object.js';
+import { formatQuantity, parseQuantity, quantityMillis } from '../../api/quantity.js';
 import type { ApiClient } from '../../kit/index.js';
-import type * as api from '../../machinery/api-types.js';
-import type { Loose } from '../../machinery/object.js';
-import { formatQuantity, parseQuantity, quantityMillis } from '../../machinery/quantity.js';
 import { isRunningAndReady } from '../pods.js';
 import { externalValue, objectValue, podSamples, resourceSamples } from './metrics-api.js';
 import type { Count, Tolerance } from './replicas.js';

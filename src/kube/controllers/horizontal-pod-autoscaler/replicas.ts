@@ -3,10 +3,10 @@
  * change: they are assumed to use nothing when scaling up, and their full target when scaling down. Source: Kubernetes
  * horizontal pod autoscaling, algorithm details.
  */
-import type { Pod } from '../../machinery/api-types.js';
-import { conditionOf } from '../../machinery/conditions.js';
-import { getMember } from '../../machinery/json-value.js';
-import { parseQuantity, quantityMillis } from '../../machinery/quantity.js';
+import type { Pod } from '../../api/api-types.js';
+import { conditionOf } from '../../api/conditions.js';
+import { getMember } from '../../api/json-value.js';
+import { parseQuantity, quantityMillis } from '../../api/quantity.js';
 import { isTerminating, podPhase } from '../pods.js';
 
 /** Time after its start in which a pod's CPU usage may be that of its start. */

@@ -1,8 +1,9 @@
 /** Reads the scale subresource of an autoscaler's target, whatever its kind. */
+
+import type { KubeObject } from '../../api/object.js';
+import { parseApiVersion } from '../../api/object.js';
 import { discoverKind } from '../../kit/discovery.js';
 import type { ApiClient, ResourceClient } from '../../kit/index.js';
-import type { KubeObject } from '../../machinery/object.js';
-import { parseApiVersion } from '../../machinery/object.js';
 
 export interface Scale {
   /** Client for the target's resource. */

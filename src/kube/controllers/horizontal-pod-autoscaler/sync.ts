@@ -1,11 +1,12 @@
 /** Syncs one autoscaler: reads its metrics, computes the size, updates the scale, and returns the status. */
+
+import type { HorizontalPodAutoscaler, MetricStatus, Pod } from '../../api/api-types.js';
+import type { Condition } from '../../api/conditions.js';
+import { withCondition } from '../../api/conditions.js';
+import type { LabelSelector } from '../../api/selectors/selectors.js';
+import { matchesLabels, parseLabelSelector } from '../../api/selectors/selectors.js';
+import { timeText } from '../../api/time-text.js';
 import type { ApiClient, EventRecorder } from '../../kit/index.js';
-import type { HorizontalPodAutoscaler, MetricStatus, Pod } from '../../machinery/api-types.js';
-import type { Condition } from '../../machinery/conditions.js';
-import { withCondition } from '../../machinery/conditions.js';
-import type { LabelSelector } from '../../machinery/selectors.js';
-import { matchesLabels, parseLabelSelector } from '../../machinery/selectors.js';
-import { timeText } from '../../machinery/time-text.js';
 import type { History } from './pace.js';
 import { pace } from './pace.js';
 import type { Proposal, Target } from './proposal.js';

@@ -1,7 +1,7 @@
 /** Decides whether a Job has ended and, if not, how many pods it needs. Source: Kubernetes Jobs. */
-import type { Job, Pod } from '../../machinery/api-types.js';
-import { conditionOf } from '../../machinery/conditions.js';
-import { secondsToMs } from '../../machinery/whole-json.js';
+import type { Job, Pod } from '../../api/api-types.js';
+import { conditionOf } from '../../api/conditions.js';
+import { secondsToMs } from '../../api/encoding/whole-json.js';
 import { podPhase } from '../pods.js';
 import { Indexes } from './indexes.js';
 import type { Tally } from './tally.js';

@@ -1,5 +1,5 @@
 /** Applies a Job's pod failure policy. Source: Kubernetes Jobs, pod failure policy. */
-import type { Job, Pod, PodFailurePolicyRule as Rule } from '../../machinery/api-types.js';
+import type { Job, Pod, PodFailurePolicyRule as Rule } from '../../api/api-types.js';
 
 export interface Verdict {
   readonly action: 'Count' | 'Ignore' | 'FailIndex' | 'FailJob';

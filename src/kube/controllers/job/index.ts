@@ -1,7 +1,8 @@
 /** Job controller: runs pods until enough have succeeded. Source: Kubernetes Jobs. */
+
+import type { Job, Pod } from '../../api/api-types.js';
 import type { StartController } from '../../kit/index.js';
 import { controllerOf, JOBS, keyOf, lookUp, on, orNull, PODS, runController, splitKey } from '../../kit/index.js';
-import type { Job, Pod } from '../../machinery/api-types.js';
 import { isJobFinished, JobSync } from './sync.js';
 import { isTracked } from './tally.js';
 

@@ -1,5 +1,5 @@
 /** Completion indexes as text, as in a Job's status: `1,3-5`. */
-import type { Pod } from '../../machinery/api-types.js';
+import type { Pod } from '../../api/api-types.js';
 
 export const INDEX = 'batch.kubernetes.io/job-completion-index';
 

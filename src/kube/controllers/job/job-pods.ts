@@ -1,7 +1,7 @@
 /** Makes the pods of a Job, and finds those that it does not need. */
-import { trimEnd } from '../../../util/trim-end.js';
+import { trimEnd } from '../../../base/util/trim-end.js';
+import type { Job, Pod } from '../../api/api-types.js';
 import type { Draft } from '../../kit/index.js';
-import type { Job, Pod } from '../../machinery/api-types.js';
 import { podOfTemplate } from '../pod-control.js';
 import { byAge, isReady, podPhase } from '../pods.js';
 import { INDEX, indexOf } from './indexes.js';

@@ -1,13 +1,13 @@
+import type { Job, Pod } from '../../api/api-types.js';
+import { conditionOf, hasCondition, withCondition } from '../../api/conditions.js';
+import { timeText } from '../../api/time-text.js';
 import type { ControllerContext, Draft, EventRecorder, Source, WorkQueue } from '../../kit/index.js';
 import { controllerOf, JOBS, keyOf, orNull, PODS } from '../../kit/index.js';
-import type { Job, Pod } from '../../machinery/api-types.js';
-import { conditionOf, hasCondition, withCondition } from '../../machinery/conditions.js';
-import { timeText } from '../../machinery/time-text.js';
 import { Children } from '../children.js';
 import { PodControl } from '../pod-control.js';
 import { isActive, isFinished, isReady, isTerminating } from '../pods.js';
-import { sameStatus } from '../same.js';
-import { Written } from '../written.js';
+import { sameStatus } from '../semantic-equality.js';
+import { Written } from '../written-objects.js';
 import type { Outcome } from './decide.js';
 import { backoffIn, deadlineIn, decide, wantedActive } from './decide.js';
 import { missingIndexes, newPod, superfluous, worstFirst } from './job-pods.js';

@@ -5,8 +5,8 @@
  *
  * Source: Kubernetes Jobs, tracking with finalizers.
  */
-import type { Job, Pod } from '../../machinery/api-types.js';
-import { conditionOf } from '../../machinery/conditions.js';
+import type { Job, Pod } from '../../api/api-types.js';
+import { conditionOf } from '../../api/conditions.js';
 import { isFinished, isTerminating, podPhase } from '../pods.js';
 import { judge } from './failure-policy.js';
 import { Indexes, indexOf } from './indexes.js';

@@ -3,11 +3,11 @@
  * eviction.
  */
 
+import type { Node, Pod, Taint } from '../../api/api-types.js';
+import { withCondition } from '../../api/conditions.js';
+import { equalJson } from '../../api/json-value.js';
 import type { StartController } from '../../kit/index.js';
 import { keyOf, lookUp, NODES, on, orNull, PODS, runController, splitKey } from '../../kit/index.js';
-import type { Node, Pod, Taint } from '../../machinery/api-types.js';
-import { withCondition } from '../../machinery/conditions.js';
-import { equalJson } from '../../machinery/json-value.js';
 import { isTerminating } from '../pods.js';
 import { indexByNode, ON_NODE } from './index.js';
 import { staySeconds } from './taints.js';

@@ -1,10 +1,11 @@
 /** Monitors the heartbeats of nodes, marks lost nodes, and taints them. Source: Kubernetes node life cycle. */
+
+import type { Lease, Node, Pod } from '../../api/api-types.js';
+import { conditionOf, withCondition } from '../../api/conditions.js';
+import { equalJson } from '../../api/json-value.js';
+import { timeText } from '../../api/time-text.js';
 import type { Controller, ControllerContext, EventRecorder, Informer, StartController } from '../../kit/index.js';
 import { isConflict, isNotFound, LEASES, NODES, on, PODS, reads, runController } from '../../kit/index.js';
-import type { Lease, Node, Pod } from '../../machinery/api-types.js';
-import { conditionOf, withCondition } from '../../machinery/conditions.js';
-import { equalJson } from '../../machinery/json-value.js';
-import { timeText } from '../../machinery/time-text.js';
 import { isFinished } from '../pods.js';
 import { wantedTaints } from './taints.js';
 

@@ -3,9 +3,9 @@
  * tolerations.
  */
 
+import type { Node, Pod, Taint } from '../../api/api-types.js';
+import { conditionOf } from '../../api/conditions.js';
 import { tolerates } from '../../kit/tolerations.js';
-import type { Node, Pod, Taint } from '../../machinery/api-types.js';
-import { conditionOf } from '../../machinery/conditions.js';
 
 const PREFIX = 'node.kubernetes.io/';
 const NOT_READY = `${PREFIX}not-ready`;

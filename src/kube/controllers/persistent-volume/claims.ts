@@ -1,4 +1,7 @@
-import { given } from '../../../util/given.js';
+import { given } from '../../../base/util/given.js';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/api-types.js';
+import { DEFAULT_STORAGE_CLASS, defaultAmong } from '../../api/default-class.js';
+import { compareQuantities } from '../../api/quantity.js';
 import type { ControllerContext, EventRecorder } from '../../kit/index.js';
 import {
   isAlreadyExists,
@@ -8,9 +11,6 @@ import {
   PERSISTENT_VOLUMES,
   STORAGE_CLASSES,
 } from '../../kit/index.js';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../machinery/api-types.js';
-import { DEFAULT_STORAGE_CLASS, defaultAmong } from '../../machinery/default-class.js';
-import { compareQuantities } from '../../machinery/quantity.js';
 import { writeStatus } from '../write-status.js';
 import { bestMatch, capacityOf, classOf, isFor, misfit, namesNoClass, requestOf, sizeOf } from './match.js';
 import { BOUND_BY, claimReference, isOurs, volumeFor } from './provision.js';

@@ -1,4 +1,6 @@
 /** Binds claims to volumes, provisions volumes, and reclaims them. Source: Kubernetes persistent volumes. */
+
+import type { PersistentVolume, PersistentVolumeClaim } from '../../api/api-types.js';
 import type { StartController } from '../../kit/index.js';
 import {
   keyOf,
@@ -11,7 +13,6 @@ import {
   STORAGE_CLASSES,
   splitKey,
 } from '../../kit/index.js';
-import type { PersistentVolume, PersistentVolumeClaim } from '../../machinery/api-types.js';
 import { ClaimBinder } from './claims.js';
 import { classOf, namesNoClass } from './match.js';
 import { VolumeReclaimer } from './volumes.js';

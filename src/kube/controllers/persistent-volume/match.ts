@@ -1,7 +1,7 @@
 /** Finds the volume for a claim. Source: Kubernetes persistent volumes, binding. */
-import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../machinery/api-types.js';
-import { labelSelectorOf, matchesLabels } from '../../machinery/label-selector.js';
-import { compareQuantities, parseQuantity } from '../../machinery/quantity.js';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../api/api-types.js';
+import { compareQuantities, parseQuantity } from '../../api/quantity.js';
+import { labelSelectorOf, matchesLabels } from '../../api/selectors/label-selector.js';
 
 const OLD_CLASS = 'volume.beta.kubernetes.io/storage-class';
 

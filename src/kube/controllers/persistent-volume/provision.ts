@@ -1,7 +1,7 @@
 /** Provisions volumes as directories of the node, for classes that name one of our provisioners. */
-import { trimEnd } from '../../../util/trim-end.js';
+import { trimEnd } from '../../../base/util/trim-end.js';
+import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/api-types.js';
 import type { Draft } from '../../kit/index.js';
-import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../machinery/api-types.js';
 import { classOf, sizeOf } from './match.js';
 
 export const PROVISIONED_BY = 'pv.kubernetes.io/provisioned-by';

@@ -1,6 +1,6 @@
+import type { ObjectReference, PersistentVolume, PersistentVolumeClaim } from '../../api/api-types.js';
 import type { ControllerContext, EventRecorder } from '../../kit/index.js';
 import { orNull, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES } from '../../kit/index.js';
-import type { ObjectReference, PersistentVolume, PersistentVolumeClaim } from '../../machinery/api-types.js';
 import { writeStatus } from '../write-status.js';
 import { BOUND_BY, isOurs, PROVISIONED_BY } from './provision.js';
 

@@ -1,5 +1,5 @@
 /** Chooses the pods to delete when there are too many: those whose loss matters least (Kubernetes ReplicaSet). */
-import type { Pod } from '../../machinery/api-types.js';
+import type { Pod } from '../../api/api-types.js';
 import { createdAt, isActive, isReady, podPhase, readySince, restartsOf } from '../pods.js';
 
 const DELETION_COST = 'controller.kubernetes.io/pod-deletion-cost';

@@ -2,8 +2,9 @@
  * Controllers of ReplicaSets and of the older ReplicationControllers. Both keep a number of equal pods, with the same
  * code.
  */
+
+import { labelSelectorOfMap } from '../../api/selectors/label-selector.js';
 import { REPLICA_SETS, REPLICATION_CONTROLLERS } from '../../kit/index.js';
-import { labelSelectorOfMap } from '../../machinery/label-selector.js';
 import { startReplicas } from './replicas.js';
 
 export const startReplicaSets = startReplicas({

@@ -1,6 +1,6 @@
+import type { Pod, ReplicaSet, ReplicationController } from '../../api/api-types.js';
 import type { Controller, ControllerContext, Draft, Gvr, Informer, StartController } from '../../kit/index.js';
 import { controllerOf, lookUp, PODS, runController } from '../../kit/index.js';
-import type { Pod, ReplicaSet, ReplicationController } from '../../machinery/api-types.js';
 import type { ChildrenOptions } from '../children.js';
 import { Children } from '../children.js';
 import { PodControl, podOfTemplate } from '../pod-control.js';

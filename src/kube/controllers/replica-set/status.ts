@@ -5,9 +5,9 @@ import type {
   ReplicaSetCondition,
   ReplicaSetStatus,
   ReplicationController,
-} from '../../machinery/api-types.js';
-import { labelSelectorOfMap, matchesLabels } from '../../machinery/label-selector.js';
-import { timeText } from '../../machinery/time-text.js';
+} from '../../api/api-types.js';
+import { labelSelectorOfMap, matchesLabels } from '../../api/selectors/label-selector.js';
+import { timeText } from '../../api/time-text.js';
 import { isAvailable, isReady } from '../pods.js';
 
 export type Failure = Pick<ReplicaSetCondition, 'reason' | 'message'>;

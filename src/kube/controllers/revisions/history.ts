@@ -1,13 +1,14 @@
 /** ControllerRevisions: numbered earlier templates of a set, for rollbacks. Source: Kubernetes controller history. */
+
+import type { ControllerRevision, PodTemplateSpec } from '../../api/api-types.js';
+import { narrowed } from '../../api/encoding/whole-json.js';
+import type { KubeObject } from '../../api/object.js';
 import type { ControllerContext, Informer, ResourceClient } from '../../kit/index.js';
 import { CONTROLLER_REVISIONS, controllerOf, controllerRef, isAlreadyExists, orNull } from '../../kit/index.js';
-import type { ControllerRevision, PodTemplateSpec } from '../../machinery/api-types.js';
-import type { KubeObject } from '../../machinery/object.js';
-import { narrowed } from '../../machinery/whole-json.js';
 import { Children } from '../children.js';
 import { contentHash } from '../pod-template-hash.js';
 import { byAge } from '../pods.js';
-import { sameMeaning, sorted } from '../same.js';
+import { sameMeaning, sorted } from '../semantic-equality.js';
 
 /** Label of a pod with the hash of its revision. */
 export const REVISION_HASH = 'controller-revision-hash';

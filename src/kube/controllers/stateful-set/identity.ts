@@ -1,8 +1,9 @@
 /** Identity of a numbered pod: its name, labels and claims (Kubernetes StatefulSet). */
+
+import type { PersistentVolumeClaim, Pod, PodTemplateSpec, StatefulSet } from '../../api/api-types.js';
+import type { OwnerReference } from '../../api/object.js';
 import type { Draft } from '../../kit/index.js';
 import { controllerOf, controllerRef } from '../../kit/index.js';
-import type { PersistentVolumeClaim, Pod, PodTemplateSpec, StatefulSet } from '../../machinery/api-types.js';
-import type { OwnerReference } from '../../machinery/object.js';
 import { podOfTemplate } from '../pod-control.js';
 import { REVISION_HASH } from '../revisions/history.js';
 

@@ -1,4 +1,6 @@
 /** StatefulSet controller: runs numbered pods with stable names and storage, started and stopped in order. */
+
+import type { ControllerRevision, Pod, StatefulSet } from '../../api/api-types.js';
 import type { Controller, ControllerContext, Informer, StartController } from '../../kit/index.js';
 import {
   keyOf,
@@ -11,7 +13,6 @@ import {
   STATEFUL_SETS,
   slowStart,
 } from '../../kit/index.js';
-import type { ControllerRevision, Pod, StatefulSet } from '../../machinery/api-types.js';
 import { Children } from '../children.js';
 import { isTerminating, nextAvailable } from '../pods.js';
 import { REVISION_HASH, RevisionHistory, templateOf } from '../revisions/history.js';

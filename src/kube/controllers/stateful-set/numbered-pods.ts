@@ -1,3 +1,4 @@
+import type { PersistentVolumeClaim, Pod, StatefulSet } from '../../api/api-types.js';
 import type { ControllerContext, Draft, EventRecorder, ResourceClient } from '../../kit/index.js';
 import {
   isAlreadyExists,
@@ -8,7 +9,6 @@ import {
   PERSISTENT_VOLUME_CLAIMS,
   PODS,
 } from '../../kit/index.js';
-import type { PersistentVolumeClaim, Pod, StatefulSet } from '../../machinery/api-types.js';
 import { isTerminating } from '../pods.js';
 import { claimOwners, claimsOf, hasIdentity, ordinalOf, withIdentity } from './identity.js';
 

@@ -1,5 +1,5 @@
 /** Plans the next steps of a StatefulSet as values. Uses neither client nor clock (Kubernetes StatefulSet). */
-import type { Pod, StatefulSet } from '../../machinery/api-types.js';
+import type { Pod, StatefulSet } from '../../api/api-types.js';
 import { isAvailable, isFinished, isReady, isRunningAndReady, isTerminating, podPhase } from '../pods.js';
 import { REVISION_HASH } from '../revisions/history.js';
 import { ordinalOf, startOf } from './identity.js';

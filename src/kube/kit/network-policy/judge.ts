@@ -3,8 +3,9 @@
  * selected one allows the union of the policies' rules. Both the sender's egress and the receiver's ingress must allow
  * a connection; replies always pass. Source: networking/v1 NetworkPolicy.
  */
-import { matchesLabels } from '../../machinery/label-selector.js';
-import type { KubeObject } from '../../machinery/object.js';
+
+import type { KubeObject } from '../../api/object.js';
+import { matchesLabels } from '../../api/selectors/label-selector.js';
 import { keyOf } from '../informer.js';
 import { namedPort } from '../named-port.js';
 import type { Direction, IpBlock, PodPeer, PolicyPort, PolicyRule } from './policy.js';

@@ -1,8 +1,8 @@
 /** A parsed NetworkPolicy. Source: networking/v1 NetworkPolicy. */
 import { BlockList, isIPv6 } from 'node:net';
-import type { LabelSelector } from '../../machinery/label-selector.js';
-import { EVERYTHING, labelSelectorOf } from '../../machinery/label-selector.js';
-import type { KubeObject } from '../../machinery/object.js';
+import type { KubeObject } from '../../api/object.js';
+import type { LabelSelector } from '../../api/selectors/label-selector.js';
+import { EVERYTHING, labelSelectorOf } from '../../api/selectors/label-selector.js';
 
 export type Direction = 'Ingress' | 'Egress';
 

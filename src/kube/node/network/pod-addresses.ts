@@ -1,6 +1,6 @@
+import type { Pod } from '../../api/api-types.js';
 import type { Informer, Informers } from '../../kit/index.js';
 import { PODS } from '../../kit/index.js';
-import type { Pod } from '../../machinery/api-types.js';
 
 const BY_ADDRESS = 'address';
 

@@ -1,7 +1,8 @@
 /** Services and their endpoints, from the informers. Sources: core/v1 Service, discovery/v1 EndpointSlice. */
+
+import type { EndpointSlice, Service } from '../../api/api-types.js';
 import type { Informer, Informers } from '../../kit/index.js';
 import { ENDPOINT_SLICES, keyOf, SERVICES, splitKey } from '../../kit/index.js';
-import type { EndpointSlice, Service } from '../../machinery/api-types.js';
 
 export interface Endpoint {
   readonly ip: string;

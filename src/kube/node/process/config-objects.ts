@@ -1,6 +1,6 @@
+import type { ConfigMap, ConfigMapProjection, Secret } from '../../api/api-types.js';
 import type { CONFIG_MAPS, ControllerContext } from '../../kit/index.js';
 import { keyOf, orNull, SECRETS } from '../../kit/index.js';
-import type { ConfigMap, ConfigMapProjection, Secret } from '../../machinery/api-types.js';
 
 type Kind = typeof CONFIG_MAPS | typeof SECRETS;
 

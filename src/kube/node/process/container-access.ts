@@ -1,4 +1,4 @@
-import type { Pod } from '../../machinery/api-types.js';
+import type { Pod } from '../../api/api-types.js';
 
 export interface CommandOutcome {
   readonly status: number;

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { chmod, mkdir, realpath } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
-import type { Container, Pod } from '../../machinery/api-types.js';
+import type { Container, Pod } from '../../api/api-types.js';
 import { RuntimeError } from '../runtime.js';
 import { expand } from './environment.js';
 import type { Image } from './images.js';

@@ -1,11 +1,12 @@
 /**
  * Values of fieldRef and resourceFieldRef, for pods that read their own fields. Source: core/v1 ObjectFieldSelector.
  */
+
+import type { Container, Pod, ResourceFieldSelector } from '../../api/api-types.js';
+import { getMember } from '../../api/json-value.js';
+import { parseQuantity } from '../../api/quantity.js';
 import type { ControllerContext } from '../../kit/index.js';
 import { NODES, orNull } from '../../kit/index.js';
-import type { Container, Pod, ResourceFieldSelector } from '../../machinery/api-types.js';
-import { getMember } from '../../machinery/json-value.js';
-import { parseQuantity } from '../../machinery/quantity.js';
 
 export interface PodAddresses {
   readonly podIp: string;

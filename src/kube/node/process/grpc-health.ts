@@ -3,7 +3,7 @@
  * HTTP/2; gRPC health checking protocol.
  */
 import { connect } from 'node:http2';
-import { dialError } from './dial.js';
+import { dialError } from './network/dial.js';
 
 const STATUS_NAMES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'];
 const UNIMPLEMENTED = 12;

@@ -1,12 +1,13 @@
 /** Hooks postStart and preStop. Source: core/v1 LifecycleHandler. */
+
+import type { LifecycleHandler } from '../../api/api-types.js';
+import { secondsToMs } from '../../api/encoding/whole-json.js';
 import type { KubeClock } from '../../kit/index.js';
 import { sleep } from '../../kit/index.js';
-import type { LifecycleHandler } from '../../machinery/api-types.js';
-import { secondsToMs } from '../../machinery/whole-json.js';
 import type { ContainerAccess } from './container-access.js';
 import { portOf } from './container-access.js';
-import { dial } from './dial.js';
 import { httpGet } from './http-get.js';
+import { dial } from './network/dial.js';
 
 /** Timeout of a hook's request or connection. The hook as a whole may take the pod's grace period. */
 const ANSWER_MS = 60_000;

@@ -2,11 +2,11 @@
 import type { IncomingMessage } from 'node:http';
 import { request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
-import type { HTTPGetAction } from '../../machinery/api-types.js';
-import { KUBERNETES_VERSION } from '../../server/index.js';
+import type { HTTPGetAction } from '../../api/api-types.js';
+import { KUBERNETES_VERSION } from '../../apiserver/http/index.js';
 import type { ContainerAccess } from './container-access.js';
 import { portOf } from './container-access.js';
-import { dialError } from './dial.js';
+import { dialError } from './network/dial.js';
 
 const BODY_BYTES_MAX = 10 * 1024;
 const REDIRECTS_MAX = 10;

@@ -18,7 +18,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { open } from 'node:fs/promises';
-import type { AgentLogLine } from '../../server/index.js';
+import type { AgentLogLine } from '../../apiserver/http/index.js';
 
 export interface LogFileOptions {
   readonly now: () => number;

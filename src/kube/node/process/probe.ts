@@ -1,11 +1,11 @@
 /** Probes a container once, with the kubelet's texts. Source: core/v1 Probe. */
-import type { Probe } from '../../machinery/api-types.js';
+import type { Probe } from '../../api/api-types.js';
 import type { ProbeOutcome } from '../runtime.js';
 import type { ContainerAccess } from './container-access.js';
 import { portOf } from './container-access.js';
-import { dial } from './dial.js';
 import { grpcHealth } from './grpc-health.js';
 import { httpGet } from './http-get.js';
+import { dial } from './network/dial.js';
 
 const OUTPUT_CHARS_MAX = 10 * 1024;
 const PASSED: ProbeOutcome = { ok: true, message: '' };

@@ -1,8 +1,14 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import type { Container, LifecycleHandler, Pod, Probe } from '../../machinery/api-types.js';
-import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession, AgentUsage } from '../../server/index.js';
+import type { Container, LifecycleHandler, Pod, Probe } from '../../api/api-types.js';
+import type {
+  AgentCommand,
+  AgentLogLine,
+  AgentLogQuery,
+  AgentSession,
+  AgentUsage,
+} from '../../apiserver/http/index.js';
 import type { PodIps } from '../pod-ips.js';
 import { isFinal } from '../pod-status.js';
 import type {
@@ -18,15 +24,15 @@ import { neverPulled, RuntimeError } from '../runtime.js';
 import type { ContainerAccess } from './container-access.js';
 import { namedPorts } from './container-access.js';
 import { ContainerRun, recordOf } from './container-run.js';
-import { dialInside } from './dial.js';
 import { Holder } from './holder.js';
 import { runHook } from './hook.js';
 import type { Image, Images } from './images.js';
 import { imageId } from './images.js';
 import { LogFile } from './log-file.js';
 import { MemoryGuard } from './memory-guard.js';
-import type { PodNetwork } from './pod-network.js';
-import { PodPorts } from './pod-ports.js';
+import { dialInside } from './network/dial.js';
+import type { PodNetwork } from './network/pod-network.js';
+import { PodPorts } from './network/pod-ports.js';
 import { probe as probeContainer } from './probe.js';
 import { isAlive } from './processes.js';
 import { RunFolders } from './run-folders.js';

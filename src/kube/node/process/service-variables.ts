@@ -1,5 +1,5 @@
 /** Variables by which containers find Services. Source: Kubernetes documentation, Service, environment variables. */
-import type { Service } from '../../machinery/api-types.js';
+import type { Service } from '../../api/api-types.js';
 import { reachedAt } from '../low-ports.js';
 
 /**

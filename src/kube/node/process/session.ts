@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { AgentCommand, AgentSession } from '../../server/index.js';
+import type { AgentCommand, AgentSession } from '../../apiserver/http/index.js';
 import { commandWords, toolsDir, toolsEnv } from './command.js';
 import type { CommandOutcome } from './container-access.js';
 import type { ContainerRun } from './container-run.js';

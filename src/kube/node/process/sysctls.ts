@@ -1,5 +1,5 @@
 /** Kernel settings that a pod has for itself. Source: core/v1 Sysctl. */
-import type { Pod } from '../../machinery/api-types.js';
+import type { Pod } from '../../api/api-types.js';
 import { RuntimeError } from '../runtime.js';
 import { quote } from './shell.js';
 

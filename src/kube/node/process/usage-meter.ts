@@ -1,6 +1,6 @@
 /** Resource usage for `kubectl top`: CPU since the last measurement, memory now. */
 import { cpus, freemem, totalmem, uptime } from 'node:os';
-import type { AgentUsage } from '../../server/index.js';
+import type { AgentUsage } from '../../apiserver/http/index.js';
 import type { ProcessFacts } from './processes.js';
 import { allProcesses, familyOf, memoryOf } from './processes.js';
 

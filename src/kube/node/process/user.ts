@@ -1,6 +1,6 @@
 /** User of a container and what it may do. Sources: core/v1 SecurityContext, PodSecurityContext. */
 import { spawnSync } from 'node:child_process';
-import type { Container, Pod } from '../../machinery/api-types.js';
+import type { Container, Pod } from '../../api/api-types.js';
 import { RuntimeError } from '../runtime.js';
 
 export interface User {

@@ -2,8 +2,8 @@
  * Behaviour of a simulated container: by its pod's annotations, else by its command if that is understood, else by its
  * image's tag, else by default. `sim.keel/<rule>` is for all containers, `sim.keel/<rule>.<container>` for one.
  */
-import type { Container, Pod } from '../../machinery/api-types.js';
-import { parseQuantity, quantityMillis, quantityValue } from '../../machinery/quantity.js';
+import type { Container, Pod } from '../../api/api-types.js';
+import { parseQuantity, quantityMillis, quantityValue } from '../../api/quantity.js';
 import type { ContainerRole } from '../runtime.js';
 import type { SimStep } from './sim-command.js';
 import { durationMs, stepsOf } from './sim-command.js';

@@ -1,6 +1,6 @@
 /** Commands that a simulated container understands: `sleep`, `echo`, `true`, `false`, `exit`, alone or in `sh -c`. */
 
-import { parseDurationMs } from '../../../util/go/duration.js';
+import { parseDurationMs } from '../../../base/go/duration.js';
 
 export type SimStep =
   | { readonly kind: 'say'; readonly text: string }

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
+import type { Container, LifecycleHandler, Pod, Probe } from '../../api/api-types.js';
+import { secondsToMs } from '../../api/encoding/whole-json.js';
+import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession } from '../../apiserver/http/index.js';
 import type { KubeClock } from '../../kit/index.js';
 import { sleep } from '../../kit/index.js';
-import type { Container, LifecycleHandler, Pod, Probe } from '../../machinery/api-types.js';
-import { secondsToMs } from '../../machinery/whole-json.js';
-import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession } from '../../server/index.js';
 import type { LogBook } from '../log-book.js';
 import type { PodIps } from '../pod-ips.js';
 import type {

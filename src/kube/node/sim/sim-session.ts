@@ -1,7 +1,7 @@
 /** Commands in simulated containers. A few are understood; others answer that nothing really runs. */
 import { PassThrough } from 'node:stream';
+import type { AgentCommand, AgentSession } from '../../apiserver/http/index.js';
 import type { KubeClock } from '../../kit/index.js';
-import type { AgentCommand, AgentSession } from '../../server/index.js';
 import type { LogBook } from '../log-book.js';
 import { playSteps, stepsOf } from './sim-command.js';
 

@@ -1,6 +1,6 @@
+import { getMember } from '../../api/json-value.js';
+import { matchesLabels } from '../../api/selectors/selectors.js';
 import { NAMESPACES } from '../../kit/index.js';
-import { getMember } from '../../machinery/json-value.js';
-import { matchesLabels } from '../../machinery/selectors.js';
 import type { Snapshot } from '../cache.js';
 import type { NodeInfo } from '../node-info.js';
 import type { FilterPlugin, ScorePlugin } from '../plugin.js';

@@ -1,7 +1,7 @@
+import { getMember } from '../../api/json-value.js';
+import type { LabelSelector } from '../../api/selectors/selectors.js';
+import { labelSelectorOf, labelSelectorOfMap, matchesLabels } from '../../api/selectors/selectors.js';
 import { isTolerated, SERVICES, tolerationsOf, wantsNode } from '../../kit/index.js';
-import { getMember } from '../../machinery/json-value.js';
-import type { LabelSelector } from '../../machinery/selectors.js';
-import { labelSelectorOf, labelSelectorOfMap, matchesLabels } from '../../machinery/selectors.js';
 import type { Snapshot } from '../cache.js';
 import type { NodeInfo } from '../node-info.js';
 import type { FilterPlugin, ScorePlugin } from '../plugin.js';

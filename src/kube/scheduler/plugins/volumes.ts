@@ -1,7 +1,7 @@
+import type { PersistentVolumeClaim } from '../../api/api-types.js';
+import { claimNameOf, claimsOf } from '../../api/pod-claims.js';
 import type { NodeSelectorTerm } from '../../kit/index.js';
 import { matchesNodeSelector, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES } from '../../kit/index.js';
-import type { PersistentVolumeClaim } from '../../machinery/api-types.js';
-import { claimNameOf, claimsOf } from '../../machinery/pod-claims.js';
 import type { Snapshot } from '../cache.js';
 import type { FilterPlugin } from '../plugin.js';
 import { refusal } from '../plugin.js';

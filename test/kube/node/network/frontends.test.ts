@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Service } from '../../../../src/kube/machinery/api-types.js';
+import type { Service } from '../../../../src/kube/api/api-types.js';
 import type { Frontend } from '../../../../src/kube/node/network/proxy/frontends.js';
 import { frontendsOf } from '../../../../src/kube/node/network/proxy/frontends.js';
 import { Listener } from '../../../../src/kube/node/network/proxy/listener.js';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Ingress } from '../../../../src/kube/machinery/api-types.js';
+import type { Ingress } from '../../../../src/kube/api/api-types.js';
 import { hostOf, pathOf, RouteTable } from '../../../../src/kube/node/network/ingress/route-table.js';
 
 interface Spec {

@@ -1,4 +1,4 @@
-import type { Service } from '../../../../src/kube/machinery/api-types.js';
+import type { Service } from '../../../../src/kube/api/api-types.js';
 import type { ZoneView } from '../../../../src/kube/node/network/dns/cluster-zone.js';
 import type { Endpoint } from '../../../../src/kube/node/network/service-table.js';
 

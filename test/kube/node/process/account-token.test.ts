@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { ControllerContext } from '../../../../src/kube/kit/index.js';
-import type { KubeObject } from '../../../../src/kube/machinery/object.js';
 import { AccountToken } from '../../../../src/kube/node/process/volumes/account-token.js';
 import { podOf } from '../pod-of.js';
 

@@ -2,8 +2,8 @@ import { appendFileSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import type { AgentLogLine } from '../../../../src/kube/apiserver/http/index.js';
 import { LogFile } from '../../../../src/kube/node/process/log-file.js';
-import type { AgentLogLine } from '../../../../src/kube/server/index.js';
 import { uncaughtWithin } from '../../support/server.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-log-'));

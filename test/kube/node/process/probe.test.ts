@@ -4,11 +4,11 @@ import { createServer as createHttps } from 'node:https';
 import type { AddressInfo, Server } from 'node:net';
 import { createServer as createTcp } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { makeCertificate } from '../../../../src/base/pki/certificate.js';
 import { REAL_CLOCK } from '../../../../src/kube/kit/index.js';
 import type { CommandOutcome, ContainerAccess } from '../../../../src/kube/node/process/container-access.js';
 import { runHook } from '../../../../src/kube/node/process/hook.js';
 import { probe } from '../../../../src/kube/node/process/probe.js';
-import { makeCertificate } from '../../../../src/util/certificate.js';
 
 const host = '127.0.0.1';
 const servers: Server[] = [];

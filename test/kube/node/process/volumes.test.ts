@@ -12,6 +12,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Pod, Volume } from '../../../../src/kube/api/api-types.js';
+import type { KubeObject } from '../../../../src/kube/api/object.js';
 import { startPersistentVolumes } from '../../../../src/kube/controllers/persistent-volume/index.js';
 import type { Gvr } from '../../../../src/kube/kit/index.js';
 import {
@@ -24,8 +26,6 @@ import {
   SERVICES,
   STORAGE_CLASSES,
 } from '../../../../src/kube/kit/index.js';
-import type { Pod, Volume } from '../../../../src/kube/machinery/api-types.js';
-import type { KubeObject } from '../../../../src/kube/machinery/object.js';
 import { reachedAt } from '../../../../src/kube/node/low-ports.js';
 import { environmentOf } from '../../../../src/kube/node/process/environment.js';
 import { offerFolders } from '../../../../src/kube/node/process/volumes/claimed-folders.js';

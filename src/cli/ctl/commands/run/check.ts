@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
+import { quote } from '../../../../base/go/quote.js';
+import { Maintenance } from '../../../../base/wire/index.js';
 import { KeelClient } from '../../../../client/index.js';
-import { quote } from '../../../../util/go/quote.js';
-import { Maintenance } from '../../../../wire/index.js';
 import type { Context } from '../../context.js';
 import { errorText, orFail } from '../../context.js';
 import { Exit, Fail } from '../../fail.js';

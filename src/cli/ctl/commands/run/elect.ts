@@ -1,5 +1,5 @@
+import * as wire from '../../../../base/wire/index.js';
 import { Election, Session } from '../../../../client/index.js';
-import * as wire from '../../../../wire/index.js';
 import type { Context } from '../../context.js';
 import { orFail } from '../../context.js';
 import { badArgs, Exit, Fail } from '../../fail.js';

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
+import { quote } from '../../../../base/go/quote.js';
+import * as wire from '../../../../base/wire/index.js';
 import type { Mutex as MutexType } from '../../../../client/index.js';
 import { Mutex, Session } from '../../../../client/index.js';
-import { quote } from '../../../../util/go/quote.js';
-import * as wire from '../../../../wire/index.js';
 import type { Context } from '../../context.js';
 import { orFail } from '../../context.js';
 import { badArgs, Exit, Fail } from '../../fail.js';

@@ -1,4 +1,4 @@
-import { formatDurationMs } from '../../../../util/go/duration.js';
+import { formatDurationMs } from '../../../../base/go/duration.js';
 import type { Io } from '../../io.js';
 
 const REFRESH_MS = 200;

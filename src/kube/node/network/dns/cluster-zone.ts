@@ -4,7 +4,7 @@
  */
 import { isIPv4 } from 'node:net';
 import type { Answer, SoaAnswer, SrvAnswer, StringAnswer, TxtAnswer } from 'dns-packet';
-import type { Service } from '../../../machinery/api-types.js';
+import type { Service } from '../../../api/api-types.js';
 import type { Endpoint } from '../service-table.js';
 import { CLUSTER_DOMAIN } from './resolv-conf.js';
 

@@ -3,7 +3,7 @@ import type { Socket as DatagramSocket } from 'node:dgram';
 import { createSocket } from 'node:dgram';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { createServer, isIPv6 } from 'node:net';
-import { containExceptions } from '../../../machinery/contain.js';
+import { containExceptions } from '../../../util/contain-errors.js';
 import { FrameReader, frame } from './frames.js';
 
 export type Respond = (message: Buffer, transport: 'udp' | 'tcp') => Promise<Buffer | undefined>;

@@ -1,5 +1,5 @@
 /** Resolver configuration in the format of resolv.conf(5): parsed, derived for a pod, and written. */
-import type { PodSpec } from '../../../machinery/api-types.js';
+import type { PodSpec } from '../../../api/api-types.js';
 
 export interface ResolvConf {
   readonly nameservers: readonly string[];

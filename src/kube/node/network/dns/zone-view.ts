@@ -1,6 +1,6 @@
+import type { EndpointSlice } from '../../../api/api-types.js';
 import type { Informer, Informers } from '../../../kit/index.js';
 import { ENDPOINT_SLICES, keyOf, NAMESPACES } from '../../../kit/index.js';
-import type { EndpointSlice } from '../../../machinery/api-types.js';
 import { ServiceTable, servicesOf } from '../service-table.js';
 import type { ZoneView } from './cluster-zone.js';
 

@@ -1,9 +1,9 @@
 /** Finds the addresses behind the Service of a rule. */
 import { isIP } from 'node:net';
+import type { Pod, ServicePort } from '../../../api/api-types.js';
+import { outsideOnly } from '../../../apiserver/http/index.js';
 import type { Informer } from '../../../kit/index.js';
 import { splitKey } from '../../../kit/index.js';
-import type { Pod, ServicePort } from '../../../machinery/api-types.js';
-import { outsideOnly } from '../../../server/index.js';
 import type { ServiceTable } from '../service-table.js';
 import type { Target } from './route-table.js';
 

@@ -3,9 +3,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SecureContext } from 'node:tls';
 import { createSecureContext } from 'node:tls';
-import type { KeyAndCertificate } from '../../../../util/certificate.js';
+import type { KeyAndCertificate } from '../../../../base/pki/certificate.js';
+import type { Ingress, Secret } from '../../../api/api-types.js';
 import type { Informer } from '../../../kit/index.js';
-import type { Ingress, Secret } from '../../../machinery/api-types.js';
 import { wildcardOf } from './route-table.js';
 
 /** Secrets that an Ingress refers to, `namespace/name`. */

@@ -1,6 +1,6 @@
 /** Public interface: the ingress controller. */
 
-import type { KeyAndCertificate } from '../../../../util/certificate.js';
+import type { KeyAndCertificate } from '../../../../base/pki/certificate.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { ensureIngressClass } from './ingress-class.js';
 import type { Incoming } from './ingress-proxy.js';

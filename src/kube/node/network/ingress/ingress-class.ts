@@ -1,7 +1,8 @@
 /** Decides which Ingresses are ours. Source: networking/v1 IngressClass. */
+
+import type { Ingress, IngressClass } from '../../../api/api-types.js';
 import type { ApiClient } from '../../../kit/index.js';
 import { INGRESS_CLASSES, isAlreadyExists } from '../../../kit/index.js';
-import type { Ingress, IngressClass } from '../../../machinery/api-types.js';
 
 const NAME = 'keel';
 const CONTROLLER = 'keel/ingress';

@@ -4,7 +4,7 @@ import { Agent, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream';
-import { endToEnd, headOf, joinSockets, lookupBy, outsideOnly, requestHeaders } from '../../../server/index.js';
+import { endToEnd, headOf, joinSockets, lookupBy, outsideOnly, requestHeaders } from '../../../apiserver/http/index.js';
 import type { Found, Place } from './backend-finder.js';
 
 export interface Incoming {

@@ -1,10 +1,10 @@
 /** Ingresses of our class: the backend of a request, the certificate of a host, and the problems of a rule. */
 import type { IncomingMessage } from 'node:http';
 import type { SecureContext } from 'node:tls';
-import type { KeyAndCertificate } from '../../../../util/certificate.js';
+import type { KeyAndCertificate } from '../../../../base/pki/certificate.js';
+import type { Ingress, IngressClass, Pod, Secret } from '../../../api/api-types.js';
 import type { ControllerContext, Informer } from '../../../kit/index.js';
 import { INGRESS_CLASSES, INGRESSES, PODS, SECRETS } from '../../../kit/index.js';
-import type { Ingress, IngressClass, Pod, Secret } from '../../../machinery/api-types.js';
 import { ServiceTable } from '../service-table.js';
 import type { Found } from './backend-finder.js';
 import { BackendFinder } from './backend-finder.js';

@@ -5,9 +5,9 @@ import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { SecureContext } from 'node:tls';
-import type { KeyAndCertificate } from '../../../../util/certificate.js';
-import { readAsStream } from '../../../../util/http-over-tls.js';
-import { containExceptions } from '../../../machinery/contain.js';
+import type { KeyAndCertificate } from '../../../../base/pki/certificate.js';
+import { readAsStream } from '../../../../base/util/http-over-tls.js';
+import { containExceptions } from '../../../util/contain-errors.js';
 import type { Incoming } from './ingress-proxy.js';
 
 /** Timeout of idle client connections, as in other ingress controllers. */

@@ -1,8 +1,8 @@
 /** Reports to Ingresses: their address as status, and rules that lead nowhere as events. */
 import { isDeepStrictEqual } from 'node:util';
+import type { JsonObject } from '../../../api/object.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { INGRESSES, isNotFound, keyOf, splitKey } from '../../../kit/index.js';
-import type { JsonObject } from '../../../machinery/object.js';
 import type { IngressRules } from './ingress-rules.js';
 
 /** Delay before rules are judged: an Ingress and the objects it needs are often created one after the other. */

@@ -6,7 +6,7 @@
  * them an Exact path wins, then the longest Prefix by elements. Unmatched requests go to a defaultBackend: that of an
  * Ingress with rules for this host, else that of the oldest Ingress that has one.
  */
-import type { Ingress, IngressBackend } from '../../../machinery/api-types.js';
+import type { Ingress, IngressBackend } from '../../../api/api-types.js';
 
 export interface Target {
   readonly namespace: string;

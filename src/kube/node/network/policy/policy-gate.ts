@@ -1,7 +1,8 @@
 /** Enforces NetworkPolicies on connections to Services. */
+
+import type { Pod } from '../../../api/api-types.js';
 import type { ControllerContext, EventRecorder, Informer, PolicyWorld, Verdict } from '../../../kit/index.js';
 import { judgeConnection, keyOf, NAMESPACES, NETWORK_POLICIES } from '../../../kit/index.js';
-import type { Pod } from '../../../machinery/api-types.js';
 import type { PodAddresses } from '../pod-addresses.js';
 import type { Backend } from '../service-table.js';
 

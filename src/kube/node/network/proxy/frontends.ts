@@ -1,5 +1,5 @@
 /** Addresses at which a Service is reached, by its spec. Source: core/v1 ServiceSpec. */
-import type { Service } from '../../../machinery/api-types.js';
+import type { Service } from '../../../api/api-types.js';
 
 export interface LocalNode {
   readonly name: string;

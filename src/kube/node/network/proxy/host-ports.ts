@@ -1,7 +1,8 @@
 /** Makes pods reachable at the `hostPort`s of their containers. Source: core/v1 ContainerPort. */
+
+import type { Pod } from '../../../api/api-types.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { PODS } from '../../../kit/index.js';
-import type { Pod } from '../../../machinery/api-types.js';
 import { isFinal } from '../../pod-status.js';
 import type { PolicyGate } from '../policy/policy-gate.js';
 import type { Backend } from '../service-table.js';

@@ -2,9 +2,10 @@
  * Gives Services of type LoadBalancer their cluster IP as external address. Nothing is allocated, so several processes
  * need no coordination.
  */
+
+import type { Service } from '../../../api/api-types.js';
 import type { StartController } from '../../../kit/index.js';
 import { isNotFound, keyOf, SERVICES, splitKey } from '../../../kit/index.js';
-import type { Service } from '../../../machinery/api-types.js';
 
 export const startLoadBalancers: StartController = ({ client, informers, queue: newQueue }) => {
   const queue = newQueue('load-balancer');

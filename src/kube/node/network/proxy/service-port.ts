@@ -1,4 +1,4 @@
-import type { Service } from '../../../machinery/api-types.js';
+import type { Service } from '../../../api/api-types.js';
 import type { Backend, Endpoint } from '../service-table.js';
 import { backendsOf } from '../service-table.js';
 import type { Frontend } from './frontends.js';

@@ -1,6 +1,6 @@
+import type { Pod, ServiceAccountTokenProjection } from '../../../api/api-types.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { SERVICE_ACCOUNTS } from '../../../kit/index.js';
-import type { Pod, ServiceAccountTokenProjection } from '../../../machinery/api-types.js';
 
 const DEFAULT_SECONDS = 3600;
 /** Share of its lifetime after which a token is renewed; after a day in any case. */

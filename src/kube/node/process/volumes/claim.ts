@@ -1,8 +1,8 @@
 import { stat } from 'node:fs/promises';
-import { persistentVolumeSources } from '../../../kinds/index.js';
+import type { PersistentVolume } from '../../../api/api-types.js';
+import { persistentVolumeSources } from '../../../apiserver/kinds/index.js';
 import type { ControllerContext } from '../../../kit/index.js';
 import { PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, sleep } from '../../../kit/index.js';
-import type { PersistentVolume } from '../../../machinery/api-types.js';
 import { openHostPath } from './host-path.js';
 import type { Ownership } from './ownership.js';
 import { giveToGroup } from './ownership.js';

@@ -1,6 +1,6 @@
 /** Ownership of a pod's files. Only root can give files away; otherwise they belong to this process's user. */
 import { chmod, chown, lchown, readdir, stat } from 'node:fs/promises';
-import type { Pod } from '../../../machinery/api-types.js';
+import type { Pod } from '../../../api/api-types.js';
 import { pinned } from '../pinned.js';
 
 export interface Ownership {

@@ -1,10 +1,10 @@
 import { chmod, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { volumeSources } from '../../../kinds/index.js';
+import type { Pod, Volume, VolumeMount } from '../../../api/api-types.js';
+import { claimNameOf } from '../../../api/pod-claims.js';
+import { parseQuantity, quantityValue } from '../../../api/quantity.js';
+import { volumeSources } from '../../../apiserver/kinds/index.js';
 import type { ControllerContext } from '../../../kit/index.js';
-import type { Pod, Volume, VolumeMount } from '../../../machinery/api-types.js';
-import { claimNameOf } from '../../../machinery/pod-claims.js';
-import { parseQuantity, quantityValue } from '../../../machinery/quantity.js';
 import { RuntimeError } from '../../runtime.js';
 import { openClaim, unknownKind } from './claim.js';
 import { openHostPath } from './host-path.js';

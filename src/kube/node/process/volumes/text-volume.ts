@@ -1,12 +1,12 @@
-import type { ControllerContext } from '../../../kit/index.js';
-import { CONFIG_MAPS, SECRETS } from '../../../kit/index.js';
 import type {
   DownwardAPIVolumeFile,
   Pod,
   ServiceAccountTokenProjection,
   Volume,
   VolumeProjection,
-} from '../../../machinery/api-types.js';
+} from '../../../api/api-types.js';
+import type { ControllerContext } from '../../../kit/index.js';
+import { CONFIG_MAPS, SECRETS } from '../../../kit/index.js';
 import { ConfigObjects } from '../config-objects.js';
 import { fieldValue, resourceOf } from '../downward.js';
 import { AccountToken } from './account-token.js';

@@ -1,0 +1,93 @@
+import { X509Certificate } from 'node:crypto';
+import type { SecureContextOptions } from 'node:tls';
+import { createSecureContext } from 'node:tls';
+import { readPem } from '../../util/text-file.js';
+import { wordsOf } from './error-texts.js';
+import { TlsError } from './settings.js';
+
+/** @throws TlsError with Go's text */
+export function read(path: string): Buffer {
+  try {
+    return readPem(path);
+  } catch (err) {
+    const { code, message } = err as NodeJS.ErrnoException;
+    if (code === 'EISDIR') throw new TlsError(`read ${path}: is a directory`, { cause: err });
+    throw new TlsError(`open ${path}: ${REASONS[code ?? ''] ?? message}`, { cause: err });
+  }
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: 'no such file or directory',
+  EACCES: 'permission denied',
+};
+
+const CERTIFICATE = /^-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----/m;
+const CERTIFICATES = /^-----BEGIN ([A-Z\d ]*CERTIFICATE)-----[^-]*(?:-----END \1-----)?/gm;
+const KEY = /^-----BEGIN (?:[A-Z]+ )?PRIVATE KEY-----/m;
+const NO_CERTIFICATE = 'tls: failed to find any PEM data in certificate input';
+
+/**
+ * Reads a certificate and its key, which must match.
+ * @param certFile '' for none
+ * @throws TlsError with Go's text and the file's name
+ */
+export function readPair(certFile: string, keyFile: string): { cert?: Buffer; key?: Buffer } {
+  if (certFile === '') return {};
+  const pair = { cert: read(certFile), key: read(keyFile) };
+  const [certText, keyText] = [String(pair.cert), String(pair.key)];
+  if (!CERTIFICATE.test(certText)) {
+    throw wrong(
+      certFile,
+      KEY.test(certText)
+        ? 'tls: failed to find certificate PEM data in certificate input, but did find a private key; PEM inputs may have been switched'
+        : NO_CERTIFICATE,
+    );
+  }
+  if (!KEY.test(keyText)) {
+    throw wrong(
+      keyFile,
+      CERTIFICATE.test(keyText)
+        ? 'tls: found a certificate rather than a key in the PEM for the private key'
+        : 'tls: failed to find any PEM data in key input',
+    );
+  }
+  mustLoad(certFile, { cert: pair.cert });
+  if (/ENCRYPTED/.test(keyText)) {
+    throw wrong(keyFile, 'tls: the private key is encrypted; `openssl pkey` writes it without a passphrase');
+  }
+  mustLoad(keyFile, { key: pair.key });
+  mustLoad(`${certFile}, ${keyFile}`, pair);
+  return pair;
+}
+
+function mustLoad(file: string, options: SecureContextOptions): void {
+  try {
+    createSecureContext(options);
+  } catch (err) {
+    throw wrong(file, wordsOf(err as Error), err);
+  }
+}
+
+/**
+ * Reads authorities and checks that each is a certificate, as OpenSSL would silently skip invalid ones.
+ * @param path '' for none
+ * @throws TlsError with Go's text and the file's name
+ */
+export function readAuthorities(path: string): { ca?: Buffer } {
+  if (path === '') return {};
+  const ca = read(path);
+  const certificates = String(ca).match(CERTIFICATES);
+  if (certificates === null) throw wrong(path, NO_CERTIFICATE);
+  for (const certificate of certificates) {
+    try {
+      void new X509Certificate(certificate);
+    } catch (err) {
+      throw wrong(path, wordsOf(err as Error), err);
+    }
+  }
+  return { ca };
+}
+
+function wrong(file: string, text: string, cause?: unknown): TlsError {
+  return new TlsError(`${text} (${file})`, cause === undefined ? undefined : { cause });
+}

@@ -1,0 +1,37 @@
+import type { Certificate } from '../../pki/x509/parse.js';
+import { checkRevoked } from './check.js';
+import { read } from './files.js';
+import { revokedSerials } from './revocation.js';
+import { Watched } from './watched.js';
+
+/** Certificate revocation list of --client-crl-file or --peer-crl-file, reloaded when it changes. */
+export class RevokedList {
+  readonly #list: Watched<ReadonlySet<string> | Error> | null;
+
+  /** @param path '' for no list */
+  constructor(path: string) {
+    this.#list =
+      path === ''
+        ? null
+        : new Watched(
+            [path],
+            () => load(path),
+            () => {},
+          );
+  }
+
+  /** @returns null, or why a certificate is refused. An unreadable list refuses all certificates. */
+  check(chain: readonly Certificate[]): string | null {
+    const revoked = this.#list?.get() ?? null;
+    if (revoked === null) return null;
+    return revoked instanceof Error ? revoked.message : checkRevoked(revoked, chain);
+  }
+}
+
+function load(path: string): ReadonlySet<string> | Error {
+  try {
+    return revokedSerials(read(path));
+  } catch (err) {
+    return err as Error;
+  }
+}

@@ -1,0 +1,157 @@
+import type { Socket } from 'node:net';
+import type { SecureContextOptions } from 'node:tls';
+import { TLSSocket } from 'node:tls';
+import { altNames } from '../../pki/x509/hosts.js';
+import { Certificate } from '../../pki/x509/parse.js';
+import type { Trust } from '../../pki/x509/trust.js';
+import { presentedBy } from '../../pki/x509/trust.js';
+import { canonicalHost, remoteOf } from '../../util/addresses.js';
+import type { Logger } from '../../util/log.js';
+import { Names } from '../../util/name-lookup.js';
+import { checkAllowed, checkOrigin } from './check.js';
+import { wordsOf } from './error-texts.js';
+import { readAuthorities, readPair } from './files.js';
+import { RevokedList } from './revoked-list.js';
+import type { TlsSettings } from './settings.js';
+import { checkSettings, requestsCertificate } from './settings.js';
+import type { Credentials } from './trust.js';
+import { credentialsOf } from './trust.js';
+import { Watched } from './watched.js';
+
+/** Timeout of a handshake, as in etcd. */
+const HANDSHAKE_MS = 10_000;
+
+export interface TlsServerOptions {
+  readonly side: 'client' | 'peer';
+  /** ALPN protocols, best first. A client without ALPN is accepted too. */
+  readonly protocols: readonly string[];
+  readonly log: Logger;
+}
+
+/** Does the TLS handshake of accepted connections, and refuses invalid certificates. */
+export class TlsServer {
+  /** Set by the owner. `certificateName` is the common name with --client-cert-auth, else ''. */
+  onSecure: (socket: TLSSocket, certificateName: string) => void = (socket) => socket.destroy();
+  readonly #settings: TlsSettings;
+  readonly #options: TlsServerOptions;
+  readonly #log: Logger;
+  readonly #credentials: Watched<Credentials>;
+  readonly #revoked: RevokedList;
+  readonly #names = new Names();
+  #current: Credentials;
+  /** Connections that are neither accepted nor refused yet. */
+  readonly #pending = new Set<TLSSocket>();
+
+  /** @throws TlsError for missing or invalid files */
+  constructor(settings: TlsSettings, options: TlsServerOptions) {
+    checkSettings(settings);
+    this.#settings = settings;
+    this.#options = options;
+    this.#log = options.log.with({ caller: 'base/env/tls/server.ts' });
+    const { certFile, keyFile, trustedCaFile, crlFile } = settings;
+    this.#credentials = new Watched(
+      [certFile, keyFile, trustedCaFile],
+      () => credentialsOf(serverOptions(settings), requestsCertificate(settings)),
+      (err) => this.#log.warn('failed to reload TLS files; the previous ones stay in use', { error: err.message }),
+    );
+    this.#revoked = new RevokedList(crlFile);
+    this.#current = this.#credentials.get();
+  }
+
+  /** Starts the handshake. Nothing may have been read from the socket. */
+  accept(plain: Socket): void {
+    const credentials = this.#credentials.get();
+    if (credentials !== this.#current) this.#log.info('reloaded TLS files', { 'cert-file': this.#settings.certFile });
+    this.#current = credentials;
+    const { secureContext, trust } = credentials;
+    const remote = remoteOf(plain);
+    // A tls.Server would apply OpenSSL's verdict. Here `rejectUnauthorized` only tells a client that it lacks a certificate.
+    const options = {
+      isServer: true,
+      secureContext,
+      requestCert: trust !== null,
+      rejectUnauthorized: trust !== null,
+      ALPNCallback: (offer: { protocols: string[] }) =>
+        this.#options.protocols.find((protocol) => offer.protocols.includes(protocol)),
+    };
+    const socket = new TLSSocket(plain, options);
+    this.#pending.add(socket);
+    const refuse = (error: string): void => {
+      if (this.#pending.delete(socket)) this.#logRefusal(socket, remote, error);
+      socket.destroy();
+    };
+    const timer = setTimeout(refuse, HANDSHAKE_MS, 'i/o timeout');
+    // A client that disconnects, such as a port probe, was not refused.
+    const failed = (err: NodeJS.ErrnoException): void =>
+      err.code === 'ECONNRESET' ? void socket.destroy() : refuse(wordsOf(err));
+    // Without a tls.Server, Node reports errors of TLS itself by the second event alone.
+    socket.on('error', failed).on('_tlsError', failed);
+    socket.once('close', () => {
+      clearTimeout(timer);
+      this.#pending.delete(socket);
+    });
+    socket.once('secure', () => {
+      clearTimeout(timer);
+      const accept = (name: string): void => {
+        if (!socket.destroyed && this.#pending.delete(socket)) this.onSecure(socket, name);
+      };
+      if (trust === null) accept('');
+      else this.#verify(socket, trust).then(accept, (err: Error) => refuse(err.message));
+    });
+  }
+
+  /** Closes connections within their handshake, and all later ones. */
+  close(): void {
+    this.onSecure = (socket) => socket.destroy();
+    for (const socket of this.#pending) socket.destroy();
+    this.#pending.clear();
+    this.#names.close();
+  }
+
+  /** @returns the name for `onSecure`. @throws Error with the reason for a refusal */
+  async #verify(socket: TLSSocket, trust: Trust): Promise<string> {
+    const settings = this.#settings;
+    const chain = trust.verifyPeer(socket, { usage: 'client' });
+    const leaf = chain[0]!;
+    let why = checkAllowed(settings, leaf) ?? this.#revoked.check(chain);
+    if (this.#options.side === 'peer' && !settings.skipClientSanVerification) {
+      why ??= await checkOrigin(leaf, canonicalHost(socket.remoteAddress ?? ''), this.#names);
+    }
+    if (why !== null) throw new Error(why);
+    socket.authorized = true;
+    return settings.clientCertAuth ? leaf.commonName : '';
+  }
+
+  #logRefusal(socket: TLSSocket, remote: string, error: string): void {
+    this.#log.warn(`rejected connection on ${this.#options.side} endpoint`, {
+      'remote-addr': remote,
+      'server-name': socket.servername || '',
+      ...namesOf(socket),
+      error,
+    });
+  }
+}
+
+function namesOf(socket: TLSSocket): Record<string, string[]> {
+  try {
+    const { addresses, names } = altNames(new Certificate(presentedBy(socket)[0]!));
+    return { 'ip-addresses': addresses, 'dns-names': names };
+  } catch {
+    // The certificate is missing or malformed, which the refusal says.
+    return {};
+  }
+}
+
+function serverOptions(settings: TlsSettings): SecureContextOptions & { ca?: Buffer } {
+  const { certFile, keyFile, trustedCaFile, ciphers, minVersion, maxVersion } = settings;
+  return {
+    ...readPair(certFile, keyFile),
+    ...readAuthorities(trustedCaFile),
+    minVersion,
+    maxVersion,
+    ...(ciphers === '' ? {} : { ciphers }),
+    honorCipherOrder: true,
+    // Without it, OpenSSL fails the handshake of a client that offers an old session.
+    sessionIdContext: 'keel',
+  };
+}

@@ -1,0 +1,245 @@
+import type { Logger } from './log.js';
+import type { Rng } from './rng.js';
+
+/**
+ * Clock, randomness and I/O of a member, so that the rest of it is deterministic. `src/base/env` implements it for the real
+ * machine, `src/sim` for a virtual one driven by a seed.
+ *
+ * Both keep this contract: a callback is never called before the function that took it has returned, and callbacks run
+ * one at a time on the member's only thread. Nothing returns a promise.
+ */
+export interface Env {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** For timeouts, ids and jitter; never for replicated state. */
+  readonly rng: Rng;
+  readonly disk: Disk;
+  readonly stores: KvStores;
+  readonly net: Net;
+  readonly crypto: SlowCrypto;
+  readonly log: Logger;
+  /** Stops the member at once, after a failed fsync or assertion. In the real environment the process exits with 1. */
+  fatal(err: Error): void;
+}
+
+export interface Clock {
+  /** Monotonic time in milliseconds, with fractions, from an arbitrary start. */
+  now(): number;
+  /** Unix time in milliseconds. May jump; never used for leases or timeouts. */
+  wall(): number;
+}
+
+export type TimerHandle = unknown;
+
+export interface Timers {
+  /** Calls `fn` once, after at least `delayMs`. */
+  set(delayMs: number, fn: () => void): TimerHandle;
+  clear(handle: TimerHandle): void;
+  /** Calls `fn` at the end of the event loop's turn, after all input that is ready now. Used for batching. */
+  defer(fn: () => void): void;
+}
+
+/** Error of a disk or store operation. `code` is the system's (ENOSPC, EIO, ENOENT) or one of ours (ERR_...). */
+export interface IoError extends Error {
+  readonly code: string;
+}
+
+export type IoCallback = (err: Error | null) => void;
+
+/**
+ * A file system. The synchronous calls, for opening, recovery and rare changes, throw an IoError. The hot path uses the
+ * queued calls of DiskFile.
+ */
+export interface Disk {
+  mkdirp(dir: string): void;
+  /** Names in a directory, sorted; empty if the directory does not exist. */
+  list(dir: string): string[];
+  /** Size in bytes, or -1 if there is no such file. */
+  size(path: string): number;
+  isDirectory(path: string): boolean;
+  /** Reads at most `length` bytes from `offset`; fewer at the end of the file. May miss queued writes. */
+  read(path: string, offset: number, length: number): Buffer;
+  rename(from: string, to: string): void;
+  unlink(path: string): void;
+  /**
+   * Removes an unused file off the main thread, as freeing a large one can take 100 ms. The name may exist until the
+   * callback, or after a crash. A missing file is no error.
+   */
+  discard(path: string, cb: IoCallback): void;
+  removeTree(dir: string): void;
+  /** Makes created, renamed and removed names in `dir` durable. */
+  fsyncDir(dir: string): void;
+  /** Opens for reading and writing. New files get mode 0600. */
+  open(path: string, options: { create: boolean }): DiskFile;
+  /** Free bytes on the file system of `dir`. */
+  free(dir: string): number;
+  /** Says that clients depend on this thread even if the disk hangs: for a while it syncs nothing by itself. */
+  keepThreadFree?(): void;
+}
+
+/**
+ * An open file. Queued operations of all files of a Disk run after the call returns, one at a time in the order of the calls,
+ * and call back in this order. A sync may wait for further queued operations of the same file, so that one fdatasync
+ * serves several.
+ * After a failed operation all later ones of the file fail with the same error: an fsync is never retried.
+ */
+export interface DiskFile {
+  readonly path: string;
+  /** Length in bytes, including queued operations. */
+  readonly size: number;
+  /** Queued. Do not change the buffers until a later sync or flush has called back. */
+  write(offset: number, chunks: readonly Buffer[]): void;
+  /** Queued. Sets the length, filling with zeros: to preallocate, or to cut a tail. */
+  truncate(length: number): void;
+  /**
+   * Queued. Calls back when all earlier operations of this file are durable (fdatasync), or with the first error. After a
+   * success the note is written before the callback, without its own sync. If one fdatasync serves several syncs, only
+   * the last note may be written.
+   * @param requests number of requests that wait for this sync, default 1: a hint of the load
+   */
+  sync(cb: IoCallback, note?: SyncNote, requests?: number): void;
+  /** Queued. Calls back when earlier writes have reached the system, not necessarily the disk. */
+  flushed(cb: IoCallback): void;
+  /** Queued. Renames the file within its directory. */
+  rename(to: string): void;
+  /** Queued. As Disk.fsyncDir, for the file's directory. */
+  syncDir(): void;
+  /** Queued. Fails this file if `other` has failed by then, with the same error. */
+  after(other: DiskFile): void;
+  /** Queued. */
+  close(cb?: IoCallback): void;
+  /** For recovery only: write, truncate and sync at once. Nothing may be queued on the file. */
+  writeSync(offset: number, chunk: Buffer): void;
+  truncateSync(length: number): void;
+  syncSync(): void;
+}
+
+/** A small record of how far another file has been synced. A failed write fails `file` only. */
+export interface SyncNote {
+  readonly file: DiskFile;
+  readonly offset: number;
+  readonly bytes: Buffer;
+}
+
+/**
+ * Ordered key-value stores with LevelDB's contract. Errors are IoErrors: ERR_LOCKED (another process has opened the
+ * folder), ERR_CORRUPT (the store's files are damaged), ERR_MISSING (no store, and `create` is false), ENOSPC, EIO,
+ * ERR_CLOSED.
+ */
+export interface KvStores {
+  /** Opens or creates the store in folder `dir` and takes its lock. */
+  open(dir: string, options: KvOpenOptions, cb: (err: Error | null, store: KvStore | null) => void): void;
+}
+
+export interface KvOpenOptions {
+  /** Create the folder and an empty store if missing. */
+  readonly create: boolean;
+}
+
+export interface KvStore {
+  /** Blocks the thread, so only apply and recovery may call it. @throws IoError */
+  getSync(key: Buffer): Buffer | undefined;
+  /** Reads the values as of this call, in the order of `keys`. */
+  getMany(keys: Buffer[], cb: (err: Error | null, values: (Buffer | undefined)[]) => void): void;
+  /** Creates a batch, which may be filled over several turns. Invisible to reads until its write. */
+  newBatch(): KvBatch;
+  /** Iterates over rows with gte <= key < lt in key order, as of this call. */
+  scan(range: KvRange): KvScan;
+  /** Pins the current state until it is closed. */
+  snapshot(): KvSnapshot;
+  /** Reclaims the space of deleted rows in a range. Also moves all earlier writes from the store's log to tables. */
+  compactRange(gte: Buffer, lt: Buffer, cb: IoCallback): void;
+  /** Waits for pending operations, open scans and snapshots. No call may follow. */
+  close(cb: IoCallback): void;
+}
+
+export interface KvBatch {
+  /** Copies key and value. */
+  put(key: Buffer, value: Buffer): void;
+  del(key: Buffer): void;
+  /**
+   * Writes the batch atomically; may be called once. It becomes visible to reads before the callback. With `sync` this
+   * batch is durable at the callback, but not necessarily earlier batches without `sync`: LevelDB changes its log file
+   * without an fsync of the old one.
+   */
+  write(options: { sync: boolean }, cb: IoCallback): void;
+}
+
+export interface KvRange {
+  readonly gte: Buffer;
+  readonly lt: Buffer;
+}
+
+export type KvRow = readonly [key: Buffer, value: Buffer];
+
+export interface KvScan {
+  /** Reads up to `n` more rows; an empty array is the end. One call at a time. */
+  next(n: number, cb: (err: Error | null, rows: KvRow[]) => void): void;
+  close(): void;
+}
+
+export interface KvSnapshot {
+  readonly getMany: KvStore['getMany'];
+  scan(range: KvRange): KvScan;
+  close(): void;
+}
+
+/** A stream network: TCP, or TLS. */
+export interface Net {
+  /** Address is `host:port`; port 0 picks a free one. */
+  listen(
+    address: string,
+    onConn: (conn: Conn) => void,
+    cb: (err: Error | null, listener: NetListener | null) => void,
+  ): void;
+  /** Connects to `host:port`, or over TLS to `tls://host:port`. Calls the connection's `onOpen` or `onClose` later. */
+  dial(address: string): Conn;
+  /** Looks up the IP addresses of a host; none for an unknown name. Calls back in a later turn. */
+  lookup(host: string, cb: (addresses: string[]) => void): void;
+}
+
+export interface NetListener {
+  readonly address: string;
+  close(cb?: () => void): void;
+}
+
+/** A connection. The owner sets the handlers before the turn ends. */
+export interface Conn {
+  readonly remote: string;
+  onOpen: (() => void) | null;
+  onData: ((chunk: Buffer) => void) | null;
+  /** Called once. `err.code` is ECONNREFUSED, ECONNRESET …; null for an orderly end. */
+  onClose: ((err: IoError | null) => void) | null;
+  onDrain: (() => void) | null;
+  /** Takes ownership of the buffers. @returns false above the high-water mark: wait for onDrain */
+  write(chunks: Buffer[]): boolean;
+  readonly pendingBytes: number;
+  /** Stops reading, so that the other end has to wait; a few chunks may still arrive. */
+  pause(): void;
+  resume(): void;
+  destroy(): void;
+}
+
+/** Passwords, secrets and keys. bcrypt takes tens of milliseconds of CPU, so it runs off the main thread. */
+export interface SlowCrypto {
+  bcryptHash(password: string, cost: number, cb: (err: Error | null, hash: string) => void): void;
+  bcryptCompare(password: string, hash: string, cb: (err: Error | null, same: boolean) => void): void;
+  /** Cryptographically secure, unlike Env.rng. */
+  randomBytes(length: number): Buffer;
+  /**
+   * @param method `alg` of RFC 7518: RS256, PS512, ES256, HS256, EdDSA ...
+   * @param publicKey PEM; null to derive it from the private key. Unused for HS*
+   * @param privateKey PEM, or the secret of HS*; null to verify only
+   * @throws Error for unusable keys
+   */
+  tokenSigner(method: string, publicKey: Buffer | null, privateKey: Buffer | null): TokenSigner;
+}
+
+/** Signs and verifies tokens. */
+export interface TokenSigner {
+  /** The only `alg` that is accepted. */
+  readonly method: string;
+  /** @returns null without a private key */
+  sign(input: Buffer): Buffer | null;
+  verify(input: Buffer, signature: Buffer): boolean;
+}

@@ -1,0 +1,148 @@
+import type { LookupAddress } from 'node:dns';
+import dns from 'node:dns';
+import { setMaxListeners } from 'node:events';
+import type { LookupFunction } from 'node:net';
+import { isIP } from 'node:net';
+import { addressBytes, canonicalHost } from './addresses.js';
+import { queryDns } from './dns-query.js';
+import type { NameSettings } from './resolver-settings.js';
+import { machineNameSettings, plainName } from './resolver-settings.js';
+
+/** Look-ups that libuv runs at once, in half of its four threads. Further ones would wait behind them. */
+const SYSTEM_LOOKUPS_MAX = 2;
+let systemLookups = 0;
+
+const NO_SUCH_HOST = 'no such host';
+const TIMED_OUT = 'i/o timeout';
+
+/**
+ * Looks names up as Go does on Linux: in the hosts file and in DNS, on the event loop. `dns.lookup` would block a thread of
+ * libuv's pool for each silent name, cannot be cancelled, and delays the end of the process. So it is asked only for what
+ * the C library alone knows. Nothing is cached.
+ */
+export class Names {
+  readonly #settings: () => NameSettings;
+  /** Look-ups in progress, which all callers of a name share. */
+  readonly #pending = new Map<string, Promise<string[]>>();
+  readonly #closing = new AbortController();
+
+  constructor(settings: () => NameSettings = machineNameSettings) {
+    this.#settings = settings;
+    setMaxListeners(0, this.#closing.signal);
+  }
+
+  /** @returns at least one address, IPv4 first. @throws Error with Go's text: `lookup a.example: no such host` */
+  lookup(host: string): Promise<string[]> {
+    if (isIP(host) !== 0) return Promise.resolve([host]);
+    return this.#shared(host.toLowerCase(), () => this.#find(host));
+  }
+
+  /** `lookup` for the option of `net.connect`. */
+  readonly forSockets: LookupFunction = (host, { all }, cb) => {
+    this.lookup(host).then(
+      (found) => {
+        const addresses = found.map((address) => ({ address, family: isIP(address) }));
+        if (all) cb(null, addresses);
+        else cb(null, addresses[0]!.address, addresses[0]!.family);
+      },
+      (err: Error) => cb(err, ''),
+    );
+  };
+
+  /** @returns the names of an address, in lower case; none if that fails */
+  reverse(address: string): Promise<string[]> {
+    return this.#shared(address, async () => {
+      const settings = this.#settings();
+      const wanted = canonicalHost(address);
+      const listed = [...settings.hosts].filter(([, addresses]) => addresses.includes(wanted));
+      if (listed.length > 0) return listed.map(([name]) => name);
+      return (await queryDns(reverseName(wanted), 'PTR', settings, this.#closing.signal).catch(() => [])).map(
+        plainName,
+      );
+    });
+  }
+
+  /** Ends the questions in progress, which would keep the process alive, and refuses later ones. */
+  close(): void {
+    this.#closing.abort();
+  }
+
+  #shared(key: string, start: () => Promise<string[]>): Promise<string[]> {
+    const pending = this.#pending.get(key) ?? start().finally(() => this.#pending.delete(key));
+    this.#pending.set(key, pending);
+    return pending;
+  }
+
+  async #find(host: string): Promise<string[]> {
+    if (isReplaced(dns.lookup) || isReplaced(dns.promises.lookup)) return inSystem(host);
+    const settings = this.#settings();
+    const { signal } = this.#closing;
+    const name = plainName(host);
+    const listed = settings.hosts.get(name) ?? (name === 'localhost' ? ['127.0.0.1', '::1'] : []);
+    let reason = NO_SUCH_HOST;
+    const failed = ({ code }: NodeJS.ErrnoException): string[] => {
+      if (code === 'ETIMEOUT') reason = TIMED_OUT;
+      else if (code !== 'ENOTFOUND' && reason !== TIMED_OUT) reason = 'server misbehaving';
+      return [];
+    };
+    const inDns = async (): Promise<string[]> => {
+      for (const full of candidates(host, settings)) {
+        const families = await Promise.all([
+          queryDns(full, 'A', settings, signal).catch(failed),
+          queryDns(full, 'AAAA', settings, signal).catch(failed),
+        ]);
+        if (families.flat().length > 0) return families.flat();
+      }
+      return [];
+    };
+    const mayAskSystem = (): boolean => systemLookups < SYSTEM_LOOKUPS_MAX && reason !== TIMED_OUT && !signal.aborted;
+
+    let found: readonly string[] = [];
+    if (settings.prefersSystem) {
+      found = listed.length > 0 ? listed : await (mayAskSystem() ? inSystem(host).catch(failed) : inDns());
+    } else {
+      for (const source of settings.sources) {
+        if (found.length > 0) break;
+        if (source === 'files') found = listed;
+        // systemd-resolved also answers at the address in resolv.conf.
+        else if (source === (settings.sources.includes('dns') ? 'dns' : 'resolve')) found = await inDns();
+      }
+      const hasModules = settings.sources.some((source) => source !== 'files' && source !== 'dns');
+      if (found.length === 0 && hasModules && mayAskSystem()) found = await inSystem(host).catch(failed);
+    }
+    if (found.length > 0) return [...new Set(found)].sort((a, b) => isIP(a) - isIP(b));
+    const code = reason === NO_SUCH_HOST ? 'ENOTFOUND' : 'EAI_AGAIN';
+    throw Object.assign(new Error(`lookup ${host}: ${reason}`), { code });
+  }
+}
+
+function reverseName(address: string): string {
+  if (isIP(address) === 4) return `${address.split('.').reverse().join('.')}.in-addr.arpa`;
+  return `${[...addressBytes(address).toString('hex')].reverse().join('.')}.ip6.arpa`;
+}
+
+/** @returns the full names to ask for, in order */
+function candidates(host: string, { search, ndots }: NameSettings): string[] {
+  const searched = host.endsWith('.') ? [] : search.map((domain) => `${host}.${domain}`);
+  const names = host.split('.').length > ndots ? [plainName(host), ...searched] : [...searched, plainName(host)];
+  return names.filter((name) => name.length < 254 && name.split('.').every((label) => /^[\w-]{1,63}$/.test(label)));
+}
+
+/** Whether the program has put its own function in place of Node's, as the pods of `keel kube` do for the cluster's names. */
+function isReplaced(lookup: object): boolean {
+  return !String(lookup).includes('validateOneOf(');
+}
+
+async function inSystem(host: string): Promise<string[]> {
+  systemLookups++;
+  try {
+    const found = await (isReplaced(dns.promises.lookup)
+      ? dns.promises.lookup(host, { all: true })
+      : new Promise<LookupAddress[]>((resolve, reject) =>
+          dns.lookup(host, { all: true }, (err, all) => (err ? reject(err) : resolve(all))),
+        ));
+    return found.map(({ address }) => address);
+  } finally {
+    systemLookups--;
+  }
+}

@@ -1,0 +1,217 @@
+import type { Bytes } from '../bytes.js';
+import { fromKey, toBuffer, toKey } from '../bytes.js';
+import { KeelError } from '../errors.js';
+import { Compare, Op } from '../ops.js';
+import { markAbsolute } from '../prefixed.js';
+import type { RenewedLease } from '../renewed-lease.js';
+import { sessionExpired } from '../renewed-lease.js';
+import type { Header, KeyValue, OpResult, TxnResult } from '../results.js';
+import { following, hasCode, isTransient, nextChange, persist } from '../waits.js';
+
+/** Reads the oldest key of a queue. */
+export const FIRST = { prefix: true, sortTarget: 'create', sortOrder: 'ascend', limit: 1 } as const;
+
+export function queuePrefix(name: Bytes): Buffer {
+  return fromKey(`${toKey(name)}/`);
+}
+
+export interface TakeOptions {
+  /** Value of the key. Without one, a key that the session already has keeps its own. */
+  readonly value?: Bytes;
+  /** False: leave at once unless the place is the first. */
+  readonly wait?: boolean;
+  readonly signal?: AbortSignal | undefined;
+  /** Called when the key is in the queue. */
+  readonly onQueued?: () => void;
+}
+
+/** Keys that are being swept, of each session. */
+const swept = new WeakMap<RenewedLease, Set<string>>();
+
+/**
+ * A task's place in the queue of a lock or an election. A session creates the key `name/<lease in hex>`, and the oldest
+ * key holds the lock, as in the `concurrency` package of etcd's Go client. All tasks of a session have the same key, so
+ * they first take turns within the program.
+ */
+export class Place {
+  readonly key: Buffer;
+  /** Creation revision of the key, which orders the queue; 0 until it is known. */
+  revision = 0;
+  /** Header of the response that showed the key to be the oldest; null before. */
+  header: Header | null = null;
+  readonly #session: RenewedLease;
+  readonly #prefix: Buffer;
+  /** The key in the whole keyspace. */
+  readonly #absolute: string;
+  /** Ends the wait in the queue. */
+  readonly #left = following();
+  #hasTurn = false;
+
+  constructor(session: RenewedLease, prefix: Buffer) {
+    this.#session = session;
+    this.#prefix = prefix;
+    this.key = Buffer.concat([prefix, Buffer.from(session.lease.toString(16))]);
+    this.#absolute = session.client.caller.prefix + toKey(this.key);
+  }
+
+  /** Condition that the key is still this place's. */
+  isOurs(): Compare {
+    return markAbsolute(Compare.createRevision(fromKey(this.#absolute), '=', this.revision));
+  }
+
+  /**
+   * Joins the queue and waits to be first. A failure leaves the queue.
+   * @returns false if `wait` is false and somebody is ahead
+   * @throws KeelError ERR_SESSION_EXPIRED, ERR_CANCELED
+   */
+  async take({ value, wait = true, signal, onQueued }: TakeOptions): Promise<boolean> {
+    const session = this.#session;
+    const stop = following(signal, session.signal, this.#left.signal);
+    try {
+      if (!wait && session.alive && session.client.caller.turns.isTaken(this.#absolute)) return false;
+      await this.#takeTurn(stop.signal);
+      stop.signal.throwIfAborted();
+      const { header, first } = await this.#join(value);
+      onQueued?.();
+      stop.signal.throwIfAborted();
+      if (first.createRevision === this.revision) this.header = header;
+      else if (wait) this.header = await this.#waitForOlder(stop.signal);
+      else await this.leave();
+      return this.header !== null;
+    } catch (err) {
+      const wasLeft = this.#left.signal.aborted;
+      // The key of a session that has ended goes with its lease.
+      if (session.alive) await this.leave().catch(() => {});
+      if (signal?.aborted) throw KeelError.canceled(signal.reason);
+      if (!session.alive) throw session.signal.reason;
+      throw wasLeft || hasCode(err, 'ERR_LEASE_NOT_FOUND') ? sessionExpired(err) : err;
+    } finally {
+      stop.abort(null);
+    }
+  }
+
+  /** Deletes the key. If that fails it rejects, and goes on trying while the session lives: the key blocks all others. */
+  async leave(): Promise<void> {
+    const session = this.#session;
+    if (this.#left.signal.aborted) return;
+    this.#left.abort(null);
+    try {
+      if (this.revision !== 0) await this.#delete(this.revision);
+      this.#passTurn();
+    } catch (err) {
+      if (!session.alive) return;
+      // The next task must not adopt a key whose deletion may still be applied.
+      const deleted = persist(session.client.caller, session.signal, () => this.#delete(this.revision));
+      deleted.then(this.#passTurn, this.#passTurn);
+      throw err;
+    }
+  }
+
+  /** Resolves when the key is no longer this place's. @throws KeelError ERR_CANCELED */
+  async gone(signal: AbortSignal): Promise<void> {
+    let revision = this.header?.revision ?? this.revision;
+    for (;;) {
+      await this.#deletion(this.key, revision, signal);
+      const own = await this.#read(signal);
+      if (own.kvs[0]?.createRevision !== this.revision) return;
+      revision = own.header.revision;
+    }
+  }
+
+  async #takeTurn(signal: AbortSignal): Promise<void> {
+    await this.#session.client.caller.turns.take(this.#absolute, signal);
+    this.#hasTurn = true;
+    // Another Session may go on with the same lease.
+    if (this.#session.alive) this.#session.signal.addEventListener('abort', this.#passTurn);
+    else this.#passTurn();
+  }
+
+  readonly #passTurn = (): void => {
+    if (!this.#hasTurn) return;
+    this.#hasTurn = false;
+    this.#session.signal.removeEventListener('abort', this.#passTurn);
+    this.#session.client.caller.turns.pass(this.#absolute);
+  };
+
+  /** Creates the key, or adopts the one that the session has. A task's abort waits for it, to know what to delete. */
+  async #join(value: Bytes | undefined): Promise<{ header: Header; first: KeyValue }> {
+    const { client, lease, signal } = this.#session;
+    const put = Op.put(this.key, value === undefined ? '' : toBuffer(value), { lease });
+    const reads = [Op.get(this.key), Op.get(this.#prefix, FIRST)];
+    const txn = {
+      compare: [Compare.missing(this.key)],
+      success: [put, ...reads],
+      failure: value === undefined ? reads : [put, ...reads],
+    };
+    let result: TxnResult;
+    try {
+      result = await client.txn(txn, { signal, timeoutMs: client.caller.timeoutMs / 3 });
+    } catch (err) {
+      if (!isTransient(err)) throw err;
+      new Place(this.#session, this.#prefix).#sweep();
+      result = await client.txn(txn, { signal, idempotent: true });
+    }
+    const [own, first] = result.responses.slice(-2).map(firstKeyOf);
+    if (own === undefined || first === undefined) throw sessionExpired();
+    this.revision = own.createRevision;
+    return { header: result.header, first };
+  }
+
+  async #waitForOlder(signal: AbortSignal): Promise<Header> {
+    const { client } = this.#session;
+    const newest = { ...FIRST, sortOrder: 'descend', maxCreateRevision: this.revision - 1, keysOnly: true } as const;
+    for (;;) {
+      const older = await persist(client.caller, signal, () => client.get(this.#prefix, { ...newest, signal }));
+      if (older.kvs[0] === undefined) break;
+      await this.#deletion(older.kvs[0].key, older.header.revision, signal);
+    }
+    // The lease may have expired meanwhile, and our key with it.
+    const own = await this.#read(signal);
+    if (own.kvs[0]?.createRevision !== this.revision) throw sessionExpired();
+    return own.header;
+  }
+
+  /**
+   * Deletes the session's key whenever no task uses it, until the session ends. A join without an answer may be applied
+   * at any later time, also after its task has left, and its key would then hold the lock for nobody.
+   */
+  #sweep(): void {
+    const session = this.#session;
+    const { client, signal } = session;
+    const keys = swept.get(session) ?? new Set();
+    if (keys.has(this.#absolute)) return;
+    swept.set(session, keys.add(this.#absolute));
+    const loop = async () => {
+      for (;;) {
+        await this.#takeTurn(signal);
+        const { kvs, header } = await this.#read(signal);
+        for (const kv of kvs) await persist(client.caller, signal, () => this.#delete(kv.createRevision));
+        this.#passTurn();
+        const puts = client.watch(this.key, { startRevision: header.revision + 1, filters: ['nodelete'], signal });
+        await nextChange(puts);
+      }
+    };
+    // The loop ends with the session, or for want of permission, which the session's tasks are told themselves.
+    loop().catch(this.#passTurn);
+  }
+
+  #read(signal: AbortSignal) {
+    const { client } = this.#session;
+    return persist(client.caller, signal, () => client.get(this.key, { keysOnly: true, signal }));
+  }
+
+  #delete(createRevision: number): Promise<unknown> {
+    const txn = { compare: [Compare.createRevision(this.key, '=', createRevision)], success: [Op.delete(this.key)] };
+    return this.#session.client.txn(txn, { idempotent: true });
+  }
+
+  /** Waits until the key may have been deleted after the revision. */
+  async #deletion(key: Buffer, revision: number, signal: AbortSignal): Promise<void> {
+    const watch = this.#session.client.watch(key, { startRevision: revision + 1, filters: ['noput'], signal });
+    if (!(await nextChange(watch))) throw KeelError.canceled(signal.reason);
+  }
+}
+
+function firstKeyOf(result: OpResult): KeyValue | undefined {
+  return result.type === 'range' ? result.kvs[0] : undefined;
+}

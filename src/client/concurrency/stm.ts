@@ -1,0 +1,186 @@
+import type { BasicClient } from '../basic-client.js';
+import type { Bytes } from '../bytes.js';
+import { fromKey, toKey } from '../bytes.js';
+import type { CallOptions } from '../caller.js';
+import { unfit } from '../encode.js';
+import { KeelError } from '../errors.js';
+import type { Format } from '../formats.js';
+import type { LeaseId } from '../ops.js';
+import { Compare, Op } from '../ops.js';
+import { CALL_ALIASES, CALL_NAMES, optionsOf } from '../option-names.js';
+import type { KeyValue } from '../results.js';
+import { hasCode, isTransient, pause } from '../waits.js';
+
+const ISOLATIONS = ['serializable-snapshot', 'serializable', 'repeatable-reads', 'read-committed'] as const;
+
+/** Isolation levels of etcd's STM, the strictest first. */
+export type Isolation = (typeof ISOLATIONS)[number];
+
+/** Options of stm. `timeoutMs` holds for each call to the cluster; `signal` also ends the repetitions. */
+export interface StmOptions extends CallOptions {
+  /** Default `serializable-snapshot`. */
+  readonly isolation?: Isolation;
+}
+
+/** Reads and writes of one attempt of `stm`. Writes are held back until its function returns. */
+export interface Transaction<Out, In = Out> {
+  /** Reads a value, or what this transaction has written; undefined for a missing key. */
+  get(key: Bytes): Promise<Out | undefined>;
+  /** Writes a value at the commit. */
+  put(key: Bytes, value: In, options?: { readonly lease?: LeaseId }): void;
+  /** Deletes a key at the commit. */
+  delete(key: Bytes): void;
+}
+
+const checkStm = optionsOf<StmOptions>(
+  'stm',
+  { ...CALL_NAMES, isolation: true },
+  { ...CALL_ALIASES, isolationLevel: 'isolation', level: 'isolation' },
+);
+const checkUpdate = optionsOf<CallOptions>('update', CALL_NAMES, CALL_ALIASES);
+
+/** Longest random pause after a conflict. Without pauses, n contenders need n² attempts. */
+const BACKOFF_MS_MAX = 1000;
+
+export async function stm<Out, In, R>(
+  client: BasicClient,
+  format: Format<Out, In>,
+  work: (tx: Attempt<Out, In>) => R | Promise<R>,
+  options: StmOptions = {},
+): Promise<R> {
+  checkStm(options);
+  const { isolation = 'serializable-snapshot', ...call } = options;
+  if (!ISOLATIONS.includes(isolation)) throw unfit('isolation', `one of ${ISOLATIONS.join(', ')}`, isolation);
+  for (let conflicts = 0; ; conflicts++) {
+    const attempt = new Attempt(client, format, isolation, call);
+    try {
+      const result = await work(attempt);
+      if (await attempt.commit()) return result;
+    } catch (err) {
+      if (!attempt.isCompacted) throw err;
+    }
+    const limitMs = Math.min(BACKOFF_MS_MAX, 2 ** conflicts);
+    if (conflicts > 0) await pause(client.caller, client.caller.core.env.rng.below(limitMs), call.signal);
+  }
+}
+
+export async function update<Out, In>(
+  client: BasicClient,
+  format: Format<Out, In>,
+  key: Bytes,
+  change: (old: Out | undefined) => In | undefined | Promise<In | undefined>,
+  options?: CallOptions,
+): Promise<Out | undefined> {
+  checkUpdate(options);
+  const work = async (tx: Attempt<Out, In>) => {
+    const value = await change(await tx.get(key));
+    if (value !== undefined) tx.put(key, value, { lease: (await tx.read(key))?.lease ?? 0n });
+    return await tx.get(key);
+  };
+  return await stm(client, format, work, { ...options, isolation: 'serializable' });
+}
+
+/** A run of an STM function, by the rules of etcd's client/v3/concurrency/stm.go. */
+class Attempt<Out, In> implements Transaction<Out, In> {
+  /** Whether the revision of its reads was compacted under it. */
+  isCompacted = false;
+  readonly #client: BasicClient;
+  readonly #format: Format<Out, In>;
+  readonly #isolation: Isolation;
+  readonly #call: CallOptions;
+  readonly #reads = new Map<string, Promise<KeyValue | undefined>>();
+  /** The value is null for a deletion. */
+  readonly #writes = new Map<string, { readonly op: Op; readonly value: Buffer | null }>();
+  /** Revision of the first read, at which the serializable levels read all keys. */
+  #snapshot: Promise<number> | null = null;
+  #isOver = false;
+
+  constructor(client: BasicClient, format: Format<Out, In>, isolation: Isolation, call: CallOptions) {
+    this.#client = client;
+    this.#format = format;
+    this.#isolation = isolation;
+    this.#call = call;
+  }
+
+  async get(key: Bytes): Promise<Out | undefined> {
+    const written = this.#writes.get(toKey(key));
+    const bytes = written === undefined ? (await this.read(key))?.value : written.value;
+    return bytes ? await this.#format.decode(key, bytes) : undefined;
+  }
+
+  put(key: Bytes, value: In, options: { readonly lease?: LeaseId } = {}): void {
+    const bytes = this.#format.encode(key, value);
+    this.#write(key, Op.put(key, bytes, options), bytes);
+  }
+
+  delete(key: Bytes): void {
+    this.#write(key, Op.delete(key), null);
+  }
+
+  /** Reads a key from the store, once. */
+  read(key: Bytes): Promise<KeyValue | undefined> {
+    const name = toKey(key);
+    const kv = this.#reads.get(name) ?? this.#fetch(fromKey(name));
+    this.#reads.set(name, kv);
+    return kv;
+  }
+
+  /** @returns false after a conflict */
+  async commit(): Promise<boolean> {
+    this.#isOver = true;
+    const seen = new Map<string, number>();
+    for (const [name, kv] of this.#reads) seen.set(name, (await kv)?.modRevision ?? 0);
+    const [anyRead] = seen.keys();
+    const success = [...this.#writes.values()].map(({ op }) => op);
+    if (success.length === 0) {
+      if (this.#isolation !== 'repeatable-reads' || anyRead === undefined) return true;
+      // Without an operation, a member would compare with its own state, which may lag.
+      success.push(Op.get(fromKey(anyRead), { countOnly: true }));
+    }
+    for (const [name, { value }] of this.#writes) if (value !== null) await this.#format.decode(fromKey(name), value);
+    if (this.#isolation === 'read-committed') seen.clear();
+    const compare = [...seen].map(([name, revision]) => Compare.modRevision(fromKey(name), '=', revision));
+    if (this.#isolation === 'serializable-snapshot' && this.#snapshot !== null) {
+      const after = (await this.#snapshot) + 1;
+      for (const name of this.#writes.keys()) {
+        if (!seen.has(name)) compare.push(Compare.modRevision(fromKey(name), '<', after));
+      }
+    }
+    const txn = { compare, success };
+    try {
+      return (await this.#client.txn(txn, this.#call)).succeeded;
+    } catch (err) {
+      // A transaction that changes a key whose revision it compares can succeed only once. If it succeeds now, the first
+      // did not. If it fails, nobody can tell whether the first or another writer was the cause.
+      const isOnce = [...this.#writes.keys()].some((name) => (seen.get(name) ?? 0) > 0);
+      if (!isOnce || !isTransient(err) || !err.mayHaveHappened) throw err;
+      const again = await this.#client.txn(txn, { ...this.#call, idempotent: true }).catch(() => null);
+      if (again?.succeeded) return true;
+      throw err;
+    }
+  }
+
+  #write(key: Bytes, op: Op, value: Buffer | null): void {
+    if (this.#isOver) {
+      throw new KeelError('ERR_INVALID_ARGUMENT', 'stm: a write after its function has returned; is an await missing?');
+    }
+    this.#writes.set(toKey(key), { op, value });
+  }
+
+  async #fetch(key: Buffer): Promise<KeyValue | undefined> {
+    const isFirst = this.#snapshot === null;
+    const revision = isFirst || !this.#isolation.startsWith('serializable') ? 0 : await this.#snapshot;
+    const found = this.#client.get(key, { ...this.#call, revision: revision ?? 0 });
+    if (isFirst) {
+      this.#snapshot = found.then(({ header }) => header.revision);
+      // Its failure is reported by the first read.
+      this.#snapshot.catch(() => {});
+    }
+    try {
+      return (await found).kvs[0];
+    } catch (err) {
+      this.isCompacted ||= hasCode(err, 'ERR_COMPACTED');
+      throw err;
+    }
+  }
+}

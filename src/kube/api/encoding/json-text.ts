@@ -1,0 +1,181 @@
+/** Parses request bodies in JSON, and finds what JSON.parse does not report: duplicates and deep nesting. */
+import { ApiError, badRequest } from '../api-error.js';
+import type { JsonValue } from '../object.js';
+import { closingQuote, parseWhole } from './whole-json.js';
+
+/** Deepest nesting accepted, since later code is recursive. Kubernetes objects stay below 40. */
+export const JSON_DEPTH_MAX = 500;
+/** Most lists and objects in one text: a million of them fit into 3 MB and take half a second to parse. */
+export const CONTAINERS_MAX = 200_000;
+/** Most members of one object in a text: V8 takes a microsecond for each, in one step. */
+export const MEMBERS_MAX = 50_000;
+/** Maximum of duplicates reported. */
+export const DUPLICATES_MAX = 100;
+
+/** Longest path in an error. Many errors may each repeat a name of a megabyte. */
+const PATH_CHARS_MAX = 1024;
+
+/** Member name that is always refused: a careless assignment would set the prototype. */
+export const FORBIDDEN_MEMBER = '__proto__';
+
+export interface ParsedText {
+  readonly value: JsonValue;
+  /** Paths of repeated members in JSON, `spec.template.spec.containers[0].name`. The last value counts. */
+  readonly duplicates: readonly string[];
+  /** Error text for repeated members in YAML, with their lines. */
+  readonly yamlError?: string | undefined;
+}
+
+/** Invalid JSON or YAML. */
+export class TextError extends Error {
+  override readonly name = 'TextError';
+}
+
+/** @throws TextError if the text is invalid, ApiError if it is nested too deeply */
+export function parseJsonText(text: string): ParsedText {
+  return { value: parseJson(text), duplicates: duplicateMembers(text) };
+}
+
+/** @throws TextError if the text is invalid, ApiError 413 if it has too many parts to be parsed quickly */
+export function parseJson(text: string): JsonValue {
+  if (text.length > 2 * CONTAINERS_MAX) mustParseQuickly(text);
+  try {
+    return parseWhole(text);
+  } catch (error) {
+    throw new TextError(error instanceof Error ? error.message : String(error));
+  }
+}
+
+export function tooManyParts(what: string): ApiError {
+  return new ApiError(413, 'RequestEntityTooLarge', `Request entity too large: The body has more than ${what}`);
+}
+
+/** @throws ApiError 413 */
+function mustParseQuickly(text: string): void {
+  let containers = 0;
+  let quoted = false;
+  /** Members so far of each object around. */
+  const members = [0];
+  for (let i = 0; i < text.length; i++) {
+    const c = text.charCodeAt(i);
+    if (c === 0x22) quoted = !quoted;
+    else if (quoted) {
+      if (c === 0x5c) i++;
+    } else if (c === 0x5b || c === 0x7b) {
+      members.push(0);
+      if (++containers > CONTAINERS_MAX) throw tooManyParts(`${CONTAINERS_MAX} lists and objects`);
+    } else if (c === 0x5d || c === 0x7d) members.pop();
+    else if (c === 0x3a && ++members[members.length - 1]! > MEMBERS_MAX) {
+      throw tooManyParts(`${MEMBERS_MAX} members in one object`);
+    }
+  }
+}
+
+interface Frame {
+  /** Members seen so far; null for a list. */
+  readonly names: Set<string> | null;
+  name: string;
+  index: number;
+}
+
+/**
+ * Returns the paths of repeated members.
+ * @param text valid JSON
+ * @throws ApiError 400 for deep nesting, the forbidden name, and a number that would be stored as null
+ */
+export function duplicateMembers(text: string): string[] {
+  const duplicates: string[] = [];
+  const stack: Frame[] = [];
+  let top: Frame | undefined;
+  let atName = false;
+  for (let i = 0; i < text.length; i++) {
+    switch (text.charCodeAt(i)) {
+      case 0x22: {
+        const end = closingQuote(text, i);
+        if (atName && top?.names) {
+          top.name = nameAt(text, i, end);
+          checkName(top.name);
+          if (top.names.has(top.name)) {
+            if (duplicates.length < DUPLICATES_MAX) duplicates.push(pathOf(stack));
+          } else {
+            top.names.add(top.name);
+          }
+          atName = false;
+        }
+        i = end;
+        break;
+      }
+      case 0x7b: // {
+      case 0x5b: // [
+        atName = text.charCodeAt(i) === 0x7b;
+        top = { names: atName ? new Set() : null, name: '', index: 0 };
+        if (stack.push(top) > JSON_DEPTH_MAX) throw badRequest('exceeded max depth');
+        break;
+      case 0x7d: // }
+      case 0x5d: // ]
+        stack.pop();
+        top = stack[stack.length - 1];
+        atName = false;
+        break;
+      case 0x2c: // ,
+        if (top === undefined) break;
+        if (top.names === null) top.index++;
+        else atName = true;
+        break;
+      default:
+        if (isDigit(text.charCodeAt(i))) i = pastNumber(text, i) - 1;
+    }
+  }
+  return [...new Set(duplicates)];
+}
+
+const isDigit = (code: number): boolean => code >= 0x30 && code <= 0x39;
+const NUMBER = /[\d.eE+-]+/y;
+
+/** @throws ApiError 400 if the number is beyond all doubles */
+function pastNumber(text: string, start: number): number {
+  NUMBER.lastIndex = start;
+  NUMBER.test(text);
+  const end = NUMBER.lastIndex;
+  // The shortest is 2e308.
+  if (end - start < 5 || Number.isFinite(Number(text.slice(start, end)))) return end;
+  throw badRequest(`json: cannot unmarshal number ${text.slice(start, end)} into Go value of type float64`);
+}
+
+function nameAt(text: string, open: number, close: number): string {
+  const raw = text.slice(open + 1, close);
+  return raw.includes('\\') ? JSON.parse(`"${raw}"`) : raw;
+}
+
+function pathOf(stack: readonly Frame[]): string {
+  return pathText(stack.map((frame) => (frame.names === null ? frame.index : frame.name)));
+}
+
+/** @throws ApiError if the name is forbidden */
+export function checkName(name: string): void {
+  if (name === FORBIDDEN_MEMBER) throw badRequest(`the member name ${FORBIDDEN_MEMBER} is not supported`);
+}
+
+/** Refuses in a value that was put together what is refused in a text. @throws ApiError 400 */
+export function checkNesting(value: JsonValue | undefined, depth = 1): void {
+  if (typeof value !== 'object' || value === null) return;
+  if (depth > JSON_DEPTH_MAX) throw badRequest('exceeded max depth');
+  if (Object.hasOwn(value, FORBIDDEN_MEMBER)) checkName(FORBIDDEN_MEMBER);
+  for (const member of Array.isArray(value) ? value : Object.values(value)) checkNesting(member, depth + 1);
+}
+
+/** Appends a step to the path of an error, and cuts the path at its maximum. */
+export function longerPath(path: string, step: string): string {
+  const room = PATH_CHARS_MAX - path.length;
+  return room < 0 ? path : step.length <= room ? path + step : `${path}${step.slice(0, room)}...`;
+}
+
+/** Joins steps to `spec.containers[0].name`. */
+export function pathText(steps: readonly (string | number)[]): string {
+  let path = '';
+  for (const step of steps) {
+    if (typeof step === 'number') path = longerPath(path, `[${step}]`);
+    else path = longerPath(path === '' ? '' : longerPath(path, '.'), step);
+  }
+  return path;
+}

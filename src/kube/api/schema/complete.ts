@@ -1,0 +1,111 @@
+/**
+ * Completes objects of built-in types with the defaults of their members, and with members that Kubernetes always
+ * prints: structs (`status`, `resources`) and some zero values. Clients read them without checking whether they exist. Times that are no pointers in Go are null.
+ */
+import { copyJson, isJsonObject } from '../json-value.js';
+import type { JsonObject, JsonValue } from '../object.js';
+import type { Schema } from './schema.js';
+
+interface Plan {
+  readonly defaults: readonly (readonly [name: string, schema: Schema])[];
+  /** Members that are always present, with their zero values. */
+  readonly zeros: readonly (readonly [name: string, zero: JsonValue])[];
+  readonly structs: readonly (readonly [name: string, schema: Schema])[];
+  /** Optional members that may contain structs. */
+  readonly others: readonly (readonly [name: string, schema: Schema])[];
+}
+
+/** Keyed by the `properties` function, which copies of a schema share. */
+const plans = new WeakMap<object, Plan>();
+
+/** @param object object of a built-in type, changed in place */
+export function complete(schema: Schema, object: JsonObject): void {
+  const { defaults, zeros, structs, others } = planOf(schema);
+  for (const [name, { default: value, presence }] of defaults) {
+    if (presence === true ? object[name] == null : !object[name]) object[name] = copyJson(value as JsonValue);
+  }
+  for (const [name, zero] of zeros) object[name] ??= zero;
+  for (const [name, member] of structs) {
+    const value = (object[name] ??= {});
+    if (isJsonObject(value)) complete(member, value);
+  }
+  for (const [name, member] of others) {
+    const value = object[name];
+    if (value !== undefined && value !== null) completeWithin(member, value);
+  }
+}
+
+function completeWithin(schema: Schema, value: JsonValue): void {
+  if (Array.isArray(value)) {
+    if (schema.items !== undefined) for (const item of value) completeWithin(schema.items, item);
+  } else if (isJsonObject(value)) {
+    if (schema.properties !== undefined) complete(schema, value);
+    else if (schema.additionalProperties !== undefined) {
+      for (const name in value) completeWithin(schema.additionalProperties, value[name] ?? null);
+    }
+  }
+}
+
+function planOf(schema: Schema): Plan {
+  const { properties } = schema;
+  if (properties === undefined) return NOTHING;
+  if (schema.ref === 'meta.v1/ObjectMeta') return METADATA;
+  let plan = plans.get(properties);
+  if (plan === undefined) {
+    plan = makePlan(properties());
+    plans.set(properties, plan);
+  }
+  return plan;
+}
+
+const NOTHING: Plan = { defaults: [], zeros: [], structs: [], others: [] };
+/** In templates; the server sets all else. */
+const METADATA: Plan = { ...NOTHING, zeros: [['creationTimestamp', null]] };
+
+function makePlan(members: ReadonlyMap<string, Schema>): Plan {
+  const defaults = [...members].filter(([, member]) => member.default !== undefined);
+  const zeros: [string, JsonValue][] = [];
+  const structs: [string, Schema][] = [];
+  const others: [string, Schema][] = [];
+  for (const [name, member] of members) {
+    const zero = member.presence === true || member.default !== undefined ? undefined : zeroOf(member);
+    if (zero !== undefined) zeros.push([name, zero]);
+    else if (isStruct(member) && member.presence !== true) structs.push([name, member]);
+    else if (holdsStructs(member)) others.push([name, member]);
+  }
+  return { defaults, zeros, structs, others };
+}
+
+/** Zero value of a scalar that is always printed. Quantities and times are structs in Go, so they always are. */
+function zeroOf({ type, format, always }: Schema): JsonValue | undefined {
+  if (format === 'quantity') return '0';
+  if (format === 'date-time' || format === 'micro-time') return null;
+  if (always !== true || format === 'byte' || format === 'duration') return undefined;
+  switch (type) {
+    case 'string':
+      return '';
+    case 'integer':
+    case 'number':
+    case 'int-or-string':
+      return 0;
+    case 'boolean':
+      return false;
+    default:
+      return undefined;
+  }
+}
+
+function isStruct(schema: Schema): boolean {
+  return schema.type === 'object' && schema.properties !== undefined;
+}
+
+function holdsStructs(schema: Schema): boolean {
+  const inner = schema.items ?? schema.additionalProperties;
+  return isStruct(schema) || (inner !== undefined && holdsStructs(inner));
+}
+
+/** Whether `complete` could add anything to an object of this type, apart from its metadata. */
+export function mayBeCompleted(schema: Schema): boolean {
+  const { defaults, zeros, structs, others } = planOf(schema);
+  return defaults.length + zeros.length > 0 || [...structs, ...others].some(([name]) => name !== 'metadata');
+}

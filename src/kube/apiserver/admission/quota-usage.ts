@@ -1,0 +1,170 @@
+/** Computes the usage of an object, and the quotas that apply to it. Source: Kubernetes resource quotas. */
+
+import type { ResourceName } from '../../api/api-error.js';
+import type {
+  PodAffinityTerm,
+  ScopedResourceSelectorRequirement,
+  WeightedPodAffinityTerm,
+} from '../../api/api-types.js';
+import type { KubeObject } from '../../api/object.js';
+import { qualifiedResource } from '../../api/object.js';
+import type { Quantity } from '../../api/quantity.js';
+import { parseQuantity } from '../../api/quantity.js';
+import { qosClassOf } from '../kinds/core/pod/qos-class.js';
+import { containersOf, initContainersOf } from './pod.js';
+import { podLimits, podRequests } from './pod-resources.js';
+import type { Amounts } from './resource-amounts.js';
+import { whole } from './resource-amounts.js';
+
+const ONE = whole(1);
+/** Kinds counted under their plain names as well as `count/<name>`. */
+const PLAIN_COUNTS = [
+  'configmaps',
+  'persistentvolumeclaims',
+  'replicationcontrollers',
+  'resourcequotas',
+  'secrets',
+  'services',
+];
+const COMPUTE = ['cpu', 'memory', 'ephemeral-storage'];
+const CLASS_SUFFIX = '.storageclass.storage.k8s.io/';
+
+/** Returns the usage of one object. A pod that has ended counts only for `count/pods`. */
+export function usageOf(kind: ResourceName, object: KubeObject): Amounts {
+  const usage = new Map<string, Quantity>([[`count/${qualifiedResource(kind.group, kind.plural)}`, ONE]]);
+  if (kind.group !== '') return usage;
+  if (PLAIN_COUNTS.includes(kind.plural)) usage.set(kind.plural, ONE);
+  if (kind.plural === 'pods') addPod(usage, object);
+  if (kind.plural === 'services') addService(usage, object);
+  if (kind.plural === 'persistentvolumeclaims') addClaim(usage, object);
+  return usage;
+}
+
+/** Returns the kind whose objects a quota counts for this resource. */
+export function kindCountedBy(resource: string): ResourceName {
+  const core = (plural: string) => ({ group: '', plural });
+  if (resource.startsWith('count/')) {
+    const [plural = '', ...group] = resource.slice('count/'.length).split('.');
+    return { group: group.join('.'), plural };
+  }
+  if (PLAIN_COUNTS.includes(resource)) return core(resource);
+  if (resource.startsWith('services.')) return core('services');
+  if (resource === 'requests.storage' || resource.includes(CLASS_SUFFIX)) return core('persistentvolumeclaims');
+  return core('pods');
+}
+
+function addPod(usage: Map<string, Quantity>, pod: KubeObject): void {
+  if (isTerminal(pod)) return;
+  usage.set('pods', ONE);
+  for (const [name, amount] of podRequests(pod)) {
+    if (COMPUTE.includes(name)) usage.set(name, amount);
+    usage.set(`requests.${name}`, amount);
+  }
+  for (const [name, amount] of podLimits(pod)) usage.set(`limits.${name}`, amount);
+}
+
+function isTerminal({ status }: KubeObject): boolean {
+  return status?.phase === 'Succeeded' || status?.phase === 'Failed';
+}
+
+function addService(usage: Map<string, Quantity>, { spec }: KubeObject): void {
+  const ports: { nodePort?: number }[] = spec?.ports ?? [];
+  const balanced = spec?.type === 'LoadBalancer';
+  if (balanced) usage.set('services.loadbalancers', ONE);
+  const allocates = balanced && spec.allocateLoadBalancerNodePorts !== false;
+  const nodePorts =
+    spec?.type === 'NodePort' || allocates ? ports.length : balanced ? ports.filter((port) => port.nodePort).length : 0;
+  if (nodePorts > 0) usage.set('services.nodeports', whole(nodePorts));
+}
+
+function addClaim(usage: Map<string, Quantity>, { spec, metadata }: KubeObject): void {
+  const className: string | undefined =
+    metadata.annotations?.['volume.beta.kubernetes.io/storage-class'] ?? spec?.storageClassName;
+  const storage = spec?.resources?.requests?.storage;
+  if (className) usage.set(`${className}${CLASS_SUFFIX}persistentvolumeclaims`, ONE);
+  if (storage === undefined) return;
+  const amount = parseQuantity(String(storage));
+  usage.set('requests.storage', amount);
+  if (className) usage.set(`${className}${CLASS_SUFFIX}requests.storage`, amount);
+}
+
+/** Whether the quota applies to this object. Quotas with scopes count only pods. */
+export function inScope(quota: KubeObject, kind: ResourceName, object: KubeObject): boolean {
+  const requirements: ScopedResourceSelectorRequirement[] = [
+    ...((quota.spec?.scopes ?? []) as string[]).map((scopeName) => ({ scopeName, operator: 'Exists' })),
+    ...((quota.spec?.scopeSelector?.matchExpressions ?? []) as ScopedResourceSelectorRequirement[]),
+  ];
+  if (requirements.length === 0) return true;
+  if (kind.group !== '' || kind.plural !== 'pods') return false;
+  return requirements.every((requirement) => podInScope(object, requirement));
+}
+
+function podInScope(pod: KubeObject, { scopeName, operator, values = [] }: ScopedResourceSelectorRequirement): boolean {
+  const deadline = pod.spec?.activeDeadlineSeconds;
+  switch (scopeName) {
+    case 'Terminating':
+      return typeof deadline === 'number' && deadline >= 0;
+    case 'NotTerminating':
+      return typeof deadline !== 'number';
+    case 'BestEffort':
+      return isBestEffort(pod);
+    case 'NotBestEffort':
+      return !isBestEffort(pod);
+    case 'CrossNamespacePodAffinity':
+      return reachesOtherNamespaces(pod);
+    case 'PriorityClass':
+      return priorityMatches(pod.spec?.priorityClassName ?? '', operator, values);
+    default:
+      return false;
+  }
+}
+
+function priorityMatches(name: string, operator: string, values: readonly string[]): boolean {
+  switch (operator) {
+    case 'In':
+      return values.includes(name);
+    case 'NotIn':
+      return !values.includes(name);
+    case 'DoesNotExist':
+      return name === '';
+    default:
+      return name !== '';
+  }
+}
+
+function isBestEffort(pod: KubeObject): boolean {
+  return qosClassOf(pod.spec ?? {}) === 'BestEffort';
+}
+
+function reachesOtherNamespaces(pod: KubeObject): boolean {
+  const { podAffinity, podAntiAffinity } = pod.spec?.affinity ?? {};
+  return [podAffinity, podAntiAffinity].some((affinity) => {
+    const hard: PodAffinityTerm[] = affinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+    const soft: WeightedPodAffinityTerm[] = affinity?.preferredDuringSchedulingIgnoredDuringExecution ?? [];
+    return [...hard, ...soft.map((weighted) => weighted.podAffinityTerm)].some(
+      ({ namespaces, namespaceSelector }) => (namespaces ?? []).length > 0 || namespaceSelector != null,
+    );
+  });
+}
+
+/**
+ * Lists the compute resources that the quota limits and some container does not specify: such a quota requires them.
+ * @returns sorted texts: `requests.cpu for: a,b`
+ */
+export function unspecified(pod: KubeObject, limited: Iterable<string>): string[] {
+  const containers = [...containersOf(pod), ...initContainersOf(pod)];
+  return [...limited].sort().flatMap((name) => {
+    const [member, resource] = memberOf(name);
+    const silent = containers.filter(
+      ({ resources }) => member !== null && resources?.[member]?.[resource] === undefined,
+    );
+    const names = silent.map((container) => container.name).sort();
+    return names.length === 0 ? [] : [`${name} for: ${names.join(',')}`];
+  });
+}
+
+function memberOf(name: string): ['requests' | 'limits' | null, string] {
+  if (name === 'cpu' || name === 'memory') return ['requests', name];
+  const [, member, resource] = /^(requests|limits)\.(cpu|memory)$/.exec(name) ?? [];
+  return member === undefined ? [null, ''] : [member as 'requests' | 'limits', resource!];
+}

@@ -1,0 +1,201 @@
+/**
+ * Lets a node read the objects that its pods need, and write its own. The admission plug-in NodeRestriction checks the
+ * content of its writes. Source: Kubernetes Node authorization.
+ */
+
+import type { PolicyRule } from '../../api/api-types.js';
+import type { KubeObject } from '../../api/object.js';
+import { claimsOf } from '../../api/pod-claims.js';
+import type { Attributes, UserInfo } from '../../api/request.js';
+import { isMirror } from '../admission/pod.js';
+import { nodeOf } from '../authn/node.js';
+import type { ObjectReader } from '../kinds/kind.js';
+import type { Authorizer, Decision } from './authorizer.js';
+import { bootstrapClusterRoles } from './bootstrap-roles.js';
+import { referencesIn } from './pod-references.js';
+import { ruleAllows } from './rule.js';
+
+export const NODE_LEASES = 'kube-node-lease';
+
+/** Reason of a refusal, which may be empty; null if allowed. */
+type Refusal = string | null;
+
+export class NodeAuthorizer implements Authorizer {
+  readonly #objects: ObjectReader;
+  readonly #others: Authorizer;
+  readonly #rules: readonly PolicyRule[];
+
+  /**
+   * @param objects reads from memory
+   * @param others decides for all other users, and for requests that a node may not make as a node
+   */
+  constructor(objects: ObjectReader, others: Authorizer) {
+    this.#objects = objects;
+    this.#others = others;
+    this.#rules = bootstrapClusterRoles().find(({ metadata }) => metadata.name === 'system:node')?.rules ?? [];
+  }
+
+  async authorize(asked: Attributes): Promise<Decision> {
+    const node = nodeOf(asked.user);
+    if (node === null) return this.#others.authorize(asked);
+    const why = node === '' ? `unknown node for user "${asked.user.username}"` : await this.#judge(node, asked);
+    if (why === null) return { allowed: true, reason: '' };
+    const { allowed, reason } = await this.#others.authorize(asked);
+    return { allowed, reason: allowed ? reason : [why, reason].filter((text) => text !== '').join('\n') };
+  }
+
+  async rulesFor(user: UserInfo, namespace: string) {
+    const rules = await this.#others.rulesFor(user, namespace);
+    if (nodeOf(user) === null) return rules;
+    const evaluationError = 'node authorizer does not support user rule resolution';
+    return { ...rules, incomplete: true, evaluationError };
+  }
+
+  async #judge(node: string, asked: Attributes): Promise<Refusal> {
+    const { isResource, group, resource, subresource, verb, name, namespace } = asked;
+    const related = async (): Promise<Refusal> => {
+      if (name === '') return 'No Object name found';
+      if (await this.#isRelated(node, resource, namespace, name)) return null;
+      return `no relationship found between node '${node}' and this object`;
+    };
+    switch (isResource ? `${group}/${resource}` : '') {
+      case '/secrets':
+      case '/configmaps':
+        if (!['get', 'list', 'watch'].includes(verb)) return 'can only read resources of this type';
+        if (subresource !== '') return 'cannot read subresource';
+        return namespace === '' ? 'can only read namespaced object of this type' : related();
+      case '/persistentvolumeclaims':
+        if (subresource === 'status') {
+          return ['update', 'patch'].includes(verb) ? related() : 'can only get/update/patch this type';
+        }
+        return onlyGet(asked) ?? related();
+      case '/persistentvolumes':
+      case 'storage.k8s.io/volumeattachments':
+        return onlyGet(asked) ?? related();
+      case '/serviceaccounts':
+        if (verb !== 'create' || name === '') return 'can only create tokens for individual service accounts';
+        return subresource === 'token' ? related() : 'can only create token subresource of serviceaccount';
+      case 'coordination.k8s.io/leases':
+        if (namespace !== NODE_LEASES) return `can only access leases in the "${NODE_LEASES}" system namespace`;
+        return own(node, asked, 'a node lease', 'node lease');
+      case 'storage.k8s.io/csinodes':
+        return subresource === '' ? own(node, asked, 'a CSINode', 'CSINode') : 'cannot authorize CSINode subresources';
+      case '/nodes':
+        return judgeNode(node, asked);
+      case '/pods':
+        return this.#judgePods(node, asked, related);
+      default:
+        return this.#rules.some((rule) => ruleAllows(rule, asked)) ? null : '';
+    }
+  }
+
+  async #judgePods(node: string, { verb, subresource, name, fields }: Attributes, related: () => Promise<Refusal>) {
+    switch (`${verb} ${subresource}`) {
+      case 'get ':
+        return related();
+      case 'list ':
+      case 'watch ':
+        if (fields?.some(({ field, value, negated }) => field === 'spec.nodeName' && value === node && !negated)) {
+          return null;
+        }
+        return name === '' ? 'can only list/watch pods with spec.nodeName field selector' : related();
+      case 'create ':
+      case 'delete ':
+      case 'update status':
+      case 'patch status':
+      case 'create eviction':
+        return null;
+      default:
+        return '';
+    }
+  }
+
+  async #isRelated(node: string, plural: string, namespace: string, name: string): Promise<boolean> {
+    switch (plural) {
+      case 'volumeattachments': {
+        const attachment = await this.#objects.get('storage.k8s.io', plural, '', name);
+        return attachment?.spec?.nodeName === node;
+      }
+      case 'persistentvolumes': {
+        const volume = await this.#objects.get('', plural, '', name);
+        return volume !== null && this.#holdsVolume(node, volume);
+      }
+      case 'pods':
+        return (await this.#podsOf(node, namespace)).some((pod) => pod.metadata.name === name);
+    }
+    // Mirror pods are created by the node itself, so they must not give it access to anything.
+    const pods = (await this.#podsOf(node, namespace)).filter((pod) => !isMirror(pod));
+    switch (plural) {
+      case 'serviceaccounts':
+        return pods.some(({ spec }) => spec?.serviceAccountName === name);
+      case 'persistentvolumeclaims':
+        return pods.some((pod) => claimsOf(pod).includes(name));
+      case 'configmaps':
+        return pods.some((pod) => names(pod, plural, name));
+      case 'secrets':
+        return pods.some((pod) => names(pod, plural, name)) || this.#holdsSecretOfVolume(node, namespace, name);
+      default:
+        return false;
+    }
+  }
+
+  async #holdsSecretOfVolume(node: string, namespace: string, name: string): Promise<boolean> {
+    for (const volume of await this.#objects.list('', 'persistentvolumes', '')) {
+      const home: string = volume.spec?.claimRef?.namespace ?? '';
+      if (names(volume, 'secrets', name, home, namespace) && (await this.#holdsVolume(node, volume))) return true;
+    }
+    return false;
+  }
+
+  /** Follows the volume's own claimRef: a claim could name any volume. */
+  async #holdsVolume(node: string, { spec }: KubeObject): Promise<boolean> {
+    const { namespace = '', name = '' } = spec?.claimRef ?? {};
+    return name !== '' && this.#isRelated(node, 'persistentvolumeclaims', namespace, name);
+  }
+
+  async #podsOf(node: string, namespace: string): Promise<KubeObject[]> {
+    if (namespace === '') return [];
+    return (await this.#objects.list('', 'pods', namespace)).filter(({ spec }) => spec?.nodeName === node);
+  }
+}
+
+function names({ spec }: KubeObject, plural: string, name: string, home = '', namespace = home): boolean {
+  for (const one of referencesIn(spec)) {
+    if (one.plural === plural && one.name === name && (one.namespace || home) === namespace) return true;
+  }
+  return false;
+}
+
+function onlyGet({ verb, subresource }: Attributes): Refusal {
+  if (verb !== 'get') return 'can only get individual resources of this type';
+  return subresource === '' ? null : 'cannot get subresource';
+}
+
+/** Checks a resource that has one object per node, with the node's name. On create the name is not known yet. */
+function own(node: string, { verb, name }: Attributes, one: string, kind: string): Refusal {
+  if (!['get', 'create', 'update', 'patch', 'delete'].includes(verb)) {
+    return `can only get, create, update, patch, or delete ${one}`;
+  }
+  if (verb === 'create' || name === node) return null;
+  return `can only access ${kind} with the same name as the requesting node`;
+}
+
+function judgeNode(node: string, { verb, subresource, name }: Attributes): Refusal {
+  switch (`${verb} ${subresource}`) {
+    case 'create ':
+    case 'update ':
+    case 'patch ':
+    case 'update status':
+    case 'patch status':
+      return null;
+    case 'get ':
+    case 'list ':
+    case 'watch ':
+      if (name === node) return null;
+      return name === ''
+        ? `node '${node}' cannot read all nodes, only its own Node object`
+        : `node '${node}' cannot read '${name}', only its own Node object`;
+    default:
+      return '';
+  }
+}

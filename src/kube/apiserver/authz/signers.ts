@@ -1,0 +1,61 @@
+/**
+ * Requires the permission `approve` or `sign` on the signer of a certificate signing request to approve or sign it: a
+ * certificate is a login. An admission plug-in, because admission knows both the object and its user. Source:
+ * Kubernetes certificate signing requests, authorization.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { forbidden } from '../../api/api-error.js';
+import type { CertificateSigningRequest } from '../../api/api-types.js';
+import type { KubeObject } from '../../api/object.js';
+import { permission } from '../../api/request.js';
+import { certificateRequestOf } from '../kinds/certificates/certificate-signing-request.js';
+import type { AdmissionPlugin, AdmissionRequest } from '../rest/admission.js';
+import type { Authorizer } from './authorizer.js';
+import { PRIVILEGED_GROUP } from './rbac.js';
+
+const GROUP = 'certificates.k8s.io';
+const CLIENT_SIGNER = 'kubernetes.io/kube-apiserver-client';
+
+export function signerGuard(authorizer: Authorizer) {
+  return {
+    name: 'CertificateSigners',
+    async validate(request) {
+      const { kind, operation, subresource, object, oldObject } = request;
+      if (kind.group !== GROUP || kind.plural !== 'certificatesigningrequests' || object === null) return;
+      const signer: string = (oldObject ?? object).spec?.signerName ?? '';
+      if (operation === 'CREATE') {
+        if (signer === CLIENT_SIGNER) mustBeNoMaster(request, object);
+        return;
+      }
+      if (operation !== 'UPDATE' || isDeepStrictEqual(object.status, oldObject?.status)) return;
+      const verb = subresource === 'approval' ? 'approve' : subresource === 'status' ? 'sign' : undefined;
+      if (verb === undefined || (await may(request, verb, signer))) return;
+      throw refusal(request, `user not permitted to ${verb} requests with signerName ${JSON.stringify(signer)}`);
+    },
+  } satisfies AdmissionPlugin;
+
+  /** Roles name a signer, or all signers of its domain: `example.com/*`. */
+  async function may({ user }: AdmissionRequest, verb: string, signer: string): Promise<boolean> {
+    for (const name of [signer, `${signer.split('/')[0]}/*`]) {
+      const asked = permission(user, verb, { group: GROUP, resource: 'signers', name });
+      if ((await authorizer.authorize(asked)).allowed) return true;
+    }
+    return false;
+  }
+}
+
+/** Refuses client certificates for the privileged group. The organizations of a certificate are its user's groups. */
+function mustBeNoMaster(request: AdmissionRequest, object: KubeObject): void {
+  let groups: readonly string[];
+  try {
+    groups = certificateRequestOf(object as CertificateSigningRequest).organizations;
+  } catch (err) {
+    throw refusal(request, `failed to parse CSR: ${(err as Error).message}`);
+  }
+  if (!groups.includes(PRIVILEGED_GROUP)) return;
+  throw refusal(request, `use of ${CLIENT_SIGNER} signer with ${PRIVILEGED_GROUP} group is not allowed`);
+}
+
+function refusal({ kind, name, object }: AdmissionRequest, why: string) {
+  return forbidden(kind, name || (object?.metadata.name ?? ''), why);
+}

@@ -1,0 +1,82 @@
+/** Converts a definition's openAPIV3Schema to the Schema that all other code uses. Source: structural schemas. */
+import type { JSONSchemaProps } from '../../api/api-types.js';
+import { isJsonObject } from '../../api/json-value.js';
+import type { JsonObject } from '../../api/object.js';
+import type { Schema, SchemaType } from '../../api/schema/schema.js';
+import { schemaOf } from '../../api/types/index.js';
+
+const STRING: Schema = { type: 'string' };
+const ANYTHING: Schema = { type: 'any', preserveUnknown: true };
+const NO_MEMBERS: ReadonlyMap<string, Schema> = new Map();
+const TYPES: ReadonlySet<string> = new Set(['object', 'array', 'string', 'integer', 'number', 'boolean']);
+
+/** Fields that every object has, even if its schema does not name them. */
+function objectMembers(): [string, Schema][] {
+  return [
+    ['apiVersion', STRING],
+    ['kind', STRING],
+    ['metadata', schemaOf('meta.v1/ObjectMeta')],
+  ];
+}
+
+/**
+ * Schema of a whole custom resource.
+ * @param source structural; absent only in definitions stored before it was required
+ */
+export function customSchema(source: JSONSchemaProps | undefined): Schema {
+  const root = source === undefined ? { ...ANYTHING, type: 'object' as const } : schemaFrom(source);
+  let members: ReadonlyMap<string, Schema> | undefined;
+  return {
+    ...root,
+    type: 'object',
+    properties: () => (members ??= new Map([...(root.properties?.() ?? []), ...objectMembers()])),
+  };
+}
+
+function schemaFrom(source: JSONSchemaProps): Schema {
+  const type = typeOf(source);
+  const listType = source['x-kubernetes-list-type'];
+  const listKeys = source['x-kubernetes-list-map-keys'];
+  return {
+    type,
+    source: source as JsonObject,
+    ...(source.description && { description: source.description }),
+    ...(source.format && { format: source.format }),
+    ...(source.nullable && { nullable: true }),
+    ...(source.default !== undefined && { default: source.default }),
+    ...(source.required && { required: source.required }),
+    ...(source['x-kubernetes-preserve-unknown-fields'] && { preserveUnknown: true }),
+    ...(source['x-kubernetes-embedded-resource'] && { embedded: true }),
+    ...membersFrom(source, type),
+    ...(source.items && !Array.isArray(source.items) && { items: schemaFrom(source.items) }),
+    ...(listType && { listType: listType as 'atomic' | 'map' | 'set' }),
+    ...(listKeys && { listMapKeys: listKeys }),
+    ...(source['x-kubernetes-map-type'] === 'atomic' && { mapType: 'atomic' }),
+    // Zero values are significant in custom resources: no field is left out because it is empty.
+    presence: true,
+  };
+}
+
+function typeOf(source: JSONSchemaProps): SchemaType {
+  if (source['x-kubernetes-int-or-string']) return 'int-or-string';
+  if (source.type && TYPES.has(source.type)) return source.type as SchemaType;
+  // Structural schemas omit the type only for embedded resources, which are objects, and where any value is allowed.
+  return source['x-kubernetes-embedded-resource'] || source.properties ? 'object' : 'any';
+}
+
+/** An object schema that names no fields allows none: all of its content is unknown. */
+function membersFrom(source: JSONSchemaProps, type: SchemaType): Partial<Schema> {
+  const { properties, additionalProperties } = source;
+  const embedded = source['x-kubernetes-embedded-resource'] === true;
+  if (properties || embedded) {
+    let members: ReadonlyMap<string, Schema> | undefined;
+    const make = (): [string, Schema][] => [
+      ...Object.entries(properties ?? {}).map(([name, member]): [string, Schema] => [name, schemaFrom(member)]),
+      ...(embedded ? objectMembers() : []),
+    ];
+    return { properties: () => (members ??= new Map(make())) };
+  }
+  if (additionalProperties === true) return { additionalProperties: ANYTHING };
+  if (isJsonObject(additionalProperties)) return { additionalProperties: schemaFrom(additionalProperties) };
+  return type === 'object' ? { properties: () => NO_MEMBERS } : {};
+}

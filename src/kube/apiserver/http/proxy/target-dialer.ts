@@ -1,0 +1,120 @@
+/**
+ * Connections that the server makes because an object names the target: pods, backends of Services, webhooks. A pod is
+ * reached through its node's agent if there is one, since only the agent knows which pod owns a port.
+ */
+import type { TcpNetConnectOpts } from 'node:net';
+import { connect } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { Node, Pod } from '../../../api/api-types.js';
+import type { ObjectReader } from '../../kinds/kind.js';
+import type { NodeAgents } from '../node-agents.js';
+import type { AddressRule } from './address-guard.js';
+import { guarded, isLoopbackAddress, isWithin, outsideOnly, rangesOf } from './address-guard.js';
+
+export interface WayOptions {
+  /** Address ranges of Services and pods, CIDR. */
+  readonly ranges: readonly string[];
+  /** Whether this is the server's own address and port. */
+  readonly isOwn: (ip: string, port: number) => boolean;
+}
+
+/**
+ * Decides where the server may connect, without connecting. All methods throw an Error with the reason for a refusal.
+ */
+export class Ways {
+  readonly #isOwn: WayOptions['isOwn'];
+  /** Addresses with nothing of this cluster behind them: packets would leave the machine. */
+  readonly #madeUp: ReturnType<typeof rangesOf>;
+
+  constructor({ ranges, isOwn }: WayOptions) {
+    this.#isOwn = isOwn;
+    this.#madeUp = rangesOf(...ranges.filter((cidr) => !isLoopbackAddress(cidr.split('/')[0] ?? '')));
+  }
+
+  /** @param node null if it does not exist */
+  pod({ metadata, status }: Pod, node: Node | null, port: number): TcpNetConnectOpts {
+    const name = `pod ${JSON.stringify(metadata.name)}`;
+    if (node === null) throw new Error(`${name} is on no node that there is`);
+    mustBeReal(node, name);
+    const { podIP: ip = '' } = status;
+    if (ip === '') throw new Error(`${name} has no address`);
+    // Servers that share a machine give pods loopback addresses, each from its node's range.
+    const isItsOwn = node.spec.podCIDR !== undefined && isWithin(ip, rangesOf(node.spec.podCIDR));
+    return this.#way(ip, port, isItsOwn ? () => undefined : outsideOnly);
+  }
+
+  node(node: Node, host: string, port: number): TcpNetConnectOpts {
+    mustBeReal(node, `node ${JSON.stringify(node.metadata.name)}`);
+    return this.address(host, port);
+  }
+
+  /** @param host address or name set by a user, who may not reach this machine */
+  address(host: string, port: number): TcpNetConnectOpts {
+    return this.#way(host, port, (ip) => outsideOnly(ip) ?? this.#refuseMadeUp(ip));
+  }
+
+  /** Target of a webhook's URL, which only administrators can set. It may be on this machine. */
+  url(host: string, port: number): TcpNetConnectOpts {
+    return this.#way(host, port, (ip) =>
+      isLoopbackAddress(ip) ? undefined : (outsideOnly(ip) ?? this.#refuseMadeUp(ip)),
+    );
+  }
+
+  #way(host: string, port: number, rule: AddressRule): TcpNetConnectOpts {
+    const all: AddressRule = (ip) =>
+      rule(ip) ?? (this.#isOwn(ip, port) ? `${ip}:${port} is the API server itself` : undefined);
+    return { ...guarded(host, all), port };
+  }
+
+  #refuseMadeUp(ip: string): string | undefined {
+    return isWithin(ip, this.#madeUp)
+      ? `${ip} is in the cluster's own range, where nothing runs that could be called`
+      : undefined;
+  }
+}
+
+/** Opens connections. All methods throw an Error if nothing answers or the target is not allowed. */
+export class Reach {
+  readonly #objects: ObjectReader;
+  readonly #agents: NodeAgents;
+  readonly #ways: Ways;
+
+  constructor(objects: ObjectReader, agents: NodeAgents, ways: Ways) {
+    this.#objects = objects;
+    this.#agents = agents;
+    this.#ways = ways;
+  }
+
+  async pod(pod: Pod, port: number): Promise<Duplex> {
+    const { nodeName: name = '' } = pod.spec;
+    const agent = this.#agents.find(name);
+    if (agent !== undefined) return agent.dial(pod, port);
+    const node = (await this.#objects.get('', 'nodes', '', name)) as Node | null;
+    return connected(this.#ways.pod(pod, node, port));
+  }
+
+  async node(node: Node, host: string, port: number): Promise<Duplex> {
+    return connected(this.#ways.node(node, host, port));
+  }
+
+  async address(host: string, port: number): Promise<Duplex> {
+    return connected(this.#ways.address(host, port));
+  }
+
+  async url(host: string, port: number): Promise<Duplex> {
+    return connected(this.#ways.url(host, port));
+  }
+}
+
+/** @throws Error if the node is simulated */
+function mustBeReal(node: Node, what: string): void {
+  if (node.status.nodeInfo.containerRuntimeVersion.startsWith('sim:'))
+    throw new Error(`${what} is simulated: nothing runs at its address`);
+}
+
+function connected(to: TcpNetConnectOpts): Promise<Duplex> {
+  return new Promise((resolve, reject) => {
+    const socket = connect(to);
+    socket.once('error', reject).once('connect', () => resolve(socket.off('error', reject)));
+  });
+}

@@ -1,0 +1,121 @@
+/** pods/eviction: a deletion that PodDisruptionBudgets may refuse. Source: policy/v1 Eviction. */
+
+import { ApiError, badRequest, internalError, tooManyRequests } from '../../../api/api-error.js';
+import type { Eviction, Pod, PodDisruptionBudget } from '../../../api/api-types.js';
+import { hasCondition } from '../../../api/conditions.js';
+import type { JsonObject } from '../../../api/object.js';
+import { labelSelectorOf, matchesLabels } from '../../../api/selectors/selectors.js';
+import { timeText } from '../../../api/time-text.js';
+import type { Kind } from '../../kinds/kind.js';
+import type { WriteContext } from '../../rest/resource.js';
+import type { ServerParts } from '../parts.js';
+import { readAs } from '../read-object.js';
+import { respond } from '../respond.js';
+import { deleteRequest, writeContext } from '../write-query.js';
+import { admitSubresource } from './admit.js';
+import type { SubresourceHandler } from './subresource.js';
+
+const ATTEMPTS = 5;
+/** Maximum of evicted pods in a budget that its controller has not yet seen deleted. */
+const DISRUPTED_MAX = 2000;
+const VIOLATES = "Cannot evict pod as it would violate the pod's disruption budget.";
+/** Tells controllers, as that of Jobs, that the pod itself did not fail. */
+const DISRUPTED = {
+  type: 'DisruptionTarget',
+  status: 'True',
+  reason: 'EvictionByEvictionAPI',
+  message: 'Eviction API: evicting',
+};
+
+export function evictionHandler(parts: ServerParts): SubresourceHandler {
+  return async (exchange, pods) => {
+    const { info } = exchange;
+    const eviction = await readAs<Eviction>(exchange, 'policy', 'v1', 'Eviction');
+    const named = eviction.metadata?.name;
+    if (named !== undefined && named !== info.name) {
+      throw badRequest(`name in URL does not match name in Eviction object: ${JSON.stringify(named)}`);
+    }
+    const request = deleteRequest((eviction.deleteOptions as JsonObject | undefined) ?? null, new URLSearchParams());
+    const context = writeContext(exchange, 'CreateOptions', request.dryRun);
+    await admitSubresource(parts, exchange, pods, 'CREATE', eviction, context.dryRun);
+    const resource = parts.resources.of(pods);
+    const pod = (await resource.get(info.namespace, info.name)) as Pod;
+    if (pod.metadata.deletionTimestamp === undefined && !isOver(pod)) await charge(parts, pod, context);
+    const preconditions = { uid: pod.metadata.uid ?? '', ...request.options.preconditions };
+    const status = { conditions: [{ ...DISRUPTED, lastTransitionTime: timeText(parts.now()) }] };
+    const patch = { type: 'strategic', body: { metadata: preconditions, status }, force: false } as const;
+    const { object } = await resource.patch(context, info.namespace, info.name, patch, 'status');
+    if (preconditions.resourceVersion) preconditions.resourceVersion = object.metadata.resourceVersion ?? '';
+    await resource.delete(context, info.namespace, info.name, { ...request.options, preconditions });
+    respond(exchange, 201, { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 });
+  };
+}
+
+/** Evicting a finished pod disrupts nothing, so it needs no budget. */
+function isOver(pod: Pod): boolean {
+  return ['Succeeded', 'Failed', 'Pending'].includes(pod.status.phase ?? '');
+}
+
+/** Charges one disruption to the pod's budget, if it has one. @throws ApiError 429, 500 */
+async function charge(parts: ServerParts, pod: Pod, context: WriteContext): Promise<void> {
+  const kind = parts.kinds.findResource('policy', 'poddisruptionbudgets') as Kind<PodDisruptionBudget> | undefined;
+  if (kind === undefined) return;
+  const namespace = pod.metadata.namespace ?? '';
+  const budgets = await parts.resources.of(kind).list({ namespace });
+  const mine = budgets.items.filter((pdb) => matchesLabels(labelSelectorOf(pdb.spec.selector), pod.metadata.labels));
+  if (mine.length === 0) return;
+  if (mine.length > 1) {
+    throw internalError(
+      'This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.',
+    );
+  }
+  await chargeOne(parts, kind, namespace, mine[0]!.metadata.name!, pod, context);
+}
+
+async function chargeOne(
+  parts: ServerParts,
+  kind: Kind<PodDisruptionBudget>,
+  namespace: string,
+  name: string,
+  pod: Pod,
+  context: WriteContext,
+): Promise<void> {
+  const budgets = parts.resources.of(kind);
+  for (let attempt = 1; ; attempt++) {
+    const budget = structuredClone(await budgets.get(namespace, name));
+    const { status } = budget;
+    const { currentHealthy = 0, desiredHealthy = 0, disruptionsAllowed = 0 } = status;
+    const always = budget.spec.unhealthyPodEvictionPolicy === 'AlwaysAllow';
+    if (!hasCondition(pod, 'Ready') && (always || (currentHealthy >= desiredHealthy && desiredHealthy > 0))) return;
+    if ((status.observedGeneration ?? 0) < (budget.metadata.generation ?? 0)) {
+      throw violation(`The disruption budget ${name} is still being processed by the server.`, 10);
+    }
+    if (disruptionsAllowed <= 0) {
+      throw violation(
+        `The disruption budget ${name} needs ${desiredHealthy} healthy pods and has ${currentHealthy} currently`,
+        0,
+      );
+    }
+    const disrupted = status.disruptedPods ?? {};
+    if (Object.keys(disrupted).length > DISRUPTED_MAX) {
+      throw new ApiError(
+        403,
+        'Forbidden',
+        `poddisruptionbudgets.policy "${name}" is forbidden: DisruptedPods map too big - too many evictions not confirmed by PDB controller`,
+      );
+    }
+    status.disruptionsAllowed = disruptionsAllowed - 1;
+    status.disruptedPods = { ...disrupted, [pod.metadata.name!]: timeText(parts.now()) };
+    try {
+      await budgets.update({ ...context, fieldValidation: 'Ignore' }, namespace, name, budget, 'status');
+      return;
+    } catch (err) {
+      if (!(err instanceof ApiError) || err.reason !== 'Conflict') throw err;
+      if (attempt >= ATTEMPTS) throw violation(`couldn't update PodDisruptionBudget "${name}" due to conflicts`, 10);
+    }
+  }
+}
+
+function violation(message: string, retryAfterSeconds: number): ApiError {
+  return tooManyRequests(VIOLATES, retryAfterSeconds, [{ reason: 'DisruptionBudget', message }]);
+}

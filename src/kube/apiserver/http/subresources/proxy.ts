@@ -1,0 +1,112 @@
+/** services/proxy, pods/proxy and nodes/proxy: forwards plain HTTP to the object's address. */
+
+import { ApiError, badRequest } from '../../../api/api-error.js';
+import type { Container, Node, Pod } from '../../../api/api-types.js';
+import type { Kind } from '../../kinds/kind.js';
+import type { Exchange } from '../exchange.js';
+import type { NodeAgents } from '../node-agents.js';
+import type { ServerParts } from '../parts.js';
+import type { ProxyTarget } from '../proxy/reverse-proxy.js';
+import { proxyRequest } from '../proxy/reverse-proxy.js';
+import type { Address, ServiceAddresses } from '../proxy/service-address.js';
+import type { Reach } from '../proxy/target-dialer.js';
+import { admitConnection } from './admit.js';
+import { NodePages } from './node-pages.js';
+import type { SubresourceHandler } from './subresource.js';
+
+interface Named {
+  /** Empty if not given. */
+  readonly scheme: string;
+  readonly name: string;
+  readonly port: string;
+}
+
+export interface Ways {
+  readonly reach: Reach;
+  readonly addresses: ServiceAddresses;
+}
+
+export function proxyHandler(parts: ServerParts, ways: Ways, agents: NodeAgents): SubresourceHandler {
+  const pages = new NodePages(parts.now);
+  return async (exchange, kind) => {
+    const { info } = exchange;
+    const named = parseName(info.name);
+    await admitConnection(parts, exchange, kind);
+    const agent = kind.plural === 'nodes' && named.port === '' ? agents.find(named.name) : undefined;
+    if (agent !== undefined) return pages.serve(exchange, agent);
+    const { upgrade, request, response } = exchange;
+    const { url = '' } = request;
+    const [path = ''] = url.split('?', 1);
+    const search = url.slice(path.length);
+    if (info.rest === '' && upgrade === null && ['GET', 'HEAD'].includes(request.method ?? '')) {
+      // Relative links of the page need the slash.
+      return void response.writeHead(301, { location: `${path}/${search}`, 'Audit-Id': exchange.auditId }).end();
+    }
+    const address = await addressOf(parts, ways, kind, exchange, named);
+    const rest = info.rest === '' ? '/' : info.rest;
+    const target: ProxyTarget = {
+      ...address,
+      secure: named.scheme === '' ? address.secure : named.scheme === 'https',
+      path: `${rest}${search}`,
+      headers: { 'x-forwarded-uri': info.path },
+      // Pods and nodes have certificates of their own making. The API says where they are.
+      tls: { rejectUnauthorized: false },
+      locationPrefix: info.path.slice(0, info.path.length - info.rest.length),
+    };
+    await proxyRequest(exchange, target);
+  };
+}
+
+/** Parses `web`, `web:80`, `https:web:443`, `http:web:`. */
+function parseName(text: string): Named {
+  const parts = text.split(':');
+  if (parts.length === 1) return { scheme: '', name: text, port: '' };
+  if (parts.length === 2) return { scheme: '', name: parts[0] as string, port: parts[1] as string };
+  const [scheme = '', name = '', port = ''] = parts;
+  if (parts.length > 3 || !['http', 'https', ''].includes(scheme)) {
+    throw badRequest(`invalid service, pod or node name ${JSON.stringify(text)}`);
+  }
+  return { scheme, name, port };
+}
+
+async function addressOf(
+  parts: ServerParts,
+  { reach, addresses }: Ways,
+  kind: Kind,
+  exchange: Exchange,
+  { name, port }: Named,
+): Promise<Address> {
+  if (kind.plural === 'services') return await addresses.pod(exchange.info.namespace, name, port);
+  const object = await parts.resources.of(kind).get(kind.namespaced ? exchange.info.namespace : '', name);
+  if (kind.plural === 'nodes') {
+    const node = object as Node;
+    const { addresses: known = [], daemonEndpoints } = node.status;
+    const host = (known.find((one) => one.type === 'InternalIP') ?? known[0])?.address;
+    const number = port === '' ? daemonEndpoints.kubeletEndpoint.Port : Number(port);
+    if (host === undefined || !isPort(number)) throw unreachable(`no address of node ${JSON.stringify(name)} is known`);
+    return { host, port: number, secure: port === '', dial: () => reach.node(node, host, number) };
+  }
+  const pod = object as Pod;
+  const { podIP: host = '' } = pod.status;
+  if (host === '') throw badRequest(`pod ${JSON.stringify(name)} has no address yet`);
+  const number = port === '' ? firstPort(pod.spec.containers) : portOf(pod.spec.containers, port);
+  if (!isPort(number)) throw badRequest(`no port ${JSON.stringify(port)} of pod ${JSON.stringify(name)}`);
+  return { host, port: number, secure: false, dial: () => reach.pod(pod, number) };
+}
+
+function firstPort(containers: readonly Container[] = []): number {
+  return containers.flatMap((one) => one.ports ?? [])[0]?.containerPort ?? 80;
+}
+
+function portOf(containers: readonly Container[] = [], port: string): number | undefined {
+  if (/^\d+$/.test(port)) return Number(port);
+  return containers.flatMap((one) => one.ports ?? []).find((one) => one.name === port)?.containerPort;
+}
+
+function isPort(value: unknown): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value > 0 && value < 65536;
+}
+
+function unreachable(message: string): ApiError {
+  return new ApiError(503, 'ServiceUnavailable', message, {});
+}

@@ -1,0 +1,153 @@
+/** Policies that the server checks writes with, and the bindings that put them in force. */
+
+import type {
+  MatchResources,
+  ParamRef,
+  ValidatingAdmissionPolicy,
+  ValidatingAdmissionPolicyBinding,
+  Validation,
+} from '../../../api/api-types.js';
+import type { CelType } from '../../../api/cel/index.js';
+import { BOOL, compileVariables, DYN, NULL, STRING } from '../../../api/cel/index.js';
+import { checkDns1035Label, checkDnsSubdomain, checkQualifiedName } from '../../../api/names.js';
+import { labelSelectorCell, validateLabelSelector } from '../../../api/selectors/label-selector.js';
+import { AGE, integer, NAME, text, UNSET } from '../columns.js';
+import { defineKind } from '../define.js';
+import type { Field } from '../field.js';
+import { validateConditions, validateExpression, validateRule } from './webhook-configuration.js';
+
+const ACTIONS = ['Audit', 'Deny', 'Warn'];
+const REASONS = ['Forbidden', 'Invalid', 'RequestEntityTooLarge', 'Unauthorized'];
+const ANNOTATIONS_MAX = 20;
+const EMPTY = 'validations or auditAnnotations must contain at least one item';
+
+function validateMatch(resources: Field<MatchResources | undefined>): void {
+  resources.at('matchPolicy').oneOf(['Equivalent', 'Exact']);
+  resources.at('namespaceSelector').run(validateLabelSelector);
+  resources.at('objectSelector').run(validateLabelSelector);
+  for (const rules of [resources.at('resourceRules'), resources.at('excludeResourceRules')]) {
+    for (const rule of rules.items()) {
+      const names = new Set();
+      for (const name of rule.at('resourceNames').items()) name.once(names);
+      validateRule(rule);
+    }
+  }
+}
+
+function validateValidation(validation: Field<Validation>, more: Readonly<Record<string, CelType>>): void {
+  const { message = '', messageExpression = '' } = validation.value;
+  validateExpression(validation.at('expression'), [BOOL], more, 'expression is not specified');
+  if (messageExpression !== '') {
+    const field = validation.at('messageExpression').with(messageExpression);
+    if (messageExpression.trim() === '') field.invalid('must be non-empty if specified');
+    else validateExpression(field, [STRING], more);
+  }
+  if (message !== '' && message.trim() === '')
+    validation.at('message').invalid('message must be non-empty if specified');
+  else if (message.trim().includes('\n')) validation.at('message').invalid('message must not contain line breaks');
+  validation.at('reason').oneOf(REASONS);
+}
+
+export const validatingPolicyKind = defineKind<ValidatingAdmissionPolicy>({
+  group: 'admissionregistration.k8s.io',
+  kind: 'ValidatingAdmissionPolicy',
+  namespaced: false,
+  categories: ['api-extensions'],
+  hasGeneration: true,
+  allowUnconditionalUpdate: false,
+  validate(object) {
+    const spec = object.at('spec');
+    const { paramKind, matchConstraints, validations = [], auditAnnotations = [], variables = [] } = spec.value;
+    spec.at('failurePolicy').oneOf(['Fail', 'Ignore']);
+    if (paramKind !== undefined) {
+      const kind = spec.at('paramKind');
+      kind.at('apiVersion').mandatory();
+      kind.at('kind').mandatory((name) => checkDns1035Label(name.toLowerCase()));
+    }
+    if (matchConstraints === undefined) spec.at('matchConstraints').required();
+    else spec.at('matchConstraints').at('resourceRules').notEmpty();
+    validateMatch(spec.at('matchConstraints'));
+    const params = paramKind && { params: DYN };
+    const { types, problems } = compileVariables(variables, { ...params });
+    validateConditions(spec.at('matchConditions'), params);
+    const names = new Set();
+    for (const [i, variable] of spec.at('variables').items().entries()) {
+      if (!/^[A-Za-z_]\w*$/.test(variable.value.name))
+        variable.at('name').invalid('name is not a valid CEL identifier');
+      variable.at('name').once(names);
+      const problem = problems.get(i);
+      if (!variable.value.expression.trim()) variable.at('expression').required('expression is not specified');
+      else if (problem !== undefined) variable.at('expression').invalid(problem);
+    }
+    if (validations.length + auditAnnotations.length === 0) {
+      spec.at('validations').required(EMPTY);
+      spec.at('auditAnnotations').required(EMPTY);
+    }
+    for (const validation of spec.at('validations').items()) validateValidation(validation, types);
+    if (auditAnnotations.length > ANNOTATIONS_MAX) {
+      spec.at('auditAnnotations').invalid(`must not have more than ${ANNOTATIONS_MAX} auditAnnotations`);
+    }
+    const keys = new Set();
+    for (const annotation of spec.at('auditAnnotations').items()) {
+      const key = annotation.at('key');
+      for (const why of checkQualifiedName(`${object.value.metadata.name}/${key.value}`)) key.invalid(why);
+      const expression = annotation.at('valueExpression');
+      validateExpression(expression, [STRING, NULL], types, 'valueExpression is not specified');
+      key.once(keys);
+    }
+  },
+  columns: [
+    NAME,
+    integer('Validations', 'How many it has.', ({ spec }) => spec.validations?.length ?? 0),
+    text('ParamKind', 'Kind of its parameters.', ({ spec: { paramKind: kind } }) =>
+      kind === undefined ? UNSET : `${kind.apiVersion}/${kind.kind}`,
+    ),
+    AGE,
+  ],
+});
+
+function validateParamRef(ref: Field<ParamRef | undefined>): void {
+  if (ref.value === undefined) return;
+  const { name, selector } = ref.value;
+  if (!name && selector === undefined) ref.required('one of name or selector must be specified');
+  if (name && selector !== undefined) {
+    ref.at('name').forbidden('name and selector are mutually exclusive');
+    ref.at('selector').forbidden('name and selector are mutually exclusive');
+  }
+  ref.at('selector').run(validateLabelSelector);
+  ref.at('parameterNotFoundAction').oneOf(['Allow', 'Deny']);
+}
+
+export const validatingPolicyBindingKind = defineKind<ValidatingAdmissionPolicyBinding>({
+  group: 'admissionregistration.k8s.io',
+  kind: 'ValidatingAdmissionPolicyBinding',
+  namespaced: false,
+  categories: ['api-extensions'],
+  hasGeneration: true,
+  allowUnconditionalUpdate: false,
+  validate(object) {
+    const spec = object.at('spec');
+    spec.at('policyName').mandatory(checkDnsSubdomain);
+    validateParamRef(spec.at('paramRef'));
+    validateMatch(spec.at('matchResources'));
+    const actions = spec.at('validationActions');
+    const seen = new Set<unknown>();
+    for (const action of actions.items()) {
+      action.oneOf(ACTIONS);
+      action.once(seen);
+    }
+    if (seen.has('Deny') && seen.has('Warn')) {
+      const why = 'repeating the same validation failure information in the API response and headers serves no purpose';
+      actions.invalid(`must not contain both Deny and Warn (${why})`);
+    }
+    actions.notEmpty('at least one validation action is required');
+  },
+  columns: [
+    NAME,
+    text('PolicyName', 'Policy that it puts in force.', ({ spec }) => spec.policyName ?? ''),
+    text('ParamRef', 'Where its parameters are.', ({ spec: { paramRef: ref } }) =>
+      ref === undefined ? UNSET : ref.name || labelSelectorCell(ref.selector),
+    ),
+    AGE,
+  ],
+});

@@ -1,0 +1,207 @@
+/** Webhooks that the server calls for writes. Only a mutating one may change the object. */
+
+import type {
+  MatchCondition,
+  MutatingWebhook,
+  MutatingWebhookConfiguration,
+  RuleWithOperations,
+  ValidatingWebhook,
+  ValidatingWebhookConfiguration,
+  WebhookClientConfig,
+} from '../../../api/api-types.js';
+import type { CelType } from '../../../api/cel/index.js';
+import { BOOL, CompileError, compileForWrite } from '../../../api/cel/index.js';
+import { checkDns1035Label, checkDnsSubdomain, checkQualifiedName } from '../../../api/names.js';
+import { validateLabelSelector } from '../../../api/selectors/label-selector.js';
+import { AGE, integer, NAME } from '../columns.js';
+import { defineKind } from '../define.js';
+import type { Field } from '../field.js';
+import { validatePort } from '../field-rules.js';
+
+const CONDITIONS_MAX = 64;
+const TIMEOUT_SECONDS_MAX = 30;
+const REVIEW_VERSIONS = ['v1', 'v1beta1'];
+const SIDE_EFFECTS = ['None', 'NoneOnDryRun'];
+/** Members, and their names in errors. */
+const RULE_MEMBERS = [
+  ['operations', 'operations'],
+  ['apiGroups', 'API groups'],
+  ['apiVersions', 'API versions'],
+] as const;
+const OPERATIONS = ['*', 'CONNECT', 'CREATE', 'DELETE', 'UPDATE'];
+
+type Configuration = MutatingWebhookConfiguration | ValidatingWebhookConfiguration;
+
+/** Validates the address: a URL or a Service. */
+function validateClientConfig(config: Field<WebhookClientConfig>): void {
+  const { url, service } = config.value;
+  if (!url === !service) return config.required('exactly one of url or service is required');
+  if (url) return validateUrl(config.at('url'), url);
+  const at = config.at('service');
+  at.at('name').mandatory();
+  at.at('namespace').mandatory();
+  validatePort(at.at('port'), 'port is not valid: ');
+  at.at('path').optional(checkPath);
+}
+
+function checkPath(path: string): string[] {
+  if (path === '/') return [];
+  const segments = path.slice(1).replace(/\/$/, '').split('/');
+  return [
+    ...(path.startsWith('/') ? [] : ["must start with a '/'"]),
+    ...segments.flatMap((segment, i) =>
+      segment === ''
+        ? [`segment[${i}] may not be empty`]
+        : checkDnsSubdomain(segment).map((why) => `segment[${i}]: ${why}`),
+    ),
+  ];
+}
+
+function validateUrl(field: Field<string | undefined>, text: string): void {
+  const form = '; desired format: https://host[/path]';
+  const wrongScheme = `'https' is the only allowed URL scheme${form}`;
+  let url: URL;
+  try {
+    url = new URL(text);
+  } catch {
+    if (!/^https:/.test(text)) field.invalid(wrongScheme, '');
+    return field.invalid(`host must be specified${form}`, '');
+  }
+  if (url.protocol !== 'https:') return field.invalid(wrongScheme, url.protocol.slice(0, -1));
+  if (url.username || url.password) field.invalid('user information is not permitted in the URL', url.username);
+  if (url.hash) field.invalid('fragments are not permitted in the URL', url.hash.slice(1));
+  if (url.search) field.invalid('query parameters are not permitted in the URL', url.search.slice(1));
+}
+
+function checkWebhookName(name: string): string[] {
+  const errors = checkDnsSubdomain(name);
+  if (errors.length > 0) return errors;
+  return name.split('.').length < 3 ? ['should be a domain with at least three segments separated by dots'] : [];
+}
+
+function validateWebhook(webhook: Field<MutatingWebhook | ValidatingWebhook>): void {
+  webhook.at('name').mandatory(checkWebhookName);
+  for (const rule of webhook.at('rules').items()) validateRule(rule);
+  webhook.at('failurePolicy').oneOf(['Fail', 'Ignore']);
+  webhook.at('matchPolicy').oneOf(['Equivalent', 'Exact']);
+  const mutating: Field<Partial<MutatingWebhook>> = webhook;
+  mutating.at('reinvocationPolicy').oneOf(['IfNeeded', 'Never']);
+  webhook.at('namespaceSelector').run(validateLabelSelector);
+  webhook.at('objectSelector').run(validateLabelSelector);
+  validateClientConfig(webhook.at('clientConfig'));
+  const effects = webhook.at('sideEffects');
+  if (effects.value) effects.oneOf(SIDE_EFFECTS);
+  else effects.required(`must specify one of ${SIDE_EFFECTS.join(', ')}`);
+  const seconds = webhook.at('timeoutSeconds');
+  if (seconds.value !== undefined && (seconds.value < 1 || seconds.value > TIMEOUT_SECONDS_MAX)) {
+    seconds.invalid(`the timeout value must be between 1 and ${TIMEOUT_SECONDS_MAX} seconds`);
+  }
+  validateReviewVersions(webhook.at('admissionReviewVersions'));
+  validateConditions(webhook.at('matchConditions'));
+}
+
+/** @param more variables besides the usual ones */
+export function validateConditions(
+  conditions: Field<MatchCondition[] | undefined>,
+  more: Readonly<Record<string, CelType>> = {},
+): void {
+  const names = new Set();
+  conditions.atMost(CONDITIONS_MAX);
+  for (const condition of conditions.items()) {
+    validateExpression(condition.at('expression'), [BOOL], more);
+    condition.at('name').mandatory(checkQualifiedName);
+    condition.at('name').once(names);
+  }
+}
+
+/** @param types that its result may have */
+export function validateExpression(
+  field: Field<string>,
+  types: readonly CelType[],
+  more: Readonly<Record<string, CelType>>,
+  missing?: string,
+): void {
+  if (!field.value?.trim()) return field.required(missing);
+  try {
+    compileForWrite(field.value, types, more);
+  } catch (error) {
+    if (!(error instanceof CompileError)) throw error;
+    field.invalid(error.message);
+  }
+}
+
+function validateReviewVersions(versions: Field<string[]>): void {
+  const known = REVIEW_VERSIONS.join(', ');
+  versions.notEmpty(`must specify one of ${known}`);
+  const seen = new Set<string>();
+  for (const version of versions.items()) {
+    if (seen.has(version.value)) version.invalid('duplicate version');
+    else version.matches(checkDns1035Label);
+    seen.add(version.value);
+  }
+  if (seen.size > 0 && !REVIEW_VERSIONS.some((version) => seen.has(version))) {
+    versions.invalid(`must include at least one of ${known}`);
+  }
+}
+
+export function validateRule(rule: Field<RuleWithOperations>): void {
+  for (const [member, name] of RULE_MEMBERS) {
+    const values = rule.at(member);
+    values.notEmpty();
+    if (values.value && values.value.length > 1 && values.value.includes('*')) {
+      values.invalid(`if '*' is present, must not specify other ${name}`);
+    }
+  }
+  for (const version of rule.at('apiVersions').items()) version.mandatory();
+  validateResources(rule.at('resources'));
+  for (const operation of rule.at('operations').items()) operation.oneOf(OPERATIONS);
+  rule.at('scope').oneOf(['*', 'Cluster', 'Namespaced']);
+}
+
+/** Refuses resources that a wildcard in the list already includes. */
+function validateResources(resources: Field<string[] | undefined>): void {
+  const names = resources.value ?? [];
+  resources.notEmpty();
+  resources.items().forEach((item, i) => {
+    item.mandatory();
+    const [resource, subresource] = item.value.split('/');
+    if (subresource === undefined) return;
+    for (const all of [`${resource}/*`, `*/${subresource}`]) {
+      if (names.includes(all) && names.indexOf(all) < i) {
+        item.invalid(`if '${all}' is present, must not specify ${item.value}`);
+      }
+    }
+  });
+  if (names.length > 1 && names.includes('*/*')) {
+    resources.invalid("if '*/*' is present, must not specify other resources");
+  }
+  if (names.includes('*') && names.some((name) => name !== '*' && !name.includes('/'))) {
+    resources.invalid("if '*' is present, must not specify other resources without subresources");
+  }
+}
+
+const common = {
+  group: 'admissionregistration.k8s.io',
+  namespaced: false,
+  categories: ['api-extensions'],
+  hasGeneration: true,
+  allowUnconditionalUpdate: false,
+  validate(object: Field<Configuration>) {
+    const names = new Set();
+    for (const webhook of object.at('webhooks').items<MutatingWebhook | ValidatingWebhook>()) {
+      validateWebhook(webhook);
+      webhook.at('name').once(names);
+    }
+  },
+  columns: [NAME, integer('Webhooks', 'How many it has.', ({ webhooks = [] }: Configuration) => webhooks.length), AGE],
+} as const;
+
+export const mutatingWebhookKind = defineKind<MutatingWebhookConfiguration>({
+  ...common,
+  kind: 'MutatingWebhookConfiguration',
+});
+
+export const validatingWebhookKind = defineKind<ValidatingWebhookConfiguration>({
+  ...common,
+  kind: 'ValidatingWebhookConfiguration',
+});

@@ -1,0 +1,33 @@
+import type { CustomResourceDefinition } from '../../../api/api-types.js';
+import { CREATED_AT, NAME } from '../columns.js';
+import { defineKind } from '../define.js';
+
+/** Accepts the requested names. kube/crd checks whether they are free, and maintains the status. */
+export const customResourceDefinitionKind = defineKind<CustomResourceDefinition>({
+  group: 'apiextensions.k8s.io',
+  kind: 'CustomResourceDefinition',
+  shortNames: ['crd', 'crds'],
+  categories: ['api-extensions'],
+  namespaced: false,
+  storageDir: 'apiextensions.k8s.io/customresourcedefinitions',
+  hasGeneration: true,
+  allowUnconditionalUpdate: false,
+  setDefaults({ spec }) {
+    const { names } = spec;
+    if (names.kind) {
+      names.singular ||= names.kind.toLowerCase();
+      names.listKind ||= `${names.kind}List`;
+    }
+    spec.conversion ??= { strategy: 'None' };
+  },
+  prepareForCreate({ spec, status }) {
+    status.conditions = [];
+    status.storedVersions = (spec.versions ?? []).filter(({ storage }) => storage).map(({ name }) => name);
+  },
+  prepareForUpdate({ spec, status }, old) {
+    const stored = (spec.versions ?? []).find(({ storage }) => storage)?.name;
+    const { storedVersions = [] } = old.status;
+    if (stored !== undefined && !storedVersions.includes(stored)) status.storedVersions = [...storedVersions, stored];
+  },
+  columns: [NAME, CREATED_AT],
+});

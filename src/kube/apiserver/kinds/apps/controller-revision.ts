@@ -1,0 +1,28 @@
+import type { ControllerRevision } from '../../../api/api-types.js';
+import { parseApiVersion } from '../../../api/object.js';
+import { AGE, NAME, NONE, text } from '../columns.js';
+import { defineKind } from '../define.js';
+
+/** `statefulset.apps/web` */
+function controllerText({ metadata }: ControllerRevision): string {
+  const owner = metadata.ownerReferences?.find((reference) => reference.controller);
+  if (owner === undefined) return NONE;
+  const { group } = parseApiVersion(owner.apiVersion);
+  return `${owner.kind.toLowerCase()}${group === '' ? '' : `.${group}`}/${owner.name}`;
+}
+
+export const controllerRevisionKind = defineKind<ControllerRevision>({
+  group: 'apps',
+  kind: 'ControllerRevision',
+  validate(object) {
+    object.notNegative('revision');
+    if ((object.value.data ?? null) === null) object.at('data').required('data is mandatory');
+  },
+  validateUpdate: (object, old) => object.at('data').unchanged(old.data),
+  columns: [
+    NAME,
+    text('Controller', 'Whose state it is.', controllerText),
+    text('Revision', 'Its number; higher is later.', ({ revision }) => String(revision)),
+    AGE,
+  ],
+});

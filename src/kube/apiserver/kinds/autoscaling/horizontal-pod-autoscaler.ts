@@ -1,0 +1,96 @@
+import type {
+  AutoscalingV1HorizontalPodAutoscaler,
+  HorizontalPodAutoscaler,
+  HorizontalPodAutoscalerBehavior,
+  MetricSpec,
+  MetricStatus,
+  MetricTarget,
+  MetricValueStatus,
+} from '../../../api/api-types.js';
+import { AGE, NAME, NONE, text, UNKNOWN } from '../columns.js';
+import { defineKind } from '../define.js';
+import { errorsOf } from '../field.js';
+import { cpuTarget, hpaToV1, hpaToV2, METRICS } from './hpa-conversion.js';
+import type { MetricType } from './hpa-validation.js';
+import { METRIC_MEMBERS, validateHpaSpec } from './hpa-validation.js';
+
+const CPU_PERCENT = 80;
+const SHOWN_METRICS = 2;
+
+/** Sets the defaults of given scaling rules. Without any, the controller uses its own. */
+function setRulesDefaults(behavior: HorizontalPodAutoscalerBehavior): void {
+  const up = (behavior.scaleUp ??= {});
+  up.stabilizationWindowSeconds ??= 0;
+  up.selectPolicy ??= 'Max';
+  up.policies ??= [
+    { type: 'Pods', value: 4, periodSeconds: 15 },
+    { type: 'Percent', value: 100, periodSeconds: 15 },
+  ];
+  const down = (behavior.scaleDown ??= {});
+  down.selectPolicy ??= 'Max';
+  down.policies ??= [{ type: 'Percent', value: 100, periodSeconds: 15 }];
+}
+
+/** `cpu: 12%/50%` */
+function metricText(metric: MetricSpec, status: MetricStatus | undefined): string {
+  const member = METRIC_MEMBERS[metric.type as MetricType];
+  const target: Partial<MetricTarget> = metric[member]?.target ?? {};
+  const now: MetricValueStatus = status?.[member]?.current ?? {};
+  const resource = metric.resource ?? metric.containerResource;
+  const name = resource === undefined ? '' : `${resource.name}: `;
+  if (target.averageUtilization !== undefined) {
+    const percent = now.averageUtilization === undefined ? UNKNOWN : `${now.averageUtilization}%`;
+    return `${name}${percent}/${target.averageUtilization}%`;
+  }
+  if (target.averageValue !== undefined) {
+    const suffix = resource === undefined && metric.type !== 'Pods' ? ' (avg)' : '';
+    return `${name}${now.averageValue ?? UNKNOWN}/${target.averageValue}${suffix}`;
+  }
+  return `${name}${now.value ?? UNKNOWN}/${target.value ?? '<auto>'}`;
+}
+
+function targetsText({ spec: { metrics = [] }, status: { currentMetrics = [] } }: HorizontalPodAutoscaler): string {
+  const shown = metrics.slice(0, SHOWN_METRICS).map((metric, i) => metricText(metric, currentMetrics[i]));
+  const more = metrics.length - shown.length;
+  return `${shown.join(', ') || NONE}${more > 0 ? ` + ${more} more...` : ''}`;
+}
+
+const common = {
+  group: 'autoscaling',
+  kind: 'HorizontalPodAutoscaler',
+  shortNames: ['hpa'],
+  categories: ['all'],
+};
+
+export const hpaKind = defineKind<HorizontalPodAutoscaler>({
+  ...common,
+  version: 'v2',
+  setDefaults({ spec }) {
+    if (!spec.metrics?.length) spec.metrics = [cpuTarget(CPU_PERCENT)];
+    if (spec.behavior) setRulesDefaults(spec.behavior);
+  },
+  validate: (object) => validateHpaSpec(object.at('spec')),
+  columns: [
+    NAME,
+    text('Reference', 'What it scales.', ({ spec }) => `${spec.scaleTargetRef.kind}/${spec.scaleTargetRef.name}`),
+    text('Targets', 'Metrics as they are and as they should be.', targetsText),
+    text('MinPods', 'Never fewer pods.', ({ spec }) => String(spec.minReplicas)),
+    text('MaxPods', 'Never more pods.', ({ spec }) => String(spec.maxReplicas)),
+    text('Replicas', 'Pods that there are.', ({ status }) => String(status.currentReplicas ?? 0)),
+    AGE,
+  ],
+});
+
+/** autoscaling/v1 of the same objects, with only a CPU target. */
+export const hpaV1Kind = defineKind<AutoscalingV1HorizontalPodAutoscaler>({
+  ...common,
+  storedApiVersion: 'autoscaling/v2',
+  toStored: hpaToV2,
+  fromStored: hpaToV1,
+  setDefaults({ metadata, spec }) {
+    if (!metadata.annotations?.[METRICS]) spec.targetCPUUtilizationPercentage ??= CPU_PERCENT;
+  },
+  validate: (object) => object.run((v1) => errorsOf(hpaToV2(v1), (v2) => validateHpaSpec(v2.at('spec')))),
+  columns: hpaKind.columns!,
+  cells: (object, now) => hpaKind.cells!(hpaToV2(object), now),
+});

@@ -1,0 +1,102 @@
+import type { LimitRange, LimitRangeItem } from '../../../api/api-types.js';
+import { getMember } from '../../../api/json-value.js';
+import { checkQualifiedName } from '../../../api/names.js';
+import { CREATED_AT, NAME } from '../columns.js';
+import { defineKind } from '../define.js';
+import type { Field } from '../field.js';
+import { compareQuantities, nanosOf } from '../quantities.js';
+import { checkContainerResourceName, checkResourceName } from '../resource-names.js';
+
+/**
+ * Sets the missing defaults of a container's limits from `max`, and of its requests from the limits, then from `min`.
+ */
+function setItemDefaults(item: LimitRangeItem): void {
+  const fill = (member: 'default' | 'defaultRequest', amounts: Readonly<Record<string, string>> = {}) => {
+    if (Object.keys(amounts).length > 0) item[member] = { ...amounts, ...item[member] };
+  };
+  if (item.type !== 'Container') return;
+  fill('default', item.max);
+  fill('defaultRequest', item.default);
+  fill('defaultRequest', item.min);
+}
+
+/**
+ * Pairs of which the first may not be larger: members, their names in the error, and the member whose field and value
+ * it reports.
+ */
+const ORDER = [
+  ['min', 'max', 'min value', 'max value', 'min', 'min'],
+  ['min', 'defaultRequest', 'min value', 'default request value', 'defaultRequest', 'defaultRequest'],
+  ['defaultRequest', 'max', 'default request value', 'max value', 'defaultRequest', 'defaultRequest'],
+  ['defaultRequest', 'default', 'default request value', 'default limit value', 'defaultRequest', 'defaultRequest'],
+  ['min', 'default', 'min value', 'default value', 'default', 'min'],
+  ['default', 'max', 'default value', 'max value', 'default', 'max'],
+] as const;
+const MEMBERS = ['max', 'min', 'default', 'defaultRequest', 'maxLimitRequestRatio'] as const;
+
+function validateOrder(item: Field<LimitRangeItem>, name: string): void {
+  const { value } = item;
+  for (const [lower, higher, less, more, at, told] of ORDER) {
+    const [a, b] = [getMember(value[lower], name), getMember(value[higher], name)];
+    if (a === undefined || b === undefined || compareQuantities(a, b) <= 0) continue;
+    item.at(at).entry(name).invalid(`${less} ${a} is greater than ${more} ${b}`, value[told]?.[name]);
+  }
+}
+
+function validateRatio({ min, max }: LimitRangeItem, name: string, ratio: Field<string | undefined>): void {
+  if (ratio.value === undefined) return;
+  if (compareQuantities(ratio.value, '1') < 0) return ratio.invalid(`ratio ${ratio.value} is less than 1`);
+  const least = Number(nanosOf(getMember(min, name)));
+  if (least === 0 || getMember(max, name) === undefined) return;
+  const most = Number(nanosOf(getMember(max, name))) / least;
+  if (Number(nanosOf(ratio.value)) / 1e9 <= most) return;
+  ratio.invalid(`ratio ${ratio.value} is greater than max/min = ${most.toFixed(6)}`);
+}
+
+function checkType(type: string): string[] {
+  const wrong = checkQualifiedName(type);
+  if (wrong.length > 0 || type.includes('/') || ['Container', 'PersistentVolumeClaim', 'Pod'].includes(type))
+    return wrong;
+  return ['must be a standard limit type or fully qualified'];
+}
+
+function validateItem(item: Field<LimitRangeItem>): void {
+  const { type, min, max } = item.value;
+  const names = new Set<string>();
+  item.at('type').matches(checkType);
+  const checkName = type === 'Pod' || type === 'Container' ? checkContainerResourceName : checkResourceName;
+  for (const member of MEMBERS) {
+    for (const [name, amount] of item.at(member).entries()) {
+      names.add(name);
+      amount.with(name).matches(checkName);
+    }
+  }
+  for (const member of ['default', 'defaultRequest'] as const) {
+    if (type !== 'Pod' || item.at(member).entries().length === 0) continue;
+    item.at(member).forbidden("may not be specified when `type` is 'Pod'");
+  }
+  if (type === 'PersistentVolumeClaim' && !min?.storage && !max?.storage) {
+    const why = 'either minimum or maximum storage value is required, but neither was provided';
+    item.as(`${item.path}.limits`).required(why);
+  }
+  for (const name of names) {
+    validateOrder(item, name);
+    validateRatio(item.value, name, item.at('maxLimitRequestRatio').entry(name));
+  }
+}
+
+export const limitRangeKind = defineKind<LimitRange>({
+  kind: 'LimitRange',
+  shortNames: ['limits'],
+  setDefaults({ spec }) {
+    for (const item of spec.limits ?? []) setItemDefaults(item);
+  },
+  validate(object) {
+    const types = new Set();
+    for (const item of object.at('spec').at('limits').items()) {
+      item.at('type').once(types);
+      validateItem(item);
+    }
+  },
+  columns: [NAME, CREATED_AT],
+});

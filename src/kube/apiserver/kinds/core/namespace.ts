@@ -1,0 +1,46 @@
+import type { Namespace } from '../../../api/api-types.js';
+import { checkFinalizer } from '../../../api/metadata-validation.js';
+import { checkQualifiedName } from '../../../api/names.js';
+import { AGE, NAME, text } from '../columns.js';
+import { defineKind } from '../define.js';
+
+const NAME_LABEL = 'kubernetes.io/metadata.name';
+const FINALIZER = 'kubernetes';
+
+/** The namespace controller clears spec.finalizers through /finalize once the namespace is empty. */
+export const namespaceKind = defineKind<Namespace>({
+  kind: 'Namespace',
+  shortNames: ['ns'],
+  namespaced: false,
+  verbs: ['create', 'delete', 'get', 'list', 'patch', 'update', 'watch'],
+  subresources: [{ name: 'finalize', verbs: ['update'] }],
+  nameRule: 'dns-label',
+  setDefaults({ metadata }) {
+    if (metadata.name !== undefined) (metadata.labels ??= {})[NAME_LABEL] = metadata.name;
+  },
+  prepareForCreate({ spec }) {
+    const { finalizers = [] } = spec;
+    if (!finalizers.includes(FINALIZER)) spec.finalizers = [...finalizers, FINALIZER];
+  },
+  prepareForUpdate(object, old) {
+    object.spec = { ...old.spec };
+  },
+  validate(object) {
+    for (const finalizer of object.at('spec').at('finalizers').items()) {
+      finalizer.mandatory((name) => [...checkQualifiedName(name), ...checkFinalizer(name)]);
+    }
+  },
+  validateStatusUpdate(object, { metadata }) {
+    const { phase } = object.value.status;
+    const [wanted, when] =
+      metadata.deletionTimestamp === undefined ? ['Active', 'empty'] : ['Terminating', 'not empty'];
+    if (phase === wanted) return;
+    object.as('status.Phase').invalid(`may only be '${wanted}' if \`deletionTimestamp\` is ${when}`, phase ?? null);
+  },
+  fieldSelectors: { 'status.phase': ({ status }) => status.phase ?? '' },
+  columns: [
+    NAME,
+    text('Status', 'Active, or Terminating while its content is removed.', ({ status }) => status.phase ?? ''),
+    AGE,
+  ],
+});

@@ -1,0 +1,117 @@
+import type { Pod } from '../../../../api/api-types.js';
+import { hasCondition } from '../../../../api/conditions.js';
+import { AGE, age, NAME, NONE, nameOf, text, wide } from '../../columns.js';
+import { defineKind } from '../../define.js';
+import type { RowCondition, Subresource } from '../../kind.js';
+import { setPodDefaults } from './pod-defaults.js';
+import { validatePodResize } from './pod-resize.js';
+import { isTerminal, summarizePod } from './pod-status.js';
+import { validateEphemeralContainersUpdate, validatePodUpdate } from './pod-update.js';
+import { validateNewPodSpec, validatePodSpec } from './pod-validation.js';
+import { podWarnings } from './pod-warnings.js';
+import { qosClassOf } from './qos-class.js';
+
+const V1 = { group: '', version: 'v1' } as const;
+
+const SUBRESOURCES: readonly Subresource[] = [
+  { name: 'attach', exchanges: { ...V1, kind: 'PodAttachOptions' }, verbs: ['create', 'get'] },
+  { name: 'binding', exchanges: { ...V1, kind: 'Binding' }, verbs: ['create'] },
+  { name: 'ephemeralcontainers', verbs: ['get', 'patch', 'update'] },
+  { name: 'eviction', exchanges: { group: 'policy', version: 'v1', kind: 'Eviction' }, verbs: ['create'] },
+  { name: 'exec', exchanges: { ...V1, kind: 'PodExecOptions' }, verbs: ['create', 'get'] },
+  { name: 'log', verbs: ['get'] },
+  { name: 'portforward', exchanges: { ...V1, kind: 'PodPortForwardOptions' }, verbs: ['create', 'get'] },
+  {
+    name: 'proxy',
+    exchanges: { ...V1, kind: 'PodProxyOptions' },
+    verbs: ['create', 'delete', 'get', 'patch', 'update'],
+  },
+  { name: 'resize', verbs: ['get', 'patch', 'update'] },
+];
+
+const GRACE_SECONDS = 30;
+
+function rowConditions({ status: { phase } }: Pod): RowCondition[] {
+  const message = phase === 'Succeeded' ? 'The pod has completed successfully.' : 'The pod failed.';
+  return phase === 'Succeeded' || phase === 'Failed'
+    ? [{ type: 'Completed', status: 'True', reason: phase, message }]
+    : [];
+}
+
+function readinessGates(pod: Pod): string {
+  const { readinessGates: gates = [] } = pod.spec;
+  const met = gates.filter((gate) => hasCondition(pod, gate.conditionType));
+  return gates.length === 0 ? NONE : `${met.length}/${gates.length}`;
+}
+
+export const podKind = defineKind<Pod>({
+  kind: 'Pod',
+  shortNames: ['po'],
+  categories: ['all'],
+  hasGeneration: true,
+  subresources: SUBRESOURCES,
+  deleteReturnsObject: true,
+  setDefaults({ metadata, spec, status }) {
+    setPodDefaults(spec);
+    // Not in prepareForCreate: admission may still change requests and limits, and defaults run again after it.
+    const isNew = status.qosClass !== undefined && metadata.resourceVersion === undefined;
+    if (isNew) status.qosClass = qosClassOf(spec);
+  },
+  prepareForCreate(pod) {
+    pod.status = { phase: 'Pending', qosClass: qosClassOf(pod.spec) };
+    if (pod.spec.schedulingGates?.length) {
+      const message = 'Scheduling is blocked due to non-empty scheduling gates';
+      pod.status.conditions = [{ type: 'PodScheduled', status: 'False', reason: 'SchedulingGated', message }];
+    }
+  },
+  prepareForStatusUpdate({ status }, old) {
+    status.qosClass = old.status.qosClass ?? qosClassOf(old.spec);
+  },
+  validate: (pod) => validatePodSpec(pod.at('spec')),
+  validateCreate: (pod) => validateNewPodSpec(pod.at('spec')),
+  validateUpdate: (pod, old) => validatePodUpdate(pod.at('spec'), old.spec),
+  validatePartUpdate(pod, old, subresource) {
+    const spec = pod.at('spec');
+    if (subresource === 'resize') validatePodResize(spec, old.spec);
+    if (subresource !== 'ephemeralcontainers') return;
+    validateEphemeralContainersUpdate(spec.at('ephemeralContainers'), old.spec.ephemeralContainers);
+  },
+  warnings: podWarnings,
+  // An unscheduled pod has no processes to wait for and is deleted at once.
+  graceSeconds({ spec, status }, asked) {
+    if (!spec.nodeName || isTerminal(status)) return 0;
+    const grace = asked ?? spec.terminationGracePeriodSeconds ?? GRACE_SECONDS;
+    return grace < 0 ? 1 : grace;
+  },
+  fieldSelectors: {
+    'spec.hostNetwork': ({ spec }) => String(spec.hostNetwork === true),
+    'spec.nodeName': ({ spec }) => spec.nodeName ?? '',
+    'spec.restartPolicy': ({ spec }) => spec.restartPolicy ?? '',
+    'spec.schedulerName': ({ spec }) => spec.schedulerName ?? '',
+    'spec.serviceAccountName': ({ spec }) => spec.serviceAccountName ?? '',
+    'status.nominatedNodeName': ({ status }) => status.nominatedNodeName ?? '',
+    'status.phase': ({ status }) => status.phase ?? '',
+    'status.podIP': ({ status }) => status.podIPs?.[0]?.ip ?? status.podIP ?? '',
+    'status.podIPs': ({ status }) => (status.podIPs ?? []).map((entry) => entry.ip).join(','),
+  },
+  columns: [
+    NAME,
+    text('Ready', 'Containers that are ready, of all.'),
+    text('Status', 'What the pod is doing, in a word.'),
+    text('Restarts', 'How often its containers were started again, and when last.'),
+    AGE,
+    wide(text('IP', 'Address of the pod.')),
+    wide(text('Node', 'Where it runs.')),
+    wide(text('Nominated Node', 'Where it will run when others have made room.')),
+    wide(text('Readiness Gates', 'Further conditions that are met, of all that are asked for.')),
+  ],
+  // Three cells share a summary.
+  cells(pod, now) {
+    const { ready, status, restarts } = summarizePod(pod, now);
+    const ip = pod.status.podIPs?.[0]?.ip || pod.status.podIP || NONE;
+    const nominated = pod.status.nominatedNodeName || NONE;
+    const node = pod.spec.nodeName || NONE;
+    return [nameOf(pod), ready, status, restarts, age(pod, now), ip, node, nominated, readinessGates(pod)];
+  },
+  rowConditions,
+});

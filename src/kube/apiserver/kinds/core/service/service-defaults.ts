@@ -1,0 +1,128 @@
+/** Generated members of new Services, and those that an update keeps. */
+import type { Service, ServiceSpec } from '../../../../api/api-types.js';
+import { equalJson } from '../../../../api/json-value.js';
+
+const AFFINITY_SECONDS = 10800;
+export const HEADLESS = 'None';
+
+export function isExternalName({ type }: ServiceSpec): boolean {
+  return type === 'ExternalName';
+}
+
+/** Whether every node forwards a port to the Service. */
+export function isExternal({ type }: ServiceSpec): boolean {
+  return type === 'NodePort' || type === 'LoadBalancer';
+}
+
+/** Whether the Service can be reached from outside the cluster, also by externalIPs. */
+export function isReachable(spec: ServiceSpec): boolean {
+  return isExternal(spec) || (spec.type === 'ClusterIP' && (spec.externalIPs?.length ?? 0) > 0);
+}
+
+/** A headless Service without selector may have endpoints of both families, whatever the cluster supports. */
+export function isFreeOfFamilies({ clusterIP, selector = {} }: ServiceSpec): boolean {
+  return clusterIP === HEADLESS && Object.keys(selector).length === 0;
+}
+
+/** Whether the Service needs a cluster IP. */
+export function needsAddress(spec: ServiceSpec): boolean {
+  return !isExternalName(spec) && spec.clusterIP !== HEADLESS;
+}
+
+/** Whether each port needs a node port. */
+export function needsNodePorts({ type, allocateLoadBalancerNodePorts: allocate }: ServiceSpec): boolean {
+  return type === 'NodePort' || (type === 'LoadBalancer' && allocate !== false);
+}
+
+/** The external load balancer checks each node for local endpoints. */
+export function needsHealthPort({ type, externalTrafficPolicy }: ServiceSpec): boolean {
+  return type === 'LoadBalancer' && externalTrafficPolicy === 'Local';
+}
+
+export function setServiceDefaults({ spec, status }: Service): void {
+  if (spec.sessionAffinity === 'None') delete spec.sessionAffinityConfig;
+  else if (spec.sessionAffinity === 'ClientIP') {
+    spec.sessionAffinityConfig ??= {};
+    spec.sessionAffinityConfig.clientIP ??= {};
+    spec.sessionAffinityConfig.clientIP.timeoutSeconds ??= AFFINITY_SECONDS;
+  }
+  for (const port of spec.ports ?? []) port.targetPort ||= port.port;
+  if (isReachable(spec)) spec.externalTrafficPolicy ||= 'Cluster';
+  if (spec.type === 'LoadBalancer') spec.allocateLoadBalancerNodePorts ??= true;
+  if (!isExternalName(spec)) spec.internalTrafficPolicy ||= 'Cluster';
+  for (const entry of status.loadBalancer.ingress ?? []) if (entry.ip) entry.ipMode ??= 'VIP';
+}
+
+/** Sets members of a new Service that the client left out. */
+export function complete({ spec }: Service): void {
+  if (isExternalName(spec)) delete spec.internalTrafficPolicy;
+  if (spec.clusterIP && !spec.clusterIPs?.length) spec.clusterIPs = [spec.clusterIP];
+  setFamilies(spec, 'SingleStack');
+}
+
+/** @param otherwise default of ipFamilyPolicy */
+function setFamilies(spec: ServiceSpec, otherwise: string): void {
+  if (isExternalName(spec)) return;
+  const free = isFreeOfFamilies(spec);
+  spec.ipFamilyPolicy ||= free && otherwise === 'SingleStack' ? 'RequireDualStack' : otherwise;
+  if (!spec.ipFamilies?.length) spec.ipFamilies = ['IPv4'];
+  if (!free || spec.ipFamilyPolicy === 'SingleStack' || spec.ipFamilies.length > 1) return;
+  spec.ipFamilies = [...spec.ipFamilies, spec.ipFamilies[0] === 'IPv4' ? 'IPv6' : 'IPv4'];
+}
+
+/**
+ * Keeps generated members that a replacing client left out. Members that only the former type had are removed unless
+ * they were changed.
+ */
+export function carryOver({ spec, status }: Service, { spec: was }: Service): void {
+  spec.type ||= 'ClusterIP';
+  carryAddress(spec, was);
+  if (needsNodePorts(was) && needsNodePorts(spec)) carryPorts(spec, was);
+  if (needsHealthPort(was) && needsHealthPort(spec) && !spec.healthCheckNodePort && was.healthCheckNodePort) {
+    spec.healthCheckNodePort = was.healthCheckNodePort;
+  }
+  dropFormer(spec, was);
+  setFamilies(spec, was.ipFamilyPolicy ?? 'SingleStack');
+  if (spec.type !== 'LoadBalancer') status.loadBalancer = {};
+}
+
+/** Clients that change `clusterIP` may omit `clusterIPs` or send its old value. */
+function carryAddress(spec: ServiceSpec, was: ServiceSpec): void {
+  if (!spec.clusterIPs?.length || equalJson(spec.clusterIPs, was.clusterIPs)) {
+    if (!spec.clusterIP) delete spec.clusterIPs;
+    else spec.clusterIPs = spec.clusterIP === was.clusterIP && was.clusterIPs ? [...was.clusterIPs] : [spec.clusterIP];
+  }
+  if (isExternalName(was) || isExternalName(spec) || spec.clusterIP || spec.clusterIPs !== undefined) return;
+  if (was.clusterIP !== undefined) spec.clusterIP = was.clusterIP;
+  if (was.clusterIPs !== undefined) spec.clusterIPs = [...was.clusterIPs];
+}
+
+/** A node port belongs to the port's name: all else about the port may change. */
+function carryPorts({ ports = [] }: ServiceSpec, was: ServiceSpec): void {
+  const taken = new Set(ports.map((port) => port.nodePort));
+  for (const port of ports) {
+    if (port.nodePort) continue;
+    const former = was.ports?.find(({ name }) => (name ?? '') === (port.name ?? ''));
+    if (!former?.nodePort || taken.has(former.nodePort)) continue;
+    port.nodePort = former.nodePort;
+    taken.add(former.nodePort);
+  }
+}
+
+function dropFormer(spec: ServiceSpec, was: ServiceSpec): void {
+  const drop = (...members: (keyof ServiceSpec)[]) => {
+    for (const member of members) if (equalJson(spec[member], was[member])) delete spec[member];
+  };
+  if (isExternalName(spec) && !isExternalName(was)) {
+    drop('clusterIP', 'clusterIPs', 'ipFamilies', 'ipFamilyPolicy', 'internalTrafficPolicy');
+  }
+  if (needsNodePorts(was) && !isExternal(spec)) {
+    const former = new Set(was.ports?.map((port) => port.nodePort));
+    for (const port of spec.ports ?? []) if (former.has(port.nodePort)) delete port.nodePort;
+  }
+  if (isReachable(was) && !isReachable(spec)) drop('externalTrafficPolicy');
+  if (needsHealthPort(was) && !needsHealthPort(spec)) drop('healthCheckNodePort');
+  if (was.type === 'LoadBalancer' && spec.type !== 'LoadBalancer') {
+    drop('allocateLoadBalancerNodePorts', 'loadBalancerClass');
+  }
+}

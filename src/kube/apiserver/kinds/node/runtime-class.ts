@@ -1,0 +1,26 @@
+import type { RuntimeClass } from '../../../api/api-types.js';
+import { checkDnsLabel, validateLabels } from '../../../api/names.js';
+import { AGE, NAME, text } from '../columns.js';
+import { validateAmount } from '../core/pod/resource-validation.js';
+import { validateTolerations } from '../core/pod/scheduling-validation.js';
+import { defineKind } from '../define.js';
+import { checkContainerResourceName } from '../resource-names.js';
+
+export const runtimeClassKind = defineKind<RuntimeClass>({
+  group: 'node.k8s.io',
+  kind: 'RuntimeClass',
+  namespaced: false,
+  allowUnconditionalUpdate: false,
+  validate(object) {
+    object.at('handler').matches(checkDnsLabel);
+    object.at('scheduling').at('nodeSelector').run(validateLabels);
+    validateTolerations(object.at('scheduling').at('tolerations'));
+    // Kubernetes reports the overhead under another name.
+    for (const [name, amount] of object.at('overhead').at('podFixed').as('overhead.limits').entries()) {
+      amount.with(name).matches(checkContainerResourceName);
+      validateAmount(name, amount);
+    }
+  },
+  validateUpdate: (object, old) => object.at('handler').unchanged(old.handler),
+  columns: [NAME, text('Handler', 'What the container runtime calls it.', ({ handler }) => handler), AGE],
+});

@@ -1,0 +1,34 @@
+import type { PodDisruptionBudget } from '../../../api/api-types.js';
+import { validateLabelSelector } from '../../../api/selectors/label-selector.js';
+import { AGE, integer, NAME, text } from '../columns.js';
+import { defineKind } from '../define.js';
+import { validateHundredAtMost, validateIntOrPercent } from '../field-rules.js';
+
+export const podDisruptionBudgetKind = defineKind<PodDisruptionBudget>({
+  group: 'policy',
+  kind: 'PodDisruptionBudget',
+  shortNames: ['pdb'],
+  nameRule: 'path-segment',
+  hasGeneration: true,
+  allowUnconditionalUpdate: false,
+  validate(object) {
+    const spec = object.at('spec');
+    const { minAvailable, maxUnavailable } = spec.value;
+    if (minAvailable !== undefined && maxUnavailable !== undefined) {
+      spec.invalid('minAvailable and maxUnavailable cannot be both set', '');
+    }
+    for (const member of ['minAvailable', 'maxUnavailable'] as const) {
+      validateIntOrPercent(spec.at(member));
+      validateHundredAtMost(spec.at(member));
+    }
+    spec.at('unhealthyPodEvictionPolicy').oneOf(['AlwaysAllow', 'IfHealthyBudget']);
+    spec.at('selector').run(validateLabelSelector);
+  },
+  columns: [
+    NAME,
+    text('Min Available', 'So many must stay.', ({ spec }) => String(spec.minAvailable ?? 'N/A')),
+    text('Max Unavailable', 'So many may go.', ({ spec }) => String(spec.maxUnavailable ?? 'N/A')),
+    integer('Allowed Disruptions', 'So many may go now.', ({ status }) => status.disruptionsAllowed),
+    AGE,
+  ],
+});

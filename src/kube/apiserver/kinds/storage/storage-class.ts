@@ -1,0 +1,55 @@
+import type { StorageClass, TopologySelectorTerm } from '../../../api/api-types.js';
+import { equalJson } from '../../../api/json-value.js';
+import { checkQualifiedName } from '../../../api/names.js';
+import { AGE, flag, nameOrDefault, text, UNSET } from '../columns.js';
+import { defineKind } from '../define.js';
+import type { Field } from '../field.js';
+
+const PARAMETERS_BYTES_MAX = 256 * 1024;
+
+function validateParameters(parameters: Field<Record<string, string> | undefined>): void {
+  const entries = Object.entries(parameters.value ?? {});
+  if (entries.some(([key]) => key === '')) parameters.invalid('field can not be empty.', '');
+  const bytes = entries.reduce((sum, [key, value]) => sum + Buffer.byteLength(key) + Buffer.byteLength(value), 0);
+  if (bytes > PARAMETERS_BYTES_MAX) parameters.tooLong(PARAMETERS_BYTES_MAX);
+}
+
+function validateTopology(term: Field<TopologySelectorTerm>): void {
+  const keys = new Set();
+  for (const expression of term.at('matchLabelExpressions').items()) {
+    expression.at('key').matches(checkQualifiedName);
+    expression.at('key').once(keys);
+    expression.at('values').notEmpty();
+    const values = new Set();
+    for (const value of expression.at('values').items()) value.once(values);
+  }
+}
+
+export const storageClassKind = defineKind<StorageClass>({
+  group: 'storage.k8s.io',
+  kind: 'StorageClass',
+  shortNames: ['sc'],
+  namespaced: false,
+  validate(object) {
+    object.at('provisioner').mandatory((name) => checkQualifiedName(name.toLowerCase()));
+    object.at('reclaimPolicy').mandatoryOneOf(['Delete', 'Retain']);
+    object.at('volumeBindingMode').mandatoryOneOf(['Immediate', 'WaitForFirstConsumer']);
+    validateParameters(object.at('parameters'));
+    for (const term of object.at('allowedTopologies').items()) validateTopology(term);
+  },
+  validateUpdate(object, old) {
+    object.at('volumeBindingMode').unchanged(old.volumeBindingMode);
+    for (const member of ['parameters', 'provisioner', 'reclaimPolicy'] as const) {
+      if (equalJson(object.value[member], old[member])) continue;
+      object.at(member).forbidden(`updates to ${member} are forbidden.`);
+    }
+  },
+  columns: [
+    nameOrDefault('storageclass.kubernetes.io/is-default-class', 'storageclass.beta.kubernetes.io/is-default-class'),
+    text('Provisioner', 'Who makes the volumes.', ({ provisioner }) => provisioner),
+    text('ReclaimPolicy', 'What becomes of a volume after its claim.', ({ reclaimPolicy }) => reclaimPolicy ?? UNSET),
+    text('VolumeBindingMode', 'When a claim gets its volume.', ({ volumeBindingMode }) => volumeBindingMode ?? UNSET),
+    flag('AllowVolumeExpansion', 'Claims may grow.', ({ allowVolumeExpansion }) => allowVolumeExpansion === true),
+    AGE,
+  ],
+});

@@ -1,0 +1,61 @@
+import { jsonText, parseWhole } from '../../api/encoding/whole-json.js';
+import { equalJson } from '../../api/json-value.js';
+import type { KubeObject, ObjectMeta } from '../../api/object.js';
+
+/** Stored form: JSON with apiVersion and kind first, without resourceVersion and selfLink. */
+export function encodeStored(object: KubeObject): Buffer {
+  const { apiVersion, kind, metadata, ...rest } = object;
+  const { resourceVersion: _, selfLink: __, ...kept } = metadata as ObjectMeta & { selfLink?: string };
+  return Buffer.from(jsonText({ apiVersion, kind, metadata: kept, ...rest }));
+}
+
+/** Sets the defaults of an object in place. */
+export type SetDefaults = (object: KubeObject) => void;
+
+/** Stored objects that have the defaults of their stored version. */
+const complete = new WeakSet<KubeObject>();
+
+export const isComplete = (stored: KubeObject): boolean => complete.has(stored);
+
+/** Notes that the object has its defaults. */
+export function markComplete(object: KubeObject): KubeObject {
+  complete.add(object);
+  return object;
+}
+
+/**
+ * @param revision mod revision of the key, which becomes the resourceVersion
+ * @param setDefaults of the stored version; objects written by an older build may lack some
+ * @throws SyntaxError or TypeError if the bytes are no stored object
+ */
+export function decodeStored(value: Buffer, revision: number, setDefaults?: SetDefaults): KubeObject {
+  const object = parseWhole(value.toString('utf8')) as KubeObject;
+  if (
+    typeof object !== 'object' ||
+    object === null ||
+    typeof object.metadata !== 'object' ||
+    object.metadata === null
+  ) {
+    throw new TypeError('not an object with metadata');
+  }
+  object.metadata.resourceVersion = String(revision);
+  if (setDefaults === undefined) return object;
+  setDefaults(object);
+  return markComplete(object);
+}
+
+/** Copies the object with another resourceVersion. */
+export function withResourceVersion(object: KubeObject, revision: number): KubeObject {
+  const copy = { ...object, metadata: { ...object.metadata, resourceVersion: String(revision) } };
+  return isComplete(object) ? markComplete(copy) : copy;
+}
+
+/** Whether two objects differ in nothing but the revision, so that a write would change nothing. */
+export function sameStored(a: KubeObject, b: KubeObject): boolean {
+  const without = (object: KubeObject) => {
+    const { metadata, ...rest } = object;
+    const { resourceVersion: _, selfLink: __, ...kept } = metadata as ObjectMeta & { selfLink?: string };
+    return { ...rest, metadata: kept };
+  };
+  return equalJson(without(a), without(b));
+}

@@ -1,0 +1,107 @@
+/** Deletion of one object: removed at once, or marked until its grace period and finalizers are done. */
+
+import { secondsToMs } from '../../api/encoding/whole-json.js';
+import type { FieldError } from '../../api/field-error.js';
+import { invalid, invalidObject, notSupported } from '../../api/field-error.js';
+import { FOREGROUND_FINALIZER, ORPHAN_FINALIZER } from '../../api/metadata-validation.js';
+import type { KubeObject } from '../../api/object.js';
+import { timeText } from '../../api/time-text.js';
+import type { Kind, Propagation } from '../kinds/kind.js';
+import type { DeleteOptions } from './resource.js';
+
+/** `remove`: delete it now. `change`: write the marked object. `pending`: nothing to write. */
+export type DeletionStep = 'remove' | 'change' | 'pending';
+
+const POLICIES: readonly Propagation[] = ['Background', 'Foreground', 'Orphan'];
+
+/** @throws ApiError 422 */
+export function checkDeleteOptions(options: DeleteOptions): void {
+  const { propagationPolicy, orphanDependents } = options;
+  const errors: FieldError[] = [];
+  if (orphanDependents !== undefined && propagationPolicy !== undefined) {
+    const why = 'orphanDependents and deletionPropagation cannot be both set';
+    errors.push(invalid('propagationPolicy', propagationPolicy, why));
+  }
+  if (propagationPolicy !== undefined && !POLICIES.includes(propagationPolicy)) {
+    errors.push(notSupported('propagationPolicy', propagationPolicy, [...POLICIES, 'nil']));
+  }
+  if (errors.length > 0) throw invalidObject('meta.k8s.io', 'DeleteOptions', '', errors);
+}
+
+export function isNamespace(kind: Kind): boolean {
+  return kind.group === '' && kind.plural === 'namespaces';
+}
+
+/** Whether finalizers still block the removal. Namespaces have more in spec.finalizers. */
+function hasFinalizers(kind: Kind, object: KubeObject): boolean {
+  if ((object.metadata.finalizers?.length ?? 0) > 0) return true;
+  return isNamespace(kind) && (object.spec?.finalizers?.length ?? 0) > 0;
+}
+
+/** Whether the object is being deleted and nothing blocks its removal any more. */
+export function isDeletionComplete(kind: Kind, object: KubeObject): boolean {
+  const { deletionTimestamp, deletionGracePeriodSeconds = 0 } = object.metadata;
+  return deletionTimestamp !== undefined && deletionGracePeriodSeconds === 0 && !hasFinalizers(kind, object);
+}
+
+/**
+ * Marks an object for deletion if it cannot be removed at once.
+ * @param object changed in place
+ * @param now ms since the epoch
+ */
+export function stepDeletion(kind: Kind, object: KubeObject, options: DeleteOptions, now: number): DeletionStep {
+  const { metadata } = object;
+  if (metadata.deletionTimestamp !== undefined) return stepAgain(kind, object, options, now);
+  const { deletionFinalizer: last } = kind;
+  if (last !== undefined && !metadata.finalizers?.includes(last)) {
+    metadata.finalizers = [...(metadata.finalizers ?? []), last];
+  }
+  setFinalizers(kind, object, options);
+  const grace = kind.graceSeconds?.(object, options.gracePeriodSeconds) ?? 0;
+  if (grace <= 0 && !hasFinalizers(kind, object)) return 'remove';
+  metadata.deletionTimestamp = timeText(now + secondsToMs(notNegative(grace)));
+  metadata.deletionGracePeriodSeconds = notNegative(grace);
+  if (metadata.generation !== undefined && metadata.generation > 0) metadata.generation++;
+  if (isNamespace(kind)) object.status = { ...object.status, phase: 'Terminating' };
+  return 'change';
+}
+
+/** Handles a repeated delete, which may only shorten the grace period. */
+function stepAgain(kind: Kind, object: KubeObject, options: DeleteOptions, now: number): DeletionStep {
+  const { metadata } = object;
+  const granted = metadata.deletionGracePeriodSeconds ?? 0;
+  const asked = options.gracePeriodSeconds;
+  if (kind.graceSeconds === undefined || granted === 0 || asked === undefined || asked >= granted) {
+    return isDeletionComplete(kind, object) ? 'remove' : 'pending';
+  }
+  const started = Date.parse(metadata.deletionTimestamp!) - secondsToMs(granted);
+  metadata.deletionGracePeriodSeconds = notNegative(asked);
+  metadata.deletionTimestamp = timeText(Number.isNaN(started) ? now : started + secondsToMs(notNegative(asked)));
+  return isDeletionComplete(kind, object) ? 'remove' : 'change';
+}
+
+/** Math.max would refuse a bigint. */
+function notNegative(seconds: number): number {
+  return Number(seconds) < 0 ? 0 : seconds;
+}
+
+function policyOf(kind: Kind, object: KubeObject, options: DeleteOptions): Propagation {
+  if (options.propagationPolicy !== undefined) return options.propagationPolicy;
+  if (options.orphanDependents !== undefined) return options.orphanDependents ? 'Orphan' : 'Background';
+  // An earlier delete or the client may have set the policy as a finalizer.
+  const finalizers = object.metadata.finalizers ?? [];
+  if (finalizers.includes(ORPHAN_FINALIZER)) return 'Orphan';
+  if (finalizers.includes(FOREGROUND_FINALIZER)) return 'Foreground';
+  return kind.defaultPropagation ?? 'Background';
+}
+
+function setFinalizers(kind: Kind, object: KubeObject, options: DeleteOptions): void {
+  if (kind.garbageCollected === false) return;
+  const policy = policyOf(kind, object, options);
+  const before = object.metadata.finalizers ?? [];
+  const finalizers = before.filter((f) => f !== ORPHAN_FINALIZER && f !== FOREGROUND_FINALIZER);
+  if (policy === 'Orphan') finalizers.push(ORPHAN_FINALIZER);
+  if (policy === 'Foreground') finalizers.push(FOREGROUND_FINALIZER);
+  if (finalizers.length > 0) object.metadata.finalizers = finalizers;
+  else delete object.metadata.finalizers;
+}

@@ -1,0 +1,125 @@
+/** Metadata rules of every write, whatever the kind. */
+import { randomInt, randomUUID } from 'node:crypto';
+import { ApiError, badRequest, conflict } from '../../api/api-error.js';
+import type { FieldError } from '../../api/field-error.js';
+import { invalidObject } from '../../api/field-error.js';
+import { equalJson, jsonKey } from '../../api/json-value.js';
+import type { MetadataRules } from '../../api/metadata-validation.js';
+import type { KubeObject, ObjectMeta, OwnerReference } from '../../api/object.js';
+import { timeText } from '../../api/time-text.js';
+import type { Kind } from '../kinds/kind.js';
+
+/** Alphabet of generated names: no vowels, and no digits that look like letters. */
+const NAME_LETTERS = 'bcdfghjklmnpqrstvwxz2456789';
+const NAME_SUFFIX = 5;
+const NAME_PREFIX_MAX = 58;
+
+export function generatedName(prefix: string): string {
+  let name = prefix.slice(0, NAME_PREFIX_MAX);
+  for (let i = 0; i < NAME_SUFFIX; i++) name += NAME_LETTERS[randomInt(NAME_LETTERS.length)];
+  return name;
+}
+
+export function metadataRules(kind: Kind): MetadataRules {
+  const { namespaced, nameRule, noStrategicPatch } = kind;
+  return { namespaced, strictFinalizers: noStrategicPatch !== true, ...(nameRule === undefined ? {} : { nameRule }) };
+}
+
+/** @throws ApiError 400 if the object names another namespace than the path */
+export function takeNamespace(kind: Kind, object: KubeObject, namespace: string): void {
+  const sent = object.metadata.namespace ?? '';
+  if (!kind.namespaced) delete object.metadata.namespace;
+  else if (sent === '') object.metadata.namespace = namespace;
+  else if (sent !== namespace) {
+    throw badRequest('the namespace of the provided object does not match the namespace sent on the request');
+  }
+}
+
+/** @throws ApiError 400 if the object names another object than the path */
+export function checkSentName(object: KubeObject, name: string): void {
+  const sent = object.metadata.name ?? '';
+  if (sent === '') {
+    throw badRequest(`the name of the object (${name} based on URL) was undeterminable: name must be provided`);
+  }
+  if (sent !== name) throw badRequest(`the name of the object (${sent}) does not match the name on the URL (${name})`);
+}
+
+/** Sets the metadata of a new object that only the server decides. */
+export function startMetadata(kind: Kind, object: KubeObject, now: number, dryRun: boolean): void {
+  const metadata = object.metadata as ObjectMeta & { selfLink?: string };
+  if ((metadata.resourceVersion ?? '') !== '' && !dryRun) {
+    throw new ApiError(500, '', 'resourceVersion should not be set on objects to be created');
+  }
+  delete metadata.resourceVersion;
+  delete metadata.selfLink;
+  delete metadata.deletionTimestamp;
+  delete metadata.deletionGracePeriodSeconds;
+  metadata.uid = randomUUID();
+  metadata.creationTimestamp = timeText(now);
+  if (kind.hasGeneration) metadata.generation = 1;
+  else delete metadata.generation;
+  if ((metadata.name ?? '') === '' && (metadata.generateName ?? '') !== '') {
+    metadata.name = generatedName(metadata.generateName!);
+  }
+}
+
+/** Whether two texts mean the same second. */
+function sameTime(a: string | null | undefined, b: string | null | undefined): boolean {
+  return a === b || (!!a && !!b && Math.floor(Date.parse(a) / 1000) === Math.floor(Date.parse(b) / 1000));
+}
+
+/** Restores the server's own metadata in an updated object, whether the client left it out or changed it. */
+export function carryMetadata(object: KubeObject, old: KubeObject): void {
+  const metadata = object.metadata as ObjectMeta & { selfLink?: string };
+  const before = old.metadata;
+  delete metadata.selfLink;
+  for (const field of ['name', 'namespace', 'uid', 'resourceVersion', 'generation', 'creationTimestamp'] as const) {
+    carry(metadata, before, field);
+  }
+  const deleted = metadata.deletionTimestamp;
+  if (!deleted || sameTime(deleted, before.deletionTimestamp)) carry(metadata, before, 'deletionTimestamp');
+  if (metadata.deletionGracePeriodSeconds === undefined) carry(metadata, before, 'deletionGracePeriodSeconds');
+}
+
+function carry<F extends keyof ObjectMeta>(metadata: ObjectMeta, before: ObjectMeta, field: F): void {
+  if (before[field] === undefined) delete metadata[field];
+  else metadata[field] = before[field];
+}
+
+/** Removes repeated owner references. @returns the uids of the removed ones */
+export function dropRepeatedOwners(metadata: ObjectMeta): string[] {
+  const owners = new Map<string, OwnerReference>();
+  const repeated: string[] = [];
+  for (const owner of metadata.ownerReferences ?? []) {
+    const key = jsonKey(owner);
+    if (owners.has(key)) repeated.push(owner.uid);
+    else owners.set(key, owner);
+  }
+  if (repeated.length > 0) metadata.ownerReferences = [...owners.values()];
+  return repeated;
+}
+
+/** Checks uid and resourceVersion of an update. An update without resourceVersion is allowed if the kind allows it. */
+export function checkSentIdentity(kind: Kind, sent: ObjectMeta, old: KubeObject): void {
+  const name = old.metadata.name ?? '';
+  const { uid, resourceVersion } = old.metadata;
+  if (sent.uid !== undefined && sent.uid !== '' && sent.uid !== uid) {
+    const why = `Precondition failed: UID in precondition: ${sent.uid}, UID in object meta: ${uid ?? ''}`;
+    throw conflict(kind, name, why);
+  }
+  if ((sent.resourceVersion ?? '') === '') {
+    if (kind.allowUnconditionalUpdate !== false) return;
+    // Exact text of Kubernetes, which users search for.
+    const message = 'Invalid value: 0x0: must be specified for an update';
+    const error: FieldError = { type: 'FieldValueInvalid', field: 'metadata.resourceVersion', message };
+    throw invalidObject(kind.group, kind.plural, name, [error]);
+  }
+  if (sent.resourceVersion !== resourceVersion) throw conflict(kind, name);
+}
+
+/** Whether anything but metadata and status differs. */
+export function specChanged(a: KubeObject, b: KubeObject): boolean {
+  const { metadata: _, status: __, ...restA } = a;
+  const { metadata: ___, status: ____, ...restB } = b;
+  return !equalJson(restA, restB);
+}

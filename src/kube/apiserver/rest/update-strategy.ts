@@ -1,0 +1,109 @@
+/** Rules of each path: the part of an object that it may write, and how the result is validated. */
+
+import type { FieldError } from '../../api/field-error.js';
+import { copyJson } from '../../api/json-value.js';
+import type { KubeObject } from '../../api/object.js';
+import type { Kind } from '../kinds/kind.js';
+
+export interface UpdateStrategy {
+  /** Object after the write, before defaults. May change and keep both arguments. */
+  take(sent: KubeObject, old: KubeObject): KubeObject;
+  /** @param now RFC 3339 */
+  prepare(object: KubeObject, old: KubeObject, now: string): void;
+  validate(object: KubeObject, old: KubeObject): FieldError[];
+  /** Whether a changed spec increments metadata.generation. */
+  readonly countsGeneration: boolean;
+}
+
+/** Sets a member, or deletes it if the value is undefined. */
+function setMember(object: Record<string, unknown>, name: string, value: unknown): void {
+  if (value === undefined) delete object[name];
+  else object[name] = value;
+}
+
+/** Copies the old object with some members of the sent metadata, and lets `put` replace parts of it. */
+function oldWith(
+  old: KubeObject,
+  sent: KubeObject,
+  members: readonly (keyof KubeObject['metadata'])[],
+  put: (next: KubeObject) => void,
+): KubeObject {
+  const next = copyJson(old);
+  for (const name of members) setMember(next.metadata as Record<string, unknown>, name, sent.metadata[name]);
+  put(next);
+  return next;
+}
+
+/** Every write sends managedFields; ownership is decided when they are merged. */
+const FIELDS_ONLY = ['managedFields'] as const;
+const LABELS_TOO = ['managedFields', 'labels', 'annotations'] as const;
+
+function mainStrategy(kind: Kind): UpdateStrategy {
+  return {
+    take(sent, old) {
+      if (kind.hasStatus) setMember(sent, 'status', copyJson(old.status));
+      return sent;
+    },
+    prepare: (object, old) => kind.prepareForUpdate?.(object, old),
+    validate: (object, old) => [...(kind.validate?.(object, old) ?? []), ...(kind.validateUpdate?.(object, old) ?? [])],
+    countsGeneration: true,
+  };
+}
+
+function statusStrategy(kind: Kind): UpdateStrategy {
+  // /status also changes labels and annotations, except for custom resources.
+  const members = kind.noStrategicPatch === true ? FIELDS_ONLY : LABELS_TOO;
+  return {
+    take: (sent, old) => oldWith(old, sent, members, (next) => setMember(next, 'status', sent.status)),
+    prepare: (object, old, now) => kind.prepareForStatusUpdate?.(object, old, now),
+    validate: (object, old) => kind.validateStatusUpdate?.(object, old) ?? [],
+    countsGeneration: false,
+  };
+}
+
+/** Replaces some members of `spec` or `status`, and, except for pods, labels and annotations. */
+function partStrategy(
+  kind: Kind,
+  subresource: string,
+  part: 'spec' | 'status',
+  members: readonly string[],
+): UpdateStrategy {
+  return {
+    take: (sent, old) =>
+      oldWith(old, sent, kind.plural === 'pods' ? FIELDS_ONLY : LABELS_TOO, (next) => {
+        const target = (next[part] ??= {});
+        for (const member of members) setMember(target, member, sent[part]?.[member]);
+      }),
+    prepare: (object, old, now) => part === 'status' && kind.prepareForStatusUpdate?.(object, old, now),
+    validate: (object, old) => [
+      ...(kind.validate?.(object) ?? []),
+      ...(kind.validatePartUpdate?.(object, old, subresource) ?? []),
+    ],
+    countsGeneration: part === 'spec',
+  };
+}
+
+/** Accepts an object made by the server (a binding, an eviction), validated as a whole. */
+function wholeStrategy(kind: Kind): UpdateStrategy {
+  return {
+    take: (sent) => sent,
+    prepare: () => undefined,
+    validate: (object) => kind.validate?.(object) ?? [],
+    countsGeneration: true,
+  };
+}
+
+/** Members that a subresource may replace, by plural and subresource. */
+const PARTS: Readonly<Record<string, readonly ['spec' | 'status', readonly string[]]>> = {
+  'namespaces/finalize': ['spec', ['finalizers']],
+  'pods/ephemeralcontainers': ['spec', ['ephemeralContainers']],
+  'pods/resize': ['spec', ['containers', 'initContainers']],
+  'certificatesigningrequests/approval': ['status', ['conditions']],
+};
+
+export function strategyOf(kind: Kind, subresource: string): UpdateStrategy {
+  if (subresource === '' || subresource === 'scale') return mainStrategy(kind);
+  if (subresource === 'status') return statusStrategy(kind);
+  const part = PARTS[`${kind.plural}/${subresource}`];
+  return part === undefined ? wholeStrategy(kind) : partStrategy(kind, subresource, part[0], part[1]);
+}

@@ -1,0 +1,229 @@
+import type { FieldError } from '../../api/field-error.js';
+import { invalidObject } from '../../api/field-error.js';
+import { equalJson } from '../../api/json-value.js';
+import { validateMetadata, validateMetadataUpdate } from '../../api/metadata-validation.js';
+import type { KubeObject, ManagedFieldsEntry } from '../../api/object.js';
+import { apiVersionOf } from '../../api/object.js';
+import { equalButTimes, trackUpdate } from '../../api/patch/apply/managed-fields.js';
+import { timeText } from '../../api/time-text.js';
+import { inTurns, letOthersIn } from '../../util/turn.js';
+import type { Kind, ObjectReader } from '../kinds/kind.js';
+import { scaleOf, setReplicas } from '../kinds/scale.js';
+import type { Admission, AdmissionOperation, AdmissionRequest } from './admission.js';
+import { carryMetadata, dropRepeatedOwners, metadataRules, specChanged } from './metadata-rules.js';
+import type { WriteContext } from './resource.js';
+import type { UndoList } from './undo-list.js';
+import type { UpdateStrategy } from './update-strategy.js';
+
+/** Dependencies of every write of a kind. */
+export interface WriteTools {
+  readonly kind: Kind;
+  readonly admission: Admission;
+  /** Read by the kind's hooks. */
+  readonly objects: ObjectReader;
+  /** ms since the epoch */
+  readonly now: () => number;
+}
+
+/** State of a write in progress. */
+export interface WriteCase {
+  readonly context: WriteContext;
+  readonly namespace: string;
+  readonly name: string;
+  readonly subresource: string;
+  readonly undos: UndoList;
+  /** Result of an apply; if absent, the write is tracked. */
+  readonly managedFields?: readonly ManagedFieldsEntry[] | undefined;
+}
+
+export function admissionRequest(
+  tools: WriteTools,
+  operation: AdmissionOperation,
+  write: WriteCase,
+  object: KubeObject | null,
+  oldObject: KubeObject | null,
+  options: Readonly<Record<string, unknown>> = {},
+): AdmissionRequest {
+  const { context, namespace, name, subresource, undos } = write;
+  const { user, dryRun, fieldManager, fieldValidation } = context;
+  const kinds = {
+    CREATE: 'CreateOptions',
+    UPDATE: 'UpdateOptions',
+    DELETE: 'DeleteOptions',
+    CONNECT: 'ConnectOptions',
+  };
+  const common = {
+    kind: kinds[operation],
+    apiVersion: 'meta.k8s.io/v1',
+    ...(dryRun ? { dryRun: ['All'] } : {}),
+    ...(operation === 'DELETE' ? {} : { fieldManager, fieldValidation }),
+  };
+  const shown = (what: KubeObject | null) => (subresource === 'scale' && what ? scaleOf(tools.kind, what) : what);
+  return {
+    operation,
+    kind: tools.kind,
+    subresource,
+    namespace,
+    name,
+    user,
+    dryRun,
+    options: { ...common, ...options },
+    object: shown(object),
+    oldObject: shown(oldObject),
+    warn: (text) => context.warn(text),
+    onFailure: undos.add,
+  };
+}
+
+/**
+ * Runs defaults, admission and validation of a new object.
+ * @param object changed in place
+ * @throws ApiError
+ */
+export async function runCreate(tools: WriteTools, write: WriteCase, object: KubeObject): Promise<void> {
+  const { kind, admission, objects } = tools;
+  const { context, undos } = write;
+  kind.setDefaults?.(object);
+  nameOwnersOnce(object, context);
+  await letOthersIn();
+  const managers = write.managedFields ?? (await track(tools, write, object, null));
+  await letOthersIn();
+  setManagers(object, managers);
+  kind.prepareForCreate?.(object);
+  const identity = { ...object.metadata };
+  const request = admissionRequest(tools, 'CREATE', write, object, null);
+  await admission.admit(request);
+  // Webhooks may not change metadata that the server sets.
+  for (const field of ['name', 'namespace', 'uid', 'creationTimestamp', 'generation'] as const) {
+    if (identity[field] !== undefined) (object.metadata as Record<string, unknown>)[field] = identity[field];
+    else if (object.metadata[field] !== undefined) delete object.metadata[field];
+  }
+  kind.setDefaults?.(object);
+  undos.add(await kind.hooks?.beforeCreate?.(object, objects, context.dryRun));
+  await letOthersIn();
+  await refuse(kind, object, null, context, [
+    ...validateMetadata(object.metadata, metadataRules(kind)),
+    ...(kind.validate?.(object) ?? []),
+    ...(kind.validateCreate?.(object) ?? []),
+  ]);
+  setManagers(object, managers);
+  await admission.validate(request);
+  warnOf(kind, object, null, context);
+}
+
+/**
+ * Runs defaults, admission and validation of an update.
+ * @param sent changed in place; becomes part of the result
+ * @param old in the kind's version; not changed
+ */
+export async function runUpdate(
+  tools: WriteTools,
+  write: WriteCase,
+  strategy: UpdateStrategy,
+  sent: KubeObject,
+  old: KubeObject,
+): Promise<KubeObject> {
+  const { kind, admission, objects } = tools;
+  const { context, undos } = write;
+  const object = strategy.take(sent, old);
+  object.apiVersion = apiVersionOf(kind);
+  object.kind = kind.kind;
+  carryMetadata(object, old);
+  kind.setDefaults?.(object);
+  nameOwnersOnce(object, context);
+  await letOthersIn();
+  const managers = write.managedFields ?? (await track(tools, write, object, old));
+  await letOthersIn();
+  setManagers(object, managers);
+  strategy.prepare(object, old, timeText(tools.now()));
+  const request = admissionRequest(tools, 'UPDATE', write, object, old);
+  await admission.admit(request);
+  if (write.subresource === 'scale') setReplicas(kind, object, request.object?.spec?.replicas ?? 0);
+  carryMetadata(object, old);
+  kind.setDefaults?.(object);
+  undos.add(await kind.hooks?.beforeUpdate?.(object, old, objects, context.dryRun));
+  await letOthersIn();
+  if (kind.hasGeneration && strategy.countsGeneration && isNewGeneration(kind, object, old)) {
+    object.metadata.generation = (old.metadata.generation ?? 0) + 1;
+  }
+  await refuse(kind, object, old, context, [
+    ...validateMetadata(object.metadata, metadataRules(kind)),
+    ...validateMetadataUpdate(object.metadata, old.metadata),
+    ...strategy.validate(object, old),
+  ]);
+  setManagers(object, managers);
+  await letOthersIn();
+  if (sameButTimes(object, old)) object.metadata.managedFields = old.metadata.managedFields!;
+  await admission.validate(request);
+  warnOf(kind, object, old, context);
+  return object;
+}
+
+/** Records who sent which fields. Fields added by preparation, admission and allocation have no manager. */
+function track(
+  tools: WriteTools,
+  write: WriteCase,
+  object: KubeObject,
+  old: KubeObject | null,
+): Promise<ManagedFieldsEntry[]> {
+  const { kind, now } = tools;
+  return inTurns(
+    trackUpdate({
+      schema: kind.schema,
+      old,
+      object,
+      manager: write.context.fieldManager,
+      operation: 'Update',
+      subresource: write.subresource,
+      apiVersion: apiVersionOf(kind),
+      now: timeText(now()),
+      ...(kind.hasStatus ? {} : { ignored: [] }),
+    }),
+  );
+}
+
+/** Whether only times in managedFields differ, so that nothing needs to be written. */
+function sameButTimes(object: KubeObject, old: KubeObject): boolean {
+  const { managedFields = [], ...metadata } = object.metadata;
+  const { managedFields: before = [], ...oldMetadata } = old.metadata;
+  if (managedFields.length === 0 || !equalButTimes(managedFields, before)) return false;
+  return equalJson(metadata, oldMetadata) && equalJson({ ...object, metadata: null }, { ...old, metadata: null });
+}
+
+function setManagers(object: KubeObject, entries: readonly ManagedFieldsEntry[]): void {
+  if (entries.length > 0) object.metadata.managedFields = [...entries];
+  else delete object.metadata.managedFields;
+}
+
+function nameOwnersOnce(object: KubeObject, context: WriteContext): void {
+  const repeated = dropRepeatedOwners(object.metadata);
+  if (repeated.length === 0) return;
+  const why =
+    'API server dedups owner references in 1.20+, and may reject such requests as early as 1.24; please fix your requests';
+  const uids = repeated.join(', ');
+  context.warn(`.metadata.ownerReferences contains duplicate entries; ${why}; duplicate UID(s) observed: ${uids}`);
+}
+
+/** @throws ApiError if there are errors, or the kind's own rules find some */
+async function refuse(
+  kind: Kind,
+  object: KubeObject,
+  old: KubeObject | null,
+  context: WriteContext,
+  errors: readonly FieldError[],
+): Promise<void> {
+  const more = (await kind.checkRules?.(object, old, errors, (text) => context.warn(text))) ?? [];
+  const all = [...errors, ...more];
+  if (all.length > 0) throw invalidObject(kind.group, kind.kind, object.metadata.name ?? '', all);
+}
+
+function isNewGeneration(kind: Kind, object: KubeObject, old: KubeObject): boolean {
+  if (specChanged(object, old)) return true;
+  return (
+    kind.countsAnnotations === true && !equalJson(object.metadata.annotations ?? {}, old.metadata.annotations ?? {})
+  );
+}
+
+function warnOf(kind: Kind, object: KubeObject, old: KubeObject | null, context: WriteContext): void {
+  for (const text of kind.warnings?.(object, old) ?? []) context.warn(text);
+}

@@ -1,0 +1,128 @@
+/** Parts of the server's process that use it over HTTPS like any client: controllers, DNS, ingress and nodes. */
+
+import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import type { KeyAndCertificate } from '../../base/pki/certificate.js';
+import { given } from '../../base/util/given.js';
+import { isLoopback, numberToIpv4, parseIpv4Range } from '../apiserver/kinds/index.js';
+import type { ApiClientOptions } from '../kit/index.js';
+import { PodNetwork, processName } from '../node/index.js';
+import { claimRange } from './address-ranges.js';
+import { startControllerThread } from './controller-thread.js';
+import { controllersFor, selectControllers, startControllers } from './controllers.js';
+import type { RunningNames } from './names.js';
+import { startNames } from './names.js';
+import type { LocalAgents } from './nodes.js';
+import { startLocalNodes } from './nodes.js';
+import type { KubeOptions, RunningKube } from './options.js';
+
+export interface ComponentOptions {
+  readonly options: KubeOptions;
+  /** Connection to the server as an administrator of this machine. */
+  readonly client: ApiClientOptions;
+  /** Serves the other end of a connection, likewise. */
+  readonly serve: (connection: Duplex) => void;
+  /** `host:port` as other servers reach it. */
+  readonly advertised: string;
+  readonly serviceCidr: string;
+  readonly clusterCidr: string;
+  /** False if another process of this machine has pods in that range. */
+  readonly ownsCidr: boolean;
+  readonly ca: KeyAndCertificate;
+  /** Receives the kubelets, through which the server reaches the nodes. */
+  readonly agents: LocalAgents;
+}
+
+export type RunningComponents = Pick<RunningKube, 'dns' | 'ingress' | 'stop'>;
+
+/** Offset of the cluster's DNS, the tenth address of the Services' range, from the first. */
+const DNS_OFFSET = 9;
+
+/** @throws KubeConfigError if a port is not available; nothing is left running then */
+export async function startComponents(beside: ComponentOptions): Promise<RunningComponents> {
+  const names = await namesOf(beside);
+  const controllers = controllersOf(beside);
+  const nodes = await nodesOf(beside, names);
+  return {
+    ...given({ dns: names?.dns }),
+    ingress: names?.ingress ?? [],
+    async stop() {
+      await nodes?.stop();
+      await names?.stop();
+      await controllers?.stop();
+    },
+  };
+}
+
+/** @returns undefined if no controllers are wanted */
+function controllersOf({ options, client, serve, clusterCidr, ca }: ComponentOptions) {
+  const { controllers: selection = [], controllerProgram: program, nodeGraceMs, leaderElection, log } = options;
+  const settings = { clusterCidr, nodeGraceMs, ca };
+  const controllers = selectControllers(selection, controllersFor(settings));
+  if (controllers.length === 0) return undefined;
+  if (program === undefined) return startControllers({ client, controllers, log, ...leaderElection });
+  const job = { server: client.server, selection, settings, leaderElection };
+  return startControllerThread({ program, job, serve, log });
+}
+
+/** Starts DNS and ingress, if Services have addresses of this machine. */
+async function namesOf({ options, client, serviceCidr, ca }: ComponentOptions): Promise<RunningNames | undefined> {
+  const range = parseIpv4Range(serviceCidr);
+  if (range === undefined || !isLoopback(range)) return undefined;
+  return startNames({
+    client,
+    log: options.log,
+    dnsIp: numberToIpv4(Math.min(range.first + DNS_OFFSET, range.last)),
+    ingressHttpPorts: options.ingressHttpPorts ?? [],
+    ingressHttpsPorts: options.ingressHttpsPorts ?? [],
+    ca,
+  });
+}
+
+/** @returns undefined if pods share the machine's network */
+async function podNetworkOf({ options, ownsCidr, clusterCidr }: ComponentOptions): Promise<PodNetwork | undefined> {
+  const { node, podNetwork, dataDir, log } = options;
+  const ownRange = node === 'process' && ownsCidr ? clusterCidr : undefined;
+  const isWanted = ownRange !== undefined && podNetwork !== undefined && podNetwork !== 'machine';
+  const file = join(dataDir, 'network.json');
+  const left = PodNetwork.rangeOf(file);
+  if (isWanted || left !== undefined) options.beforeMachineChanges?.();
+  // A process that was killed has left its network, which is continued or removed.
+  if (left !== undefined && !(isWanted && left === ownRange)) {
+    const claim = left === ownRange ? undefined : await claimRange(left);
+    if (claim !== null) await PodNetwork.remove(file, left);
+    claim?.close();
+  }
+  if (!isWanted) return undefined;
+  try {
+    return await PodNetwork.open({ range: clusterCidr, file, isForced: podNetwork === 'own', log });
+  } catch (err) {
+    log.warn('pods share the network of this machine', {
+      reason: (err as Error).message,
+      see: 'docs/kubernetes/process-node.md',
+    });
+    return undefined;
+  }
+}
+
+/** @returns undefined if no nodes are wanted */
+async function nodesOf(beside: ComponentOptions, names: RunningNames | undefined) {
+  const { options, client, advertised, agents } = beside;
+  const { nodes: count = 0, node, nodeName, images, log, dataDir } = options;
+  const network = await podNetworkOf(beside);
+  if (count === 0 && node === undefined) return undefined;
+  const signs = {
+    server: `https://${advertised}`,
+    process: processName(advertised),
+    ...given({ leaseMs: options.nodeStatusMs }),
+  };
+  const { dns, resolvConf } = names ?? {};
+  const machine = { dataDir, ...signs, ...given({ dns, resolvConf, name: nodeName, images, network }) };
+  const sim = { ...signs, ...given({ prefix: nodeName?.split(',')[0] }) };
+  try {
+    return startLocalNodes({ client, log, count, agents, sim, ...(node && { machine }) });
+  } catch (err) {
+    await network?.close();
+    throw err;
+  }
+}

@@ -1,7 +1,0 @@
-/** CustomResourceDefinitions and their conditions. */
-import type { CustomResourceDefinition, CustomResourceDefinitionCondition } from '../machinery/api-types.js';
-
-export type Definition = CustomResourceDefinition;
-
-/** Condition whose time is set when its status changes. */
-export type NewCondition = Omit<CustomResourceDefinitionCondition, 'lastTransitionTime'>;

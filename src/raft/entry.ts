@@ -1,1 +1,0 @@
-export { ConfChange, ConfChangeType, Entry, EntryType } from '../wire/index.js';

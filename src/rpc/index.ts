@@ -1,8 +1,0 @@
-export { type Outline, type PartListener, type PartSink, StreamCall, type StreamHandlers, UnaryCall } from './call.js';
-export { Code, OK, SERVER_STATUS, type Status, statusOf } from './errors.js';
-export { H2GrpcServer } from './h2/server.js';
-export { GRPC_DEFAULTS, type GrpcServerOptions } from './options.js';
-export type { Route, StreamRoute, UnaryRoute } from './route.js';
-export { Router, type RouterOptions } from './router.js';
-export { SlowCalls } from './slow-calls.js';
-export { ClientVersions, Tally } from './tally.js';

@@ -1,0 +1,95 @@
+import { PermissionType } from '../../base/wire/index.js';
+import type { AuthTables } from './auth-tables.js';
+import type { KeyRange } from './key-ranges.js';
+import { KeyRanges, rangeOf } from './key-ranges.js';
+import type { AuthRefusal, Identity } from './types.js';
+import { ROOT } from './types.js';
+
+interface UserRanges {
+  readonly read: KeyRanges;
+  readonly write: KeyRanges;
+}
+
+/**
+ * Checks permissions, in etcd's order: an anonymous caller, then an outdated auth revision, then the permission itself.
+ *
+ * Caches each user's ranges, the union over its roles, until the next change of users or roles.
+ */
+export class Permissions {
+  readonly #tables: AuthTables;
+  readonly #ranges = new Map<string, UserRanges>();
+
+  constructor(tables: AuthTables) {
+    this.#tables = tables;
+  }
+
+  /** Clears the cache, after a change of users or roles. */
+  reset(): void {
+    this.#ranges.clear();
+  }
+
+  mayRead(who: Identity, key: string, rangeEnd: string): AuthRefusal | null {
+    return this.#may(who, key, rangeEnd, 'read');
+  }
+
+  mayWrite(who: Identity, key: string, rangeEnd: string): AuthRefusal | null {
+    return this.#may(who, key, rangeEnd, 'write');
+  }
+
+  /** Requires the root role. As in etcd, the identity's revision is not checked. */
+  mayAdminister(who: Identity): AuthRefusal | null {
+    if (!this.#tables.enabled) return null;
+    if (who.username === '') return 'user-empty';
+    // A certificate may name a user that does not exist.
+    if (!this.#tables.users.has(who.username)) return 'user-not-found';
+    return this.isRoot(who.username) ? null : 'permission-denied';
+  }
+
+  /**
+   * Requires any identified caller. As in etcd, the user need not exist: a token may outlive it, and a certificate may name
+   * anyone.
+   */
+  mayConnect(who: Identity): AuthRefusal | null {
+    if (!this.#tables.enabled) return null;
+    return who.username === '' ? 'user-empty' : null;
+  }
+
+  isRoot(username: string): boolean {
+    return this.hasRole(username, ROOT);
+  }
+
+  hasRole(username: string, role: string): boolean {
+    return this.#tables.users.get(username)?.roles.includes(role) === true;
+  }
+
+  #may(who: Identity, key: string, rangeEnd: string, kind: keyof UserRanges): AuthRefusal | null {
+    const tables = this.#tables;
+    if (!tables.enabled) return null;
+    if (who.revision === 0 || who.username === '') return 'user-empty';
+    if (who.revision < tables.revision) return 'old-revision';
+    if (this.isRoot(who.username)) return null;
+    return this.#rangesOf(who.username)[kind].covers(rangeOf(key, rangeEnd)) ? null : 'permission-denied';
+  }
+
+  #rangesOf(username: string): UserRanges {
+    let ranges = this.#ranges.get(username);
+    if (ranges === undefined) {
+      ranges = this.#compute(username);
+      this.#ranges.set(username, ranges);
+    }
+    return ranges;
+  }
+
+  #compute(username: string): UserRanges {
+    const read: KeyRange[] = [];
+    const write: KeyRange[] = [];
+    for (const name of this.#tables.users.get(username)?.roles ?? []) {
+      for (const { permType, key, rangeEnd } of this.#tables.roles.get(name)?.keyPermission ?? []) {
+        const range = rangeOf(key, rangeEnd);
+        if (permType !== PermissionType.WRITE) read.push(range);
+        if (permType !== PermissionType.READ) write.push(range);
+      }
+    }
+    return { read: new KeyRanges(read), write: new KeyRanges(write) };
+  }
+}

@@ -1,0 +1,325 @@
+import type { Clock, Timers } from '../../base/util/env.js';
+import { RingBuffer } from '../../base/util/ring-buffer.js';
+import type {
+  Status as ClientStatus,
+  Connection,
+  Dialer,
+  Metadata,
+  Stream,
+  StreamHandlers,
+  TransportCall,
+  TransportCallOptions,
+  UnaryDone,
+} from '../../client/index.js';
+import type { Router, Status, StreamRoute, Tally, UnaryRoute } from '../rpc/index.js';
+import { Code, StreamCall, UnaryCall } from '../rpc/index.js';
+
+/** Bytes that a stream may queue for its client before the member has to wait. */
+const AHEAD_BYTES_MAX = 1 << 20;
+/** Shown in logs in place of a client's address. */
+const REMOTE = 'in-process';
+
+/**
+ * Connections to the member of this process. Calls go to the router without a socket, by the same rules as others. They
+ * start at the end of a turn, and answers leave after the member's own work, so that neither runs inside the other.
+ */
+export class LocalDialer implements Dialer, Connection {
+  readonly #router: Router;
+  readonly #env: { readonly clock: Clock; readonly timers: Timers };
+  readonly #receiveBytesMax: number;
+  readonly #open = new Set<LocalUnary>();
+  /** While false, calls are refused as never sent, and clients retry. */
+  serving = false;
+
+  /** @param receiveBytesMax largest request, as for gRPC */
+  constructor(router: Router, env: { clock: Clock; timers: Timers }, receiveBytesMax: number) {
+    this.#router = router;
+    this.#env = env;
+    this.#receiveBytesMax = receiveBytesMax;
+  }
+
+  dial(): Connection {
+    return this;
+  }
+
+  /** Does nothing: there is no socket to close. */
+  close(): void {}
+
+  /** Ends the calls that the stopped member has left unanswered, as the close of a socket would. */
+  endOpenCalls(): void {
+    for (const call of this.#open) call.refuse({ code: Code.UNAVAILABLE, message: 'etcdserver: server stopped' });
+  }
+
+  unary(path: string, request: Buffer, options: TransportCallOptions, done: UnaryDone): TransportCall {
+    const route = this.#router.at(path);
+    if (route?.kind === 'stream') return this.#single(path, request, options, done);
+    const refusal = this.#refusal(path, request.length);
+    if (refusal !== null || route?.kind !== 'unary') return this.#refuse((status) => done(status, null), refusal);
+    const deadline = options.timeoutMs > 0 ? this.#env.clock.now() + options.timeoutMs : 0;
+    const call = new LocalUnary(this.#router.tally(route), request, deadline, options.metadata, done, this.#open);
+    this.#env.timers.defer(() => call.start(this.#router, route));
+    return call;
+  }
+
+  stream(path: string, options: TransportCallOptions, handlers: StreamHandlers): Stream {
+    const route = this.#router.at(path);
+    const refusal = this.#refusal(path, 0);
+    if (refusal !== null || route?.kind !== 'stream') {
+      const { cancel } = this.#refuse((status) => handlers.end(status), refusal);
+      return { send() {}, finish() {}, cancel, pause() {}, resume() {} };
+    }
+    const call = new LocalStream(this.#router.tally(route), options.metadata, handlers);
+    this.#env.timers.defer(() => call.start(this.#router, route));
+    return call.client;
+  }
+
+  /** Makes a call with one answer to an rpc that is a stream only for the router (Lock, Campaign). */
+  #single(path: string, request: Buffer, options: TransportCallOptions, done: UnaryDone): TransportCall {
+    let answer: Buffer | null = null;
+    const stream = this.stream(path, options, {
+      message: (reply) => {
+        answer = reply;
+      },
+      end: (status) => done(status, status.code === Code.OK ? answer : null),
+    });
+    stream.send(request);
+    stream.finish();
+    return stream;
+  }
+
+  #refusal(path: string, bytes: number): ClientStatus | null {
+    if (!this.serving) return { code: Code.UNAVAILABLE, message: 'the member serves no clients now', sent: false };
+    const route = this.#router.at(path);
+    if (route === undefined) return toClient(this.#router.unknown(path));
+    if (route.kind === 'missing') return toClient(route.status);
+    const max = this.#receiveBytesMax;
+    if (bytes <= max) return null;
+    const message = `grpc: received message larger than max (${bytes} vs. ${max})`;
+    return toClient({ code: Code.RESOURCE_EXHAUSTED, message });
+  }
+
+  #refuse(tell: (status: ClientStatus) => void, refusal: ClientStatus | null): TransportCall {
+    const status = refusal ?? toClient({ code: Code.INTERNAL, message: 'the rpc takes no stream' });
+    let cancelled = false;
+    this.#env.timers.defer(() => {
+      if (!cancelled) tell(status);
+    });
+    return {
+      cancel: () => {
+        cancelled = true;
+      },
+    };
+  }
+}
+
+class LocalUnary extends UnaryCall implements TransportCall {
+  readonly request: Buffer;
+  readonly deadline: number;
+  readonly #metadata: Metadata | null;
+  readonly #done: UnaryDone;
+  readonly #open: Set<LocalUnary>;
+  readonly #tally: Tally;
+  /** Time at which the member received the call; -1: not yet. */
+  #startedAt = -1;
+  #over = false;
+  #cancelled = false;
+
+  constructor(
+    tally: Tally,
+    request: Buffer,
+    deadline: number,
+    metadata: Metadata | null,
+    done: UnaryDone,
+    open: Set<LocalUnary>,
+  ) {
+    super();
+    this.#open = open.add(this);
+    this.#tally = tally;
+    this.request = request;
+    this.deadline = deadline;
+    this.#metadata = metadata;
+    this.#done = done;
+  }
+
+  start(router: Router, route: UnaryRoute): void {
+    if (this.#over) return;
+    this.#startedAt = this.#tally.start();
+    this.#tally.take(this.request);
+    router.unary(route, this);
+  }
+
+  override get isOver(): boolean {
+    return this.#over;
+  }
+
+  override get remote(): string {
+    return REMOTE;
+  }
+
+  metadata(name: string): string | undefined {
+    return this.#metadata?.[name];
+  }
+
+  reply(response: Buffer): void {
+    if (this.#over) return;
+    this.#tally.give(response.length);
+    this.#end(OK, response);
+  }
+
+  refuse(status: Status): void {
+    this.#end(toClient(status), null);
+  }
+
+  /** Cancels the call. The client's own timer does so too when a call is late. */
+  cancel(): void {
+    this.#cancelled = true;
+    this.#end(CANCELLED, null);
+  }
+
+  #end(status: ClientStatus, response: Buffer | null): void {
+    if (this.#over) return;
+    this.#over = true;
+    this.#open.delete(this);
+    if (this.#startedAt >= 0) this.#tally.endUnary(status.code, this.#startedAt, this, response?.length ?? 0);
+    queueMicrotask(() => {
+      if (!this.#cancelled) this.#done(status, response);
+    });
+  }
+}
+
+/** Member's side of a stream; `client` is the other side. */
+class LocalStream extends StreamCall {
+  readonly deadline = 0;
+  readonly client: Stream;
+  readonly #metadata: Metadata | null;
+  readonly #handlers: StreamHandlers;
+  readonly #tally: Tally;
+  #startedAt = -1;
+  readonly #requests = new RingBuffer<Buffer>(4);
+  /** The client has ended its side. */
+  #finished = false;
+  /** The member waits for a message. */
+  #wanted = false;
+  readonly #answers = new RingBuffer<Buffer>(4);
+  #answerBytes = 0;
+  /** The member waits until the client has read more. */
+  #full = false;
+  #paused = false;
+  #flushing = false;
+  /** Result of the stream, set when either side ends it. */
+  #status: ClientStatus | null = null;
+  /** The client gets no more events. */
+  #silent = false;
+
+  constructor(tally: Tally, metadata: Metadata | null, handlers: StreamHandlers) {
+    super();
+    this.#tally = tally;
+    this.#metadata = metadata;
+    this.#handlers = handlers;
+    this.client = {
+      send: (request) => {
+        if (this.#finished || this.#status !== null) return;
+        this.#requests.push(request);
+        this.#giveSoon();
+      },
+      finish: () => {
+        this.#finished = true;
+        this.#giveSoon();
+      },
+      cancel: () => {
+        this.#silent = true;
+        this.end(CANCELLED);
+      },
+      pause: () => {
+        this.#paused = true;
+      },
+      resume: () => {
+        this.#paused = false;
+        this.#flushSoon();
+      },
+    };
+  }
+
+  start(router: Router, route: StreamRoute): void {
+    if (this.#status !== null) return;
+    this.#startedAt = this.#tally.start();
+    router.stream(route, this);
+  }
+
+  override get remote(): string {
+    return REMOTE;
+  }
+
+  metadata(name: string): string | undefined {
+    return this.#metadata?.[name];
+  }
+
+  read(): void {
+    this.#wanted = true;
+    this.#giveSoon();
+  }
+
+  send(message: Buffer): boolean {
+    if (this.#status !== null) return true;
+    this.#tally.give(message.length);
+    this.#answers.push(message);
+    this.#answerBytes += message.length;
+    this.#full ||= this.#answerBytes > AHEAD_BYTES_MAX;
+    this.#flushSoon();
+    return !this.#full;
+  }
+
+  end(status: Status): void {
+    if (this.#status !== null) return;
+    this.#status = status.code === Code.OK ? OK : toClient(status);
+    if (this.#startedAt >= 0) this.#tally.end(status.code, this.#startedAt);
+    this.#flushSoon();
+    this.over();
+  }
+
+  #giveSoon(): void {
+    if (this.#wanted && (this.#requests.length > 0 || this.#finished)) queueMicrotask(() => this.#give());
+  }
+
+  /** Delivers one message, if it is still wanted. */
+  #give(): void {
+    if (!this.#wanted || this.#status !== null) return;
+    const message = this.#requests.shift();
+    if (message === undefined && !this.#finished) return;
+    this.#wanted = false;
+    if (message === undefined) return this.handlers.onHalfClose();
+    this.#tally.take(message);
+    this.handlers.onMessage(message);
+  }
+
+  #flushSoon(): void {
+    if (this.#flushing) return;
+    this.#flushing = true;
+    queueMicrotask(() => this.#flush());
+  }
+
+  #flush(): void {
+    this.#flushing = false;
+    while (!this.#paused && !this.#silent) {
+      const message = this.#answers.shift();
+      if (message === undefined) break;
+      this.#answerBytes -= message.length;
+      this.#handlers.message(message);
+    }
+    if (this.#silent || this.#answers.length > 0) return;
+    if (this.#status !== null) {
+      this.#silent = true;
+      this.#handlers.end(this.#status);
+    } else if (this.#full) {
+      this.#full = false;
+      this.handlers.onDrain();
+    }
+  }
+}
+
+const OK: ClientStatus = { code: Code.OK, message: '', sent: true };
+const CANCELLED: ClientStatus = { code: Code.CANCELLED, message: 'context canceled', sent: true };
+
+function toClient({ code, message }: Status): ClientStatus {
+  return { code, message, sent: true };
+}

@@ -1,0 +1,368 @@
+import type { LineSink } from '../../base/env/line-file.js';
+import { LineFile, RotatingLines } from '../../base/env/line-file.js';
+import { RealEnv } from '../../base/env/real-env.js';
+import type { Rotation } from '../../base/env/rotating-file.js';
+import type { Logger } from '../../base/util/log.js';
+import type { Dialer } from '../../client/index.js';
+import type { PortServers } from '../gateway/index.js';
+import { http2Of, httpServerOf, JsonGateway, metricsPagesOf, observeCollections, Site } from '../gateway/index.js';
+import { GRPC_DEFAULTS, H2GrpcServer, Router, SlowCalls } from '../rpc/index.js';
+import { DEFAULT_CLIENT_URL } from '../server/config.js';
+import type { Member, MemberConfig } from '../server/index.js';
+import { ETCD_VERSION, KEEL_VERSION, memberDefaults, openMember } from '../server/index.js';
+import { ListenError } from './listen-url.js';
+import type { OpenPort, PeerAddresses, PortGroup } from './listeners.js';
+import { openClientPorts, reservePeerPorts } from './listeners.js';
+import { LocalDialer } from './local-dialer.js';
+import { checkedOptions } from './start-check.js';
+import type { StartOptions } from './start-options.js';
+import { moved, withMoved } from './start-options.js';
+
+/** Member that runs in this process. */
+export interface RunningMember {
+  /** URLs with the ports that were bound, as `http://127.0.0.1:2379`. */
+  readonly clientUrls: readonly string[];
+  readonly clientHttpUrls: readonly string[];
+  readonly metricsUrls: readonly string[];
+  readonly peerUrls: readonly string[];
+  /** The member itself, for calls without a network. Its interface may change between versions. */
+  readonly member: Member;
+  /**
+   * Connections without a socket, for clients in this process:
+   * `new KeelClient({ endpoints: 'local', dialer: keel.dialer })`.
+   */
+  readonly dialer: Dialer;
+  /** Resolves when the member has found a leader and serves clients. Rejects if it is stopped before. */
+  readonly ready: Promise<void>;
+  /** Resolves when the member was stopped, or removed from its cluster. */
+  readonly ended: Promise<void>;
+  /** Answers open calls, ends streams with Unavailable, transfers leadership, and stops the member. Idempotent. */
+  stop(): Promise<void>;
+  /** Stops the member at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** Time for open unary calls after a stop was requested, ms. Without a quorum they would take the full 7 s. */
+const DRAIN_MS = 3000;
+
+/**
+ * Starts a member: opens its folder (creates it if needed), binds its ports, and joins its cluster, then resolves.
+ * Clients are served from `ready` on; those that connect earlier wait.
+ *
+ * @throws ConfigError for an invalid configuration or a folder of another member, ListenError for a port that cannot be
+ * opened, TlsError for invalid certificates, and errors of the disk. Nothing is left open then. If a port is in use,
+ * the folder is unchanged, except for a certificate of --auto-tls.
+ */
+export async function startMember(given: StartOptions = {}): Promise<RunningMember> {
+  const options = withMoved(checkedOptions(given));
+  const env = new RealEnv({
+    inlineSync: options.inlineSync ?? false,
+    ...(options.logger === undefined ? {} : { log: options.logger }),
+    ...(options.onFatal === undefined ? {} : { fatal: options.onFatal }),
+  });
+  const ports: OpenPort[] = [];
+  try {
+    const defaults = memberDefaults(options.config?.name);
+    const dataDir = options.config?.dataDir ?? defaults.dataDir;
+    const { asked, peers, taken } = await takePeerPorts(env, options, dataDir);
+    ports.push(...(await openClientPorts(portGroups(options), options.clientTls ?? {}, dataDir, env.log)));
+
+    const clientUrls = ports.filter(({ serves }) => serves === 'all' || serves === 'grpc').map(({ url }) => url);
+    const peerUrls = asked === undefined || peers.urls.length === 0 ? defaults.advertisePeerUrls : peers.urls;
+    const config = completeConfig(defaults, options.config ?? {}, clientUrls, peerUrls);
+    logStart(env.log, config, asked ?? moved.listenPeerUrls, clientUrls);
+    const member = await open(env, config);
+    try {
+      const { voters, learners } = member.configuration;
+      if (taken !== null && voters.length + learners.length > 1) throw taken;
+      for (const address of peers.addresses) await listenPeers(member, address);
+      return new Running(env, member, ports, { clientUrls, peers, options });
+    } catch (err) {
+      await new Promise<void>((done) => member.stop(done));
+      throw err;
+    }
+  } catch (err) {
+    for (const { port } of ports) port.destroy();
+    await new Promise<void>((done) => env.close(done));
+    throw err;
+  }
+}
+
+class Running implements RunningMember {
+  readonly clientUrls: readonly string[];
+  readonly clientHttpUrls: readonly string[];
+  readonly metricsUrls: readonly string[];
+  readonly peerUrls: readonly string[];
+  readonly member: Member;
+  readonly dialer: LocalDialer;
+  readonly ready: Promise<void>;
+  readonly ended: Promise<void>;
+  readonly #env: RealEnv;
+  readonly #ports: readonly OpenPort[];
+  readonly #router: Router;
+  readonly #auditFile: LineSink | null;
+  readonly #grpc: readonly H2GrpcServer[];
+  readonly #site: Site;
+  #stopping: Promise<void> | null = null;
+  #end!: () => void;
+  #failReady!: (err: Error) => void;
+
+  constructor(
+    env: RealEnv,
+    member: Member,
+    ports: readonly OpenPort[],
+    { clientUrls, peers, options }: { clientUrls: string[]; peers: PeerAddresses; options: StartOptions },
+  ) {
+    this.#env = env;
+    this.member = member;
+    this.#ports = ports;
+    this.clientUrls = clientUrls;
+    this.clientHttpUrls = ports.filter(({ serves }) => serves === 'http').map(({ url }) => url);
+    this.metricsUrls = ports.filter(({ serves }) => serves === 'metrics').map(({ url }) => url);
+    this.peerUrls = peers.urls;
+    const { auditLogPath = moved.auditLogPath, warningUnaryMs = moved.warningUnaryMs } = options;
+    this.#auditFile = auditLogPath === '' ? null : auditFile(auditLogPath, options.auditLogRotation ?? null, env.log);
+    this.#router = new Router(member, env, {
+      watchProgressMs: options.watchProgressNotifyMs ?? moved.watchProgressNotifyMs,
+      recheckWatches: options.authRecheckWatches ?? moved.authRecheckWatches,
+      timeCalls: options.extensiveMetrics ?? false,
+      slowCalls: new SlowCalls(warningUnaryMs, env.log, env.clock),
+      ...(this.#auditFile === null ? {} : { auditSink: (line) => this.#auditFile?.write(line) }),
+    });
+    const grpcOptions = {
+      receiveBytesMax: member.limits.maxRequestBytes + (512 << 10),
+      concurrentStreamsMax: options.maxConcurrentStreams ?? GRPC_DEFAULTS.concurrentStreamsMax,
+      pingMinMs: options.grpcKeepaliveMinTimeMs ?? GRPC_DEFAULTS.pingMinMs,
+      keepaliveIntervalMs: options.grpcKeepaliveIntervalMs ?? GRPC_DEFAULTS.keepaliveIntervalMs,
+      keepaliveTimeoutMs: options.grpcKeepaliveTimeoutMs ?? GRPC_DEFAULTS.keepaliveTimeoutMs,
+    };
+    this.dialer = new LocalDialer(this.#router, env, grpcOptions.receiveBytesMax);
+    const site = siteOf(member, env, this.#router, options, grpcOptions.receiveBytesMax);
+    this.#site = site;
+    const plainGrpc = new H2GrpcServer(this.#router, env, grpcOptions);
+    // Plain HTTP/2 requests get the same pages as HTTP/1.1, but like in etcd only over TLS.
+    const mixedGrpc = ports.some(isMixed) ? new H2GrpcServer(this.#router, env, grpcOptions, http2Of(site)) : plainGrpc;
+    this.#grpc = mixedGrpc === plainGrpc ? [plainGrpc] : [plainGrpc, mixedGrpc];
+    const http1 = httpServerOf(site, undefined, this.#router.failed);
+    const metrics = httpServerOf(metricsPagesOf(site), undefined, this.#router.failed);
+    const serversOf = (port: OpenPort): PortServers => {
+      const grpc = isMixed(port) ? mixedGrpc : plainGrpc;
+      const { serves } = port;
+      const hasGrpc = serves === 'all' || serves === 'grpc';
+      return {
+        connecting: () => grpc.connecting(),
+        acceptHttp2: hasGrpc ? (socket, certificateName) => grpc.accept(socket, certificateName) : null,
+        http1: serves === 'grpc' ? null : serves === 'metrics' ? metrics : http1,
+      };
+    };
+    const stopObserving = observeCollections();
+    this.ended = new Promise((resolve) => {
+      this.#end = () => {
+        http1.close();
+        metrics.close();
+        stopObserving();
+        resolve();
+      };
+    });
+    this.ready = new Promise((resolve, reject) => {
+      this.#failReady = reject;
+      member.onReady = () => {
+        this.#serve(serversOf);
+        resolve();
+      };
+    });
+    // Prevents an unhandled rejection if nobody waits for `ready`.
+    this.ready.catch(() => {});
+    member.onAnswered = () => {
+      for (const grpc of this.#grpc) grpc.flush();
+    };
+    member.onEnded = () => {
+      this.stop().catch((err: Error) => env.log.error('failed to stop', { error: err.message }));
+    };
+    member.start();
+    for (const open of ports) {
+      if (open.serves !== 'metrics') continue;
+      open.port.serve(serversOf(open));
+      env.log.info('serving metrics', { caller: 'store/embed/start-member.ts', address: open.url });
+    }
+  }
+
+  #serve(serversOf: (port: OpenPort) => PortServers): void {
+    const log = this.#env.log.with({ caller: 'store/embed/start-member.ts' });
+    this.dialer.serving = true;
+    for (const open of this.#ports) {
+      const { serves, secure, port } = open;
+      if (serves === 'metrics') continue;
+      port.serve(serversOf(open));
+      log.info('ready to serve client requests', { address: port.address });
+      log.info(
+        secure ? 'serving client traffic securely' : 'serving client traffic insecurely; this is strongly discouraged!',
+        { traffic: serves === 'all' ? 'grpc+http' : serves, address: port.address },
+      );
+    }
+  }
+
+  stop(): Promise<void> {
+    this.#stopping ??= this.#stop();
+    return this.#stopping;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  /** Stops in etcd's order, except that it does not wait for streams. */
+  async #stop(): Promise<void> {
+    this.#failReady(new Error('the member was stopped before it was ready'));
+    for (const { port } of this.#ports) port.stopAccepting();
+    this.#router.stop();
+    await Promise.all([
+      ...this.#grpc.map((grpc) => new Promise<void>((done) => grpc.drain(DRAIN_MS, done))),
+      new Promise<void>((done) => this.#site.drain(DRAIN_MS, done)),
+    ]);
+    this.dialer.serving = false;
+    await new Promise<void>((done) => this.member.stop(done));
+    this.dialer.endOpenCalls();
+    for (const { port } of this.#ports) port.destroy();
+    await new Promise<void>((done) => (this.#auditFile === null ? done() : this.#auditFile.close(done)));
+    await new Promise<void>((done) => this.#env.close(done));
+    this.#end();
+  }
+}
+
+function auditFile(path: string, rotation: Rotation | null, log: Logger): LineSink {
+  const failed = (err: Error): void => log.error('failed to write the audit log', { error: err.message });
+  return rotation === null ? new LineFile(path, failed) : new RotatingLines(path, rotation, failed);
+}
+
+/** Whether HTTP/2 connections carry both gRPC and pages. */
+function isMixed({ serves, secure }: OpenPort): boolean {
+  return serves === 'all' && secure;
+}
+
+function portGroups({
+  listenClientUrls,
+  listenClientHttpUrls = [],
+  listenMetricsUrls = [],
+}: StartOptions): PortGroup[] {
+  return [
+    {
+      serves: listenClientHttpUrls.length > 0 ? 'grpc' : 'all',
+      flag: 'listen-client-urls',
+      urls: listenClientUrls ?? [DEFAULT_CLIENT_URL],
+    },
+    { serves: 'http', flag: 'listen-client-http-urls', urls: listenClientHttpUrls },
+    { serves: 'metrics', flag: 'listen-metrics-urls', urls: listenMetricsUrls },
+  ];
+}
+
+function siteOf(member: Member, env: RealEnv, router: Router, options: StartOptions, receiveBytesMax: number): Site {
+  const { corsOrigins, hostWhitelist, gatewayLegacyErrors: legacyErrors = false } = options;
+  const gateway = options.gateway === false ? null : new JsonGateway(router, env, { receiveBytesMax, legacyErrors });
+  return new Site(member, env.log, {
+    rpcs: router,
+    gateway,
+    page: options.ui ?? true,
+    profiles: options.profiles ?? false,
+    extensiveMetrics: options.extensiveMetrics ?? false,
+    clientCertAuth: options.clientTls?.clientCertAuth ?? false,
+    ...(corsOrigins === undefined ? {} : { corsOrigins }),
+    ...(hostWhitelist === undefined ? {} : { hostWhitelist }),
+  });
+}
+
+interface PeerPorts {
+  /** URLs to listen on; undefined for the default. */
+  readonly asked: readonly string[] | undefined;
+  readonly peers: PeerAddresses;
+  /** Error of the default port if another program has it. Only a member without peers may start without that port. */
+  readonly taken: ListenError | null;
+}
+
+/** Binds the ports for peers. If none is configured and the default is taken, uses any free port. */
+async function takePeerPorts(env: RealEnv, options: StartOptions, dataDir: string): Promise<PeerPorts> {
+  const { config = {}, listenPeerUrls: asked, peerTls = {} } = options;
+  try {
+    const peers = await reservePeerPorts(env, asked ?? moved.listenPeerUrls, peerTls, dataDir);
+    return { asked, peers, taken: null };
+  } catch (err) {
+    const hasPeers = asked ?? config.advertisePeerUrls ?? config.initialCluster;
+    if (hasPeers !== undefined || !(err instanceof ListenError) || err.code !== 'EADDRINUSE') throw err;
+    const anyPort = ['http://localhost:0'];
+    return { asked: anyPort, peers: await reservePeerPorts(env, anyPort, peerTls, dataDir), taken: err };
+  }
+}
+
+/** Fills in the defaults and the bound ports. */
+function completeConfig(
+  defaults: MemberConfig,
+  given: Partial<MemberConfig>,
+  clientUrls: readonly string[],
+  peerUrls: readonly string[],
+): MemberConfig {
+  const name = given.name ?? defaults.name;
+  const advertisePeerUrls = given.advertisePeerUrls ?? peerUrls;
+  return {
+    ...defaults,
+    initialCluster: [{ name, peerUrls: advertisePeerUrls }],
+    advertiseClientUrls: clientUrls,
+    ...given,
+    advertisePeerUrls,
+  };
+}
+
+function open(env: RealEnv, config: MemberConfig): Promise<Member> {
+  return new Promise((resolve, reject) => {
+    openMember(env, config, (err, member) => {
+      if (member !== null) resolve(member);
+      else reject(err ?? new Error('the member could not be opened'));
+    });
+  });
+}
+
+function listenPeers(member: Member, address: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    member.listen(address, (err) => {
+      if (err === null) resolve();
+      else reject(new ListenError('tcp', address, err));
+    });
+  });
+}
+
+/** Logs etcd's first line, with the fields that tools read from it. */
+function logStart(
+  log: Logger,
+  config: MemberConfig,
+  listenPeerUrls: readonly string[],
+  listenClientUrls: readonly string[],
+): void {
+  log.info('starting an etcd server', {
+    caller: 'store/embed/start-member.ts',
+    'etcd-version': ETCD_VERSION,
+    'keel-version': KEEL_VERSION,
+    name: config.name,
+    'data-dir': config.dataDir,
+    'member-dir': `${config.dataDir}/member`,
+    'force-new-cluster': config.forceNewCluster,
+    'heartbeat-interval': `${config.heartbeatMs}ms`,
+    'election-timeout': `${config.electionMs}ms`,
+    'initial-election-tick-advance': config.initialElectionTickAdvance,
+    'snapshot-count': config.snapshotCount,
+    'max-wals': config.maxWals,
+    'snapshot-catchup-entries': config.snapshotCatchUpEntries,
+    'initial-advertise-peer-urls': config.advertisePeerUrls,
+    'listen-peer-urls': listenPeerUrls,
+    'advertise-client-urls': config.advertiseClientUrls,
+    'listen-client-urls': listenClientUrls,
+    'initial-cluster': config.initialCluster
+      .flatMap((member) => member.peerUrls.map((url) => `${member.name}=${url}`))
+      .join(','),
+    'initial-cluster-state': config.initialClusterState,
+    'initial-cluster-token': config.initialClusterToken,
+    'quota-backend-bytes': config.quotaBackendBytes,
+    'max-request-bytes': config.maxRequestBytes,
+    'pre-vote': config.preVote,
+    'auto-compaction-mode': config.autoCompactionMode,
+    'v2-deprecation': 'write-only',
+  });
+}

@@ -1,0 +1,98 @@
+import type { Rotation } from '../../base/env/rotating-file.js';
+import type { Logger } from '../../base/util/log.js';
+import * as server from '../server/config.js';
+import type { TlsOptions } from './listeners.js';
+
+/** Settings of the ports and of the rpcs. `config` has those of the member itself. */
+export interface StartOptions {
+  /**
+   * Configuration of the member; absent fields have etcd's defaults. By default the cluster is this member alone. Give at
+   * least `dataDir`.
+   */
+  readonly config?: Partial<MemberConfig>;
+  /**
+   * URLs for the other members. Default `http://localhost:2380`, or any free port if that is taken and this member has no
+   * peers. An empty list is for a member that never has peers.
+   */
+  readonly listenPeerUrls?: readonly string[];
+  /**
+   * `http://host:port` (port 0 picks a free one) or `unix://path`; `https` and `unixs` over TLS. Default
+   * `http://localhost:2379`. An empty list makes the member reachable only within this process, by `dialer`.
+   */
+  readonly listenClientUrls?: readonly string[];
+  /** URLs for HTTP. If given, `listenClientUrls` serve gRPC alone. Default none. */
+  readonly listenClientHttpUrls?: readonly string[];
+  /** Additional URLs for /metrics and the health checks, served from the start on. */
+  readonly listenMetricsUrls?: readonly string[];
+  /** TLS for `https` and `unixs` URLs. */
+  readonly clientTls?: TlsOptions;
+  /** TLS for `https` peer URLs, both to listen on and to dial. */
+  readonly peerTls?: TlsOptions;
+  /** Default: JSON lines to stderr. `nullLogger` logs nothing, `new JsonLogger({ level: 'warn' })` less. */
+  readonly logger?: Logger;
+  /** --max-concurrent-streams of a connection; 0: no limit (default). */
+  readonly maxConcurrentStreams?: number;
+  /** --grpc-keepalive-min-time, ms: clients that ping more often are disconnected. Default 5 s. */
+  readonly grpcKeepaliveMinTimeMs?: number;
+  /** --grpc-keepalive-interval and -timeout, ms. Default two hours and 20 s. */
+  readonly grpcKeepaliveIntervalMs?: number;
+  readonly grpcKeepaliveTimeoutMs?: number;
+  /** --cors: origins whose pages may use the JSON API; `*` for all. Default: the cluster's own. */
+  readonly corsOrigins?: readonly string[];
+  /** --host-whitelist: host names that clients may use over plain HTTP. Default every name. */
+  readonly hostWhitelist?: readonly string[];
+  /** --enable-grpc-gateway: JSON API below /v3/. Default true. */
+  readonly gateway?: boolean;
+  /** --ui: a page for browsers at /ui/. Default true. */
+  readonly ui?: boolean;
+  /** Whether the gateway writes errors like etcd 3.5. Default false. */
+  readonly gatewayLegacyErrors?: boolean;
+  /** --enable-pprof: profiles below /debug/pprof/. Default false. */
+  readonly profiles?: boolean;
+  /** --metrics=extensive: every rpc is timed. Default false. */
+  readonly extensiveMetrics?: boolean;
+  /** Interval of progress notifications of watchers, ms. Default 10 minutes. */
+  readonly watchProgressNotifyMs?: number;
+  /** Ends a watcher when its user loses READ on the watched range. Default false, as in etcd. */
+  readonly authRecheckWatches?: boolean;
+  /** Unary calls that take longer are logged, ms. Default 300. */
+  readonly warningUnaryMs?: number;
+  /**
+   * --inline-sync: under light load on a fast disk, the main thread syncs the log itself. Writes get faster, but the whole
+   * program waits for the disk meanwhile. Default false; true in `keel server`.
+   */
+  readonly inlineSync?: boolean;
+  /** File of the audit log. Default '': none. */
+  readonly auditLogPath?: string;
+  /** Rotation of the audit log. Default: none. */
+  readonly auditLogRotation?: Rotation;
+  /**
+   * Called after a failed fsync or a broken invariant: the member's state on disk is safe, its memory is not. Default:
+   * logs the error and ends the process with code 1. Any other handler must stop using the member.
+   */
+  readonly onFatal?: (err: Error) => void;
+}
+
+/** Options that were fields of MemberConfig before, with their defaults. `config` still takes them. */
+export const moved = {
+  listenPeerUrls: [server.DEFAULT_PEER_URL] as readonly string[],
+  watchProgressNotifyMs: 600_000,
+  authRecheckWatches: false,
+  warningUnaryMs: 300,
+  auditLogPath: '',
+};
+
+/** Configuration of a member, with the fields that are options of startMember now. */
+export type MemberConfig = server.MemberConfig & Readonly<typeof moved>;
+
+/** Returns a configuration with etcd's defaults. */
+export function memberDefaults(name?: string): MemberConfig {
+  return { ...server.memberDefaults(name), ...moved };
+}
+
+/** Returns the options with the moved ones of `config`. An option that is given by itself wins. */
+export function withMoved(options: StartOptions): StartOptions {
+  const names = Object.keys(moved) as (keyof typeof moved)[];
+  const inConfig = names.filter((name) => options[name] === undefined && options.config?.[name] !== undefined);
+  return { ...options, ...Object.fromEntries(inConfig.map((name) => [name, options.config?.[name]])) };
+}

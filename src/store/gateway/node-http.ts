@@ -1,0 +1,276 @@
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { createServer } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { TLSSocket } from 'node:tls';
+import { remoteOf } from '../../base/util/addresses.js';
+import type { ExchangeListener, HttpExchange } from './http.js';
+import { httpError, WRITE_BYTES } from './http.js';
+import type { Pages } from './site.js';
+import { parseTarget } from './target.js';
+
+/** Bytes of a request line and its headers together. More are answered with 431. */
+const HEADER_BYTES_MAX = 64 << 10;
+/** Time limits for a client, ms. */
+export interface HttpTimes {
+  /** Time for the head of a request to be complete. */
+  readonly headMs: number;
+  /** Interval at which that is checked. */
+  readonly checkMs: number;
+  /** Time for which a connection without a request stays open. */
+  readonly idleMs: number;
+  /** Time after which a client that reads nothing of a complete answer is disconnected. Default 60 s. */
+  readonly stallMs?: number;
+}
+
+const TIMES: HttpTimes = { headMs: 10_000, checkMs: 2_000, idleMs: 120_000 };
+const REST_MS = 5_000;
+
+/** Gets an exception that was thrown while a request was served. The request then ends with 500, or its connection does. */
+type OnError = (err: Error, remote: string) => void;
+
+function rethrow(err: Error): never {
+  throw err;
+}
+
+/** HTTP/1.1 by node:http. It gets its connections from a client port and never listens itself. */
+export function httpServerOf(site: Pages, times: HttpTimes = TIMES, onError: OnError = rethrow): Server {
+  const serve = (incoming: IncomingMessage, outgoing: ServerResponse): void => {
+    if (incoming.httpVersion === '1.1' && incoming.headers.host === undefined) {
+      return hangUpWith(incoming.socket, '400 Bad Request', ': missing required Host header');
+    }
+    const target = parseTarget(incoming.url ?? '/');
+    if (target === null) return hangUpWith(incoming.socket, '400 Bad Request');
+    const exchange = new NodeExchange(incoming, outgoing, target, times.stallMs ?? 60_000, onError);
+    exchange.guarded(() => site.handle(exchange));
+  };
+  const options = {
+    requireHostHeader: false,
+    maxHeaderSize: HEADER_BYTES_MAX,
+    headersTimeout: times.headMs,
+    // No time limit for bodies: the request of a watch stays open as long as its client wants (json-gateway.ts).
+    requestTimeout: 0,
+    connectionsCheckingInterval: times.checkMs,
+    keepAliveTimeout: times.idleMs,
+  };
+  const server = createServer(options, serve);
+  // A client with `Expect: 100-continue` gets its 100 only when the body is wanted.
+  server.on('checkContinue', serve);
+  server.on('clientError', (err: NodeJS.ErrnoException, socket) => {
+    // The bytes are not HTTP, so there is no answer, as with etcd's multiplexer.
+    if (err.code === 'HPE_INVALID_METHOD' || !socket.writable) return void socket.destroy();
+    if (err.code === 'HPE_HEADER_OVERFLOW') return hangUpWith(socket, '431 Request Header Fields Too Large');
+    if (err.code === 'ERR_HTTP_REQUEST_TIMEOUT') return hangUpWith(socket, '408 Request Timeout');
+    hangUpWith(socket, '400 Bad Request');
+  });
+  // Node starts to check for slow heads on 'listening', which this server would never emit.
+  server.emit('listening');
+  return server;
+}
+
+/** Answers with the text that Go's server has for unreadable requests. */
+function hangUpWith(socket: Duplex, status: string, why = ''): void {
+  const text = `${status}${why}`;
+  socket.end(`HTTP/1.1 ${text}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${text}`);
+  // The rest is read and dropped. Left unread, it would reset the connection before the answer arrives.
+  socket.resume();
+  // The client may never stop sending.
+  setTimeout(() => socket.destroy(), REST_MS).unref();
+}
+
+class NodeExchange implements HttpExchange {
+  readonly method: string;
+  readonly path: string;
+  readonly query: URLSearchParams;
+  readonly #in: IncomingMessage;
+  readonly #out: ServerResponse;
+  readonly #stallMs: number;
+  readonly #onError: OnError;
+  #listener: ExchangeListener | null = null;
+  #wanted = false;
+  #told = false;
+  /** The connection ends with the answer, even if the client still sends. */
+  #hangsUp = false;
+  #ended = false;
+
+  constructor(
+    incoming: IncomingMessage,
+    outgoing: ServerResponse,
+    target: { path: string; query: string },
+    stallMs: number,
+    onError: OnError,
+  ) {
+    this.#stallMs = stallMs;
+    this.#onError = onError;
+    this.#in = incoming;
+    this.#out = outgoing;
+    this.method = incoming.method ?? 'GET';
+    this.path = target.path;
+    this.query = new URLSearchParams(target.query);
+    // Like Go, announces that the connection is kept only to HTTP/1.0 clients.
+    if (incoming.httpVersion === '1.1' && outgoing.shouldKeepAlive) outgoing.removeHeader('Connection');
+  }
+
+  get host(): string {
+    return this.#in.headers.host ?? '';
+  }
+
+  get remote(): string {
+    return remoteOf(this.#in.socket);
+  }
+
+  get secure(): boolean {
+    return (this.#in.socket as Socket & Partial<TLSSocket>).encrypted === true;
+  }
+
+  get certificateName(): string {
+    const socket = this.#in.socket as Socket & Partial<TLSSocket>;
+    if (socket.authorized !== true) return '';
+    const name = socket.getPeerCertificate?.().subject?.CN;
+    return Array.isArray(name) ? (name[0] ?? '') : (name ?? '');
+  }
+
+  header(name: string): string | undefined {
+    const value = this.#in.headers[name];
+    return Array.isArray(value) ? value[0] : value;
+  }
+
+  listen(listener: ExchangeListener): void {
+    this.#listener = listener;
+    const incoming = this.#in;
+    if (this.header('expect')?.toLowerCase() === '100-continue') this.#out.writeContinue();
+    incoming.on('readable', () => this.#give());
+    incoming.on('end', () => this.#give());
+    this.#out.on('drain', () => this.guarded(() => listener.onDrain()));
+    this.#out.on('close', this.#over);
+    incoming.on('error', this.#over);
+    // Pipelined requests are not told when their connection closes, so each listens to the socket.
+    incoming.socket.setMaxListeners(0);
+    incoming.socket.on('close', this.#over);
+  }
+
+  read(): void {
+    this.#wanted = true;
+    queueMicrotask(() => this.#give());
+  }
+
+  respond(status: number, headers: Readonly<Record<string, string>>): void {
+    if (this.#gone) return;
+    const safe: Record<string, string> = {};
+    for (const [name, value] of Object.entries(headers)) safe[name] = inHeader(value);
+    this.#out.writeHead(status, safe);
+  }
+
+  write(bytes: string | Buffer): boolean {
+    return this.#gone || this.#out.write(bytes);
+  }
+
+  end(last?: string | Buffer): void {
+    const out = this.#out;
+    if (this.#gone) return;
+    this.#ended = true;
+    if (this.#listener === null) this.#in.resume();
+    // Without a socket, answers to earlier requests on the connection are still being sent.
+    if (this.#hangsUp && !this.#in.complete && out.socket !== null) return this.#hangUpWith(out.socket, last);
+    if (last === undefined) out.end();
+    else if (last.length <= WRITE_BYTES || !out.headersSent) out.end(last);
+    else this.#endInPieces(typeof last === 'string' ? Buffer.from(last) : last);
+    if (!this.#in.complete) this.#dropRest();
+    if (out.writableLength > 0) this.#dropStalled();
+  }
+
+  hangUp(): void {
+    if (this.#out.headersSent) return;
+    this.#hangsUp = true;
+    this.#out.setHeader('Connection', 'close');
+  }
+
+  abort(): void {
+    this.#in.socket.destroy();
+  }
+
+  guarded(work: () => void): void {
+    try {
+      work();
+    } catch (err) {
+      this.#onError(err as Error, this.remote);
+      if (this.#out.headersSent) return this.abort();
+      const { status, headers, body } = httpError(500, '500 Internal Server Error');
+      this.hangUp();
+      this.respond(status, { ...headers, 'Content-Length': String(body.length) });
+      this.end(body);
+    }
+  }
+
+  get #gone(): boolean {
+    return this.#out.destroyed || this.#ended;
+  }
+
+  #give(): void {
+    const listener = this.#listener;
+    if (!this.#wanted || listener === null || this.#told) return;
+    const chunk = this.#in.read() as Buffer | null;
+    if (chunk === null && !this.#in.readableEnded) return;
+    this.#wanted = false;
+    this.guarded(() => (chunk === null ? listener.onEnd() : listener.onData(chunk)));
+  }
+
+  readonly #over = (): void => {
+    if (this.#told) return;
+    this.#told = true;
+    this.#in.socket.off('close', this.#over);
+    this.#listener?.onClose();
+  };
+
+  /**
+   * Closes only our side, and drops what still arrives. Node would close the connection with its last answer, and a
+   * client that is still sending would see a broken pipe instead of the reason.
+   */
+  #hangUpWith(socket: Socket, last?: string | Buffer): void {
+    if (last !== undefined) this.#out.write(last);
+    socket.end();
+    this.#dropRest();
+  }
+
+  /** Drops the rest of an unwanted body, for a limited time. */
+  #dropRest(): void {
+    const { socket } = this.#in;
+    const timer = setTimeout(() => socket.destroy(), REST_MS).unref();
+    this.#in.on('close', () => clearTimeout(timer));
+    // A stream with 'readable' listeners does not flow.
+    this.#in.removeAllListeners('readable');
+    this.#in.resume();
+  }
+
+  #endInPieces(bytes: Buffer): void {
+    const out = this.#out;
+    let at = 0;
+    const write = (): void => {
+      while (at < bytes.length) {
+        at += WRITE_BYTES;
+        if (!out.write(bytes.subarray(at - WRITE_BYTES, at))) return void out.once('drain', write);
+      }
+      out.end();
+    };
+    write();
+  }
+
+  #dropStalled(): void {
+    const { socket } = this.#in;
+    let written = socket.bytesWritten;
+    const timer = setInterval(() => {
+      // The next piece, of this answer or an earlier one, is written only when the last was sent.
+      if (socket.bytesWritten === written) socket.destroy();
+      written = socket.bytesWritten;
+    }, this.#stallMs).unref();
+    this.#out.on('close', () => clearInterval(timer));
+  }
+}
+
+/** Makes a value valid for a header: one byte per character, without control characters. */
+function inHeader(value: string): string {
+  return Buffer.from(value, 'utf8').toString('latin1').replace(NOT_IN_HEADER, ' ');
+}
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: these characters must not be sent.
+const NOT_IN_HEADER = /[\0-\x08\x0a-\x1f\x7f]/g;

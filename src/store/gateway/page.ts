@@ -1,0 +1,43 @@
+import { PageFile } from '../../base/util/page-file.js';
+import type { MemberApi } from '../server/index.js';
+import type { HttpHandler, HttpRequest, HttpResponse } from './http.js';
+import { httpError, onlyGet, plain } from './http.js';
+
+export const PAGE = '/ui/';
+
+const FILES = { '': 'index.html', 'page.css': 'page.css', 'page.js': 'page.js' };
+
+/** Handlers for the page below `/ui/`. */
+export function* pageHandlers(member: MemberApi): Generator<[string, HttpHandler]> {
+  for (const [path, name] of Object.entries(FILES)) {
+    const file = new PageFile(name);
+    const handler = onlyGet((request, respond) => {
+      if (!mayLook(member, request)) return respond(httpError(403, ONLY_HERE));
+      respond(file.answer(originsOf(member), (header) => request.header(header)));
+    });
+    yield [`${PAGE}${path}`, handler];
+  }
+}
+
+const ONLY_HERE =
+  'Without users, the page opens only on the machine of the member, at http://127.0.0.1:<port>/ui/, or through a tunnel ' +
+  '(ssh -L). With "auth enable" it opens everywhere, and asks for a name and a password.';
+
+/** Whether the client has, or will be asked for, more than access to the network. */
+function mayLook(member: MemberApi, { remote, certificateName }: HttpRequest): boolean {
+  return member.guard.enabled || certificateName !== '' || /^(?:127\.|\[::1\]|\[::ffff:127\.|$)/.test(remote);
+}
+
+/** Members on the network. A page asks each for its own state. */
+function originsOf(member: MemberApi): readonly string[] {
+  const urls = member.members().flatMap(({ clientUrls }) => clientUrls);
+  return urls.flatMap((url) => (URL.canParse(url) ? [new URL(url).origin] : [])).filter((origin) => origin !== 'null');
+}
+
+/** Leads a browser from the address of the member to the page. Programs get what etcd answers. */
+export function toPage(request: HttpRequest): HttpResponse | null {
+  const { method, path } = request;
+  if (method !== 'GET' || (path !== '/' && path !== '/ui')) return null;
+  if (path === '/' && !(request.header('accept') ?? '').includes('text/html')) return null;
+  return { ...plain(302, ''), headers: { Location: PAGE, 'Cache-Control': 'no-store' } };
+}

@@ -1,0 +1,379 @@
+import { assert } from '../../base/util/assert.js';
+import { exponential } from '../../base/util/histogram.js';
+import type { Backend } from '../storage/backend/index.js';
+import { ExpiryHeap } from './expiry-heap.js';
+import { Lease } from './lease.js';
+import { delLeaseRow, putLeaseRow } from './lease-rows.js';
+import type {
+  Checkpoint,
+  GrantRefusal,
+  LeaseRow,
+  LeaseTimes,
+  LessorOptions,
+  RenewRefusal,
+  RevokeOutcome,
+} from './types.js';
+
+/** Longest grant, in seconds; etcd's limit. */
+export const LEASE_TTL_MAX = 9_000_000_000;
+
+/**
+ * All leases of a member.
+ *
+ * Replicated: the leases, their TTLs and their keys. `grant`, `revoke`, `checkpoint`, `attach` and `detach` are called
+ * only at apply, on every member. Times of expiry are known only to the leader: `promote` restarts them, `renew`
+ * extends one, `expired` returns the leases to revoke. A lease ends only by a revoke from the log. Times are ms on the
+ * monotonic clock, passed in.
+ */
+export class Lessor {
+  readonly #minTtl: number;
+  readonly #retryMs: number;
+  readonly #promotedPerSecond: number;
+  readonly #checkpointMs: number;
+  #backend: Backend;
+  #leases = new Map<bigint, Lease>();
+  #keys = new Map<string, Lease>();
+  #heap = new ExpiryHeap();
+  #primary = false;
+  /** Leases granted while this member leads whose time does not run yet: apply has no clock. */
+  #unscheduled: Lease[] = [];
+  /** Time of each lease's next checkpoint, ms, in ascending order since all intervals are equal. */
+  #checkpoints = new Map<Lease, number>();
+  /** Callbacks that wait for the revoke of an expired lease, by lease. */
+  #revokeWaiters = new Map<bigint, ((outcome: RevokeOutcome) => void)[]>();
+
+  /** Creates an empty lessor; `reset` fills it. */
+  constructor(backend: Backend, options: LessorOptions = {}) {
+    this.#backend = backend;
+    this.#minTtl = options.minTtl ?? 2;
+    this.#retryMs = options.retryMs ?? 3000;
+    this.#promotedPerSecond = options.promotedExpiriesPerSecond ?? 750;
+    this.#checkpointMs = options.checkpointMs ?? 0;
+    assert(this.#minTtl >= 1 && this.#retryMs > 0, 'lessor: options out of range');
+  }
+
+  /** Leases granted since the start, for metrics. */
+  granted = 0;
+  /** Granted TTLs in seconds, for metrics. */
+  readonly ttls = exponential(1, 2, 24);
+  revoked = 0;
+  renewed = 0;
+
+  get size(): number {
+    return this.#leases.size;
+  }
+
+  get isPrimary(): boolean {
+    return this.#primary;
+  }
+
+  // --- replicated: called at apply ---
+
+  /**
+   * The TTL to propose where a client asks for `ttl` seconds. The minimum is applied before the proposal, not at apply:
+   * it is this member's own setting, and all members must store the same.
+   */
+  raised(ttl: number): number {
+    return Math.max(ttl, this.#minTtl);
+  }
+
+  /**
+   * Adds a lease. On the leader its time starts with the next call that passes the time.
+   * @param ttl seconds, as proposed
+   * @returns the stored TTL
+   */
+  grant(id: bigint, ttl: number): { readonly id: bigint; readonly ttl: number } | GrantRefusal {
+    if (id === 0n) return 'lease-not-found';
+    if (ttl > LEASE_TTL_MAX) return 'ttl-too-large';
+    if (this.#leases.has(id)) return 'lease-exists';
+    const lease = new Lease(id, Math.max(ttl, 1), 0);
+    this.granted++;
+    this.ttls.observe(lease.ttl);
+    this.#leases.set(id, lease);
+    putLeaseRow(this.#backend, lease, -1);
+    if (this.#primary) this.#unscheduled.push(lease);
+    return { id, ttl: lease.ttl };
+  }
+
+  /** Removes an existing lease. Its keys (`keysOf`) must have been deleted before. */
+  revoke(id: bigint): void {
+    const lease = this.#leases.get(id);
+    assert(lease !== undefined, () => `lessor: no lease ${id} to revoke`);
+    assert(lease.keys.size === 0, () => `lessor: lease ${id} is revoked but still has keys`);
+    this.revoked++;
+    this.#leases.delete(id);
+    this.#heap.remove(lease);
+    this.#checkpoints.delete(lease);
+    delLeaseRow(this.#backend, id);
+    this.#settle(id, 'not-found');
+  }
+
+  /** Stores the leader's report of the seconds left. @param persist false: in memory only, as etcd before 3.6 */
+  checkpoint(id: bigint, remainingTtl: number, persist: boolean): 'done' | 'lease-not-found' {
+    const lease = this.#leases.get(id);
+    if (lease === undefined) return 'lease-not-found';
+    lease.remainingTtl = remainingTtl;
+    lease.checkpointing = false;
+    if (persist) putLeaseRow(this.#backend, lease);
+    return 'done';
+  }
+
+  exists(id: bigint): boolean {
+    return this.#leases.has(id);
+  }
+
+  /** Attaches a key to a lease, and detaches it from the lease it had. */
+  attach(id: bigint, key: string): void {
+    const lease = this.#leases.get(id);
+    assert(lease !== undefined, () => `lessor: key attached to lease ${id}, which does not exist`);
+    const old = this.#keys.get(key);
+    if (old === lease) return;
+    if (old !== undefined) old.keys.delete(key);
+    lease.keys.add(key);
+    this.#keys.set(key, lease);
+  }
+
+  detach(key: string): void {
+    const lease = this.#keys.get(key);
+    if (lease === undefined) return;
+    lease.keys.delete(key);
+    this.#keys.delete(key);
+  }
+
+  // --- reads, on any member ---
+
+  get attachedCount(): number {
+    return this.#keys.size;
+  }
+
+  /** Lease of a key; 0n: none. */
+  leaseOf(key: string): bigint {
+    return this.#keys.get(key)?.id ?? 0n;
+  }
+
+  /** Keys of a lease in no particular order; empty if there is no such lease. */
+  keysOf(id: bigint): string[] {
+    const lease = this.#leases.get(id);
+    return lease === undefined ? [] : [...lease.keys];
+  }
+
+  /** All ids, in order of expiry on the leader, by id on other members. */
+  list(): bigint[] {
+    const leases = [...this.#leases.values()];
+    leases.sort((a, b) => compare(a.expiry, b.expiry) || (a.id < b.id ? -1 : a.id > b.id ? 1 : 0));
+    return leases.map((lease) => lease.id);
+  }
+
+  /** undefined if there is no such lease. Off the leader the time left is unknown: the largest number. */
+  remaining(id: bigint, now: number): LeaseTimes | undefined {
+    const lease = this.#leases.get(id);
+    if (lease === undefined) return undefined;
+    this.#scheduleGranted(now);
+    const left = lease.expiry === Number.POSITIVE_INFINITY ? Number.MAX_SAFE_INTEGER : (lease.expiry - now) / 1000;
+    return { ttl: Math.trunc(left) + 0, grantedTtl: lease.ttl };
+  }
+
+  // --- leader only ---
+
+  /**
+   * Makes this member the leader. Every lease gets its full time again, since renewals are not logged, and `extendMs`,
+   * the election timeout, on top. Leases that would expire together are spread, so that their revokes do not crowd out
+   * other proposals.
+   */
+  promote(now: number, extendMs: number): void {
+    this.#primary = true;
+    this.#unscheduled = [];
+    const leases = [...this.#leases.values()];
+    for (const lease of leases) lease.expiry = now + lease.restartTtl * 1000 + extendMs;
+    const rate = this.#promotedPerSecond;
+    if (leases.length > rate) {
+      leases.sort((a, b) => compare(a.expiry, b.expiry) || (a.id < b.id ? -1 : 1));
+      for (let i = rate; i < leases.length; i++) {
+        const lease = leases[i] as Lease;
+        lease.expiry = Math.max(lease.expiry, (leases[i - rate] as Lease).expiry + 1000);
+      }
+    }
+    this.#checkpoints.clear();
+    for (const lease of leases) {
+      lease.checkpointing = false;
+      this.#schedule(lease, lease.expiry);
+      this.#scheduleCheckpoint(lease, now);
+    }
+  }
+
+  /** Ends this member's leadership. It forgets all times of expiry, and pending callers must ask the new leader. */
+  demote(): void {
+    if (!this.#primary) return;
+    this.#primary = false;
+    this.#unscheduled = [];
+    this.#heap.clear();
+    this.#checkpoints.clear();
+    for (const lease of this.#leases.values()) {
+      lease.expiry = Number.POSITIVE_INFINITY;
+      lease.due = Number.POSITIVE_INFINITY;
+    }
+    const ids = [...this.#revokeWaiters.keys()];
+    for (const id of ids) this.#settle(id, 'not-primary');
+  }
+
+  /**
+   * Restarts the time of a lease.
+   * @param from start of the new time, if before `now`: when leadership was last confirmed
+   * @returns the granted TTL in seconds
+   */
+  renew(id: bigint, now: number, from = now): number | RenewRefusal {
+    if (!this.#primary) return 'not-primary';
+    const lease = this.#leases.get(id);
+    if (lease === undefined) return 'not-found';
+    this.#scheduleGranted(now);
+    // A revoke may be in the log already, so more time cannot be promised.
+    if (lease.expiry <= now) return 'expired-pending-revoke';
+    this.renewed++;
+    this.#schedule(lease, Math.max(lease.expiry, from + this.#lifeMs(lease)));
+    this.#scheduleCheckpoint(lease, now);
+    return lease.ttl;
+  }
+
+  /** Restarts the time of a live lease whose renewal has arrived, but cannot be promised yet. */
+  hold(id: bigint, now: number): void {
+    const lease = this.#leases.get(id);
+    if (!this.#primary || lease === undefined) return;
+    this.#scheduleGranted(now);
+    if (lease.expiry > now) this.#schedule(lease, Math.max(lease.expiry, now + this.#lifeMs(lease)));
+  }
+
+  /** Gives leases back the `ms` in which they could not be renewed, but no time after `limit`. Not if a revoke was proposed. */
+  postpone(ms: number, limit: number): void {
+    const near: Lease[] = [];
+    for (let lease = this.#heap.peek(); lease !== undefined && lease.due < limit; lease = this.#heap.peek()) {
+      near.push(lease);
+      this.#heap.remove(lease);
+    }
+    for (const lease of near) {
+      if (lease.due > lease.expiry) this.#heap.set(lease, lease.due);
+      else this.#schedule(lease, Math.min(lease.expiry + ms, limit));
+    }
+  }
+
+  /** Calls back once, when an expired lease is revoked or this member stops leading; at once if that is so already. */
+  whenRevoked(id: bigint, cb: (outcome: RevokeOutcome) => void): void {
+    if (!this.#leases.has(id) || !this.#primary) {
+      cb(this.#primary ? 'not-found' : 'not-primary');
+      return;
+    }
+    const waiting = this.#revokeWaiters.get(id);
+    if (waiting === undefined) this.#revokeWaiters.set(id, [cb]);
+    else waiting.push(cb);
+  }
+
+  /**
+   * Leases to propose a revoke for now. A lease is returned again only after the retry interval, in case its proposal
+   * was lost.
+   */
+  expired(now: number, limit: number): bigint[] {
+    const ids: bigint[] = [];
+    if (!this.#primary) return ids;
+    this.#scheduleGranted(now);
+    while (ids.length < limit) {
+      const lease = this.#heap.peek();
+      if (lease === undefined || lease.due > now) break;
+      ids.push(lease.id);
+      this.#heap.set(lease, now + this.#retryMs);
+    }
+    return ids;
+  }
+
+  /**
+   * Remaining TTLs to log now. A lease is returned again after each interval, until it is renewed, expires or is nearly
+   * over.
+   */
+  dueCheckpoints(now: number, limit: number): Checkpoint[] {
+    const due: Checkpoint[] = [];
+    if (!this.#primary) return due;
+    this.#scheduleGranted(now);
+    for (const [lease, at] of this.#checkpoints) {
+      if (at > now || due.length >= limit) break;
+      this.#checkpoints.delete(lease);
+      const left = Math.ceil((lease.expiry - now) / 1000);
+      if (left <= 0 || left >= lease.ttl) continue;
+      lease.checkpointing = true;
+      due.push({ id: lease.id, remainingTtl: left });
+      this.#scheduleCheckpoint(lease, now);
+    }
+    return due;
+  }
+
+  /**
+   * Whether a checkpoint of 0 must be logged before a renewal is promised. A stored or pending checkpoint with less
+   * time would otherwise count under the next leader.
+   */
+  mustClear(id: bigint): boolean {
+    const lease = this.#leases.get(id);
+    return this.#primary && lease !== undefined && (lease.remainingTtl > 0 || lease.checkpointing);
+  }
+
+  #scheduleCheckpoint(lease: Lease, now: number): void {
+    if (this.#checkpointMs === 0) return;
+    this.#checkpoints.delete(lease);
+    if (lease.expiry - now > this.#checkpointMs) this.#checkpoints.set(lease, now + this.#checkpointMs);
+  }
+
+  /** Whether `expired` would return any lease. */
+  hasExpired(now: number): boolean {
+    if (!this.#primary) return false;
+    this.#scheduleGranted(now);
+    const lease = this.#heap.peek();
+    return lease !== undefined && lease.due <= now;
+  }
+
+  // --- restart and snapshot ---
+
+  /**
+   * Replaces all leases, after a restart or the installation of a snapshot.
+   * @param rows from `readLeases`
+   * @param attachments lease of each live key that has one, from the key index
+   */
+  reset(backend: Backend, rows: readonly LeaseRow[], attachments: ReadonlyMap<string, bigint>, now: number): void {
+    this.#backend = backend;
+    this.#heap.clear();
+    this.#checkpoints.clear();
+    this.#unscheduled = [];
+    this.#leases = new Map();
+    this.#keys = new Map();
+    for (const row of rows) this.#leases.set(row.id, new Lease(row.id, row.ttl, row.remainingTtl));
+    for (const [key, id] of attachments) if (this.#leases.has(id)) this.attach(id, key);
+    if (this.#primary) this.promote(now, 0);
+    for (const id of [...this.#revokeWaiters.keys()]) if (!this.#leases.has(id)) this.#settle(id, 'not-found');
+  }
+
+  #scheduleGranted(now: number): void {
+    if (this.#unscheduled.length === 0) return;
+    for (const lease of this.#unscheduled) {
+      if (this.#leases.get(lease.id) !== lease || lease.heapIndex !== -1) continue;
+      this.#schedule(lease, now + this.#lifeMs(lease));
+      this.#scheduleCheckpoint(lease, now);
+    }
+    this.#unscheduled = [];
+  }
+
+  /** An etcd logs the TTL as it was asked for, and promises its client the minimum. */
+  #lifeMs(lease: Lease): number {
+    return this.raised(lease.ttl) * 1000;
+  }
+
+  #schedule(lease: Lease, expiry: number): void {
+    lease.expiry = expiry;
+    this.#heap.set(lease, expiry);
+  }
+
+  #settle(id: bigint, outcome: RevokeOutcome): void {
+    const waiting = this.#revokeWaiters.get(id);
+    if (waiting === undefined) return;
+    this.#revokeWaiters.delete(id);
+    for (const cb of waiting) cb(outcome);
+  }
+}
+
+function compare(a: number, b: number): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}

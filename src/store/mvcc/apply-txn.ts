@@ -1,0 +1,165 @@
+import { assert } from '../../base/util/assert.js';
+import { decodeKeyValue } from '../../base/wire/key-value.js';
+import type { PutRequest } from '../../base/wire/put.js';
+import type { RequestOp, ResponsePart, TxnRequest } from '../../base/wire/txn.js';
+import { deleteRangePart, OpKind, putPart, rangePart, txnPart } from '../../base/wire/txn.js';
+import { evaluate, evaluateSlices } from './compare.js';
+import { deleteRange } from './deletion.js';
+import type { Keyspace } from './keyspace.js';
+import { readRange } from './read-range.js';
+import type { Slices, Turn } from './slices.js';
+import { readSlices } from './txn-range.js';
+import type { LeaseKeeper, ReadRefusal, TxnResult, WriteRefusal } from './types.js';
+import type { WriteTxn } from './write-txn.js';
+
+/**
+ * The branch that a transaction takes, and those of the transactions nested in it. All comparisons see the state before
+ * the first change.
+ */
+export interface TxnPath {
+  readonly succeeded: boolean;
+  readonly ops: readonly RequestOp[];
+  /** Paths of the nested transactions among `ops`, in the same order. */
+  readonly nested: readonly TxnPath[];
+}
+
+const NO_NESTED: readonly TxnPath[] = [];
+
+export function* choosePath(space: Keyspace, req: TxnRequest, turn: Turn): Slices<TxnPath> {
+  const succeeded = yield* evaluateSlices(space, req.compare, turn);
+  const ops = succeeded ? req.success : req.failure;
+  let nested: TxnPath[] | null = null;
+  for (const op of ops) if (op.kind === OpKind.TXN) (nested ??= []).push(yield* choosePath(space, op.request, turn));
+  return { succeeded, ops, nested: nested ?? NO_NESTED };
+}
+
+/**
+ * Chooses the path at once, without a generator, for a transaction that only compares, puts and reads single keys. Most
+ * are such, and a generator would add a twentieth to their time. @returns null: the transaction does more
+ */
+export function chooseSimplePath(space: Keyspace, req: TxnRequest): TxnPath | null {
+  for (const { rangeEnd } of req.compare) if (rangeEnd !== '') return null;
+  const succeeded = evaluate(space, req.compare);
+  const ops = succeeded ? req.success : req.failure;
+  return ops.every(isSimple) ? { succeeded, ops, nested: NO_NESTED } : null;
+}
+
+/** Checks all operations of a path before the first one runs: first the puts, then the ranges, as etcd does. */
+export function refusePath(space: Keyspace, leases: LeaseKeeper | null, path: TxnPath): WriteRefusal | null {
+  return refusePuts(space, leases, path) ?? refuseRanges(space, path);
+}
+
+function refusePuts(space: Keyspace, leases: LeaseKeeper | null, path: TxnPath): WriteRefusal | null {
+  let next = 0;
+  for (const op of path.ops) {
+    let refusal: WriteRefusal | null = null;
+    if (op.kind === OpKind.PUT) refusal = refusePut(space, leases, op.request);
+    else if (op.kind === OpKind.TXN) refusal = refusePuts(space, leases, path.nested[next++] as TxnPath);
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
+/** Checks a put inside a transaction, where etcd looks for the key before the lease. */
+function refusePut(space: Keyspace, leases: LeaseKeeper | null, req: PutRequest): WriteRefusal | null {
+  if ((req.ignoreValue || req.ignoreLease) && !exists(space, req.key)) return 'key-not-found';
+  if (req.lease !== 0n && !leaseExists(leases, req.lease)) return 'lease-not-found';
+  return null;
+}
+
+function refuseRanges(space: Keyspace, path: TxnPath): ReadRefusal | null {
+  let next = 0;
+  for (const op of path.ops) {
+    let refusal: ReadRefusal | null = null;
+    if (op.kind === OpKind.RANGE) refusal = refuseRevision(op.request.revision, space.currentRev, space.compactRev);
+    else if (op.kind === OpKind.TXN) refusal = refuseRanges(space, path.nested[next++] as TxnPath);
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
+/** Inside a transaction only 0 means the current revision. A negative one counts as compacted, as in etcd. */
+export function refuseRevision(revision: number, currentRev: number, compactRev: number): ReadRefusal | null {
+  if (revision === 0) return null;
+  if (revision > currentRev) return 'future';
+  return revision < compactRev ? 'compacted' : null;
+}
+
+/** Executes a checked path of `chooseSimplePath`. */
+export function executeSimple(txn: WriteTxn, path: TxnPath): TxnResult {
+  const parts = path.ops.map((op) => executeOne(txn, op as SimpleOp));
+  return { revision: txn.revision, succeeded: path.succeeded, parts };
+}
+
+/** Executes any checked path. */
+export function* execute(txn: WriteTxn, path: TxnPath, turn: Turn): Slices<TxnResult> {
+  const parts: ResponsePart[] = [];
+  let next = 0;
+  for (const op of path.ops) {
+    if (op.kind === OpKind.DELETE_RANGE) {
+      const { revision, deleted, prevKvs } = yield* deleteRange(txn, op.request, turn);
+      parts.push(deleteRangePart(revision, deleted, prevKvs));
+    } else if (op.kind === OpKind.TXN) {
+      const inner = yield* execute(txn, path.nested[next++] as TxnPath, turn);
+      parts.push(txnPart(inner.succeeded, inner.parts));
+    } else if (op.kind === OpKind.RANGE && op.request.rangeEnd !== '') {
+      const { revision, kvs, more, count } = yield* readSlices(txn, op.request, turn);
+      parts.push(rangePart(revision, kvs, more, count));
+    } else if (op.kind !== OpKind.NONE) parts.push(executeOne(txn, op));
+  }
+  return { revision: txn.revision, succeeded: path.succeeded, parts };
+}
+
+type SimpleOp = Extract<RequestOp, { kind: typeof OpKind.PUT | typeof OpKind.RANGE }>;
+
+function isSimple(op: RequestOp): boolean {
+  return op.kind === OpKind.PUT || (op.kind === OpKind.RANGE && op.request.rangeEnd === '');
+}
+
+function executeOne(txn: WriteTxn, op: SimpleOp): ResponsePart {
+  if (op.kind === OpKind.PUT) {
+    const prev = executePut(txn, op.request);
+    return putPart(txn.revision, prev);
+  }
+  const result = readRange(txn.space, op.request, txn.revision);
+  assert(typeof result !== 'string', () => `mvcc: a checked range is ${String(result)}`);
+  return rangePart(result.revision, result.kvs, result.more, result.count);
+}
+
+/** Checks a put outside a transaction, where etcd looks for the lease before the key. */
+export function refuseSinglePut(space: Keyspace, leases: LeaseKeeper | null, req: PutRequest): WriteRefusal | null {
+  if (req.lease !== 0n && !leaseExists(leases, req.lease)) return 'lease-not-found';
+  if ((req.ignoreValue || req.ignoreLease) && !exists(space, req.key)) return 'key-not-found';
+  return null;
+}
+
+const EMPTY = Buffer.alloc(0);
+
+/** @returns the previous row, if the request asks for it and there is one */
+export function executePut(txn: WriteTxn, req: PutRequest): Buffer | null {
+  if (!req.prevKv && !req.ignoreValue && !req.ignoreLease) {
+    txn.put(req.key, req.value, req.lease);
+    return null;
+  }
+  const { space } = txn;
+  const entry = space.index.get(req.key);
+  const prev = entry?.isLive ? space.row(entry.main, entry.sub) : null;
+  let { value, lease } = req;
+  if (req.ignoreValue || req.ignoreLease) {
+    // The key existed at the check, but a delete from-key earlier in the same transaction may have removed it: the
+    // check for duplicates misses that case (check-txn.ts). etcd panics here; an empty value and no lease do no harm.
+    const kv = prev === null ? null : decodeKeyValue(prev);
+    if (req.ignoreValue) value = kv?.value ?? EMPTY;
+    if (req.ignoreLease) lease = kv?.lease ?? 0n;
+  }
+  txn.put(req.key, value, lease);
+  return req.prevKv ? prev : null;
+}
+
+function exists(space: Keyspace, key: string): boolean {
+  return space.index.has(key);
+}
+
+function leaseExists(leases: LeaseKeeper | null, id: bigint): boolean {
+  return leases?.exists(id) ?? false;
+}

@@ -1,0 +1,44 @@
+import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
+import type { PutRequest } from '../../base/wire/put.js';
+import type { RangeRequest } from '../../base/wire/range.js';
+import { SortOrder, SortTarget } from '../../base/wire/range.js';
+
+/**
+ * Reasons to refuse a request without looking at the store. All have code InvalidArgument and etcd's text:
+ *
+ * | refusal | etcdserver: |
+ * |---|---|
+ * | empty-key | key is not provided |
+ * | invalid-sort-option | invalid sort option |
+ * | value-provided | value is provided |
+ * | lease-provided | lease is provided |
+ * | too-many-ops | too many operations in txn request |
+ * | duplicate-key | duplicate key given in txn request |
+ * | key-not-found | key not found |
+ */
+export type CheckRefusal =
+  | 'empty-key'
+  | 'invalid-sort-option'
+  | 'value-provided'
+  | 'lease-provided'
+  | 'too-many-ops'
+  | 'duplicate-key'
+  | 'key-not-found';
+
+export function checkRange(req: RangeRequest): CheckRefusal | null {
+  if (req.key === '') return 'empty-key';
+  if (req.sortOrder < SortOrder.NONE || req.sortOrder > SortOrder.DESCEND) return 'invalid-sort-option';
+  if (req.sortTarget < SortTarget.KEY || req.sortTarget > SortTarget.VALUE) return 'invalid-sort-option';
+  return null;
+}
+
+export function checkPut(req: PutRequest): CheckRefusal | null {
+  if (req.key === '') return 'empty-key';
+  if (req.ignoreValue && req.value.length !== 0) return 'value-provided';
+  if (req.ignoreLease && req.lease !== 0n) return 'lease-provided';
+  return null;
+}
+
+export function checkDeleteRange(req: DeleteRangeRequest): CheckRefusal | null {
+  return req.key === '' ? 'empty-key' : null;
+}

@@ -1,0 +1,35 @@
+import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
+import type { KeyEntry } from './keys/key-entry.js';
+import { SliceSort } from './slice-sort.js';
+import type { Slices, Turn } from './slices.js';
+import type { DeleteRangeResult } from './types.js';
+import type { WriteTxn } from './write-txn.js';
+
+/** Deletes a range key by key, in order. */
+export function* deleteRange(txn: WriteTxn, req: DeleteRangeRequest, turn: Turn): Slices<DeleteRangeResult> {
+  const { rangeEnd } = req;
+  const prevKvs: Buffer[] = [];
+  let deleted = 0;
+  for (let from = req.key; ; ) {
+    if (turn.keys <= 0) yield;
+    const most = turn.keys;
+    const entries = txn.deleteRange(from, rangeEnd, req.prevKv ? prevKvs : null, most);
+    deleted += entries.length;
+    turn.keys -= entries.length;
+    if (rangeEnd === '' || entries.length < most) return { revision: txn.revision, deleted, prevKvs };
+    from = `${(entries[entries.length - 1] as KeyEntry).key}\0`;
+  }
+}
+
+/** Deletes keys in byte order. @param keys reused by the sort */
+export function* deleteKeys(txn: WriteTxn, keys: string[], turn: Turn): Slices<DeleteRangeResult> {
+  const sort = new SliceSort(keys, (a, b) => (a < b ? -1 : a > b ? 1 : 0));
+  while (!sort.step()) yield;
+  let deleted = 0;
+  for (const key of sort.sorted) {
+    if (turn.keys <= 0) yield;
+    turn.keys--;
+    if (txn.deleteKey(key)) deleted++;
+  }
+  return { revision: txn.revision, deleted, prevKvs: [] };
+}

@@ -1,0 +1,10 @@
+export { type CheckRefusal, checkDeleteRange, checkPut, checkRange } from './check-range.js';
+export { checkTxn, isTxnReadonly, isTxnSerializable } from './check-txn.js';
+export { FINISHED_COMPACT } from './compactor.js';
+export type { CheckpointWalk } from './keys/checkpoint.js';
+export { hashRows, type RestingRows } from './offline.js';
+export { encodeRevision, isVoidDeletion, mainOf } from './revision.js';
+export { type MvccStore, openMvcc, type StoreTraffic } from './store.js';
+export type * from './types.js';
+export type { WatchHub } from './watch/watch-hub.js';
+export type { WatchStream } from './watch/watch-stream.js';

@@ -1,0 +1,372 @@
+import { assert } from '../../../base/util/assert.js';
+import { Histories } from './histories.js';
+import { KeyEntry } from './key-entry.js';
+import { LEAF_KEYS_MAX, Leaf } from './leaf.js';
+import { PackedLeaf } from './packed-leaf.js';
+
+const ALL = Number.POSITIVE_INFINITY;
+
+/** States found in a range, in key order. */
+export interface Hits {
+  readonly mains: number[];
+  readonly subs: number[];
+  /** Bytes of their rows, which a walk adds; null: not wanted. */
+  readonly sizes: number[] | null;
+  /** Number of all keys that exist in the range at the revision, also beyond the limit. */
+  count: number;
+}
+
+export function noHits(): Hits {
+  return { mains: [], subs: [], sizes: null, count: 0 };
+}
+
+/**
+ * All keys that have a revision in the store, in order, in leaves:
+ *
+ *   bounds    ''         d          m
+ *   leaves  [ a .. c ] [ d .. k ] [ p .. z ]       found by binary search over the bounds
+ *
+ * A million keys are a few thousand objects: the leaves hold keys and numbers in memory of their own, and `histories`
+ * the older revisions. After a restart a leaf is as the checkpoint has it, until one of its keys is needed.
+ *
+ * Range ends here: `undefined` means a single key, '' no end.
+ */
+export class KeyIndex {
+  readonly histories = new Histories();
+  #size = 0;
+  readonly #leaves: (Leaf | PackedLeaf)[] = [new Leaf()];
+  /** #bounds[i] <= every key of #leaves[i] < #bounds[i + 1]. An array of its own, so that a search stays within it. */
+  readonly #bounds: string[] = [''];
+  /** Leaf of the last search: a missing key is inserted next, and neighbours are looked up together. */
+  #near = 0;
+
+  /** Number of keys, including deleted ones that are not compacted yet. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Number of keys that exist now, added up over all leaves. */
+  countLive(): number {
+    return this.#leaves.reduce((sum, leaf) => sum + leaf.live, 0);
+  }
+
+  get(key: string): KeyEntry | undefined {
+    const leaf = this.#leafAt(this.#leafIndex(key));
+    const position = leaf.search(key);
+    return position < 0 ? undefined : this.#entry(leaf, position, key);
+  }
+
+  /** Whether a key exists now. */
+  has(key: string): boolean {
+    const leaf = this.#leafAt(this.#leafIndex(key));
+    const position = leaf.search(key);
+    return position >= 0 && leaf.version(position) !== 0;
+  }
+
+  #entry(leaf: Leaf, position: number, key: string): KeyEntry {
+    return new KeyEntry(
+      this.histories,
+      key,
+      leaf.main(position),
+      leaf.sub(position),
+      leaf.version(position),
+      leaf.created(position),
+      leaf.history(position),
+    );
+  }
+
+  /** Appends a leaf after all others, to build an index from a checkpoint. */
+  append(leaf: PackedLeaf): void {
+    const { length } = this.#leaves;
+    if (this.#size === 0) {
+      this.#leaves[0] = leaf;
+    } else {
+      assert((this.#leaves[length - 1] as PackedLeaf).last < leaf.first, 'key index: appended out of order');
+      this.#addLeaf(length, leaf, leaf.first);
+    }
+    this.#size += leaf.count;
+  }
+
+  /** Makes the keys of a leaf accessible. */
+  open(leaf: Leaf | PackedLeaf): Leaf {
+    return leaf instanceof Leaf ? leaf : this.#leafAt(this.#leafIndex(leaf.first));
+  }
+
+  #leafAt(index: number): Leaf {
+    const leaf = this.#leaves[index] as Leaf | PackedLeaf;
+    if (leaf instanceof Leaf) return leaf;
+    const opened = leaf.open(this.histories);
+    this.#leaves[index] = opened;
+    return opened;
+  }
+
+  /**
+   * Records a revision of a key; revisions of one key come in ascending order.
+   * @param version 0 for a tombstone
+   */
+  put(key: string, main: number, sub: number, version: number, created: number, size: number): void {
+    const at = this.#leafIndex(key);
+    let leaf = this.#leafAt(at);
+    let position = leaf.search(key);
+    let history = 0;
+    let wasLive = false;
+    if (position < 0) {
+      this.#size++;
+      position = ~position;
+      if (leaf.count >= LEAF_KEYS_MAX) {
+        leaf = this.#halve(at, position, key);
+        position = ~leaf.search(key);
+      }
+      leaf.insert(position, key);
+      if (version === 0) leaf.garbage = true;
+    } else {
+      const [oldMain, oldSub] = [leaf.main(position), leaf.sub(position)];
+      assert(main > oldMain || (main === oldMain && sub > oldSub), 'key index: a revision goes back');
+      wasLive = leaf.version(position) !== 0;
+      const mark = oldSub * 2 + (wasLive ? 0 : 1);
+      history = this.histories.push(leaf.history(position), oldMain, mark, leaf.size(position));
+      leaf.garbage = true;
+    }
+    leaf.set(position, main, sub, version, created, size, history);
+    leaf.live += (version === 0 ? 0 : 1) - (wasLive ? 1 : 0);
+  }
+
+  /**
+   * Removes a key. The caller reads and frees its history.
+   * @returns false if the leaf was merged into the one before it
+   */
+  remove(leaf: Leaf, position: number): boolean {
+    const index = this.#leafIndex(leaf.key(position));
+    assert(this.#leaves[index] === leaf, 'key index: a key is not in its leaf');
+    if (leaf.version(position) !== 0) leaf.live--;
+    leaf.remove(position);
+    this.#size--;
+    return this.#keeps(index);
+  }
+
+  /** Existing keys of a range. @param max stops after the leaf in which this number is reached */
+  entries(key: string, end: string | undefined, max = ALL): KeyEntry[] {
+    if (end === undefined) {
+      const entry = this.get(key);
+      return entry?.isLive ? [entry] : [];
+    }
+    const found: KeyEntry[] = [];
+    let index = this.#leafIndex(key);
+    let position = from(this.#leafAt(index).search(key));
+    for (; index < this.#leaves.length; index++, position = 0) {
+      const leaf = this.#leafAt(index);
+      const stop = stopOf(leaf, end);
+      for (; position < stop; position++)
+        if (leaf.version(position) !== 0) found.push(this.#entry(leaf, position, leaf.key(position)));
+      if (stop < leaf.count || found.length >= max) break;
+    }
+    return found;
+  }
+
+  /**
+   * States in a range at a revision.
+   * @param limit number of states to return, 0 for all; `count` includes the rest
+   */
+  range(key: string, end: string | undefined, revision: number, limit: number): Hits {
+    const hits = noHits();
+    if (end === undefined) {
+      const state = this.get(key)?.at(revision) ?? null;
+      if (state === null) return hits;
+      hits.mains.push(state.main);
+      hits.subs.push(state.sub);
+      hits.count = 1;
+      return hits;
+    }
+    this.walk(key, end, revision, limit === 0 ? ALL : limit, ALL, hits);
+    return hits;
+  }
+
+  count(key: string, end: string | undefined, revision: number): number {
+    if (end === undefined) return this.range(key, end, revision, 0).count;
+    const hits = noHits();
+    this.walk(key, end, revision, 0, ALL, hits);
+    return hits.count;
+  }
+
+  /** Whether any key exists at a revision. */
+  someAt(revision: number): boolean {
+    for (const [index, { mainMax, live }] of this.#leaves.entries()) {
+      if (revision >= mainMax) {
+        if (live > 0) return true;
+        continue;
+      }
+      const hits = noHits();
+      const leaf = this.#leafAt(index);
+      this.#gather(leaf, 0, leaf.count, revision, 0, hits);
+      if (hits.count > 0) return true;
+    }
+    return false;
+  }
+
+  /** Leaf with the first key > `key`; undefined: none. For walks in slices, between which keys come and go. */
+  leafAfter(key: string): Leaf | PackedLeaf | undefined {
+    const index = this.#leafIndex(key);
+    const packed = this.#leaves[index];
+    if (packed instanceof PackedLeaf) {
+      if (key < packed.first) return packed;
+      if (key >= packed.last) return this.#leaves[index + 1];
+    }
+    const leaf = this.#leafAt(index);
+    return leaf.after(key) < leaf.count ? leaf : this.#leaves[index + 1];
+  }
+
+  /** The first leaf, whose first key may be ''; undefined if there is no key. */
+  get firstLeaf(): Leaf | PackedLeaf | undefined {
+    return this.#size === 0 ? undefined : this.#leaves[0];
+  }
+
+  /** Asserts that leaves and keys are in order and counts are right. For tests. */
+  check(): void {
+    let keys = 0;
+    let previous: string | undefined;
+    for (let i = 0; i < this.#leaves.length; i++) {
+      const leaf = this.#leafAt(i);
+      const [low, high] = [this.#bounds[i] as string, this.#bounds[i + 1]];
+      let live = 0;
+      assert(leaf.count > 0 || this.#leaves.length === 1, 'key index: empty leaf');
+      for (let k = 0; k < leaf.count; k++) {
+        const key = leaf.key(k);
+        assert(previous === undefined || previous < key, 'key index: keys out of order');
+        assert(low <= key && (high === undefined || key < high), 'key index: key out of bounds');
+        assert(leaf.search(key) === k, 'key index: key not found in its leaf');
+        assert(leaf.main(k) <= leaf.mainMax, 'key index: mainMax too small');
+        if (leaf.history(k) !== 0 || leaf.version(k) === 0) assert(leaf.garbage, 'key index: garbage not marked');
+        if (leaf.version(k) !== 0) live++;
+        keys++;
+        previous = key;
+      }
+      assert(live === leaf.live, 'key index: live count wrong');
+    }
+    assert(keys === this.#size, 'key index: lost keys');
+  }
+
+  /**
+   * Walks a slice of a range over several keys, and adds its states to `hits`, up to `limit`.
+   * @param budget approximate number of keys to look at
+   * @returns the key to continue from; undefined at the end
+   */
+  walk(key: string, end: string, revision: number, limit: number, budget: number, hits: Hits): string | undefined {
+    let index = this.#leafIndex(key);
+    let position = from(this.#leafAt(index).search(key));
+    let left = budget;
+    for (; index < this.#leaves.length; index++, position = 0) {
+      const next = this.#leaves[index] as Leaf | PackedLeaf;
+      if (next instanceof PackedLeaf && left > 0 && hits.mains.length >= limit && revision >= next.mainMax) {
+        if (end === '' || next.last < end) {
+          hits.count += next.live;
+          left--;
+          continue;
+        }
+      }
+      const leaf = this.#leafAt(index);
+      const { count } = leaf;
+      if (left <= 0 && position < count) return leaf.key(position);
+      const stop = stopOf(leaf, end);
+      if (hits.mains.length >= limit && position === 0 && stop === count && revision >= leaf.mainMax) {
+        hits.count += leaf.live;
+        left--;
+        continue;
+      }
+      left -= stop - position;
+      this.#gather(leaf, position, stop, revision, limit, hits);
+      if (stop < count) return undefined;
+    }
+    return undefined;
+  }
+
+  #gather(leaf: Leaf, position: number, stop: number, revision: number, limit: number, hits: Hits): void {
+    const { histories } = this;
+    for (let i = position; i < stop; i++) {
+      let main = leaf.main(i);
+      let sub = 0;
+      let unit = 0;
+      if (main <= revision) {
+        if (leaf.version(i) === 0) continue;
+        sub = leaf.sub(i);
+      } else {
+        unit = histories.find(leaf.history(i), revision);
+        if (unit === 0) continue;
+        const mark = histories.markAt(unit);
+        if ((mark & 1) === 1) continue;
+        main = histories.mainAt(unit);
+        sub = mark >>> 1;
+      }
+      hits.count++;
+      if (hits.mains.length < limit) {
+        hits.mains.push(main);
+        hits.subs.push(sub);
+        hits.sizes?.push(unit === 0 ? leaf.size(i) : histories.sizeAt(unit));
+      }
+    }
+  }
+
+  /** Moves half of a full leaf to a new one. @returns the leaf for `key` */
+  #halve(index: number, position: number, key: string): Leaf {
+    const leaf = this.#leafAt(index);
+    // Keys that are inserted in order fill their leaves completely.
+    if (position === leaf.count && index === this.#leaves.length - 1)
+      return this.#addLeaf(index + 1, new Leaf(leaf.keyBytes), key);
+    const right = leaf.split(LEAF_KEYS_MAX / 2);
+    const bound = right.key(0);
+    this.#addLeaf(index + 1, right, bound);
+    return key < bound ? leaf : right;
+  }
+
+  #addLeaf<T extends Leaf | PackedLeaf>(index: number, leaf: T, bound: string): T {
+    this.#leaves.splice(index, 0, leaf);
+    this.#bounds.splice(index, 0, bound);
+    return leaf;
+  }
+
+  /** Removes an empty leaf; merges two neighbours that fit into half a leaf. @returns whether the leaf stays */
+  #keeps(index: number): boolean {
+    const leaf = this.#leafAt(index);
+    if (leaf.count === 0) {
+      if (this.#leaves.length === 1) return true;
+      this.#leaves.splice(index, 1);
+      this.#bounds.splice(index, 1);
+      this.#bounds[0] = '';
+      return false;
+    }
+    const left = this.#leaves[index - 1];
+    if (left === undefined || left.count + leaf.count > LEAF_KEYS_MAX / 2) return true;
+    this.#leafAt(index - 1).join(leaf);
+    this.#leaves.splice(index, 1);
+    this.#bounds.splice(index, 1);
+    return false;
+  }
+
+  /** Index of the leaf that holds `key`, or would hold it. */
+  #leafIndex(key: string): number {
+    const bounds = this.#bounds;
+    const near = this.#near;
+    // Leaves may have come and gone since, so the bounds of #near are checked.
+    if (near < bounds.length && (bounds[near] as string) <= key) {
+      if (near + 1 === bounds.length || key < (bounds[near + 1] as string)) return near;
+    }
+    let low = 0;
+    let high = bounds.length;
+    while (high - low > 1) {
+      const middle = (low + high) >> 1;
+      if ((bounds[middle] as string) <= key) low = middle;
+      else high = middle;
+    }
+    this.#near = low;
+    return low;
+  }
+}
+
+/** Turns the result of `search` into the first position that is not below the key. */
+function from(found: number): number {
+  return found < 0 ? ~found : found;
+}
+
+/** Position after the last key of a leaf that is below `end`. */
+function stopOf(leaf: Leaf, end: string): number {
+  return end === '' || leaf.count === 0 ? leaf.count : from(leaf.search(end));
+}

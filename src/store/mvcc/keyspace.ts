@@ -1,0 +1,76 @@
+import { assert } from '../../base/util/assert.js';
+import type { Backend } from '../storage/backend/index.js';
+import { Bucket } from '../storage/backend/index.js';
+import { KeyIndex } from './keys/key-index.js';
+import { scratchRevision } from './revision.js';
+import { RowCache } from './row-cache.js';
+
+/**
+ * Content of a store: the rows, and their index and cache in memory. A snapshot replaces the whole object, so work in
+ * slices keeps the one that it began with and checks whether it is still the store's.
+ */
+export class Keyspace {
+  readonly backend: Backend;
+  readonly index = new KeyIndex();
+  readonly cache: RowCache;
+  /** 1 in a fresh store; never below compactRev. */
+  currentRev = 1;
+  /** Reads below this revision are refused; -1: never compacted. Changes at apply. */
+  compactRev = -1;
+  /** Rows below this revision are deleted; <= compactRev. Local progress, on which nothing replicated may depend. */
+  finishedCompactRev = -1;
+  /** Revision of the last compaction that began here: the index may lack states below it. Local too. */
+  cutRev = -1;
+
+  /** Lengths of the stored rows of these two revisions, by key. */
+  readonly markBytes = new Map<Buffer, number>();
+
+  /**
+   * The index comes from a checkpoint, and a compaction was interrupted: some of its entries below the compact revision
+   * may have no row.
+   */
+  rowsMayBeGone = false;
+
+  /**
+   * Revision of the index checkpoint that a restart would use; Infinity: none. A tombstone above it keeps its row when
+   * it is compacted: nothing else would tell the restart that the key is deleted.
+   */
+  checkpointRev = Number.POSITIVE_INFINITY;
+  /** Whether compactions have kept such tombstones. */
+  keptDeletions = false;
+
+  /** The backend's rows are being replaced, so that nothing may be read any more. */
+  retired = false;
+
+  constructor(backend: Backend, cacheBytes: number) {
+    this.backend = backend;
+    this.cache = new RowCache(cacheBytes);
+  }
+
+  /** Row of a state. Blocks if it must be read from the store. */
+  row(main: number, sub: number): Buffer {
+    const cached = this.cache.get(main, sub);
+    if (cached !== null) return cached;
+    const row = this.backend.get(Bucket.key, scratchRevision(main, sub));
+    assert(row !== undefined, () => `mvcc: no row at revision ${main}.${sub}`);
+    this.cache.set(main, sub, row);
+    return row;
+  }
+
+  /** Row of a state if it is in memory, else null. */
+  rowInMemory(main: number, sub: number): Buffer | null {
+    return this.cache.get(main, sub) ?? this.backend.peek(Bucket.key, scratchRevision(main, sub)) ?? null;
+  }
+
+  /** Bytes of one key's row at a revision (<= 0: the current one): 0 if there is none, Infinity if it is not in memory. */
+  bytesInMemory(key: string, revision: number): number {
+    const state = this.index.get(key)?.at(revision <= 0 ? this.currentRev : revision) ?? null;
+    return state === null ? 0 : (this.rowInMemory(state.main, state.sub)?.length ?? Number.POSITIVE_INFINITY);
+  }
+}
+
+/** Converts a request's range_end for index and watchers: undefined for a single key, '' for no end. */
+export function rangeEndOf(rangeEnd: string): string | undefined {
+  if (rangeEnd === '') return undefined;
+  return rangeEnd === '\0' ? '' : rangeEnd;
+}

@@ -1,0 +1,133 @@
+import type { KvRow } from '../../base/util/env.js';
+import { decodeKeyValue } from '../../base/wire/key-value.js';
+import type { Backend, BackendError } from '../storage/backend/index.js';
+import { Bucket } from '../storage/backend/index.js';
+import { Compactor, FINISHED_COMPACT, SCHEDULED_COMPACT } from './compactor.js';
+import { CheckpointReader } from './keys/checkpoint.js';
+import { Keyspace } from './keyspace.js';
+import { encodeRevision, isTombstone, mainOf, subOf } from './revision.js';
+import type { CheckpointSource } from './types.js';
+
+/** Content of a store as read from its rows. */
+export interface Loaded {
+  readonly space: Keyspace;
+  /** Lease of each live key that has one. */
+  readonly attachments: Map<string, bigint>;
+  /** Number of rows that were read; a checkpoint replaces the others. */
+  readonly rows: number;
+}
+
+export interface LoadOptions {
+  readonly valueCacheBytes: number;
+  readonly sliceRows: number;
+  readonly checkpoint: CheckpointSource | null;
+}
+
+/**
+ * Builds the index from the rows, in slices. The compact revision is the scheduled one, whether or not its rows are
+ * deleted. The store's revision is never below it: the newest row may have been compacted away.
+ */
+export function loadKeyspace(
+  backend: Backend,
+  options: LoadOptions,
+  cb: (err: BackendError | null, loaded: Loaded | null) => void,
+): void {
+  const space = new Keyspace(backend, options.valueCacheBytes);
+  const attachments = new Map<string, bigint>();
+  const loading: Loading = { space, attachments, sliceRows: options.sliceRows };
+  const metaKeys = [SCHEDULED_COMPACT, FINISHED_COMPACT];
+  backend.getMany(Bucket.meta, metaKeys, (metaErr, [scheduled, finished]) => {
+    if (metaErr !== null) {
+      cb(metaErr, null);
+      return;
+    }
+    if (scheduled !== undefined) space.markBytes.set(SCHEDULED_COMPACT, scheduled.length);
+    if (finished !== undefined) space.markBytes.set(FINISHED_COMPACT, finished.length);
+    space.finishedCompactRev = finished === undefined ? -1 : mainOf(finished);
+    space.compactRev = Math.max(space.finishedCompactRev, scheduled === undefined ? -1 : mainOf(scheduled));
+    space.currentRev = Math.max(space.currentRev, space.compactRev);
+    const { checkpoint } = options;
+    if (checkpoint === null) return scanRows(loading, 0, cb);
+    const refuse = (why: string): void => {
+      checkpoint.refuse(why);
+      loadKeyspace(backend, { ...options, checkpoint: null }, cb);
+    };
+    if (space.finishedCompactRev < checkpoint.compacted) return refuse('it is ahead of the store');
+    const reader = new CheckpointReader(space, attachments, checkpoint.revision);
+    readBlocks(checkpoint, reader, (whole) => {
+      if (!whole) return refuse('it is damaged');
+      space.currentRev = Math.max(space.currentRev, checkpoint.revision);
+      scanRows(loading, checkpoint.revision + 1, (err, loaded) => {
+        if (err === null && !reader.complete) return refuse('rows behind it are missing');
+        if (err === null) {
+          space.checkpointRev = checkpoint.revision;
+          // Removes what was compacted since the checkpoint. An interrupted compaction may have deleted more.
+          if (space.finishedCompactRev > checkpoint.compacted) new Compactor(space, 1).trim(space.finishedCompactRev);
+          else space.keptDeletions = reader.keptDeletions;
+          space.rowsMayBeGone = space.keptDeletions || space.compactRev > space.finishedCompactRev;
+        }
+        cb(err, loaded);
+      });
+    });
+  });
+}
+
+function readBlocks(checkpoint: CheckpointSource, reader: CheckpointReader, cb: (whole: boolean) => void): void {
+  checkpoint.next((block) => {
+    if (block === undefined || block === null) return cb(block === undefined);
+    reader.add(block);
+    readBlocks(checkpoint, reader, cb);
+  });
+}
+
+interface Loading {
+  readonly space: Keyspace;
+  readonly attachments: Map<string, bigint>;
+  readonly sliceRows: number;
+}
+
+/** Adds the rows from a revision on. */
+function scanRows(
+  { space, attachments, sliceRows }: Loading,
+  from: number,
+  cb: (err: BackendError | null, loaded: Loaded | null) => void,
+): void {
+  let count = 0;
+  const cursor = space.backend.scan(Bucket.key, encodeRevision(from, 0, false), END);
+  const next = (): void => {
+    cursor.next(sliceRows, (err, rows) => {
+      if (err === null && rows.length > 0) {
+        // The store reads the next slice meanwhile.
+        next();
+        count += rows.length;
+        for (const row of rows) addRow(space, attachments, row);
+        return;
+      }
+      cursor.close();
+      if (err !== null) cb(err, null);
+      else cb(null, { space, attachments, rows: count });
+    });
+  };
+  next();
+}
+
+/** Above every revision. */
+const END = Buffer.from([0xff]);
+
+/** Adds a row. Rows must come in ascending order of revision. */
+function addRow(space: Keyspace, attachments: Map<string, bigint>, [rowKey, value]: KvRow): void {
+  const main = mainOf(rowKey);
+  const kv = decodeKeyValue(value);
+  if (main > space.currentRev) space.currentRev = main;
+  if (isTombstone(rowKey)) {
+    space.index.put(kv.key, main, subOf(rowKey), 0, 0, value.length);
+    attachments.delete(kv.key);
+    return;
+  }
+  // A restore that bumped the revision left an empty row there, a state of the key '' that no request can name. It has
+  // no version but is not a tombstone: hashes and compactions keep it, as etcd's do.
+  const version = Math.max(kv.version, 1);
+  space.index.put(kv.key, main, subOf(rowKey), version, kv.createRevision, value.length);
+  if (kv.lease !== 0n) attachments.set(kv.key, kv.lease);
+  else attachments.delete(kv.key);
+}

@@ -1,0 +1,155 @@
+import { Slab } from '../../base/wire/slab.js';
+
+/** Memory of a Buffer beside its bytes. */
+const OVERHEAD_BYTES = 128;
+/** Slots that a row may use. */
+const WAYS = 4;
+const PLACES_MIN = 256;
+/** Bytes of slabs, beyond twice those of the rows, above which rows are repacked. */
+const SLACK_BYTES = 1 << 20;
+/** Slots that repacking looks at for each new row. */
+const REPACK_PLACES = 16;
+
+/**
+ * Rows by revision, bounded in bytes. The row of a revision never changes, so that no entry is stale. Each row has four
+ * slots, chosen by its revision. If the bytes are used up, a clock hand moves over the slots and evicts rows that were
+ * not read since its last pass.
+ */
+export class RowCache {
+  readonly bytesMax: number;
+  #bytes = 0;
+  #length = 0;
+  #hand = 0;
+  #rows: (Buffer | null)[] = new Array<Buffer | null>(PLACES_MIN).fill(null);
+  #mains = new Float64Array(PLACES_MIN);
+  #subs = new Uint32Array(PLACES_MIN);
+  /** 1: read since the clock hand passed. */
+  #hot = new Uint8Array(PLACES_MIN);
+  /** Copies of the rows: their own memory is shared with rows that are not cached. */
+  readonly #slab = new Slab();
+  /** Bytes of cached rows in each slab that has any. */
+  readonly #liveBytes = new Map<ArrayBufferLike, number>();
+  /** Size of these slabs. */
+  #slabBytes = 0;
+  #repackHand = 0;
+
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get(main: number, sub: number): Buffer | null {
+    const place = this.#find(main, sub);
+    if (place < 0) return null;
+    this.#hot[place] = 1;
+    return this.#rows[place] as Buffer;
+  }
+
+  set(main: number, sub: number, row: Buffer): void {
+    const cost = row.length + OVERHEAD_BYTES;
+    if (cost > this.bytesMax || this.#find(main, sub) >= 0) return;
+    while (this.#bytes + cost > this.bytesMax) this.#advance();
+    if (this.#length * 2 >= this.#rows.length) this.#grow();
+    if (this.#slabBytes > 2 * this.#bytes + SLACK_BYTES) this.#repack();
+    this.#put(main, sub, this.#copy(row), 0);
+  }
+
+  delete(main: number, sub: number): void {
+    const place = this.#find(main, sub);
+    if (place >= 0) this.#clear(place);
+  }
+
+  #find(main: number, sub: number): number {
+    const first = this.#firstPlace(main, sub);
+    for (let place = first; place < first + WAYS; place++)
+      if (this.#mains[place] === main && this.#subs[place] === sub && this.#rows[place] !== null) return place;
+    return -1;
+  }
+
+  #put(main: number, sub: number, row: Buffer, hot: number): void {
+    const first = this.#firstPlace(main, sub);
+    let place = first;
+    while (place < first + WAYS && this.#rows[place] !== null) place++;
+    if (place === first + WAYS) {
+      // All slots are taken: evict the first row that was not read lately, else the first.
+      place = first;
+      while (place < first + WAYS && this.#hot[place] === 1) this.#hot[place++] = 0;
+      if (place === first + WAYS) place = first;
+      this.#clear(place);
+    }
+    this.#rows[place] = row;
+    this.#mains[place] = main;
+    this.#subs[place] = sub;
+    this.#hot[place] = hot;
+    this.#bytes += row.length + OVERHEAD_BYTES;
+    this.#length++;
+  }
+
+  #clear(place: number): void {
+    const row = this.#rows[place] as Buffer;
+    this.#count(row.buffer, -row.length);
+    this.#bytes -= row.length + OVERHEAD_BYTES;
+    this.#rows[place] = null;
+    this.#length--;
+  }
+
+  #copy(row: Buffer): Buffer {
+    const copy = this.#slab.take(row.length);
+    copy.set(row);
+    this.#count(copy.buffer, copy.length);
+    return copy;
+  }
+
+  #count(slab: ArrayBufferLike, change: number): void {
+    const before = this.#liveBytes.get(slab) ?? 0;
+    if (before === 0) this.#slabBytes += slab.byteLength;
+    if (before + change > 0) this.#liveBytes.set(slab, before + change);
+    else {
+      this.#liveBytes.delete(slab);
+      this.#slabBytes -= slab.byteLength;
+    }
+  }
+
+  /** Moves some rows out of slabs that are mostly garbage: one row keeps its whole slab alive. */
+  #repack(): void {
+    for (let i = 0; i < REPACK_PLACES; i++) {
+      this.#repackHand = (this.#repackHand + 1) % this.#rows.length;
+      const row = this.#rows[this.#repackHand] as Buffer | null;
+      if (row === null || 2 * (this.#liveBytes.get(row.buffer) ?? 0) >= row.buffer.byteLength) continue;
+      this.#count(row.buffer, -row.length);
+      this.#rows[this.#repackHand] = this.#copy(row);
+    }
+  }
+
+  #advance(): void {
+    const place = this.#hand;
+    this.#hand = (place + 1) % this.#rows.length;
+    if (this.#rows[place] === null) return;
+    if (this.#hot[place] === 1) this.#hot[place] = 0;
+    else this.#clear(place);
+  }
+
+  #grow(): void {
+    const [rows, mains, subs, hot] = [this.#rows, this.#mains, this.#subs, this.#hot];
+    const places = rows.length * 2;
+    this.#rows = new Array<Buffer | null>(places).fill(null);
+    this.#mains = new Float64Array(places);
+    this.#subs = new Uint32Array(places);
+    this.#hot = new Uint8Array(places);
+    this.#bytes = 0;
+    this.#length = 0;
+    this.#hand = 0;
+    for (let i = 0; i < rows.length; i++) {
+      const row = rows[i] as Buffer | null;
+      if (row !== null) this.#put(mains[i] as number, subs[i] as number, row, hot[i] as number);
+    }
+  }
+
+  #firstPlace(main: number, sub: number): number {
+    const hash = Math.imul((main >>> 0) ^ Math.imul(sub, 0x27d4eb2f), 0x9e3779b1) >>> 8;
+    return (hash * WAYS) & (this.#rows.length - 1);
+  }
+}

@@ -1,0 +1,559 @@
+import { assert } from '../../base/util/assert.js';
+import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
+import type { PutRequest } from '../../base/wire/put.js';
+import type { RangeRequest } from '../../base/wire/range.js';
+import type { RequestOp, TxnRequest } from '../../base/wire/txn.js';
+import { rangePart } from '../../base/wire/txn.js';
+import type { Backend, BackendError } from '../storage/backend/index.js';
+import {
+  choosePath,
+  chooseSimplePath,
+  execute,
+  executePut,
+  executeSimple,
+  refusePath,
+  refuseSinglePut,
+} from './apply-txn.js';
+import { Compactor } from './compactor.js';
+import { deleteKeys, deleteRange } from './deletion.js';
+import { HASH_OF_NOTHING, HashKvJob, hashRevision } from './hash-kv.js';
+import { CheckpointWalk } from './keys/checkpoint.js';
+import type { Keyspace } from './keyspace.js';
+import type { Loaded } from './load.js';
+import { loadKeyspace } from './load.js';
+import type { Reading } from './read-job.js';
+import { ReadQueue } from './read-queue.js';
+import { readRange } from './read-range.js';
+import type { Slices, Turn } from './slices.js';
+import { isSmallTxn, readSmallRange } from './small-read.js';
+import type {
+  Caller,
+  DeleteRangeResult,
+  HashKvResult,
+  LeaseKeeper,
+  MvccOptions,
+  PutResult,
+  RangeResult,
+  ReadCallback,
+  ReadRefusal,
+  TxnResult,
+  WriteRefusal,
+} from './types.js';
+import { WatchHub } from './watch/watch-hub.js';
+import { WriteTxn } from './write-txn.js';
+
+type Applied = DeleteRangeResult | TxnResult | WriteRefusal;
+type Attachments = ReadonlyMap<string, bigint>;
+type HashCallback = (err: BackendError | null, result: HashKvResult | ReadRefusal | null) => void;
+
+const LISTENING: Caller = {};
+
+/** Keys put and deleted, bytes put, ranges outside of transactions, and transactions. */
+export interface StoreTraffic {
+  readonly puts: number;
+  readonly deletes: number;
+  readonly putBytes: number;
+  readonly ranges: number;
+  readonly txns: number;
+}
+
+/**
+ * The replicated, revisioned key-value store of a member. A refusal is a string, a result an object. The `apply...`
+ * methods take committed entries in order and depend only on earlier ones: no clock, no randomness, no progress of this
+ * member's own. Reads may come at any time in between.
+ */
+export class MvccStore {
+  readonly watch: WatchHub;
+  /** Called at close, to stop work of the owner that uses the store. */
+  onClose: (() => void) | null = null;
+  readonly #options: ResolvedOptions;
+  readonly #leases: LeaseKeeper | null;
+  readonly #txn: WriteTxn;
+  #ranges = 0;
+  #txns = 0;
+  #space: Keyspace;
+  #compactor: Compactor;
+  #attachments: Attachments;
+  readonly #hashes = new Set<HashKvJob>();
+  /** Checkpoint walks that run: at most one. */
+  #walks = 0;
+  #newRows: number;
+  /** Rows written since the last walk began. */
+  #rowsSinceWalk = 0;
+  /** Transaction that takes several turns, and its budget in this turn. */
+  #open: Slices<Applied> | null = null;
+  readonly #turn: Turn = { keys: 0 };
+  /** Called when that transaction is complete, before any read. */
+  #then: (() => void) | null = null;
+  /** Reads in slices. */
+  readonly #queue: ReadQueue;
+  #woken = false;
+  /** A compaction pauses between two steps. */
+  #resting = false;
+  #stepping = false;
+  #closed = false;
+  /** Reads that wait for new content or for the open transaction; null: the store is readable. */
+  #waiting: (() => void)[] | null = null;
+
+  /** Called by openMvcc only. */
+  constructor(loaded: Loaded, options: ResolvedOptions, leases: LeaseKeeper | null) {
+    this.#options = options;
+    this.#leases = leases;
+    this.#txn = new WriteTxn(leases);
+    this.#space = loaded.space;
+    this.#attachments = loaded.attachments;
+    this.#newRows = loaded.rows;
+    this.#compactor = this.#newCompactor();
+    this.#queue = new ReadQueue(options.rangeBytes, () => this.#wake());
+    this.watch = new WatchHub(this.#space, {
+      eventLogRevisions: options.eventLogRevisions,
+      eventLogBytes: options.eventLogBytes,
+      fragmentBytes: options.watchFragmentBytes,
+      sliceRows: options.sliceRows,
+      wake: () => this.#wake(),
+      onError: options.onError,
+    });
+    if (this.#compactor.pending) this.#wake();
+  }
+
+  /** Revision of the last transaction that changed something; 1 in a fresh store. */
+  get currentRev(): number {
+    return this.#space.currentRev;
+  }
+
+  /** Reads below this revision are refused; -1: never compacted. */
+  get compactRev(): number {
+    return this.#space.compactRev;
+  }
+
+  /** Keys that exist now, for metrics. */
+  get keyCount(): number {
+    return this.#space.index.countLive();
+  }
+
+  /** Rows that compactions deleted since the start, for metrics. */
+  get compactedRows(): number {
+    return this.#compactor.removed;
+  }
+
+  /** Traffic since the start, for metrics. */
+  get traffic(): StoreTraffic {
+    const { puts, deletes, putBytes } = this.#txn;
+    return { puts, deletes, putBytes, ranges: this.#ranges, txns: this.#txns };
+  }
+
+  /**
+   * Lease of each live key that has one, as `openMvcc` or `restore` read them. The lessor takes them once, before
+   * anything is applied, and keeps them up to date from then on.
+   */
+  attachments(): Attachments {
+    const attachments = this.#attachments;
+    this.#attachments = new Map();
+    return attachments;
+  }
+
+  // --- reads ---
+
+  /** Reads outside a transaction, at once. Blocks if a value must be read from the store. */
+  range(req: RangeRequest): RangeResult | ReadRefusal {
+    this.#ranges++;
+    return readRange(this.#space, req, this.#space.currentRev);
+  }
+
+  /**
+   * Like `range`, without blocking. May call back before it returns.
+   * @param caller checked between slices; once it is over the result is 'abandoned'
+   */
+  rangeLater(req: RangeRequest, cb: ReadCallback<RangeResult>, caller: Caller = LISTENING): void {
+    if (this.#waiting !== null) {
+      this.#waiting.push(() => this.rangeLater(req, cb, caller));
+      return;
+    }
+    if (req.rangeEnd === '' && this.#queue.small.admit(this.#space.bytesInMemory(req.key, req.revision))) {
+      cb(null, this.range(req));
+      return;
+    }
+    this.#ranges++;
+    const done: ReadCallback<RangeResult> = (err, result) => {
+      if (err === null && result === null) this.rangeLater(req, cb, caller);
+      else cb(err, result);
+    };
+    if (readSmallRange(this.#space, req, this.#queue.small, done)) return;
+    // A negative revision is the current one here, and refused in a transaction.
+    const success = [req.revision < 0 ? { ...req, revision: 0 } : req];
+    this.#queue.read(this.#space, { compare: [], success, failure: [] }, caller, (err, result) => {
+      if (result === null || typeof result === 'string') return done(err, result);
+      const { ranges, large } = result;
+      done(null, { ...ranges[0]!, ...(large && { large }) });
+    });
+  }
+
+  /** Runs a transaction for which isTxnReadonly holds, outside the log and without blocking. See `rangeLater`. */
+  txnLater(req: TxnRequest, cb: ReadCallback<TxnResult>, caller: Caller = LISTENING): void {
+    const again = (): void => this.txnLater(req, cb, caller);
+    if (this.#waiting !== null) {
+      this.#waiting.push(again);
+      return;
+    }
+    const space = this.#space;
+    if (isSmallTxn(space, req, this.#queue.small)) {
+      cb(null, this.readTxn(req));
+      return;
+    }
+    const reading: Reading = { compare: req.compare, success: rangesOf(req.success), failure: rangesOf(req.failure) };
+    this.#queue.read(space, reading, caller, (err, result) => {
+      if (result === null && err === null) return again();
+      if (result === null || typeof result === 'string') return cb(err, result);
+      const { ranges, ...rest } = result;
+      cb(null, {
+        ...rest,
+        parts: ranges.map(({ revision, kvs, more, count }) => rangePart(revision, kvs, more, count)),
+      });
+    });
+  }
+
+  /** Rows that a restart would have to read now in addition to the last checkpoint. */
+  get newRows(): number {
+    return this.#newRows;
+  }
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  /**
+   * Starts to write a checkpoint of the current index. Compaction pauses until the walk is closed.
+   * @returns null if a compaction is running or the content is being replaced
+   */
+  checkpoint(): CheckpointWalk | null {
+    const space = this.#space;
+    if (this.#closed || this.#waiting !== null || this.#walks > 0 || this.#compactor.pending) return null;
+    this.#walks++;
+    this.#rowsSinceWalk = 0;
+    // Holds from now on: a restart may find the new checkpoint before `checkpointed` is called.
+    space.checkpointRev = Math.min(space.checkpointRev, space.currentRev);
+    return new CheckpointWalk(space, this.#leases, () => {
+      this.#walks--;
+      this.#wakeCompactor();
+    });
+  }
+
+  /** Called when the checkpoint of the last walk is durable, with its revision. */
+  checkpointed(revision: number): void {
+    this.#newRows = this.#rowsSinceWalk;
+    this.#space.checkpointRev = revision;
+    this.#compactor.checkpointed();
+    this.#wakeCompactor();
+  }
+
+  /** Runs a transaction for which isTxnReadonly holds, outside the log and at once. The store must be readable. */
+  readTxn(req: TxnRequest): TxnResult | ReadRefusal {
+    const result = this.applyTxn(req);
+    assert(result !== 'lease-not-found' && result !== 'key-not-found', 'mvcc: a read-only transaction writes');
+    return result;
+  }
+
+  /** Calls back once the store is readable, which may be at once. */
+  whenReadable(cb: () => void): void {
+    if (this.#waiting === null) cb();
+    else this.#waiting.push(cb);
+  }
+
+  // --- apply ---
+
+  applyPut(req: PutRequest): PutResult | WriteRefusal {
+    const space = this.#space;
+    const refusal = refuseSinglePut(space, this.#leases, req);
+    if (refusal !== null) return refusal;
+    const txn = this.#txn;
+    txn.begin(space, this.watch.isWatched);
+    const prevKv = executePut(txn, req);
+    this.#commit();
+    return { revision: space.currentRev, prevKv };
+  }
+
+  /** @returns null: not done yet. Nothing else may be applied until `goOn` returns the result, and reads wait */
+  beginDeleteRange(req: DeleteRangeRequest): DeleteRangeResult | null {
+    return this.#begin(deleteRange(this.#txn, req, this.#turn));
+  }
+
+  /**
+   * Deletes the keys of a lease in one revision.
+   * @param keys must not be used by the caller afterwards
+   * @param then removes the lease, before any read could see it without its keys
+   * @returns as `beginDeleteRange`
+   */
+  beginDeleteKeys(keys: string[], then: () => void): DeleteRangeResult | null {
+    this.#then = then;
+    return this.#begin(deleteKeys(this.#txn, keys, this.#turn));
+  }
+
+  /** Applies a transaction completely or not at all. @returns as `beginDeleteRange` */
+  beginTxn(req: TxnRequest): TxnResult | WriteRefusal | null {
+    this.#txns++;
+    const path = chooseSimplePath(this.#space, req);
+    if (path === null) return this.#begin(this.#inSlices(req));
+    const refusal = refusePath(this.#space, this.#leases, path);
+    if (refusal !== null) return refusal;
+    this.#txn.begin(this.#space, this.watch.isWatched);
+    const result = executeSimple(this.#txn, path);
+    this.#commit();
+    return result;
+  }
+
+  *#inSlices(req: TxnRequest): Slices<TxnResult | WriteRefusal> {
+    const path = yield* choosePath(this.#space, req, this.#turn);
+    return refusePath(this.#space, this.#leases, path) ?? (yield* execute(this.#txn, path, this.#turn));
+  }
+
+  #begin<T extends Applied>(work: Slices<T>): T | null {
+    this.#txn.begin(this.#space, this.watch.isWatched);
+    this.#open = work;
+    return this.goOn();
+  }
+
+  /** Continues the open transaction for one slice. @returns its result; null: not done yet */
+  goOn<T extends Applied>(): T | null {
+    this.#turn.keys = this.#options.txnSliceKeys;
+    const { done, value } = (this.#open as Slices<Applied>).next();
+    if (done !== true) {
+      this.#waiting ??= [];
+      return null;
+    }
+    this.#open = null;
+    this.#commit();
+    const then = this.#then;
+    this.#then = null;
+    then?.();
+    const waiting = this.#waiting;
+    this.#waiting = null;
+    if (waiting !== null) {
+      for (const read of waiting) read();
+      this.#wake();
+    }
+    return value as T;
+  }
+
+  /** Like `beginDeleteRange`, all at once. */
+  applyDeleteRange(req: DeleteRangeRequest): DeleteRangeResult {
+    return this.beginDeleteRange(req) ?? this.#finish();
+  }
+
+  /** Like `beginDeleteKeys`, all at once. */
+  applyDeleteKeys(keys: string[], then: () => void): DeleteRangeResult {
+    return this.beginDeleteKeys(keys, then) ?? this.#finish();
+  }
+
+  /** Like `beginTxn`, all at once. */
+  applyTxn(req: TxnRequest): TxnResult | WriteRefusal {
+    return this.beginTxn(req) ?? this.#finish();
+  }
+
+  #finish<T extends Applied>(): T {
+    for (;;) {
+      const result = this.goOn<T>();
+      if (result !== null) return result;
+    }
+  }
+
+  /** Sets the compact revision. Reads below it are refused from now on; later steps delete the rows. */
+  applyCompact(revision: number): { readonly revision: number } | ReadRefusal {
+    const space = this.#space;
+    if (revision <= space.compactRev) return 'compacted';
+    if (revision > space.currentRev) return 'future';
+    this.#compactor.schedule(revision);
+    this.#wake();
+    return { revision: space.currentRev };
+  }
+
+  // --- work in slices ---
+
+  /** Does one bounded slice of pending work. @returns whether to call again at once */
+  step(): boolean {
+    this.#woken = false;
+    if (this.#closed || this.#waiting !== null) return false;
+    this.#stepping = true;
+    let more = this.watch.step();
+    more = this.#queue.step() || more;
+    if (this.#mayCompact && !this.#resting && this.#compactor.step(this.#detachBelow)) {
+      if (this.#options.compactionPause === null) more = true;
+      else this.#rest(this.#options.compactionPause);
+    }
+    this.#stepping = false;
+    // A wake-up during this step becomes its return value: the owner calls again.
+    this.#woken ||= more;
+    return this.#woken;
+  }
+
+  /** Called now and then, to end waiting reads whose callers have left and to renew the budget of small ones. */
+  tick(): void {
+    this.#queue.sweep();
+    this.#queue.small.tick();
+  }
+
+  /** A compaction begins once the readers below its revision have copied their part of the index. No client delays that. */
+  readonly #detachBelow = (revision: number): boolean => {
+    for (const hash of this.#hashes) {
+      if (hash.detachBelow(revision)) continue;
+      this.#wake();
+      return false;
+    }
+    // Otherwise a read is at work, and its next slice brings another step.
+    return this.#queue.detachBelow(this.#space, revision);
+  };
+
+  #rest(pause: (resume: () => void) => void): void {
+    this.#resting = true;
+    pause(() => {
+      this.#resting = false;
+      this.#wakeCompactor();
+    });
+  }
+
+  /** No compaction while a checkpoint is written: it needs the whole index as it was at its start. */
+  get #mayCompact(): boolean {
+    return this.#walks === 0;
+  }
+
+  #wakeCompactor(): void {
+    if (this.#mayCompact && this.#compactor.pending) this.#wake();
+  }
+
+  /** Calls back once all rows below the current compact revision are deleted (physical=true). */
+  onCompacted(cb: () => void): void {
+    this.#compactor.whenFinished(cb);
+  }
+
+  /** Hashes the store. @param revision 0: the current one */
+  hashKv(revision: number, cb: HashCallback): void {
+    this.whenReadable(() => this.#hashKv(revision, cb));
+  }
+
+  #hashKv(revision: number, cb: HashCallback): void {
+    const space = this.#space;
+    const resolved = hashRevision(space, revision);
+    if (typeof resolved === 'string') {
+      cb(null, resolved);
+      return;
+    }
+    if (resolved < 0) {
+      const { compactRev, currentRev } = space;
+      cb(null, { hash: HASH_OF_NOTHING, compactRevision: compactRev, hashRevision: resolved, revision: currentRev });
+      return;
+    }
+    const job = new HashKvJob(space, resolved, this.#options.sliceRows, (err, result) => {
+      this.#hashes.delete(job);
+      // A snapshot may have replaced the rows during the hash.
+      if ((space !== this.#space || this.#waiting !== null) && !this.#closed) this.hashKv(revision, cb);
+      else cb(err, result);
+    });
+    this.#hashes.add(job);
+  }
+
+  /**
+   * Stops all access to the backend, before a snapshot replaces its rows in place. Reads wait for `restore`; writes
+   * must not come.
+   */
+  suspend(): void {
+    assert(this.#open === null, 'mvcc: the content is replaced within a transaction');
+    if (this.#waiting !== null) return;
+    this.#waiting = [];
+    this.#space.retired = true;
+    this.watch.suspend();
+    this.#queue.retire(this.#space);
+    this.#hashes.clear();
+  }
+
+  /**
+   * Loads the content of a backend in which a snapshot was installed. The store switches to it within one turn, in
+   * which `cb` is called too. Watchers continue after the last revision that they have seen.
+   */
+  restore(backend: Backend, cb: (err: BackendError | null) => void): void {
+    this.suspend();
+    loadKeyspace(backend, { ...this.#options, checkpoint: null }, (err, loaded) => {
+      if (loaded === null) {
+        cb(err);
+        return;
+      }
+      const before = this.#compactor;
+      this.#space = loaded.space;
+      this.#attachments = loaded.attachments;
+      this.#newRows = loaded.rows;
+      this.#compactor = this.#newCompactor();
+      before.moveTo(this.#compactor);
+      const waiting = this.#waiting ?? [];
+      this.#waiting = null;
+      cb(null);
+      this.watch.restored(loaded.space);
+      for (const read of waiting) read();
+      this.#wake();
+    });
+  }
+
+  /** Ends all work in slices. The owner closes open streams. */
+  close(): void {
+    this.#closed = true;
+    this.#queue.close();
+    this.onClose?.();
+  }
+
+  #commit(): void {
+    const count = this.#txn.commit();
+    this.#newRows += count;
+    this.#rowsSinceWalk += count;
+    if (count > 0) this.watch.notify(this.#txn.recordsChanges ? this.#txn.changes : null);
+  }
+
+  #wake(): void {
+    if (this.#woken || this.#closed) return;
+    this.#woken = true;
+    if (!this.#stepping) this.#options.wake();
+  }
+
+  #newCompactor(): Compactor {
+    return new Compactor(this.#space, this.#options.compactionSliceRows);
+  }
+}
+
+/** Reads the rows and builds the index. The first steps then continue an interrupted compaction. */
+export function openMvcc(
+  backend: Backend,
+  options: MvccOptions,
+  cb: (err: BackendError | null, store: MvccStore | null) => void,
+): void {
+  const resolved = resolve(options);
+  loadKeyspace(backend, resolved, (err, loaded) => {
+    if (loaded === null) cb(err, null);
+    else cb(null, new MvccStore(loaded, resolved, options.leases ?? null));
+  });
+}
+
+function rangesOf(ops: readonly RequestOp[]): RangeRequest[] {
+  return ops.map((op) => op.request as RangeRequest);
+}
+
+type ResolvedOptions = Required<Omit<MvccOptions, 'leases'>>;
+
+function resolve(options: MvccOptions): ResolvedOptions {
+  const resolved: ResolvedOptions = {
+    valueCacheBytes: options.valueCacheBytes ?? 64 << 20,
+    eventLogRevisions: options.eventLogRevisions ?? 4096,
+    eventLogBytes: options.eventLogBytes ?? 16 << 20,
+    rangeBytes: options.rangeBytes ?? 128 << 20,
+    sliceRows: options.sliceRows ?? 1000,
+    txnSliceKeys: options.txnSliceKeys ?? 2000,
+    compactionSliceRows: options.compactionSliceRows ?? 1000,
+    compactionPause: options.compactionPause ?? null,
+    watchFragmentBytes: options.watchFragmentBytes ?? (1536 + 512) * 1024,
+    wake: options.wake ?? (() => {}),
+    onError:
+      options.onError ??
+      ((err) => {
+        throw err;
+      }),
+    checkpoint: options.checkpoint ?? null,
+  };
+  assert(resolved.sliceRows > 0 && resolved.compactionSliceRows > 0, 'mvcc: slices hold at least one row');
+  assert(resolved.eventLogRevisions >= 0 && resolved.valueCacheBytes >= 0, 'mvcc: a size is negative');
+  return resolved;
+}

@@ -1,0 +1,172 @@
+import type { ResponsePart } from '../../base/wire/txn.js';
+import type { WatchId } from '../../base/wire/watch.js';
+import type { BackendError } from '../storage/backend/index.js';
+
+/** Reason to refuse a read. It never depends on the progress of one member's own work. */
+export type ReadRefusal = 'compacted' | 'future';
+/** Reason why an applied write changes nothing. */
+export type WriteRefusal = ReadRefusal | 'lease-not-found' | 'key-not-found';
+
+/** Reason why a large read was given up: its caller left, or the answer would not fit into a message. */
+export type Unread = 'abandoned' | 'too-large';
+
+/** Gets an error or a result; with neither, the content was replaced: read again. */
+export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal | Unread | null) => void;
+
+/** Caller that waits for a read. */
+export interface Caller {
+  readonly isOver?: boolean | undefined;
+  /** Address of the client. Clients take turns with their large reads. */
+  readonly remote?: string | undefined;
+  /**
+   * Set by a caller that takes a large answer as `LargeRows`: 'streamed' if it passes each piece on before it asks for
+   * the next, 'buffered' if it keeps them all until it closes them.
+   */
+  readonly delivery?: 'streamed' | 'buffered' | undefined;
+}
+
+export type RowsCallback = (err: BackendError | null, rows: readonly Buffer[]) => void;
+
+/** Rows of a large answer, which are read as they are asked for. Compactions and snapshots do not change them. */
+export interface LargeRows {
+  /** Bytes of the rows of each range, as fields of a RangeResponse. */
+  readonly sizes: readonly number[];
+  /** Other clients wait for the memory that this answer holds. */
+  readonly isWanted: boolean;
+  /** Reads the next rows, all of one range. One call at a time, and none after the last row. */
+  next(cb: RowsCallback): void;
+  /** Gives the memory to the next reader. The receiver must call it, also after the last row. Idempotent. */
+  close(): void;
+}
+
+/** Answer to a range. Rows are marshalled KeyValues, to be spliced into a response; their bytes must not be changed. */
+export interface RangeResult {
+  /** Revision of the store for the header, not the one that was read. */
+  readonly revision: number;
+  readonly kvs: readonly Buffer[];
+  readonly more: boolean;
+  /** Number of keys in the range at that revision, whatever limit and filters say. */
+  readonly count: number;
+  /** Rows of a large answer, in place of `kvs`. See `Caller.delivery`. */
+  readonly large?: LargeRows;
+}
+
+export interface PutResult {
+  readonly revision: number;
+  /** null: not asked for, or the key is new. */
+  readonly prevKv: Buffer | null;
+}
+
+export interface DeleteRangeResult {
+  readonly revision: number;
+  readonly deleted: number;
+  /** Previous rows in key order; empty unless requested. */
+  readonly prevKvs: readonly Buffer[];
+}
+
+export interface TxnResult {
+  readonly revision: number;
+  readonly succeeded: boolean;
+  /** Results in the order of the operations of the chosen branch. */
+  readonly parts: readonly ResponsePart[];
+  /** Rows of a large read-only transaction, in place of the `kvs` of its parts. See `Caller.delivery`. */
+  readonly large?: LargeRows;
+}
+
+export interface HashKvResult {
+  readonly hash: number;
+  /** -1: never compacted. */
+  readonly compactRevision: number;
+  readonly hashRevision: number;
+  /** Revision of the store when the hash was requested. */
+  readonly revision: number;
+}
+
+/** Leases as the store needs them. Attachments are not stored: they follow from the live keys. */
+export interface LeaseKeeper {
+  exists(id: bigint): boolean;
+  /** Attaches a key to an existing lease, in place of its earlier one. */
+  attach(id: bigint, key: string): void;
+  /** Detaches a key, if it has a lease. */
+  detach(key: string): void;
+  /** Lease of a key; 0n: none. */
+  leaseOf(key: string): bigint;
+  /** Number of keys that have a lease. */
+  readonly attachedCount: number;
+}
+
+/** Revisions that a checkpoint covers. */
+export interface CheckpointFacts {
+  /** Rows above this main revision are not included. */
+  readonly revision: number;
+  /** Rows below this compact revision were deleted; -1: never compacted. */
+  readonly compacted: number;
+}
+
+/** Index checkpoint, to be read once. The caller has checked that it belongs to this store. */
+export interface CheckpointSource extends CheckpointFacts {
+  /** Calls back in a later turn with the next block; undefined: the end, null: damaged. */
+  next(cb: (block: Buffer | null | undefined) => void): void;
+  /** Called with the reason if the checkpoint cannot be used. */
+  refuse(why: string): void;
+}
+
+export interface MvccOptions {
+  /** Bytes of rows that the cache keeps in memory. Default 64 MiB. */
+  readonly valueCacheBytes?: number;
+  /** Revisions whose events stay in memory, for watchers that are slightly behind. Default 4096. */
+  readonly eventLogRevisions?: number;
+  /** Bound of these events in bytes. Default 16 MiB. */
+  readonly eventLogBytes?: number;
+  /** Bytes of the plans of all large reads, and again of the rows that they hold whole. Default 128 MiB. */
+  readonly rangeBytes?: number;
+  /** Rows read in one slice by a catch-up of watchers, a hash or a restart. Default 1000. */
+  readonly sliceRows?: number;
+  /** Approximate number of keys that a transaction looks at or deletes in one turn. Default 2000. */
+  readonly txnSliceKeys?: number;
+  /** Keys looked at, or rows deleted, in one step of a compaction. Default 1000. */
+  readonly compactionSliceRows?: number;
+  /** Calls back when the next step of a compaction may begin; null, the default: at once. */
+  readonly compactionPause?: ((resume: () => void) => void) | null;
+  /** Limit of a watch response for a watcher with `fragment`. Default 1.5 MiB + 512 KiB. */
+  readonly watchFragmentBytes?: number;
+  readonly leases?: LeaseKeeper;
+  /** Index checkpoint to start from; null, the default: read every row. */
+  readonly checkpoint?: CheckpointSource | null;
+  /**
+   * Called when there is work in slices (a compaction, watchers behind): call `step()` soon, and as long as it returns
+   * true.
+   * Called at most once between two calls of `step()`, from within any method.
+   */
+  readonly wake?: () => void;
+  /** Called when the backend fails or finds damage during work in slices: the member must stop. */
+  readonly onError?: (err: BackendError) => void;
+}
+
+/** WatchResponse with marshalled events. All watchers share `events`, which must not be changed. */
+export interface WatchPart {
+  readonly watchId: WatchId;
+  /** Revision for the header; 0 if a compaction cancelled the watch, as in etcd. */
+  readonly revision: number;
+  readonly created: boolean;
+  readonly canceled: boolean;
+  readonly compactRevision: number;
+  readonly cancelReason: string;
+  readonly fragment: boolean;
+  /** Marshalled mvccpb.Event messages, without tag and length. */
+  readonly events: readonly Buffer[];
+}
+
+/** Receiver of a watch stream's responses. It must not call back into the stream before `send` has returned. */
+export interface WatchSink {
+  /**
+   * Takes any part. Returns false when full: until `WatchStream.resume` it then gets no events, only answers to create,
+   * cancel and progress requests.
+   */
+  send(part: WatchPart): boolean;
+}
+
+export interface WatchStreamOptions {
+  /** Interval of progress_notify in ms, jitter included. Default 10 minutes; at least 100 ms. */
+  readonly progressIntervalMs?: number;
+}

@@ -1,0 +1,56 @@
+import { assert } from '../../../base/util/assert.js';
+import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import type { Change } from '../change.js';
+
+/**
+ * Changes of the last revisions, without gaps up to the newest. A watcher that is slightly behind, after a list or a
+ * moment with a full socket, catches up from here without reading the store.
+ */
+export class EventLog {
+  readonly #revisionsMax: number;
+  readonly #bytesMax: number;
+  #revisions = new RingBuffer<readonly Change[]>();
+  #bytes = 0;
+  /** Main revision of the first entry, or of the next one if the log is empty. */
+  #first: number;
+
+  /** @param currentRev revision of the store, after which the log begins */
+  constructor(revisionsMax: number, bytesMax: number, currentRev: number) {
+    this.#revisionsMax = revisionsMax;
+    this.#bytesMax = bytesMax;
+    this.#first = currentRev + 1;
+  }
+
+  get first(): number {
+    return this.#first;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  push(main: number, changes: readonly Change[]): void {
+    assert(main === this.#first + this.#revisions.length, 'event log: not the next revision');
+    this.#revisions.push(changes);
+    for (const change of changes) this.#bytes += change.bytes;
+    while (
+      this.#revisions.length > this.#revisionsMax ||
+      (this.#bytes > this.#bytesMax && this.#revisions.length > 0)
+    ) {
+      for (const change of this.#revisions.shift() as readonly Change[]) this.#bytes -= change.bytes;
+      this.#first++;
+    }
+  }
+
+  /** Restarts the log after a revision whose changes were not recorded. */
+  skip(main: number): void {
+    if (this.#revisions.length > 0) this.#revisions = new RingBuffer();
+    this.#bytes = 0;
+    this.#first = main + 1;
+  }
+
+  /** @param main first <= main <= the store's newest */
+  at(main: number): readonly Change[] {
+    return this.#revisions.at(main - this.#first);
+  }
+}

@@ -1,0 +1,140 @@
+import type { WatchCreateRequest, WatchId } from '../../../base/wire/watch.js';
+import type { Keyspace } from '../keyspace.js';
+import type { WatchPart, WatchSink, WatchStreamOptions } from '../types.js';
+import { canceledPart, createdPart, progressPart, refusedPart } from './watch-part.js';
+import type { WatcherStream } from './watcher.js';
+import { Watcher, watchKeyOf } from './watcher.js';
+
+const PROGRESS_INTERVAL_MS = 10 * 60_000;
+const PROGRESS_INTERVAL_MIN_MS = 100;
+
+/** Hub as its streams see it. */
+export interface StreamHub {
+  readonly space: Keyspace;
+  /** Starts a new watcher, after its created response. */
+  start(watcher: Watcher): void;
+  /** Lets an unsynced watcher catch up. */
+  enqueue(watcher: Watcher): void;
+  /** Whether the watcher was sent everything up to the current revision, and its start is not above that. */
+  isCurrent(watcher: Watcher): boolean;
+  remove(watcher: Watcher): void;
+  forget(stream: WatchStream): void;
+}
+
+/** Watchers of one client stream. W1 to W14 are the watch rules of DESIGN.md. */
+export class WatchStream implements WatcherStream {
+  readonly sink: WatchSink;
+  /** Watchers by id, including those that a compaction ended and the client has not cancelled. */
+  readonly watchers = new Map<WatchId, Watcher>();
+  readonly blocked = new Set<Watcher>();
+  readonly progressIntervalMs: number;
+  /** Time of the next progress notification, ms on the monotonic clock. */
+  nextProgress: number;
+  full = false;
+  closed = false;
+  readonly #hub: StreamHub;
+  #nextId = 0;
+
+  constructor(hub: StreamHub, sink: WatchSink, options: WatchStreamOptions, now: number) {
+    this.#hub = hub;
+    this.sink = sink;
+    this.progressIntervalMs = Math.max(options.progressIntervalMs ?? PROGRESS_INTERVAL_MS, PROGRESS_INTERVAL_MIN_MS);
+    this.nextProgress = now + this.progressIntervalMs;
+  }
+
+  get watcherCount(): number {
+    return this.watchers.size;
+  }
+
+  /**
+   * Creates a watcher and answers with a created response, or refuses. The caller has checked permission (W1, W2).
+   * @returns the watcher's id; null: refused
+   */
+  create(req: WatchCreateRequest): WatchId | null {
+    if (this.closed) return null;
+    const { currentRev } = this.#hub.space;
+    const reason = this.#refuse(req);
+    if (reason !== null) {
+      this.refuse(reason);
+      return null;
+    }
+    const id = req.watchId === 0 ? this.#takeId() : req.watchId;
+    // Start 0 means from the next revision on. Any other start up to the current revision replays (W3).
+    const next = req.startRevision === 0 ? currentRev + 1 : req.startRevision;
+    const watcher = new Watcher(this, id, req, next);
+    this.watchers.set(id, watcher);
+    this.send(createdPart(id, currentRev));
+    if (!this.closed) this.#hub.start(watcher);
+    return id;
+  }
+
+  /** Refuses a create for a reason from outside, such as permission: created, cancelled, watch_id -1. */
+  refuse(reason: string): void {
+    if (!this.closed) this.send(refusedPart(this.#hub.space.currentRev, reason));
+  }
+
+  /** Cancels a watcher. An unknown id gets no answer. @param reason given if the client did not ask for it */
+  cancel(watchId: WatchId, reason = ''): void {
+    const watcher = this.watchers.get(watchId);
+    if (watcher === undefined) return;
+    this.#hub.remove(watcher);
+    this.watchers.delete(watchId);
+    this.send(canceledPart(watchId, this.#hub.space.currentRev, reason));
+  }
+
+  /** Answers a progress request, but only if everything up to the current revision was sent on this stream (W7). */
+  progress(): void {
+    if (this.watchers.size === 0) return;
+    for (const watcher of this.watchers.values()) if (!this.#hub.isCurrent(watcher)) return;
+    this.send(progressPart(-1, this.#hub.space.currentRev));
+  }
+
+  /** Called when the sink has room again. */
+  resume(): void {
+    if (this.closed || !this.full) return;
+    this.full = false;
+    const blocked = [...this.blocked];
+    this.blocked.clear();
+    for (const watcher of blocked) this.#hub.enqueue(watcher);
+  }
+
+  close(): void {
+    if (this.closed) return;
+    this.closed = true;
+    for (const watcher of this.watchers.values()) this.#hub.remove(watcher);
+    this.watchers.clear();
+    this.#hub.forget(this);
+  }
+
+  /** Sends progress_notify to every synced watcher that was sent nothing since the last time (W8). */
+  tick(now: number): void {
+    if (now < this.nextProgress) return;
+    this.nextProgress = now + this.progressIntervalMs;
+    for (const watcher of this.watchers.values()) {
+      if (!watcher.progressNotify) continue;
+      const due = watcher.idle && !this.full && this.#hub.isCurrent(watcher);
+      watcher.idle = true;
+      if (due && !this.closed) this.send(progressPart(watcher.id, this.#hub.space.currentRev));
+    }
+  }
+
+  send(part: WatchPart): void {
+    if (!this.sink.send(part)) this.full = true;
+  }
+
+  #refuse(req: WatchCreateRequest): string | null {
+    if (req.startRevision < 0) return 'etcdserver: mvcc: required revision has been compacted';
+    if (req.rangeEnd !== '' && req.rangeEnd !== '\0' && watchKeyOf(req) >= req.rangeEnd) {
+      return 'mvcc: watcher range is empty';
+    }
+    if (req.watchId !== 0 && this.watchers.has(req.watchId)) {
+      return 'mvcc: duplicate watch ID provided on the WatchStream';
+    }
+    return null;
+  }
+
+  #takeId(): number {
+    while (this.watchers.has(this.#nextId)) this.#nextId++;
+    return this.#nextId++;
+  }
+}

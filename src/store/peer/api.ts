@@ -1,0 +1,128 @@
+import type { Histogram } from '../../base/util/histogram.js';
+import type { Message, SnapshotMeta } from '../raft/index.js';
+
+/**
+ * Sends raft messages, forwarded proposals, small requests and snapshots to other members. Uses only `Env.net` and
+ * `Env.timers`, so it runs in the simulator too.
+ */
+export interface PeerHub {
+  /** Set by the owner before listen() and setPeers(). */
+  handlers: PeerHandlers;
+  /** Accepts connections at `address`, host:port; port 0 picks a free one. */
+  listen(address: string, cb: (err: Error | null, address: string) => void): void;
+  /** Sets the other members. Closes connections to all others, and refuses the ids in `removed` from now on. */
+  setPeers(peers: PeerAddress[], removed: bigint[]): void;
+  /**
+   * Queues a raft message, except MsgSnap. Messages may be lost or duplicated; appends keep their order among
+   * themselves while a connection lasts, and so do the others. `flush()` sends what is queued.
+   */
+  send(message: Message): void;
+  /** Forwards marshalled InternalRaftRequests to the leader, in one frame. False if there is no connection now. */
+  forward(to: bigint, proposals: Buffer[]): boolean;
+  flush(): void;
+  /** Sends a small request. Calls back once; without a reply, with `ERR_PEER_UNREACHABLE` or `ERR_PEER_TIMEOUT`. */
+  request(to: bigint, kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
+  /** As `request`, to addresses of members whose id is unknown (joining a cluster). The first answer counts. */
+  requestAt(addresses: string[], kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
+  /** Streams a snapshot. Pulls chunks from `source` as the receiver stores them. Fails if the link to the peer is lost. */
+  sendSnapshot(to: bigint, source: SnapshotSource, cb: (err: Error | null) => void): void;
+  /** Whether a peer is an etcd member, which takes snapshots by `sendDatabase`. */
+  isEtcd(id: bigint): boolean;
+  /** As `isEtcd`, but false for a Keel that only speaks etcd's protocol, once its version is known. */
+  runsEtcd(id: bigint): boolean;
+  /** Sends the snapshot of a MsgSnap as an etcd database. Pulls `database.source` as the connection takes it. */
+  sendDatabase(message: Message, database: Database, cb: (err: Error | null) => void): void;
+  /** Monotonic clock time in ms when the peer was connected; -1 if it is not. */
+  activeSince(id: bigint): number;
+  /** etcd version that the peer announced at its last connection; null before the first. */
+  versionOf(id: bigint): string | null;
+  /** Traffic with each peer since it was added. */
+  figures(): PeerFigures[];
+  close(cb: () => void): void;
+}
+
+/** A state as etcd's members send it to each other. */
+export interface Database {
+  readonly meta: SnapshotMeta;
+  /** Members and cluster version as JSON of etcd's v2 store. */
+  readonly v2Store: string;
+  /** Length of the file in bytes. */
+  readonly bytes: number;
+  readonly source: SnapshotSource;
+}
+
+export interface PeerFigures {
+  readonly id: bigint;
+  /** Whether our connection to the peer is open. */
+  readonly active: boolean;
+  readonly sentBytes: number;
+  readonly receivedBytes: number;
+  readonly sentFailures: number;
+  /** Number of lost connections to the peer. */
+  readonly disconnects: number;
+  /** Round-trip times of pings, in seconds. */
+  readonly roundTrips: Histogram;
+}
+
+export interface PeerAddress {
+  readonly id: bigint;
+  /** Peer URLs, http://host:port or https://host:port. */
+  readonly urls: readonly string[];
+}
+
+export type PeerReply = (err: PeerError | null, body: unknown) => void;
+
+export interface PeerError extends Error {
+  readonly code: string;
+}
+
+export interface SnapshotSource {
+  /** Calls back with the next chunk, or null at the end. */
+  next(cb: (err: Error | null, chunk: Buffer | null) => void): void;
+  close(): void;
+}
+
+/** Receiver of a snapshot. `write` calls back when the chunk is stored, for back-pressure. */
+export interface SnapshotSink {
+  write(chunk: Buffer, cb: (err: Error | null) => void): void;
+  /** Called after the last chunk. The callback's error is sent to the sender. */
+  end(cb: (err: Error | null) => void): void;
+  abort(): void;
+}
+
+/** Answers a request of a peer. */
+export type PeerAnswer = (err: { code: string; message: string } | null, body: unknown) => void;
+
+/** Callbacks of the hub, implemented by the server. */
+export interface PeerHandlers {
+  onMessages(from: bigint, messages: Message[]): void;
+  /** Receives proposals forwarded by a follower. */
+  onForward(from: bigint, proposals: Buffer[]): void;
+  /** Receives a request. Call `reply` once, now or later. `from` is 0n for a sender that is not a member yet. */
+  onRequest(from: bigint, kind: string, body: unknown, reply: PeerAnswer): void;
+  /** @returns null to refuse the snapshot */
+  onSnapshot(from: bigint): SnapshotSink | null;
+  /**
+   * An etcd leader sends its database.
+   * @param term the leader's
+   * @param v2Store JSON of etcd's v2 store; may be empty
+   * @returns null to refuse it
+   */
+  onDatabase(from: bigint, term: number, meta: SnapshotMeta, v2Store: string): SnapshotSink | null;
+  /** The connection to a peer failed or was lost. @param evidence it was refused or reset: the process is gone */
+  onPeerDown(id: bigint, evidence: boolean): void;
+  onPeerUp(id: bigint): void;
+  /** The peer refused us, because we were removed from the cluster. */
+  onRemoved(by: bigint): void;
+}
+
+/** Our identity in the handshake. */
+export interface PeerIdentity {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  /** etcd version that we announce, e.g. 3.6.14, and the oldest cluster version that we support. */
+  readonly version: string;
+  readonly minClusterVersion: string;
+  /** Our own peer URLs, for members that do not know us yet (etcd: X-PeerURLs). Default none. */
+  readonly peerUrls?: readonly string[];
+}

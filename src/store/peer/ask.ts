@@ -1,0 +1,66 @@
+import type { Env } from '../../base/util/env.js';
+import { addressesOf } from './address.js';
+import type { PeerIdentity, PeerReply } from './api.js';
+import { Channel, SPEAKS_HTTP } from './channel.js';
+import { decodeReply } from './envelope.js';
+import { askEtcd } from './etcd/ask-etcd.js';
+import { HttpClient } from './etcd/http-client.js';
+import { FrameType } from './frame.js';
+import { peerError } from './pending-requests.js';
+
+interface Question {
+  readonly kind: string;
+  readonly body: unknown;
+  readonly timeoutMs: number;
+}
+
+/** Sends a request that changes nothing to all of `urls`, over new connections, and takes the first answer. */
+export function ask(env: Env, identity: PeerIdentity, urls: readonly string[], request: Question, cb: PeerReply): void {
+  const addresses = addressesOf(urls);
+  if (addresses.length === 0) {
+    const why = urls.length === 0 ? 'no URL to ask' : `bad URL ${urls.join()}`;
+    return env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', why), null));
+  }
+  let left = addresses.length;
+  const settle: PeerReply = (err, body) => {
+    if (left === 0) return;
+    left = 0;
+    env.timers.clear(timer);
+    for (const close of closers) close();
+    cb(err, body);
+  };
+  const timer = env.timers.set(request.timeoutMs, () =>
+    settle(peerError('ERR_PEER_TIMEOUT', `no answer from ${addresses.join(', ')}`), null),
+  );
+  const closers = addresses.map((address) =>
+    askAt(env, identity, address, request, (err, body) => {
+      if (err?.code === 'ERR_PEER_UNREACHABLE' && left > 1) left--;
+      else settle(err, body);
+    }),
+  );
+}
+
+/** @returns a function that closes the connection, and may call `cb` again */
+function askAt(env: Env, identity: PeerIdentity, address: string, request: Question, cb: PeerReply): () => void {
+  let http: HttpClient | null = null;
+  const options = { identity, to: 0n, purpose: 'ask' as const, silenceMs: request.timeoutMs };
+  const channel = new Channel(env, [address], options, {
+    onWelcome: () => channel.pack(FrameType.Request, [1, request.kind, request.body]),
+    onFrame: (type, payload) => {
+      if (type !== FrameType.Reply) return;
+      const [, error, body] = decodeReply(payload);
+      cb(error === null ? null : peerError(error.code, error.message), body);
+    },
+    onClose: (refused, err) => {
+      if (err?.code === SPEAKS_HTTP) {
+        http = new HttpClient(env, () => [address]);
+        return askEtcd(http, {}, request, cb);
+      }
+      cb(peerError('ERR_PEER_UNREACHABLE', refused?.message ?? err?.message ?? `no answer from ${address}`), null);
+    },
+  });
+  return () => {
+    channel.close();
+    http?.close();
+  };
+}

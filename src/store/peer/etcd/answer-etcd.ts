@@ -1,0 +1,151 @@
+import { hex } from '../../../base/util/hex.js';
+import { isoTime } from '../../../base/util/iso-time.js';
+import {
+  LeaseInternalRequest,
+  LeaseInternalResponse,
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+  ResponseHeader,
+} from '../../../base/wire/index.js';
+import type { PeerHandlers, PeerIdentity } from '../api.js';
+import { isMalformed } from '../malformed.js';
+import type { ListedMember } from './member-json.js';
+import { memberJson } from './member-json.js';
+import { etcdText } from './texts.js';
+
+export interface EndpointCall {
+  readonly method: string;
+  readonly path: string;
+  /** Member that asks; 0n if unknown. */
+  readonly from: bigint;
+  readonly clusterId: string | undefined;
+  readonly body: Buffer;
+}
+
+export interface EndpointAnswer {
+  readonly status: number;
+  readonly type: string;
+  readonly body: Buffer;
+}
+
+interface Asked {
+  readonly call: EndpointCall;
+  readonly identity: PeerIdentity;
+  /** ms */
+  readonly now: number;
+  answer(answer: EndpointAnswer): void;
+  /** Passes a request on. `done` gets its answer; an error is answered with the status that etcd has for its code. */
+  ask<T>(kind: string, body: unknown, statuses: Statuses, done: (value: T) => EndpointAnswer): void;
+}
+
+/** HTTP status by error code. `other` is that of all others; default 500. */
+type Statuses = Readonly<Record<string, number>>;
+
+const NO_STATUSES: Statuses = {};
+const LEASE_STATUSES: Statuses = { ERR_TIMEOUT: 408, other: 400 };
+const PROMOTE_STATUSES: Statuses = {
+  ERR_MEMBER_NOT_FOUND: 404,
+  ERR_MEMBER_NOT_LEARNER: 412,
+  ERR_LEARNER_NOT_READY: 412,
+};
+
+interface Cluster {
+  readonly clusterVersion: string | null;
+  readonly isDowngrading?: boolean;
+  readonly members: readonly ListedMember[];
+}
+
+const PROMOTE = '/members/promote/';
+
+/** etcd's requests between members, apart from those of raft, as `METHOD path`. */
+const ENDPOINTS: Readonly<Record<string, (asked: Asked) => void>> = {
+  'GET /members': ({ ask }) => ask('members', {}, NO_STATUSES, ({ members }: Cluster) => list(members)),
+  'GET /version': ({ ask, identity }) =>
+    ask('members', {}, NO_STATUSES, ({ clusterVersion }: Cluster) =>
+      json({ etcdserver: identity.version, etcdcluster: clusterVersion ?? 'not_decided' }),
+    ),
+  'GET /downgrade/enabled': ({ ask }) =>
+    ask('members', {}, NO_STATUSES, ({ isDowngrading }: Cluster) => text(200, `${isDowngrading === true}`)),
+  'GET /raft/probing': ({ answer, now }) => answer(json({ OK: true, Now: isoTime(now) })),
+  'GET /members/hashkv': ({ ask, answer, call, identity }) => {
+    const own = hex(identity.clusterId);
+    if ((call.clusterId ?? own) !== own) return answer(text(412, etcdText('ERR_CLUSTER_ID_MISMATCH', '')));
+    const revision = (JSON.parse(call.body.toString()) as { revision?: unknown } | null)?.revision ?? 0;
+    ask('hash-kv', { revision }, { other: 400 }, (found: { revision: number; compactRevision: number; hash: number }) =>
+      json({ header: { revision: found.revision }, hash: found.hash, compact_revision: found.compactRevision }),
+    );
+  },
+  'POST /leases': ({ ask, call }) => {
+    const { id } = LeaseKeepAliveRequest.decode(call.body);
+    ask('lease-renew', { id: id.toString() }, LEASE_STATUSES, (ttl: number) =>
+      ttl === 0 ? NO_LEASE : protobuf(LeaseKeepAliveResponse.encode({ id, ttl })),
+    );
+  },
+  'POST /leases/internal': ({ ask, call }) => {
+    const { id = 0n, keys = false } = LeaseInternalRequest.decode(call.body).leaseTimeToLiveRequest ?? {};
+    const request = { id: id.toString(), keys };
+    ask('lease-ttl', request, LEASE_STATUSES, (found: { ttl: number; grantedTtl: number; keys: string[] }) => {
+      if (found.ttl < 0) return NO_LEASE;
+      // An etcd that gets no header here panics.
+      const header = ResponseHeader.make();
+      return protobuf(LeaseInternalResponse.encode({ leaseTimeToLiveResponse: { header, id, ...found } }));
+    });
+  },
+  [`POST ${PROMOTE}`]: ({ ask, answer, call }) => {
+    const id = call.path.slice(PROMOTE.length);
+    if (!/^\d{1,20}$/.test(id)) return answer(text(404, `member ${id} not found in cluster`));
+    ask('member-promote', { id }, PROMOTE_STATUSES, (members: readonly ListedMember[]) =>
+      // Here ids are decimal.
+      list(members.map((member) => ({ ...member, id: hex(BigInt(member.id)) }))),
+    );
+  },
+};
+const PATHS = new Set(Object.keys(ENDPOINTS).map((name) => name.split(' ')[1]));
+
+/** @param wall time in ms. @returns false for a path that etcd's peer port does not have */
+export function answerEtcd(
+  call: EndpointCall,
+  identity: PeerIdentity,
+  handlers: PeerHandlers,
+  wall: number,
+  answer: (answer: EndpointAnswer) => void,
+): boolean {
+  const path = call.path.startsWith(PROMOTE) ? PROMOTE : call.path;
+  if (!PATHS.has(path)) return false;
+  const endpoint = ENDPOINTS[`${call.method} ${path}`];
+  if (endpoint === undefined) {
+    answer(text(405, 'Method Not Allowed'));
+    return true;
+  }
+  const ask: Asked['ask'] = (kind, body, statuses, done) =>
+    handlers.onRequest(call.from, kind, body, (err, value) => {
+      if (err === null) answer(done(value as never));
+      else answer(text(statuses[err.code] ?? statuses.other ?? 500, etcdText(err.code, err.message)));
+    });
+  try {
+    endpoint({ call, identity, now: wall, answer, ask });
+  } catch (err) {
+    if (!isMalformed(err) && !(err instanceof SyntaxError)) throw err;
+    answer(text(400, 'error unmarshalling request'));
+  }
+  return true;
+}
+
+/** Makes an answer in plain text; errors end with a newline, as Go's do. */
+export function text(status: number, body: string): EndpointAnswer {
+  return { status, type: 'text/plain; charset=utf-8', body: Buffer.from(status === 200 ? body : `${body}\n`) };
+}
+
+function json(value: object): EndpointAnswer {
+  return { status: 200, type: 'application/json', body: Buffer.from(`${JSON.stringify(value)}\n`) };
+}
+
+function list(members: readonly ListedMember[]): EndpointAnswer {
+  return { status: 200, type: 'application/json', body: Buffer.from(`[${members.map(memberJson).join()}]\n`) };
+}
+
+function protobuf(body: Buffer): EndpointAnswer {
+  return { status: 200, type: 'application/protobuf', body };
+}
+
+const NO_LEASE = text(404, etcdText('ERR_LEASE_NOT_FOUND', ''));

@@ -1,0 +1,135 @@
+import {
+  LeaseInternalRequest,
+  LeaseInternalResponse,
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+} from '../../../base/wire/index.js';
+import type { PeerReply } from '../api.js';
+import { peerError } from '../pending-requests.js';
+import type { HttpAnswer, HttpClient, HttpRequest } from './http-client.js';
+import { parseMembers } from './member-json.js';
+import { codeIn } from './texts.js';
+
+/** Endpoint of etcd for a request between members. */
+interface Question {
+  readonly method: 'GET' | 'POST';
+  readonly path: string;
+  readonly type: string;
+  readonly body: Buffer | null;
+  /** Makes the answer that a member of ours would have given. */
+  readonly read: (answer: HttpAnswer) => unknown;
+  /** Answer instead of 404. */
+  readonly missing?: unknown;
+}
+
+/** @returns null for a request that only Keel's members know */
+function questionOf(kind: string, request: unknown): Question | null {
+  const { id = '0', keys = false, revision } = request as { id?: string; keys?: boolean; revision?: number };
+  switch (kind) {
+    case 'lease-renew':
+      return {
+        method: 'POST',
+        path: '/leases',
+        type: 'application/protobuf',
+        body: LeaseKeepAliveRequest.encode({ id: BigInt(id) }),
+        read: ({ body }) => LeaseKeepAliveResponse.decode(body).ttl,
+        missing: 0,
+      };
+    case 'lease-ttl':
+      return {
+        method: 'POST',
+        path: '/leases/internal',
+        type: 'application/protobuf',
+        body: LeaseInternalRequest.encode({ leaseTimeToLiveRequest: { id: BigInt(id), keys } }),
+        read: ({ body }) => {
+          const times = LeaseInternalResponse.decode(body).leaseTimeToLiveResponse;
+          return { ttl: times?.ttl ?? -1, grantedTtl: times?.grantedTtl ?? 0, keys: times?.keys ?? [] };
+        },
+        missing: { ttl: -1, grantedTtl: 0, keys: [] },
+      };
+    case 'member-promote':
+      return {
+        method: 'POST',
+        path: `/members/promote/${BigInt(id)}`,
+        type: 'application/json',
+        body: null,
+        read: ({ body }) =>
+          parseMembers(body.toString()).map((member) => ({ ...member, id: BigInt(`0x${member.id}`).toString() })),
+      };
+    case 'hash-kv':
+      return {
+        method: 'GET',
+        path: '/members/hashkv',
+        type: 'application/json',
+        body: Buffer.from(JSON.stringify({ revision })),
+        read: ({ body }) => {
+          const { header, hash, compact_revision } = JSON.parse(body.toString()) as {
+            header?: { revision?: number };
+            hash?: number;
+            compact_revision?: number;
+          };
+          const found = { revision: header?.revision ?? 0, compactRevision: compact_revision ?? 0, hash: hash ?? 0 };
+          if (!Object.values(found).every(Number.isSafeInteger)) throw new RangeError('not a hash');
+          return found;
+        },
+      };
+    default:
+      return null;
+  }
+}
+
+/** Asks an etcd member as if it were one of ours. Its answers have our form and codes. May call back at once. */
+export function askEtcd(
+  client: HttpClient,
+  identity: Readonly<Record<string, string>>,
+  question: { readonly kind: string; readonly body: unknown; readonly timeoutMs: number },
+  cb: PeerReply,
+): void {
+  const { kind, timeoutMs } = question;
+  if (kind === 'members') return askMembers(client, timeoutMs, cb);
+  const asked = questionOf(kind, question.body);
+  if (asked === null) return cb(peerError('ERR_UNKNOWN_REQUEST', `an etcd member answers no request ${kind}`), null);
+  const { method, path, type, body, read } = asked;
+  const request: HttpRequest = { method, path, headers: { ...identity, 'Content-Type': type }, body };
+  client.call(request, timeoutMs, (err, answer) => {
+    if (err !== null || answer === null) return cb(err, null);
+    if (answer.status === 404 && 'missing' in asked) return cb(null, asked.missing);
+    if (answer.status === 200) return settle(cb, () => read(answer));
+    const text = answer.body.toString().trim();
+    // Any other error, such as the leader's own timeout, may be gone with the next attempt.
+    const code = codeIn(text) ?? 'ERR_PEER_UNREACHABLE';
+    cb(peerError(code, `${path} answered ${answer.status}: ${text}`), null);
+  });
+}
+
+/** Asks for the members and the version of their cluster, which etcd has at two places. */
+function askMembers(client: HttpClient, timeoutMs: number, cb: PeerReply): void {
+  const get = (path: string, done: (answer: HttpAnswer) => void): void =>
+    client.call({ method: 'GET', path, headers: {}, body: null }, timeoutMs, (err, answer) => {
+      if (answer?.status === 200) done(answer);
+      else cb(err ?? peerError('ERR_PEER_UNREACHABLE', `${path} answered ${answer?.status}`), null);
+    });
+  get('/members', (members) =>
+    get('/version', (version) =>
+      settle(cb, () => {
+        const { etcdcluster } = JSON.parse(version.body.toString()) as { etcdcluster?: string };
+        return {
+          clusterId: members.headers.get('x-etcd-cluster-id') ?? '0',
+          clusterVersion: /^\d/.test(etcdcluster ?? '') ? etcdcluster : null,
+          members: parseMembers(members.body.toString()),
+        };
+      }),
+    ),
+  );
+}
+
+/** Whatever `read` throws is the answer's fault: its JSON may have any shape. */
+function settle(cb: PeerReply, read: () => unknown): void {
+  let answer: unknown;
+  try {
+    answer = read();
+  } catch (err) {
+    return cb(peerError('ERR_PEER_UNREACHABLE', `not an etcd member: ${(err as Error).message}`), null);
+  }
+  cb(null, answer);
+}

@@ -1,0 +1,246 @@
+import type { Conn, Env, TimerHandle } from '../../../base/util/env.js';
+import { hex } from '../../../base/util/hex.js';
+import type { Logger } from '../../../base/util/log.js';
+import { ConfChange, Entry, EntryType } from '../../../base/wire/index.js';
+import type { Message } from '../../raft/index.js';
+import { MessageKind } from '../../raft/index.js';
+import { addressesOf } from '../address.js';
+import type { PeerAddress, PeerIdentity, PeerReply } from '../api.js';
+import type { LinkTimes } from '../link.js';
+import type { LinkEvents, LinkFigures, PeerLink } from '../peer-link.js';
+import { GONE, logFailure } from '../peer-link.js';
+import { peerError } from '../pending-requests.js';
+import { askEtcd } from './ask-etcd.js';
+import { identityHeaders } from './headers.js';
+import { HttpClient } from './http-client.js';
+import type { RaftCodec, Received } from './raft-codec.js';
+import type { StreamEnd } from './stream-in.js';
+import { StreamIn } from './stream-in.js';
+import { StreamOut } from './stream-out.js';
+import type { StreamType } from './streams.js';
+
+const TYPES: readonly StreamType[] = ['message', 'msgapp'];
+/** Delay before a stream is dialed again, ms; as etcd's. */
+const RETRY_MS = 100;
+/** Messages that are posted at the same time, while the peer has no stream for them. */
+const POSTS_MAX = 64;
+const POST_TIMEOUT_MS = 5000;
+/** Interval at which the round trip is measured, ms. */
+const PROBE_MS = 4000;
+
+/** An etcd member as the hub knows it: what it speaks with, and where its messages go. */
+export interface EtcdLinkParts {
+  readonly env: Env;
+  readonly log: Logger;
+  readonly identity: PeerIdentity;
+  readonly codec: RaftCodec;
+  readonly figures: LinkFigures;
+  readonly times: Pick<LinkTimes, 'silenceMs' | 'pendingBytesMax'>;
+  readonly onReceived: (received: Received) => void;
+}
+
+/**
+ * Connections with an etcd member (its package rafthttp). Each side dials two streams and reads them, so we write to those that
+ * the peer has dialed. Until it has, messages are posted one by one.
+ */
+export class EtcdLink implements PeerLink {
+  readonly id: bigint;
+  readonly figures: LinkFigures;
+  /** The peer is a Keel behind a proxy that speaks HTTP. Known together with its version. */
+  isKeel = false;
+  readonly #parts: EtcdLinkParts;
+  readonly #events: LinkEvents;
+  readonly #client: HttpClient;
+  readonly #headers: Readonly<Record<string, string>>;
+  readonly #in = new Map<StreamType, StreamIn>();
+  readonly #out = new Map<StreamType, StreamOut>();
+  readonly #timers = new Map<StreamType, TimerHandle>();
+  #urls: readonly string[];
+  #nextUrl = 0;
+  #activeSince = -1;
+  #version: string | null = null;
+  /** The peer runs, but does not know us yet: it has our URLs now, and takes posts. */
+  #isStranger = false;
+  /** Whether frames were found not to get through, and no dial has failed since: the peer may have been replaced then. */
+  #framesRefused = true;
+  #prober: TimerHandle | null = null;
+  #closed = false;
+
+  constructor(peer: PeerAddress, parts: EtcdLinkParts, events: LinkEvents) {
+    this.id = peer.id;
+    this.#urls = peer.urls;
+    this.figures = parts.figures;
+    this.#parts = parts;
+    this.#events = events;
+    this.#headers = identityHeaders(parts.identity);
+    this.#client = new HttpClient(parts.env, () => this.addresses, parts.figures.traffic);
+    for (const type of TYPES) this.#dial(type);
+  }
+
+  get urls(): readonly string[] {
+    return this.#urls;
+  }
+
+  get activeSince(): number {
+    return this.#activeSince;
+  }
+
+  get version(): string | null {
+    return this.#version;
+  }
+
+  setUrls(urls: readonly string[]): void {
+    if (urls.length === this.#urls.length && urls.every((url, i) => url === this.#urls[i])) return;
+    this.#urls = urls;
+    for (const stream of this.#in.values()) stream.close();
+  }
+
+  get addresses(): readonly string[] {
+    const all = addressesOf(this.#urls, this.#nextUrl);
+    const connected = this.#activeSince < 0 ? undefined : this.#in.get('message')?.address;
+    return connected === undefined ? all : [...new Set([connected, ...all])];
+  }
+
+  #dial(type: StreamType): void {
+    this.#timers.delete(type);
+    const { addresses } = this;
+    if (this.#closed) return;
+    if (addresses.length === 0) return this.#retry(type);
+    const { env, identity, codec, figures, onReceived } = this.#parts;
+    const { silenceMs } = this.#parts.times;
+    const framesRefused = this.#framesRefused;
+    const peer = { id: this.id, identity, type, codec, traffic: figures.traffic, silenceMs, framesRefused };
+    const stream = new StreamIn(env, addresses, peer, {
+      onOpen: (version, isKeel) => {
+        this.isKeel = isKeel;
+        this.#version = version;
+        this.#isStranger = false;
+        if (type === 'message') this.#up();
+      },
+      onReceived,
+      onClose: (end) => this.#lost(type, end),
+    });
+    this.#in.set(type, stream);
+  }
+
+  #retry(type: StreamType, dial = (): void => this.#dial(type)): void {
+    if (!this.#closed) this.#timers.set(type, this.#parts.env.timers.set(RETRY_MS, dial));
+  }
+
+  #up(): void {
+    this.figures.loggedError = null;
+    this.#activeSince = this.#parts.env.clock.now();
+    this.#parts.log.info('established a connection to a remote peer', {
+      'remote-peer-id': hex(this.id),
+      'remote-peer-version': this.#version,
+    });
+    this.#events.onUp(this.id);
+    this.#probe();
+  }
+
+  #probe(): void {
+    const { timers, clock } = this.#parts.env;
+    if (this.#prober !== null) timers.clear(this.#prober);
+    this.#prober = timers.set(PROBE_MS, () => {
+      if (this.#activeSince < 0) return;
+      const start = clock.now();
+      const request = { method: 'GET', path: '/raft/probing', headers: this.#headers, body: null } as const;
+      this.#client.call(request, PROBE_MS, (err) => {
+        if (err === null) this.figures.roundTrips.observe((clock.now() - start) / 1000);
+        if (!this.#closed) this.#probe();
+      });
+    });
+  }
+
+  #lost(type: StreamType, { message, code, status, isForeign }: StreamEnd): void {
+    this.#in.delete(type);
+    if (this.#closed) return;
+    if (type === 'msgapp') return this.#retry(type);
+    this.#isStranger = status === 404;
+    this.#nextUrl++;
+    const wasUp = this.#activeSince >= 0;
+    this.#activeSince = -1;
+    if (wasUp) this.figures.disconnects++;
+    else this.#framesRefused = false;
+    logFailure(this.#parts.log, this, wasUp, message);
+    // The member may have been replaced by one that speaks frames.
+    this.#retry(type, isForeign ? () => this.#events.onOtherProtocol(this) : undefined);
+    if (status === 410) this.#events.onRemoved(this.id);
+    else if (!this.#isStranger) this.#events.onDown(this.id, GONE.has(code) && (wasUp || code === 'ECONNREFUSED'));
+  }
+
+  /** Takes a stream that the peer has dialed; the owner has accepted it. */
+  attach(type: StreamType, conn: Conn): void {
+    this.#out.get(type)?.close();
+    const stream = new StreamOut(this.#parts.env, conn, type, this.#parts.codec, this.figures.traffic);
+    this.#out.set(type, stream);
+    conn.onClose = () => {
+      stream.close();
+      if (this.#out.get(type) === stream) this.#out.delete(type);
+    };
+  }
+
+  send(message: Message): void {
+    const stream = (message.kind === MessageKind.App ? this.#out.get('msgapp') : undefined) ?? this.#out.get('message');
+    if (stream !== undefined && stream.pendingBytes <= this.#parts.times.pendingBytesMax) return stream.send(message);
+    const bytes = stream === undefined ? this.#parts.codec.encode(message) : null;
+    if (bytes === null || !this.#post(bytes)) this.figures.sentFailures++;
+  }
+
+  /** @returns false if the message is dropped */
+  #post(body: Buffer): boolean {
+    if ((this.#activeSince < 0 && !this.#isStranger) || this.#client.openCalls >= POSTS_MAX) return false;
+    const headers = { ...this.#headers, 'Content-Type': 'application/protobuf' };
+    this.#client.call({ method: 'POST', path: '/raft', headers, body }, POST_TIMEOUT_MS, (err, answer) => {
+      if (err !== null) this.figures.sentFailures++;
+      else if (answer?.status === 403) this.#events.onRemoved(this.id);
+    });
+    return true;
+  }
+
+  flush(): void {
+    for (const stream of this.#out.values()) stream.flush();
+  }
+
+  forward(proposals: readonly Buffer[]): boolean {
+    return this.#propose(proposals.map((data) => new Entry(EntryType.NORMAL, 0, 0, data)));
+  }
+
+  #propose(entries: readonly Entry[]): boolean {
+    const { codec, identity, times } = this.#parts;
+    const stream = this.#out.get('message');
+    if (stream === undefined) return this.#post(codec.encodeProposals(this.id, identity.memberId, entries));
+    if (stream.pendingBytes > times.pendingBytesMax) return false;
+    stream.propose(this.id, identity.memberId, entries);
+    stream.flush();
+    return true;
+  }
+
+  request(kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void {
+    if (kind === 'conf-change') {
+      // etcd's leader does not say whether it has taken a change. If not, the change never appears in the log.
+      const { id, type, nodeId, context } = body as {
+        id: string;
+        type: 0 | 1 | 2 | 3;
+        nodeId: string;
+        context: Buffer;
+      };
+      const change = ConfChange.encode({ id: BigInt(id), type, nodeId: BigInt(nodeId), context });
+      const isSent = this.#propose([new Entry(EntryType.CONF_CHANGE, 0, 0, change)]);
+      const refused = isSent ? null : peerError('ERR_NOT_TAKEN', 'not connected');
+      this.#parts.env.timers.defer(() => cb(refused, 'taken'));
+      return;
+    }
+    this.#parts.env.timers.defer(() => askEtcd(this.#client, this.#headers, { kind, body, timeoutMs }, cb));
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    const { timers } = this.#parts.env;
+    for (const timer of this.#timers.values()) timers.clear(timer);
+    if (this.#prober !== null) timers.clear(this.#prober);
+    for (const stream of [...this.#in.values(), ...this.#out.values()]) stream.close();
+    this.#client.close();
+  }
+}

@@ -1,0 +1,52 @@
+import { hex, parseHex } from '../../../base/util/hex.js';
+import type { PeerIdentity } from '../api.js';
+import { checkVersions } from '../handshake.js';
+
+/** Present in requests and streams of Keel's members, which speak frames with each other. */
+export const KEEL = 'x-keel-version';
+/** Present if such a member has just tried frames, and a proxy that speaks HTTP did not let them through. */
+export const FRAMES_REFUSED = 'x-keel-frames-refused';
+
+/** Headers by which an etcd member decides whether we belong to its cluster. */
+export function identityHeaders(identity: PeerIdentity): Record<string, string> {
+  const { memberId, clusterId, version, minClusterVersion, peerUrls = [] } = identity;
+  return {
+    'X-Server-From': hex(memberId),
+    'X-Server-Version': version,
+    'X-Min-Cluster-Version': minClusterVersion,
+    'X-Etcd-Cluster-ID': hex(clusterId),
+    ...(peerUrls.length > 0 && { 'X-PeerURLs': peerUrls.join(',') }),
+  };
+}
+
+/** Identity that an etcd member gives in its headers. */
+export interface Caller {
+  /** 0n if it gives none. */
+  readonly from: bigint;
+  readonly version: string;
+  readonly peerUrls: readonly string[];
+}
+
+export function callerOf(headers: ReadonlyMap<string, string>): Caller {
+  const urls = headers.get('x-peerurls') ?? '';
+  return {
+    from: parseHex(headers.get('x-server-from') ?? '') ?? 0n,
+    version: headers.get('x-server-version') ?? '2.0.0',
+    peerUrls: urls === '' ? [] : urls.split(','),
+  };
+}
+
+/** @returns etcd's text for a caller that is refused with 412, and the reason for our log; null if it is accepted */
+export function refusalOf(
+  headers: ReadonlyMap<string, string>,
+  identity: PeerIdentity,
+): { readonly text: string; readonly reason: string } | null {
+  const { from, version } = callerOf(headers);
+  const minClusterVersion = headers.get('x-min-cluster-version') ?? '2.0.0';
+  const why = checkVersions({ from, version, minClusterVersion }, identity);
+  if (why !== null) return { text: 'incompatible version', reason: `incompatible version: ${why}` };
+  const cluster = headers.get('x-etcd-cluster-id') ?? '';
+  if (cluster === hex(identity.clusterId)) return null;
+  const reason = `cluster ID mismatch: this member is of cluster ${hex(identity.clusterId)}, not ${cluster}`;
+  return { text: 'cluster ID mismatch', reason };
+}

@@ -1,0 +1,258 @@
+import type { Conn, Env } from '../../../base/util/env.js';
+import { hex, parseHex } from '../../../base/util/hex.js';
+import { KEEL_VERSION } from '../../../base/util/versions.js';
+import type { PeerHandlers, PeerIdentity } from '../api.js';
+import { FOR_MEMBERS } from '../foreign-client.js';
+import { isMalformed } from '../malformed.js';
+import { SNAPSHOT_STALL_MS } from '../snapshot-stream.js';
+import { STRANGER_BYTES_MAX, UNREAD_BYTES_MAX } from '../strangers.js';
+import { Watchdog } from '../watchdog.js';
+import type { EndpointAnswer } from './answer-etcd.js';
+import { answerEtcd, text } from './answer-etcd.js';
+import type { Caller } from './headers.js';
+import { callerOf, FRAMES_REFUSED, KEEL, refusalOf } from './headers.js';
+import type { HttpHead } from './http.js';
+import { HttpReader, httpMessage } from './http.js';
+import type { RaftCodec, Received } from './raft-codec.js';
+import { SnapshotBody } from './snapshot-body.js';
+import type { StreamType } from './streams.js';
+
+export interface HttpOwner {
+  readonly identity: PeerIdentity;
+  readonly handlers: PeerHandlers;
+  readonly codec: RaftCodec;
+  isRemoved(id: bigint): boolean;
+  onReceived(from: bigint, bytes: number): void;
+  /** Logs a client that was refused. */
+  onRefusedClient(error: string, from: bigint, remote: string): void;
+  onEtcdMessage(received: Received): void;
+  /** A member of this cluster speaks etcd's protocol. @returns whether it is, or now became, a peer */
+  onEtcdMember(caller: Caller): boolean;
+  /** The member has dialed a stream for our messages; its answer has begun. */
+  onStream(from: bigint, type: StreamType, conn: Conn): void;
+  onHttpClosed(client: InboundHttp): void;
+}
+
+/** Time between two requests, and until the head of one is complete, ms. */
+const IDLE_MS = 300_000;
+const BODY_BYTES_MAX = 512 << 20;
+
+const REASONS: Readonly<Record<number, string>> = {
+  200: 'OK',
+  204: 'No Content',
+  400: 'Bad Request',
+  403: 'Forbidden',
+  404: 'Not Found',
+  405: 'Method Not Allowed',
+  408: 'Request Timeout',
+  410: 'Gone',
+  412: 'Precondition Failed',
+  413: 'Content Too Large',
+};
+
+const NO_CONTENT: EndpointAnswer = { status: 204, type: '', body: Buffer.alloc(0) };
+
+/** An HTTP connection to the peer port: of an etcd member, of etcd's tools, or of a browser that came to the wrong port. */
+export class InboundHttp {
+  readonly #conn: Conn;
+  readonly #env: Env;
+  readonly #owner: HttpOwner;
+  readonly #reader: HttpReader;
+  readonly #silence: Watchdog;
+  #head: HttpHead | null = null;
+  #body: Buffer[] = [];
+  #snapshot: SnapshotBody | null = null;
+  /** Bytes that the body may still have. */
+  #room = 0;
+  #from = 0n;
+  /** An answer is still to come. */
+  #isAsked = false;
+  /** The connection has become a stream, and belongs to the peer's link. */
+  #isStream = false;
+  #isOver = false;
+
+  constructor(env: Env, conn: Conn, owner: HttpOwner) {
+    this.#conn = conn;
+    this.#env = env;
+    this.#owner = owner;
+    this.#reader = new HttpReader({
+      onHead: (head) => this.#begin(head),
+      onBody: (chunk) => this.#add(chunk),
+      onEnd: () => this.#complete(),
+    });
+    conn.onData = (chunk) => this.data(chunk);
+    conn.onClose = () => this.#over();
+    this.#silence = new Watchdog(env.timers, () => this.close());
+    this.#silence.start(IDLE_MS);
+  }
+
+  /** Member that sent the last request; 0n for a stranger. */
+  get from(): bigint {
+    return this.#from;
+  }
+
+  data(chunk: Buffer): void {
+    if (this.#isOver || this.#isStream) return;
+    try {
+      this.#reader.push(chunk);
+    } catch (err) {
+      if (!isMalformed(err)) throw err;
+      this.close();
+    }
+  }
+
+  #begin(head: HttpHead): void {
+    // Answers would get out of order, or pile up. Nobody sends requests ahead here.
+    if (this.#isOver || this.#isAsked || this.#conn.pendingBytes > UNREAD_BYTES_MAX) return this.close();
+    this.#silence.start(SNAPSHOT_STALL_MS);
+    this.#head = head;
+    this.#body = [];
+    const path = head.line[1];
+    const isMember =
+      !isOfPage(head) && path.startsWith('/raft') && refusalOf(head.headers, this.#owner.identity) === null;
+    this.#room = isMember ? BODY_BYTES_MAX : STRANGER_BYTES_MAX;
+    if (isMember && path === '/raft/snapshot') {
+      const { codec, handlers } = this.#owner;
+      this.#snapshot = new SnapshotBody(codec, this.#conn, ({ from, term, meta, v2Store }) =>
+        this.#owner.isRemoved(from) ? null : handlers.onDatabase(from, term, meta, v2Store),
+      );
+    }
+  }
+
+  #add(chunk: Buffer): void {
+    this.#silence.progress();
+    if (this.#snapshot !== null) {
+      this.#owner.onReceived(this.#from, chunk.length);
+      return this.#snapshot.push(chunk);
+    }
+    this.#room -= chunk.length;
+    if (this.#room < 0) return this.close();
+    this.#body.push(chunk);
+  }
+
+  #complete(): void {
+    const head = this.#head;
+    if (head === null || this.#isOver) return;
+    const [method, path] = head.line;
+    const caller = callerOf(head.headers);
+    this.#from = caller.from;
+    this.#isAsked = true;
+    // The client waits for us now, and a large database takes minutes to store.
+    this.#silence.stop();
+    if (isOfPage(head)) return this.#refuse(403, FOR_MEMBERS, `a web page came: ${FOR_MEMBERS}`);
+    const stream = /^\/raft\/stream\/(message|msgapp)\/([0-9a-f]+)$/.exec(path);
+    if (stream !== null && method === 'GET') {
+      return this.#stream(stream[1] as StreamType, parseHex(stream[2] as string) ?? 0n, caller, head.headers);
+    }
+    const snapshot = this.#snapshot;
+    if (snapshot !== null) {
+      return snapshot.end((failure) => {
+        this.#snapshot = null;
+        this.#answer(failure === null ? NO_CONTENT : text(500, failure));
+      });
+    }
+    const body = Buffer.concat(this.#body);
+    this.#body = [];
+    if (path === '/raft/snapshot') {
+      const refused = refusalOf(head.headers, this.#owner.identity);
+      return this.#refuse(412, refused?.text ?? '', refused?.reason ?? '');
+    }
+    if (path === '/raft' && method === 'POST') return this.#message(body, caller, head.headers);
+    const { identity, handlers } = this.#owner;
+    const call = { method, path, from: caller.from, clusterId: head.headers.get('x-etcd-cluster-id'), body };
+    const isKnown = answerEtcd(call, identity, handlers, this.#env.clock.wall(), (answer) => this.#answer(answer));
+    if (isKnown) return;
+    this.#owner.onRefusedClient(`an HTTP request came: ${FOR_MEMBERS}`, 0n, this.#conn.remote);
+    this.#answer(text(400, FOR_MEMBERS));
+  }
+
+  #stream(type: StreamType, from: bigint, caller: Caller, headers: ReadonlyMap<string, string>): void {
+    const { identity } = this.#owner;
+    if (headers.has(KEEL) && !headers.has(FRAMES_REFUSED)) {
+      // Without our cluster's id, the dialer knows that this is no etcd any more, and returns to frames.
+      return this.#answer(text(400, 'this member speaks frames'), {});
+    }
+    const refused = refusalOf(headers, identity);
+    if (refused !== null) return this.#refuse(412, refused.text, refused.reason);
+    if (this.#owner.isRemoved(from)) {
+      return this.#refuse(410, 'removed member', `member ${hex(from)} has been removed from the cluster`);
+    }
+    const to = headers.get('x-raft-to') ?? '';
+    if (to !== hex(identity.memberId)) {
+      const reason = `member ID mismatch: this is member ${hex(identity.memberId)}, not ${to}`;
+      return this.#refuse(412, 'to field mismatch', reason);
+    }
+    if (!this.#owner.onEtcdMember({ ...caller, from })) {
+      return this.#refuse(404, 'error sender not found', `no member ${hex(from)}`);
+    }
+    this.#isStream = true;
+    // Without a length the body lasts as long as the connection. nginx would hold it back until its buffer is full.
+    const head = {
+      ...this.#ownHeaders(),
+      'X-Server-Version': identity.version,
+      [KEEL]: KEEL_VERSION,
+      Connection: 'close',
+      'X-Accel-Buffering': 'no',
+    };
+    this.#conn.write(httpMessage('HTTP/1.1 200 OK', head, null));
+    this.#owner.onStream(from, type, this.#conn);
+    this.#owner.onHttpClosed(this);
+  }
+
+  #message(body: Buffer, caller: Caller, headers: ReadonlyMap<string, string>): void {
+    const refused = refusalOf(headers, this.#owner.identity);
+    if (refused !== null) return this.#refuse(412, refused.text, refused.reason);
+    if (this.#owner.isRemoved(caller.from)) {
+      const reason = `member ${hex(caller.from)} has been removed from the cluster`;
+      return this.#refuse(403, 'cannot process message from removed member', reason);
+    }
+    let received: Received | null;
+    try {
+      received = this.#owner.codec.decode(body);
+    } catch (err) {
+      if (!isMalformed(err)) throw err;
+      return this.#answer(text(400, 'error unmarshalling raft message'));
+    }
+    this.#owner.onReceived(caller.from, body.length);
+    this.#owner.onEtcdMember(caller);
+    if (received !== null) this.#owner.onEtcdMessage(received);
+    this.#answer(NO_CONTENT);
+  }
+
+  #refuse(status: number, body: string, reason: string): void {
+    this.#owner.onRefusedClient(reason, this.#from, this.#conn.remote);
+    this.#answer(text(status, body));
+  }
+
+  #ownHeaders(): Record<string, string> {
+    return { 'X-Etcd-Cluster-ID': hex(this.#owner.identity.clusterId) };
+  }
+
+  #answer({ status, type, body }: EndpointAnswer, headers = this.#ownHeaders()): void {
+    if (this.#isOver) return;
+    this.#isAsked = false;
+    this.#silence.start(IDLE_MS);
+    const line = `HTTP/1.1 ${status} ${REASONS[status] ?? 'Internal Server Error'}`;
+    const all = type === '' ? headers : { ...headers, 'Content-Type': type };
+    this.#conn.write(httpMessage(line, all, status === 204 ? null : body));
+  }
+
+  #over(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#silence.stop();
+    this.#snapshot?.abort();
+    this.#owner.onHttpClosed(this);
+  }
+
+  close(): void {
+    if (this.#isOver) return;
+    this.#conn.destroy();
+    this.#over();
+  }
+}
+
+/** Whether a browser sent the request for a page. It names the page's site with every POST; members never do. */
+function isOfPage({ headers }: HttpHead): boolean {
+  return headers.has('origin');
+}

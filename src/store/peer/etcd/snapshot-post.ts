@@ -1,0 +1,93 @@
+import type { Env } from '../../../base/util/env.js';
+import { hostOf } from '../address.js';
+import type { PeerIdentity, SnapshotSource } from '../api.js';
+import type { Traffic } from '../channel.js';
+import { Dial } from '../dial.js';
+import { isMalformed } from '../malformed.js';
+import { peerError } from '../pending-requests.js';
+import { Watchdog } from '../watchdog.js';
+import { identityHeaders } from './headers.js';
+import { HttpReader, httpMessage } from './http.js';
+
+/**
+ * A snapshot without progress for so long fails. Progress shows only as room in the socket, whose last megabytes take minutes on a
+ * thin line, and the receiver stores the database before it answers. A receiver that is gone is noticed by its link.
+ */
+const STALL_MS = 600_000;
+
+/** MsgSnap with the database that follows it in the same request. */
+export interface DatabasePost {
+  /** Marshalled message with its length. */
+  readonly message: readonly Buffer[];
+  readonly bytes: number;
+  readonly source: SnapshotSource;
+}
+
+/** Posts a snapshot to an etcd member, on a connection of its own. @returns a function that gives it up */
+export function postSnapshot(
+  env: Env,
+  identity: PeerIdentity,
+  addresses: readonly string[],
+  { message, bytes, source }: DatabasePost,
+  traffic: Traffic,
+  cb: (err: Error | null) => void,
+): (why: Error) => void {
+  const conn = new Dial(env, addresses);
+  let isOver = false;
+  let status = '';
+  let answer = '';
+  const settle = (err: Error | null): void => {
+    if (isOver) return;
+    isOver = true;
+    stall.stop();
+    source.close();
+    conn.destroy();
+    cb(err);
+  };
+  const stall = new Watchdog(env.timers, () =>
+    settle(peerError('ERR_PEER_TIMEOUT', `snapshot made no progress for ${STALL_MS / 1000} s`)),
+  );
+  const pull = (): void =>
+    source.next((err, chunk) => {
+      if (isOver) return;
+      if (err !== null) return settle(err);
+      stall.progress();
+      if (chunk === null) return;
+      traffic.sentBytes += chunk.length;
+      if (conn.write([chunk])) pull();
+    });
+  const reader = new HttpReader({
+    onHead: ({ line }) => {
+      status = line[1];
+    },
+    onBody: (chunk) => {
+      answer += chunk.toString();
+    },
+    onEnd: () =>
+      settle(status === '204' ? null : peerError('ERR_PEER_SNAPSHOT', `the peer answered ${status}: ${answer.trim()}`)),
+  });
+  conn.onOpen = () => {
+    let length = bytes;
+    for (const chunk of message) length += chunk.length;
+    const headers = {
+      Host: hostOf(conn.remote),
+      ...identityHeaders(identity),
+      'Content-Type': 'application/octet-stream',
+      'Content-Length': `${length}`,
+    };
+    conn.write([...httpMessage('POST /raft/snapshot HTTP/1.1', headers, null), ...message]);
+    pull();
+  };
+  conn.onDrain = pull;
+  conn.onData = (chunk) => {
+    try {
+      if (!isOver) reader.push(chunk);
+    } catch (err) {
+      if (!isMalformed(err)) throw err;
+      settle(err as Error);
+    }
+  };
+  conn.onClose = (err) => settle(peerError('ERR_PEER_UNREACHABLE', err?.message ?? 'the connection was closed'));
+  stall.start(STALL_MS);
+  return settle;
+}

@@ -1,0 +1,130 @@
+import type { Env } from '../../../base/util/env.js';
+import { hex } from '../../../base/util/hex.js';
+import { KEEL_VERSION } from '../../../base/util/versions.js';
+import { hostOf } from '../address.js';
+import type { PeerIdentity } from '../api.js';
+import type { Traffic } from '../channel.js';
+import { Dial } from '../dial.js';
+import { isMalformed } from '../malformed.js';
+import { Watchdog } from '../watchdog.js';
+import { Decoding } from './byte-queue.js';
+import { FRAMES_REFUSED, identityHeaders, KEEL } from './headers.js';
+import type { HttpHead } from './http.js';
+import { HttpReader, httpMessage } from './http.js';
+import type { RaftCodec, Received } from './raft-codec.js';
+import type { StreamType } from './streams.js';
+import { streamDecoder } from './streams.js';
+
+export interface StreamInEvents {
+  /** The peer accepted the stream. @param version its X-Server-Version */
+  onOpen(version: string, isKeel: boolean): void;
+  onReceived(received: Received): void;
+  onClose(end: StreamEnd): void;
+}
+
+/** Reason for the end of a stream, or for its refusal. */
+export interface StreamEnd {
+  readonly message: string;
+  /** The system's error; '' for an orderly end. */
+  readonly code: string;
+  /** Status of a refusal; 0 without an answer. */
+  readonly status: number;
+  /** The answer does not come from an etcd: its version has changed, or this is no member. */
+  readonly isForeign: boolean;
+}
+
+const REFUSAL_CHARS_MAX = 4096;
+
+/** A stream of messages from an etcd member. It is the body of the answer to a GET, so the reader dials. */
+export class StreamIn {
+  readonly #conn: Dial;
+  readonly #silence: Watchdog;
+  readonly #events: StreamInEvents;
+  #isOver = false;
+  #status = 0;
+  #isForeign = false;
+  #refusal = '';
+
+  constructor(
+    env: Env,
+    addresses: readonly string[],
+    peer: {
+      readonly id: bigint;
+      readonly identity: PeerIdentity;
+      readonly type: StreamType;
+      readonly codec: RaftCodec;
+      readonly traffic: Traffic;
+      /** Time without a byte after which the stream is taken for dead, ms. etcd sends something every 5/3 s. */
+      readonly silenceMs: number;
+      readonly framesRefused: boolean;
+    },
+    events: StreamInEvents,
+  ) {
+    const { id, identity, type, codec, traffic, silenceMs } = peer;
+    this.#events = events;
+    const ends = { from: id, to: identity.memberId };
+    const decoding = new Decoding(
+      streamDecoder(type, codec, ends, (received) => {
+        if (!this.#isOver) events.onReceived(received);
+      }),
+    );
+    const reader = new HttpReader({
+      onHead: (head) => this.#head(head),
+      onBody: (chunk) => {
+        if (this.#status === 200) decoding.push(chunk);
+        else if (this.#refusal.length < REFUSAL_CHARS_MAX) this.#refusal += chunk.toString();
+      },
+      onEnd: () => this.close(this.#refusal.trim() || 'the peer has ended the stream'),
+    });
+    const conn = new Dial(env, addresses);
+    this.#conn = conn;
+    this.#silence = new Watchdog(env.timers, () => this.close(`nothing from ${conn.remote} for ${silenceMs} ms`));
+    conn.onOpen = () => {
+      this.#silence.start(silenceMs);
+      const headers = {
+        Host: hostOf(conn.remote),
+        ...identityHeaders(identity),
+        'X-Raft-To': hex(id),
+        [KEEL]: KEEL_VERSION,
+        ...(peer.framesRefused && { [FRAMES_REFUSED]: 'true' }),
+      };
+      conn.write(httpMessage(`GET /raft/stream/${type}/${hex(identity.memberId)} HTTP/1.1`, headers, null));
+    };
+    conn.onData = (chunk) => {
+      if (this.#isOver) return;
+      traffic.receivedBytes += chunk.length;
+      this.#silence.progress();
+      try {
+        reader.push(chunk);
+      } catch (err) {
+        if (!isMalformed(err)) throw err;
+        this.close((err as Error).message);
+      }
+    };
+    conn.onClose = (err) => this.#over(err?.message ?? 'closed', err?.code ?? '');
+  }
+
+  /** The address that answered. */
+  get address(): string {
+    return this.#conn.remote;
+  }
+
+  #head({ line, headers }: HttpHead): void {
+    this.#status = Number(line[1]);
+    this.#isForeign = !headers.has('x-etcd-cluster-id');
+    if (this.#isForeign) this.close(`status ${this.#status}, and not from an etcd member`);
+    else if (this.#status === 200) this.#events.onOpen(headers.get('x-server-version') ?? '', headers.has(KEEL));
+  }
+
+  #over(message: string, code: string): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#silence.stop();
+    this.#events.onClose({ message, code, status: this.#status, isForeign: this.#isForeign });
+  }
+
+  close(why = 'closed'): void {
+    this.#conn.destroy();
+    this.#over(why, '');
+  }
+}

@@ -1,0 +1,69 @@
+import type { Conn, Env, TimerHandle } from '../../../base/util/env.js';
+import type { Entry } from '../../../base/wire/index.js';
+import type { Message } from '../../raft/index.js';
+import type { Traffic } from '../channel.js';
+import type { RaftCodec } from './raft-codec.js';
+import type { StreamEncoder, StreamType } from './streams.js';
+import { framed, streamEncoder } from './streams.js';
+
+/** Interval of heartbeats, ms. etcd closes a stream that is silent for 5 s. */
+const HEARTBEAT_MS = 1600;
+
+const COPY_BYTES_MAX = 64 << 10;
+
+/** A stream of messages to an etcd member, which has asked for it. */
+export class StreamOut {
+  readonly type: StreamType;
+  readonly #conn: Conn;
+  readonly #timers: Env['timers'];
+  readonly #codec: RaftCodec;
+  readonly #encoder: StreamEncoder;
+  readonly #traffic: Traffic;
+  #timer: TimerHandle | null = null;
+  #chunks: Buffer[] = [];
+
+  constructor(env: Env, conn: Conn, type: StreamType, codec: RaftCodec, traffic: Traffic) {
+    this.type = type;
+    this.#conn = conn;
+    this.#timers = env.timers;
+    this.#traffic = traffic;
+    this.#codec = codec;
+    this.#encoder = streamEncoder(type, codec);
+    this.#beat();
+  }
+
+  #beat(): void {
+    this.#timer = this.#timers.set(HEARTBEAT_MS, () => this.#beat());
+    this.#conn.write([this.#encoder.heartbeat]);
+  }
+
+  get pendingBytes(): number {
+    return this.#conn.pendingBytes;
+  }
+
+  /** Queues a message until `flush`. */
+  send(message: Message): void {
+    this.#chunks.push(...this.#encoder.encode(message));
+  }
+
+  propose(to: bigint, from: bigint, entries: readonly Entry[]): void {
+    this.#chunks.push(...framed(this.#codec.encodeProposals(to, from, entries)));
+  }
+
+  flush(): void {
+    if (this.#chunks.length === 0) return;
+    const chunks = this.#chunks;
+    this.#chunks = [];
+    let bytes = 0;
+    for (const chunk of chunks) bytes += chunk.length;
+    this.#traffic.sentBytes += bytes;
+    // Most chunks are lengths of 8 bytes: copying all is cheaper than a write of many buffers.
+    this.#conn.write(bytes < COPY_BYTES_MAX ? [Buffer.concat(chunks, bytes)] : chunks);
+  }
+
+  close(): void {
+    if (this.#timer !== null) this.#timers.clear(this.#timer);
+    this.#timer = null;
+    this.#conn.destroy();
+  }
+}

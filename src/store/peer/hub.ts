@@ -1,0 +1,368 @@
+import type { Conn, Env, NetListener } from '../../base/util/env.js';
+import { hex } from '../../base/util/hex.js';
+import type { Logger } from '../../base/util/log.js';
+import { ConfChange, EntryType } from '../../base/wire/index.js';
+import type { Message } from '../raft/index.js';
+import type {
+  Database,
+  PeerAddress,
+  PeerFigures,
+  PeerHandlers,
+  PeerHub,
+  PeerIdentity,
+  PeerReply,
+  SnapshotSource,
+} from './api.js';
+import { ask } from './ask.js';
+import { EtcdLink } from './etcd/etcd-link.js';
+import type { Caller } from './etcd/headers.js';
+import type { HttpOwner } from './etcd/inbound-http.js';
+import { InboundHttp } from './etcd/inbound-http.js';
+import type { Received } from './etcd/raft-codec.js';
+import { RaftCodec } from './etcd/raft-codec.js';
+import { postSnapshot } from './etcd/snapshot-post.js';
+import type { StreamType } from './etcd/streams.js';
+import { framed } from './etcd/streams.js';
+import type { Hello, Refuse } from './handshake.js';
+import type { InboundOwner } from './inbound.js';
+import { Inbound } from './inbound.js';
+import type { LinkTimes } from './link.js';
+import { Link, linkTimes } from './link.js';
+import type { LinkEvents, PeerLink } from './peer-link.js';
+import { LinkFigures } from './peer-link.js';
+import { peerError } from './pending-requests.js';
+import { sendSnapshotStream } from './snapshot-stream.js';
+
+/** Maximum number of unlisted members that we connect to. */
+const UNLISTED_MAX = 16;
+
+/** Keeps a link to each peer, and the connections that peers dialed. */
+export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents {
+  readonly identity: PeerIdentity;
+  /** Set before `listen`. */
+  handlers!: PeerHandlers;
+  readonly #env: Env;
+  readonly #log: Logger;
+  readonly #times: LinkTimes;
+  readonly #links = new Map<bigint, PeerLink>();
+  readonly #inbound = new Set<Inbound | InboundHttp>();
+  /**
+   * Members of this cluster that dialed us but are not in our member list. A member that was down while all others were
+   * replaced depends on them to catch up. Their links are dropped when they disconnect.
+   */
+  readonly #unlisted = new Set<bigint>();
+  #removed = new Set<bigint>();
+  /** Bytes received on connections that peers dialed. */
+  readonly #received = new Map<bigint, number>();
+  /** Snapshots that are being sent, each with the function that gives it up. */
+  readonly #transfers = new Set<{ readonly to: bigint; readonly abort: (why: Error) => void }>();
+  #listeners: NetListener[] = [];
+  #closed = false;
+  /** Made for the first member that speaks etcd's protocol. */
+  #codec: RaftCodec | null = null;
+
+  constructor(env: Env, identity: PeerIdentity, times: LinkTimes = linkTimes) {
+    this.#env = env;
+    this.identity = identity;
+    this.#times = times;
+    this.#log = env.log.with({ caller: 'store/peer/hub.ts', 'local-member-id': hex(identity.memberId) });
+  }
+
+  listen(address: string, cb: (err: Error | null, address: string) => void): void {
+    this.#env.net.listen(
+      address,
+      (conn) => {
+        if (this.#closed) conn.destroy();
+        else this.#inbound.add(new Inbound(this.#env, conn, this));
+      },
+      (err, listener) => {
+        if (listener !== null) this.#listeners.push(listener);
+        cb(err, listener?.address ?? '');
+      },
+    );
+  }
+
+  setPeers(peers: PeerAddress[], removed: bigint[]): void {
+    if (this.#closed) return;
+    this.#removed = new Set(removed);
+    const wanted = new Map(peers.map((peer) => [peer.id, peer]));
+    for (const [id, link] of this.#links) {
+      if (wanted.has(id)) this.#unlisted.delete(id);
+      else if (!this.#unlisted.has(id) || this.#removed.has(id)) this.#drop(id, link);
+    }
+    for (const inbound of [...this.#inbound]) if (this.#removed.has(inbound.from)) inbound.close();
+    for (const peer of peers) {
+      const link = this.#links.get(peer.id);
+      if (link !== undefined) link.setUrls(peer.urls);
+      else this.#links.set(peer.id, this.#link(peer));
+    }
+  }
+
+  /** Dials with frames. An etcd member or a proxy answers in HTTP, and the link is replaced (onOtherProtocol). */
+  #link(peer: PeerAddress, figures = new LinkFigures()): PeerLink {
+    const parts = { env: this.#env, log: this.#log, identity: this.identity, figures };
+    return new Link(peer, parts, this, this.#times);
+  }
+
+  #etcdLink(peer: PeerAddress, figures = new LinkFigures()): EtcdLink {
+    const parts = {
+      env: this.#env,
+      log: this.#log,
+      identity: this.identity,
+      codec: this.codec,
+      figures,
+      times: this.#times,
+      onReceived: (received: Received) => this.onEtcdMessage(received),
+    };
+    return new EtcdLink(peer, parts, this);
+  }
+
+  #drop(id: bigint, link: PeerLink): void {
+    this.#links.delete(id);
+    this.#unlisted.delete(id);
+    link.close();
+    this.#abortTransfers(id);
+  }
+
+  send(message: Message): void {
+    this.#links.get(message.to)?.send(message);
+  }
+
+  forward(to: bigint, proposals: Buffer[]): boolean {
+    return this.#links.get(to)?.forward(proposals) ?? false;
+  }
+
+  flush(): void {
+    for (const link of this.#links.values()) link.flush();
+  }
+
+  request(to: bigint, kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void {
+    const link = this.#links.get(to);
+    if (link !== undefined) return link.request(kind, body, timeoutMs, cb);
+    this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', `no member ${hex(to)}`), null));
+  }
+
+  requestAt(urls: string[], kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void {
+    ask(this.#env, this.identity, urls, { kind, body, timeoutMs }, cb);
+  }
+
+  sendSnapshot(to: bigint, source: SnapshotSource, cb: (err: Error | null) => void): void {
+    this.#transfer(to, source, cb, ({ addresses }, done) =>
+      sendSnapshotStream(this.#env, this.identity, { to, addresses, source }, done),
+    );
+  }
+
+  isEtcd(id: bigint): boolean {
+    return this.#links.get(id) instanceof EtcdLink;
+  }
+
+  runsEtcd(id: bigint): boolean {
+    const link = this.#links.get(id);
+    return link instanceof EtcdLink && !link.isKeel;
+  }
+
+  sendDatabase(message: Message, { meta, v2Store, bytes, source }: Database, cb: (err: Error | null) => void): void {
+    const post = { message: framed(this.codec.encodeSnapshot(message, meta, v2Store)), bytes, source };
+    this.#transfer(message.to, source, cb, ({ addresses, figures }, done) =>
+      postSnapshot(this.#env, this.identity, addresses, post, figures.traffic, done),
+    );
+  }
+
+  /** Runs a transfer until it ends or the link to its receiver does, whose pings notice a vanished host sooner. */
+  #transfer(
+    to: bigint,
+    source: SnapshotSource,
+    cb: (err: Error | null) => void,
+    start: (link: PeerLink, done: (err: Error | null) => void) => (why: Error) => void,
+  ): void {
+    const link = this.#links.get(to);
+    if (link === undefined || link.addresses.length === 0 || this.#closed) {
+      source.close();
+      this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', `no address of member ${hex(to)}`)));
+      return;
+    }
+    const abort = start(link, (err) => {
+      this.#transfers.delete(transfer);
+      cb(err);
+    });
+    const transfer = { to, abort };
+    this.#transfers.add(transfer);
+  }
+
+  #abortTransfers(to: bigint): void {
+    for (const transfer of this.#transfers) {
+      if (transfer.to === to) transfer.abort(peerError('ERR_PEER_UNREACHABLE', 'lost the connection to the member'));
+    }
+  }
+
+  figures(): PeerFigures[] {
+    return [...this.#links.values()].map((link) => ({
+      id: link.id,
+      active: link.activeSince >= 0,
+      sentBytes: link.figures.traffic.sentBytes,
+      // Both directions have their own connection: count what arrived on either.
+      receivedBytes: link.figures.traffic.receivedBytes + (this.#received.get(link.id) ?? 0),
+      sentFailures: link.figures.sentFailures,
+      disconnects: link.figures.disconnects,
+      roundTrips: link.figures.roundTrips,
+    }));
+  }
+
+  activeSince(id: bigint): number {
+    return this.#links.get(id)?.activeSince ?? -1;
+  }
+
+  versionOf(id: bigint): string | null {
+    return this.#links.get(id)?.version ?? null;
+  }
+
+  close(cb: () => void): void {
+    if (this.#closed) return cb();
+    this.#closed = true;
+    for (const [id, link] of this.#links) {
+      link.close();
+      this.#abortTransfers(id);
+    }
+    for (const inbound of [...this.#inbound]) inbound.close();
+    let left = this.#listeners.length;
+    if (left === 0) return this.#env.timers.defer(cb);
+    for (const listener of this.#listeners) {
+      listener.close(() => {
+        left--;
+        if (left === 0) cb();
+      });
+    }
+  }
+
+  // --- InboundOwner ---
+
+  onReceived(from: bigint, bytes: number): void {
+    this.#received.set(from, (this.#received.get(from) ?? 0) + bytes);
+  }
+
+  isRemoved(id: bigint): boolean {
+    return this.#removed.has(id);
+  }
+
+  onRefused(hello: Hello | null, refuse: Refuse, remote: string): void {
+    this.#log.warn('rejected connection on peer endpoint', {
+      'remote-addr': remote,
+      'remote-peer-id': hello === null ? '' : hex(hello.from),
+      error: refuse.message,
+    });
+  }
+
+  onForeignClient(error: string, remote: string): void {
+    this.#log.warn('rejected connection on peer endpoint', { 'remote-addr': remote, error });
+  }
+
+  onHttp(conn: Conn, first: Buffer): void {
+    const client = new InboundHttp(this.#env, conn, this);
+    this.#inbound.add(client);
+    client.data(first);
+  }
+
+  onLinked({ from, peerUrls }: Hello): void {
+    const link = this.#links.get(from);
+    if (link instanceof Link) link.hurry();
+    else if (this.#mayAdd(from, peerUrls)) this.#links.set(from, this.#link({ id: from, urls: peerUrls }));
+  }
+
+  /** Whether an unlisted member gets a link of its own. */
+  #mayAdd(from: bigint, peerUrls: readonly string[]): boolean {
+    if (this.#closed || from === 0n || from === this.identity.memberId || this.#links.has(from)) return false;
+    if (peerUrls.length === 0 || this.#unlisted.size >= UNLISTED_MAX) return false;
+    this.#unlisted.add(from);
+    return true;
+  }
+
+  onInboundClosed(inbound: Inbound): void {
+    this.#inbound.delete(inbound);
+    this.#memberLeft(inbound.from);
+  }
+
+  /** Drops the link to an unlisted member with its last connection. */
+  #memberLeft(from: bigint): void {
+    const link = this.#unlisted.has(from) ? this.#links.get(from) : undefined;
+    if (link === undefined || this.#closed) return;
+    for (const other of this.#inbound) if (other.from === from) return;
+    this.#drop(from, link);
+  }
+
+  // --- HttpOwner: members that speak etcd's protocol ---
+
+  get codec(): RaftCodec {
+    this.#codec ??= new RaftCodec(this.#env.rng);
+    return this.#codec;
+  }
+
+  onRefusedClient(error: string, from: bigint, remote: string): void {
+    this.#log.warn('rejected connection on peer endpoint', {
+      'remote-addr': remote,
+      'remote-peer-id': from === 0n ? '' : hex(from),
+      error,
+    });
+  }
+
+  onEtcdMessage(received: Received): void {
+    if (this.#closed) return;
+    if (received.kind === 'raft') return this.handlers.onMessages(received.message.from, [received.message]);
+    const proposals: Buffer[] = [];
+    for (const { type, data } of received.entries) {
+      if (type === EntryType.NORMAL) proposals.push(data);
+      else this.#onChange(received.from, data);
+    }
+    if (proposals.length > 0) this.handlers.onForward(received.from, proposals);
+  }
+
+  /** Passes on a configuration change that an etcd member forwards as a proposal. It expects no answer. */
+  #onChange(from: bigint, data: Buffer): void {
+    const { id, type, nodeId, context } = ConfChange.decode(data);
+    const change = { id: id.toString(), type, nodeId: nodeId.toString(), context, rule: 'any' };
+    this.handlers.onRequest(from, 'conf-change', change, () => {});
+  }
+
+  onEtcdMember({ from, peerUrls }: Caller): boolean {
+    const link = this.#links.get(from);
+    if (link instanceof EtcdLink) return true;
+    if (link !== undefined) this.onOtherProtocol(link);
+    else if (this.#mayAdd(from, peerUrls)) this.#links.set(from, this.#etcdLink({ id: from, urls: peerUrls }));
+    return this.#links.has(from);
+  }
+
+  onStream(from: bigint, type: StreamType, conn: Conn): void {
+    const link = this.#links.get(from);
+    if (link instanceof EtcdLink) link.attach(type, conn);
+    else conn.destroy();
+  }
+
+  onHttpClosed(client: InboundHttp): void {
+    this.#inbound.delete(client);
+  }
+
+  // --- LinkEvents ---
+
+  onOtherProtocol(link: PeerLink): void {
+    const { id, urls, figures } = link;
+    if (this.#closed || this.#links.get(id) !== link) return;
+    const peer = { id, urls };
+    this.#links.set(id, link instanceof EtcdLink ? this.#link(peer, figures) : this.#etcdLink(peer, figures));
+    link.close();
+  }
+
+  onUp(id: bigint): void {
+    this.handlers.onPeerUp(id);
+  }
+
+  onDown(id: bigint, evidence: boolean): void {
+    const link = this.#links.get(id);
+    // An unlisted member that speaks frames is dropped with the connections that it dialed.
+    if (this.#unlisted.has(id) && link instanceof EtcdLink) this.#drop(id, link);
+    this.#abortTransfers(id);
+    this.handlers.onPeerDown(id, evidence);
+  }
+
+  onRemoved(by: bigint): void {
+    this.handlers.onRemoved(by);
+  }
+}

@@ -1,0 +1,202 @@
+import type { Clock, Conn, Env } from '../../base/util/env.js';
+import type { PeerHandlers, PeerIdentity, SnapshotSink } from './api.js';
+import { decodeForward, decodeMessages, decodeRequest, packr } from './envelope.js';
+import type { ForeignClient } from './foreign-client.js';
+import { detectForeignClient, isHttp } from './foreign-client.js';
+import { FRAME_BYTES_MAX, FrameReader, FrameType, frameHeader } from './frame.js';
+import type { Hello, Refuse } from './handshake.js';
+import { checkHello, decodeHello, encodeRefuse, encodeWelcome } from './handshake.js';
+import { SNAPSHOT_STALL_MS } from './snapshot-stream.js';
+import { STRANGER_BYTES_MAX, UNREAD_BYTES_MAX } from './strangers.js';
+import { Watchdog } from './watchdog.js';
+
+export interface InboundOwner {
+  readonly identity: PeerIdentity;
+  readonly handlers: PeerHandlers;
+  isRemoved(id: bigint): boolean;
+  onReceived(from: bigint, bytes: number): void;
+  onRefused(hello: Hello | null, refuse: Refuse, remote: string): void;
+  /** The connection is not from a member. */
+  onForeignClient(what: string, remote: string): void;
+  /** The connection speaks HTTP, and gets a new owner. @param first its first bytes */
+  onHttp(conn: Conn, first: Buffer): void;
+  /** A member, maybe not in our member list, has opened a link. */
+  onLinked(hello: Hello): void;
+  onInboundClosed(inbound: Inbound): void;
+}
+
+/** Timeout for the hello of a dialer. */
+const HELLO_TIMEOUT_MS = 10_000;
+/** Time without a byte after which the dialer is taken to be gone, ms. A link pings every 2 s. */
+const SILENCE_MS = 60_000;
+/** Longest time for which bytes arrive without any answer of ours, ms. */
+const ALIVE_MS = 1000;
+
+/** A connection that a peer dialed. We receive its messages and requests, and reply on it. */
+export class Inbound {
+  readonly #conn: Conn;
+  readonly #clock: Clock;
+  readonly #silence: Watchdog;
+  readonly #owner: InboundOwner;
+  readonly #reader = new FrameReader();
+  /** undefined before the first bytes; null if they may be a member's. */
+  #foreign: ForeignClient | null | undefined;
+  #hello: Hello | null = null;
+  #sink: SnapshotSink | null = null;
+  #wroteAt = 0;
+  /** The dialer has named our cluster and us. */
+  #isMember = false;
+  #isRefused = false;
+  #closed = false;
+
+  constructor(env: Env, conn: Conn, owner: InboundOwner) {
+    this.#conn = conn;
+    this.#clock = env.clock;
+    this.#owner = owner;
+    this.#reader.bytesMax = STRANGER_BYTES_MAX;
+    this.#silence = new Watchdog(env.timers, () => this.close());
+    this.#silence.start(HELLO_TIMEOUT_MS);
+    conn.onData = (chunk) => this.#data(chunk);
+    conn.onClose = () => this.#over();
+  }
+
+  /** Member id of the dialer; 0n before its hello. */
+  get from(): bigint {
+    return this.#hello?.from ?? 0n;
+  }
+
+  #data(chunk: Buffer): void {
+    if (this.#closed || this.#isRefused) return;
+    if (!this.#isMember && this.#conn.pendingBytes > UNREAD_BYTES_MAX) return this.close();
+    if (this.#foreign === undefined && isHttp(chunk)) {
+      this.#over();
+      return this.#owner.onHttp(this.#conn, chunk);
+    }
+    if (this.#isMember) this.#owner.onReceived(this.from, chunk.length);
+    else if (this.#hello === null && this.#isForeign(chunk)) return;
+    const wrong = this.#reader.push(chunk, (type, payload) => {
+      if (!this.#closed && !this.#isRefused) this.#frame(type, payload);
+    });
+    if (wrong === null) return this.#progress();
+    if (this.#hello === null)
+      this.#owner.onForeignClient(`not a member of a keel cluster: ${wrong}`, this.#conn.remote);
+    this.close();
+  }
+
+  #progress(): void {
+    if (this.#hello === null) return;
+    this.#silence.progress();
+    if (this.#clock.now() - this.#wroteAt >= ALIVE_MS) this.#write(FrameType.Alive, null);
+  }
+
+  /** Answers a foreign client, which then closes the connection; else the hello timeout does. */
+  #isForeign(chunk: Buffer): boolean {
+    if (this.#foreign === undefined) {
+      this.#foreign = detectForeignClient(chunk);
+      if (this.#foreign !== null) this.#owner.onForeignClient(this.#foreign.what, this.#conn.remote);
+    }
+    if (this.#foreign === null) return false;
+    if (this.#foreign.answer === null) this.close();
+    else this.#conn.write([this.#foreign.answer(chunk)]);
+    return true;
+  }
+
+  #frame(type: number, payload: Buffer): void {
+    if (this.#hello === null) return this.#handshake(type, payload);
+    const { handlers, identity } = this.#owner;
+    const { from, purpose } = this.#hello;
+    switch (type) {
+      case FrameType.Messages:
+        if (purpose === 'link') handlers.onMessages(from, decodeMessages(payload, from, identity.memberId));
+        return;
+      case FrameType.Forward:
+        if (purpose === 'link') handlers.onForward(from, decodeForward(payload));
+        return;
+      case FrameType.Request:
+        return this.#request(payload, purpose === 'link' ? from : 0n);
+      case FrameType.Ping:
+        this.#write(FrameType.Pong, null);
+        return;
+      case FrameType.Chunk:
+        return this.#chunk(payload);
+      case FrameType.ChunkEnd:
+        return this.#chunkEnd();
+      default:
+        this.close();
+    }
+  }
+
+  #handshake(type: number, payload: Buffer): void {
+    const hello = type === FrameType.Hello ? decodeHello(payload) : null;
+    const refuse = checkHello(hello, this.#owner.identity, (id) => this.#owner.isRemoved(id));
+    if (refuse !== null) {
+      this.#isRefused = true;
+      this.#owner.onRefused(hello, refuse, this.#conn.remote);
+      this.#write(FrameType.Refuse, encodeRefuse(refuse));
+      // The dialer closes the connection when it has read the reason; else the hello timeout does.
+      return;
+    }
+    this.#silence.start(hello?.purpose === 'snapshot' ? SNAPSHOT_STALL_MS : SILENCE_MS);
+    this.#hello = hello;
+    this.#isMember = hello?.purpose !== 'ask';
+    if (this.#isMember) this.#reader.bytesMax = FRAME_BYTES_MAX;
+    if (hello?.purpose === 'snapshot') {
+      this.#sink = this.#owner.handlers.onSnapshot(hello.from);
+      if (this.#sink === null) return this.close();
+    }
+    this.#write(FrameType.Welcome, encodeWelcome(this.#owner.identity));
+    if (hello?.purpose === 'link') this.#owner.onLinked(hello);
+  }
+
+  #request(payload: Buffer, from: bigint): void {
+    const [id, kind, body] = decodeRequest(payload);
+    let answered = false;
+    this.#owner.handlers.onRequest(from, kind, body, (err, answer) => {
+      if (answered) return;
+      answered = true;
+      this.#write(FrameType.Reply, Buffer.from(packr.pack([id, err, answer])));
+    });
+  }
+
+  #chunk(payload: Buffer): void {
+    this.#sink?.write(payload, (err) => {
+      this.#silence.progress();
+      if (err === null) this.#write(FrameType.ChunkTaken, null);
+      else this.#finish(err);
+    });
+  }
+
+  #chunkEnd(): void {
+    const sink = this.#sink;
+    this.#sink = null;
+    sink?.end((err) => this.#finish(err));
+  }
+
+  #finish(err: Error | null): void {
+    this.#sink?.abort();
+    this.#sink = null;
+    this.#write(FrameType.ChunkDone, Buffer.from(packr.pack(err === null ? null : err.message)));
+  }
+
+  #write(type: number, payload: Buffer | null): void {
+    if (this.#closed) return;
+    this.#wroteAt = this.#clock.now();
+    const header = frameHeader(type, payload?.length ?? 0);
+    this.#conn.write(payload === null ? [header] : [header, payload]);
+  }
+
+  #over(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#silence.stop();
+    this.#sink?.abort();
+    this.#sink = null;
+    this.#owner.onInboundClosed(this);
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#conn.destroy();
+    this.#over();
+  }
+}

@@ -1,0 +1,252 @@
+import type { Env, TimerHandle } from '../../base/util/env.js';
+import type { Logger } from '../../base/util/log.js';
+import type { Message } from '../raft/index.js';
+import { MessageKind } from '../raft/index.js';
+import { addressesOf } from './address.js';
+import type { PeerAddress, PeerIdentity, PeerReply } from './api.js';
+import { Channel, SPEAKS_HTTP } from './channel.js';
+import { DIAL_TIMEOUT } from './dial.js';
+import { decodeReply, encodeForward, encodeMessages } from './envelope.js';
+import { FrameType } from './frame.js';
+import type { Refuse, Welcome } from './handshake.js';
+import type { LinkEvents, LinkFigures, PeerLink } from './peer-link.js';
+import { GONE, logFailure } from './peer-link.js';
+import { PendingRequests, peerError } from './pending-requests.js';
+
+export interface LinkTimes {
+  readonly retryMs: number;
+  readonly retryMaxMs: number;
+  readonly pingMs: number;
+  /** A connection that receives nothing for so long is closed. */
+  readonly silenceMs: number;
+  /** Unsent bytes of a connection beyond which raft messages are dropped; raft retries where needed. */
+  readonly pendingBytesMax: number;
+}
+
+export const linkTimes: LinkTimes = {
+  retryMs: 50,
+  retryMaxMs: 500,
+  pingMs: 2000,
+  silenceMs: 4500,
+  pendingBytesMax: 128 << 20,
+};
+
+/** Times for members that may be as far apart as their election timeout allows. */
+export function linkTimesFor(electionMs: number): LinkTimes {
+  return { ...linkTimes, silenceMs: Math.max(linkTimes.silenceMs, linkTimes.pingMs + 2 * electionMs) };
+}
+
+/** Time after which a dial without an answer is logged, ms. */
+const SLOW_DIAL_MS = 3000;
+
+/**
+ * Our two connections to one peer. Entries have one of their own, so that on a thin line heartbeats, votes and requests do not
+ * wait behind them. The loss of either closes both, and they are dialed again.
+ */
+export class Link implements PeerLink {
+  readonly id: bigint;
+  readonly #env: Env;
+  readonly #log: Logger;
+  readonly #identity: PeerIdentity;
+  readonly #events: LinkEvents;
+  readonly #times: LinkTimes;
+  readonly #pending: PendingRequests;
+  #urls: readonly string[];
+  #nextUrl = 0;
+  #control: Channel | null = null;
+  /** Carries appends and forwarded proposals. Dialed once `#control` is open. */
+  #bulk: Channel | null = null;
+  #retryMs: number;
+  /** The next dial, the warning of a slow one, or the next ping. */
+  #timer: TimerHandle | null = null;
+  #closed = false;
+  #messages: Message[] = [];
+  /** Appends, which wait here while `#bulk` is dialed. */
+  #appends: Message[] = [];
+  #activeSince = -1;
+  #pingAt = 0;
+  #version: string | null = null;
+  /** Round trip of the last ping, ms; -1 before the first. */
+  roundTripMs = -1;
+  readonly figures: LinkFigures;
+
+  constructor(
+    peer: PeerAddress,
+    parts: { readonly env: Env; readonly log: Logger; readonly identity: PeerIdentity; readonly figures: LinkFigures },
+    events: LinkEvents,
+    times: LinkTimes,
+  ) {
+    const { env, log, identity, figures } = parts;
+    this.id = peer.id;
+    this.figures = figures;
+    this.#env = env;
+    this.#log = log;
+    this.#identity = identity;
+    this.#events = events;
+    this.#times = times;
+    this.#urls = peer.urls;
+    this.#retryMs = times.retryMs;
+    this.#pending = new PendingRequests(env.timers);
+    this.#dial();
+  }
+
+  get activeSince(): number {
+    return this.#activeSince;
+  }
+
+  get version(): string | null {
+    return this.#version;
+  }
+
+  get urls(): readonly string[] {
+    return this.#urls;
+  }
+
+  get addresses(): readonly string[] {
+    const all = addressesOf(this.#urls);
+    return this.#control?.open === true ? [...new Set([this.#control.address, ...all])] : all;
+  }
+
+  setUrls(urls: readonly string[]): void {
+    if (urls.length === this.#urls.length && urls.every((url, i) => url === this.#urls[i])) return;
+    this.#urls = urls;
+    this.#nextUrl = 0;
+    this.#control?.close();
+  }
+
+  /** Dials now instead of after the delay of a retry: the peer has just dialed us. */
+  hurry(): void {
+    if (this.#control === null) this.#dial();
+  }
+
+  #after(ms: number, fn: () => void): void {
+    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
+    this.#timer = this.#env.timers.set(ms, fn);
+  }
+
+  #dial(): void {
+    // Each URL comes first in turn, since something else may accept connections at one of them.
+    const addresses = addressesOf(this.#urls, this.#nextUrl++);
+    if (addresses.length === 0) return this.#retry();
+    this.#control = this.#open(addresses, (welcome) => this.#up(welcome));
+    this.#after(SLOW_DIAL_MS, () =>
+      logFailure(this.#log, this, false, `no answer within ${SLOW_DIAL_MS} ms; still dialing`),
+    );
+  }
+
+  #open(addresses: readonly string[], onWelcome: (welcome: Welcome) => void): Channel {
+    const { silenceMs } = this.#times;
+    const options = { identity: this.#identity, to: this.id, silenceMs, traffic: this.figures.traffic };
+    const channel: Channel = new Channel(
+      this.#env,
+      addresses,
+      { ...options, purpose: 'link' },
+      {
+        onWelcome,
+        onFrame: (type, payload) => {
+          if (channel === this.#control) this.#frame(type, payload);
+        },
+        onClose: (refused, err) => {
+          if (channel === this.#control || channel === this.#bulk) this.#down(refused, err);
+        },
+      },
+    );
+    return channel;
+  }
+
+  #retry(): void {
+    const jitter = this.#env.rng.below(Math.ceil(this.#retryMs / 2) + 1);
+    this.#after(this.#retryMs + jitter, () => this.#dial());
+    this.#retryMs = Math.min(2 * this.#retryMs, this.#times.retryMaxMs);
+  }
+
+  #up(welcome: Welcome): void {
+    this.#retryMs = this.#times.retryMs;
+    this.#version = welcome.version;
+    this.#activeSince = this.#env.clock.now();
+    this.figures.loggedError = null;
+    this.#log.info('established a connection to a remote peer', { 'remote-peer-id': this.id.toString(16) });
+    this.#bulk = this.#open(this.addresses.slice(0, 1), () => this.flush());
+    this.#ping();
+    this.#events.onUp(this.id);
+  }
+
+  #down(refused: Refuse | null, err: { code: string; message: string } | null): void {
+    const wasUp = this.#activeSince >= 0;
+    this.#disconnect();
+    if (err?.code === SPEAKS_HTTP) return this.#events.onOtherProtocol(this);
+    if (wasUp) this.figures.disconnects++;
+    if (wasUp || err?.code !== DIAL_TIMEOUT)
+      logFailure(this.#log, this, wasUp, refused?.message ?? err?.message ?? 'closed');
+    this.#pending.failAll();
+    if (this.#closed) return;
+    this.#retry();
+    if (refused?.code === 'ERR_REMOVED') this.#events.onRemoved(this.id);
+    else this.#events.onDown(this.id, err !== null && GONE.has(err.code) && (wasUp || err.code === 'ECONNREFUSED'));
+  }
+
+  #disconnect(): void {
+    const channels = [this.#control, this.#bulk];
+    this.#control = null;
+    this.#bulk = null;
+    this.#activeSince = -1;
+    this.#messages = [];
+    this.#appends = [];
+    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
+    this.#timer = null;
+    for (const channel of channels) channel?.close();
+  }
+
+  #ping(): void {
+    this.#after(this.#times.pingMs, () => this.#ping());
+    this.#pingAt = this.#env.clock.now();
+    this.#control?.write(FrameType.Ping, []);
+    if (this.#bulk?.open === true) this.#bulk.write(FrameType.Ping, []);
+  }
+
+  #frame(type: number, payload: Buffer): void {
+    if (type === FrameType.Pong) {
+      this.roundTripMs = this.#env.clock.now() - this.#pingAt;
+      this.figures.roundTrips.observe(this.roundTripMs / 1000);
+    } else if (type === FrameType.Reply) this.#pending.answer(...decodeReply(payload));
+  }
+
+  send(message: Message): void {
+    if (this.#activeSince < 0) this.figures.sentFailures++;
+    else (message.kind === MessageKind.App ? this.#appends : this.#messages).push(message);
+  }
+
+  flush(): void {
+    if (this.#appends.length > 0 && this.#bulk?.open === true) {
+      // A frame each: the peer handles none of a frame's messages before its last byte.
+      for (const append of this.#appends.splice(0)) this.#write(this.#bulk, [append]);
+    }
+    if (this.#messages.length > 0 && this.#control !== null) this.#write(this.#control, this.#messages.splice(0));
+  }
+
+  #write(channel: Channel, messages: readonly Message[]): void {
+    if (channel.pendingBytes > this.#times.pendingBytesMax) this.figures.sentFailures += messages.length;
+    else channel.write(FrameType.Messages, encodeMessages(messages).chunks);
+  }
+
+  forward(proposals: readonly Buffer[]): boolean {
+    const channel = this.#bulk?.open === true ? this.#bulk : this.#control;
+    if (channel?.open !== true || channel.pendingBytes > this.#times.pendingBytesMax) return false;
+    channel.write(FrameType.Forward, encodeForward(proposals).chunks);
+    return true;
+  }
+
+  request(kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void {
+    if (this.#control?.open !== true) {
+      this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', 'not connected'), null));
+      return;
+    }
+    this.#control.pack(FrameType.Request, [this.#pending.add(timeoutMs, cb), kind, body]);
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#disconnect();
+    this.#pending.failAll();
+  }
+}

@@ -1,0 +1,57 @@
+import { hex } from '../../base/util/hex.js';
+import { exponential } from '../../base/util/histogram.js';
+import type { Logger } from '../../base/util/log.js';
+import type { Message } from '../raft/index.js';
+import type { PeerReply } from './api.js';
+import type { Traffic } from './channel.js';
+
+/** Our side of the connections with one peer. There is one for frames and one for etcd's protocol. */
+export interface PeerLink {
+  readonly id: bigint;
+  readonly urls: readonly string[];
+  readonly figures: LinkFigures;
+  /** Monotonic clock time in ms when the peer was connected; -1 if it is not. */
+  readonly activeSince: number;
+  /** etcd version that the peer announced; null before the first connection. */
+  readonly version: string | null;
+  /** Addresses of the peer, the one that is connected first. */
+  readonly addresses: readonly string[];
+  setUrls(urls: readonly string[]): void;
+  send(message: Message): void;
+  flush(): void;
+  forward(proposals: readonly Buffer[]): boolean;
+  request(kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
+  close(): void;
+}
+
+export interface LinkEvents {
+  onUp(id: bigint): void;
+  /** @param evidence the connection was refused or reset: the process is gone */
+  onDown(id: bigint, evidence: boolean): void;
+  onRemoved(by: bigint): void;
+  /** The peer speaks the other protocol: the link is to be replaced. */
+  onOtherProtocol(link: PeerLink): void;
+}
+
+/** Errors of connections whose process is gone. */
+export const GONE: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
+
+/** Figures of a peer since it was added, whatever it speaks. */
+export class LinkFigures {
+  readonly traffic: Traffic = { sentBytes: 0, receivedBytes: 0 };
+  /** Raft messages dropped without a connection or room in it. */
+  sentFailures = 0;
+  disconnects = 0;
+  /** Last error that was logged; null while connected. */
+  loggedError: string | null = null;
+  /** Round trips of pings, in seconds. */
+  readonly roundTrips = exponential(0.0001, 2, 16);
+}
+
+/** Logs why a peer is not connected, unless a retry has only repeated the error. */
+export function logFailure(log: Logger, { id, urls, figures }: PeerLink, wasUp: boolean, error: string): void {
+  if (error === figures.loggedError) return;
+  figures.loggedError = error;
+  const what = wasUp ? 'lost the connection to a remote peer' : 'cannot connect to a remote peer';
+  log.warn(what, { 'remote-peer-id': hex(id), urls, error });
+}

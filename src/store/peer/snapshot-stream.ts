@@ -1,0 +1,72 @@
+import type { Env } from '../../base/util/env.js';
+import { RingBuffer } from '../../base/util/ring-buffer.js';
+import type { PeerIdentity, SnapshotSource } from './api.js';
+import { Channel } from './channel.js';
+import { unpack } from './envelope.js';
+import { FrameType } from './frame.js';
+import { peerError } from './pending-requests.js';
+
+/** Bytes of unacknowledged chunks from which the sender waits: 160 MB/s at a round trip of 100 ms. */
+const WINDOW_BYTES = 16 << 20;
+/** Time without progress after which sender and receiver give a snapshot up, ms. */
+export const SNAPSHOT_STALL_MS = 30_000;
+
+/**
+ * Streams a snapshot over its own connection, so that it does not delay heartbeats. The receiver acknowledges each
+ * stored chunk, and reports the result at the end.
+ * @returns a function that gives the snapshot up
+ */
+export function sendSnapshotStream(
+  env: Env,
+  identity: PeerIdentity,
+  { to, addresses, source }: { to: bigint; addresses: readonly string[]; source: SnapshotSource },
+  cb: (err: Error | null) => void,
+): (why: Error) => void {
+  /** Lengths of the unacknowledged chunks. */
+  const inFlight = new RingBuffer<number>();
+  let inFlightBytes = 0;
+  let reading = false;
+  let ended = false;
+  let settled = false;
+  const settle = (err: Error | null): void => {
+    if (settled) return;
+    settled = true;
+    source.close();
+    channel.close();
+    cb(err);
+  };
+  const pull = (): void => {
+    if (settled || reading || ended || inFlightBytes >= WINDOW_BYTES) return;
+    reading = true;
+    source.next((err, chunk) => {
+      reading = false;
+      if (settled) return;
+      if (err !== null) return settle(err);
+      if (chunk === null) {
+        ended = true;
+        channel.write(FrameType.ChunkEnd, []);
+        return;
+      }
+      inFlight.push(chunk.length);
+      inFlightBytes += chunk.length;
+      channel.write(FrameType.Chunk, [chunk]);
+      pull();
+    });
+  };
+  const options = { identity, to, purpose: 'snapshot' as const, silenceMs: SNAPSHOT_STALL_MS };
+  const channel = new Channel(env, addresses, options, {
+    onWelcome: pull,
+    onFrame: (type, payload) => {
+      if (type === FrameType.ChunkTaken) {
+        inFlightBytes -= inFlight.shift() ?? 0;
+        pull();
+      } else if (type === FrameType.ChunkDone) {
+        const why = unpack(payload);
+        settle(why === null ? null : peerError('ERR_PEER_SNAPSHOT', typeof why === 'string' ? why : 'refused'));
+      }
+    },
+    onClose: (refused, err) =>
+      settle(peerError('ERR_PEER_UNREACHABLE', refused?.message ?? err?.message ?? 'the connection was closed')),
+  });
+  return settle;
+}

@@ -1,0 +1,41 @@
+import type { TimerHandle, Timers } from '../../base/util/env.js';
+
+/** Checks in a time limit. */
+const CHECKS = 3;
+
+/**
+ * Ends a wait that makes no progress. It counts its own checks rather than time, so that a pause of this process, after which
+ * timers run before the sockets are read, is not taken for silence of the other side.
+ */
+export class Watchdog {
+  readonly #timers: Timers;
+  readonly #onStall: () => void;
+  #timer: TimerHandle | null = null;
+  #quietChecks = 0;
+
+  constructor(timers: Timers, onStall: () => void) {
+    this.#timers = timers;
+    this.#onStall = onStall;
+  }
+
+  /** Calls `onStall` once there was no progress for `limitMs`, or up to a third longer. Replaces an earlier limit. */
+  start(limitMs: number): void {
+    this.stop();
+    this.#quietChecks = 1;
+    const check = (): void => {
+      this.#timer = null;
+      if (this.#quietChecks++ >= CHECKS) this.#onStall();
+      else this.#timer = this.#timers.set(limitMs / CHECKS, check);
+    };
+    this.#timer = this.#timers.set(limitMs / CHECKS, check);
+  }
+
+  progress(): void {
+    this.#quietChecks = 0;
+  }
+
+  stop(): void {
+    if (this.#timer !== null) this.#timers.clear(this.#timer);
+    this.#timer = null;
+  }
+}

@@ -1,0 +1,256 @@
+import { assert } from '../../base/util/assert.js';
+import type { ResolvedConfig } from './config.js';
+import { Entry, EntryType } from './entry.js';
+import { RaftLog } from './log.js';
+import { Message, MessageKind } from './message.js';
+import { Reads } from './reads.js';
+import { ProgressState } from './status.js';
+import { Tracker } from './tracker.js';
+import type { NodeId, OlderLog, ReadState } from './types.js';
+import { NONE, ROLE_NAMES, Role } from './types.js';
+
+const EMPTY = Buffer.alloc(0);
+
+/**
+ * State of one member and its role changes. The handlers of messages and ticks are in follower.ts, election.ts,
+ * leader.ts, replication.ts and read-index.ts; other rooms use `Raft`.
+ */
+export class Core {
+  readonly id: NodeId;
+  readonly config: ResolvedConfig;
+  readonly trace: ((text: string) => void) | null;
+  readonly log: RaftLog;
+  readonly tracker: Tracker;
+  readonly reads = new Reads();
+  olderLog: OlderLog | null = null;
+
+  // Durable, with log.committed: the hard state.
+  term: number;
+  vote: NodeId;
+
+  role: Role = Role.Follower;
+  leader: NodeId = NONE;
+  /** Ticks since the last message of the leader or the start of our campaign; as leader, since the last quorum check. */
+  electionElapsed = 0;
+  /** Leader: ticks since the last heartbeats. */
+  heartbeatElapsed = 0;
+  /** electionTicks <= electionTimeout < 2 * electionTicks; shorter while `eagerCampaigns` > 0. */
+  electionTimeout = 0;
+  /** The leader's process is probably gone (peerDown), so its lease no longer binds our vote. */
+  leaderDown = false;
+  /** Campaigns left that start after a short timeout, because peerDown() reported the leader. */
+  eagerCampaigns = 0;
+  /** TimeoutNow arrived before committed configuration changes were applied: campaign once they are. */
+  campaignWhenApplied = false;
+  /** Random number of this run if its disk lost entries, else 0. */
+  readonly session: number;
+  /** No vote is given until a leader reports this session as caught up. */
+  withheld: boolean;
+  /** Leader: target of a leadership transfer, or NONE. Proposals are refused during a transfer. */
+  leadTransferee: NodeId = NONE;
+  /**
+   * Leader: index of the change that took our vote away; 0 while we are a voter. We go on leading, without counting
+   * ourselves or accepting proposals, until a voter with our whole log knows that change to be committed.
+   */
+  leavingIndex = 0;
+  /** Leader: no configuration change may be proposed before this index is applied. */
+  pendingConfIndex = 0;
+  /** Leader: some member may need an append. Sent when the next Ready is taken. */
+  mustReplicate = false;
+  /** Leader: commit indexes travel with the next entries, unless a member waits or `noticesDue`. */
+  holdsNotices = false;
+  noticesDue = false;
+
+  messages: Message[] = [];
+  messagesAfterPersist: Message[] = [];
+  readStates: ReadState[] = [];
+  /** Term of the campaign begun since the last Ready, else 0. Our own vote counts once that Ready is durable. */
+  candidateTerm = 0;
+
+  constructor(config: ResolvedConfig) {
+    const { initial } = config;
+    this.id = config.id;
+    this.config = config;
+    this.trace = config.tracer;
+    this.log = new RaftLog(
+      initial.snapshotIndex,
+      initial.snapshotTerm,
+      initial.entries,
+      Math.max(Math.min(initial.hardState.commit, initial.snapshotIndex + initial.entries.length), initial.applied),
+      initial.applied,
+    );
+    // A crash may have torn a write after its entries, before its hard state. No promise of that write was sent, so the
+    // term of its entries is free of our vote.
+    const torn = this.log.lastTerm > initial.hardState.term;
+    this.term = torn ? this.log.lastTerm : initial.hardState.term;
+    this.vote = torn ? NONE : initial.hardState.vote;
+    this.log.applyingBytesMax = config.maxCommittedBytesPerReady;
+    // The stored commit index may be too low: it is not synced by itself. See DESIGN.md, configuration changes.
+    this.log.commitTo(this.log.confChangesProveCommitted());
+    this.tracker = new Tracker(initial.confState, config.maxInflightMessages, config.maxInflightBytes);
+    this.withheld = initial.withholdVote === true && !(this.tracker.voterCount === 1 && this.tracker.isVoter(this.id));
+    this.session = this.withheld ? config.rng.below(0x7fff_ffff) + 1 : 0;
+    this.#resetTimer();
+  }
+
+  // --- roles ---
+
+  becomeFollower(term: number, leader: NodeId): void {
+    this.#reset(term);
+    this.role = Role.Follower;
+    this.leader = leader;
+    this.trace?.(`becomes follower in term ${term}${leader === NONE ? '' : ` of ${name(leader)}`}`);
+  }
+
+  /** Starts a pre-vote, which changes neither term nor vote (thesis 9.6). */
+  becomePreCandidate(): void {
+    assert(this.role !== Role.Leader, 'raft: a leader does not campaign');
+    if (this.eagerCampaigns > 0) this.eagerCampaigns--;
+    this.role = Role.PreCandidate;
+    this.leader = NONE;
+    this.electionElapsed = 0;
+    this.tracker.resetVotes();
+    this.#resetTimer();
+    this.trace?.(`becomes pre-candidate in term ${this.term}`);
+  }
+
+  becomeCandidate(): void {
+    assert(this.role !== Role.Leader, 'raft: a leader does not campaign');
+    this.eagerCampaigns = 0;
+    this.#reset(this.term + 1);
+    this.role = Role.Candidate;
+    this.vote = this.id;
+    this.candidateTerm = this.term;
+    this.trace?.(`becomes candidate in term ${this.term}`);
+  }
+
+  becomeLeader(): void {
+    assert(this.role === Role.Candidate, 'raft: only a candidate becomes leader');
+    this.#reset(this.term);
+    this.role = Role.Leader;
+    this.leader = this.id;
+    const self = this.tracker.get(this.id);
+    assert(self !== undefined && !self.isLearner, 'raft: only a voter becomes leader');
+    self.state = ProgressState.Replicate;
+    self.match = this.log.stable;
+    self.recentActive = true;
+    // Entries of earlier terms may hold a configuration change: accept no other before they are applied.
+    this.pendingConfIndex = this.log.lastIndex;
+    this.trace?.(`becomes leader in term ${this.term}`);
+    // Entries of earlier terms are committed only by one of this term (paper 5.4.2), so append an empty one.
+    this.appendOwn([new Entry(EntryType.NORMAL, this.term, this.log.lastIndex + 1, EMPTY)]);
+  }
+
+  #reset(term: number): void {
+    assert(term >= this.term, () => `raft: term ${this.term} would fall to ${term}`);
+    if (term !== this.term) {
+      this.term = term;
+      this.vote = NONE;
+    }
+    this.leader = NONE;
+    this.electionElapsed = 0;
+    this.heartbeatElapsed = 0;
+    this.leaderDown = false;
+    this.campaignWhenApplied = false;
+    this.leadTransferee = NONE;
+    this.pendingConfIndex = 0;
+    this.leavingIndex = 0;
+    this.mustReplicate = false;
+    this.reads.reset();
+    for (const p of this.tracker.peers) p.reset(this.log.lastIndex + 1);
+    this.#resetTimer();
+  }
+
+  #resetTimer(): void {
+    const ticks = this.config.electionTicks;
+    if (this.eagerCampaigns > 0) {
+      // Two ticks for each voter, so that they campaign one after the other.
+      this.electionTimeout = Math.min(2 * this.tracker.voterCount, ticks);
+    } else this.electionTimeout = ticks + this.config.rng.below(ticks);
+  }
+
+  /** Restarts the election timer after a message of the leader of our term. */
+  heardLeader(from: NodeId): void {
+    assert(this.role !== Role.Leader, () => `raft: ${name(from)} leads term ${this.term} as we do`);
+    assert(
+      this.leader === NONE || this.leader === from,
+      () => `raft: both ${name(this.leader)} and ${name(from)} lead term ${this.term}`,
+    );
+    // A voter has kept its timeout through the election, and that was the longer one: it would delay the next election.
+    if (this.eagerCampaigns > 0 || (this.role === Role.Follower && this.vote === from && this.leader === NONE)) {
+      this.eagerCampaigns = 0;
+      this.#resetTimer();
+    }
+    if (this.role !== Role.Follower) this.becomeFollower(this.term, from);
+    this.leader = from;
+    this.leaderDown = false;
+    this.campaignWhenApplied = false;
+    this.electionElapsed = 0;
+  }
+
+  // --- used by all roles ---
+
+  get roleName(): string {
+    return ROLE_NAMES[this.role] as string;
+  }
+
+  /** Whether this member may campaign. */
+  get promotable(): boolean {
+    return this.tracker.isVoter(this.id) && !this.log.hasPendingSnapshot && !this.withheld;
+  }
+
+  /** Leader: tells `id` of commits at once for an election timeout, since a client waits there. */
+  waits(id: NodeId): void {
+    const p = this.tracker.get(id);
+    if (p === undefined) return;
+    p.waiting = this.config.electionTicks;
+    if (p.sentCommit < this.log.committed) this.mustReplicate = true;
+  }
+
+  /** Leader: an entry of our term is committed, so our commit index covers all earlier terms. */
+  get hasCommittedInTerm(): boolean {
+    return this.log.term(this.log.committed) === this.term;
+  }
+
+  /** Leader: appends entries of its own. */
+  appendOwn(entries: readonly Entry[]): void {
+    this.log.append(entries);
+    const self = this.tracker.get(this.id);
+    if (self !== undefined) self.next = this.log.lastIndex + 1;
+    this.mustReplicate = true;
+  }
+
+  /**
+   * Leader: advances the commit index to the highest entry on a majority's disks, if it is of our term (paper 5.4.2).
+   * @returns true if the commit index moved
+   */
+  maybeCommit(): boolean {
+    const index = this.tracker.quorumMatch();
+    if (index <= this.log.committed || this.log.term(index) !== this.term) return false;
+    this.log.commitTo(index);
+    this.mustReplicate = true;
+    return true;
+  }
+
+  message(kind: MessageKind, to: NodeId): Message {
+    return new Message(kind, to, this.id, this.term);
+  }
+
+  /** Queues a message. Votes, vote requests and append responses vouch for our disk, so they wait for the next write. */
+  send(m: Message): void {
+    assert(m.to !== this.id && m.to !== NONE, () => `raft: a message to ${name(m.to)}`);
+    switch (m.kind) {
+      case MessageKind.AppResp:
+      case MessageKind.Vote:
+      case MessageKind.VoteResp:
+        this.messagesAfterPersist.push(m);
+        return;
+      default:
+        this.messages.push(m);
+    }
+  }
+}
+
+export function name(id: NodeId): string {
+  return id.toString(16);
+}

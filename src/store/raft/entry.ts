@@ -1,0 +1,1 @@
+export { ConfChange, ConfChangeType, Entry, EntryType } from '../../base/wire/index.js';

@@ -1,0 +1,171 @@
+import { assert } from '../../base/util/assert.js';
+import { Inflights } from './inflights.js';
+import { ProgressState } from './status.js';
+import type { NodeId } from './types.js';
+
+/** Answer to our vote request. */
+export const Vote = { None: 0, Granted: 1, Rejected: 2 } as const;
+export type Vote = (typeof Vote)[keyof typeof Vote];
+
+/**
+ * A leader's view of one member's log, and its mode of sending.
+ *
+ *              accepted                         rejected, unreachable
+ *   Probe ------------------> Replicate ------------------------------> Probe
+ *     ^  one append, then wait          many appends in flight
+ *     |
+ *     |  reported, or its log reaches ours      needs what was compacted
+ *     +---------------- Snapshot <--------------- Probe, Replicate
+ *                       nothing is sent
+ */
+export class Progress {
+  readonly id: NodeId;
+  isLearner: boolean;
+  /** Last index known to be on the member's disk. 0 <= match < next. */
+  match = 0;
+  /** Next index to send. */
+  next = 1;
+  state: ProgressState = ProgressState.Probe;
+  /** Probe: an append is in flight; nothing more is sent before its answer. */
+  paused = false;
+  /** Index of the snapshot that is being sent (state Snapshot). */
+  pendingSnapshot = 0;
+  /** The member answered since the last quorum check. */
+  recentActive = false;
+  /** Highest commit index sent. */
+  sentCommit = 0;
+  /** Ticks left in which commits are sent at once, even without entries. */
+  waiting = 0;
+  /** Commit index that the member reported. */
+  commit = 0;
+  /** Newest round of reads that the member confirmed. */
+  readRound = 0;
+  /** Nonzero after a restart that lost entries. Acknowledgements of other sessions do not count. */
+  session = 0;
+  /** Index that the member must reach before it votes again, after it lost entries. */
+  owed = 0;
+  /** The next heartbeat response may trigger one append, in case earlier ones were lost. */
+  nudge = false;
+  vote: Vote = Vote.None;
+  readonly inflights: Inflights;
+
+  constructor(id: NodeId, isLearner: boolean, maxInflightMessages: number, maxInflightBytes: number) {
+    this.id = id;
+    this.isLearner = isLearner;
+    this.inflights = new Inflights(maxInflightMessages, maxInflightBytes);
+  }
+
+  /** Forgets everything, for a new term. */
+  reset(next: number): void {
+    this.match = 0;
+    this.next = next;
+    this.state = ProgressState.Probe;
+    this.paused = false;
+    this.pendingSnapshot = 0;
+    this.recentActive = false;
+    this.sentCommit = 0;
+    this.waiting = 0;
+    this.commit = 0;
+    this.readRound = 0;
+    this.session = 0;
+    this.owed = 0;
+    this.nudge = false;
+    this.vote = Vote.None;
+    this.inflights.reset();
+  }
+
+  becomeProbe(): void {
+    // Continue after the snapshot; if the member did not install it, the probe is rejected.
+    this.next = this.state === ProgressState.Snapshot ? Math.max(this.match, this.pendingSnapshot) + 1 : this.match + 1;
+    this.#become(ProgressState.Probe);
+    this.sentCommit = Math.min(this.sentCommit, this.next - 1);
+  }
+
+  becomeReplicate(): void {
+    this.#become(ProgressState.Replicate);
+    this.next = this.match + 1;
+  }
+
+  becomeSnapshot(index: number): void {
+    this.#become(ProgressState.Snapshot);
+    this.pendingSnapshot = index;
+    this.next = index + 1;
+    this.sentCommit = index;
+  }
+
+  #become(state: ProgressState): void {
+    this.state = state;
+    this.paused = false;
+    this.pendingSnapshot = 0;
+    this.inflights.reset();
+  }
+
+  /** Whether only heartbeats may be sent. */
+  get isPaused(): boolean {
+    switch (this.state) {
+      case ProgressState.Probe:
+        return this.paused;
+      case ProgressState.Replicate:
+        return this.inflights.full;
+      default:
+        return true;
+    }
+  }
+
+  /** Records that the member has entries up to `index`. @returns false for an old or repeated answer */
+  maybeUpdate(index: number): boolean {
+    if (index <= this.match) return false;
+    this.match = index;
+    if (this.next <= index) this.next = index + 1;
+    this.paused = false;
+    return true;
+  }
+
+  /**
+   * Records that the member refused an append after `rejected`.
+   * @param hint last index at which the logs may match
+   * @returns false if the answer is outdated
+   */
+  maybeDecrease(rejected: number, hint: number): boolean {
+    if (this.state === ProgressState.Replicate) {
+      if (rejected <= this.match) return false;
+      // Appends were reordered or lost. Entries up to `match` still match: continue there.
+      this.becomeProbe();
+      return true;
+    }
+    if (this.state === ProgressState.Snapshot || this.next - 1 !== rejected) return false;
+    this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1);
+    this.sentCommit = Math.min(this.sentCommit, this.next - 1);
+    this.paused = false;
+    return true;
+  }
+
+  /** Records that the member restarted with entries only up to `index`. Nothing else ever lowers `match`. */
+  lost(session: number, index: number, owed: number): void {
+    this.session = session;
+    this.owed = owed;
+    this.match = Math.min(this.match, index);
+    this.state = ProgressState.Replicate;
+    this.becomeProbe();
+  }
+
+  /** Records a sent append with entries up to `last`; next - 1 if it was empty. */
+  sent(last: number, bytes: number): void {
+    if (this.state === ProgressState.Replicate) {
+      if (last >= this.next) {
+        this.next = last + 1;
+        this.inflights.add(last, bytes);
+      }
+    } else {
+      assert(this.state === ProgressState.Probe, 'raft: an append to a member that waits for a snapshot');
+      this.paused = true;
+    }
+  }
+
+  check(): void {
+    assert(
+      this.match >= 0 && this.match < this.next,
+      () => `raft: progress of ${this.id.toString(16)}: match ${this.match}, next ${this.next}`,
+    );
+  }
+}

@@ -1,0 +1,432 @@
+import { assert } from '../../base/util/assert.js';
+import type { RaftConfig } from './config.js';
+import { validate } from './config.js';
+import { Core, name } from './core.js';
+import { countVotes, maybeCampaign } from './election.js';
+import { ConfChange, Entry, EntryType } from './entry.js';
+import { tickElection } from './follower.js';
+import { afterMatch, tickLeader } from './leader.js';
+import { entryBytes } from './log.js';
+import { applyConfChange } from './membership.js';
+import type { Message } from './message.js';
+import { MessageKind } from './message.js';
+import { flushReads, leadRead } from './read-index.js';
+import { Ready } from './ready.js';
+import { flushAppends, owesNotice, sendTimeoutNow } from './replication.js';
+import type { RaftStatus } from './status.js';
+import { ProgressState } from './status.js';
+import { step } from './step.js';
+import type { ConfState, NodeId, OlderLog, ProposeResult, ReadIndexResult, TransferResult } from './types.js';
+import { NONE, Role } from './types.js';
+
+/**
+ * Consensus of one member as a pure state machine. Inputs change the state at once, and `ready()` returns the work that
+ * follows from them. There is no I/O, clock, timer or promise: the same inputs give the same outputs.
+ *
+ * Raft paper: Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (extended version).
+ * Thesis: Ongaro, Consensus: Bridging Theory and Practice.
+ */
+export class Raft {
+  readonly id: NodeId;
+  readonly #core: Core;
+  #token = 0;
+  #persistedToken = 0;
+  // As of the last Ready.
+  #hardTerm: number;
+  #hardVote: NodeId;
+  #hardCommit: number;
+  #softLeader: NodeId = NONE;
+  #softRole: Role = Role.Follower;
+
+  /** @throws RaftError if a setting is bad or the initial state contradicts itself */
+  constructor(config: RaftConfig) {
+    this.#core = new Core(validate(config));
+    this.id = config.id;
+    const { hardState } = config.initial;
+    this.#hardTerm = hardState.term;
+    this.#hardVote = hardState.vote;
+    this.#hardCommit = hardState.commit;
+  }
+
+  get term(): number {
+    return this.#core.term;
+  }
+  /** 0n if none is known. */
+  get leader(): NodeId {
+    return this.#core.leader;
+  }
+  get role(): Role {
+    return this.#core.role;
+  }
+  get isLeader(): boolean {
+    return this.#core.role === Role.Leader;
+  }
+  get commitIndex(): number {
+    return this.#core.log.committed;
+  }
+  get appliedIndex(): number {
+    return this.#core.log.applied;
+  }
+  get lastIndex(): number {
+    return this.#core.log.lastIndex;
+  }
+  /** Index of the last entry on our own disk. */
+  get stableIndex(): number {
+    return this.#core.log.stable;
+  }
+  /** Index of the oldest entry in memory. */
+  get firstIndex(): number {
+    return this.#core.log.firstIndex;
+  }
+  /** @returns -1 if the log does not have `index` */
+  termAt(index: number): number {
+    return this.#core.log.term(index);
+  }
+  /** Estimated bytes of the entries in memory. */
+  get logBytes(): number {
+    return this.#core.log.bytes;
+  }
+  /** Whether this member is a learner. Read at every client call. */
+  get isLearner(): boolean {
+    return this.#core.tracker.get(this.id)?.isLearner === true;
+  }
+  /** Current configuration. */
+  get confState(): ConfState {
+    return this.#core.tracker.confState();
+  }
+
+  // --- inputs ---
+
+  /** Advances the logical clock by one tick. */
+  tick(): void {
+    if (this.#core.role === Role.Leader) tickLeader(this.#core);
+    else tickElection(this.#core);
+  }
+
+  /** Handles a message of another member. Messages may be lost, repeated, late or out of order. */
+  step(m: Message): void {
+    step(this.#core, m);
+  }
+
+  /** Appends an entry for each of `datas`, all or none. Keeps the buffers, which must not change. */
+  propose(datas: readonly Buffer[]): ProposeResult {
+    const r = this.#core;
+    const refused = this.#refusal();
+    if (refused !== null) return refused;
+    const entries: Entry[] = [];
+    let index = r.log.lastIndex;
+    let bytes = 0;
+    for (const data of datas) {
+      const e = new Entry(EntryType.NORMAL, r.term, ++index, data);
+      bytes += entryBytes(e);
+      entries.push(e);
+    }
+    if (entries.length === 0) return 'accepted';
+    // A single proposal always fits, however large.
+    if (r.log.uncommittedBytes > 0 && r.log.uncommittedBytes + bytes > r.config.maxUncommittedBytes) {
+      return 'dropped-too-much';
+    }
+    r.appendOwn(entries);
+    return 'accepted';
+  }
+
+  /** Appends a configuration change, which takes effect on each member when it is applied there. */
+  proposeConfChange(cc: ConfChange): ProposeResult {
+    const refused = this.confChangeRefusal();
+    if (refused !== null) return refused;
+    const r = this.#core;
+    r.pendingConfIndex = r.log.lastIndex + 1;
+    r.appendOwn([new Entry(EntryType.CONF_CHANGE, r.term, r.pendingConfIndex, ConfChange.encode(cc))]);
+    return 'accepted';
+  }
+
+  /** Reason why a configuration change would be refused now; null if it would be accepted. */
+  confChangeRefusal(): ProposeResult | null {
+    const refused = this.#refusal();
+    if (refused !== null) return refused;
+    const r = this.#core;
+    // Otherwise leaders of two terms could each have an uncommitted change, and their majorities need not overlap: the
+    // bug that Ongaro reported in 2015 in the published algorithm.
+    if (!r.hasCommittedInTerm) return 'dropped-term-not-committed';
+    return r.pendingConfIndex > r.log.applied ? 'dropped-conf-pending' : null;
+  }
+
+  #refusal(): ProposeResult | null {
+    const r = this.#core;
+    if (r.role !== Role.Leader) return r.leader === NONE ? 'dropped-no-leader' : 'not-leader';
+    return r.leadTransferee === NONE && r.leavingIndex === 0 ? null : 'dropped-transferring';
+  }
+
+  /**
+   * Puts a committed configuration change into effect. Call it before `applied()` with the change's index, and with
+   * nodeId 0n (or not at all) if the state machine refused the change.
+   * @returns the new configuration
+   */
+  applyConfChange(cc: ConfChange): ConfState {
+    return applyConfChange(this.#core, cc);
+  }
+
+  /**
+   * Requests a linearizable read. When the leader has confirmed its leadership, `ctx` appears in Ready.readStates with the
+   * index to apply first. It may never do so if the leader changes or a message is lost: ask again. An answer holds only for
+   * reads that began before its `ctx` was passed here.
+   * @param ctx > 0
+   */
+  readIndex(ctx: number): ReadIndexResult {
+    const r = this.#core;
+    assert(Number.isSafeInteger(ctx) && ctx > 0, () => `raft: read context ${ctx}`);
+    if (r.role === Role.Leader) return leadRead(r, ctx, r.id) ? 'accepted' : 'dropped-too-many';
+    if (r.leader === NONE) return 'no-leader';
+    const m = r.message(MessageKind.ReadIndex, r.leader);
+    m.context = ctx;
+    r.send(m);
+    return 'accepted';
+  }
+
+  /**
+   * Leader: transfers leadership to a voter (thesis 3.10). Proposals are refused until the target leads or an election
+   * timeout has passed.
+   */
+  transferLeadership(target: NodeId): TransferResult {
+    const r = this.#core;
+    if (r.role !== Role.Leader) return 'not-leader';
+    const p = r.tracker.get(target);
+    if (p === undefined || p.isLearner) return 'not-voter';
+    if (target === r.id) return 'already-leader';
+    if (r.leadTransferee === target) return 'started';
+    r.leadTransferee = target;
+    // The transfer is abandoned at the next quorum check, one election timeout from now.
+    r.electionElapsed = 0;
+    r.trace?.(`hands over to ${name(target)}`);
+    if (p.match === r.log.lastIndex) sendTimeoutNow(r, p);
+    else r.mustReplicate = true;
+    return 'started';
+  }
+
+  /** Campaigns now, as if the election timeout had passed. */
+  campaign(): void {
+    maybeCampaign(this.#core);
+  }
+
+  /**
+   * Reports evidence that the process of `id` is gone, such as a refused connection. If it was our leader, campaign without
+   * waiting for the election timeout: the voter with the lowest id at once, each further one two ticks later, so that
+   * they do not split the vote. If the evidence is wrong, members that hear the leader refuse the pre-vote.
+   */
+  peerDown(id: NodeId): void {
+    const r = this.#core;
+    if (r.role === Role.Leader) {
+      this.reportUnreachable(id);
+      return;
+    }
+    if (id !== r.leader || r.role !== Role.Follower || r.leaderDown) return;
+    r.leaderDown = true;
+    r.trace?.(`takes leader ${name(id)} for dead`);
+    if (!r.config.preVote || !r.promotable) return;
+    let rank = 0;
+    for (const p of r.tracker.peers) if (!p.isLearner && p.id < r.id && p.id !== id) rank++;
+    r.eagerCampaigns = r.config.electionTicks;
+    r.electionTimeout = r.electionElapsed + 2 * rank;
+    if (rank === 0) maybeCampaign(r);
+  }
+
+  /** Reports that messages to `id` were lost, so that replication falls back to probing. */
+  reportUnreachable(id: NodeId): void {
+    const r = this.#core;
+    const p = r.role === Role.Leader ? r.tracker.get(id) : undefined;
+    if (p === undefined || p.state !== ProgressState.Replicate || id === r.id) return;
+    r.trace?.(`takes ${name(id)} for unreachable`);
+    p.becomeProbe();
+    r.mustReplicate = true;
+  }
+
+  /**
+   * Reports whether `id` received the data of a MsgSnap. The server owes one report for each MsgSnap; until then `id` gets
+   * only heartbeats.
+   */
+  reportSnapshot(id: NodeId, ok: boolean): void {
+    const r = this.#core;
+    const p = r.role === Role.Leader ? r.tracker.get(id) : undefined;
+    if (p === undefined || p.state !== ProgressState.Snapshot) return;
+    r.trace?.(`hears that ${name(id)} ${ok ? 'took' : 'did not take'} snapshot ${p.pendingSnapshot}`);
+    if (!ok) p.pendingSnapshot = 0;
+    p.becomeProbe();
+    // Wait for the answer that follows the installation, or for the next heartbeat response.
+    p.paused = true;
+  }
+
+  /** Sets where a leader looks for compacted entries before it sends a snapshot. */
+  useOlderLog(log: OlderLog): void {
+    this.#core.olderLog = log;
+  }
+
+  /** Leader: looks again for entries to send, since more of the older log may be at hand. */
+  replicate(): void {
+    this.#core.mustReplicate = true;
+  }
+
+  // --- notices: empty appends that only carry the commit index ---
+
+  /**
+   * Leader: holds notices back while further entries are expected, which will carry the commit index. Members with
+   * waiting clients (`waits`) still get them at once.
+   */
+  holdNotices(hold: boolean): void {
+    if (hold === this.#core.holdsNotices) return;
+    this.#core.holdsNotices = hold;
+    this.#core.mustReplicate = true;
+  }
+
+  /** Leader: whether some member does not know the commit index yet. */
+  get owesNotice(): boolean {
+    return this.#core.role === Role.Leader && owesNotice(this.#core);
+  }
+
+  /** Sends the held notices, because the expected entries did not come. */
+  sendNotices(): void {
+    this.#core.noticesDue = true;
+    this.#core.mustReplicate = true;
+  }
+
+  /** Leader: notes that `id` forwarded a proposal and waits for its commit. */
+  waits(id: NodeId): void {
+    if (this.#core.role === Role.Leader) this.#core.waits(id);
+  }
+
+  /** Drops the entries up to `index` <= applied from memory. Keep some for members that lag. */
+  compact(index: number): void {
+    this.#core.log.compact(index);
+  }
+
+  /**
+   * Reports that this Ready and all before it are durable, with any snapshot installed. Only now our own vote and our own
+   * copies of entries count.
+   */
+  persisted(token: number): void {
+    const r = this.#core;
+    assert(
+      token > this.#persistedToken && token <= this.#token,
+      () => `raft: persisted(${token}), after ${this.#persistedToken} of ${this.#token}`,
+    );
+    this.#persistedToken = token;
+    for (let w = r.log.maybePersisted(token); w !== null; w = r.log.maybePersisted(token)) {
+      if (w.snapshot !== null) r.tracker.restore(w.snapshot.confState);
+      if (w.candidateTerm === r.term && r.role === Role.Candidate) {
+        r.tracker.recordVote(r.id, true);
+        countVotes(r);
+      }
+    }
+    if (r.role !== Role.Leader) return;
+    const self = r.tracker.get(r.id);
+    if (self !== undefined && r.log.stable > self.match) {
+      self.match = r.log.stable;
+      self.check();
+      afterMatch(r);
+    }
+  }
+
+  /** Reports that the state machine has applied the entries up to `index`. */
+  applied(index: number): void {
+    const r = this.#core;
+    r.log.appliedTo(index);
+    if (r.campaignWhenApplied && !r.log.hasUnappliedConfChange()) {
+      r.campaignWhenApplied = false;
+      maybeCampaign(r, true);
+    }
+  }
+
+  // --- outputs ---
+
+  /** Whether ready() would return any work. */
+  hasReady(): boolean {
+    const r = this.#core;
+    this.#flush();
+    return (
+      r.messages.length > 0 ||
+      r.messagesAfterPersist.length > 0 ||
+      r.readStates.length > 0 ||
+      r.log.hasUnoffered ||
+      r.log.hasUnapplied ||
+      r.term !== this.#hardTerm ||
+      r.vote !== this.#hardVote ||
+      r.log.committed !== this.#hardCommit ||
+      r.leader !== this.#softLeader ||
+      r.role !== this.#softRole
+    );
+  }
+
+  /** Takes the work that has come up since the last call. May be empty. */
+  ready(): Ready {
+    const r = this.#core;
+    this.#flush();
+    const rd = new Ready(++this.#token);
+    if (r.leader !== this.#softLeader || r.role !== this.#softRole) {
+      this.#softLeader = r.leader;
+      this.#softRole = r.role;
+      rd.softState = { leader: r.leader, role: r.role };
+    }
+    const offered = r.log.offer(rd.token, r.candidateTerm);
+    rd.entries = offered.entries;
+    rd.snapshot = offered.snapshot;
+    // Entries after a snapshot come in the next Ready, with the messages and the commit index that depend on them.
+    const split = r.log.hasUnoffered;
+    const commit = split ? Math.min(r.log.committed, r.log.offered) : r.log.committed;
+    const promised = r.term !== this.#hardTerm || r.vote !== this.#hardVote;
+    if (promised || commit !== this.#hardCommit) {
+      this.#hardTerm = r.term;
+      this.#hardVote = r.vote;
+      this.#hardCommit = commit;
+      rd.hardState = { term: r.term, vote: r.vote, commit };
+    }
+    rd.mustSync = promised || rd.entries.length > 0 || rd.snapshot !== null;
+    rd.committedEntries = r.log.takeCommitted();
+    rd.messages = r.messages;
+    if (!split) {
+      rd.messagesAfterPersist = r.messagesAfterPersist;
+      r.messagesAfterPersist = [];
+    }
+    rd.readStates = r.readStates;
+    r.messages = [];
+    r.readStates = [];
+    r.candidateTerm = 0;
+    return rd;
+  }
+
+  /** Turns all inputs since the last Ready into one round of reads and as few appends as possible. */
+  #flush(): void {
+    const r = this.#core;
+    if (!r.mustReplicate || r.role !== Role.Leader) return;
+    flushReads(r);
+    flushAppends(r);
+  }
+
+  status(): RaftStatus {
+    const r = this.#core;
+    const leads = r.role === Role.Leader;
+    return {
+      id: r.id,
+      role: r.role,
+      term: r.term,
+      vote: r.vote,
+      leader: r.leader,
+      leadTransferee: r.leadTransferee,
+      commit: r.log.committed,
+      applied: r.log.applied,
+      firstIndex: r.log.firstIndex,
+      lastIndex: r.log.lastIndex,
+      stable: r.log.stable,
+      isLearner: r.tracker.get(r.id)?.isLearner ?? false,
+      withheld: r.withheld,
+      progress: !leads
+        ? []
+        : r.tracker.peers.map((p) => ({
+            id: p.id,
+            match: p.match,
+            next: p.next,
+            state: p.state,
+            recentActive: p.recentActive,
+            isLearner: p.isLearner,
+          })),
+    };
+  }
+}

@@ -1,0 +1,148 @@
+import { assert } from '../../base/util/assert.js';
+import type { Core } from './core.js';
+import { name } from './core.js';
+import type { Entry } from './entry.js';
+import { entryBytes } from './log.js';
+import { MessageKind, NO_ENTRIES } from './message.js';
+import type { Progress } from './progress.js';
+import { ProgressState } from './status.js';
+import { NONE } from './types.js';
+
+/** Bytes of entries up to which a probe is repeated with them. */
+const SMALL_PROBE_BYTES = 1024;
+
+/** Sends each member the entries that it lacks. Called once a turn, when the Ready is taken. */
+export function flushAppends(r: Core): void {
+  r.mustReplicate = false;
+  const peers = r.tracker.peers;
+  for (let i = 0; i < peers.length; i++) {
+    const p = peers[i] as Progress;
+    if (p.id === r.id) continue;
+    while (maybeSendAppend(r, p, false)) {
+      // until its window is full or nothing is left
+    }
+  }
+  r.noticesDue = false;
+}
+
+/** Whether some reachable member does not know the commit index yet. */
+export function owesNotice(r: Core): boolean {
+  const peers = r.tracker.peers;
+  for (let i = 0; i < peers.length; i++) {
+    const p = peers[i] as Progress;
+    if (p.id !== r.id && p.sentCommit < r.log.committed && !p.isPaused) return true;
+  }
+  return false;
+}
+
+/**
+ * Sends one append, or a snapshot if the log no longer has what `p` needs.
+ * @param evenIfEmpty sends an append without entries or news, to get an answer
+ * @returns true if a message was sent
+ */
+export function maybeSendAppend(r: Core, p: Progress, evenIfEmpty: boolean): boolean {
+  if (p.isPaused) {
+    // An empty append finds out whether the messages that fill the window were lost.
+    if (!(evenIfEmpty && p.state === ProgressState.Replicate)) return false;
+    return sendAppend(r, p, false);
+  }
+  const hasNews = p.next <= r.log.lastIndex || (p.sentCommit < r.log.committed && isTold(r, p));
+  if (!hasNews && !evenIfEmpty) return false;
+  return sendAppend(r, p, true);
+}
+
+/** Asks a member where its log is, in case an append or its answer was lost. */
+export function nudge(r: Core, p: Progress): void {
+  if (p.state === ProgressState.Probe && p.paused && !lacksLittle(r, p)) {
+    // On a thin line the first probe may still be on its way, and a copy for each heartbeat would fill the line.
+    sendAppend(r, p, false);
+    return;
+  }
+  p.paused = false;
+  if (p.state === ProgressState.Probe || p.match < r.log.lastIndex) maybeSendAppend(r, p, true);
+}
+
+function lacksLittle(r: Core, p: Progress): boolean {
+  if (p.next < r.log.firstIndex) return false;
+  let bytes = 0;
+  for (let i = p.next; i <= r.log.lastIndex && bytes <= SMALL_PROBE_BYTES; i++) bytes += entryBytes(r.log.at(i));
+  return bytes <= SMALL_PROBE_BYTES;
+}
+
+/** Whether a commit is worth an append of its own, instead of waiting for the next entries. */
+function isTold(r: Core, p: Progress): boolean {
+  return !r.holdsNotices || r.noticesDue || p.waiting > 0;
+}
+
+function sendAppend(r: Core, p: Progress, withEntries: boolean): boolean {
+  const prev = p.next - 1;
+  const isOlder = p.next < r.log.firstIndex;
+  const prevTerm = isOlder ? (r.olderLog?.termAt(p.id, prev) ?? -1) : r.log.term(prev);
+  if (prevTerm < 0) return maybeSendSnapshot(r, p);
+  const entries = withEntries ? entriesFor(r, p) : NO_ENTRIES;
+  if (isOlder && withEntries && entries.length === 0) return false;
+  const m = r.message(MessageKind.App, p.id);
+  m.index = prev;
+  m.logTerm = prevTerm;
+  m.commit = r.log.committed;
+  m.entries = entries;
+  assert(prev === 0 || prevTerm > 0, () => `raft: an append behind ${prev} without its term`);
+  let bytes = 0;
+  for (let i = 0; i < m.entries.length; i++) bytes += entryBytes(m.entries[i] as (typeof m.entries)[number]);
+  const last = prev + m.entries.length;
+  // The member commits no further than the last entry of this message.
+  p.sentCommit = Math.max(p.sentCommit, Math.min(m.commit, last));
+  if (withEntries) p.sent(last, bytes);
+  p.check();
+  r.send(m);
+  return true;
+}
+
+function entriesFor(r: Core, p: Progress): readonly Entry[] {
+  const { log, config } = r;
+  if (p.next > log.lastIndex) return NO_ENTRIES;
+  if (p.next >= log.firstIndex) return log.slice(p.next, config.maxAppendBytes);
+  return r.olderLog?.read(p.id, p.next, log.firstIndex - 1, config.maxAppendBytes) ?? NO_ENTRIES;
+}
+
+function maybeSendSnapshot(r: Core, p: Progress): boolean {
+  // A member that does not answer would not receive the data.
+  if (!p.recentActive) return false;
+  const s = r.config.snapshotSource();
+  if (s === null) {
+    r.trace?.(`has no snapshot ready for ${name(p.id)}`);
+    p.paused = true; // until the next heartbeat is answered
+    return false;
+  }
+  if (s.index < r.log.firstIndex - 1) {
+    r.trace?.(`has only snapshot ${s.index}, before the first entry ${r.log.firstIndex}`);
+    p.paused = true;
+    return false;
+  }
+  assert(s.index <= r.log.committed && s.index > 0, () => `raft: snapshot ${s.index}, commit ${r.log.committed}`);
+  r.trace?.(`sends snapshot ${s.term}/${s.index} to ${name(p.id)}, which needs ${p.next}`);
+  p.becomeSnapshot(s.index);
+  const m = r.message(MessageKind.Snap, p.id);
+  m.snapshot = s;
+  r.send(m);
+  return true;
+}
+
+/** @param round of reads to confirm; 0 for none */
+export function bcastHeartbeat(r: Core, round: number, votersOnly: boolean): void {
+  for (const p of r.tracker.peers) {
+    if (p.id === r.id || (votersOnly && p.isLearner)) continue;
+    const m = r.message(MessageKind.Heartbeat, p.id);
+    // The member may have no more than its match index.
+    m.commit = Math.min(p.match, r.log.committed);
+    m.context = round;
+    if (p.match >= p.owed) m.session = p.session;
+    r.send(m);
+  }
+}
+
+export function sendTimeoutNow(r: Core, p: Progress): void {
+  assert(p.id !== NONE && p.match === r.log.lastIndex, 'raft: leadership is handed to a member that lacks entries');
+  r.trace?.(`tells ${name(p.id)} to campaign`);
+  r.send(r.message(MessageKind.TimeoutNow, p.id));
+}

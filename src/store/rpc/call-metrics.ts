@@ -1,0 +1,83 @@
+import { Histogram } from '../../base/util/histogram.js';
+import type { Rpc } from '../../base/wire/index.js';
+import type { SlowCalls, TimedCall } from './slow-calls.js';
+
+/** Number of gRPC status codes. */
+const CODES = 17;
+/** Default buckets of Prometheus' client libraries. */
+const HANDLING_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+
+/** Counters of one rpc, for gRPC's metrics. */
+export class Tally {
+  readonly rpc: Rpc;
+  started = 0;
+  received = 0;
+  receivedBytes = 0;
+  sent = 0;
+  sentBytes = 0;
+  /** Ended calls by code. */
+  readonly handled = new Float64Array(CODES);
+  /** Duration of calls, seconds; null without --metrics=extensive. */
+  readonly times: Histogram | null;
+  readonly #now: (() => number) | null;
+  readonly #slow: SlowCalls | null;
+
+  /** @param now clock in ms, required by `timed` and `slow` @param slow logs slow calls */
+  constructor(rpc: Rpc, now: (() => number) | null = null, timed = now !== null, slow: SlowCalls | null = null) {
+    this.rpc = rpc;
+    this.#now = now;
+    this.times = timed ? new Histogram(HANDLING_SECONDS) : null;
+    this.#slow = slow;
+  }
+
+  /** Counts a new call. @returns its start time, for `end` */
+  start(): number {
+    this.started++;
+    return this.#now === null ? 0 : this.#now();
+  }
+
+  /** Counts a received message. */
+  take(message: Buffer): void {
+    this.received++;
+    this.receivedBytes += message.length;
+  }
+
+  /** Counts a sent message. */
+  give(bytes: number): void {
+    this.sent++;
+    this.sentBytes += bytes;
+  }
+
+  /** @param startedAt result of `start` */
+  end(code: number, startedAt: number): void {
+    this.handled[code]!++;
+    if (this.times !== null && this.#now !== null) this.times.observe((this.#now() - startedAt) / 1000);
+  }
+
+  /** Like `end` for a unary call, which is logged if it was slow. @param bytes of the response */
+  endUnary(code: number, startedAt: number, call: TimedCall, bytes: number): void {
+    this.end(code, startedAt);
+    if (this.#slow === null || this.#now === null) return;
+    const took = this.#now() - startedAt;
+    if (took > this.#slow.warningMs) this.#slow.note(this.rpc, call, took, bytes);
+  }
+}
+
+/** Maximum number of versions counted separately. Clients can send any text; further ones count as unknown. */
+const VERSIONS_MAX = 100;
+
+/** Counts calls by the metadata `client-api-version`. */
+export class ClientVersions {
+  readonly #calls = new Map([['unknown', { count: 0 }]]);
+
+  count(version: string | undefined): void {
+    const known = this.#calls.get(version ?? 'unknown');
+    if (known !== undefined) known.count++;
+    else if (this.#calls.size < VERSIONS_MAX) this.#calls.set(version ?? 'unknown', { count: 1 });
+    else this.count(undefined);
+  }
+
+  *[Symbol.iterator](): Generator<readonly [version: string, count: number]> {
+    for (const [version, { count }] of this.#calls) yield [version, count];
+  }
+}

@@ -1,0 +1,194 @@
+import type { Timers } from '../../base/util/env.js';
+import type { Logger } from '../../base/util/log.js';
+import type { CallContext, Completion, MemberApi, ServerError } from '../server/index.js';
+import type { Status } from './errors.js';
+import { statusOf } from './errors.js';
+
+/** Encodes a response; a static function for each rpc, to save a closure for each call. @returns null if it replies later */
+export type Encode<T> = (member: MemberApi, value: T, call: UnaryCall) => Buffer | null;
+
+export interface AnswerEnv {
+  readonly timers: Timers;
+  readonly log: Logger;
+  /** Router.failed. */
+  failed(err: Error, remote?: string): Status;
+}
+
+/** Response to a large read, without its rows. */
+export interface Outline {
+  /** Encoded parts before, between and after the rows of its ranges. */
+  readonly frames: readonly Buffer[];
+  /** Encodes it with one empty row in each range, for a transport that has an encoding of its own. */
+  sample(): Buffer;
+}
+
+/** Transport's end of a large response: the frames of its outline, with the rows of one range between two of them. */
+export interface PartSink {
+  /** Measure of progress, and whether the transport waits for the client. */
+  readonly sentBytes: number;
+  readonly hasUnsent: boolean;
+  frame(index: number): void;
+  /** Takes rows as fields of a RangeResponse. @returns false if the next ones should wait for onDrain */
+  rows(encoded: Buffer): boolean;
+  end(): void;
+  /** Breaks the response off, so that the client sees an error. */
+  abort(status: Status): void;
+}
+
+export interface PartListener {
+  onDrain(): void;
+  /** The response is sent, or the call has ended otherwise. */
+  onClose(): void;
+}
+
+/**
+ * Unary call, independent of the transport, which implements the abstract members. The transport must ignore an answer after
+ * the client cancelled or the deadline passed.
+ */
+export abstract class UnaryCall implements CallContext {
+  /** Bytes of the request. The transport must not reuse the buffer. */
+  abstract readonly request: Buffer;
+  /** ms on the monotonic clock; 0: the client set none. */
+  abstract readonly deadline: number;
+  /** Set by the router. */
+  member!: MemberApi;
+  env!: AnswerEnv;
+  #encode: Encode<never> | null = null;
+
+  get isOver(): boolean {
+    return false;
+  }
+
+  /** Overridden, together with `replyInParts`, by a transport that sends a large response as it is read. */
+  get delivery(): 'streamed' | 'buffered' {
+    return 'buffered';
+  }
+
+  /** First value of a metadata entry; `name` in lower case. */
+  abstract metadata(name: string): string | undefined;
+
+  get token(): string | undefined {
+    return tokenOf(this);
+  }
+
+  /** Overridden by transports with TLS. */
+  get certificateName(): string | undefined {
+    return undefined;
+  }
+
+  get remote(): string | undefined {
+    return undefined;
+  }
+
+  /** Ends the call with OK. */
+  abstract reply(response: Buffer): void;
+
+  /** Begins a large response of `bytes` bytes, which ends the call with OK. The call must not be over. */
+  replyInParts({ frames }: Outline, bytes: number, listener: PartListener): PartSink {
+    const whole = Buffer.allocUnsafe(bytes);
+    let at = 0;
+    const add = (part: Buffer): boolean => {
+      at += part.copy(whole, at);
+      if (this.isOver) listener.onClose();
+      return true;
+    };
+    return {
+      sentBytes: 0,
+      hasUnsent: false,
+      frame: (index) => add(frames[index] as Buffer),
+      rows: add,
+      end: () => {
+        listener.onClose();
+        this.reply(whole);
+      },
+      abort: (status) => this.refuse(status),
+    };
+  }
+
+  /** Ends the call with an error. */
+  abstract refuse(status: Status): void;
+
+  /** Returns this call as the receiver of the member's answer, to be encoded by `encode`. */
+  answer<T>(encode: Encode<T>): Completion<T> {
+    this.#encode = encode as Encode<never>;
+    return this as unknown as Completion<T>;
+  }
+
+  ok(value: unknown): void {
+    // An answer that cannot be encoded, such as JSON beyond the longest string, must not end the apply that called.
+    try {
+      const response = (this.#encode as Encode<unknown>)(this.member, value, this);
+      if (response !== null) this.reply(response);
+    } catch (err) {
+      (value as { large?: { close(): void } } | undefined)?.large?.close();
+      this.refuse(this.env.failed(err as Error, this.remote));
+    }
+  }
+
+  fail(err: ServerError): void {
+    this.refuse(statusOf(err));
+  }
+}
+
+/** Returns the metadata `token`, else `authorization` without the prefix `Bearer `. */
+function tokenOf(call: { metadata(name: string): string | undefined }): string | undefined {
+  const token = call.metadata('token');
+  if (token !== undefined) return token;
+  const authorization = call.metadata('authorization');
+  return authorization?.startsWith('Bearer ') ? authorization.slice(7) : authorization;
+}
+
+/** Events of a stream call, for its service. Each message follows a call of `read`. */
+export interface StreamHandlers {
+  onMessage(message: Buffer): void;
+  /** The client has closed its side of the stream. */
+  onHalfClose(): void;
+  /** The transport has room again, after a `send` that returned false. */
+  onDrain(): void;
+  /** Last event, exactly once: the call has ended, by `end`, by the client or with the connection. */
+  onClose(): void;
+}
+
+/**
+ * Streaming call. Pulls messages: each `read` is followed by one `onMessage` or `onHalfClose`. So a client that sends too fast
+ * is held back by the transport's flow control, and no queue grows here.
+ */
+export abstract class StreamCall implements CallContext {
+  abstract readonly deadline: number;
+  member!: MemberApi;
+  /** Set by the router before the first message. */
+  handlers!: StreamHandlers;
+  /** Called when the call has ended; set by the router. */
+  onOver: ((call: StreamCall) => void) | null = null;
+  #over = false;
+
+  abstract metadata(name: string): string | undefined;
+
+  get token(): string | undefined {
+    return tokenOf(this);
+  }
+
+  /** Overridden by transports with TLS. */
+  get certificateName(): string | undefined {
+    return undefined;
+  }
+
+  get remote(): string | undefined {
+    return undefined;
+  }
+
+  /** Requests the next message. At most one request may be open. */
+  abstract read(): void;
+  /** Sends a message. @returns false if the next ones should wait for onDrain */
+  abstract send(message: Buffer): boolean;
+  /** Ends the call, after all sent messages. Further calls are ignored. */
+  abstract end(status: Status): void;
+
+  /** Called by the transport when the call has ended. */
+  protected over(): void {
+    if (this.#over) return;
+    this.#over = true;
+    this.onOver?.(this);
+    this.handlers?.onClose();
+  }
+}

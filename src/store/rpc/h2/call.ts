@@ -1,0 +1,140 @@
+import type { StreamCall as H2StreamCall, UnaryCall as H2UnaryCall, StreamListener } from '../../../base/h2/index.js';
+import type { Outline, PartListener, PartSink } from '../call.js';
+import { StreamCall, UnaryCall } from '../call.js';
+import type { Tally } from '../call-metrics.js';
+import type { Status } from '../errors.js';
+import { Code } from '../errors.js';
+
+export class H2Unary extends UnaryCall {
+  readonly request: Buffer;
+  readonly deadline: number;
+  readonly #call: H2UnaryCall;
+  readonly #tally: Tally;
+  readonly #startedAt: number;
+
+  constructor(call: H2UnaryCall, tally: Tally) {
+    super();
+    this.#tally = tally;
+    this.#startedAt = tally.start();
+    this.request = call.request;
+    this.deadline = call.deadline;
+    this.#call = call;
+  }
+
+  override get isOver(): boolean {
+    return this.#call.isOver;
+  }
+
+  /** A compressed message must be whole before its length can be sent. */
+  override get delivery(): UnaryCall['delivery'] {
+    return this.#call.usesGzip ? 'buffered' : 'streamed';
+  }
+
+  metadata(name: string): string | undefined {
+    return this.#call.metadata(name);
+  }
+
+  override get remote(): string {
+    return this.#call.remote;
+  }
+
+  /** Ignores the certificate of calls forwarded by a gateway: it is the gateway's, not the caller's. */
+  override get certificateName(): string {
+    return this.#call.metadata('grpcgateway-accept') === undefined ? this.#call.certificateName : '';
+  }
+
+  reply(response: Buffer): void {
+    this.#tally.give(response.length);
+    this.#tally.endUnary(Code.OK, this.#startedAt, this, response.length);
+    this.#call.reply(response);
+  }
+
+  override replyInParts({ frames }: Outline, bytes: number, listener: PartListener): PartSink {
+    this.#tally.give(bytes);
+    this.#tally.endUnary(Code.OK, this.#startedAt, this, bytes);
+    const reply = this.#call.replyInParts(bytes, listener);
+    return {
+      get sentBytes() {
+        return reply.sentBytes;
+      },
+      get hasUnsent() {
+        return reply.hasUnsent;
+      },
+      frame: (index) => reply.write(frames[index] as Buffer),
+      rows: (encoded) => reply.write(encoded),
+      end: () => reply.end(),
+      abort: ({ code }) => reply.abort(code === Code.RESOURCE_EXHAUSTED),
+    };
+  }
+
+  refuse(status: Status): void {
+    this.#tally.endUnary(status.code, this.#startedAt, this, 0);
+    this.#call.refuse(status);
+  }
+}
+
+/** Streaming call. Passes no events to the service's handlers once they have ended it. */
+export class H2Stream extends StreamCall implements StreamListener {
+  readonly deadline: number;
+  readonly #call: H2StreamCall;
+  readonly #tally: Tally;
+  readonly #startedAt: number;
+  #ended = false;
+
+  constructor(call: H2StreamCall, tally: Tally) {
+    super();
+    this.#tally = tally;
+    this.#startedAt = tally.start();
+    this.deadline = call.deadline;
+    this.#call = call;
+  }
+
+  metadata(name: string): string | undefined {
+    return this.#call.metadata(name);
+  }
+
+  override get remote(): string {
+    return this.#call.remote;
+  }
+
+  /** Ignores the certificate of calls forwarded by a gateway: it is the gateway's, not the caller's. */
+  override get certificateName(): string {
+    return this.#call.metadata('grpcgateway-accept') === undefined ? this.#call.certificateName : '';
+  }
+
+  read(): void {
+    this.#call.read();
+  }
+
+  send(message: Buffer): boolean {
+    this.#tally.give(message.length);
+    return this.#call.send(message);
+  }
+
+  end(status: Status): void {
+    if (!this.#ended) this.#tally.end(status.code, this.#startedAt);
+    this.#ended = true;
+    this.#call.end(status);
+  }
+
+  onMessage(message: Buffer): void {
+    if (this.#ended) return;
+    this.#tally.take(message);
+    this.handlers.onMessage(message);
+  }
+
+  onHalfClose(): void {
+    if (!this.#ended) this.handlers.onHalfClose();
+  }
+
+  onDrain(): void {
+    if (!this.#ended) this.handlers.onDrain();
+  }
+
+  onClose(): void {
+    // Ended by the client or by its deadline.
+    if (!this.#ended) this.#tally.end(Code.CANCELLED, this.#startedAt);
+    this.#ended = true;
+    this.over();
+  }
+}

@@ -1,0 +1,30 @@
+import type { CutOff, Reason } from '../../../base/h2/index.js';
+import { WAYS_OUT } from '../../../base/h2/index.js';
+import type { Logger } from '../../../base/util/log.js';
+import { Sampler } from '../../../base/util/sampler.js';
+
+/** Counts the connections closed for a client's misbehaviour by reason, and logs them with the way out. */
+export class CutOffs {
+  readonly #counts = new Map(Object.keys(WAYS_OUT).map((reason) => [reason as Reason, 0]));
+  readonly #sampler = new Sampler();
+  readonly #errorSampler = new Sampler();
+
+  /** @param now ms */
+  note({ remote, reason, text }: CutOff, log: Logger, now: number): void {
+    this.#counts.set(reason, (this.#counts.get(reason) ?? 0) + 1);
+    if (!this.#sampler.take(now)) return;
+    log.warn('closed a client connection', { 'remote-addr': remote, reason: text, 'way-out': WAYS_OUT[reason] });
+  }
+
+  /** Counts and logs a call or connection that ended with an exception. */
+  noteError(err: Error, remote: string, log: Logger, now: number): void {
+    this.#counts.set('error', (this.#counts.get('error') ?? 0) + 1);
+    if (!this.#errorSampler.take(now)) return;
+    const fields = { 'remote-addr': remote, error: err.message, stack: err.stack, 'way-out': WAYS_OUT.error };
+    log.error('failed to serve a client', fields);
+  }
+
+  [Symbol.iterator](): Iterator<readonly [reason: string, count: number]> {
+    return this.#counts.entries();
+  }
+}

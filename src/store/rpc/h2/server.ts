@@ -1,0 +1,126 @@
+import type { Socket } from 'node:net';
+import type { GrpcHandler, Handlers, HttpListener, HttpRequest } from '../../../base/h2/index.js';
+import { NodeSocket, H2Server as Server } from '../../../base/h2/index.js';
+import type { Clock, Timers } from '../../../base/util/env.js';
+import type { Logger } from '../../../base/util/log.js';
+import { nullLogger } from '../../../base/util/log.js';
+import type { Tally } from '../call-metrics.js';
+import type { GrpcServerOptions } from '../options.js';
+import { GRPC_DEFAULTS } from '../options.js';
+import type { StreamRoute, UnaryRoute } from '../route.js';
+import type { Router } from '../router.js';
+import { H2Stream, H2Unary } from './call.js';
+
+/**
+ * Receive windows, bytes. The largest request needs no round trip for its window. Half of the connection's is always
+ * open, which is as much as gRPC for Go keeps open of its largest, 16 MiB.
+ */
+const STREAM_WINDOW_MIN = 1 << 20;
+const STREAM_WINDOW_MAX = 16 << 20;
+const CONNECTION_WINDOW = 24 << 20;
+
+/** Serves the router's rpcs over HTTP/2. */
+export class H2GrpcServer {
+  readonly #server: Server;
+
+  /** @param http handles requests other than gRPC, on ports that serve both */
+  constructor(
+    router: Router,
+    env: { clock: Clock; timers: Timers; log?: Logger },
+    options: GrpcServerOptions = GRPC_DEFAULTS,
+    http?: (request: HttpRequest) => HttpListener,
+  ) {
+    const handlers: Handlers = {
+      lookup: (path) => handlerOf(router, path),
+      ...(http === undefined ? {} : { http }),
+    };
+    const log = (env.log ?? nullLogger).with({ caller: 'store/rpc/h2/server.ts' });
+    this.#server = new Server({
+      handlers,
+      clock: env.clock,
+      timers: env.timers,
+      onCutOff: (cutOff) => router.cutOffs.note(cutOff, log, env.clock.now()),
+      onError: router.failed,
+      limits: {
+        messageBytesMax: options.receiveBytesMax,
+        streamWindowBytes: Math.min(Math.max(options.receiveBytesMax, STREAM_WINDOW_MIN), STREAM_WINDOW_MAX),
+        connectionWindowBytes: CONNECTION_WINDOW,
+        concurrentStreamsMax: options.concurrentStreamsMax,
+        pingMinMs: options.pingMinMs,
+        keepaliveIntervalMs: options.keepaliveIntervalMs,
+        keepaliveTimeoutMs: options.keepaliveTimeoutMs,
+      },
+    });
+  }
+
+  /** Called for every new connection, before its protocol is known. */
+  connecting(): void {
+    this.#server.connecting();
+  }
+
+  /** Serves a connection. Bytes read before must have been put back with unshift(). */
+  accept(socket: Socket, certificateName = ''): void {
+    this.#server.accept(new NodeSocket(socket, certificateName));
+  }
+
+  /** Sends the answers made so far. */
+  flush(): void {
+    this.#server.flush();
+  }
+
+  /** Sends GOAWAY to clients, and calls back after the last call, or after `ms`. */
+  drain(ms: number, cb: () => void): void {
+    this.#server.close(ms, cb);
+  }
+}
+
+function handlerOf(router: Router, path: string): GrpcHandler {
+  const route = router.at(path);
+  switch (route?.kind) {
+    case 'unary':
+      return new UnaryHandler(router, route);
+    case 'stream':
+      return new StreamHandler(router, route);
+    case 'missing':
+      return { kind: 'refused', status: route.status };
+    case undefined:
+      return { kind: 'refused', status: router.unknown(path) };
+  }
+}
+
+class UnaryHandler {
+  readonly kind = 'unary';
+  readonly #router: Router;
+  readonly #route: UnaryRoute;
+  readonly #tally: Tally;
+
+  constructor(router: Router, route: UnaryRoute) {
+    this.#tally = router.tally(route);
+    this.#router = router;
+    this.#route = route;
+  }
+
+  onCall(call: ConstructorParameters<typeof H2Unary>[0]): void {
+    this.#tally.take(call.request);
+    this.#router.unary(this.#route, new H2Unary(call, this.#tally));
+  }
+}
+
+class StreamHandler {
+  readonly kind = 'stream';
+  readonly #router: Router;
+  readonly #route: StreamRoute;
+  readonly #tally: Tally;
+
+  constructor(router: Router, route: StreamRoute) {
+    this.#tally = router.tally(route);
+    this.#router = router;
+    this.#route = route;
+  }
+
+  onOpen(call: ConstructorParameters<typeof H2Stream>[0]): H2Stream {
+    const stream = new H2Stream(call, this.#tally);
+    this.#router.stream(this.#route, stream);
+    return stream;
+  }
+}

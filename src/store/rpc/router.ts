@@ -1,0 +1,232 @@
+import { AssertionError } from '../../base/util/assert.js';
+import type { Env, Timers } from '../../base/util/env.js';
+import { nullLogger } from '../../base/util/log.js';
+import type { Rpc } from '../../base/wire/index.js';
+import { RPCS, WireError } from '../../base/wire/index.js';
+import type { MemberApi } from '../server/index.js';
+import { Audit } from './audit.js';
+import { authRoutes } from './auth.js';
+import type { AnswerEnv, StreamCall, UnaryCall } from './call.js';
+import { ClientVersions, Tally } from './call-metrics.js';
+import { clusterRoutes } from './cluster.js';
+import { electionRoutes } from './election.js';
+import type { Status } from './errors.js';
+import { Code, notBuilt, RPC_STATUS, SERVER_STATUS, statusOf, undecodable, unknownPath } from './errors.js';
+import { CutOffs } from './h2/cut-offs.js';
+import { healthRoutes } from './health.js';
+import { kvRoutes } from './kv.js';
+import { LeaderCheck } from './leader-check.js';
+import { leaseRoutes } from './lease.js';
+import { lockRoutes } from './lock.js';
+import { maintenanceRoutes } from './maintenance.js';
+import type { Route, StreamContext, StreamRoute, UnaryRoute } from './route.js';
+import type { SlowCalls } from './slow-calls.js';
+import { watchRoutes } from './watch.js';
+
+export interface RouterOptions {
+  /** --watch-progress-notify-interval, ms. */
+  readonly watchProgressMs: number;
+  /** --auth-recheck-watches; default false */
+  readonly recheckWatches?: boolean;
+  /** Receives the lines of the audit log; default none */
+  readonly auditSink?: (line: string) => void;
+  /** --metrics=extensive: measures the duration of calls; default false */
+  readonly timeCalls?: boolean;
+  /** Logs slow unary calls; default none */
+  readonly slowCalls?: SlowCalls;
+}
+
+type RouterEnv = Pick<Env, 'rng' | 'timers' | 'fatal' | 'clock'> & Partial<Pick<Env, 'log'>>;
+
+/** Rpcs of etcd 3.7. Keel implements the API of 3.6. */
+const NEWER = new Set(['/etcdserverpb.KV/RangeStream']);
+const INTERNAL_ERROR: Status = {
+  code: Code.INTERNAL,
+  message: 'keel: the request failed; the log of the member says why',
+};
+const PROGRESS_MS_MIN = 100;
+
+/**
+ * Finds the route of a call by its path, and checks the call before its handler runs, in the order of etcd's interceptors:
+ * decoding, learner, client-api-version, leader.
+ */
+export class Router implements StreamContext {
+  readonly #member: MemberApi;
+  readonly #env: RouterEnv;
+  readonly #options: RouterOptions;
+  readonly #routes = new Map<string, Route>();
+  readonly #services = new Set<string>();
+  readonly #tallies = new Map<Route, Tally>();
+  readonly clientVersions = { unary: new ClientVersions(), stream: new ClientVersions() };
+  /** Connections closed by the transports for a client's misbehaviour. */
+  readonly cutOffs = new CutOffs();
+  readonly #streams = new Set<StreamCall>();
+  readonly #leaderCheck: LeaderCheck;
+  readonly defer = (fn: () => void): void => this.#env.timers.defer(fn);
+  readonly #answerEnv: AnswerEnv;
+  readonly #onOver = (call: StreamCall): void => {
+    this.#streams.delete(call);
+    this.#leaderCheck.delete(call);
+  };
+  readonly #audit: Audit | null;
+  #stopped = false;
+
+  constructor(member: MemberApi, env: RouterEnv, options: RouterOptions) {
+    this.#member = member;
+    this.#env = env;
+    this.#options = options;
+    this.#answerEnv = {
+      failed: this.failed,
+      timers: env.timers,
+      log: (env.log ?? nullLogger).with({ caller: 'store/rpc/router.ts' }),
+    };
+    this.#leaderCheck = new LeaderCheck(member, env.timers);
+    const { auditSink } = options;
+    this.#audit = auditSink === undefined ? null : new Audit(member.guard, env.clock, auditSink);
+    const built = [
+      kvRoutes,
+      watchRoutes,
+      leaseRoutes,
+      clusterRoutes,
+      maintenanceRoutes,
+      authRoutes,
+      healthRoutes,
+      lockRoutes,
+      electionRoutes,
+    ].flat();
+    for (const route of built) this.#routes.set(route.rpc.path, route);
+    for (const rpc of RPCS) {
+      this.#services.add(rpc.service);
+      if (this.#routes.has(rpc.path) || NEWER.has(rpc.path)) continue;
+      const name = `${rpc.service.slice(rpc.service.indexOf('.') + 1)}.${rpc.name}`;
+      this.#routes.set(rpc.path, { kind: 'missing', rpc, status: notBuilt(name) });
+    }
+  }
+
+  get routes(): Iterable<Route> {
+    return this.#routes.values();
+  }
+
+  /** Returns the counters of a route. */
+  tally(route: Route): Tally {
+    let tally = this.#tallies.get(route);
+    if (tally === undefined) {
+      const { timeCalls = false, slowCalls = null } = this.#options;
+      const now = timeCalls || slowCalls !== null ? this.#env.clock.now : null;
+      tally = new Tally(route.rpc, now, timeCalls, slowCalls);
+      this.#tallies.set(route, tally);
+    }
+    return tally;
+  }
+
+  /** @param path a request's :path */
+  at(path: string): Route | undefined {
+    return this.#routes.get(path);
+  }
+
+  /** Returns the status for an unknown path. */
+  unknown(path: string): Status {
+    return unknownPath(path, (name) => this.#services.has(name));
+  }
+
+  unary(route: UnaryRoute, call: UnaryCall): void {
+    try {
+      call.member = this.#member;
+      call.env = this.#answerEnv;
+      const request = route.rpc.request.decode(call.request) as never;
+      if (this.#audit !== null) call = this.#audit.unary(route.rpc, request, call);
+      const { learner } = route;
+      const refused = this.#refusal(
+        call,
+        this.clientVersions.unary,
+        learner === true || (learner !== false && learner(request)),
+      );
+      if (refused !== null) call.refuse(refused);
+      else route.run(this.#member, request, call);
+    } catch (err) {
+      if (err instanceof WireError) call.refuse(undecodable(err.message));
+      else call.refuse(this.failed(err as Error, call.remote));
+    }
+  }
+
+  stream(route: StreamRoute, call: StreamCall): void {
+    try {
+      call.member = this.#member;
+      const refused = this.#stopped
+        ? SERVER_STATUS.ERR_STOPPED
+        : this.#refusal(call, this.clientVersions.stream, route.learner);
+      if (refused !== null) return call.end(refused);
+      call.handlers = route.open(this.#member, call, this);
+      call.onOver = this.#onOver;
+      this.#streams.add(call);
+      if (isStreaming(route.rpc) && call.metadata('hasleader') === 'true') this.#leaderCheck.add(call);
+      if (route.access !== 'root') return call.read();
+      this.#member.guard.asRoot(call, { fail: (err) => call.end(statusOf(err)) }, () => call.read());
+    } catch (err) {
+      call.end(this.failed(err as Error, call.remote));
+    }
+  }
+
+  #refusal(call: UnaryCall | StreamCall, versions: ClientVersions, forLearner: boolean): Status | null {
+    if (!forLearner && this.#member.isLearner) return SERVER_STATUS.ERR_NOT_SUPPORTED_FOR_LEARNER;
+    const version = call.metadata('client-api-version');
+    if (version !== undefined && !isUtf8(version)) return RPC_STATUS.invalidClientApiVersion;
+    versions.count(version);
+    if (!this.#member.hasLeader && call.metadata('hasleader') === 'true') return SERVER_STATUS.ERR_NO_LEADER;
+    return null;
+  }
+
+  /**
+   * Logs and counts an exception that was thrown while a client was served. A failed assertion stops the member instead:
+   * its state may be inconsistent.
+   * @returns the status for the call
+   */
+  readonly failed = (err: Error, remote = ''): Status => {
+    if (err instanceof AssertionError) this.#env.fatal(err);
+    else this.cutOffs.noteError(err, remote, this.#answerEnv.log, this.#env.clock.now());
+    return INTERNAL_ERROR;
+  };
+
+  get timers(): Timers {
+    return this.#env.timers;
+  }
+
+  get audit(): Audit | null {
+    return this.#audit;
+  }
+
+  get recheckWatches(): boolean {
+    return this.#options.recheckWatches ?? false;
+  }
+
+  /** Returns the interval plus up to 10 %, so that not all streams are notified at once. */
+  watchProgressMs(): number {
+    const interval = Math.max(this.#options.watchProgressMs, PROGRESS_MS_MIN);
+    return interval + this.#env.rng.below(Math.max(1, Math.floor(interval / 10)));
+  }
+
+  /**
+   * Ends the open streams, and refuses new ones. Unary calls are still served, since a client may have sent them before it
+   * received the GOAWAY.
+   */
+  stop(): void {
+    if (this.#stopped) return;
+    this.#stopped = true;
+    this.#leaderCheck.stop();
+    for (const call of [...this.#streams]) call.end(SERVER_STATUS.ERR_STOPPED);
+    this.#streams.clear();
+  }
+}
+
+/** Whether the rpc is a stream to the client. Lock and Campaign are streams only to the transport (waiter.ts). */
+function isStreaming({ clientStreaming, serverStreaming }: Rpc): boolean {
+  return clientStreaming || serverStreaming;
+}
+
+const ASCII = /^[ -~]*$/;
+const REPLACEMENT = '\ufffd';
+
+/** Whether a latin1 string has the bytes of valid UTF-8. */
+function isUtf8(value: string): boolean {
+  return ASCII.test(value) || !Buffer.from(value, 'latin1').toString('utf8').includes(REPLACEMENT);
+}

@@ -1,0 +1,222 @@
+import type { Identity } from '../auth/index.js';
+import type { WatchHub } from '../mvcc/index.js';
+import type { ServerError } from './errors.js';
+import type { MemberFigures } from './metrics.js';
+
+/**
+ * API of a running member for the rpc handlers and the gateway. Requests are decoded; `raw` has the client's bytes if they
+ * are copied into the log. Every Completion is called exactly once, before or after the call returns.
+ *
+ * Callers validate whatever needs no state: empty keys, operation counts, sort options.
+ */
+export interface MemberApi {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  readonly clientVersion: VersionInfo;
+  readonly limits: MemberLimits;
+  /** Current revision of the store, for response headers. */
+  readonly revision: number;
+  readonly raftTerm: number;
+  readonly hasLeader: boolean;
+  readonly isLearner: boolean;
+
+  /**
+   * Checks the quota before a write is validated. Without room, `done` fails once the alarm is raised.
+   * @param cost bytes that the write may add: putCost, txnCost, GRANT_COST
+   * @returns whether to continue
+   */
+  admits(cost: number, done: Completion<never>): boolean;
+  range(req: RangeRequest, ctx: CallContext, done: Completion<RangeResult>): void;
+  put(req: PutRequest, raw: Buffer, ctx: CallContext, done: Completion<PutResult>): void;
+  deleteRange(req: DeleteRangeRequest, raw: Buffer, ctx: CallContext, done: Completion<DeleteRangeResult>): void;
+  /** Read-only transactions are served without a log entry. */
+  txn(req: TxnRequest, raw: Buffer, ctx: CallContext, done: Completion<TxnResult>): void;
+  compact(req: CompactionRequest, raw: Buffer, ctx: CallContext, done: Completion<{ revision: number }>): void;
+
+  readonly watch: WatchHub;
+
+  leaseGrant(req: { id: bigint; ttl: number }, ctx: CallContext, done: Completion<{ id: bigint; ttl: number }>): void;
+  leaseRevoke(id: bigint, ctx: CallContext, done: Completion<void>): void;
+  /** Forwarded to the leader. Answers ttl 0 if the lease does not exist. */
+  leaseRenew(id: bigint, ctx: CallContext, done: Completion<{ ttl: number }>): void;
+  /** Answers ttl -1 if the lease does not exist. */
+  leaseTimeToLive(id: bigint, keys: boolean, ctx: CallContext, done: Completion<LeaseTimeToLive>): void;
+  leases(): bigint[];
+
+  memberList(linearizable: boolean, ctx: CallContext, done: Completion<MemberInfo[]>): void;
+  /** Members as applied here. */
+  members(): MemberInfo[];
+  /** Answers with the members after the change, as do the next three. */
+  memberAdd(
+    req: { readonly peerUrls: readonly string[]; readonly isLearner: boolean },
+    ctx: CallContext,
+    done: Completion<{ member: MemberInfo; members: MemberInfo[] }>,
+  ): void;
+  memberRemove(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void;
+  memberUpdate(id: bigint, peerUrls: readonly string[], ctx: CallContext, done: Completion<MemberInfo[]>): void;
+  /** Forwarded to the leader. */
+  memberPromote(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void;
+  /** Transfers leadership to a voter, and answers once it leads. Fails on followers. */
+  moveLeader(target: bigint, ctx: CallContext, done: Completion<void>): void;
+
+  status(): StatusInfo;
+  /** Counters and gauges, for metrics. */
+  figures(): MemberFigures;
+  alarm(req: AlarmRequest, ctx: CallContext, done: Completion<AlarmMember[]>): void;
+  /** Answers with the cluster's version, major.minor. ENABLE is always refused. */
+  downgrade(
+    req: { readonly action: number; readonly version: string },
+    ctx: CallContext,
+    done: Completion<string>,
+  ): void;
+  /** Active alarms, as applied by this member. */
+  alarms(): AlarmMember[];
+  hashKv(revision: number, done: Completion<{ hash: number; compactRevision: number; hashRevision: number }>): void;
+  /** Answers with the CRC-32C of the whole database. */
+  hash(done: Completion<number>): void;
+  defragment(done: Completion<void>): void;
+  /** Answers with the database as an etcd database file. The receiver must close it. */
+  snapshot(done: Completion<SnapshotFile>): void;
+
+  readonly guard: AuthGuard;
+  readonly auth: AuthApi;
+}
+
+/** Receiver of a refusal. */
+export interface Refused {
+  fail(err: ServerError): void;
+}
+
+/** Permission checks (requests/auth-gate.ts). Call `go` if permitted, at once while auth is disabled. */
+export interface AuthGuard {
+  readonly enabled: boolean;
+  asUser(ctx: CallContext, refused: Refused, go: () => void): void;
+  asRoot(ctx: CallContext, refused: Refused, go: () => void): void;
+  /** Requires READ on a range. */
+  toRead(key: string, rangeEnd: string, ctx: CallContext, refused: Refused, go: (who: Identity) => void): void;
+  /** @param keys whether the leases' keys are listed too, which requires READ on each */
+  toSeeLeases(ids: readonly bigint[], keys: boolean, ctx: CallContext, refused: Refused, go: () => void): void;
+  /** Whether a user may read a range by the current users and roles, for open watchers. */
+  mayStillRead(username: string, key: string, rangeEnd: string): boolean;
+  /** User name of the caller, for logs; '' if anonymous. */
+  nameOf(ctx: CallContext): string;
+  /** Calls back after each change of users and roles, until `end` is called. */
+  onRulesChanged(cb: () => void): { end(): void };
+}
+
+/** Auth service. */
+export interface AuthApi {
+  /** Answers with a token. */
+  authenticate(name: string, password: string, ctx: CallContext, done: Completion<string>): void;
+  userAdd(req: AuthUserAddRequest, ctx: CallContext, done: Completion<void>): void;
+  userChangePassword(req: AuthUserChangePasswordRequest, ctx: CallContext, done: Completion<void>): void;
+  /** Proposes any other auth request, and answers as AuthAnswers. @param kind of InternalKind @param request its bytes */
+  ask<T>(kind: number, request: Buffer, ctx: CallContext, done: Completion<T>): void;
+}
+
+/** Database file whose pages are generated as they are read. */
+export interface SnapshotFile {
+  /** Bytes of the whole file. */
+  readonly size: number;
+  /** Version of the schema, e.g. 3.6.0. */
+  readonly version: string;
+  /** Applied index of the exported state. */
+  readonly index: number;
+  /** Reads the next pages, in a later turn; null at the end. One call at a time. */
+  next(cb: (err: Error | null, pages: Buffer[] | null) => void): void;
+  /** Closes the file and ends a read in progress. Idempotent. */
+  close(): void;
+}
+
+/** Facts about a call besides its request. The caller's identity is used only while auth is enabled (requests/auth-gate.ts). */
+export interface CallContext {
+  /** ms, monotonic; 0: none but the member's own request timeout. */
+  readonly deadline: number;
+  /** The client has cancelled, or was told that its deadline has passed. */
+  readonly isOver?: boolean | undefined;
+  /** Set by a caller that takes a large answer in pieces (mvcc/types.ts). */
+  readonly delivery?: 'streamed' | 'buffered' | undefined;
+  /** Auth token: metadata `token`, else `authorization` without `Bearer `. */
+  readonly token?: string | undefined;
+  /** Common name of the client's verified certificate, if client certificates are required. */
+  readonly certificateName?: string | undefined;
+  /** host:port of the client, for logs and limits. */
+  readonly remote?: string | undefined;
+}
+
+/** Receiver of one answer. Implemented by call objects, which saves a closure for each call. */
+export interface Completion<T> {
+  ok(value: T): void;
+  fail(err: ServerError): void;
+}
+
+export interface VersionInfo {
+  /** Version of etcd that this build is compatible with, e.g. 3.6.14. */
+  readonly etcd: string;
+  readonly keel: string;
+  /** major.minor.0 decided by the cluster, or 'not_decided'. */
+  readonly cluster: string;
+  readonly storage: string;
+}
+
+export interface MemberLimits {
+  readonly maxRequestBytes: number;
+  readonly maxTxnOps: number;
+  /** ms */
+  readonly requestTimeoutMs: number;
+  /** ms */
+  readonly electionTimeoutMs: number;
+}
+
+export interface LeaseTimeToLive {
+  readonly ttl: number;
+  readonly grantedTtl: number;
+  /** latin1 */
+  readonly keys: string[];
+}
+
+export interface MemberInfo {
+  readonly id: bigint;
+  readonly name: string;
+  readonly peerUrls: string[];
+  readonly clientUrls: string[];
+  readonly isLearner: boolean;
+}
+
+export interface AlarmRequest {
+  /** GET 0, ACTIVATE 1, DEACTIVATE 2 */
+  readonly action: number;
+  readonly memberId: bigint;
+  /** NONE 0, NOSPACE 1, CORRUPT 2 */
+  readonly alarm: number;
+}
+
+export interface AlarmMember {
+  readonly memberId: bigint;
+  readonly alarm: number;
+}
+
+export interface StatusInfo {
+  readonly version: string;
+  readonly storageVersion: string;
+  readonly dbSize: number;
+  readonly dbSizeInUse: number;
+  readonly dbSizeQuota: number;
+  readonly leader: bigint;
+  readonly raftIndex: number;
+  readonly raftTerm: number;
+  readonly raftAppliedIndex: number;
+  readonly isLearner: boolean;
+  readonly errors: string[];
+}
+
+import type {
+  AuthUserAddRequest,
+  AuthUserChangePasswordRequest,
+  CompactionRequest,
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  TxnRequest,
+} from '../../base/wire/index.js';
+import type { DeleteRangeResult, PutResult, RangeResult, TxnResult } from '../mvcc/index.js';

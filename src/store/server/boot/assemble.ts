@@ -1,0 +1,174 @@
+import { requestTimeoutMs } from '../config.js';
+import { RequestIds } from '../ids.js';
+import { Agreement } from '../maintenance/agreement.js';
+import { AutoPromoter } from '../maintenance/auto-promoter.js';
+import { Upkeep } from '../maintenance/upkeep.js';
+import { damageOf, noteDamage } from '../replication/damage.js';
+import { DiskWatch } from '../replication/disk-watch.js';
+import { Leadership } from '../replication/leadership.js';
+import { LogCompactor } from '../replication/log-compactor.js';
+import type { MemberParts } from '../replication/parts.js';
+import { PeerInbox } from '../replication/peer-inbox.js';
+import { PeerList } from '../replication/peer-list.js';
+import { Proposals } from '../replication/proposals.js';
+import { Pump } from '../replication/pump.js';
+import { ReadIndexer } from '../replication/read-index.js';
+import { Removal } from '../replication/removal.js';
+import { KeptLog } from '../replication/snapshots/kept-log.js';
+import { SnapshotInstaller } from '../replication/snapshots/snapshot-install.js';
+import { SnapshotTransfer } from '../replication/snapshots/snapshot-transfer.js';
+import { Stalls } from '../replication/stalls.js';
+import { Ticker } from '../replication/ticker.js';
+import { Waker } from '../replication/waker.js';
+import { WithheldVote } from '../replication/withheld-vote.js';
+import { AuthCalls } from '../requests/auth-calls.js';
+import { AuthGate } from '../requests/auth-gate.js';
+import { Deadlines } from '../requests/deadlines.js';
+import { LeaderCalls } from '../requests/leader-calls.js';
+import { LeaseKeeper } from '../requests/lease-keeper.js';
+import { LeaseLog } from '../requests/lease-log.js';
+import { PeerQuestions } from '../requests/peer-questions.js';
+import { Proposer } from '../requests/proposer.js';
+import { Reads } from '../requests/reads.js';
+import { Reconfiguration } from '../requests/reconfiguration.js';
+import { Applier } from '../state/applier.js';
+import { ClusterVersionMonitor } from '../state/cluster-version.js';
+import { ConfChanges } from '../state/conf-changes.js';
+import { SlowApplies } from '../state/slow-applies.js';
+import { EarlyCampaign } from './early-campaign.js';
+import { Lifecycle } from './lifecycle.js';
+import { Member } from './member.js';
+import { PeerFinder } from './peer-finder.js';
+import { Publisher } from './publisher.js';
+
+/**
+ * Makes a member of its opened parts. Each object is handed the earlier ones that it needs; nothing runs before
+ * `Member.start`.
+ */
+export function makeMember(opened: MemberParts): Member {
+  const { env, config, raft, backend, mvcc, auth, tokens } = opened;
+  const { tuning, electionMs, heartbeatMs } = config;
+  const timeoutMs = requestTimeoutMs(config);
+  const log = env.log.with({ caller: 'store/server/boot/member.ts' });
+  const waker = new Waker(env);
+  const base = { ...opened, log, clock: env.clock, wake: waker.wake };
+
+  // Requests
+  const ids = new RequestIds(opened.memberId, env.clock.wall());
+  const proposals = new Proposals(tuning);
+  const indexer = new ReadIndexer((ctx) => raft.readIndex(ctx), env.rng.below(0x7fff_ffff));
+  const kept = new KeptLog(base);
+  raft.useOlderLog(kept);
+  const transfer = new SnapshotTransfer({ ...base, kept });
+  const deadlines = new Deadlines(env.clock, timeoutMs);
+  const gate = new AuthGate(opened, deadlines);
+  const limits = { ...tuning, maxRequestBytes: config.maxRequestBytes, requestTimeoutMs: timeoutMs, electionMs };
+  const reads = new Reads({ ...base, indexer, local: transfer }, limits);
+  const agreement = new Agreement({ ...base, reads });
+  const proposer = new Proposer({ ...base, ids, proposals, gate, agreement, reads }, limits);
+  const refuseRequests = (): void => {
+    proposer.close();
+    reads.close();
+    gate.close();
+  };
+  auth.tokens = tokens;
+  const authCalls = new AuthCalls({ ...base, gate, proposer, reads }, config.bcryptCost);
+  const calls = new LeaderCalls(opened);
+
+  // Leases
+  const leaseLog = new LeaseLog({ ...base, ids, proposer });
+  const leases = new LeaseKeeper(
+    { ...base, reads: indexer, log: leaseLog },
+    { checkMs: tuning.leaseCheckMs, revokeRate: tuning.leaseRevokeRate, extendMs: electionMs },
+  );
+
+  // Members
+  const peers = new PeerList(opened);
+  const changes = new Reconfiguration({ ...base, ids, proposals, proposer });
+  const removal = new Removal(env.timers, log, raft, () => {
+    changes.removed();
+    member.stop(() => member.onEnded?.());
+  });
+  const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal, agreement }, config.maxLearners);
+  const versions = new ClusterVersionMonitor({ ...base, proposer }, config.clusterVersionMax);
+  const leadership = new Leadership({ ...base, leases, versions, proposer, calls, reads: indexer });
+
+  // Upkeep, and the start of service
+  const upkeep = new Upkeep({ ...base, proposer, reads, refuseRequests });
+  const publisher = new Publisher({ ...base, proposer }, () => {
+    peers.forgetFound();
+    upkeep.corruption.initial((why) => {
+      if (why !== null) env.fatal(new Error(why));
+      else member.onReady?.();
+    });
+  });
+  const finder = new PeerFinder(env, config, opened, publisher, peers);
+
+  // Pump
+  const slowApplies = new SlowApplies(env.clock, env.log, config.warningApplyMs);
+  const { quota, divergence } = upkeep;
+  const applier = new Applier(opened, {
+    log: env.log,
+    ids,
+    proposals,
+    quota,
+    confChanges,
+    divergence,
+    slowApplies,
+    agreement,
+  });
+  const compactor = new LogCompactor({ ...base, kept }, config);
+  const installer = new SnapshotInstaller({ ...base, transfer, peers, divergence });
+  const turnEnded = (now: number): void => {
+    if (gate.isWaiting) gate.tick(now);
+    compactor.check();
+    transfer.turnEnded();
+    kept.turnEnded();
+  };
+  const answered = (): void => member.onAnswered?.();
+  const pump = new Pump(
+    { ...opened, waker, proposals, reads: indexer, applier, leadership, transfer, installer, answered, turnEnded },
+    opened.commit,
+  );
+  backend.onError = (err) => {
+    if (damageOf(err, config.dataDir) !== null) noteDamage(env.disk, config.dataDir, 'store', err.message);
+    env.fatal(err);
+  };
+  backend.onDrain = waker.wake;
+
+  // Time, in the order of the ticks
+  const early = new EarlyCampaign(opened, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
+  const withheld = new WithheldVote(opened, log);
+  const promoters = config.autoPromote ? [new AutoPromoter(raft, changes, log)] : [];
+  const stalls = new Stalls({ ...base, publisher });
+  const requests = [proposer, reads, leases, tokens, gate];
+  const state = [
+    mvcc.watch,
+    mvcc,
+    upkeep,
+    withheld,
+    ...promoters,
+    versions,
+    stalls,
+    agreement,
+    kept,
+    new DiskWatch(base),
+  ];
+  const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
+
+  // Peers
+  const questions = new PeerQuestions({ ...opened, leases, changes });
+  leadership.ticker = ticker;
+  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, upkeep, questions };
+  opened.hub.handlers = new PeerInbox(inbox, timeoutMs);
+
+  const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };
+  const lifecycle = new Lifecycle({ ...opened, ...running });
+  const counting = { proposals, indexer, pump, slowApplies, ticker, leases, changes };
+  const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, quota };
+  const member: Member = new Member(
+    { ...opened, applier, installer, leadership },
+    { ...services, lifecycle, counting },
+  );
+  return member;
+}

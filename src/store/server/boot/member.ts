@@ -1,0 +1,389 @@
+import { failpoint } from '../../../base/util/failpoints.js';
+import type { Logger } from '../../../base/util/log.js';
+import { ETCD_VERSION, KEEL_VERSION, STORAGE_VERSION } from '../../../base/util/versions.js';
+import type {
+  CompactionRequest,
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  TxnRequest,
+} from '../../../base/wire/index.js';
+import {
+  AlarmRequest,
+  DowngradeInfoSetRequest,
+  InternalKind,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+} from '../../../base/wire/index.js';
+import type { DeleteRangeResult, HashKvResult, PutResult, RangeResult, TxnResult, WatchHub } from '../../mvcc/index.js';
+import { isTxnReadonly, isTxnSerializable } from '../../mvcc/index.js';
+import type {
+  AlarmRequest as AlarmArgs,
+  AlarmMember,
+  AuthApi,
+  AuthGuard,
+  CallContext,
+  Completion,
+  LeaseTimeToLive,
+  MemberApi,
+  MemberInfo,
+  MemberLimits,
+  SnapshotFile,
+  StatusInfo,
+  VersionInfo,
+} from '../api.js';
+import type { MemberConfig } from '../config.js';
+import { requestTimeoutMs } from '../config.js';
+import { refusal } from '../errors.js';
+import type { RequestIds } from '../ids.js';
+import { openClientSnapshot } from '../maintenance/client-snapshot.js';
+import { answerHash, answerHashKv } from '../maintenance/hashes.js';
+import { memberStatus } from '../maintenance/status.js';
+import type { MemberFigures } from '../metrics.js';
+import type { Leadership } from '../replication/leadership.js';
+import type { MemberEvents, MemberParts } from '../replication/parts.js';
+import type { SnapshotInstaller } from '../replication/snapshots/snapshot-install.js';
+import type { AuthGate } from '../requests/auth-gate.js';
+import type { Deadlines } from '../requests/deadlines.js';
+import type { LeaderCalls } from '../requests/leader-calls.js';
+import type { LeaseKeeper } from '../requests/lease-keeper.js';
+import { moveLeader } from '../requests/move-leader.js';
+import { checkPeerUrls } from '../requests/peer-urls.js';
+import type { Proposer } from '../requests/proposer.js';
+import { RangeRead, TxnRead } from '../requests/range-read.js';
+import type { Reads } from '../requests/reads.js';
+import type { Reconfiguration } from '../requests/reconfiguration.js';
+import { AlarmAction } from '../state/alarms.js';
+import type { Applier } from '../state/applier.js';
+import { DowngradeAction, downgradeRefusal, isDowngrading, shortVersion } from '../state/downgrade.js';
+import { memberFromWire } from '../state/member-record.js';
+import type { Quota } from '../state/quota.js';
+import type { Lifecycle } from './lifecycle.js';
+import type { Counting } from './read-metrics.js';
+import { memberFigures } from './read-metrics.js';
+
+/** Objects that the calls of a member use, made in assemble.ts. */
+export interface MemberServices {
+  readonly log: Logger;
+  readonly ids: RequestIds;
+  readonly gate: AuthGate;
+  readonly authCalls: AuthApi;
+  readonly proposer: Proposer;
+  readonly reads: Reads;
+  readonly deadlines: Deadlines;
+  readonly calls: LeaderCalls;
+  readonly leases: LeaseKeeper;
+  readonly changes: Reconfiguration;
+  readonly quota: Quota;
+  readonly lifecycle: Lifecycle;
+  readonly counting: Counting;
+}
+
+/** Parts that the simulator watches. Read only. */
+export interface MemberInside extends MemberParts {
+  readonly applier: Applier;
+  readonly installer: SnapshotInstaller;
+  readonly leadership: Leadership;
+}
+
+/** Running member: the API for rpc, gateway and the embedding program (api.ts). Runs on one thread, driven by the pump. */
+export class Member implements MemberApi, MemberEvents {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  readonly config: MemberConfig;
+  readonly limits: MemberLimits;
+  onReady: (() => void) | null = null;
+  onAnswered: (() => void) | null = null;
+  onEnded: (() => void) | null = null;
+  readonly inside: MemberInside;
+  readonly #services: MemberServices;
+  readonly #gate: AuthGate;
+  readonly #proposer: Proposer;
+  readonly #reads: Reads;
+
+  constructor(parts: MemberInside, services: MemberServices) {
+    const { config } = parts;
+    this.inside = parts;
+    this.#services = services;
+    this.#gate = services.gate;
+    this.#proposer = services.proposer;
+    this.#reads = services.reads;
+    this.clusterId = parts.clusterId;
+    this.memberId = parts.memberId;
+    this.config = config;
+    this.limits = {
+      maxRequestBytes: config.maxRequestBytes,
+      maxTxnOps: config.maxTxnOps,
+      requestTimeoutMs: requestTimeoutMs(config),
+      electionTimeoutMs: config.electionMs,
+    };
+  }
+
+  /** Starts to accept peers at host:port; port 0 picks a free one. */
+  listen(address: string, cb: (err: Error | null, address: string) => void): void {
+    this.inside.hub.listen(address, cb);
+  }
+
+  /** Starts the timers and publishes this member. Call listen() first. */
+  start(): void {
+    this.#services.lifecycle.start();
+  }
+
+  /** Refuses new and pending requests, transfers leadership, and closes the member. Every caller's `cb` runs after the end. */
+  stop(cb: () => void): void {
+    this.#services.lifecycle.stop(cb);
+  }
+
+  get clientVersion(): VersionInfo {
+    return {
+      etcd: ETCD_VERSION,
+      keel: KEEL_VERSION,
+      cluster: this.inside.clusterVersion.decided ?? 'not_decided',
+      storage: STORAGE_VERSION,
+    };
+  }
+
+  get revision(): number {
+    return this.inside.mvcc.currentRev;
+  }
+
+  get raftTerm(): number {
+    return this.inside.raft.term;
+  }
+
+  get hasLeader(): boolean {
+    return this.inside.raft.leader !== 0n;
+  }
+
+  get isLearner(): boolean {
+    return this.inside.raft.isLearner;
+  }
+
+  get watch(): WatchHub {
+    return this.inside.mvcc.watch;
+  }
+
+  admits(cost: number, done: Completion<never>): boolean {
+    return this.#services.quota.admits(cost, done);
+  }
+
+  get guard(): AuthGuard {
+    return this.#gate;
+  }
+
+  get auth(): AuthApi {
+    return this.#services.authCalls;
+  }
+
+  range(req: RangeRequest, ctx: CallContext, done: Completion<RangeResult>): void {
+    this.#reads.read(new RangeRead(this.inside.mvcc, req, done, ctx, this.#gate), req.serializable);
+  }
+
+  put(_req: PutRequest, raw: Buffer, ctx: CallContext, done: Completion<PutResult>): void {
+    this.#proposer.propose(InternalKind.PUT, raw, done, ctx);
+  }
+
+  deleteRange(_req: DeleteRangeRequest, raw: Buffer, ctx: CallContext, done: Completion<DeleteRangeResult>): void {
+    this.#proposer.propose(InternalKind.DELETE_RANGE, raw, done, ctx);
+  }
+
+  txn(req: TxnRequest, raw: Buffer, ctx: CallContext, done: Completion<TxnResult>): void {
+    if (isTxnReadonly(req))
+      this.#reads.read(new TxnRead(this.inside.mvcc, req, done, ctx, this.#gate), isTxnSerializable(req));
+    else this.#proposer.propose(InternalKind.TXN, raw, done, ctx);
+  }
+
+  compact(_req: CompactionRequest, raw: Buffer, ctx: CallContext, done: Completion<{ revision: number }>): void {
+    this.#gate.asRoot(ctx, done, () => this.#proposer.propose(InternalKind.COMPACTION, raw, done, ctx));
+  }
+
+  leaseGrant(req: { id: bigint; ttl: number }, ctx: CallContext, done: Completion<{ id: bigint; ttl: number }>): void {
+    const { ids } = this.#services;
+    let { id } = req;
+    // Choose the id before the proposal, so that every member applies the same one. Positive, as in etcd.
+    while (id === 0n) id = ids.full(ids.next()) & MAX_INT64;
+    const body = LeaseGrantRequest.encode({ id, ttl: this.inside.lessor.raised(req.ttl) });
+    this.#gate.asUser(ctx, done, () => this.#proposer.propose(InternalKind.LEASE_GRANT, body, done, ctx));
+  }
+
+  leaseRevoke(id: bigint, ctx: CallContext, done: Completion<void>): void {
+    const body = LeaseRevokeRequest.encode({ id });
+    this.#gate.asUser(ctx, done, () => this.#proposer.propose(InternalKind.LEASE_REVOKE, body, done, ctx));
+  }
+
+  leaseRenew(id: bigint, ctx: CallContext, done: Completion<{ ttl: number }>): void {
+    // A renewal needs no disk here, and its client would not move to another member if this one froze in a sync.
+    this.inside.env.disk.keepThreadFree?.();
+    this.#gate.toRenew(id, ctx, done, () => this.#renew(id, ctx, done));
+  }
+
+  #renew(id: bigint, ctx: CallContext, done: Completion<{ ttl: number }>): void {
+    this.#services.calls.call(
+      'lease-renew',
+      { id: id.toString() },
+      this.#services.deadlines.of(ctx),
+      (cb) => this.#services.leases.renew(id, cb),
+      (err, ttl) => (err === null ? done.ok({ ttl: ttl as number }) : done.fail(err)),
+    );
+  }
+
+  leaseTimeToLive(id: bigint, keys: boolean, ctx: CallContext, done: Completion<LeaseTimeToLive>): void {
+    this.#gate.toSeeLeases([id], keys, ctx, done, () => this.#timeToLive(id, keys, ctx, done));
+  }
+
+  #timeToLive(id: bigint, keys: boolean, ctx: CallContext, done: Completion<LeaseTimeToLive>): void {
+    this.#services.calls.call(
+      'lease-ttl',
+      { id: id.toString(), keys },
+      this.#services.deadlines.of(ctx),
+      (cb) => {
+        failpoint('beforeLookupWhenLeaseTimeToLive');
+        this.#services.leases.timeToLive(id, keys, cb);
+      },
+      (err, times) => (err === null ? done.ok(times as LeaseTimeToLive) : done.fail(err)),
+    );
+  }
+
+  leases(): bigint[] {
+    return this.inside.lessor.list();
+  }
+
+  memberList(linearizable: boolean, ctx: CallContext, done: Completion<MemberInfo[]>): void {
+    const answer = (): void => this.#gate.asUser(ctx, done, () => done.ok(this.inside.membership.list()));
+    if (!linearizable) return answer();
+    this.#reads.whenCurrent(done, answer);
+  }
+
+  /** Members as applied here. */
+  members(): MemberInfo[] {
+    return this.inside.membership.list();
+  }
+
+  /** Raft's configuration. */
+  get configuration(): { readonly voters: readonly bigint[]; readonly learners: readonly bigint[] } {
+    return this.inside.raft.confState;
+  }
+
+  memberAdd(
+    { peerUrls, isLearner }: { readonly peerUrls: readonly string[]; readonly isLearner: boolean },
+    ctx: CallContext,
+    done: Completion<{ member: MemberInfo; members: MemberInfo[] }>,
+  ): void {
+    const checked = checkPeerUrls(peerUrls);
+    if (checked === null) done.fail(refusal('ERR_MEMBER_BAD_URLS'));
+    else this.#gate.asRoot(ctx, done, () => this.#services.changes.add(checked, isLearner, done));
+  }
+
+  memberRemove(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void {
+    this.#gate.asRoot(ctx, done, () => this.#services.changes.remove(id, done));
+  }
+
+  memberUpdate(id: bigint, peerUrls: readonly string[], ctx: CallContext, done: Completion<MemberInfo[]>): void {
+    this.#gate.asRoot(ctx, done, () => this.#services.changes.update(id, peerUrls, done));
+  }
+
+  memberPromote(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void {
+    this.#gate.asRoot(ctx, done, () => this.#promote(id, ctx, done));
+  }
+
+  #promote(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void {
+    // A member that lags may not know the learner yet.
+    const wasVoter = this.inside.membership.get(id)?.isLearner === false;
+    let mayBeDone = false;
+    this.#services.calls.call(
+      'member-promote',
+      { id: id.toString() },
+      this.#services.deadlines.of(ctx),
+      (cb) => this.#services.changes.promote(id, { ok: (members) => cb(null, members), fail: (err) => cb(err, null) }),
+      (err, members) => {
+        if (err === null) done.ok((members as unknown[]).map(memberFromWire));
+        // An earlier attempt has promoted it, and its answer was lost.
+        else if (mayBeDone && err.code === 'ERR_MEMBER_NOT_LEARNER')
+          this.#reads.whenCurrent(done, () => done.ok(this.members()));
+        // The new leader's refusal does not take back an attempt that the old one has accepted.
+        else if (mayBeDone && err.code === 'ERR_LEARNER_NOT_READY') done.fail(refusal('ERR_TIMEOUT_LEADER_FAIL'));
+        else done.fail(err);
+      },
+      () => {
+        mayBeDone = !wasVoter;
+      },
+    );
+  }
+
+  moveLeader(target: bigint, ctx: CallContext, done: Completion<void>): void {
+    this.#gate.asRoot(ctx, done, () => moveLeader(this.inside, target, this.#services.deadlines.of(ctx), done));
+  }
+
+  status(): StatusInfo {
+    return memberStatus(this.inside.raft, this.inside.backend, this.inside.alarms, this.#services.quota.limit);
+  }
+
+  figures(): MemberFigures {
+    return memberFigures(this.inside, this.#services.counting);
+  }
+
+  alarm(req: AlarmArgs, ctx: CallContext, done: Completion<AlarmMember[]>): void {
+    const propose = (): void =>
+      this.#proposer.propose(InternalKind.ALARM, AlarmRequest.encode(req as never), done, ctx);
+    if (req.action === AlarmAction.GET) this.#gate.asUser(ctx, done, propose);
+    else this.#gate.asRoot(ctx, done, propose);
+  }
+
+  downgrade(
+    { action, version }: { readonly action: number; readonly version: string },
+    ctx: CallContext,
+    done: Completion<string>,
+  ): void {
+    this.#gate.asRoot(ctx, done, () => this.#downgrade(action, version, done));
+  }
+
+  #downgrade(action: number, version: string, done: Completion<string>): void {
+    const answer = (): void => done.ok(shortVersion(this.inside.clusterVersion.decided));
+    const cancel = (): void => {
+      // Only an etcd among the members can have enabled one.
+      if (!isDowngrading(this.inside.backend)) return answer();
+      const body = DowngradeInfoSetRequest.encode({ enabled: false });
+      this.#proposer.propose(InternalKind.DOWNGRADE_INFO_SET, body, { ok: answer, fail: (err) => done.fail(err) });
+    };
+    if (action === DowngradeAction.CANCEL) return this.#reads.whenCurrent(done, cancel);
+    if (action !== DowngradeAction.VALIDATE && action !== DowngradeAction.ENABLE) {
+      return done.fail(refusal('ERR_UNKNOWN_METHOD'));
+    }
+    const ready = (): void => {
+      const refused = downgradeRefusal(version, this.inside.clusterVersion.decided);
+      if (refused !== null) done.fail(refusal(refused));
+      else if (action === DowngradeAction.ENABLE) done.fail(refusal('ERR_DOWNGRADE_REFUSED'));
+      else answer();
+    };
+    this.#reads.whenCurrent(done, ready);
+  }
+
+  alarms(): AlarmMember[] {
+    return this.inside.alarms.list();
+  }
+
+  hashKv(revision: number, done: Completion<HashKvResult>): void {
+    answerHashKv(this.inside.mvcc, revision, done);
+  }
+
+  hash(done: Completion<number>): void {
+    answerHash(this.inside.backend, done);
+  }
+
+  defragment(done: Completion<void>): void {
+    const { backend } = this.inside;
+    const now = (): void => {
+      backend.defragment();
+      this.#services.log.info('finished defragmenting', { 'current-db-size-bytes': backend.size });
+      done.ok();
+    };
+    // Wait for the install of a snapshot: it is about to replace the store.
+    this.#reads.read({ ready: now, fail: (err) => done.fail(err) }, true);
+  }
+
+  snapshot(done: Completion<SnapshotFile>): void {
+    openClientSnapshot(this.inside.backend, this.inside.env.timers, done);
+  }
+}
+
+const MAX_INT64 = (1n << 63n) - 1n;

@@ -1,0 +1,406 @@
+import { canonicalUrl } from '../../../base/util/addresses.js';
+import type { Env } from '../../../base/util/env.js';
+import { hex } from '../../../base/util/hex.js';
+import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
+import { entryWire } from '../../../base/wire/index.js';
+import type { TokenProvider } from '../../auth/index.js';
+import { AuthStore, makeTokens } from '../../auth/index.js';
+import { Lessor, readLeases } from '../../lease/index.js';
+import type { MvccStore } from '../../mvcc/index.js';
+import { openMvcc } from '../../mvcc/index.js';
+import { linkTimesFor, NetPeerHub } from '../../peer/index.js';
+import { Raft } from '../../raft/index.js';
+import type { StoredBackend } from '../../storage/backend/index.js';
+import { BackendError, openBackend, readKeelFile } from '../../storage/backend/index.js';
+import type { WalOpened, WalOptions, WalPoint } from '../../storage/wal/index.js';
+import { Wal, WalError } from '../../storage/wal/index.js';
+import type { MemberConfig } from '../config.js';
+import { ConfigError, leaseTtlMin, validate } from '../config.js';
+import { findCheckpoint } from '../maintenance/checkpoint-file.js';
+import { IndexCheckpoint } from '../maintenance/index-checkpoint.js';
+import { logFolder, storeFolder } from '../replication/damage.js';
+import { Alarms } from '../state/alarms.js';
+import { parseConfState } from '../state/conf-changes.js';
+import type { MemberRecord } from '../state/member-record.js';
+import { Membership } from '../state/membership.js';
+import { loadTables } from '../state/tables.js';
+import { makeMember } from './assemble.js';
+import { asListed, bootstrapNew } from './bootstrap.js';
+import { forceNewCluster } from './force-new-cluster.js';
+import { joinExisting, refuseReborn } from './join.js';
+import type { Member } from './member.js';
+import { makeMemberFolder, refuseForeignFolder } from './member-folder.js';
+import type { Attempt } from './repair.js';
+import { mayReplaceLog, openRepairing, othersIn } from './repair.js';
+
+type OpenCallback = (err: Error | null, member: Member | null) => void;
+
+interface Opened {
+  readonly backend: StoredBackend;
+  readonly log: WalOpened<Wal>;
+}
+
+/**
+ * Opens or creates a member's folder, and makes the member. `Member.start` must be called to start its timers. On an error,
+ * closes everything that was opened.
+ *
+ *   <data-dir>/member/wal    the log (etcd's format)
+ *   <data-dir>/member/keel   the backend; its lock is the member's lock, and is taken first
+ */
+export function openMember(env: Env, config: MemberConfig, cb: OpenCallback): void {
+  let tokens: TokenProvider;
+  try {
+    validate(config);
+    tokens = makeTokens(config.authToken, config.authTokenTtlMs, env);
+    refuseForeignFolder(env.disk, config.dataDir);
+    makeMemberFolder(env.disk, config.dataDir);
+  } catch (err) {
+    env.timers.defer(() => cb(err as Error, null));
+    return;
+  }
+  openRepairing(env, config, (attempt, done) => openFolder(env, config, tokens, attempt, done), cb);
+}
+
+function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, attempt: Attempt, cb: OpenCallback): void {
+  const { tuning } = config;
+  const options = { flushMs: tuning.flushIntervalMs, flushBytes: tuning.flushBytes };
+  openBackend(env, `${config.dataDir}/member/keel`, options, (err, backend) => {
+    if (err !== null || backend === null) return cb(err, null);
+    const fail = (error: Error): void => backend.close(() => cb(error, null));
+    attempt.others = othersIn(backend.confState, backend.owner?.memberId);
+    const open = (known: MemberConfig): void => {
+      try {
+        openLog(env, known, attempt, backend, (logError, opened) => {
+          if (logError !== null || opened === null) return fail(logError ?? new Error('no log'));
+          assemble(env, config, tokens, opened, (assembleError, member) => {
+            if (assembleError === null) return cb(null, member);
+            opened.log.wal.close(() => fail(assembleError));
+          });
+        });
+      } catch (error) {
+        fail(error as Error);
+      }
+    };
+    // Only the empty folder of a new cluster needs the initial cluster.
+    if (backend.appliedIndex > 0 || config.initialClusterState !== 'new') return open(config);
+    const listed = (known: MemberConfig, unresolved: Error | null): void =>
+      unresolved === null || Wal.exists(env.disk, logFolder(config.dataDir)) ? open(known) : fail(unresolved);
+    asListed(env.net, config, listed, env);
+  });
+}
+
+function openLog(
+  env: Env,
+  config: MemberConfig,
+  attempt: Attempt,
+  backend: StoredBackend,
+  cb: (err: Error | null, opened: Opened | null) => void,
+): void {
+  const dir = `${config.dataDir}/member/wal`;
+  const log = Wal.exists(env.disk, dir)
+    ? reopenLog(env, config, backend, dir)
+    : replaceLog(env, config, attempt, backend);
+  if (log !== null) {
+    const isEmpty = log.hardState === null && log.entries.length === 0 && backend.appliedIndex === 0;
+    if (isEmpty && config.initialClusterState === 'new') return writeBootstrap(config, backend, log, cb);
+    if (!config.forceNewCluster) return cb(null, { backend, log });
+    return forceNewCluster(env, backend, log, config.advertisePeerUrls, (err, alone) => {
+      if (alone !== null) cb(null, { backend, log: alone });
+      else log.wal.close(() => cb(err, null));
+    });
+  }
+  if (backend.appliedIndex > 0) {
+    const what = `${dir} is missing, but the store beside it is at index ${backend.appliedIndex}`;
+    throw new ConfigError(`${what}; put it back, or save what the store holds (keelutl snapshot save --data-dir)`);
+  }
+  if (config.initialClusterState === 'new') {
+    const { memberId, clusterId } = bootstrapNew(config);
+    return refuseReborn(env, config, memberId, (reborn) => {
+      if (reborn !== null) return cb(reborn, null);
+      try {
+        const made = createLog(env, config, backend, dir, { nodeId: memberId, clusterId });
+        writeBootstrap(config, backend, made, cb);
+      } catch (error) {
+        cb(error as Error, null);
+      }
+    });
+  }
+  joinExisting(env, config, (err, identity) => {
+    if (err !== null || identity === null) return cb(err, null);
+    try {
+      cb(null, { backend, log: createLog(env, config, backend, dir, identity) });
+    } catch (error) {
+      cb(error as Error, null);
+    }
+  });
+}
+
+function walOptions(config: MemberConfig): WalOptions {
+  const { walSegmentBytes: segmentBytes } = config.tuning;
+  return { segmentBytes, maxWals: config.maxWals, keepEntries: config.snapshotCatchUpEntries };
+}
+
+function createLog(
+  env: Env,
+  config: MemberConfig,
+  backend: StoredBackend,
+  dir: string,
+  identity: { nodeId: bigint; clusterId: bigint },
+): WalOpened<Wal> {
+  const wal = Wal.create(env.disk, dir, identity, walOptions(config));
+  backend.adopt({ memberId: identity.nodeId, clusterId: identity.clusterId });
+  return {
+    wal,
+    metadata: identity,
+    hardState: null,
+    entries: [],
+    older: [],
+    snapshots: [],
+    cut: null,
+    uncertain: false,
+  };
+}
+
+/**
+ * Replaces a missing log by a new one that starts after the store's state, with the vote withheld.
+ * @returns null if this folder never had a log
+ */
+function replaceLog(env: Env, config: MemberConfig, attempt: Attempt, backend: StoredBackend): WalOpened<Wal> | null {
+  const dir = logFolder(config.dataDir);
+  const promise = Wal.promise(env.disk, dir);
+  if (promise === null) return null;
+  if (!mayReplaceLog(config, attempt))
+    throw new WalError('ERR_WAL_MISSING', 'the log is gone (is its disk mounted?)', dir);
+  mustOwn(backend, promise.metadata, dir);
+  const from = { index: backend.appliedIndex, term: backend.appliedTerm };
+  const log = Wal.replace(env.disk, dir, from, walOptions(config));
+  env.log.warn('started a new log in place of a missing one', {
+    'applied-index': from.index,
+    term: log.hardState?.term ?? 0,
+  });
+  return log;
+}
+
+/** @throws ConfigError if log and store belong to different members */
+function mustOwn(backend: StoredBackend, { nodeId, clusterId }: WalOpened<Wal>['metadata'], dir: string): void {
+  const { owner } = backend;
+  if (owner === undefined) {
+    backend.adopt({ memberId: nodeId, clusterId });
+  } else if (owner.memberId !== nodeId || owner.clusterId !== clusterId) {
+    throw new ConfigError(
+      `${dir} belongs to member ${hex(nodeId)} of cluster ${hex(clusterId)}, the store beside it to member ${hex(owner.memberId)} of cluster ${hex(owner.clusterId)}`,
+    );
+  }
+}
+
+function reopenLog(env: Env, config: MemberConfig, backend: StoredBackend, dir: string): WalOpened<Wal> {
+  const from = { index: backend.appliedIndex, term: backend.appliedTerm };
+  const marked = Wal.promise(env.disk, dir) !== null;
+  const log = openBehind(env, config, dir, from);
+  mustOwn(backend, log.metadata, dir);
+  // An intact log needs no mark: Wal.open has written a new one.
+  if (!marked && log.hardState !== null) env.log.warn('there was no readable mark beside the write-ahead log', { dir });
+  env.log.info('opened the write-ahead log', {
+    'applied-index': backend.appliedIndex,
+    entries: log.entries.length,
+    'last-index': log.entries.at(-1)?.index ?? backend.appliedIndex,
+    'commit-index': log.hardState?.commit ?? 0,
+    term: log.hardState?.term ?? 0,
+  });
+  if (log.cut !== null) {
+    env.log.warn('cut a torn tail off the write-ahead log', {
+      file: log.cut.file,
+      offset: log.cut.offset,
+      reason: log.cut.reason,
+      uncertain: log.uncertain,
+    });
+  }
+  return log;
+}
+
+/** @throws BackendError if the log is intact, but the store that it continues from is missing */
+function openBehind(env: Env, config: MemberConfig, dir: string, from: WalPoint): WalOpened<Wal> {
+  try {
+    return Wal.open(env.disk, dir, from, walOptions(config));
+  } catch (err) {
+    const lacksEntries = err instanceof WalError && (err.code === 'ERR_WAL_GAP' || err.code === 'ERR_WAL_MISSING');
+    if (from.index > 0 || !lacksEntries) throw err;
+    throw new BackendError('ERR_CORRUPT', `the store is gone, and cannot be made of the log: ${err.reason}`, err);
+  }
+}
+
+/** Writes a new cluster's first entries. After a crash before that, the next start finds an empty log and writes them. */
+function writeBootstrap(
+  config: MemberConfig,
+  backend: StoredBackend,
+  log: WalOpened<Wal>,
+  cb: (err: Error | null, opened: Opened | null) => void,
+): void {
+  const { entries, hardState, memberId } = bootstrapNew(config);
+  if (memberId !== log.metadata.nodeId) {
+    throw new ConfigError(`${config.dataDir} belongs to member ${hex(log.metadata.nodeId)}, not ${hex(memberId)}`);
+  }
+  for (const entry of entries) entryWire(entry);
+  log.wal.save(hardState, entries as never, true, (err) => {
+    if (err !== null) return log.wal.close(() => cb(err, null));
+    cb(null, { backend, log: { ...log, hardState, entries } });
+  });
+}
+
+function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened: Opened, cb: OpenCallback): void {
+  const { backend, log } = opened;
+  const membership = new Membership(backend);
+  const alarms = new Alarms(backend);
+  const auth = new AuthStore(backend);
+  const { tuning } = config;
+  const lessor = new Lessor(backend, {
+    minTtl: leaseTtlMin(config),
+    checkpointMs: config.leaseCheckpoint ? tuning.leaseCheckpointMs : 0,
+  });
+  let store: MvccStore | null = null;
+  // Runs a slice of compaction, and of the watchers' catching up, each turn.
+  const step = (): void => {
+    try {
+      if (store?.step()) env.timers.defer(step);
+    } catch (err) {
+      env.fatal(err as Error);
+    }
+  };
+  loadTables(backend, membership, alarms, auth, (tablesError, clusterVersion) => {
+    if (tablesError !== null) return cb(tablesError, null);
+    // This build may not know all entries of a cluster with a newer version.
+    if (clusterVersion !== null && compareVersions(clusterVersion, ETCD_VERSION) > 0) {
+      const text = `invalid downgrade; server version is lower than determined cluster version: ${ETCD_VERSION} < ${clusterVersion}`;
+      return cb(new ConfigError(text), null);
+    }
+    const known = membership.get(log.metadata.nodeId);
+    if (known !== undefined && isOfAnother(known, membership, config)) {
+      const owner = `${hex(log.metadata.nodeId)} of cluster ${hex(log.metadata.clusterId)}`;
+      return cb(
+        new ConfigError(`${config.dataDir} belongs to member "${known.name}" (${owner}), not "${config.name}"`),
+        null,
+      );
+    }
+    const folder = storeFolder(config.dataDir);
+    const storeName = (): string | undefined => readKeelFile(env.disk, folder)?.store;
+    const { flushedIndex: index, flushedTerm: term } = backend;
+    const options = {
+      leases: lessor,
+      checkpoint: findCheckpoint(env, folder, storeName() ?? '', { index, term }),
+      valueCacheBytes: tuning.valueCacheBytes,
+      txnSliceKeys: tuning.txnSliceKeys,
+      watchFragmentBytes: tuning.watchFragmentBytes,
+      compactionSliceRows: config.compactionBatchLimit,
+      compactionPause: pauseOf(env.timers, config.compactionSleepMs),
+      wake: () => env.timers.defer(step),
+      onError: (err: Error) => env.fatal(err),
+    };
+    openMvcc(backend, options, (mvccError, mvcc) => {
+      if (mvccError !== null || mvcc === null) return cb(mvccError, null);
+      store = mvcc;
+      new IndexCheckpoint(env, folder, { backend, mvcc, storeName }, tuning);
+      readLeases(backend, (leasesError, rows) => {
+        if (leasesError !== null) return cb(leasesError, null);
+        lessor.reset(backend, rows, mvcc.attachments(), env.clock.now());
+        try {
+          const { nodeId: memberId, clusterId } = log.metadata;
+          const identity = {
+            clusterId,
+            memberId,
+            version: ETCD_VERSION,
+            minClusterVersion: MIN_CLUSTER_VERSION,
+            peerUrls: config.advertisePeerUrls,
+          };
+          const hub = new NetPeerHub(env, identity, {
+            ...linkTimesFor(config.electionMs),
+            pendingBytesMax: tuning.peerPendingBytesMax,
+          });
+          const hardState = log.hardState ?? { term: 0, vote: 0n, commit: 0 };
+          const raft = makeRaft(env, config, opened, hardState, backend);
+          const member = makeMember({
+            env,
+            config,
+            clusterId,
+            memberId,
+            raft,
+            wal: log.wal,
+            backend,
+            mvcc,
+            lessor,
+            membership,
+            alarms,
+            auth,
+            tokens,
+            hub,
+            clusterVersion: { decided: clusterVersion },
+            commit: hardState.commit,
+            uncertain: log.uncertain,
+          });
+          cb(null, member);
+        } catch (err) {
+          cb(err as Error, null);
+        }
+      });
+    });
+  });
+}
+
+/**
+ * Whether the flags are meant for another member than the folder's. As in etcd, a member takes a new name from its flags:
+ * after a restore, when it has not yet published client URLs, or if it keeps a peer URL.
+ */
+function isOfAnother(own: MemberRecord, membership: Membership, { name, advertisePeerUrls }: MemberConfig): boolean {
+  if (own.name === '' || own.name === name) return false;
+  if (membership.all().some((other) => other.name === name)) return true;
+  const advertised = advertisePeerUrls.map((url) => canonicalUrl(url));
+  return own.clientUrls.length > 0 && !own.peerUrls.some((url) => advertised.includes(canonicalUrl(url)));
+}
+
+/** Makes the pause between slices of a compaction; null without one. */
+function pauseOf(timers: Env['timers'], ms: number): ((resume: () => void) => void) | null {
+  return ms > 0 ? (resume) => timers.set(ms, resume) : null;
+}
+
+function makeRaft(
+  env: Env,
+  config: MemberConfig,
+  { log }: Opened,
+  hardState: { term: number; vote: bigint; commit: number },
+  backend: StoredBackend,
+): Raft {
+  const { tuning } = config;
+  const { appliedIndex, appliedTerm } = backend;
+  // After a crash while a snapshot was installed, the store is ahead of the log.
+  const commit = Math.max(hardState.commit, appliedIndex);
+  const [oldest, ...older] = log.older;
+  const trace = env.log.enabled('debug')
+    ? (text: string): void => env.log.debug(text, { caller: 'store/raft/raft.ts' })
+    : null;
+  const raft: Raft = new Raft({
+    id: log.metadata.nodeId,
+    electionTicks: Math.round(config.electionMs / config.heartbeatMs),
+    heartbeatTicks: 1,
+    rng: env.rng,
+    preVote: config.preVote,
+    maxAppendBytes: tuning.maxAppendBytes,
+    maxInflightMessages: tuning.maxInflightMessages,
+    maxCommittedBytesPerReady: tuning.maxCommittedBytesPerReady,
+    initial: {
+      hardState: { ...hardState, term: Math.max(hardState.term, appliedTerm), commit },
+      confState: parseConfState(backend.confState),
+      // Keep older, applied entries in raft's log, so that a member that lags slightly needs no snapshot.
+      snapshotIndex: oldest?.index ?? appliedIndex,
+      snapshotTerm: oldest?.term ?? appliedTerm,
+      entries: [...older, ...log.entries],
+      applied: appliedIndex,
+      withholdVote: log.uncertain,
+    },
+    snapshotSource: () => ({
+      index: backend.appliedIndex,
+      term: backend.appliedTerm,
+      confState: raft.confState,
+    }),
+    tracer: trace,
+  });
+  return raft;
+}

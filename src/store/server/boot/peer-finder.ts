@@ -1,0 +1,82 @@
+import type { Env, TimerHandle } from '../../../base/util/env.js';
+import { hex, parseHex } from '../../../base/util/hex.js';
+import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
+import type { PeerAddress } from '../../peer/index.js';
+import { ask } from '../../peer/index.js';
+import type { MemberConfig } from '../config.js';
+import type { MembersAnswer } from '../replication/peer-request-shapes.js';
+import { joinTimeoutMs } from './join.js';
+
+/**
+ * Finds the peers of a member that does not know the current ones, because it joins, was repaired or lags far behind. Without
+ * their addresses it cannot answer the leader that would catch it up. Asks the URLs of the initial cluster in turn, until
+ * this member has published itself.
+ */
+export class PeerFinder {
+  readonly #env: Env;
+  readonly #config: MemberConfig;
+  readonly #own: { readonly clusterId: bigint; readonly memberId: bigint };
+  readonly #publisher: { readonly isDone: boolean };
+  readonly #peers: { found(peers: readonly PeerAddress[]): void };
+  readonly #urls: readonly string[];
+  #timer: TimerHandle | null = null;
+  #next = 0;
+  #stopped = false;
+  #timeoutMs: number;
+
+  constructor(
+    env: Env,
+    config: MemberConfig,
+    own: { clusterId: bigint; memberId: bigint },
+    publisher: { readonly isDone: boolean },
+    peers: { found(peers: readonly PeerAddress[]): void },
+  ) {
+    this.#env = env;
+    this.#config = config;
+    this.#timeoutMs = config.electionMs;
+    this.#own = own;
+    this.#publisher = publisher;
+    this.#peers = peers;
+    this.#urls = config.initialCluster
+      .filter((member) => member.name !== config.name)
+      .flatMap((member) => member.peerUrls);
+  }
+
+  start(): void {
+    if (this.#urls.length > 0 && !this.#publisher.isDone) this.#askLater();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
+  }
+
+  /** Waits an election timeout, enough for a new cluster to apply its first entries. */
+  #askLater(): void {
+    this.#timer = this.#env.timers.set(this.#config.electionMs, () => this.#ask());
+  }
+
+  #ask(): void {
+    if (this.#stopped || this.#publisher.isDone) return;
+    const url = this.#urls[this.#next++ % this.#urls.length] as string;
+    const nobody = { ...this.#own, version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
+    const question = { kind: 'members', body: {}, timeoutMs: this.#timeoutMs };
+    ask(this.#env, nobody, [url], question, (err, body) => {
+      if (this.#stopped || this.#publisher.isDone) return;
+      // A question takes several round trips and the look-up of a name.
+      if (err?.code === 'ERR_PEER_TIMEOUT')
+        this.#timeoutMs = Math.min(2 * this.#timeoutMs, joinTimeoutMs(this.#config));
+      const peers = err === null ? this.#peersOf(body as MembersAnswer) : [];
+      if (peers.length > 0) this.#peers.found(peers);
+      this.#askLater();
+    });
+  }
+
+  #peersOf({ clusterId, members }: MembersAnswer): PeerAddress[] {
+    if (clusterId !== hex(this.#own.clusterId)) return [];
+    return members.flatMap(({ id, peerUrls }) => {
+      const parsed = parseHex(id);
+      return parsed === undefined || parsed === this.#own.memberId ? [] : [{ id: parsed, urls: peerUrls }];
+    });
+  }
+}

@@ -1,0 +1,67 @@
+import type { Timers } from '../../../base/util/env.js';
+import { hex } from '../../../base/util/hex.js';
+import type { Logger } from '../../../base/util/log.js';
+import { ClusterMemberAttrSetRequest, InternalKind } from '../../../base/wire/index.js';
+import type { Completion } from '../api.js';
+import type { ServerError } from '../errors.js';
+
+export interface PublisherParts {
+  readonly env: { readonly timers: Timers };
+  readonly log: Logger;
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  readonly config: { readonly name: string; readonly advertiseClientUrls: readonly string[] };
+  readonly proposer: { propose(kind: number, body: Buffer, done: Completion<unknown>): void };
+}
+
+/**
+ * Interval between attempts, ms. An attempt lost with its leader fails only after the whole request timeout, so the next
+ * one does not wait for it: publishing is idempotent.
+ */
+const RETRY_MS = 1000;
+
+/** Publishes this member's name and client URLs through the log, and retries until applied. The member then serves clients. */
+export class Publisher {
+  /** Whether the attributes are applied. */
+  isDone = false;
+  readonly #parts: PublisherParts;
+  readonly #body: Buffer;
+  readonly #published: () => void;
+  #stopped = false;
+
+  constructor(parts: PublisherParts, published: () => void) {
+    this.#parts = parts;
+    const { memberId, config } = parts;
+    this.#body = ClusterMemberAttrSetRequest.encode({
+      memberId,
+      memberAttributes: { name: config.name, clientUrls: [...config.advertiseClientUrls] },
+    });
+    this.#published = published;
+  }
+
+  start(): void {
+    if (this.isDone || this.#stopped) return;
+    const { env, proposer } = this.#parts;
+    env.timers.set(RETRY_MS, () => this.start());
+    proposer.propose(InternalKind.CLUSTER_MEMBER_ATTR_SET, this.#body, this);
+  }
+
+  ok(): void {
+    if (this.isDone || this.#stopped) return;
+    this.isDone = true;
+    const { log, clusterId, memberId, config } = this.#parts;
+    log.info('published local member to cluster through raft', {
+      'local-member-id': hex(memberId),
+      'cluster-id': hex(clusterId),
+      attributes: { name: config.name, clientURLs: config.advertiseClientUrls },
+    });
+    this.#published();
+  }
+
+  /** Ignored: the next attempt is already scheduled. */
+  fail(_err: ServerError): void {}
+
+  stop(): void {
+    this.#stopped = true;
+  }
+}

@@ -1,0 +1,65 @@
+import type { MemberFigures } from '../metrics.js';
+import type { MemberParts } from '../replication/parts.js';
+import type { Proposals } from '../replication/proposals.js';
+import type { Pump } from '../replication/pump.js';
+import type { ReadIndexer } from '../replication/read-index.js';
+import type { Ticker } from '../replication/ticker.js';
+import type { LeaseKeeper } from '../requests/lease-keeper.js';
+import type { Reconfiguration } from '../requests/reconfiguration.js';
+import type { SlowApplies } from '../state/slow-applies.js';
+
+/** Sources of the counters that are not in MemberParts. */
+export interface Counting {
+  readonly proposals: Proposals;
+  readonly indexer: ReadIndexer;
+  readonly pump: Pump;
+  readonly slowApplies: SlowApplies;
+  readonly ticker: Ticker;
+  readonly leases: LeaseKeeper;
+  readonly changes: Reconfiguration;
+}
+
+export function memberFigures(parts: MemberParts, counting: Counting): MemberFigures {
+  const { raft, wal, backend, mvcc, hub, lessor, auth } = parts;
+  const { proposals, indexer, pump, leases, ticker, slowApplies, changes } = counting;
+  return {
+    isLeader: raft.isLeader,
+    leaderChanges: indexer.leaderChanges,
+    committedIndex: raft.commitIndex,
+    appliedIndex: raft.appliedIndex,
+    proposalsPending: proposals.pendingCount,
+    proposalsFailed: proposals.failedCount,
+    readIndexesSlow: indexer.slowCount,
+    readIndexesFailed: indexer.failedCount,
+    heartbeatsLate: ticker.lateHeartbeats,
+    lateness: ticker.lateness,
+    latenessMax: ticker.latenessMax,
+    appliesSlow: slowApplies.count,
+    learnersPromoted: changes.promoted,
+    snapshotInstalling: pump.installing,
+    compactRevision: mvcc.compactRev,
+    compactedRows: mvcc.compactedRows,
+    keys: mvcc.keyCount,
+    watchStreams: mvcc.watch.streamCount,
+    watchers: mvcc.watch.watcherCount,
+    watchersSlow: mvcc.watch.unsyncedCount,
+    eventsSent: mvcc.watch.eventsSent,
+    traffic: mvcc.traffic,
+    leasesGranted: lessor.granted,
+    leaseTtls: lessor.ttls,
+    leasesRevoked: lessor.revoked,
+    leasesRenewed: lessor.renewed,
+    leasesExpired: leases.expiredCount,
+    leases: lessor.size,
+    authRevision: auth.revision,
+    overlayBytes: backend.overlayBytes,
+    rows: backend.rowCount,
+    walBatches: pump.walBatches,
+    applyBatches: pump.applyBatches,
+    applyTimes: pump.applyTimes,
+    walSync: pump.walSync,
+    walBytes: wal.writtenBytes,
+    backendCommit: backend.commits,
+    peers: hub.figures(),
+  };
+}

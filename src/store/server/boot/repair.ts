@@ -1,0 +1,205 @@
+import { basename } from 'node:path';
+import type { Disk, Env } from '../../../base/util/env.js';
+import { Wal } from '../../storage/wal/index.js';
+import type { MemberConfig } from '../config.js';
+import type { Damage, DamagedPart } from '../replication/damage.js';
+import {
+  DamageError,
+  damageOf,
+  logFolder,
+  memberFolder,
+  mustNotDiffer,
+  notePath,
+  readNote,
+  storeFolder,
+  where,
+} from '../replication/damage.js';
+import { parseConfState } from '../state/conf-changes.js';
+import type { Member } from './member.js';
+
+type OpenCallback = (err: Error | null, member: Member | null) => void;
+
+/** Facts found by an attempt to open the folder, for planning the repair. */
+export interface Attempt {
+  /** Whether the store's configuration has other voters; null if it could not be read. */
+  others: boolean | null;
+}
+
+const STOP =
+  'it was left as it is (--on-disk-damage=stop); start the member without that flag to have it set aside and repaired';
+const VOTE =
+  'and wal.synced cannot be read, so that nobody knows what this member has voted for: remove it from the cluster (keelctl member remove), and only when that is done empty its data folder and add it again';
+const ALONE = 'a cluster of one voter has no peers to repair it from:';
+const UNNAMED = '--initial-cluster names no peers to repair it from; if it has some, name them there; else';
+/** Way to get a single member's data back. The store has the log's entries up to its last flush. */
+const WAY_OUT: Readonly<Record<DamagedPart, string>> = {
+  log: 'save what its store holds (keelutl snapshot save --data-dir) and restore that into a new folder (keelutl snapshot restore)',
+  store: 'restore its last backup into a new folder (keelutl snapshot restore)',
+};
+const AGAIN = 'and what took its place is damaged too: is the disk failing?';
+
+/**
+ * Opens a member. Sets damaged parts aside and opens again without them, so that the log or the peers rebuild them
+ * (DESIGN.md, "Damaged disks"). Replaces each part at most once.
+ */
+export function openRepairing(
+  env: Env,
+  config: MemberConfig,
+  open: (attempt: Attempt, cb: OpenCallback) => void,
+  cb: OpenCallback,
+): void {
+  const replaced = new Set<DamagedPart>();
+  const tryOpen = (): void => {
+    let noted: Damage | null;
+    try {
+      mustNotDiffer(env.disk, config.dataDir);
+      noted = readNote(env.disk, config.dataDir);
+    } catch (err) {
+      return cb(err as Error, null);
+    }
+    if (noted !== null) return repair(noted, { others: null });
+    const attempt: Attempt = { others: null };
+    open(attempt, (err, member) => {
+      const damage = err === null ? null : damageOf(err, config.dataDir);
+      if (damage === null) cb(err, member);
+      else repair(damage, attempt);
+    });
+  };
+  const repair = (damage: Damage, attempt: Attempt): void => {
+    try {
+      const parts = plan(env.disk, config, damage, attempt, replaced);
+      if (typeof parts === 'string') return cb(new DamageError(damage, parts), null);
+      setAside(env, config.dataDir, parts, damage);
+      for (const part of parts) replaced.add(part);
+    } catch (err) {
+      return cb(err as Error, null);
+    }
+    env.timers.defer(tryOpen);
+  };
+  env.timers.defer(tryOpen);
+}
+
+/** @returns the parts to set aside, or the reason why no repair is possible */
+function plan(
+  disk: Disk,
+  config: MemberConfig,
+  damage: Damage,
+  attempt: Attempt,
+  replaced: ReadonlySet<DamagedPart>,
+): readonly DamagedPart[] | string {
+  const log = logFolder(config.dataDir);
+  if (config.onDiskDamage === 'stop') return STOP;
+  if (replaced.has(damage.part)) return AGAIN;
+  // A log that starts at the first entry can rebuild the store without peers.
+  if (damage.part === 'store' && Wal.isComplete(disk, log)) return ['store'];
+  if (config.forceNewCluster || !(attempt.others ?? config.initialCluster.length > 1)) {
+    return `${attempt.others === null ? UNNAMED : ALONE} ${WAY_OUT[damage.part]}, and keep this one`;
+  }
+  if (Wal.promise(disk, log) === null) return VOTE;
+  return damage.part === 'log' ? ['log'] : ['store', 'log'];
+}
+
+/** Whether the store's configuration has voters other than `own`; null if it has no voters yet. */
+export function othersIn(confState: Buffer | undefined, own: bigint | undefined): boolean | null {
+  const { voters } = parseConfState(confState);
+  return voters.length === 0 ? null : voters.some((id) => id !== own);
+}
+
+/** Whether a missing log may be replaced by a new one, which completes an interrupted repair. */
+export function mayReplaceLog(config: MemberConfig, attempt: Attempt): boolean {
+  return config.onDiskDamage === 'repair' && (attempt.others ?? config.initialCluster.length > 1);
+}
+
+/**
+ * Moves parts to member/damaged-<n>, where they can be examined or taken back. After a crash in between, the next start
+ * finds files missing and continues the repair.
+ */
+function setAside(env: Env, dataDir: string, parts: readonly DamagedPart[], damage: Damage): void {
+  const { disk } = env;
+  const member = memberFolder(dataDir);
+  const folders = [member, logFolder(dataDir), storeFolder(dataDir)];
+  const aside = `${member}/${nextName(folders.flatMap((folder) => disk.list(folder)))}`;
+  const places = new Set([aside]);
+  disk.mkdirp(aside);
+  const text = {
+    'wall-ms': env.clock.wall(),
+    part: damage.part,
+    where: where(damage),
+    reason: damage.reason,
+  };
+  bestEffort(() => write(disk, `${aside}/REASON`, Buffer.from(`${JSON.stringify(text)}\n`)));
+  if (parts.includes('log')) {
+    const mark = `${logFolder(dataDir)}.synced`;
+    // Copy the mark, since it holds our vote and the new log needs it.
+    bestEffort(() => write(disk, `${aside}/wal.synced`, disk.read(mark, 0, Math.max(0, disk.size(mark)))));
+    places.add(moveContent(disk, logFolder(dataDir), aside, 'wal'));
+  }
+  if (parts.includes('store')) places.add(moveContent(disk, storeFolder(dataDir), aside, 'keel'));
+  // Sync the moves before deleting the notes: a crash must not leave damaged parts in place without their note.
+  disk.fsyncDir(aside);
+  disk.fsyncDir(member);
+  for (const part of parts) if (disk.size(notePath(dataDir, part)) >= 0) disk.unlink(notePath(dataDir, part));
+  disk.fsyncDir(member);
+  env.log.error('damaged data was set aside; this member is repaired from its log or from its peers', {
+    caller: 'store/server/boot/repair.ts',
+    damaged: damage.part,
+    file: damage.file,
+    offset: damage.offset,
+    reason: damage.reason,
+    'set-aside': parts.join(' and '),
+    to: [...places].join(' and '),
+  });
+}
+
+/**
+ * Moves the files of `from` to `aside/name`. Keeps the folder itself, which may be a mount point or a link to another disk; in
+ * that case the files move to a new folder within it.
+ * @returns the folder that now holds the files: `aside`, or the new one
+ */
+function moveContent(disk: Disk, from: string, aside: string, name: string): string {
+  // Move the last files first: after a crash the rest is incomplete, which the next start detects as damage.
+  const files = disk.list(from).filter((file) => file !== 'lost+found' && !ASIDE.test(file));
+  const [first, ...others] = files.reverse();
+  if (first === undefined) return aside;
+  let to = `${aside}/${name}`;
+  disk.mkdirp(to);
+  try {
+    disk.rename(`${from}/${first}`, `${to}/${first}`);
+  } catch (err) {
+    if ((err as { code?: string }).code !== 'EXDEV') throw err;
+    disk.removeTree(to);
+    to = `${from}/${basename(aside)}`;
+    disk.mkdirp(to);
+    disk.rename(`${from}/${first}`, `${to}/${first}`);
+  }
+  for (const file of others) disk.rename(`${from}/${file}`, `${to}/${file}`);
+  disk.fsyncDir(to);
+  disk.fsyncDir(from);
+  return to.startsWith(aside) ? aside : to;
+}
+
+const ASIDE = /^damaged-(\d+)$/;
+
+function nextName(names: readonly string[]): string {
+  const used = names.map((name) => Number(ASIDE.exec(name)?.[1] ?? 0));
+  return `damaged-${Math.max(0, ...used) + 1}`;
+}
+
+function write(disk: Disk, path: string, bytes: Buffer): void {
+  const file = disk.open(path, { create: true });
+  try {
+    file.writeSync(0, bytes);
+    file.syncSync();
+  } finally {
+    file.close();
+  }
+}
+
+/** Writes information for operators only: a full disk must not prevent the repair. */
+function bestEffort(fn: () => void): void {
+  try {
+    fn();
+  } catch {
+    // The log line has the same information.
+  }
+}

@@ -1,0 +1,218 @@
+/** Configuration of a member, after flags, environment variables and files are merged. Times in ms, sizes in bytes. */
+export interface MemberConfig {
+  readonly name: string;
+  readonly dataDir: string;
+  /** name=url list of a new or existing cluster. */
+  readonly initialCluster: readonly InitialMember[];
+  readonly initialClusterToken: string;
+  readonly initialClusterState: 'new' | 'existing';
+  readonly advertisePeerUrls: readonly string[];
+  readonly advertiseClientUrls: readonly string[];
+  /** default 100 */
+  readonly heartbeatMs: number;
+  /** default 1000; at least 5 heartbeats, at most 50,000 */
+  readonly electionMs: number;
+  /** Campaigns soon after a start without a leader (boot/early-campaign.ts); default true */
+  readonly initialElectionTickAdvance: boolean;
+  readonly preVote: boolean;
+  /** Entries between log compactions; default 10,000 */
+  readonly snapshotCount: number;
+  /** Entries kept in the log at a compaction, for slow followers; default 5,000 */
+  readonly snapshotCatchUpEntries: number;
+  readonly maxWals: number;
+  /** 0: 2 GiB; negative: no quota */
+  readonly quotaBackendBytes: number;
+  readonly maxRequestBytes: number;
+  readonly maxTxnOps: number;
+  readonly autoCompactionMode: 'periodic' | 'revision';
+  /** Periodic: ms; revision: a count. 0: off. */
+  readonly autoCompactionRetention: number;
+  /** Revisions a compaction slice visits, and the pause between slices. */
+  readonly compactionBatchLimit: number;
+  readonly compactionSleepMs: number;
+  /** Compares the keys with the peers' before serving, and refuses to start if they differ. */
+  readonly initialCorruptCheck: boolean;
+  /** Interval at which the leader compares the members' keys, ms; 0: never. */
+  readonly corruptCheckMs: number;
+  /** The leader compares the members' keys at the last compact revision, every compactHashCheckMs. */
+  readonly compactHashCheck: boolean;
+  readonly compactHashCheckMs: number;
+  /** The leader writes remaining TTLs to the log, so that a new leader does not restart leases with their full TTL. */
+  readonly leaseCheckpoint: boolean;
+  readonly strictReconfigCheck: boolean;
+  readonly maxLearners: number;
+  /** The leader promotes learners that have caught up; default false */
+  readonly autoPromote: boolean;
+  /** Starts as a cluster of this member alone, with its data (boot/force-new-cluster.ts) */
+  readonly forceNewCluster: boolean;
+  /**
+   * Reaction to a damaged log or store. `repair`: sets it aside and rebuilds it from the log or the peers, if that is safe.
+   * `stop`: leaves everything in place and does not start. Default repair
+   */
+  readonly onDiskDamage: 'repair' | 'stop';
+  /** Highest cluster version this member proposes, so that an older etcd can read the log; null: its own. */
+  readonly clusterVersionMax: string | null;
+  /** `simple`, or `jwt,...` (auth/token-options.ts) */
+  readonly authToken: string;
+  /** Lifetime of an unused simple token, ms; default 300,000 */
+  readonly authTokenTtlMs: number;
+  /** Cost of password hashes, 4 to 31; default 10 */
+  readonly bcryptCost: number;
+  /** Applies that take longer are logged, ms; default 100 */
+  readonly warningApplyMs: number;
+  readonly tuning: MemberTuning;
+}
+
+export interface InitialMember {
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+}
+
+/** Internal constants. The simulator picks random ones for each seed. */
+export interface MemberTuning {
+  readonly walSegmentBytes: number;
+  /** Age and size at which unflushed rows of the backend are written. */
+  readonly flushIntervalMs: number;
+  readonly flushBytes: number;
+  readonly maxAppendBytes: number;
+  readonly maxInflightMessages: number;
+  /** Bytes queued for a peer above which raft messages are dropped; raft sends them again. */
+  readonly peerPendingBytesMax: number;
+  readonly maxCommittedBytesPerReady: number;
+  /** Committed but unapplied entries above which proposals are refused (etcd: 5,000) */
+  readonly maxApplyGap: number;
+  /** Number and bytes of this member's pending proposals above which more are refused. */
+  readonly maxPendingProposals: number;
+  readonly maxPendingBytes: number;
+  readonly readIndexRetryMs: number;
+  readonly leaseCheckMs: number;
+  /** Maximum number of leases revoked per second (etcd: 1,000) */
+  readonly leaseRevokeRate: number;
+  /** Interval between checkpoints of a lease, ms (etcd: 5 minutes) */
+  readonly leaseCheckpointMs: number;
+  /** Entries between the indexes at which members hash their state (maintenance/divergence.ts). */
+  readonly stateHashEvery: number;
+  /** Interval at which the leader compares those hashes, ms; 0: never */
+  readonly stateHashCheckMs: number;
+  readonly valueCacheBytes: number;
+  /** Approximate number of keys that a transaction reads or deletes in one turn. */
+  readonly txnSliceKeys: number;
+  /** Maximum size of a watch response for watchers with `fragment`. */
+  readonly watchFragmentBytes: number;
+  /** Rows written since the last index checkpoint before a new one is due. */
+  readonly checkpointRows: number;
+  /** Longest delay of a due index checkpoint on a busy member, ms. */
+  readonly checkpointIntervalMs: number;
+}
+
+export const defaultTuning: MemberTuning = {
+  walSegmentBytes: 64_000_000,
+  flushIntervalMs: 100,
+  flushBytes: 4 << 20,
+  maxAppendBytes: 1 << 20,
+  maxInflightMessages: 512,
+  peerPendingBytesMax: 128 << 20,
+  maxCommittedBytesPerReady: 4 << 20,
+  maxApplyGap: 5000,
+  maxPendingProposals: 50_000,
+  maxPendingBytes: 128 << 20,
+  readIndexRetryMs: 500,
+  leaseCheckMs: 500,
+  leaseRevokeRate: 1000,
+  leaseCheckpointMs: 300_000,
+  stateHashEvery: 64,
+  stateHashCheckMs: 5000,
+  valueCacheBytes: 64 << 20,
+  txnSliceKeys: 2000,
+  watchFragmentBytes: (1536 + 512) * 1024,
+  checkpointRows: 20_000,
+  checkpointIntervalMs: 120_000,
+};
+
+const GiB = 2 ** 30;
+/** etcd's default quota. */
+export const defaultQuotaBytes = 2 * GiB;
+
+export const DEFAULT_PEER_URL = 'http://localhost:2380';
+export const DEFAULT_CLIENT_URL = 'http://localhost:2379';
+
+/** Returns a configuration with etcd's defaults. */
+export function memberDefaults(name = 'default'): MemberConfig {
+  const peer = [DEFAULT_PEER_URL];
+  return {
+    name,
+    dataDir: `${name}.etcd`,
+    initialCluster: [{ name, peerUrls: peer }],
+    initialClusterToken: 'etcd-cluster',
+    initialClusterState: 'new',
+    advertisePeerUrls: peer,
+    advertiseClientUrls: [DEFAULT_CLIENT_URL],
+    heartbeatMs: 100,
+    electionMs: 1000,
+    initialElectionTickAdvance: true,
+    preVote: true,
+    snapshotCount: 10_000,
+    snapshotCatchUpEntries: 5000,
+    maxWals: 5,
+    quotaBackendBytes: 0,
+    maxRequestBytes: 1_572_864,
+    maxTxnOps: 128,
+    autoCompactionMode: 'periodic',
+    autoCompactionRetention: 0,
+    compactionBatchLimit: 1000,
+    compactionSleepMs: 10,
+    initialCorruptCheck: false,
+    corruptCheckMs: 0,
+    compactHashCheck: false,
+    compactHashCheckMs: 60_000,
+    leaseCheckpoint: false,
+    strictReconfigCheck: true,
+    maxLearners: 1,
+    autoPromote: false,
+    forceNewCluster: false,
+    onDiskDamage: 'repair',
+    clusterVersionMax: null,
+    authToken: 'simple',
+    authTokenTtlMs: 300_000,
+    bcryptCost: 10,
+    warningApplyMs: 100,
+    tuning: defaultTuning,
+  };
+}
+
+/** Error for an invalid configuration, with etcd's text if etcd has one. */
+export class ConfigError extends Error {
+  override readonly name = 'ConfigError';
+  readonly code = 'ERR_CONFIG';
+}
+
+/** Checks the bounds that the member relies on. The cli checks the flags themselves. */
+export function validate(config: MemberConfig): void {
+  const { heartbeatMs: hb, electionMs: el } = config;
+  if (!(hb > 0)) throw new ConfigError(`--heartbeat-interval must be >0 (set to ${hb}ms)`);
+  if (!(el > 0)) throw new ConfigError(`--election-timeout must be >0 (set to ${el}ms)`);
+  if (el < 5 * hb) {
+    throw new ConfigError(`--election-timeout[${el}ms] should be at least as 5 times as --heartbeat-interval[${hb}ms]`);
+  }
+  if (el > 50_000) {
+    throw new ConfigError(`--election-timeout[${el}ms] is too long, and should be set less than 50000ms`);
+  }
+  if (config.snapshotCount < 1) throw new ConfigError(`--snapshot-count must be >0 (set to ${config.snapshotCount})`);
+  if (config.dataDir === '') throw new ConfigError('--data-dir must not be empty');
+}
+
+/** Effective quota in bytes; Infinity if there is none. */
+export function quotaBytes(config: MemberConfig): number {
+  if (config.quotaBackendBytes < 0) return Number.POSITIVE_INFINITY;
+  return config.quotaBackendBytes === 0 ? defaultQuotaBytes : config.quotaBackendBytes;
+}
+
+/** Request timeout, ms: 5 s plus twice the election timeout, as in etcd. */
+export function requestTimeoutMs(config: MemberConfig): number {
+  return 5000 + 2 * config.electionMs;
+}
+
+/** Shortest TTL of a lease, in seconds: one and a half election timeouts, as in etcd. */
+export function leaseTtlMin(config: MemberConfig): number {
+  return Math.ceil((3 * config.electionMs) / 2 / 1000);
+}

@@ -1,0 +1,58 @@
+import { sha1 } from '../../base/util/sha.js';
+
+/**
+ * Member id, equal to etcd's: the first 8 bytes, big endian, of a SHA-1 over the sorted peer URLs and the cluster token.
+ * For a member added later, the decimal Unix seconds take the token's place.
+ */
+export function memberIdOf(peerUrls: readonly string[], token: string, addedAtSeconds: number | null = null): bigint {
+  const sorted = [...peerUrls].sort();
+  const tail = addedAtSeconds === null ? token : String(addedAtSeconds);
+  return sha1(sorted.join(''), tail).readBigUInt64BE(0);
+}
+
+/** Cluster id, equal to etcd's: SHA-1 over the ascending member ids, 8 bytes each. Fixed at bootstrap. */
+export function clusterIdOf(memberIds: readonly bigint[]): bigint {
+  const sorted = [...memberIds].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
+  const bytes = Buffer.alloc(8 * sorted.length);
+  for (let i = 0; i < sorted.length; i++) bytes.writeBigUInt64BE(sorted[i] as bigint, 8 * i);
+  return sha1(bytes).readBigUInt64BE(0);
+}
+
+const COUNTER_SPAN = 2 ** 8;
+const TIME_SPAN = 2 ** 40;
+
+/**
+ * Ids of proposals: the low 16 bits of the member id, 40 bits of start time in ms, and an 8-bit counter that carries into
+ * the time. The low 48 bits fit a number and are the key of the completion table.
+ */
+export class RequestIds {
+  readonly #hi16: bigint;
+  #low48: number;
+
+  /** @param wallMs Unix time in ms at the start, so that a restarted member does not repeat ids */
+  constructor(memberId: bigint, wallMs: number) {
+    this.#hi16 = memberId & 0xffffn;
+    this.#low48 = (Math.floor(wallMs) % TIME_SPAN) * COUNTER_SPAN;
+  }
+
+  next(): number {
+    this.#low48 = (this.#low48 + 1) % (TIME_SPAN * COUNTER_SPAN);
+    return this.#low48;
+  }
+
+  /** All 64 bits, as they are written to the log. */
+  full(low48: number): bigint {
+    return (this.#hi16 << 48n) | BigInt(low48);
+  }
+
+  /** Whether this process gave the id, or one with the same end of the member id. */
+  isOwn(id: bigint): boolean {
+    return id >> 48n === this.#hi16;
+  }
+
+  low48(id: bigint): number {
+    return Number(id & LOW48);
+  }
+}
+
+const LOW48 = (1n << 48n) - 1n;

@@ -1,0 +1,23 @@
+export { ETCD_VERSION, KEEL_VERSION, STORAGE_VERSION } from '../../base/util/versions.js';
+export type * from './api.js';
+export { asListed } from './boot/bootstrap.js';
+export { Member } from './boot/member.js';
+export { openMember } from './boot/open.js';
+export { mustBeEmpty, type Restored, type RestoreOptions, restoreMember } from './boot/restore.js';
+export {
+  ConfigError,
+  defaultTuning,
+  type InitialMember,
+  type MemberConfig,
+  type MemberTuning,
+  memberDefaults,
+  validate,
+} from './config.js';
+export { refusal, ServerError, type ServerErrorCode } from './errors.js';
+export { clusterIdOf, memberIdOf } from './ids.js';
+export { openClientSnapshot } from './maintenance/client-snapshot.js';
+export type { MemberFigures } from './metrics.js';
+export { INTERNAL_CALL } from './requests/auth-gate.js';
+export { checkPeerUrls } from './requests/peer-urls.js';
+export type { AuthAnswers } from './state/auth-apply.js';
+export { GRANT_COST, putCost, txnCost } from './state/quota.js';

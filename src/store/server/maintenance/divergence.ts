@@ -1,0 +1,121 @@
+import { hex } from '../../../base/util/hex.js';
+import type { Logger } from '../../../base/util/log.js';
+import type { PeerHub } from '../../peer/index.js';
+import type { Raft } from '../../raft/index.js';
+import type { HashPoint } from './hash-trail.js';
+import { HashTrail, judge } from './hash-trail.js';
+
+/** Version of the state hash. Hashes of different versions must not be compared. */
+const FORMAT = 1;
+
+export interface DivergenceView {
+  readonly raft: Raft;
+  readonly hub: PeerHub;
+  readonly log: Logger;
+  readonly memberId: bigint;
+  /** Hash after the entry being applied; -1 if unknown. */
+  readonly stateHash: number;
+  /** Called when this member's state differs from the majority's. @param sound members of the majority */
+  diverged(index: number, sound: readonly bigint[]): void;
+  /** Called when no majority has the same state. */
+  undecided(index: number): void;
+}
+
+interface Answer {
+  readonly format: number;
+  readonly points: readonly HashPoint[];
+}
+
+/**
+ * Detects members whose state differs although they applied the same entries (DESIGN.md, "Quota, alarms and divergence").
+ * Each member records its state's hash at the same indexes, and the leader compares them. The hashes are exchanged outside
+ * of the log, which thus holds only entries that etcd knows.
+ */
+export class Divergence {
+  readonly #view: DivergenceView;
+  readonly #everyMs: number;
+  readonly #off: boolean;
+  readonly #trail: HashTrail;
+  #nextCheck = 0;
+  #asking = false;
+
+  /** @param options.everyMs 0: never compares */
+  constructor(view: DivergenceView, options: { every: number; everyMs: number }) {
+    this.#view = view;
+    this.#everyMs = options.everyMs;
+    this.#off = options.everyMs === 0;
+    this.#trail = new HashTrail(options.every);
+  }
+
+  applied(index: number): void {
+    if (this.#off || !this.#trail.wants(index)) return;
+    const { stateHash } = this.#view;
+    if (stateHash >= 0) this.#trail.note(index, stateHash);
+  }
+
+  /** Called when a snapshot has replaced this member's state. */
+  replaced(): void {
+    this.#trail.clear();
+  }
+
+  tick(now: number): void {
+    const { raft } = this.#view;
+    if (this.#off || now < this.#nextCheck || this.#asking || !raft.isLeader) return;
+    this.#nextCheck = now + this.#everyMs;
+    const { voters, learners } = raft.confState;
+    const others = [...voters, ...learners].filter((id) => id !== this.#view.memberId);
+    if (others.length > 0) this.#ask(others);
+  }
+
+  #ask(others: readonly bigint[]): void {
+    const trails = new Map<bigint, readonly HashPoint[]>();
+    let left = others.length;
+    this.#asking = true;
+    for (const id of others) {
+      this.#view.hub.request(id, 'state-hashes', {}, this.#everyMs, (err, body) => {
+        const answer = body as Answer | null;
+        if (err === null && answer?.format === FORMAT) trails.set(id, answer.points);
+        if (--left > 0) return;
+        this.#asking = false;
+        // Take our own points last: the others may have been ahead of us when they answered.
+        trails.set(this.#view.memberId, this.#trail.points());
+        this.#judge(trails);
+      });
+    }
+  }
+
+  #judge(trails: Map<bigint, readonly HashPoint[]>): void {
+    const { raft, log, memberId } = this.#view;
+    const { voters } = raft.confState;
+    const verdict = judge(trails, voters);
+    if (verdict === null || !raft.isLeader) return;
+    const { index, diverged, undecided } = verdict;
+    if (undecided) return this.#view.undecided(index);
+    log.error('members have different states after the same entries', {
+      'applied-index': index,
+      diverged: diverged.map(hex).join(' '),
+    });
+    const sound = voters.filter((id) => !diverged.includes(id));
+    for (const id of diverged) {
+      if (id === memberId) continue;
+      const told = { format: FORMAT, index, sound: sound.map(String) };
+      this.#view.hub.request(id, 'diverged', told, this.#everyMs, () => {});
+    }
+    if (diverged.includes(memberId)) this.#view.diverged(index, sound);
+  }
+
+  /** Answers the leader's requests. @returns false if `kind` is not one of them */
+  answer(from: bigint, kind: string, body: unknown, settle: (err: null, value: unknown) => void): boolean {
+    if (kind === 'state-hashes') {
+      settle(null, { format: FORMAT, points: this.#trail.points() } satisfies Answer);
+      return true;
+    }
+    if (kind !== 'diverged') return false;
+    const { format, index, sound } = body as { format: number; index: number; sound: string[] };
+    settle(null, {});
+    // Ignore a verdict on a state that was replaced meanwhile, or that is not our leader's.
+    if (from !== this.#view.raft.leader || format !== FORMAT || this.#off) return true;
+    if (this.#trail.at(index) !== undefined) this.#view.diverged(index, sound.map(BigInt));
+    return true;
+  }
+}

@@ -1,0 +1,158 @@
+import type { Logger } from '../../../base/util/log.js';
+import { AlarmRequest, CompactionRequest, InternalKind } from '../../../base/wire/index.js';
+import type { HashKvResult } from '../../mvcc/index.js';
+import type { PeerAnswer } from '../../peer/index.js';
+import type { AlarmRequest as AlarmArgs, Completion, Refused } from '../api.js';
+import { quotaBytes, requestTimeoutMs } from '../config.js';
+import type { ServerError } from '../errors.js';
+import type { MemberParts } from '../replication/parts.js';
+import { AlarmAction, AlarmType } from '../state/alarms.js';
+import { Quota } from '../state/quota.js';
+import { AutoCompactor } from './auto-compactor.js';
+import { CorruptionCheck } from './corruption-check.js';
+import { Divergence } from './divergence.js';
+import { mayRebuild, stopDiverged } from './divergence-repair.js';
+import { answerHashKv } from './hashes.js';
+
+export interface UpkeepParts
+  extends Pick<MemberParts, 'env' | 'config' | 'memberId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'alarms'> {
+  readonly log: Logger;
+  readonly proposer: { propose(kind: number, body: Buffer, done: Completion<never>): void };
+  /** Runs `go` after a round of ReadIndex. */
+  readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
+  /** Refuses all further requests, since the member is about to stop. */
+  readonly refuseRequests: () => void;
+}
+
+/** Background work of a member: automatic compaction, the quota, and comparisons with its peers. */
+export class Upkeep {
+  readonly quota: Quota;
+  readonly corruption: CorruptionCheck;
+  readonly divergence: Divergence;
+  readonly #parts: UpkeepParts;
+  readonly #autoCompactor: AutoCompactor;
+  #ending = false;
+
+  constructor(parts: UpkeepParts) {
+    this.#parts = parts;
+    const { config, raft, mvcc, backend, hub, memberId, env, alarms, log, reads } = parts;
+    this.quota = new Quota(
+      quotaBytes(config),
+      {
+        memberId,
+        get size() {
+          return backend.size;
+        },
+        proposeAlarm: (request, done) => {
+          log.warn('message exceeded backend quota; raising alarm', {
+            'quota-size-bytes': quotaBytes(config),
+            'current-db-size-bytes': backend.size,
+          });
+          this.#alarm(request, done);
+        },
+      },
+      alarms,
+    );
+    this.corruption = new CorruptionCheck(
+      {
+        raft,
+        hub,
+        log,
+        memberId,
+        requestTimeoutMs: requestTimeoutMs(config),
+        get compactRevision() {
+          return mvcc.compactRev;
+        },
+        hash: (revision, cb) =>
+          answerHashKv(mvcc, revision, {
+            ok: (hash: HashKvResult) => cb(null, hash),
+            fail: (err) => cb(err, null),
+          }),
+        whenCurrent: (cb) => reads.whenCurrent({ fail: cb }, () => cb(null)),
+        raiseCorrupt: (id) => this.#raiseCorrupt(id),
+      },
+      {
+        initial: config.initialCorruptCheck,
+        everyMs: config.corruptCheckMs,
+        compactEveryMs: config.compactHashCheck ? config.compactHashCheckMs : 0,
+      },
+      env.clock.now(),
+    );
+    const { stateHashEvery: every, stateHashCheckMs: everyMs } = config.tuning;
+    this.divergence = new Divergence(
+      {
+        raft,
+        hub,
+        log,
+        memberId,
+        get stateHash() {
+          return backend.stateHash;
+        },
+        diverged: (index, sound) => this.#diverged(index, sound),
+        undecided: () => this.#raiseCorrupt(0n),
+      },
+      { every, everyMs },
+    );
+    this.#autoCompactor = new AutoCompactor(
+      config.autoCompactionMode,
+      config.autoCompactionRetention,
+      env.clock.now(),
+      {
+        get isLeader() {
+          return raft.isLeader;
+        },
+        get revision() {
+          return mvcc.currentRev;
+        },
+        compactTo: (revision) => this.#compactTo(revision),
+      },
+    );
+  }
+
+  tick(now: number): void {
+    if (this.#ending) return;
+    this.#autoCompactor.tick(now);
+    this.corruption.tick(now);
+    this.divergence.tick(now);
+  }
+
+  /** Answers a peer's request. @returns false if `kind` is not handled here */
+  answer(from: bigint, kind: string, body: unknown, reply: PeerAnswer): boolean {
+    const settle = (err: ServerError | null, value: unknown): void =>
+      err === null ? reply(null, value) : reply({ code: err.code, message: err.message }, null);
+    return this.divergence.answer(from, kind, body, settle) || this.corruption.answer(kind, body, settle);
+  }
+
+  #compactTo(revision: number): void {
+    const { log, proposer } = this.#parts;
+    log.info('starting auto compaction', { revision });
+    proposer.propose(InternalKind.COMPACTION, CompactionRequest.encode({ revision, physical: false }), {
+      ok: () => log.info('completed auto compaction', { revision }),
+      fail: (err) => log.warn('failed auto compaction', { revision, error: err.message }),
+    });
+  }
+
+  #alarm(request: AlarmArgs, done: Completion<unknown>): void {
+    this.#parts.proposer.propose(InternalKind.ALARM, AlarmRequest.encode(request as never), done as Completion<never>);
+  }
+
+  #raiseCorrupt(memberId: bigint): void {
+    const known = this.#parts.alarms.list(AlarmType.CORRUPT);
+    if (known.some((alarm) => alarm.memberId === memberId)) return;
+    this.#alarm({ action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.CORRUPT }, IGNORE);
+  }
+
+  #diverged(index: number, sound: readonly bigint[]): void {
+    if (this.#ending) return;
+    const { env, config, memberId, log, refuseRequests } = this.#parts;
+    if (!mayRebuild(env, config)) return this.#raiseCorrupt(memberId);
+    this.#ending = true;
+    log.error('state differs from the majority; stopping, to be rebuilt at the next start', {
+      'applied-index': index,
+    });
+    refuseRequests();
+    stopDiverged(this.#parts, index, sound);
+  }
+}
+
+const IGNORE: Completion<unknown> = { ok: () => {}, fail: () => {} };

@@ -1,0 +1,60 @@
+import type { Histogram } from '../../base/util/histogram.js';
+import type { StoreTraffic } from '../mvcc/index.js';
+import type { PeerFigures } from '../peer/index.js';
+
+/** Counters and gauges of a member, for metrics. Counted since the member was opened; times are in seconds. */
+export interface MemberFigures {
+  readonly isLeader: boolean;
+  /** Number of leaders seen, including the first. */
+  readonly leaderChanges: number;
+  readonly committedIndex: number;
+  readonly appliedIndex: number;
+  readonly proposalsPending: number;
+  readonly proposalsFailed: number;
+  /** Retried rounds of ReadIndex. */
+  readonly readIndexesSlow: number;
+  /** Reads that got no round in time. */
+  readonly readIndexesFailed: number;
+  /** Heartbeats that this member, as leader, sent late because its event loop was busy. */
+  readonly heartbeatsLate: number;
+  /** How much later than planned the event loop came round, s, and the longest. */
+  readonly lateness: Histogram;
+  readonly latenessMax: number;
+  readonly appliesSlow: number;
+  /** Learners promoted by this member as leader. */
+  readonly learnersPromoted: number;
+  readonly snapshotInstalling: boolean;
+  readonly compactRevision: number;
+  /** Rows deleted by compactions. */
+  readonly compactedRows: number;
+  readonly keys: number;
+  readonly watchStreams: number;
+  readonly watchers: number;
+  /** Watchers that are catching up. */
+  readonly watchersSlow: number;
+  readonly eventsSent: number;
+  readonly traffic: StoreTraffic;
+  readonly leasesGranted: number;
+  /** Granted TTLs, seconds. */
+  readonly leaseTtls: Histogram;
+  readonly leasesRevoked: number;
+  readonly leasesRenewed: number;
+  readonly leasesExpired: number;
+  readonly leases: number;
+  readonly authRevision: number;
+  /** Bytes of the backend that are not flushed yet. */
+  readonly overlayBytes: number;
+  /** Rows of the backend. */
+  readonly rows: number;
+  /** Entries in one write to the log. */
+  readonly walBatches: Histogram;
+  /** Entries applied in one turn. */
+  readonly applyBatches: Histogram;
+  /** Duration of such a turn. */
+  readonly applyTimes: Histogram;
+  /** Time from handing entries to the log until they are durable. */
+  readonly walSync: Histogram;
+  readonly walBytes: number;
+  readonly backendCommit: Histogram;
+  readonly peers: readonly PeerFigures[];
+}

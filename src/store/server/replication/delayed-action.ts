@@ -1,0 +1,43 @@
+import type { Env } from '../../../base/util/env.js';
+
+/**
+ * Runs an action `ms` after schedule(), unless cancelled. Nearly every one is cancelled, so one timer serves them all: it is
+ * neither cleared nor set anew each time.
+ */
+export class DelayedAction {
+  readonly #env: Env;
+  readonly #ms: number;
+  readonly #act: () => void;
+  /** Time of schedule(), ms, monotonic; -1: not scheduled. */
+  #since = -1;
+  #armed = false;
+
+  constructor(env: Env, ms: number, act: () => void) {
+    this.#env = env;
+    this.#ms = ms;
+    this.#act = act;
+  }
+
+  /** Schedules the action; keeps the time if it is scheduled already. */
+  schedule(now: number): void {
+    if (this.#since < 0) this.#since = now;
+    if (!this.#armed) this.#arm(this.#ms);
+  }
+
+  cancel(): void {
+    this.#since = -1;
+  }
+
+  #arm(delay: number): void {
+    this.#armed = true;
+    this.#env.timers.set(delay, () => {
+      this.#armed = false;
+      if (this.#since < 0) return;
+      const left = this.#since + this.#ms - this.#env.clock.now();
+      // Timers may fire slightly early.
+      if (left >= 1) return this.#arm(left);
+      this.#since = -1;
+      this.#act();
+    });
+  }
+}

@@ -1,0 +1,72 @@
+import { hex } from '../../../base/util/hex.js';
+import type { Logger } from '../../../base/util/log.js';
+import type { Raft } from '../../raft/index.js';
+
+export interface DiskWatchParts {
+  readonly raft: Raft;
+  readonly log: Logger;
+  readonly backend: { readonly full: boolean };
+  readonly config: { readonly electionMs: number; readonly heartbeatMs: number };
+}
+
+/** Election timeouts for which the log, and the store, may hang. LevelDB also stops writes for a while to compact. */
+const LOG_TIMEOUTS = 0.5;
+const STORE_TIMEOUTS = 3;
+/** Election timeouts between attempts to hand over. An attempt that fails holds proposals up for one. */
+const RETRY_TIMEOUTS = 3;
+/** A shorter election timeout counts as this one: it says that the network is fast, not the disk. */
+const ELECTION_MS_MIN = 1000;
+
+/**
+ * Hands leadership over if this member's disk hangs and another's does not. Heartbeats need no disk, so nobody would be elected;
+ * but such a leader applies nothing, and so answers no client and renews no lease.
+ *
+ * Waits are counted in ticks and not time: after a pause of the process, a tick comes before the news of the disk.
+ */
+export class DiskWatch {
+  readonly #parts: DiskWatchParts;
+  readonly #electionTicks: number;
+  #stable = 0;
+  #applied = 0;
+  #logTicks = 0;
+  #storeTicks = 0;
+  #restTicks = 0;
+  #attempts = 0;
+
+  constructor(parts: DiskWatchParts) {
+    this.#parts = parts;
+    this.#electionTicks = Math.max(parts.config.electionMs, ELECTION_MS_MIN) / parts.config.heartbeatMs;
+  }
+
+  tick(): void {
+    const { raft, backend, log, config } = this.#parts;
+    const logWaits = raft.stableIndex === this.#stable && raft.stableIndex < raft.lastIndex;
+    const storeWaits = raft.appliedIndex === this.#applied && backend.full;
+    this.#stable = raft.stableIndex;
+    this.#applied = raft.appliedIndex;
+    // Where all disks are slow, no other member is ahead for long.
+    const ahead = logWaits || storeWaits ? this.#votersAfter(logWaits ? this.#stable : this.#applied) : [];
+    this.#logTicks = logWaits && ahead.length > 0 ? this.#logTicks + 1 : 0;
+    this.#storeTicks = storeWaits && ahead.length > 0 ? this.#storeTicks + 1 : 0;
+    if (!raft.isLeader) this.#attempts = 0;
+    if (this.#restTicks-- > 0) return;
+    const logHangs = this.#logTicks >= LOG_TIMEOUTS * this.#electionTicks;
+    if (!logHangs && this.#storeTicks < STORE_TIMEOUTS * this.#electionTicks) return;
+    const target = ahead[this.#attempts++ % ahead.length] as bigint;
+    this.#restTicks = RETRY_TIMEOUTS * this.#electionTicks;
+    log.warn(`the disk of the ${logHangs ? 'log' : 'store'} hangs; handing leadership over`, {
+      'waited-ms': Math.max(this.#logTicks, this.#storeTicks) * config.heartbeatMs,
+      'transferee-member-id': hex(target),
+    });
+    raft.transferLeadership(target);
+  }
+
+  /** Leader: the other voters that have entries after `index` on their disks, the most first. */
+  #votersAfter(index: number): bigint[] {
+    const { progress, id: own } = this.#parts.raft.status();
+    return progress
+      .filter(({ id, isLearner, match }) => id !== own && !isLearner && match > index)
+      .sort((a, b) => b.match - a.match)
+      .map(({ id }) => id);
+  }
+}

@@ -1,0 +1,55 @@
+import type { Clock } from '../../../base/util/env.js';
+import { hex } from '../../../base/util/hex.js';
+import type { Logger } from '../../../base/util/log.js';
+import type { Raft, SoftState } from '../../raft/index.js';
+import { Role } from '../../raft/index.js';
+
+export interface LeadershipParts {
+  readonly raft: Raft;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Told when this member gains and loses leadership. */
+  readonly leases: { leadershipGained(term: number): void; leadershipLost(): void };
+  readonly versions: { reset(): void };
+  /** Told when any member becomes leader. */
+  readonly proposer: { leaderChanged(now: number): void };
+  readonly calls: { leaderChanged(): void };
+  readonly reads: { leaderChanged(now: number): void };
+}
+
+/** Tells the parts of a member who leads. */
+export class Leadership {
+  /** Ticks every interval again after a change. Made later than this object. */
+  ticker: { hurry(): void } | null = null;
+  readonly #parts: LeadershipParts;
+  #leader = 0n;
+  /** Term in which this member leads; 0 if it does not. */
+  #term = 0;
+
+  constructor(parts: LeadershipParts) {
+    this.#parts = parts;
+  }
+
+  changed({ role, leader }: SoftState): void {
+    const { raft, clock, log, leases, versions, proposer, reads, calls } = this.#parts;
+    const leads = role === Role.Leader;
+    this.ticker?.hurry();
+    if (this.#term !== 0 && (!leads || this.#term !== raft.term)) {
+      this.#term = 0;
+      leases.leadershipLost();
+    }
+    if (leads && this.#term === 0) {
+      this.#term = raft.term;
+      versions.reset();
+      leases.leadershipGained(raft.term);
+    }
+    if (leader === this.#leader) return;
+    log.info('leader changed', { from: hex(this.#leader), to: hex(leader), term: raft.term });
+    this.#leader = leader;
+    if (leader === 0n) return;
+    const now = clock.now();
+    proposer.leaderChanged(now);
+    reads.leaderChanged(now);
+    calls.leaderChanged();
+  }
+}

@@ -1,0 +1,95 @@
+import type { Env } from '../../../base/util/env.js';
+import type { Raft } from '../../raft/index.js';
+import { DelayedAction } from './delayed-action.js';
+
+/** Longest time that proposals wait for the round in flight; then the next one overlaps it. */
+const GATHER_MS = 2;
+/** Number and bytes of queued proposals from which the next round does not wait either. */
+const GATHER_COUNT = 64;
+const GATHER_BYTES = 64 << 10;
+/** Mean gap between rounds, ms, below which the commit index is sent with the next round. */
+const CLOSE_MS = 2;
+/** Longest time that a commit index waits for the next round, before it is sent alone. */
+const HOLD_MS = 5;
+/** Longest time until it is written to our log alone. Shorter than until the store is flushed, which should not be ahead of it. */
+const SAVE_MS = 50;
+/** Upper bound of one gap in the mean. */
+const GAP_MS_MAX = 50;
+const GAP_WEIGHT = 0.25;
+
+/**
+ * Decides when a leader starts a round (append, replicate, commit), and whether the commit index waits for the next one. Each
+ * round wakes several threads on every member, however little it carries: under load, fewer and larger rounds cost less
+ * and take no longer.
+ */
+export class Pacer {
+  readonly #raft: Raft;
+  readonly #env: Env;
+  readonly #wake: () => void;
+  /** Start of this leader's last round. */
+  #roundAt = Number.NEGATIVE_INFINITY;
+  #writtenAt = Number.NEGATIVE_INFINITY;
+  /** Moving average of the time between writes of entries to our log, ms. */
+  #gap = GAP_MS_MAX;
+  #gathering = false;
+  /** Sends the commit index to the followers. */
+  readonly #notice: DelayedAction;
+  /** Writes the commit index to our log. */
+  readonly #commit: DelayedAction;
+
+  /** @param saveCommit writes the current commit index to the log */
+  constructor(env: Env, raft: Raft, wake: () => void, saveCommit: () => void) {
+    this.#raft = raft;
+    this.#env = env;
+    this.#wake = wake;
+    this.#commit = new DelayedAction(env, SAVE_MS, saveCommit);
+    this.#notice = new DelayedAction(env, HOLD_MS, () => {
+      if (!raft.owesNotice) return;
+      raft.sendNotices();
+      wake();
+    });
+  }
+
+  /** Leader: whether queued proposals should wait for the round in flight. Wakes the pump when that time is over. */
+  shouldGather(now: number, count: number, bytes: number): boolean {
+    if (this.#raft.lastIndex === this.#raft.commitIndex || count >= GATHER_COUNT || bytes >= GATHER_BYTES) return false;
+    const left = this.#roundAt + GATHER_MS - now;
+    if (left <= 0) return false;
+    if (!this.#gathering) {
+      this.#gathering = true;
+      this.#env.timers.set(left, () => {
+        this.#gathering = false;
+        this.#wake();
+      });
+    }
+    return true;
+  }
+
+  /** Leader: called when a round starts. Its messages carry the commit index, so no separate notice is due. */
+  roundStarted(now: number): void {
+    this.#roundAt = now;
+    this.#notice.cancel();
+    this.#raft.holdNotices(this.#isBusy);
+  }
+
+  /** Called when entries are written to our log, together with the newest commit index. */
+  entriesWritten(now: number): void {
+    this.#gap += (Math.min(now - this.#writtenAt, GAP_MS_MAX) - this.#gap) * GAP_WEIGHT;
+    this.#writtenAt = now;
+    this.#commit.cancel();
+  }
+
+  /** Called when only the commit index has to be written. That wakes two threads, so it waits for the next entries. */
+  commitMoved(now: number): void {
+    this.#commit.schedule(now);
+  }
+
+  /** Called when all messages of this turn are sent. */
+  turnEnded(now: number): void {
+    if (this.#raft.owesNotice) this.#notice.schedule(now);
+  }
+
+  get #isBusy(): boolean {
+    return this.#gap < CLOSE_MS;
+  }
+}

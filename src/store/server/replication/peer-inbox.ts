@@ -1,0 +1,96 @@
+import type { Env } from '../../../base/util/env.js';
+import type { PeerAnswer, PeerHandlers, SnapshotSink } from '../../peer/index.js';
+import type { Message, Raft, SnapshotMeta } from '../../raft/index.js';
+import { MessageKind } from '../../raft/index.js';
+import { WalError } from '../../storage/wal/index.js';
+import { logFolder, noteDamage } from './damage.js';
+import { flawOfRequest } from './peer-request-shapes.js';
+import type { Proposals } from './proposals.js';
+import type { SnapshotTransfer } from './snapshots/snapshot-transfer.js';
+
+export interface PeerInboxParts {
+  readonly env: Env;
+  readonly config: { readonly dataDir: string };
+  readonly raft: Raft;
+  readonly proposals: Proposals;
+  readonly snapshots: Pick<SnapshotTransfer, 'receive' | 'receiveDatabase'>;
+  readonly removal: { refused(by: bigint): void };
+  readonly upkeep: { answer(from: bigint, kind: string, body: unknown, reply: PeerAnswer): boolean };
+  readonly questions: { answer(kind: string, body: unknown, reply: PeerAnswer): void };
+  readonly ticker: { heartbeat(): void; hurry(): void };
+  readonly wake: () => void;
+}
+
+/** Hands on what arrives from the other members. */
+export class PeerInbox implements PeerHandlers {
+  readonly #parts: PeerInboxParts;
+  readonly #requestTimeoutMs: number;
+
+  constructor(parts: PeerInboxParts, requestTimeoutMs: number) {
+    this.#parts = parts;
+    this.#requestTimeoutMs = requestTimeoutMs;
+  }
+
+  onMessages(_from: bigint, messages: Message[]): void {
+    const { raft, ticker, wake } = this.#parts;
+    for (const message of messages) {
+      if (message.kind === MessageKind.Heartbeat) {
+        this.#checkLogEnd(message);
+        ticker.heartbeat();
+      }
+      raft.step(message);
+    }
+    wake();
+  }
+
+  /**
+   * Stops the member if its log lacks entries that it had acknowledged. A heartbeat's commit index is never above those. The
+   * log can lose its end unnoticed if a power cut reverts the mark: damage then looks like a torn tail.
+   */
+  #checkLogEnd({ commit, term }: Message): void {
+    const { raft, env, config } = this.#parts;
+    if (commit <= raft.lastIndex || term < raft.term || raft.status().withheld) return;
+    const reason = `the log ends at entry ${raft.lastIndex}, and this member had acknowledged entry ${commit}`;
+    noteDamage(env.disk, config.dataDir, 'log', reason);
+    env.fatal(new WalError('ERR_WAL_ROT', reason, logFolder(config.dataDir)));
+  }
+
+  onForward(from: bigint, forwarded: Buffer[]): void {
+    const { raft, env, proposals, wake } = this.#parts;
+    raft.waits(from);
+    const until = env.clock.now() + this.#requestTimeoutMs;
+    for (const data of forwarded) proposals.addForeign(data, until);
+    wake();
+  }
+
+  onRequest(from: bigint, kind: string, body: unknown, reply: PeerAnswer): void {
+    const { upkeep, questions } = this.#parts;
+    const flaw = kind === 'conf-change' && from === 0n ? 'only members change members' : flawOfRequest(kind, body);
+    if (flaw !== null) return reply({ code: 'ERR_BAD_REQUEST', message: flaw }, null);
+    if (!upkeep.answer(from, kind, body, reply)) questions.answer(kind, body, reply);
+  }
+
+  onSnapshot(from: bigint): SnapshotSink | null {
+    return this.#parts.snapshots.receive(from);
+  }
+
+  onDatabase(from: bigint, term: number, meta: SnapshotMeta, v2Store: string): SnapshotSink | null {
+    return this.#parts.snapshots.receiveDatabase(from, term, meta, v2Store);
+  }
+
+  onPeerDown(id: bigint, evidence: boolean): void {
+    const { raft, ticker, wake } = this.#parts;
+    if (id === raft.leader) ticker.hurry();
+    if (evidence) raft.peerDown(id);
+    raft.reportUnreachable(id);
+    wake();
+  }
+
+  onPeerUp(_id: bigint): void {
+    this.#parts.wake();
+  }
+
+  onRemoved(by: bigint): void {
+    this.#parts.removal.refused(by);
+  }
+}

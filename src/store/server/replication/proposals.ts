@@ -1,0 +1,224 @@
+import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { InternalKind } from '../../../base/wire/index.js';
+import type { CallContext, Completion } from '../api.js';
+import type { ServerError } from '../errors.js';
+import { refusal } from '../errors.js';
+import { callIsOver, overError } from './call-over.js';
+
+/** Proposal of this member that is not applied yet. */
+export interface Pending {
+  readonly done: Completion<never>;
+  /** Caller and deadline; null for the member's own proposals. */
+  readonly ctx: CallContext | null;
+  /** ms, monotonic */
+  readonly start: number;
+  /** Bytes of the proposal. */
+  readonly size: number;
+  /** Passed to raft or sent to the leader. The outcome is unknown until the entry is applied. */
+  submitted: boolean;
+}
+
+/** Proposal that was not submitted yet. */
+export interface Queued {
+  /** Low 48 bits of the id; -1 for proposals of other members. */
+  readonly id: number;
+  readonly data: Buffer;
+  /** Deadline of another member's proposal, ms, monotonic; Infinity for our own, which expire by the table. */
+  readonly until: number;
+  readonly isUrgent: boolean;
+}
+
+/** Limits of the pending proposals of this member's clients. Urgent ones may exceed them by half. */
+export interface ProposalBounds {
+  readonly maxPendingProposals: number;
+  readonly maxPendingBytes: number;
+}
+
+/** Kinds that clients send in bulk. All others (leases, alarms, users, members) are urgent. */
+const BULK: ReadonlySet<number> = new Set([InternalKind.PUT, InternalKind.DELETE_RANGE, InternalKind.TXN]);
+
+/** @param kind of an InternalRequest */
+export function isUrgentKind(kind: number): boolean {
+  return !BULK.has(kind);
+}
+
+/**
+ * Holds proposals until they are applied: a queue of those not submitted yet, and a table of this member's own by the low 48
+ * bits of their id. The table is in order of expiry, since all have the same timeout.
+ */
+export class Proposals {
+  readonly #table = new Map<number, Pending>();
+  readonly #queue = new RingBuffer<Queued>();
+  /** Urgent proposals, submitted before those in `#queue`. */
+  readonly #urgent = new RingBuffer<Queued>(4);
+  readonly #bounds: ProposalBounds;
+  #queuedBytes = 0;
+  #pendingBytes = 0;
+  /** Own proposals that failed without being applied. */
+  failedCount = 0;
+
+  constructor(bounds: ProposalBounds = UNBOUNDED) {
+    this.#bounds = bounds;
+  }
+
+  isFull(isUrgent: boolean): boolean {
+    const factor = isUrgent ? URGENT_FACTOR : 1;
+    const { maxPendingProposals, maxPendingBytes } = this.#bounds;
+    return this.#table.size >= maxPendingProposals * factor || this.#pendingBytes >= maxPendingBytes * factor;
+  }
+
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  get pendingCount(): number {
+    return this.#table.size;
+  }
+
+  get queuedCount(): number {
+    return this.#queue.length + this.#urgent.length;
+  }
+
+  get queuedBytes(): number {
+    return this.#queuedBytes;
+  }
+
+  add(
+    id: number,
+    data: Buffer,
+    done: Completion<never>,
+    now: number,
+    ctx: CallContext | null = null,
+    isUrgent = false,
+  ): void {
+    this.#table.set(id, { done, ctx, start: now, size: data.length, submitted: false });
+    (isUrgent ? this.#urgent : this.#queue).push({ id, data, until: Number.POSITIVE_INFINITY, isUrgent });
+    this.#queuedBytes += data.length;
+    this.#pendingBytes += data.length;
+  }
+
+  /** Tracks a configuration change, which does not pass through the queue. */
+  track(id: number, done: Completion<never>, now: number): void {
+    this.#table.set(id, { done, ctx: null, start: now, size: 0, submitted: false });
+  }
+
+  /** Whether the proposal is pending. */
+  has(id: number): boolean {
+    return this.#table.has(id);
+  }
+
+  /** Records whether a leader may have appended a tracked change. */
+  submitted(id: number, yes: boolean): void {
+    const pending = this.#table.get(id);
+    if (pending !== undefined) pending.submitted = yes;
+  }
+
+  /** Queues a proposal forwarded by another member, and drops it at `until`. */
+  addForeign(data: Buffer, until: number): void {
+    this.#queue.push({ id: -1, data, until, isUrgent: false });
+    this.#queuedBytes += data.length;
+  }
+
+  /** Takes queued proposals up to `maxBytes`, at least one. Drops expired and cancelled ones. */
+  take(maxBytes: number, now: number): Queued[] {
+    const out: Queued[] = [];
+    let bytes = 0;
+    for (;;) {
+      const queue = this.#urgent.length > 0 ? this.#urgent : this.#queue;
+      const head = queue.peek();
+      if (head === undefined) break;
+      if (out.length > 0 && bytes + head.data.length > maxBytes) break;
+      queue.shift();
+      this.#queuedBytes -= head.data.length;
+      if (head.id < 0) {
+        if (head.until <= now) continue;
+      } else {
+        const pending = this.#table.get(head.id);
+        if (pending === undefined) continue;
+        if (callIsOver(pending.ctx, now)) {
+          this.#remove(head.id, pending);
+          pending.done.fail(overError(pending.ctx, now));
+          continue;
+        }
+        pending.submitted = true;
+      }
+      out.push(head);
+      bytes += head.data.length;
+    }
+    return out;
+  }
+
+  /** Returns proposals to the front of the queue, if they were certainly not accepted by any leader. */
+  putBack(taken: readonly Queued[]): void {
+    for (let i = taken.length - 1; i >= 0; i--) {
+      const queued = taken[i] as Queued;
+      (queued.isUrgent ? this.#urgent : this.#queue).unshift(queued);
+      this.#queuedBytes += queued.data.length;
+      const pending = queued.id < 0 ? undefined : this.#table.get(queued.id);
+      if (pending !== undefined) pending.submitted = false;
+    }
+  }
+
+  /** Fails a proposal that is certainly in no log. */
+  refuse(id: number, err: ServerError): void {
+    const pending = this.applied(id);
+    if (pending === undefined) return;
+    this.failedCount++;
+    pending.done.fail(err);
+  }
+
+  /** Removes an applied proposal from the table. @returns undefined if it was not pending here */
+  applied(id: number): Pending | undefined {
+    const pending = this.#table.get(id);
+    if (pending !== undefined) this.#remove(id, pending);
+    return pending;
+  }
+
+  #remove(id: number, pending: Pending): void {
+    this.#table.delete(id);
+    this.#pendingBytes -= pending.size;
+  }
+
+  /**
+   * Fails proposals that are older than `timeoutMs`, or whose call has ended early. `cause` gives the error of submitted ones;
+   * those still in the queue fail with a missed deadline.
+   */
+  expire(now: number, timeoutMs: number, cause: (start: number) => ServerError): void {
+    for (const [id, pending] of this.#table) {
+      const late = now - pending.start >= timeoutMs;
+      if (!late && !callIsOver(pending.ctx, now)) continue;
+      this.#remove(id, pending);
+      this.failedCount++;
+      if (!late) pending.done.fail(overError(pending.ctx, now));
+      else pending.done.fail(pending.submitted ? cause(pending.start) : refusal('ERR_DEADLINE'));
+    }
+    this.#dropExpired(this.#queue, now);
+    this.#dropExpired(this.#urgent, now);
+  }
+
+  #dropExpired(queue: RingBuffer<Queued>, now: number): void {
+    for (let head = queue.peek(); head !== undefined; head = queue.peek()) {
+      const gone = head.id < 0 ? head.until <= now : !this.#table.has(head.id);
+      if (!gone) break;
+      queue.shift();
+      this.#queuedBytes -= head.data.length;
+    }
+  }
+
+  failAll(err: ServerError): void {
+    const all = [...this.#table.values()];
+    this.#table.clear();
+    this.#queue.clear();
+    this.#urgent.clear();
+    this.#queuedBytes = 0;
+    this.#pendingBytes = 0;
+    this.failedCount += all.length;
+    for (const pending of all) pending.done.fail(err);
+  }
+}
+
+const UNBOUNDED: ProposalBounds = {
+  maxPendingProposals: Number.POSITIVE_INFINITY,
+  maxPendingBytes: Number.POSITIVE_INFINITY,
+};
+const URGENT_FACTOR = 1.5;

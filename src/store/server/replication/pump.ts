@@ -1,0 +1,312 @@
+import { assert } from '../../../base/util/assert.js';
+import type { Env } from '../../../base/util/env.js';
+import { failpoint } from '../../../base/util/failpoints.js';
+import { diskTimes, exponential } from '../../../base/util/histogram.js';
+import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { entryWire } from '../../../base/wire/index.js';
+import type { PeerHub } from '../../peer/api.js';
+import type { Entry, HardState, Message, Raft, Ready, SoftState } from '../../raft/index.js';
+import { entryBytes, MessageKind, Role } from '../../raft/index.js';
+import type { Wal } from '../../storage/wal/index.js';
+import type { Applier } from '../state/applier.js';
+import { Pacer } from './pacer.js';
+import type { Proposals, Queued } from './proposals.js';
+import type { ReadIndexer } from './read-index.js';
+import type { Waker } from './waker.js';
+import { walSnapshot } from './wal-snapshot.js';
+
+/** Time for applying entries in one turn. */
+const APPLY_MS = 5;
+/** Bytes of entries applied between checks of the clock. */
+const APPLY_BYTES = 32 << 10;
+/** Bytes of proposals passed to raft or to the leader at once. */
+const BATCH_BYTES_MAX = 1 << 20;
+
+export interface PumpParts {
+  readonly env: Env;
+  readonly raft: Raft;
+  readonly wal: Wal;
+  readonly hub: PeerHub;
+  /** Nothing is applied while the backend is full. */
+  readonly backend: { readonly full: boolean };
+  readonly waker: Waker;
+  readonly proposals: Proposals;
+  readonly reads: ReadIndexer;
+  readonly applier: Applier;
+  readonly leadership: { changed(state: SoftState): void };
+  /** Streams the snapshot of a MsgSnap. */
+  readonly transfer: { send(message: Message): void };
+  /** Installs the snapshot of a Ready. The pump pauses until `done`. */
+  readonly installer: { install(ready: Ready, done: () => void): void };
+  /** Called after entries were applied and reads confirmed. */
+  readonly answered: () => void;
+  /** Called once all work of a turn is started. */
+  readonly turnEnded: (now: number) => void;
+}
+
+interface InFlight {
+  readonly ready: Ready;
+  durable: boolean;
+}
+
+/**
+ * Main loop of a member. Once a turn it passes queued proposals and reads to raft, then executes raft's Readys. Messages are
+ * sent in parallel with the disk write, except promises, which wait for it (raft/DESIGN.md, "the Ready contract").
+ *
+ *   proposals, reads, messages, ticks ──> raft ──> send │ persist ──> send promises │ apply ──> answers
+ */
+export class Pump {
+  readonly #env: Env;
+  readonly #raft: Raft;
+  readonly #wal: Wal;
+  readonly #hub: PeerHub;
+  readonly #proposals: Proposals;
+  readonly #reads: ReadIndexer;
+  readonly #parts: PumpParts;
+  readonly #applier: Applier;
+  readonly #pacer: Pacer;
+  /** Readys that are not acknowledged yet, in order of token. */
+  readonly #inFlight = new RingBuffer<InFlight>();
+  readonly walSync = diskTimes();
+  /** Entries in one write to the log. */
+  readonly walBatches = exponential(1, 4, 8);
+  /** Entries applied in one turn. */
+  readonly applyBatches = exponential(1, 4, 8);
+  /** Duration of such a turn, seconds. */
+  readonly applyTimes = exponential(0.0001, 2, 16);
+  readonly #toApply = new RingBuffer<readonly Entry[]>();
+  /** Entries whose apply takes more than a turn. */
+  #halfApplied: readonly Entry[] | null = null;
+  #installing = false;
+  /** Commit index of the last hard state written. An install keeps it until the new store is in place. */
+  #commitWritten: number;
+
+  /** @param commit commit index of the hard state in the log */
+  constructor(parts: PumpParts, commit: number) {
+    this.#parts = parts;
+    this.#env = parts.env;
+    this.#raft = parts.raft;
+    this.#wal = parts.wal;
+    this.#hub = parts.hub;
+    this.#proposals = parts.proposals;
+    this.#reads = parts.reads;
+    this.#applier = parts.applier;
+    this.#pacer = new Pacer(parts.env, parts.raft, parts.waker.wake, () => this.#saveCommit());
+    this.#commitWritten = commit;
+    parts.waker.run = () => this.#run();
+  }
+
+  /** Whether a snapshot is being installed. */
+  get installing(): boolean {
+    return this.#installing;
+  }
+
+  /** Whether an entry is applied in part. */
+  get applying(): boolean {
+    return this.#halfApplied !== null;
+  }
+
+  #run(): void {
+    if (this.#installing) return;
+    const now = this.#env.clock.now();
+    this.#submit(now);
+    this.#reads.startRound(now);
+    while (!this.#installing && this.#raft.hasReady()) this.#handle(this.#raft.ready());
+    this.#apply();
+    this.#parts.answered();
+    this.#hub.flush();
+    if (!this.#installing) this.#parts.turnEnded(now);
+    this.#pacer.turnEnded(now);
+    // Applying may have made new Readys possible (a page of committed entries, a configuration change).
+    if (!this.#installing && this.#raft.hasReady()) this.#parts.waker.wake();
+  }
+
+  #submit(now: number): void {
+    const { leader } = this.#raft;
+    const { queuedCount, queuedBytes } = this.#proposals;
+    if (leader === 0n || queuedCount === 0) return;
+    const leads = leader === this.#raft.id;
+    if (leads && this.#pacer.shouldGather(now, queuedCount, queuedBytes)) return;
+    if (leads) this.#pacer.roundStarted(now);
+    while (this.#proposals.queuedCount > 0) {
+      const batch = this.#proposals.take(BATCH_BYTES_MAX, now);
+      if (batch.length === 0) return;
+      if (!this.#accepted(leader, batch)) {
+        this.#proposals.putBack(batch);
+        return;
+      }
+    }
+  }
+
+  #accepted(leader: bigint, batch: readonly Queued[]): boolean {
+    const datas = batch.map((queued) => queued.data);
+    if (leader === this.#raft.id) return this.#raft.propose(datas) === 'accepted';
+    return this.#hub.forward(leader, datas);
+  }
+
+  #handle(ready: Ready): void {
+    if (ready.softState !== null) this.#parts.leadership.changed(ready.softState);
+    if (this.isLeader) failpoint('raftBeforeLeaderSend');
+    for (const message of ready.messages) this.#send(message);
+    for (const state of ready.readStates) this.#reads.confirmed(state.ctx, state.index);
+    if (ready.committedEntries.length > 0) this.#toApply.push(ready.committedEntries);
+    const flight: InFlight = { ready, durable: false };
+    this.#inFlight.push(flight);
+    if (ready.snapshot !== null) this.#install(flight);
+    else if (ready.mustSync) {
+      // The way to a follower's disk and back is longer than that to ours.
+      if (ready.messages.length > 0) this.#hub.flush();
+      this.#persist(flight);
+    } else {
+      if (ready.hardState !== null) this.#defer(ready.hardState);
+      this.#durable(flight);
+    }
+  }
+
+  #send(message: Message): void {
+    if (message.kind === MessageKind.Snap) this.#parts.transfer.send(message);
+    else this.#hub.send(message);
+  }
+
+  /**
+   * Defers the write of a new commit index, which no promise depends on: under load it is written with the next entries. A
+   * write of its own would wake the disk's thread and this one as often as a write of entries.
+   */
+  #defer(hardState: HardState): void {
+    this.#commitWritten = hardState.commit;
+    this.#wal.defer(hardState);
+    this.#pacer.commitMoved(this.#env.clock.now());
+  }
+
+  #saveCommit(): void {
+    if (this.#parts.waker.stopped) return;
+    this.#wal.saveDeferred((err) => {
+      if (err !== null) this.#env.fatal(err);
+    });
+  }
+
+  #persist(flight: InFlight): void {
+    const { hardState, entries } = flight.ready;
+    for (const entry of entries) entryWire(entry);
+    if (entries.length > 0) this.walBatches.observe(entries.length);
+    failpoint('raftBeforeSave');
+    if (hardState !== null) this.#commitWritten = hardState.commit;
+    const { clock } = this.#env;
+    const start = clock.now();
+    if (entries.length > 0) this.#pacer.entriesWritten(start);
+    this.#wal.save(hardState, entries as never, true, (err) => {
+      if (err !== null) return this.#env.fatal(err);
+      this.walSync.observe((clock.now() - start) / 1000);
+      failpoint('raftAfterSave');
+      this.#durable(flight);
+      // Acknowledgements leave in this turn, unless others are about to follow.
+      if (this.#inFlight.length === 0) this.#hub.flush();
+      this.#parts.waker.wake();
+    });
+  }
+
+  /**
+   * Installs a snapshot in an order that survives a crash at any point: first term and vote, with the old commit index, since
+   * the log does not reach the new one yet; then the store; then the log's record of the snapshot.
+   */
+  #install(flight: InFlight): void {
+    // Finish an entry that is applied in part, since it cannot be rolled back.
+    if (this.#halfApplied !== null) while (!this.#applier.resume());
+    this.#halfApplied = null;
+    this.#installing = true;
+    // The snapshot includes all entries that wait to be applied.
+    this.#toApply.clear();
+    const { hardState, entries, snapshot } = flight.ready;
+    assert(snapshot !== null && entries.length === 0, 'a Ready with a snapshot has no entries');
+    const before = hardState === null ? null : { ...hardState, commit: this.#commitWritten };
+    const failed = (err: Error | null): err is Error => {
+      if (err !== null) this.#env.fatal(err);
+      return err !== null;
+    };
+    failpoint('raftBeforeSaveSnap');
+    this.#wal.save(before, [], before !== null, (saveError) => {
+      if (failed(saveError)) return;
+      this.#parts.installer.install(flight.ready, () => {
+        this.#wal.saveSnapshot(
+          walSnapshot(snapshot),
+          (recordError) => {
+            if (failed(recordError)) return;
+            failpoint('raftAfterSaveSnap');
+            if (hardState !== null) this.#commitWritten = hardState.commit;
+            this.#wal.save(hardState, [], hardState !== null, (err) => {
+              if (failed(err)) return;
+              failpoint('raftBeforeApplySnap');
+              this.#installing = false;
+              this.#durable(flight);
+              failpoint('raftAfterApplySnap');
+              this.#wal.release(snapshot.index);
+              failpoint('raftAfterWALRelease');
+              this.#parts.waker.wake();
+            });
+          },
+          true,
+        );
+      });
+    });
+  }
+
+  #durable(flight: InFlight): void {
+    flight.durable = true;
+    let last = 0;
+    for (let head = this.#inFlight.peek(); head?.durable === true; head = this.#inFlight.peek()) {
+      this.#inFlight.shift();
+      if (!this.isLeader) failpoint('raftBeforeFollowerSend');
+      for (const message of head.ready.messagesAfterPersist) this.#send(message);
+      last = head.ready.token;
+    }
+    if (last > 0) this.#raft.persisted(last);
+  }
+
+  #apply(): void {
+    if (this.#halfApplied !== null || (this.#toApply.length > 0 && !this.#parts.backend.full)) this.#applyTimed();
+    this.#reads.applied(this.#raft.appliedIndex);
+  }
+
+  /** Applies entries for about APPLY_MS, so that messages, ticks and disk events are not delayed. */
+  #applyTimed(): void {
+    const { clock } = this.#env;
+    const start = clock.now();
+    let count = 0;
+    for (;;) {
+      const entries = this.#halfApplied ?? this.#nextToApply();
+      if (entries === null) break;
+      const all = this.#halfApplied === null ? this.#applier.apply(entries) : this.#applier.resume();
+      this.#halfApplied = all ? null : entries;
+      if (all) {
+        count += entries.length;
+        this.#raft.applied((entries[entries.length - 1] as Entry).index);
+        if (clock.now() - start < APPLY_MS) continue;
+      }
+      if (!all || this.#toApply.length > 0) this.#parts.waker.wake();
+      break;
+    }
+    const took = clock.now() - start;
+    this.applyBatches.observe(count);
+    this.applyTimes.observe(took / 1000);
+  }
+
+  #nextToApply(): readonly Entry[] | null {
+    if (this.#parts.backend.full) return null;
+    const committed = this.#toApply.shift();
+    if (committed === undefined) return null;
+    const entries = sliceOf(committed);
+    if (entries.length < committed.length) this.#toApply.unshift(committed.slice(entries.length));
+    return entries;
+  }
+
+  get isLeader(): boolean {
+    return this.#raft.role === Role.Leader;
+  }
+}
+
+/** Returns the first entries, up to APPLY_BYTES but at least one. */
+function sliceOf(entries: readonly Entry[]): readonly Entry[] {
+  let end = 0;
+  for (let bytes = 0; end < entries.length && bytes < APPLY_BYTES; end++) bytes += entryBytes(entries[end] as Entry);
+  return end === entries.length ? entries : entries.slice(0, end);
+}

@@ -1,0 +1,164 @@
+import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import type { CallContext } from '../api.js';
+import type { ServerError } from '../errors.js';
+import { refusal } from '../errors.js';
+import { callIsOver, overError } from './call-over.js';
+
+/** Linearizable read that waits until the applied state is at least as new as the moment it was added. */
+export interface Reader {
+  /** Call that the read belongs to. The read is dropped if the call ends early. */
+  readonly ctx?: CallContext;
+  /** @param confirmedAt start of the ReadIndex round that confirmed the read, ms, monotonic */
+  ready(confirmedAt: number): void;
+  fail(err: ServerError): void;
+}
+
+interface Waiting {
+  readonly reader: Reader;
+  readonly since: number;
+}
+
+interface Round {
+  /** Number of the round's first attempt. */
+  readonly ctx: number;
+  readonly startedAt: number;
+  readers: Waiting[];
+  /** Index to apply before the reads run; set once the round is confirmed. */
+  index: number;
+}
+
+/** Longest time that reads wait for the round in flight, ms. On a long line they would wait for it as long as for their own. */
+const GATHER_MS = 25;
+
+/**
+ * Batches linearizable reads into rounds of ReadIndex (Raft thesis 6.4). Reads added while a round is in flight share the next.
+ * Each attempt has a new number, and its answer confirms the rounds that had begun by then and no later one. On a long line
+ * every answer comes after further attempts.
+ */
+export class ReadIndexer {
+  #waiting: Waiting[] = [];
+  #inFlight: Round[] = [];
+  #ctx: number;
+  #attemptedAt = 0;
+  /** Retried attempts. */
+  slowCount = 0;
+  /** Reads that were not confirmed in time. */
+  failedCount = 0;
+  /** Number of leaders seen, including the first. */
+  leaderChanges = 0;
+  readonly #confirmed = new RingBuffer<Round>();
+  readonly #ask: (ctx: number) => void;
+
+  /**
+   * @param ask starts an attempt: raft.readIndex(ctx)
+   * @param lastCtx random, so that an answer meant for this member's previous process confirms nothing
+   */
+  constructor(ask: (ctx: number) => void, lastCtx = 0) {
+    this.#ctx = lastCtx;
+    this.#ask = ask;
+  }
+
+  add(reader: Reader, now: number): void {
+    this.#waiting.push({ reader, since: now });
+  }
+
+  /** Starts a round if reads wait and none has just begun; called once a turn. */
+  startRound(now: number): void {
+    if (this.#waiting.length === 0 || (this.#inFlight.length > 0 && now - this.#attemptedAt < GATHER_MS)) return;
+    const readers = dropOver(this.#waiting, now);
+    this.#waiting = [];
+    if (readers.length === 0) return;
+    this.#inFlight.push({ ctx: this.#ctx + 1, startedAt: now, readers, index: 0 });
+    this.#attempt(now);
+  }
+
+  #attempt(now: number): void {
+    this.#ctx++;
+    this.#attemptedAt = now;
+    this.#ask(this.#ctx);
+  }
+
+  /** Called when raft has confirmed attempt `ctx`. Its reads run once `index` is applied. */
+  confirmed(ctx: number, index: number): void {
+    if (ctx > this.#ctx) return;
+    for (let round = this.#inFlight[0]; round !== undefined && round.ctx <= ctx; round = this.#inFlight[0]) {
+      this.#inFlight.shift();
+      round.index = index;
+      this.#confirmed.push(round);
+    }
+  }
+
+  /** Runs the confirmed reads whose index is applied. */
+  applied(index: number): void {
+    for (let head = this.#confirmed.peek(); head !== undefined && head.index <= index; head = this.#confirmed.peek()) {
+      this.#confirmed.shift();
+      for (const waiting of head.readers) waiting.reader.ready(head.startedAt);
+    }
+  }
+
+  /** Retries the rounds in flight, since the old leader may never answer. */
+  leaderChanged(now: number): void {
+    this.leaderChanges++;
+    if (this.#inFlight.length > 0) this.#attempt(now);
+  }
+
+  /** Retries an attempt without an answer, and fails reads older than `timeoutMs`. */
+  tick(now: number, retryMs: number, timeoutMs: number): void {
+    const live = (list: Waiting[]): Waiting[] => {
+      const left = dropOver(expire(list, now, timeoutMs), now);
+      this.failedCount += list.length - left.length;
+      return left;
+    };
+    this.#waiting = live(this.#waiting);
+    for (const round of this.#inFlight) round.readers = live(round.readers);
+    this.#inFlight = this.#inFlight.filter((round) => round.readers.length > 0);
+    if (this.#inFlight.length > 0 && now - this.#attemptedAt >= retryMs) {
+      this.slowCount++;
+      this.#attempt(now);
+    }
+    for (let i = 0; i < this.#confirmed.length; i++) {
+      const round = this.#confirmed.at(i);
+      if (round === undefined || round.readers.length === 0) continue;
+      if (!late(round.readers[0] as Waiting, now, timeoutMs)) break;
+      for (const waiting of round.readers.splice(0)) waiting.reader.fail(refusal('ERR_TIMEOUT'));
+    }
+  }
+
+  failAll(err: ServerError): void {
+    const all = [...this.#waiting, ...this.#inFlight.flatMap((round) => round.readers)];
+    this.#waiting = [];
+    this.#inFlight = [];
+    for (let round = this.#confirmed.shift(); round !== undefined; round = this.#confirmed.shift()) {
+      all.push(...round.readers);
+    }
+    for (const waiting of all) waiting.reader.fail(err);
+  }
+}
+
+/** Fails the reads whose call has ended early. @returns the others */
+function dropOver(list: Waiting[], now: number): Waiting[] {
+  let stay: Waiting[] | null = null;
+  for (const [n, waiting] of list.entries()) {
+    const ctx = waiting.reader.ctx ?? null;
+    if (!callIsOver(ctx, now)) {
+      stay?.push(waiting);
+      continue;
+    }
+    stay ??= list.slice(0, n);
+    waiting.reader.fail(overError(ctx, now));
+  }
+  return stay ?? list;
+}
+
+function late(waiting: Waiting, now: number, timeoutMs: number): boolean {
+  return now - waiting.since >= timeoutMs;
+}
+
+/** Fails reads older than `timeoutMs`, which are at the front. @returns the others */
+function expire(list: Waiting[], now: number, timeoutMs: number): Waiting[] {
+  let n = 0;
+  while (n < list.length && late(list[n] as Waiting, now, timeoutMs)) n++;
+  if (n === 0) return list;
+  for (const waiting of list.slice(0, n)) waiting.reader.fail(refusal('ERR_TIMEOUT'));
+  return list.slice(n);
+}

@@ -1,0 +1,65 @@
+import type { Timers } from '../../../base/util/env.js';
+import { hex } from '../../../base/util/hex.js';
+import type { Logger } from '../../../base/util/log.js';
+import type { Raft } from '../../raft/index.js';
+import { REMOVED } from '../state/membership.js';
+
+/** Delay between applying the removal and the end, ms; as etcd's. */
+const DELAY_MS = 1000;
+
+/**
+ * Stops a member that was removed from its cluster. etcd's ends a second after applying the change. Ours stays until another
+ * voter refuses its messages, which proves that this voter has applied the change too. A voter that crashed before it knew
+ * the change as committed may still need our vote, by the old configuration, and could otherwise never elect a leader.
+ */
+export class Removal {
+  readonly #timers: Timers;
+  readonly #log: Logger;
+  readonly #raft: Raft;
+  readonly #end: () => void;
+  #state: 'member' | 'removed' | 'ending' = 'member';
+
+  /** @param end stops the member; called once */
+  constructor(timers: Timers, log: Logger, raft: Raft, end: () => void) {
+    this.#timers = timers;
+    this.#log = log;
+    this.#raft = raft;
+    this.#end = end;
+  }
+
+  /** Called when this member has applied its own removal. */
+  applied(): void {
+    if (this.#state !== 'member') return;
+    this.#logRemoval();
+    const { voters } = this.#raft.confState;
+    if (voters.length === 0) return this.#endSoon();
+    this.#state = 'removed';
+    this.#timers.set(DELAY_MS, () => {
+      if (this.#state !== 'removed') return;
+      const left = voters.map(hex);
+      this.#log.warn('waiting to stop until another voter has applied the removal of this member', { voters: left });
+    });
+  }
+
+  /**
+   * Called when a peer refuses us as removed, perhaps before we have applied the change. A learner's refusal is no proof that
+   * the voters can do without us.
+   */
+  refused(by: bigint): void {
+    if (this.#state === 'ending') return;
+    if (this.#state === 'removed' && this.#raft.confState.learners.includes(by)) return;
+    if (this.#state === 'member') this.#logRemoval();
+    this.#endSoon();
+  }
+
+  #logRemoval(): void {
+    this.#log.warn('server error', { error: REMOVED, member: hex(this.#raft.id) });
+    this.#log.warn('data-dir used by this member must be removed');
+  }
+
+  /** Ends after a delay, so that pending messages still reach the peers. */
+  #endSoon(): void {
+    this.#state = 'ending';
+    this.#timers.set(DELAY_MS, this.#end);
+  }
+}

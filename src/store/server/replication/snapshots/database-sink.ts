@@ -1,0 +1,95 @@
+import type { Disk, DiskFile, Env } from '../../../../base/util/env.js';
+import type { SnapshotSink } from '../../../peer/index.js';
+import type { SnapshotMeta } from '../../../raft/index.js';
+import { BboltReader, FilePin } from '../../../storage/bbolt/index.js';
+import { exportSnapshot } from '../../../storage/snapshot/index.js';
+import { confStateJson } from '../../state/conf-changes.js';
+import { memberRowsOf } from './v2-store.js';
+
+/** Contents of an etcd leader's MsgSnap. */
+type DatabaseMeta = SnapshotMeta & { readonly v2Store: string };
+
+/** Bytes that are read of the file at once. */
+const READ_BYTES = 256 << 10;
+
+/**
+ * Receives an etcd database. bbolt's pages are in no order of use, so they are written to a file first. Its rows are then passed on
+ * as one of our own snapshots, which checks and installs them.
+ */
+export class DatabaseSink implements SnapshotSink {
+  readonly #env: Env;
+  readonly #path: string;
+  readonly #meta: DatabaseMeta;
+  readonly #rows: SnapshotSink;
+  readonly #file: DiskFile;
+  #isOver = false;
+
+  /** @param path of the file, which is removed at the end */
+  constructor(env: Env, path: string, meta: DatabaseMeta, rows: SnapshotSink) {
+    this.#env = env;
+    this.#path = path;
+    this.#meta = meta;
+    this.#rows = rows;
+    this.#file = env.disk.open(path, { create: true });
+  }
+
+  write(chunk: Buffer, cb: (err: Error | null) => void): void {
+    this.#file.write(this.#file.size, [chunk]);
+    this.#file.flushed(cb);
+  }
+
+  end(cb: (err: Error | null) => void): void {
+    const finish = (err: Error | null): void => {
+      if (err !== null) this.#rows.abort();
+      this.#discard();
+      cb(err);
+    };
+    const { index, term, confState, v2Store } = this.#meta;
+    let pin: FilePin;
+    try {
+      const reader = new BboltReader(readerOf(this.#env.disk, this.#path));
+      const position = { index, term, confState: Buffer.from(confStateJson(confState)) };
+      pin = new FilePin(reader, position, this.#env.timers, memberRowsOf(v2Store));
+    } catch (err) {
+      return finish(err as Error);
+    }
+    pin.measure((err) => {
+      if (err !== null || this.#isOver) return finish(err ?? new Error('snapshot: aborted'));
+      const rows = exportSnapshot(pin, this.#env.timers);
+      const pass = (): void =>
+        rows.next((readError, chunk) => {
+          if (readError !== null) return finish(readError);
+          if (chunk === null) return this.#rows.end(finish);
+          this.#rows.write(chunk, (writeError) => (writeError === null ? pass() : finish(writeError)));
+        });
+      pass();
+    });
+  }
+
+  abort(): void {
+    this.#rows.abort();
+    this.#discard();
+  }
+
+  #discard(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#file.close(() => this.#env.disk.discard(this.#path, () => {}));
+  }
+}
+
+/** Reads ahead, as most neighbours of a page are used soon. */
+function readerOf(disk: Disk, path: string): { size: number; read(offset: number, length: number): Buffer } {
+  let start = 0;
+  let block: Buffer = Buffer.alloc(0);
+  return {
+    size: disk.size(path),
+    read: (offset, length) => {
+      if (offset < start || offset + length > start + block.length) {
+        start = offset;
+        block = disk.read(path, offset, Math.max(length, READ_BYTES));
+      }
+      return block.subarray(offset - start, offset - start + length);
+    },
+  };
+}

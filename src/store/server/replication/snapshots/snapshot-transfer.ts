@@ -1,0 +1,199 @@
+import type { Env } from '../../../../base/util/env.js';
+import { failpoint } from '../../../../base/util/failpoints.js';
+import { hex } from '../../../../base/util/hex.js';
+import type { Logger } from '../../../../base/util/log.js';
+import type { PeerHub, SnapshotSink } from '../../../peer/index.js';
+import type { Raft, Ready, SnapshotMeta } from '../../../raft/index.js';
+import { Message, MessageKind } from '../../../raft/index.js';
+import type { StoredBackend } from '../../../storage/backend/index.js';
+import type { SnapshotHeader } from '../../../storage/snapshot/index.js';
+import { exportSnapshot, SnapshotImport } from '../../../storage/snapshot/index.js';
+import { parseConfState } from '../../state/conf-changes.js';
+import { DatabaseSink } from './database-sink.js';
+import type { KeptLog } from './kept-log.js';
+import { sendDatabase } from './send-database.js';
+
+type Done = (err: Error | null) => void;
+
+/** Size of the first chunk: the leader's term, u64 big endian. The exporter's chunks follow. */
+const TERM_BYTES = 8;
+
+/** Completely received snapshot. */
+interface Arrived {
+  readonly header: SnapshotHeader;
+  readonly rows: SnapshotImport;
+}
+
+/**
+ * Sends and receives snapshots between members. The sender streams the backend's rows at its flushed index. The receiver
+ * writes them to a second store, and passes the MsgSnap to raft once all rows are verified. If raft accepts it, the stores
+ * are swapped; the old state is served until then.
+ */
+export class SnapshotTransfer {
+  readonly #env: Env;
+  readonly #log: Logger;
+  readonly #backend: StoredBackend;
+  readonly #raft: Raft;
+  readonly #hub: PeerHub;
+  readonly #wake: () => void;
+  readonly #kept: KeptLog;
+  /** Term in which a snapshot was begun, for each member that one is being sent to. */
+  readonly #sending = new Map<bigint, number>();
+  #receiving: SnapshotImport | null = null;
+  #arrived: Arrived | null = null;
+  #installing = false;
+  #readers: (() => void)[] = [];
+
+  constructor(parts: { env: Env; backend: StoredBackend; raft: Raft; hub: PeerHub; kept: KeptLog; wake: () => void }) {
+    this.#env = parts.env;
+    this.#log = parts.env.log.with({ caller: 'store/server/replication/snapshots/snapshot-transfer.ts' });
+    this.#backend = parts.backend;
+    this.#raft = parts.raft;
+    this.#hub = parts.hub;
+    this.#kept = parts.kept;
+    this.#wake = parts.wake;
+  }
+
+  // --- the sender ---
+
+  /** Sends the snapshot of a MsgSnap, and reports the outcome to raft. */
+  send(message: Message): void {
+    const { to, term } = message;
+    const leads = (): boolean => this.#raft.isLeader && this.#raft.term === term;
+    // The report of a snapshot that is under way stands for this one too.
+    if (!leads() || this.#sending.get(to) === term) return;
+    this.#sending.set(to, term);
+    this.#kept.hold(to, this.#raft.appliedIndex);
+    this.#log.info('sending database snapshot', { to: hex(to), bytes: this.#backend.sizeInUse });
+    const report = (err: Error | null): void => {
+      if (this.#sending.get(to) === term) this.#sending.delete(to);
+      if (err === null) this.#log.info('sent database snapshot', { to: hex(to) });
+      else this.#log.warn('failed to send database snapshot', { to: hex(to), error: err.message });
+      if (!leads()) return;
+      if (err !== null) this.#kept.release(to);
+      this.#raft.reportSnapshot(to, err === null);
+      this.#wake();
+    };
+    this.#backend.flush((flushError) => {
+      if (flushError !== null) return report(flushError);
+      this.#backend.pin((err, pin) => {
+        if (err !== null || pin === null) return report(err);
+        if (this.#hub.isEtcd(to)) return sendDatabase({ env: this.#env, hub: this.#hub, pin }, message, report);
+        const rows = exportSnapshot(pin, this.#env.timers);
+        let first = true;
+        this.#hub.sendSnapshot(
+          to,
+          {
+            next: (cb) => {
+              if (!leads()) return cb(new Error('this member no longer leads'), null);
+              if (!first) return rows.next(cb);
+              first = false;
+              this.#env.timers.defer(() => cb(null, termChunk(term)));
+            },
+            close: () => {
+              rows.close();
+            },
+          },
+          report,
+        );
+      });
+    });
+  }
+
+  // --- the receiver ---
+
+  /**
+   * Takes the leader's snapshot in place of one that is being received, whose sender may have vanished without a word. Refuses
+   * it during an install: it would replace the rows under that.
+   */
+  readonly receive = (from: bigint): SnapshotSink | null => {
+    if (this.#installing || this.#arrived !== null) return null;
+    if (this.#receiving !== null && from !== this.#raft.leader) return null;
+    this.#receiving?.abort();
+    this.#log.info('receiving database snapshot', { from: hex(from) });
+    const rows = new SnapshotImport(this.#env, this.#backend);
+    this.#receiving = rows;
+    let term = -1;
+    return {
+      write: (chunk, cb) => {
+        if (term >= 0) return rows.write(chunk, cb);
+        if (chunk.length !== TERM_BYTES) return cb(new Error('snapshot: the first chunk is not a term'));
+        term = Number(chunk.readBigUInt64BE());
+        cb(null);
+      },
+      end: (cb) => {
+        rows.end((err, header) => {
+          if (this.#receiving !== rows) return cb(new Error('snapshot: a newer one has taken its place'));
+          this.#receiving = null;
+          if (err !== null || header === null) return rows.abort(() => cb(err ?? new Error('snapshot: incomplete')));
+          this.#offer({ header, rows }, from, term);
+          cb(null);
+        });
+      },
+      abort: () => {
+        if (this.#receiving === rows) this.#receiving = null;
+        rows.abort();
+      },
+    };
+  };
+
+  /** As `receive`, for the database of an etcd leader. */
+  readonly receiveDatabase = (from: bigint, term: number, meta: SnapshotMeta, v2Store: string): SnapshotSink | null => {
+    const rows = this.receive(from);
+    if (rows === null) return null;
+    rows.write(termChunk(term), () => {});
+    return new DatabaseSink(this.#env, this.#backend.sidePath(), { ...meta, v2Store }, rows);
+  };
+
+  #offer(arrived: Arrived, from: bigint, term: number): void {
+    this.#arrived = arrived;
+    const { index, term: snapshotTerm, confState } = arrived.header;
+    const message = new Message(MessageKind.Snap, this.#raft.id, from, term);
+    message.snapshot = { index, term: snapshotTerm, confState: parseConfState(confState) };
+    this.#raft.step(message);
+    this.#wake();
+  }
+
+  /** Discards a received snapshot that raft did not accept in this turn. */
+  turnEnded(): void {
+    const arrived = this.#arrived;
+    if (arrived === null || this.#installing) return;
+    this.#arrived = null;
+    this.#log.info('discarded a database snapshot that raft did not accept', {
+      'snapshot-index': arrived.header.index,
+    });
+    arrived.rows.abort();
+  }
+
+  /** Swaps in the snapshot of a Ready. */
+  install(ready: Ready, cb: Done): void {
+    const arrived = this.#arrived;
+    if (arrived === null || arrived.header.index !== ready.snapshot?.index) {
+      return cb(new Error(`no rows for the snapshot at index ${ready.snapshot?.index}`));
+    }
+    this.#installing = true;
+    failpoint('applyBeforeOpenSnapshot');
+    arrived.rows.install(cb);
+  }
+
+  /** Called when all state in memory is reloaded from the new store; runs the waiting reads. */
+  installed(): void {
+    this.#installing = false;
+    this.#arrived = null;
+    const readers = this.#readers;
+    this.#readers = [];
+    for (const read of readers) read();
+  }
+
+  /** Runs a read of the local state now, or after an install in progress. */
+  whenReadable(read: () => void): void {
+    if (this.#installing) this.#readers.push(read);
+    else read();
+  }
+}
+
+function termChunk(term: number): Buffer {
+  const chunk = Buffer.alloc(TERM_BYTES);
+  chunk.writeBigUInt64BE(BigInt(term));
+  return chunk;
+}

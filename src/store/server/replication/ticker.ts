@@ -1,0 +1,104 @@
+import type { Env, TimerHandle } from '../../../base/util/env.js';
+import { exponential } from '../../../base/util/histogram.js';
+
+/** Part of a member that acts by the clock. */
+export interface Ticking {
+  /** @param now ms, monotonic */
+  tick(now: number): void;
+}
+
+/** Longest sleep of the timer, in heartbeats, while those of a leader arrive. Below any election timeout, which is at least 5. */
+const SLEEP = 3;
+
+/**
+ * Ticks the parts of a member in order, every heartbeat interval. A follower ticks when a heartbeat arrives, and its timer
+ * only makes up for missing ones: an idle follower then wakes once an interval and not twice.
+ */
+export class Ticker {
+  /** Heartbeats that this member, as leader, sent late because its event loop was busy. */
+  lateHeartbeats = 0;
+  /** How much later than planned the event loop ran the timer, s. */
+  readonly lateness = exponential(0.0001, 1.25, 60);
+  latenessMax = 0;
+  readonly #env: Env;
+  readonly #raft: Ticking & { readonly isLeader: boolean };
+  readonly #heartbeatMs: number;
+  readonly #parts: readonly Ticking[];
+  #timer: TimerHandle | null = null;
+  #dueAt = 0;
+  #stopped = false;
+  #tickedAt = Number.NEGATIVE_INFINITY;
+  /** Heartbeats after the last tick at which the timer ticks. */
+  #sleep = 1;
+
+  /** @param parts ticked after raft */
+  constructor(env: Env, raft: Ticking & { isLeader: boolean }, heartbeatMs: number, parts: readonly Ticking[]) {
+    this.#env = env;
+    this.#raft = raft;
+    this.#heartbeatMs = heartbeatMs;
+    this.#parts = parts;
+  }
+
+  start(): void {
+    if (this.#stopped) return;
+    this.#arm(this.#heartbeatMs);
+    this.#tick(this.#env.clock.now());
+  }
+
+  /** Called before raft sees the heartbeat of a leader, which restarts its election timeout. */
+  heartbeat(): void {
+    const now = this.#env.clock.now();
+    this.#sleep = SLEEP;
+    // The timer may have ticked just before, or several heartbeats may arrive together.
+    if (!this.#stopped && now - this.#tickedAt >= this.#heartbeatMs / 2) this.#tick(now);
+  }
+
+  /** Called when the leader has changed or may be gone: ticks every interval again. */
+  hurry(): void {
+    if (this.#sleep === 1) return;
+    this.#sleep = 1;
+    if (this.#timer === null) return;
+    this.#env.timers.clear(this.#timer);
+    this.#arm(Math.max(0, this.#tickedAt + this.#heartbeatMs - this.#env.clock.now()));
+  }
+
+  #arm(ms: number): void {
+    this.#dueAt = this.#env.clock.now() + ms;
+    this.#timer = this.#env.timers.set(ms, () => this.#run());
+  }
+
+  /** Stops the member if a part throws: that is a bug, and the state may be inconsistent. */
+  #run(): void {
+    try {
+      this.#timerFired();
+    } catch (err) {
+      this.#env.fatal(err as Error);
+    }
+  }
+
+  #timerFired(): void {
+    const now = this.#env.clock.now();
+    const late = Math.max(0, now - this.#dueAt) / 1000;
+    this.lateness.observe(late);
+    this.latenessMax = Math.max(this.latenessMax, late);
+    const left = this.#tickedAt + this.#sleep * this.#heartbeatMs - now;
+    // Timers may fire slightly early.
+    if (left >= 1) return this.#arm(left);
+    if (this.#raft.isLeader && now - this.#tickedAt > 2 * this.#heartbeatMs) this.lateHeartbeats++;
+    // Heartbeats are missing: the election timeout has run on while the timer slept.
+    for (; this.#sleep > 1; this.#sleep--) this.#raft.tick(now);
+    this.#arm(this.#heartbeatMs);
+    this.#tick(now);
+  }
+
+  #tick(now: number): void {
+    this.#tickedAt = now;
+    this.#raft.tick(now);
+    for (const part of this.#parts) part.tick(now);
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    if (this.#timer !== null) this.#env.timers.clear(this.#timer);
+  }
+}

@@ -1,0 +1,155 @@
+import type { Clock, SlowCrypto } from '../../../base/util/env.js';
+import type { Logger } from '../../../base/util/log.js';
+import {
+  AuthRoleAddRequest,
+  AuthUserAddRequest,
+  AuthUserChangePasswordRequest,
+  InternalAuthenticateRequest,
+  InternalKind,
+} from '../../../base/wire/index.js';
+import type { AuthStore, TokenProvider } from '../../auth/index.js';
+import { LoginLimiter } from '../../auth/index.js';
+import { KEY_BYTES_MAX } from '../../storage/bbolt/index.js';
+import type { AuthApi, AuthGuard, CallContext, Completion, Refused } from '../api.js';
+import { refusal, ServerError } from '../errors.js';
+import { authRefusal } from '../state/auth-errors.js';
+
+export interface AuthCallsParts {
+  readonly auth: AuthStore;
+  readonly tokens: TokenProvider;
+  readonly env: { readonly crypto: SlowCrypto; readonly clock: Clock };
+  readonly log: Logger;
+  readonly gate: AuthGuard;
+  readonly proposer: { propose(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext | null): void };
+  /** Runs `go` after a round of ReadIndex. */
+  readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
+}
+
+/** Maximum number of passwords queued for the hashing thread; each takes about 60 ms. */
+const HASHES_MAX = 64;
+const LOGGED_CHARS_MAX = 256;
+
+/** Auth service of the member. Hashes and checks passwords before it proposes anything, so that none is in the log. */
+export class AuthCalls implements AuthApi {
+  readonly #auth: AuthStore;
+  readonly #tokens: TokenProvider;
+  readonly #env: { readonly crypto: SlowCrypto; readonly clock: Clock };
+  readonly #cost: number;
+  readonly #gate: AuthCallsParts['gate'];
+  readonly #proposer: AuthCallsParts['proposer'];
+  readonly #reads: AuthCallsParts['reads'];
+  readonly #log: Logger;
+  readonly #limiter = new LoginLimiter();
+  #hashes = 0;
+
+  /** @param cost of a password's hash */
+  constructor(parts: AuthCallsParts, cost: number) {
+    this.#auth = parts.auth;
+    this.#tokens = parts.tokens;
+    this.#env = parts.env;
+    this.#cost = cost;
+    this.#gate = parts.gate;
+    this.#proposer = parts.proposer;
+    this.#reads = parts.reads;
+    this.#log = parts.log;
+  }
+
+  ask<T>(kind: number, request: Buffer, ctx: CallContext, done: Completion<T>): void {
+    if (kind === InternalKind.AUTH_ROLE_ADD && !nameFits(AuthRoleAddRequest.decode(request).name, done)) return;
+    this.#proposer.propose(kind, request, done, ctx);
+  }
+
+  userAdd(req: AuthUserAddRequest, ctx: CallContext, done: Completion<void>): void {
+    if (!nameFits(req.name, done)) return;
+    const propose = (hashedPassword: string): void => {
+      const body = AuthUserAddRequest.encode({ ...req, password: '', hashedPassword });
+      this.#proposer.propose(InternalKind.AUTH_USER_ADD, body, done, ctx);
+    };
+    if (req.options?.noPassword === true) return propose('');
+    // Checked again at apply. Checked here too, so that nobody without permission can make us hash passwords.
+    this.#gate.asRoot(ctx, done, () => this.#hash(req.password, done, propose));
+  }
+
+  userChangePassword(req: AuthUserChangePasswordRequest, ctx: CallContext, done: Completion<void>): void {
+    const propose = (hashedPassword: string): void => {
+      const body = AuthUserChangePasswordRequest.encode({ ...req, password: '', hashedPassword });
+      this.#proposer.propose(InternalKind.AUTH_USER_CHANGE_PASSWORD, body, done, ctx);
+    };
+    // As in etcd, an empty password is stored without a hash, and no login succeeds with it.
+    if (req.password === '') return propose('');
+    this.#gate.asRoot(ctx, done, () => this.#hash(req.password, done, propose));
+  }
+
+  authenticate(name: string, password: string, ctx: CallContext, done: Completion<string>): void {
+    const who = `${name}\n${hostOf(ctx.remote)}`;
+    if (this.#limiter.wait(who, this.#env.clock.now()) > 0) return done.fail(refusal('ERR_TOO_MANY_REQUESTS'));
+    this.#reads.whenCurrent(done, () => this.#check(name, password, who, done));
+  }
+
+  #check(name: string, password: string, who: string, done: Completion<string>): void {
+    if (!this.#auth.enabled) return done.fail(authRefusal('not-enabled'));
+    const failed = (): void => {
+      this.#limiter.failed(who, this.#env.clock.now());
+      this.#log.warn('invalid authentication was requested', {
+        user: name.slice(0, LOGGED_CHARS_MAX),
+        remote: who.slice(name.length + 1),
+      });
+      done.fail(authRefusal('auth-failed'));
+    };
+    const user = this.#auth.user(name);
+    if (user === undefined) return failed();
+    if (user.options?.noPassword === true) return done.fail(authRefusal('no-password-user'));
+    const { revision } = this.#auth;
+    if (!this.#reserveHash(done)) return;
+    this.#env.crypto.bcryptCompare(password, user.password, (err, same) => {
+      this.#hashes--;
+      if (err !== null) return done.fail(new ServerError('ERR_INTERNAL', err.message));
+      if (!same) return failed();
+      this.#limiter.succeeded(who);
+      this.#assign(name, password, who, revision, done);
+    });
+  }
+
+  /** Proposes the token. The password was right at `revision`: if users changed before the token was assigned, checks again. */
+  #assign(name: string, password: string, who: string, revision: number, done: Completion<string>): void {
+    const body = InternalAuthenticateRequest.encode({ name, password: '', simpleToken: this.#tokens.prefix() });
+    const answer: Completion<string> = {
+      ok: (token) => {
+        if (this.#auth.revision === revision) done.ok(token);
+        else this.#check(name, password, who, done);
+      },
+      fail: (err) => done.fail(err),
+    };
+    this.#proposer.propose(InternalKind.AUTHENTICATE, body, answer, null);
+  }
+
+  #hash(password: string, done: Completion<void>, go: (hash: string) => void): void {
+    if (!this.#reserveHash(done)) return;
+    this.#env.crypto.bcryptHash(password, this.#cost, (err, hash) => {
+      this.#hashes--;
+      if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
+      else go(Buffer.from(hash).toString('base64'));
+    });
+  }
+
+  #reserveHash(done: { fail(err: ServerError): void }): boolean {
+    if (this.#hashes >= HASHES_MAX) {
+      done.fail(refusal('ERR_TOO_MANY_REQUESTS'));
+      return false;
+    }
+    this.#hashes++;
+    return true;
+  }
+}
+
+/** Refuses a name that is too long for a key in etcd's database file, which is the format of snapshots. */
+function nameFits(name: string, done: Refused): boolean {
+  const fits = Buffer.byteLength(name) <= KEY_BYTES_MAX;
+  if (!fits) done.fail(refusal('ERR_NAME_TOO_LONG'));
+  return fits;
+}
+
+/** Strips the port, which differs for each connection. */
+function hostOf(remote: string | undefined): string {
+  return remote === undefined ? '' : remote.replace(/:\d+$/, '');
+}

@@ -1,0 +1,191 @@
+import type { TxnRequest } from '../../../base/wire/index.js';
+import type { AuthRefusal, AuthStore, Identity, TokenProvider } from '../../auth/index.js';
+import { NOBODY, ROOT } from '../../auth/index.js';
+import type { Lessor } from '../../lease/index.js';
+import type { AuthGuard, CallContext, Refused } from '../api.js';
+import { refusal } from '../errors.js';
+import type { Deadlines } from '../requests/deadlines.js';
+import { checkLeaseRead, checkLeaseWrite, checkTxn } from '../state/auth-checks.js';
+import { authRefusal } from '../state/auth-errors.js';
+
+export interface GateParts {
+  readonly auth: AuthStore;
+  readonly tokens: TokenProvider;
+  readonly lessor: Lessor;
+  readonly backend: { readonly appliedIndex: number };
+}
+
+interface Waiting {
+  readonly index: number;
+  readonly until: number;
+  readonly token: string;
+  readonly refused: Refused;
+  readonly go: (who: Identity) => void;
+}
+
+/** Context of the process's own calls, such as health checks. Always permitted. */
+export const INTERNAL_CALL: CallContext = Object.freeze({ deadline: 0 });
+
+/** Maximum number of calls that wait because this member has not applied their token yet. */
+const WAITING_MAX = 10_000;
+
+/**
+ * Identifies the caller of a request and checks its permission, before the request is proposed or read.
+ *
+ * How an rpc is guarded:
+ * - A proposal passes its `ctx` to `Proposer.propose`, which writes the caller's name and auth revision into the entry.
+ *   Permissions on keys are checked at apply, on replicated state (auth-checks.ts). The member's own proposals have no ctx
+ *   and are permitted.
+ * - An rpc for root, or for any user, says so in its route: `unary(Maintenance.Hash, 'root', hash)` (rpc/route.ts). The
+ *   member checks again for callers that pass no route.
+ * - A read is checked after its round of ReadIndex, and again when it is done (requests/range-read.ts).
+ * While auth is disabled, every check passes at once.
+ */
+export class AuthGate implements AuthGuard {
+  readonly #auth: AuthStore;
+  readonly #tokens: TokenProvider;
+  readonly #lessor: Lessor;
+  readonly #backend: GateParts['backend'];
+  readonly #deadlines: Deadlines;
+  #waiting: Waiting[] = [];
+  readonly #listeners = new Set<() => void>();
+
+  constructor({ auth, tokens, lessor, backend }: GateParts, deadlines: Deadlines) {
+    this.#auth = auth;
+    this.#tokens = tokens;
+    this.#lessor = lessor;
+    this.#backend = backend;
+    this.#deadlines = deadlines;
+    auth.onChanged = () => {
+      for (const listener of [...this.#listeners]) listener();
+    };
+  }
+
+  get enabled(): boolean {
+    return this.#auth.enabled;
+  }
+
+  /** Identifies the caller; null if anonymous. Calls `go` at once, or when the index in the token is applied here. */
+  identify(ctx: CallContext, refused: Refused, go: (who: Identity | null) => void): void {
+    if (!this.enabled) return go(null);
+    if (ctx === INTERNAL_CALL) return go({ username: ROOT, revision: this.#auth.revision });
+    const { token } = ctx;
+    if (token === undefined) {
+      const { certificateName } = ctx;
+      const named = certificateName !== undefined && certificateName !== '';
+      return go(named ? { username: certificateName, revision: this.#auth.revision } : null);
+    }
+    const index = this.#tokens.indexOf(token);
+    if (index === null) return refused.fail(INVALID_TOKEN);
+    if (index <= this.#backend.appliedIndex) return this.#named(token, refused, go);
+    if (this.#waiting.length >= WAITING_MAX) return refused.fail(refusal('ERR_TOO_MANY_REQUESTS'));
+    this.#waiting.push({ index, until: this.#deadlines.of(ctx), token, refused, go });
+  }
+
+  asUser(ctx: CallContext, refused: Refused, go: () => void): void {
+    this.#allow(ctx, refused, (who) => this.#auth.permissions.mayConnect(who), go);
+  }
+
+  asRoot(ctx: CallContext, refused: Refused, go: () => void): void {
+    this.#allow(ctx, refused, (who) => this.#auth.permissions.mayAdminister(who), go);
+  }
+
+  toRead(key: string, rangeEnd: string, ctx: CallContext, refused: Refused, go: (who: Identity) => void): void {
+    this.#allow(ctx, refused, (who) => this.#auth.permissions.mayRead(who, key, rangeEnd), go);
+  }
+
+  toTransact(txn: TxnRequest, ctx: CallContext, refused: Refused, go: (who: Identity) => void): void {
+    const state = { auth: this.#auth, lessor: this.#lessor };
+    this.#allow(ctx, refused, (who) => checkTxn(state, who, txn), go);
+  }
+
+  /** Requires WRITE on the keys of a lease. */
+  toRenew(id: bigint, ctx: CallContext, refused: Refused, go: () => void): void {
+    const state = { auth: this.#auth, lessor: this.#lessor };
+    this.#allow(ctx, refused, (who) => this.#auth.permissions.mayConnect(who) ?? checkLeaseWrite(state, who, id), go);
+  }
+
+  /** Requires READ on the keys of the leases if `keys` are listed. */
+  toSeeLeases(ids: readonly bigint[], keys: boolean, ctx: CallContext, refused: Refused, go: () => void): void {
+    const state = { auth: this.#auth, lessor: this.#lessor };
+    const check = (who: Identity): AuthRefusal | null => {
+      const no = this.#auth.permissions.mayConnect(who);
+      if (no !== null || !keys) return no;
+      for (const id of ids) {
+        const unseen = checkLeaseRead(state, who, id);
+        if (unseen !== null) return unseen;
+      }
+      return null;
+    };
+    this.#allow(ctx, refused, check, go);
+  }
+
+  /** Whether users and roles are unchanged since the caller was identified. If not, an answer made meanwhile is refused. */
+  isCurrent(who: Identity): boolean {
+    return who.revision === 0 || who.revision === this.#auth.revision;
+  }
+
+  mayStillRead(username: string, key: string, rangeEnd: string): boolean {
+    const who = { username, revision: this.#auth.revision };
+    return this.#auth.permissions.mayRead(who, key, rangeEnd) === null;
+  }
+
+  onRulesChanged(cb: () => void): { end(): void } {
+    const listener = (): void => cb();
+    this.#listeners.add(listener);
+    return { end: () => void this.#listeners.delete(listener) };
+  }
+
+  nameOf(ctx: CallContext): string {
+    if (!this.enabled) return '';
+    const { token, certificateName } = ctx;
+    if (token === undefined) return certificateName ?? '';
+    return this.#tokens.identify(token, 0)?.username ?? '';
+  }
+
+  get isWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  /** Continues the calls whose token is known by now, and fails those past their deadline. */
+  tick(now: number): void {
+    if (this.#waiting.length === 0) return;
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const call of waiting) {
+      if (call.index <= this.#backend.appliedIndex) this.#named(call.token, call.refused, call.go);
+      else if (call.until <= now) call.refused.fail(INVALID_TOKEN);
+      else this.#waiting.push(call);
+    }
+  }
+
+  /** Refuses the waiting calls. */
+  close(): void {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const { refused } of waiting) refused.fail(refusal('ERR_STOPPED'));
+  }
+
+  #named(token: string, refused: Refused, go: (who: Identity) => void): void {
+    const who = this.#tokens.identify(token, this.#auth.revision);
+    if (who === null) refused.fail(INVALID_TOKEN);
+    else go(who);
+  }
+
+  #allow(
+    ctx: CallContext,
+    refused: Refused,
+    check: (who: Identity) => AuthRefusal | null,
+    go: (who: Identity) => void,
+  ): void {
+    if (!this.enabled) return go(NOBODY);
+    this.identify(ctx, refused, (named) => {
+      const who = named ?? NOBODY;
+      const no = check(who);
+      if (no === null) go(who);
+      else refused.fail(authRefusal(no));
+    });
+  }
+}
+
+const INVALID_TOKEN = refusal('ERR_INVALID_AUTH_TOKEN');

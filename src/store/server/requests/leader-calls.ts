@@ -1,0 +1,103 @@
+import type { Clock, Timers } from '../../../base/util/env.js';
+import type { PeerReply } from '../../peer/api.js';
+import type { ServerErrorCode } from '../errors.js';
+import { isServerCode, refusal, ServerError } from '../errors.js';
+
+/** Errors of the peer hub, when no answer arrived. */
+type PeerFailure = 'ERR_PEER_UNREACHABLE' | 'ERR_PEER_TIMEOUT';
+
+export interface LeaderCallsParts {
+  readonly env: { readonly clock: Clock; readonly timers: Timers };
+  readonly raft: { readonly id: bigint; readonly leader: bigint };
+  readonly hub: { request(to: bigint, kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void };
+}
+
+/**
+ * Errors after which the next leader may succeed: the leader was unreachable, lost leadership, or got no quorum in time.
+ * Any other error is the answer, and a retry would return the same.
+ */
+const RETRIABLE: ReadonlySet<string> = new Set<ServerErrorCode | PeerFailure>([
+  'ERR_NOT_LEADER',
+  'ERR_NO_LEADER',
+  'ERR_LEADER_CHANGED',
+  'ERR_NOT_PRIMARY_LESSOR',
+  'ERR_STOPPED',
+  'ERR_TIMEOUT',
+  'ERR_TIMEOUT_LEADER_FAIL',
+  'ERR_TIMEOUT_CONNECTION_LOST',
+  'ERR_TIMEOUT_WAIT_APPLIED',
+  'ERR_DEADLINE',
+  'ERR_TOO_MANY_REQUESTS',
+  'ERR_PEER_UNREACHABLE',
+  'ERR_PEER_TIMEOUT',
+]);
+
+/** Delay before a retry, ms. */
+const RETRY_MS = 50;
+
+/**
+ * Sends the calls that only a leader can answer (lease renewal, remaining TTL, promotion) to the current leader, and retries
+ * with the next one until there is an answer or the deadline passes.
+ */
+export class LeaderCalls {
+  readonly #parts: LeaderCallsParts;
+  /** For each attempt without an answer, the function that gives it up and makes the next. */
+  readonly #open = new Set<() => void>();
+
+  constructor(parts: LeaderCallsParts) {
+    this.#parts = parts;
+  }
+
+  /** Asks the new leader at once: the old one may have vanished, or wait for its disk, for longer than a lease lasts. */
+  leaderChanged(): void {
+    const open = [...this.#open];
+    this.#open.clear();
+    for (const giveUp of open) this.#parts.env.timers.defer(giveUp);
+  }
+
+  /**
+   * @param local answers if this member leads; fails with ERR_NOT_LEADER if it loses leadership meanwhile
+   * @param until ms on the monotonic clock
+   * @param onRetry called when an attempt is given up that a leader may have executed
+   */
+  call(
+    kind: string,
+    body: unknown,
+    until: number,
+    local: (cb: (err: ServerError | null, answer: unknown) => void) => void,
+    cb: (err: ServerError | null, answer: unknown) => void,
+    onRetry?: () => void,
+  ): void {
+    const { env, raft, hub } = this.#parts;
+    const { leader } = raft;
+    const again = (): void => this.call(kind, body, until, local, cb, onRetry);
+    const retry = (): void => {
+      env.timers.set(RETRY_MS, again);
+    };
+    const left = until - env.clock.now();
+    if (left <= 0) return cb(refusal(leader === 0n ? 'ERR_NO_LEADER' : 'ERR_TIMEOUT'), null);
+    if (leader === 0n) return retry();
+    const giveUp = (): void => {
+      onRetry?.();
+      again();
+    };
+    this.#open.add(giveUp);
+    if (leader === raft.id) {
+      return local((err, answer) => {
+        if (!this.#open.delete(giveUp)) return;
+        if (err?.code === 'ERR_NOT_LEADER') retry();
+        else cb(err, answer);
+      });
+    }
+    hub.request(leader, kind, body, left, (err, answer) => {
+      if (!this.#open.delete(giveUp)) return;
+      if (err === null) cb(null, answer);
+      else if (RETRIABLE.has(err.code)) {
+        onRetry?.();
+        retry();
+      } else if (isServerCode(err.code)) cb(refusal(err.code), null);
+      // Code of another version, or a bug of the leader.
+      else cb(new ServerError('ERR_INTERNAL', err.message), null);
+    });
+  }
+}

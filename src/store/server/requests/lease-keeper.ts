@@ -1,0 +1,192 @@
+import type { Clock } from '../../../base/util/env.js';
+import { failpoint } from '../../../base/util/failpoints.js';
+import type { Lessor } from '../../lease/index.js';
+import type { LeaseTimeToLive } from '../api.js';
+import type { ServerError } from '../errors.js';
+import { refusal } from '../errors.js';
+import type { ReadIndexer } from '../replication/read-index.js';
+import type { LeaseLog } from './lease-log.js';
+
+export interface LeaseKeeperParts {
+  readonly lessor: Lessor;
+  readonly raft: { readonly isLeader: boolean; readonly commitIndex: number; readonly appliedIndex: number };
+  readonly clock: Clock;
+  readonly reads: ReadIndexer;
+  readonly log: LeaseLog;
+  /** Calls back at once, or when the open transaction has ended. */
+  readonly mvcc: { whenReadable(cb: () => void): void };
+  readonly wake: () => void;
+}
+
+export interface LeaseKeeperOptions {
+  /** Interval between checks for expired leases, ms. */
+  readonly checkMs: number;
+  /** Leases revoked per second. */
+  readonly revokeRate: number;
+  /** Added to every TTL by a new leader, since the old one may have renewed the lease just before; ms. */
+  readonly extendMs: number;
+}
+
+type Answer<T> = (err: ServerError | null, value: T | null) => void;
+
+/**
+ * Expires and renews leases on the leader, the only member that measures their time. Revokes go through the log.
+ *
+ * Both decisions wait for a round of ReadIndex: a leader that was paused may have been deposed without knowing it. It would
+ * confirm renewals that the new leader does not know, and revoke leases that were renewed there.
+ *
+ * A lease does not age while it cannot be renewed: while this process is paused, or applies nothing because its disk hangs.
+ */
+export class LeaseKeeper {
+  /** Leases that expired while this member led. */
+  expiredCount = 0;
+  readonly #lessor: Lessor;
+  readonly #reads: ReadIndexer;
+  readonly #clock: Clock;
+  readonly #parts: LeaseKeeperParts;
+  readonly #options: LeaseKeeperOptions;
+  readonly #perCheck: number;
+  /** Term in which this member was told that it leads; 0 if it does not. */
+  #term = 0;
+  #nextCheck = 0;
+  #checking = false;
+  /** Last time at which a renewal could have been answered. */
+  #ableAt = 0;
+  /** Applied index at the last tick. */
+  #applied = 0;
+
+  constructor(parts: LeaseKeeperParts, options: LeaseKeeperOptions) {
+    this.#lessor = parts.lessor;
+    this.#reads = parts.reads;
+    this.#clock = parts.clock;
+    this.#parts = parts;
+    this.#options = options;
+    this.#perCheck = Math.max(1, Math.floor((options.revokeRate * options.checkMs) / 1000));
+  }
+
+  leadershipGained(term: number): void {
+    this.#term = term;
+    this.#ableAt = this.#clock.now();
+    this.#lessor.promote(this.#clock.now(), this.#options.extendMs);
+  }
+
+  leadershipLost(): void {
+    this.#term = 0;
+    this.#lessor.demote();
+  }
+
+  /** Term in which this member leads; 0 if it does not. */
+  get #leaderTerm(): number {
+    return this.#parts.raft.isLeader ? this.#term : 0;
+  }
+
+  /** Revokes expired leases, every `checkMs`. */
+  tick(): void {
+    const now = this.#clock.now();
+    const term = this.#leaderTerm;
+    const { commitIndex, appliedIndex } = this.#parts.raft;
+    if (appliedIndex === commitIndex || appliedIndex > this.#applied) this.#noteAble();
+    this.#applied = appliedIndex;
+    if (term !== 0 && now >= this.#nextCheck) this.#proposeCheckpoints(now);
+    if (term === 0 || now < this.#nextCheck || this.#checking) return;
+    this.#nextCheck = now + this.#options.checkMs;
+    if (!this.#lessor.hasExpired(now)) return;
+    this.#checking = true;
+    this.#confirmed(
+      term,
+      () => {
+        this.#checking = false;
+        this.#revokeExpired();
+      },
+      () => {
+        this.#checking = false;
+      },
+    );
+  }
+
+  /** After a stall, gives the renewals that it held up time to get through. */
+  #noteAble(): void {
+    const now = this.#clock.now();
+    const { extendMs } = this.#options;
+    const stallMs = now - this.#ableAt;
+    this.#ableAt = now;
+    if (stallMs > STALL_TIMEOUTS * extendMs) this.#lessor.postpone(stallMs, now + GRACE_TIMEOUTS * extendMs);
+  }
+
+  #proposeCheckpoints(now: number): void {
+    const due = this.#lessor.dueCheckpoints(now, CHECKPOINTS_AT_ONCE);
+    if (due.length > 0) this.#parts.log.checkpoint(due);
+  }
+
+  #revokeExpired(): void {
+    for (const id of this.#lessor.expired(this.#clock.now(), this.#perCheck)) {
+      this.expiredCount++;
+      this.#parts.log.revoke(id);
+    }
+  }
+
+  /** Renews a lease; fails on followers. @param cb value: the TTL in seconds, 0 if the lease does not exist */
+  renew(id: bigint, cb: Answer<number>): void {
+    // The renewal counts as in time now, however long the line makes its round. More time is safe even on a deposed leader.
+    this.#lessor.hold(id, this.#clock.now());
+    this.#onLeader(cb, (confirmedAt) => {
+      failpoint('beforeCheckpointInLeaseRenew');
+      if (this.#lessor.mustClear(id)) {
+        const retry = { ok: () => this.renew(id, cb), fail: (err: ServerError) => cb(err, null) };
+        return this.#parts.log.clearCheckpoint(id, retry);
+      }
+      // Count from `confirmedAt`, before the ReadIndex round: a leader elected since then counts from a later moment.
+      const now = this.#clock.now();
+      const ttl = this.#lessor.renew(id, now, confirmedAt);
+      if (typeof ttl === 'number') cb(null, ttl);
+      else if (ttl === 'expired-pending-revoke') this.#lessor.whenRevoked(id, (outcome) => renewRefused(outcome, cb));
+      else renewRefused(ttl, cb);
+    });
+  }
+
+  /** Returns the remaining TTL; fails on followers. */
+  timeToLive(id: bigint, keys: boolean, cb: Answer<LeaseTimeToLive>): void {
+    this.#onLeader(cb, () => {
+      this.#parts.mvcc.whenReadable(() => {
+        // Leadership may be lost by now.
+        if (!this.#lessor.isPrimary) return cb(refusal('ERR_NOT_LEADER'), null);
+        const times = this.#lessor.remaining(id, this.#clock.now());
+        if (times === undefined) return cb(null, { ttl: -1, grantedTtl: 0, keys: [] });
+        cb(null, { ttl: times.ttl, grantedTtl: times.grantedTtl, keys: keys ? this.#lessor.keysOf(id) : [] });
+      });
+    });
+  }
+
+  #onLeader<T>(cb: Answer<T>, act: (confirmedAt: number) => void): void {
+    const term = this.#leaderTerm;
+    if (term === 0) return cb(refusal('ERR_NOT_LEADER'), null);
+    this.#confirmed(term, act, (err) => cb(err, null));
+  }
+
+  /** Calls `act` after a round of ReadIndex, if this member still leads in the same term. */
+  #confirmed(term: number, act: (confirmedAt: number) => void, otherwise: (err: ServerError) => void): void {
+    this.#reads.add(
+      {
+        ready: (confirmedAt) => {
+          this.#noteAble();
+          if (this.#leaderTerm === term) act(confirmedAt);
+          else otherwise(refusal('ERR_NOT_LEADER'));
+        },
+        fail: otherwise,
+      },
+      this.#clock.now(),
+    );
+    this.#parts.wake();
+  }
+}
+
+const CHECKPOINTS_AT_ONCE = 1000;
+/** Election timeouts from which a gap is a stall; ticks come at least five times in one. */
+const STALL_TIMEOUTS = 0.5;
+/** Election timeouts after a stall until which leases are postponed at most. */
+const GRACE_TIMEOUTS = 2;
+
+function renewRefused(why: 'not-found' | 'not-primary', cb: Answer<number>): void {
+  if (why === 'not-found') cb(null, 0);
+  else cb(refusal('ERR_NOT_LEADER'), null);
+}

@@ -1,0 +1,34 @@
+import { hex } from '../../../base/util/hex.js';
+import type { Completion } from '../api.js';
+import { refusal } from '../errors.js';
+import type { MemberParts } from '../replication/parts.js';
+
+type MoveLeaderParts = Pick<MemberParts, 'raft' | 'membership' | 'env' | 'config'>;
+
+/**
+ * Transfers leadership to a voter, and answers once it leads. Refused on a follower, as in etcd: the request is not
+ * forwarded.
+ * @param until ms on the monotonic clock
+ */
+export function moveLeader(parts: MoveLeaderParts, target: bigint, until: number, done: Completion<void>): void {
+  const { raft, membership, env, config } = parts;
+  if (!raft.isLeader) return done.fail(refusal('ERR_NOT_LEADER'));
+  const member = membership.get(target);
+  if (member === undefined || member.isLearner) return done.fail(refusal('ERR_BAD_LEADER_TRANSFEREE'));
+  const log = env.log.with({ caller: 'store/server/requests/move-leader.ts' });
+  const fields = { 'current-leader-member-id': hex(raft.id), 'transferee-member-id': hex(target) };
+  const start = env.clock.now();
+  log.info('leadership transfer starting', fields);
+  const result = raft.transferLeadership(target);
+  // Raft may not have applied the target's promotion yet.
+  if (result === 'not-voter') return done.fail(refusal('ERR_BAD_LEADER_TRANSFEREE'));
+  const poll = (): void => {
+    if (raft.leader === target) {
+      log.info('leadership transfer finished', { ...fields, 'took-ms': Math.round(env.clock.now() - start) });
+      return done.ok();
+    }
+    if (env.clock.now() >= until) return done.fail(refusal('ERR_TIMEOUT_LEADER_TRANSFER'));
+    env.timers.set(config.heartbeatMs, poll);
+  };
+  poll();
+}

@@ -1,0 +1,63 @@
+import { failpoint } from '../../../base/util/failpoints.js';
+import { hex } from '../../../base/util/hex.js';
+import type { PeerAnswer } from '../../peer/index.js';
+import type { Backend } from '../../storage/backend/index.js';
+import type { ServerError } from '../errors.js';
+import type { MembersAnswer } from '../replication/peer-request-shapes.js';
+import type { ClusterVersion } from '../state/cluster-version.js';
+import { isDowngrading } from '../state/downgrade.js';
+import { memberToWire } from '../state/member-record.js';
+import type { Membership } from '../state/membership.js';
+import type { LeaseKeeper } from './lease-keeper.js';
+import type { Reconfiguration } from './reconfiguration.js';
+
+export interface PeerQuestionsParts {
+  readonly clusterId: bigint;
+  readonly backend: Backend;
+  readonly clusterVersion: ClusterVersion;
+  readonly membership: Membership;
+  readonly leases: LeaseKeeper;
+  readonly changes: Reconfiguration;
+}
+
+/** Answers the requests of other members, and of one that wants to join, that are not raft messages. */
+export class PeerQuestions {
+  readonly #parts: PeerQuestionsParts;
+
+  constructor(parts: PeerQuestionsParts) {
+    this.#parts = parts;
+  }
+
+  answer(kind: string, body: unknown, reply: PeerAnswer): void {
+    const settle = (err: ServerError | null, value: unknown): void =>
+      err === null ? reply(null, value) : reply({ code: err.code, message: err.message }, null);
+    const { clusterId, clusterVersion, membership, leases, changes } = this.#parts;
+    const { id, keys } = body as { id: string; keys?: boolean };
+    switch (kind) {
+      case 'members':
+        return settle(null, {
+          clusterId: hex(clusterId),
+          clusterVersion: clusterVersion.decided,
+          isDowngrading: isDowngrading(this.#parts.backend),
+          members: membership.all().map(({ id: own, name, peerUrls, clientUrls, isLearner }) => {
+            return { id: hex(own), name, peerUrls, clientUrls, isLearner };
+          }),
+        } satisfies MembersAnswer);
+      case 'lease-renew':
+        failpoint('beforeServeHTTPLeaseRenew');
+        return leases.renew(BigInt(id), settle);
+      case 'lease-ttl':
+        failpoint('beforeLookupWhenForwardLeaseTimeToLive');
+        return leases.timeToLive(BigInt(id), keys === true, settle);
+      case 'conf-change':
+        return changes.onRequest(body, reply);
+      case 'member-promote':
+        return changes.promote(BigInt(id), {
+          ok: (members) => settle(null, members.map(memberToWire)),
+          fail: (err) => settle(err, null),
+        });
+      default:
+        reply({ code: 'ERR_UNKNOWN_REQUEST', message: `unknown request ${kind}` }, null);
+    }
+  }
+}

@@ -1,0 +1,111 @@
+import type { Clock } from '../../../base/util/env.js';
+import type { InternalRequest } from '../../../base/wire/index.js';
+import { encodeInternalRequest } from '../../../base/wire/index.js';
+import type { Identity } from '../../auth/index.js';
+import { NOBODY } from '../../auth/index.js';
+import type { PeerHub } from '../../peer/index.js';
+import type { Raft } from '../../raft/index.js';
+import type { CallContext, Completion, Refused } from '../api.js';
+import type { ServerError } from '../errors.js';
+import { refusal } from '../errors.js';
+import type { RequestIds } from '../ids.js';
+import type { Proposals } from '../replication/proposals.js';
+import { isUrgentKind } from '../replication/proposals.js';
+import type { AuthGate } from './auth-gate.js';
+import { timeoutCause } from './connectivity.js';
+
+export interface ProposerParts {
+  readonly raft: Raft;
+  readonly hub: PeerHub;
+  readonly clock: Clock;
+  readonly ids: RequestIds;
+  readonly proposals: Proposals;
+  readonly gate: AuthGate;
+  /** Finds the requests that Keel refuses and some etcd would apply. */
+  readonly agreement: { screens(kind: number): boolean; refusalOf(request: InternalRequest): ServerError | null };
+  readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
+  readonly wake: () => void;
+}
+
+export interface ProposerLimits {
+  readonly maxRequestBytes: number;
+  /** Committed but unapplied entries above which proposals are refused. */
+  readonly maxApplyGap: number;
+  readonly requestTimeoutMs: number;
+  readonly electionMs: number;
+}
+
+/** Makes log entries of requests, and queues them for the pump. */
+export class Proposer {
+  readonly #parts: ProposerParts;
+  readonly #limits: ProposerLimits;
+  #open = true;
+  /** ms, monotonic; for the cause of a timeout */
+  #leaderElectedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: ProposerParts, limits: ProposerLimits) {
+    this.#parts = parts;
+    this.#limits = limits;
+  }
+
+  get open(): boolean {
+    return this.#open;
+  }
+
+  /** @param ctx the caller (requests/auth-gate.ts); null for the member's own proposals, which are always permitted */
+  propose(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext | null = null): void {
+    const { gate, agreement } = this.#parts;
+    if (ctx !== null && agreement.screens(kind)) return this.#screen(kind, body, done, ctx, false);
+    if (ctx === null || !gate.enabled) return this.#proposeAs(NOBODY, kind, body, done, ctx);
+    gate.identify(ctx, done, (who) => this.#proposeAs(who ?? NOBODY, kind, body, done, ctx));
+  }
+
+  /** Proposes a request unless it is disputed. A refusal counts only on the current state, as one at apply does. */
+  #screen(kind: number, body: Buffer, done: Completion<never>, ctx: CallContext, isCurrent: boolean): void {
+    const { gate, agreement, reads } = this.#parts;
+    gate.identify(ctx, done, (named) => {
+      const who = named ?? NOBODY;
+      const refused = agreement.refusalOf({ id: 0n, username: who.username, authRevision: who.revision, kind, body });
+      if (refused === null) this.#proposeAs(who, kind, body, done, ctx);
+      else if (isCurrent) done.fail(refused);
+      else reads.whenCurrent(done, () => this.#screen(kind, body, done, ctx, true));
+    });
+  }
+
+  #proposeAs(who: Identity, kind: number, body: Buffer, done: Completion<never>, ctx: CallContext | null): void {
+    if (!this.#open) return done.fail(refusal('ERR_STOPPED'));
+    const { raft, proposals, ids, clock, wake } = this.#parts;
+    const isUrgent = isUrgentKind(kind);
+    if (
+      raft.commitIndex - raft.appliedIndex > this.#limits.maxApplyGap ||
+      (ctx !== null && proposals.isFull(isUrgent))
+    ) {
+      return done.fail(refusal('ERR_TOO_MANY_REQUESTS'));
+    }
+    const id = ids.next();
+    const data = encodeInternalRequest(ids.full(id), who.username, who.revision, kind, body);
+    if (data.length > this.#limits.maxRequestBytes) return done.fail(refusal('ERR_REQUEST_TOO_LARGE'));
+    proposals.add(id, data, done, clock.now(), ctx, isUrgent);
+    wake();
+  }
+
+  /** Fails the proposals that were not applied in time. */
+  tick(now: number): void {
+    this.#parts.proposals.expire(now, this.#limits.requestTimeoutMs, (start) => this.#cause(start));
+  }
+
+  #cause(start: number): ServerError {
+    const times = { start, electedAt: this.#leaderElectedAt, electionMs: this.#limits.electionMs };
+    return timeoutCause(this.#parts.raft, this.#parts.hub, times);
+  }
+
+  leaderChanged(now: number): void {
+    this.#leaderElectedAt = now;
+  }
+
+  /** Refuses pending and further proposals. */
+  close(): void {
+    this.#open = false;
+    this.#parts.proposals.failAll(refusal('ERR_STOPPED'));
+  }
+}

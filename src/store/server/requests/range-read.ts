@@ -1,0 +1,106 @@
+import type { RangeRequest, TxnRequest } from '../../../base/wire/index.js';
+import type { Identity } from '../../auth/index.js';
+import type { MvccStore, RangeResult, ReadRefusal, TxnResult, Unread } from '../../mvcc/index.js';
+import type { CallContext, Completion } from '../api.js';
+import { refusal, ServerError } from '../errors.js';
+import type { Reader } from '../replication/read-index.js';
+import { authRefusal } from '../state/auth-errors.js';
+import type { AuthGate } from './auth-gate.js';
+
+/** Range request; linearizable ones run after a round of ReadIndex. */
+export class RangeRead implements Reader {
+  readonly #mvcc: MvccStore;
+  readonly #req: RangeRequest;
+  readonly #done: Completion<RangeResult>;
+  readonly ctx: CallContext;
+  readonly #gate: AuthGate;
+
+  constructor(mvcc: MvccStore, req: RangeRequest, done: Completion<RangeResult>, ctx: CallContext, gate: AuthGate) {
+    this.#mvcc = mvcc;
+    this.#req = req;
+    this.#done = done;
+    this.ctx = ctx;
+    this.#gate = gate;
+  }
+
+  ready(): void {
+    if (this.ctx.isOver === true) return this.#done.fail(refusal('ERR_CANCELED'));
+    if (!this.#gate.enabled) return this.#read(this.#done);
+    const { key, rangeEnd } = this.#req;
+    this.#gate.toRead(key, rangeEnd, this.ctx, this.#done, (who) =>
+      this.#read(stillCurrent(this.#done, this.#gate, who)),
+    );
+  }
+
+  #read(done: Completion<RangeResult>): void {
+    const answered = (err: Error | null, result: RangeResult | ReadRefusal | Unread | null): void => {
+      if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
+      else answer(result as RangeResult | ReadRefusal | Unread, done);
+    };
+    this.#mvcc.rangeLater(this.#req, answered, this.ctx);
+  }
+
+  fail(err: ServerError): void {
+    this.#done.fail(err);
+  }
+}
+
+/** Read-only transaction, which needs no log entry. */
+export class TxnRead implements Reader {
+  readonly #mvcc: MvccStore;
+  readonly #req: TxnRequest;
+  readonly #done: Completion<TxnResult>;
+  readonly ctx: CallContext;
+  readonly #gate: AuthGate;
+
+  constructor(mvcc: MvccStore, req: TxnRequest, done: Completion<TxnResult>, ctx: CallContext, gate: AuthGate) {
+    this.#mvcc = mvcc;
+    this.#req = req;
+    this.#done = done;
+    this.ctx = ctx;
+    this.#gate = gate;
+  }
+
+  ready(): void {
+    if (this.ctx.isOver === true) return this.#done.fail(refusal('ERR_CANCELED'));
+    const gate = this.#gate;
+    if (!gate.enabled) return this.#read(this.#done);
+    gate.toTransact(this.#req, this.ctx, this.#done, (who) => this.#read(stillCurrent(this.#done, gate, who)));
+  }
+
+  #read(done: Completion<TxnResult>): void {
+    const answered = (err: Error | null, result: TxnResult | ReadRefusal | Unread | null): void => {
+      if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
+      else answer(result as TxnResult | ReadRefusal | Unread, done);
+    };
+    this.#mvcc.txnLater(this.#req, answered, this.ctx);
+  }
+
+  fail(err: ServerError): void {
+    this.#done.fail(err);
+  }
+}
+
+function answer<T extends object>(result: T | ReadRefusal | Unread, done: Completion<T>): void {
+  if (result === 'compacted') done.fail(refusal('ERR_COMPACTED'));
+  else if (result === 'future') done.fail(refusal('ERR_FUTURE_REV'));
+  else if (result === 'abandoned') done.fail(refusal('ERR_CANCELED'));
+  else if (result === 'too-large') done.fail(refusal('ERR_RESPONSE_TOO_LARGE'));
+  else done.ok(result as T);
+}
+
+/** Refuses the answer of a read over several turns if users or roles changed meanwhile. */
+function stillCurrent<T extends RangeResult | TxnResult>(
+  done: Completion<T>,
+  gate: AuthGate,
+  who: Identity,
+): Completion<T> {
+  return {
+    ok: (value) => {
+      if (gate.isCurrent(who)) return done.ok(value);
+      value.large?.close();
+      done.fail(authRefusal('old-revision'));
+    },
+    fail: (err) => done.fail(err),
+  };
+}

@@ -1,0 +1,53 @@
+import type { Clock } from '../../../base/util/env.js';
+import type { Refused } from '../api.js';
+import { refusal } from '../errors.js';
+import type { Reader, ReadIndexer } from '../replication/read-index.js';
+
+export interface ReadsParts {
+  readonly indexer: ReadIndexer;
+  /** Runs a read of the local state now, or after the install of a snapshot. */
+  readonly local: { whenReadable(read: () => void): void };
+  readonly clock: Clock;
+  readonly wake: () => void;
+}
+
+export interface ReadsLimits {
+  readonly readIndexRetryMs: number;
+  readonly requestTimeoutMs: number;
+}
+
+/** Runs reads when they may see the local state. */
+export class Reads {
+  readonly #parts: ReadsParts;
+  readonly #limits: ReadsLimits;
+  #open = true;
+
+  constructor(parts: ReadsParts, limits: ReadsLimits) {
+    this.#parts = parts;
+    this.#limits = limits;
+  }
+
+  /** Runs a serializable read on the local state, any other after a round of ReadIndex. */
+  read(reader: Reader, serializable: boolean): void {
+    if (!this.#open) return reader.fail(refusal('ERR_STOPPED'));
+    const { indexer, local, clock, wake } = this.#parts;
+    if (serializable) return local.whenReadable(() => reader.ready(clock.now()));
+    indexer.add(reader, clock.now());
+    wake();
+  }
+
+  /** Calls `go` after a round of ReadIndex: all that was committed before is applied here. */
+  whenCurrent(refused: Refused, go: () => void): void {
+    this.read({ ready: go, fail: (err) => refused.fail(err) }, false);
+  }
+
+  tick(now: number): void {
+    this.#parts.indexer.tick(now, this.#limits.readIndexRetryMs, this.#limits.requestTimeoutMs);
+  }
+
+  /** Refuses pending and further reads. */
+  close(): void {
+    this.#open = false;
+    this.#parts.indexer.failAll(refusal('ERR_STOPPED'));
+  }
+}

@@ -1,0 +1,233 @@
+import type { Env } from '../../../base/util/env.js';
+import { compareVersions } from '../../../base/util/versions.js';
+import type { PeerAnswer, PeerHub } from '../../peer/index.js';
+import type { ConfChange, Raft } from '../../raft/index.js';
+import { ConfChangeType } from '../../raft/index.js';
+import type { Completion, MemberInfo } from '../api.js';
+import type { MemberConfig } from '../config.js';
+import type { ServerError } from '../errors.js';
+import { refusal } from '../errors.js';
+import type { RequestIds } from '../ids.js';
+import { memberIdOf } from '../ids.js';
+import type { Proposals } from '../replication/proposals.js';
+import { isApplicable } from '../state/conf-changes.js';
+import { MemberRecord, withMaxLearners } from '../state/member-record.js';
+import type { Membership } from '../state/membership.js';
+import { isRespelled } from './peer-urls.js';
+import type { ClusterHealth, StrictRule } from './strict-reconfig.js';
+import { HEALTH_MS, strictRefusal } from './strict-reconfig.js';
+
+/** Fraction of the leader's log that a learner needs for its promotion (etcd: readyPercentThreshold). */
+const READY_FRACTION = 0.9;
+/** Delay before a change is offered to the leader again, ms. */
+const RETRY_MS = 50;
+/** Timeout of the request to the leader, ms. It answers at once. */
+const REQUEST_MS = 10_000;
+
+export interface ReconfigurationParts {
+  readonly env: Env;
+  readonly config: MemberConfig;
+  readonly memberId: bigint;
+  readonly raft: Raft;
+  readonly hub: PeerHub;
+  readonly membership: Membership;
+  readonly clusterVersion: { readonly decided: string | null };
+  readonly ids: RequestIds;
+  readonly proposals: Proposals;
+  /** Refuses changes once it is closed. */
+  readonly proposer: { readonly open: boolean };
+  readonly wake: () => void;
+}
+
+/** Configuration change in the request to the leader. Ids are decimal strings, since msgpack has no u64. */
+interface WireChange {
+  readonly id: string;
+  readonly type: number;
+  readonly nodeId: string;
+  readonly context: Buffer;
+  /** Absent in requests of older versions. */
+  readonly rule?: StrictRule;
+}
+
+/**
+ * Adds, removes, updates and promotes members. Checks a change against the cluster as this member sees it, sends it to the
+ * leader, and answers when it is applied here. The leader accepts one change at a time, and others wait. It checks them
+ * again, since it knows all earlier changes: two that are harmless alone may together cost the quorum. A change that a leader
+ * may have accepted is never sent again.
+ */
+export class Reconfiguration implements ClusterHealth {
+  readonly memberId: bigint;
+  readonly membership: Membership;
+  /** Learners promoted by this member as leader, for metrics. */
+  promoted = 0;
+  readonly #parts: ReconfigurationParts;
+  readonly #ids: RequestIds;
+  readonly #proposals: Proposals;
+  /** Proposals of this member's own removal. */
+  #leaving: number[] = [];
+
+  constructor(parts: ReconfigurationParts) {
+    this.#parts = parts;
+    this.#ids = parts.ids;
+    this.#proposals = parts.proposals;
+    this.memberId = parts.memberId;
+    this.membership = parts.membership;
+  }
+
+  activeSince(id: bigint): number {
+    return this.#parts.hub.activeSince(id);
+  }
+
+  /** @param peerUrls checked and sorted */
+  add(
+    peerUrls: readonly string[],
+    isLearner: boolean,
+    done: Completion<{ member: MemberInfo; members: MemberInfo[] }>,
+  ): void {
+    const { env } = this.#parts;
+    const id = memberIdOf(peerUrls, '', Math.floor(env.clock.wall() / 1000));
+    if (isRespelled(peerUrls, id, this.membership.all())) return done.fail(refusal('ERR_PEER_URL_EXIST'));
+    const member = new MemberRecord(id, peerUrls, isLearner);
+    const type = isLearner ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
+    this.#configure(isLearner ? 'add-learner' : 'add', type, id, member.json(), {
+      ok: (members) => done.ok({ member, members }),
+      fail: (err) => done.fail(err),
+    });
+  }
+
+  remove(id: bigint, done: Completion<MemberInfo[]>): void {
+    this.#configure('remove', ConfChangeType.REMOVE_NODE, id, '', done);
+  }
+
+  update(id: bigint, peerUrls: readonly string[], done: Completion<MemberInfo[]>): void {
+    if (isRespelled(peerUrls, id, this.membership.all())) return done.fail(refusal('ERR_PEER_URL_EXIST'));
+    // An etcd before 3.5.31 takes the member's role from the change too.
+    const member = new MemberRecord(id, peerUrls, this.membership.get(id)?.isLearner);
+    this.#configure('any', ConfChangeType.UPDATE_NODE, id, member.json(), done);
+  }
+
+  /** Answers those who asked this member to remove itself. The leader may drop it before it learns of the commit. */
+  removed(): void {
+    const others = this.membership.list().filter(({ id }) => id !== this.memberId);
+    for (const low48 of this.#leaving) this.#proposals.applied(low48)?.done.ok(others as never);
+  }
+
+  /** Leader: promotes a learner. Fails with ERR_NOT_LEADER on followers. */
+  promote(id: bigint, done: Completion<MemberInfo[]>): void {
+    const refused = this.readiness(id);
+    if (refused !== null) return done.fail(refused);
+    this.#configure('promote', ConfChangeType.ADD_NODE, id, new MemberRecord(id, []).json(true), {
+      ok: (members) => {
+        this.promoted++;
+        done.ok(members);
+      },
+      fail: (err) => done.fail(err),
+    });
+  }
+
+  /** Leader: returns the reason why a learner cannot be promoted now, or null. Only a leader knows its progress. */
+  readiness(id: bigint): ServerError | null {
+    const { progress, id: own } = this.#parts.raft.status();
+    const leader = progress.find((peer) => peer.id === own);
+    if (leader === undefined) return refusal('ERR_NOT_LEADER');
+    const learner = progress.find((peer) => peer.id === id);
+    if (learner === undefined) return refusal('ERR_MEMBER_NOT_FOUND');
+    return learner.match < READY_FRACTION * leader.match ? refusal('ERR_LEARNER_NOT_READY') : null;
+  }
+
+  #refusal(rule: StrictRule, id: bigint, connectedMs = HEALTH_MS): ServerError | null {
+    const { env } = this.#parts;
+    const refused = strictRefusal(rule, this, id, env.clock.now() - connectedMs);
+    if (refused !== null) {
+      env.log.warn(`rejecting member ${rule} request; the cluster might lose its quorum`, {
+        caller: 'store/server/requests/reconfiguration.ts',
+        error: refused.code,
+      });
+    }
+    return refused;
+  }
+
+  #configure(check: StrictRule, type: number, nodeId: bigint, context: string, done: Completion<MemberInfo[]>): void {
+    if (!this.#parts.proposer.open) return done.fail(refusal('ERR_STOPPED'));
+    const rule = this.#parts.config.strictReconfigCheck ? check : 'any';
+    const refused = this.#refusal(rule, nodeId);
+    if (refused !== null) return done.fail(refused);
+    const low48 = this.#ids.next();
+    this.#proposals.track(low48, done as Completion<never>, this.#parts.env.clock.now());
+    if (type === ConfChangeType.REMOVE_NODE && nodeId === this.memberId) {
+      this.#leaving = [...this.#leaving.filter((id) => this.#proposals.has(id)), low48];
+    }
+    const change = { id: this.#ids.full(low48), type, nodeId, context: Buffer.from(context) } as ConfChange;
+    this.#submit(low48, change, rule);
+  }
+
+  /** Retries until a leader has, or may have, appended the change, or the proposal has timed out. */
+  #submit(low48: number, change: ConfChange, rule: StrictRule): void {
+    const { raft, hub, env } = this.#parts;
+    if (!this.#proposals.has(low48)) return;
+    const retry = (): void => {
+      this.#proposals.submitted(low48, false);
+      env.timers.set(RETRY_MS, () => this.#submit(low48, change, rule));
+    };
+    const settle = (err: { readonly code: string } | null): void => {
+      if (err?.code === NOT_TAKEN.code) retry();
+      else if (err?.code === 'ERR_NOT_ENOUGH_STARTED' || err?.code === 'ERR_UNHEALTHY') {
+        this.#proposals.refuse(low48, refusal(err.code));
+      }
+      // After any other error the leader may have appended the change.
+    };
+    const { leader } = raft;
+    if (leader === this.memberId) {
+      this.#proposals.submitted(low48, true);
+      settle(this.#append(change, rule));
+    } else if (leader === 0n || hub.activeSince(leader) < 0) {
+      retry();
+    } else {
+      this.#proposals.submitted(low48, true);
+      const { id, type, nodeId, context } = change;
+      const wire: WireChange = { id: id.toString(), type, nodeId: nodeId.toString(), context, rule };
+      hub.request(leader, 'conf-change', wire, REQUEST_MS, settle);
+    }
+  }
+
+  /** Leader: appends a change to the log. @returns null if appended; NOT_TAKEN to try again later */
+  #append(change: ConfChange, rule: StrictRule): { readonly code: string; readonly message: string } | null {
+    const { raft } = this.#parts;
+    if (raft.confChangeRefusal() !== null) return NOT_TAKEN;
+    // The age of the connections was checked by the member that was asked. A leader that has just started has only new ones.
+    const refused = this.#refusal(rule, change.nodeId, 0);
+    if (refused !== null) return refused;
+    const isLearner = change.type === ConfChangeType.ADD_LEARNER_NODE;
+    raft.proposeConfChange(
+      isLearner ? { ...change, context: withMaxLearners(change.context, this.#maxLearners()) } : change,
+    );
+    this.#parts.wake();
+    return null;
+  }
+
+  /** Leader: the limit of learners for the whole cluster. An etcd 3.5 accepts one, whatever the entry says. */
+  #maxLearners(): number {
+    const { hub, config, clusterVersion } = this.#parts;
+    const versions = this.membership
+      .all()
+      .flatMap(({ id, name }) =>
+        id === this.memberId || name === '' ? [] : [hub.versionOf(id) ?? clusterVersion.decided],
+      );
+    return versions.some((version) => version !== null && compareVersions(version, '3.6') < 0)
+      ? Math.min(config.maxLearners, 1)
+      : config.maxLearners;
+  }
+
+  /** Leader: handles another member's request to append a change. */
+  onRequest(body: unknown, reply: PeerAnswer): void {
+    const { id, type, nodeId, context, rule = 'any' } = body as WireChange;
+    const change = { id: BigInt(id), type, nodeId: BigInt(nodeId), context: Buffer.from(context) } as ConfChange;
+    if (!isApplicable(change))
+      return reply({ code: 'ERR_BAD_REQUEST', message: 'malformed configuration change' }, null);
+    const error = this.#parts.proposer.open ? this.#append(change, rule) : NOT_TAKEN;
+    if (error === null) reply(null, 'taken');
+    else reply({ code: error.code, message: error.message }, null);
+  }
+}
+
+const NOT_TAKEN = { code: 'ERR_NOT_TAKEN', message: 'not the leader, or another change is in progress' } as const;

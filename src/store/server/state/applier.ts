@@ -1,0 +1,320 @@
+import { assert } from '../../../base/util/assert.js';
+import { failpoint } from '../../../base/util/failpoints.js';
+import type { Logger } from '../../../base/util/log.js';
+import { compareVersions } from '../../../base/util/versions.js';
+import type { InternalRequest } from '../../../base/wire/index.js';
+import {
+  AlarmRequest,
+  ClusterMemberAttrSetRequest,
+  ClusterVersionSetRequest,
+  CompactionRequest,
+  DowngradeInfoSetRequest,
+  decodeDeleteRangeRequest,
+  decodeInternalRequest,
+  decodePutRequest,
+  decodeTxnRequest,
+  InternalKind,
+  LeaseCheckpointRequest,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+} from '../../../base/wire/index.js';
+import type { AuthStore, TokenProvider } from '../../auth/index.js';
+import type { Lessor } from '../../lease/index.js';
+import type { MvccStore, ReadRefusal, WriteRefusal } from '../../mvcc/index.js';
+import type { Entry } from '../../raft/index.js';
+import { EntryType } from '../../raft/index.js';
+import type { Backend } from '../../storage/backend/index.js';
+import { Bucket } from '../../storage/backend/index.js';
+import type { AlarmMember } from '../api.js';
+import { refusal, ServerError } from '../errors.js';
+import type { RequestIds } from '../ids.js';
+import type { Alarms } from './alarms.js';
+import { AlarmAction } from './alarms.js';
+import { applyAuth, isAuthKind } from './auth-apply.js';
+import { checkEntry } from './auth-checks.js';
+import { authRefusal } from './auth-errors.js';
+import type { ClusterVersion } from './cluster-version.js';
+import { storeDowngrade } from './downgrade.js';
+import type { Membership } from './membership.js';
+import type { Awaited, OwnProposals } from './own-proposals.js';
+import type { Quota } from './quota.js';
+import { GRANT_COST, putCost, txnCost } from './quota.js';
+import type { SlowApplies } from './slow-applies.js';
+import { decodeV2 } from './v2-requests.js';
+import { alarmRefusal } from './write-guard.js';
+
+export interface ReplicatedState {
+  readonly backend: Backend;
+  readonly mvcc: MvccStore;
+  readonly lessor: Lessor;
+  readonly membership: Membership;
+  readonly alarms: Alarms;
+  readonly auth: AuthStore;
+  readonly tokens: TokenProvider;
+  readonly clusterVersion: ClusterVersion;
+}
+
+export interface ApplierParts {
+  readonly log: Logger;
+  readonly ids: RequestIds;
+  readonly proposals: OwnProposals;
+  readonly quota: Quota;
+  /** Applies a configuration change to raft and the members, and completes its proposal. */
+  readonly confChanges: { apply(entry: Entry): void };
+  /** Told after each entry, before the whole batch is applied. */
+  readonly divergence: { applied(index: number): void };
+  readonly slowApplies: SlowApplies;
+  /** Throws if a peer may have applied what this member has refused. */
+  readonly agreement: { check(request: InternalRequest, index: number): void };
+}
+
+/**
+ * Applies committed entries to the replicated state, in order, and completes this member's proposals among them.
+ * Deterministic: results depend only on the entries and the replicated state, never on time or on this member.
+ */
+export class Applier {
+  readonly #state: ReplicatedState;
+  readonly #parts: ApplierParts;
+  readonly #quota: Quota;
+  /** Batch being applied. */
+  #entries: readonly Entry[] = [];
+  /** Position of the next entry in the batch. */
+  #next = 0;
+  /** Entry that continues in another turn, with the completion of its proposal. */
+  #unfinished: { readonly done: Awaited['done'] | null } | null = null;
+  /** Makes the answer from the result of the unfinished entry. */
+  #outcome: (result: never) => unknown = (result) => result;
+
+  constructor(state: ReplicatedState, parts: ApplierParts) {
+    this.#state = state;
+    this.#parts = parts;
+    this.#quota = parts.quota;
+  }
+
+  /** @returns false if an entry needs more than this turn: call `resume` until it returns true */
+  apply(entries: readonly Entry[]): boolean {
+    assert(this.#next === this.#entries.length, 'apply: the previous entries are not finished');
+    this.#entries = entries;
+    this.#next = 0;
+    this.#parts.slowApplies.begin();
+    return this.#run();
+  }
+
+  /** Continues an entry that was applied in part. @returns false if it needs another turn */
+  resume(): boolean {
+    return this.#run();
+  }
+
+  #run(): boolean {
+    const { backend } = this.#state;
+    const { divergence, slowApplies } = this.#parts;
+    const entries = this.#entries;
+    for (; this.#next < entries.length; this.#next++) {
+      const entry = entries[this.#next] as Entry;
+      if (this.#unfinished === null) this.#begin(entry);
+      else this.#finish(this.#whenDone(this.#state.mvcc.goOn<never>(), this.#outcome), this.#unfinished.done);
+      if (this.#unfinished !== null) return false;
+      divergence.applied(entry.index);
+      slowApplies.applied(entry);
+    }
+    const last = entries[entries.length - 1];
+    if (last !== undefined) backend.setApplied(last.index, last.term);
+    return true;
+  }
+
+  #begin(entry: Entry): void {
+    const expected = this.#state.backend.appliedIndex + 1 + this.#next;
+    assert(entry.index === expected, () => `apply: entry ${entry.index} where ${expected} is next`);
+    if (entry.type === EntryType.NORMAL) {
+      failpoint('beforeApplyOneEntryNormal');
+      this.#normal(entry);
+    } else if (entry.type === EntryType.CONF_CHANGE) {
+      failpoint('beforeApplyOneConfChange');
+      this.#parts.confChanges.apply(entry);
+    } else {
+      throw new Error(`apply: this version knows no entry of type ${entry.type}`);
+    }
+  }
+
+  #normal(entry: Entry): void {
+    // The first entry of a leader's term is empty.
+    if (entry.dataBytes === 0) return;
+    const request = decodeInternalRequest(entry.data);
+    const pending = this.#pendingOf(request.id);
+    this.#finish(this.#dispatch(request, pending, entry.index), pending?.done ?? null);
+  }
+
+  #finish(outcome: unknown, done: Awaited['done'] | null): void {
+    this.#unfinished = outcome === UNFINISHED ? { done } : null;
+    if (outcome instanceof ServerError) {
+      const { data, index } = this.#entries[this.#next] as Entry;
+      this.#parts.agreement.check(decodeInternalRequest(data), index);
+      done?.fail(outcome);
+    } else if (outcome !== UNFINISHED && outcome !== LATER) done?.ok(outcome as never);
+  }
+
+  /** @param result null if the entry needs more turns */
+  #whenDone<T>(result: T | null, outcome: (result: T) => unknown): unknown {
+    if (result !== null) return outcome(result);
+    this.#outcome = outcome;
+    return UNFINISHED;
+  }
+
+  /** Finds the pending proposal of this process with this id. */
+  #pendingOf(id: bigint): Awaited | undefined {
+    const { ids, proposals } = this.#parts;
+    return ids.isOwn(id) ? proposals.applied(ids.low48(id)) : undefined;
+  }
+
+  #dispatch(request: InternalRequest, pending: Awaited | undefined, index: number): unknown {
+    const { mvcc, lessor, membership, auth, tokens } = this.#state;
+    const { body } = request;
+    if (auth.enabled) {
+      const forbidden = checkEntry(this.#state, request);
+      if (forbidden !== null) return authRefusal(forbidden);
+    }
+    switch (request.kind) {
+      case InternalKind.PUT: {
+        const put = decodePutRequest(body);
+        const cost = putCost(put);
+        const refused = this.#refused(request.kind, cost);
+        if (refused !== null) return refused;
+        const fits = this.#quota.has(cost);
+        return this.#answerWithinQuota(fits, outcomeOf(mvcc.applyPut(put)), pending);
+      }
+      case InternalKind.DELETE_RANGE:
+        return (
+          this.#refused(request.kind, 0) ??
+          this.#whenDone(mvcc.beginDeleteRange(decodeDeleteRangeRequest(body)), (result) => result)
+        );
+      case InternalKind.TXN: {
+        const txn = decodeTxnRequest(body);
+        const cost = txnCost(txn);
+        const refused = this.#refused(request.kind, cost);
+        if (refused !== null) return refused;
+        const fits = this.#quota.has(cost);
+        return this.#whenDone(mvcc.beginTxn(txn), (result) =>
+          this.#answerWithinQuota(fits, outcomeOf(result), pending),
+        );
+      }
+      case InternalKind.COMPACTION:
+        return this.#refused(request.kind, 0) ?? this.#compact(body, pending);
+      case InternalKind.LEASE_GRANT: {
+        const refused = this.#refused(request.kind, GRANT_COST);
+        if (refused !== null) return refused;
+        const fits = this.#quota.has(GRANT_COST);
+        const { id, ttl } = LeaseGrantRequest.decode(body);
+        const granted = lessor.grant(id, ttl);
+        return this.#answerWithinQuota(fits, typeof granted === 'string' ? leaseRefusal(granted) : granted, pending);
+      }
+      case InternalKind.LEASE_REVOKE: {
+        const refused = this.#refused(request.kind, 0);
+        if (refused !== null) return refused;
+        const { id } = LeaseRevokeRequest.decode(body);
+        if (!lessor.exists(id)) return refusal('ERR_LEASE_NOT_FOUND');
+        const deleted = mvcc.beginDeleteKeys(lessor.keysOf(id), () => lessor.revoke(id));
+        return this.#whenDone(deleted, () => undefined);
+      }
+      case InternalKind.ALARM:
+        this.#parts.agreement.check(request, index);
+        return this.#alarm(body);
+      case InternalKind.CLUSTER_VERSION_SET:
+        return this.#setClusterVersion(ClusterVersionSetRequest.decode(body).ver);
+      case InternalKind.CLUSTER_MEMBER_ATTR_SET: {
+        const { memberId, memberAttributes } = ClusterMemberAttrSetRequest.decode(body);
+        membership.setAttributes(memberId, memberAttributes?.name ?? '', memberAttributes?.clientUrls ?? []);
+        return undefined;
+      }
+      case InternalKind.LEASE_CHECKPOINT:
+        return this.#checkpoint(body);
+      case InternalKind.DOWNGRADE_INFO_SET:
+        return storeDowngrade(this.#state.backend, DowngradeInfoSetRequest.decode(body));
+      // Neither changes the state. Only an etcd writes them, and answers them itself.
+      case InternalKind.RANGE:
+      case InternalKind.DOWNGRADE_VERSION_TEST:
+        return undefined;
+      case InternalKind.V2: {
+        const fact = decodeV2(body);
+        if (fact === null) return undefined;
+        if ('clusterVersion' in fact) return this.#setClusterVersion(fact.clusterVersion);
+        membership.setAttributes(fact.memberId, fact.name, fact.clientUrls);
+        return undefined;
+      }
+      default:
+        if (isAuthKind(request.kind)) return applyAuth(auth, tokens, request, index, pending !== undefined);
+        // Stop rather than skip the entry, or this member diverges from newer ones.
+        throw new Error(`apply: this version knows no request of kind ${request.kind}`);
+    }
+  }
+
+  #setClusterVersion(version: string): undefined {
+    this.#state.clusterVersion.decided = version;
+    this.#state.backend.put(Bucket.cluster, CLUSTER_VERSION_KEY, Buffer.from(version));
+    this.#parts.log.info('updated cluster version', { 'cluster-version': version });
+  }
+
+  #refused(kind: number, cost: number): ServerError | null {
+    return alarmRefusal(this.#state.alarms, kind, cost);
+  }
+
+  /** Returns the answer of an applied write. Above the quota the write stands, but its client gets an error with the alarm. */
+  #answerWithinQuota(fits: boolean, outcome: unknown, pending: Awaited | undefined): unknown {
+    if (fits || outcome instanceof ServerError) return outcome;
+    this.#quota.exceeded(pending?.done ?? null);
+    return LATER;
+  }
+
+  #compact(body: Buffer, pending: Awaited | undefined): unknown {
+    const { mvcc } = this.#state;
+    const { revision, physical } = CompactionRequest.decode(body);
+    const result = mvcc.applyCompact(revision);
+    if (typeof result === 'string') return refusal(result === 'compacted' ? 'ERR_COMPACTED' : 'ERR_FUTURE_REV');
+    this.#parts.log.debug('applied compaction', { revision });
+    if (!physical || pending === undefined) return result;
+    mvcc.onCompacted(() => pending.done.ok(result as never));
+    return LATER;
+  }
+
+  /** Applies lease checkpoints. Leases that are gone are skipped. */
+  #checkpoint(body: Buffer): undefined {
+    const { decided } = this.#state.clusterVersion;
+    const persist = decided !== null && compareVersions(decided, '3.6') >= 0;
+    for (const { id, remainingTtl } of LeaseCheckpointRequest.decode(body).checkpoints) {
+      this.#state.lessor.checkpoint(id, remainingTtl, persist);
+    }
+    return undefined;
+  }
+
+  #alarm(body: Buffer): AlarmMember[] {
+    const { alarms } = this.#state;
+    const { action, memberId, alarm } = AlarmRequest.decode(body);
+    if (action === AlarmAction.GET) return alarms.list(alarm);
+    const changed =
+      action === AlarmAction.ACTIVATE ? alarms.activate(memberId, alarm) : alarms.deactivate(memberId, alarm);
+    if (changed !== null) this.#parts.log.warn('alarm changed', { action, memberId, alarm });
+    return changed === null ? [] : [changed];
+  }
+}
+
+export const CLUSTER_VERSION_KEY = Buffer.from('clusterVersion');
+const LATER = Symbol('answered later');
+const UNFINISHED = Symbol('applied in part');
+
+function outcomeOf<T extends object>(result: T | WriteRefusal | ReadRefusal): T | ServerError {
+  if (typeof result !== 'string') return result;
+  switch (result) {
+    case 'compacted':
+      return refusal('ERR_COMPACTED');
+    case 'future':
+      return refusal('ERR_FUTURE_REV');
+    case 'lease-not-found':
+      return refusal('ERR_LEASE_NOT_FOUND');
+    case 'key-not-found':
+      return refusal('ERR_KEY_NOT_FOUND');
+  }
+}
+
+function leaseRefusal(why: string): ServerError {
+  if (why === 'lease-exists') return refusal('ERR_LEASE_EXIST');
+  return refusal(why === 'ttl-too-large' ? 'ERR_LEASE_TTL_TOO_LARGE' : 'ERR_LEASE_NOT_FOUND');
+}

@@ -1,0 +1,120 @@
+import { hex } from '../../../base/util/hex.js';
+import type { Logger } from '../../../base/util/log.js';
+import { ConfChange } from '../../../base/wire/index.js';
+import type { Entry, Raft } from '../../raft/index.js';
+import { ConfChangeType } from '../../raft/index.js';
+import type { Backend } from '../../storage/backend/index.js';
+import type { ServerError } from '../errors.js';
+import type { RequestIds } from '../ids.js';
+import { MemberRecord, parseMember } from './member-record.js';
+import type { MemberChange, Membership } from './membership.js';
+import type { OwnProposals } from './own-proposals.js';
+
+export interface ConfChangesParts {
+  readonly raft: Raft;
+  readonly membership: Membership;
+  readonly backend: Backend;
+  readonly log: Logger;
+  readonly ids: RequestIds;
+  readonly proposals: OwnProposals;
+  readonly peers: { update(): void };
+  readonly removal: { applied(): void };
+  readonly agreement: { judgedLearner(id: bigint, index: number, isAccepted: boolean): void };
+}
+
+/** Applies committed configuration changes, and completes this member's proposals among them. */
+export class ConfChanges {
+  readonly #parts: ConfChangesParts;
+  readonly #maxLearners: number;
+
+  /** @param maxLearners for entries that name no limit: those of etcd and of older versions of Keel */
+  constructor(parts: ConfChangesParts, maxLearners: number) {
+    this.#parts = parts;
+    this.#maxLearners = maxLearners;
+  }
+
+  /**
+   * Checks a change against the current members, then applies it to raft and to them. Every member refuses the same changes. A
+   * refused one still goes to raft, without effect: raft accepts no other before it is applied.
+   */
+  apply(entry: Entry): void {
+    const { raft, membership, backend, log, peers, removal } = this.#parts;
+    const cc = ConfChange.decode(entry.data);
+    const change = memberChange(cc);
+    const refused = this.#check(change, entry.index);
+    const confState = raft.applyConfChange({ ...cc, nodeId: refused === null ? cc.nodeId : 0n } as never);
+    if (refused === null) {
+      membership.apply(change);
+      backend.setConfState(Buffer.from(confStateJson(confState)));
+    }
+    peers.update();
+    const fields = { change: change.kind, member: hex(change.id) };
+    if (refused === null) log.info('applied a configuration change', fields);
+    else log.warn('refused a configuration change', { ...fields, error: refused.code });
+    this.#answer(cc.id, refused);
+    if (change.kind === 'remove' && change.id === raft.id && refused === null) removal.applied();
+  }
+
+  #check(change: MemberChange, index: number): ServerError | null {
+    const { membership, agreement } = this.#parts;
+    if (change.maxLearners !== undefined) return membership.check(change, change.maxLearners);
+    const refused = membership.check(change, this.#maxLearners);
+    const isTooMany = (err: ServerError | null): boolean => err?.code === 'ERR_TOO_MANY_LEARNERS';
+    if (isTooMany(refused) || isTooMany(membership.check(change, 1)))
+      agreement.judgedLearner(change.id, index, refused === null);
+    return refused;
+  }
+
+  #answer(id: bigint, refused: ServerError | null): void {
+    const { ids, proposals, membership } = this.#parts;
+    const pending = ids.isOwn(id) ? proposals.applied(ids.low48(id)) : undefined;
+    if (refused !== null) pending?.done.fail(refused);
+    else pending?.done.ok(membership.list() as never);
+  }
+}
+
+/** Whether `ConfChanges` can apply a change. One that it cannot would stop every member, at every start. */
+export function isApplicable(cc: ConfChange): boolean {
+  try {
+    memberChange(cc);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function memberChange(cc: ConfChange): MemberChange {
+  const context = cc.context.length === 0 ? null : parseMember(cc.context.toString());
+  const id = cc.nodeId;
+  const member = context?.member ?? new MemberRecord(id, []);
+  switch (cc.type) {
+    case ConfChangeType.ADD_NODE:
+      return { kind: context?.isPromote === true ? 'promote' : 'add', id, member };
+    case ConfChangeType.ADD_LEARNER_NODE:
+      return { kind: 'add-learner', id, member, maxLearners: context?.maxLearners };
+    case ConfChangeType.UPDATE_NODE:
+      return { kind: 'update', id, member };
+    case ConfChangeType.REMOVE_NODE:
+      return { kind: 'remove', id, member: null };
+    default:
+      throw new Error(`apply: this version knows no configuration change of type ${cc.type}`);
+  }
+}
+
+/** Writes etcd's JSON of a ConfState. JSON.stringify cannot write its ids, which are 64-bit numbers. */
+export function confStateJson(conf: { voters: readonly bigint[]; learners: readonly bigint[] }): string {
+  const learners = conf.learners.length === 0 ? '' : `"learners":[${conf.learners.join(',')}],`;
+  return `{"voters":[${conf.voters.join(',')}],${learners}"auto_leave":false}`;
+}
+
+export function parseConfState(json: Buffer | undefined): { voters: bigint[]; learners: bigint[] } {
+  const text = json === undefined ? '' : json.toString();
+  const ids = (name: string): bigint[] => {
+    const list = new RegExp(`"${name}":\\[([0-9,\\s]*)\\]`).exec(text)?.[1] ?? '';
+    return list
+      .split(',')
+      .filter((id) => id.trim() !== '')
+      .map((id) => BigInt(id.trim()));
+  };
+  return { voters: ids('voters'), learners: ids('learners') };
+}

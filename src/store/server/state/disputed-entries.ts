@@ -1,0 +1,143 @@
+import type { InternalRequest, RequestOp, TxnRequest } from '../../../base/wire/index.js';
+import {
+  AlarmRequest,
+  AuthRoleGrantPermissionRequest,
+  decodeTxnRequest,
+  InternalKind,
+  OpKind,
+} from '../../../base/wire/index.js';
+import { isValidRange } from '../../auth/index.js';
+import type { ServerError } from '../errors.js';
+import { refusal } from '../errors.js';
+import type { Alarms } from './alarms.js';
+import { AlarmAction } from './alarms.js';
+import type { CheckedState } from './auth-checks.js';
+import { checkEntry, checkTxn } from './auth-checks.js';
+import { authRefusal } from './auth-errors.js';
+import { txnCost } from './quota.js';
+
+/** A kind of entry after which some versions of etcd have another state than Keel. */
+export interface Dispute {
+  /** Completes "entry 7 is". */
+  readonly what: string;
+  /** First versions that agree with Keel, at most one for each minor version, ascending. Later minor versions agree too. */
+  readonly agreedSince: readonly string[];
+  /** The etcd that proposed the entry agrees with Keel, whatever its version. */
+  readonly proposerAgrees?: true;
+}
+
+const UNCHECKED_PUT: Dispute = {
+  what: 'a transaction whose user lacks a permission for prev_kv, a lease or a nested transaction',
+  agreedSince: ['3.5.30', '3.6.11'],
+};
+const UNCHECKED_READ: Dispute = {
+  what: 'a transaction that writes, with a read that fails',
+  agreedSince: ['3.7.0'],
+  proposerAgrees: true,
+};
+const NESTED_PUT: Dispute = {
+  what: 'a nested put during the alarm NOSPACE',
+  agreedSince: ['3.5.33', '3.6.14', '3.7.1'],
+};
+const UNCHECKED_IN_ALARM: Dispute = { what: 'a request without permission during an alarm', agreedSince: ['3.6.0'] };
+const EMPTY_RANGE: Dispute = { what: 'the grant of a permission for an empty range', agreedSince: ['3.5.8'] };
+const UNKNOWN_ACTION: Dispute = { what: 'an alarm request with an unknown action', agreedSince: [] };
+
+export interface DisputedState extends CheckedState {
+  readonly alarms: Alarms;
+  readonly mvcc: { readonly compactRev: number; readonly currentRev: number };
+}
+
+export interface Disputed {
+  readonly dispute: Dispute;
+  /** Answer for a client that asks Keel for this. */
+  readonly refusal: ServerError;
+}
+
+/**
+ * Finds out whether some etcd would apply a request otherwise than Keel in this state.
+ * @param withRevisions whether to look at the revisions that a transaction reads, in both branches
+ */
+export function disputeOf(state: DisputedState, request: InternalRequest, withRevisions: boolean): Disputed | null {
+  const { kind, body } = request;
+  const { auth, alarms } = state;
+  const txn = kind === InternalKind.TXN ? decodeTxnRequest(body) : null;
+  const who = { username: request.username, revision: request.authRevision };
+  const forbidden = !auth.enabled ? null : txn === null ? checkEntry(state, request) : checkTxn(state, who, txn);
+  if (forbidden !== null) {
+    const disputed = (dispute: Dispute): Disputed => ({ dispute, refusal: authRefusal(forbidden) });
+    if (txn !== null && checkTxn(state, who, only(txn, plainOp)) === null) return disputed(UNCHECKED_PUT);
+    if (txn !== null && checkTxn(state, who, only(txn, plainWrite)) === null) return disputed(UNCHECKED_READ);
+    // An alarm takes the place of etcd 3.5's checks of permissions.
+    return (alarms.noSpace || alarms.corrupt) && changesDespiteAlarms(alarms, kind, txn)
+      ? disputed(UNCHECKED_IN_ALARM)
+      : null;
+  }
+  if (txn !== null) return txnDispute(state, txn, withRevisions);
+  if (kind === InternalKind.AUTH_ROLE_GRANT_PERMISSION) {
+    const { perm } = AuthRoleGrantPermissionRequest.decode(body);
+    if (perm === null || isValidRange(perm.key, perm.rangeEnd)) return null;
+    return { dispute: EMPTY_RANGE, refusal: authRefusal('invalid-management') };
+  }
+  if (kind !== InternalKind.ALARM || ACTIONS.includes(AlarmRequest.decode(body).action)) return null;
+  return { dispute: UNKNOWN_ACTION, refusal: refusal('ERR_UNKNOWN_METHOD') };
+}
+
+const ACTIONS: readonly number[] = Object.values(AlarmAction);
+
+function txnDispute({ alarms, mvcc }: DisputedState, txn: TxnRequest, withRevisions: boolean): Disputed | null {
+  if (alarms.corrupt) return null;
+  if (alarms.noSpace && txnCost(txn) > 0) {
+    return txnCost(only(txn, plainOp)) > 0 ? null : { dispute: NESTED_PUT, refusal: refusal('ERR_NO_SPACE') };
+  }
+  if (!withRevisions) return null;
+  for (const { kind, request } of [...txn.success, ...txn.failure]) {
+    if (kind !== OpKind.RANGE || request.revision === 0) continue;
+    if (request.revision > mvcc.currentRev) return { dispute: UNCHECKED_READ, refusal: refusal('ERR_FUTURE_REV') };
+    if (request.revision < mvcc.compactRev) return { dispute: UNCHECKED_READ, refusal: refusal('ERR_COMPACTED') };
+  }
+  return null;
+}
+
+/** Requests that need a permission and change nothing, or that every alarm refuses. */
+const NO_CHANGE: ReadonlySet<number> = new Set([
+  InternalKind.PUT,
+  InternalKind.RANGE,
+  InternalKind.AUTH_ENABLE,
+  InternalKind.AUTH_STATUS,
+  InternalKind.AUTH_USER_LIST,
+  InternalKind.AUTH_ROLE_LIST,
+]);
+
+function changesDespiteAlarms(alarms: Alarms, kind: number, txn: TxnRequest | null): boolean {
+  if (NO_CHANGE.has(kind)) return false;
+  if (kind >= InternalKind.AUTH_ENABLE) return true;
+  return alarms.noSpace && (txn === null || txnCost(only(txn, plainOp)) === 0);
+}
+
+function only(txn: TxnRequest, keep: (op: RequestOp) => RequestOp[]): TxnRequest {
+  return { compare: txn.compare, success: txn.success.flatMap(keep), failure: txn.failure.flatMap(keep) };
+}
+
+/** The part of an operation that an older etcd looks at. */
+function plainOp(op: RequestOp): RequestOp[] {
+  if (op.kind === OpKind.PUT) return [{ ...op, request: { ...op.request, prevKv: false, lease: 0n } }];
+  return op.kind === OpKind.TXN ? [] : [op];
+}
+
+/** As `plainOp`, on an etcd that did not propose the entry: it drops the reads before any check. */
+function plainWrite(op: RequestOp): RequestOp[] {
+  return op.kind === OpKind.RANGE ? [] : plainOp(op);
+}
+
+/** Whether an etcd of this version agrees with Keel. */
+export function agrees({ agreedSince }: Dispute, version: string): boolean {
+  const [minor, patch] = minorAndPatch(version);
+  const since = agreedSince.map(minorAndPatch).findLast(([first]) => first <= minor);
+  return since !== undefined && (since[0] < minor || since[1] <= patch);
+}
+
+function minorAndPatch(version: string): [number, number] {
+  const [, minor = 0, patch = 0] = version.split('.').map((part) => Number.parseInt(part, 10));
+  return [minor, patch];
+}

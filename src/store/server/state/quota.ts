@@ -1,0 +1,92 @@
+import type { PutRequest, RequestOp, TxnRequest } from '../../../base/wire/index.js';
+import { OpKind } from '../../../base/wire/index.js';
+import type { AlarmRequest, Completion } from '../api.js';
+import type { ServerError } from '../errors.js';
+import { refusal } from '../errors.js';
+import type { Alarms } from './alarms.js';
+import { AlarmAction, AlarmType } from './alarms.js';
+
+/** Upper estimate of the bytes that a request adds to the database, as in etcd's quota.go. */
+export const GRANT_COST = 64;
+const PUT_COST = 256;
+
+export function putCost({ key, value }: Pick<PutRequest, 'key' | 'value'>): number {
+  return PUT_COST + key.length + value.length;
+}
+
+/** Cost of the more expensive branch, including nested transactions; 0 without puts. */
+export function txnCost({ success, failure }: Pick<TxnRequest, 'success' | 'failure'>): number {
+  return Math.max(branchCost(success), branchCost(failure));
+}
+
+function branchCost(ops: readonly RequestOp[]): number {
+  let cost = 0;
+  for (const { kind, request } of ops) {
+    if (kind === OpKind.PUT) cost += putCost(request);
+    else if (kind === OpKind.TXN) cost += txnCost(request);
+  }
+  return cost;
+}
+
+export interface QuotaView {
+  readonly memberId: bigint;
+  /** Bytes of the database: the high-water mark since the last defragmentation. */
+  readonly size: number;
+  /** Proposes the alarm through the log. */
+  proposeAlarm(request: AlarmRequest, done: Completion<unknown>): void;
+}
+
+/**
+ * Quota of this member's database. Members differ in size, since each compacts at its own pace, so the quota decides only
+ * the answer to a client and whether to raise NOSPACE. Writes are refused cluster-wide by that alarm, which is replicated.
+ */
+export class Quota {
+  /** Bytes; Infinity: no quota. */
+  readonly limit: number;
+  readonly #view: QuotaView;
+  readonly #alarms: Alarms;
+  /** Calls to refuse once the proposed alarm is raised; null: no alarm is proposed. */
+  #waiting: Completion<never>[] | null = null;
+
+  constructor(limit: number, view: QuotaView, alarms: Alarms) {
+    this.limit = limit;
+    this.#view = view;
+    this.#alarms = alarms;
+  }
+
+  has(cost: number): boolean {
+    return cost === 0 || this.#view.size + cost < this.limit;
+  }
+
+  /**
+   * Checks a request before it is validated. Without room, `done` fails once the alarm is raised.
+   * @returns whether there is room
+   */
+  admits(cost: number, done: Completion<never>): boolean {
+    if (this.has(cost)) return true;
+    this.#raise(done);
+    return false;
+  }
+
+  /** Answers a write that was applied above the quota: as in etcd, it takes effect and its client gets the error. */
+  exceeded(done: Completion<never> | null): void {
+    if (this.#alarms.noSpace) done?.fail(refusal('ERR_NO_SPACE'));
+    else this.#raise(done);
+  }
+
+  #raise(done: Completion<never> | null): void {
+    if (this.#waiting !== null) {
+      if (done !== null) this.#waiting.push(done);
+      return;
+    }
+    this.#waiting = done === null ? [] : [done];
+    const refuseWaiting = (): void => {
+      const waiting = this.#waiting ?? [];
+      this.#waiting = null;
+      for (const done of waiting) done.fail(refusal('ERR_NO_SPACE'));
+    };
+    const { memberId } = this.#view;
+    const request = { action: AlarmAction.ACTIVATE, memberId, alarm: AlarmType.NOSPACE };
+    this.#view.proposeAlarm(request, { ok: refuseWaiting, fail: (_: ServerError) => refuseWaiting() });
+  }
+}

@@ -1,0 +1,35 @@
+import type { Clock, IoCallback, KvBatch, KvStore } from '../../../base/util/env.js';
+import { failpoint } from '../../../base/util/failpoints.js';
+import type { Histogram } from '../../../base/util/histogram.js';
+import type { Counters } from './counters.js';
+import { putCounters } from './counters.js';
+
+/** Creates the batch of a flush. */
+export function startFlush(store: KvStore): KvBatch {
+  failpoint('beforeStartDBTxn');
+  const batch = store.newBatch();
+  failpoint('afterStartDBTxn');
+  return batch;
+}
+
+/**
+ * Adds the counters to a flush's rows and writes all of it as one synced batch.
+ * @param before first flush number that is still stored: those from there to the counters' window are removed
+ */
+export function writeFlush(
+  batch: KvBatch,
+  { counters, before }: { counters: Counters; before: number },
+  { clock, commits }: { clock: Clock; commits: Histogram },
+  cb: IoCallback,
+): void {
+  failpoint('commitBeforePreCommitHook');
+  putCounters(batch, counters, before);
+  failpoint('commitAfterPreCommitHook');
+  failpoint('beforeCommit');
+  const start = clock.now();
+  batch.write({ sync: true }, (err) => {
+    commits.observe((clock.now() - start) / 1000);
+    failpoint('afterCommit');
+    cb(err);
+  });
+}

@@ -1,0 +1,301 @@
+import { assert } from '../../../base/util/assert.js';
+import type { Clock, Env, KvBatch, KvStore, TimerHandle, Timers } from '../../../base/util/env.js';
+import { diskTimes } from '../../../base/util/histogram.js';
+import type { Logger } from '../../../base/util/log.js';
+import { BatchFill } from './batch-fill.js';
+import { Bucket } from './bucket.js';
+import type { Counters } from './counters.js';
+import { be64, NOWHERE_GTE, NOWHERE_LT } from './counters.js';
+import { BackendError } from './errors.js';
+import { startFlush, writeFlush } from './flush-batch.js';
+import type { Layer } from './layer.js';
+import type { Loaded } from './load.js';
+import type { BackendOptions } from './options.js';
+import type { Overlay } from './overlay.js';
+import { rowCrc } from './row.js';
+
+/** Bytes in LevelDB's log, and so in its memory, that are moved to a table after REST_MS without a flush. */
+const REST_BYTES = 4 << 20;
+const REST_MS = 2000;
+
+export type Done = (err: BackendError | null) => void;
+
+/** State as of the last closed apply, which a flush makes durable with the rows. */
+export interface AppliedState {
+  readonly counters: Omit<Counters, 'format' | 'flush' | 'window'>;
+  readonly confState: Buffer | undefined;
+}
+
+/** Backend as its flusher sees it. */
+export interface FlusherOwner {
+  /** Whether an apply is open. Its rows must not be flushed without its end. */
+  isApplying(): boolean;
+  state(): AppliedState;
+  onFlushed(index: number, term: number): void;
+  /** Called after each flush: the overlay has become smaller. */
+  onRoom(): void;
+  onError(err: BackendError): void;
+}
+
+/**
+ * Moves the rows of the overlay to the store: a while after an apply, or once there are many. At most one flush is in
+ * flight. It is one synced batch, with the counters of the state that it makes durable.
+ */
+export class Flusher {
+  readonly commits = diskTimes();
+  readonly #clock: Clock;
+  readonly #timers: Timers;
+  readonly #log: Logger;
+  readonly #options: BackendOptions;
+  readonly #overlay: Overlay;
+  readonly #owner: FlusherOwner;
+  readonly #fill: BatchFill;
+  #store: KvStore;
+  /** Counters of the last durable flush. */
+  #flushed: Counters;
+  #flushedConfState: Buffer | undefined;
+  /** Last flush known to be in LevelDB's tables, not only in its log. */
+  #tableFlush: number;
+  #movingLog = false;
+  /** Bytes flushed since the log was last moved. */
+  #logBytes = 0;
+  #restTimer: TimerHandle | null = null;
+
+  /** Whether an apply was closed since the last freeze. */
+  #dirty = false;
+  #wanted = false;
+  #timer: TimerHandle | null = null;
+  /** Callbacks for the end of the flush in flight, and of the next one. */
+  #inFlightWaiters: Done[] = [];
+  #nextWaiters: Done[] = [];
+  #idleWaiters: (() => void)[] = [];
+  #failed: BackendError | null = null;
+  #paused = false;
+  #closed = false;
+
+  constructor(env: Env, loaded: Loaded, overlay: Overlay, options: BackendOptions, owner: FlusherOwner) {
+    this.#clock = env.clock;
+    this.#timers = env.timers;
+    this.#log = env.log.with({ caller: 'store/storage/backend/flusher.ts' });
+    this.#options = options;
+    this.#overlay = overlay;
+    this.#owner = owner;
+    this.#fill = new BatchFill(env.timers, options.sliceRows);
+    this.#store = loaded.store;
+    this.#flushed = loaded.counters;
+    this.#flushedConfState = loaded.confState;
+    // LevelDB writes its logs to tables when it opens a store.
+    this.#tableFlush = loaded.counters.flush;
+  }
+
+  /** Counters of the last durable flush. */
+  get flushed(): Counters {
+    return this.#flushed;
+  }
+
+  /** ConfState as of that flush. */
+  get flushedConfState(): Buffer | undefined {
+    return this.#flushedConfState;
+  }
+
+  /** Whether something was applied that no flush has taken. */
+  get isDirty(): boolean {
+    return this.#dirty;
+  }
+
+  /** Error of the flush that failed. There is none after it. */
+  get failed(): BackendError | null {
+    return this.#failed;
+  }
+
+  /** Called when an apply is closed, or the counters have changed without one. */
+  applied(): void {
+    this.#dirty = true;
+    if (this.#overlay.activeBytes >= this.#options.flushBytes) this.#wanted = true;
+    this.#continue();
+  }
+
+  /** Flushes everything applied so far, and calls back when it is durable. */
+  flush(cb?: Done): void {
+    if (this.#failed !== null || this.#closed) {
+      const err = this.#failed ?? new BackendError('ERR_CLOSED', 'backend: closed');
+      if (cb !== undefined) this.#timers.defer(() => cb(err));
+      return;
+    }
+    if (this.#dirty || this.#owner.isApplying()) {
+      if (cb !== undefined) this.#nextWaiters.push(cb);
+      this.#wanted = true;
+      this.#maybeFlush();
+    } else if (cb !== undefined) {
+      if (this.#overlay.flushing) this.#inFlightWaiters.push(cb);
+      else this.#timers.defer(() => cb(null));
+    }
+  }
+
+  /** Calls `fn` in a later turn, once no flush is in flight. */
+  whenIdle(fn: () => void): void {
+    const check = (): void => {
+      if (this.#overlay.flushing && this.#failed === null) this.#idleWaiters.push(check);
+      else fn();
+    };
+    this.#timers.defer(check);
+  }
+
+  /** Begins no flush until `resume`, while the store is replaced. */
+  pause(): void {
+    this.#paused = true;
+  }
+
+  resume(): void {
+    this.#paused = false;
+    this.#continue();
+  }
+
+  /**
+   * Continues with another store, which has everything that was applied.
+   * @returns the callbacks of the next flush, which is not needed any more
+   */
+  restart(loaded: Loaded): Done[] {
+    this.#store = loaded.store;
+    this.#flushed = loaded.counters;
+    this.#flushedConfState = loaded.confState;
+    this.#tableFlush = loaded.counters.flush;
+    this.#dirty = false;
+    this.#wanted = false;
+    this.#clearTimers();
+    const waiters = this.#nextWaiters;
+    this.#nextWaiters = [];
+    return waiters;
+  }
+
+  /** Refuses further calls of `flush`. Those before it are still done. */
+  close(): void {
+    this.#closed = true;
+    this.#clearTimers();
+  }
+
+  #continue(): void {
+    if (this.#wanted) this.#maybeFlush();
+    else if (this.#dirty && this.#timer === null && !this.#overlay.flushing) this.#armTimer();
+  }
+
+  #armTimer(): void {
+    this.#timer = this.#timers.set(this.#options.flushMs, () => {
+      this.#timer = null;
+      this.#wanted = true;
+      this.#maybeFlush();
+    });
+  }
+
+  #clearTimers(): void {
+    if (this.#timer !== null) this.#timers.clear(this.#timer);
+    if (this.#restTimer !== null) this.#timers.clear(this.#restTimer);
+    this.#timer = null;
+    this.#restTimer = null;
+  }
+
+  #maybeFlush(): void {
+    if (this.#overlay.flushing || this.#owner.isApplying() || !this.#dirty || this.#paused || this.#failed !== null)
+      return;
+    this.#wanted = false;
+    this.#dirty = false;
+    this.#clearTimers();
+    const { counters: state, confState } = this.#owner.state();
+    const { mayFlush } = this.#options;
+    assert(mayFlush === undefined || mayFlush(state.index), () => `index ${state.index} is not in the WAL yet`);
+
+    this.#logBytes += this.#overlay.activeBytes;
+    const layer = this.#overlay.freeze();
+    this.#inFlightWaiters = this.#nextWaiters;
+    this.#nextWaiters = [];
+    const counters: Counters = {
+      format: this.#flushed.format,
+      flush: this.#flushed.flush + 1,
+      window: Math.max(this.#flushed.window, this.#tableFlush + 1),
+      ...state,
+    };
+    // Keep index and term readable like other rows while the batch is in flight.
+    if (counters.index > 0) {
+      setMeta(layer, 'consistent_index', be64(counters.index));
+      setMeta(layer, 'term', be64(counters.term));
+    }
+    const batch = startFlush(this.#store);
+    this.#fill.fill(batch, layer.lists(), () => this.#write(batch, counters, confState));
+  }
+
+  #write(batch: KvBatch, counters: Counters, confState: Buffer | undefined): void {
+    const content = { counters, before: this.#flushed.window };
+    const times = { clock: this.#clock, commits: this.commits };
+    writeFlush(batch, content, times, (err) => this.#done(err, counters, confState));
+  }
+
+  #done(err: Error | null, counters: Counters, confState: Buffer | undefined): void {
+    const waiters = this.#inFlightWaiters;
+    this.#inFlightWaiters = [];
+    if (err !== null) {
+      this.#fail(BackendError.from(err, `backend: flush ${counters.flush}`), waiters);
+      return;
+    }
+    this.#overlay.thaw();
+    this.#flushed = counters;
+    this.#flushedConfState = confState;
+    this.#maybeMoveLog();
+    this.#runIdle();
+    this.#owner.onFlushed(counters.index, counters.term);
+    for (const cb of waiters) cb(null);
+    this.#owner.onRoom();
+    if (this.#overlay.activeBytes >= this.#options.flushBytes) this.#wanted = true;
+    if (this.#wanted || !this.#closed) this.#continue();
+  }
+
+  #runIdle(): void {
+    const idle = this.#idleWaiters;
+    this.#idleWaiters = [];
+    for (const fn of idle) fn();
+  }
+
+  /** Ends flushing after a failure. There is no retry: the kernel may have marked lost pages as clean. */
+  #fail(err: BackendError, waiters: Done[]): void {
+    this.#failed = err;
+    this.#clearTimers();
+    const all = waiters.concat(this.#nextWaiters);
+    this.#nextWaiters = [];
+    this.#log.error('backend flush failed', { error: err.message });
+    this.#owner.onError(err);
+    for (const cb of all) cb(err);
+    this.#runIdle();
+  }
+
+  /**
+   * Makes LevelDB write its log to a table once many flush numbers have accumulated: only numbers of flushes that are in
+   * tables can be removed. So does a rest after much writing, which frees memory and shortens the next start.
+   */
+  #maybeMoveLog(): void {
+    const { flush, window } = this.#flushed;
+    if (flush - Math.max(window, this.#tableFlush + 1) >= this.#options.numbersMax) this.#moveLog();
+    else if (this.#logBytes >= REST_BYTES && !this.#closed) {
+      this.#restTimer = this.#timers.set(REST_MS, () => {
+        this.#restTimer = null;
+        if (!this.#paused) this.#moveLog();
+      });
+    }
+  }
+
+  #moveLog(): void {
+    if (this.#movingLog) return;
+    this.#movingLog = true;
+    this.#logBytes = 0;
+    const { flush } = this.#flushed;
+    const store = this.#store;
+    store.compactRange(NOWHERE_GTE, NOWHERE_LT, (err) => {
+      this.#movingLog = false;
+      // A failure only keeps more numbers; a broken store fails at the next flush.
+      if (err === null && store === this.#store) this.#tableFlush = flush;
+    });
+  }
+}
+
+function setMeta(layer: Layer, id: string, value: Buffer): void {
+  const key = Buffer.from(id, 'latin1');
+  layer.set(Bucket.meta, key, value, rowCrc(Bucket.meta, key, value) | 0);
+}

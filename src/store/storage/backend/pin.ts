@@ -1,0 +1,32 @@
+import type { KvSnapshot, Timers } from '../../../base/util/env.js';
+import type { BackendPin } from './backend.js';
+import type { Counters } from './counters.js';
+import { MergeCursor } from './cursor.js';
+import type { BackendError } from './errors.js';
+import { rowKey } from './row.js';
+import { UNKNOWN_HASH } from './state-hash.js';
+
+/**
+ * Makes a pin of the snapshot of a store whose last flush has these counters.
+ * @param onError called with any read error before the reader is
+ */
+export function pinStore(
+  snapshot: KvSnapshot,
+  counters: Counters,
+  confState: Buffer | undefined,
+  timers: Timers,
+  onError: (err: BackendError) => BackendError,
+): BackendPin {
+  const { index, term, sizeInUse, rowCount, stateHash } = counters;
+  return {
+    index,
+    term,
+    confState,
+    sizeInUse,
+    rowCount,
+    stateHash: stateHash ?? UNKNOWN_HASH,
+    scan: (bucket, gte, lt) =>
+      new MergeCursor(snapshot.scan({ gte: rowKey(bucket, gte), lt: rowKey(bucket, lt) }), [], timers, onError),
+    close: () => snapshot.close(),
+  };
+}

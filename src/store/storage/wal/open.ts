@@ -1,0 +1,207 @@
+import { crc32c } from '../../../base/util/crc32c.js';
+import type { Disk } from '../../../base/util/env.js';
+import type { Metadata } from '../../../base/wire/index.js';
+import { Metadata as MetadataCodec, WalRecordType } from '../../../base/wire/index.js';
+import { WalError } from './errors.js';
+import type { SegmentName } from './format.js';
+import { pathIn, segmentsAmong } from './format.js';
+import type { Mark } from './mark.js';
+import { readMark } from './mark.js';
+import { Replay } from './replay.js';
+import { SegmentReader } from './segment-reader.js';
+import type { WalCut, WalPoint } from './types.js';
+
+/** Bytes of older segments after which no further one is read for lagging members: a member keeps no more in memory. */
+const EARLIER_BYTES = 64_000_000;
+
+/** Bytes behind the end of a log with a mark that are searched for a torn write. Reading a whole empty segment takes 70 ms. */
+const TORN_BYTES = 1 << 20;
+
+/** A log that was read, with its tail repaired, ready for appends. */
+export interface Found {
+  readonly metadata: Metadata;
+  readonly metadataBytes: Buffer;
+  readonly replay: Replay;
+  /** All segments in the folder, oldest first; those before the first one read may have holes. */
+  readonly segments: SegmentName[];
+  /** The newest mark, or null. */
+  readonly mark: Mark | null;
+  /** Where the next record goes in the last segment, and the running CRC there. */
+  readonly offset: number;
+  readonly crc: number;
+  readonly cut: WalCut | null;
+  readonly uncertain: boolean;
+}
+
+/**
+ * Reads a log and tells rot from a torn tail by the mark (DESIGN.md, "Opening"). Its only write is the repair of a torn
+ * tail, which is not synced here.
+ * @throws WalError
+ */
+export function readLog(disk: Disk, dir: string, from: WalPoint, keep = 0): Found {
+  const segments = segmentsAmong(disk.list(dir));
+  const mark = readMark(disk, dir);
+  const start = earlier(disk, dir, segments, startAt(dir, segments, from, mark), from.index - keep);
+  const first = segments[start]!;
+  const last = segments[segments.length - 1]!;
+  const log = new LogReader(disk, dir, from, first, mark, keep);
+  for (let i = start; i < segments.length - 1; i++) {
+    // The next segment got its name only after this one was synced to its end, so no damage here can be a torn write.
+    const reader = log.read(segments[i]!);
+    if (reader.reason !== '') throw rot(reader, reader.reason);
+  }
+  const tail = log.read(last);
+  let cut = tail.reason === '' ? null : { file: tail.path, offset: tail.offset, reason: tail.reason };
+  if (cut === null) {
+    // With a mark the finding is only logged: the tail is zeroed in any case.
+    const at = tail.nonZeroBehind(tail.offset, mark === null ? tail.size : TORN_BYTES);
+    if (at >= 0) cut = { file: tail.path, offset: tail.offset, reason: `the log ends, but byte ${at} is not zero` };
+  }
+  if (mark !== null && mark.sequence === last.sequence && mark.offset > tail.offset) {
+    const why = cut === null ? 'the log ends' : cut.reason;
+    throw rot(tail, `${why}, and it had been synced up to byte ${mark.offset}`);
+  }
+  return {
+    metadata: log.metadata!,
+    metadataBytes: log.metadataBytes!,
+    replay: log.replay,
+    segments,
+    mark,
+    offset: tail.offset,
+    crc: log.crc,
+    cut,
+    uncertain: (mark?.uncertain ?? false) || (cut !== null && mark === null),
+  };
+}
+
+/** Finds the last segment that begins at or before `from`. No later segment may be missing. */
+function startAt(dir: string, segments: SegmentName[], from: WalPoint, mark: Mark | null): number {
+  const last = segments[segments.length - 1];
+  if (last === undefined) throw new WalError('ERR_WAL_MISSING', 'there is no log', dir);
+  if (mark !== null && mark.sequence > last.sequence) {
+    const lost = `segment ${mark.sequence} is gone, and it had been synced up to byte ${mark.offset}`;
+    throw new WalError('ERR_WAL_ROT', lost, dir);
+  }
+  const start = segments.findLastIndex((s) => s.index <= from.index);
+  if (start < 0) {
+    throw new WalError(
+      'ERR_WAL_MISSING',
+      `the log begins at entry ${segments[0]!.index}, not at ${from.index + 1}`,
+      dir,
+    );
+  }
+  for (let i = start + 1; i < segments.length; i++) {
+    const want = segments[i - 1]!.sequence + 1;
+    if (segments[i]!.sequence !== want) {
+      throw new WalError(
+        'ERR_WAL_ROT',
+        `segment ${want} is ${segments[i]!.sequence < want ? 'there twice' : 'gone'}`,
+        dir,
+      );
+    }
+  }
+  return start;
+}
+
+/** Moves `start` back to cover entries after `index` too, as far as the segments are contiguous. */
+function earlier(disk: Disk, dir: string, segments: SegmentName[], start: number, index: number): number {
+  let i = start;
+  for (let bytes = 0; i > 0 && bytes < EARLIER_BYTES; i--) {
+    if (segments[i]!.index <= index + 1 || segments[i - 1]!.sequence !== segments[i]!.sequence - 1) break;
+    bytes += disk.size(pathIn(dir, segments[i - 1]!.name));
+  }
+  return i;
+}
+
+function rot(reader: SegmentReader, reason: string, offset = reader.offset): WalError {
+  return new WalError('ERR_WAL_ROT', reason, reader.path, offset);
+}
+
+/** Carries the CRC chain and the metadata from segment to segment. */
+class LogReader {
+  readonly #disk: Disk;
+  readonly #dir: string;
+  readonly #mark: Mark | null;
+  readonly replay: Replay;
+  crc = 0;
+  /** True after the first segment: the next one's Crc record must continue the chain. */
+  #chained = false;
+  metadata: Metadata | null = null;
+  metadataBytes: Buffer | null = null;
+
+  constructor(disk: Disk, dir: string, from: WalPoint, first: SegmentName, mark: Mark | null, keep: number) {
+    this.#disk = disk;
+    this.#dir = dir;
+    this.#mark = mark;
+    this.replay = new Replay(from, first.index, keep);
+  }
+
+  /** Reads a segment to its end or its first damage. The reader's `reason` is '' at a sound end. */
+  read(segment: SegmentName): SegmentReader {
+    const reader = new SegmentReader(this.#disk, pathIn(this.#dir, segment.name));
+    const mark = this.#mark !== null && this.#mark.sequence === segment.sequence ? this.#mark : null;
+    this.#head(reader, segment);
+    for (;;) {
+      if (mark !== null && reader.offset >= mark.offset) this.#atMark(reader, mark);
+      const found = reader.next();
+      if (found === 'end') {
+        reader.reason = '';
+        break;
+      }
+      if (found === 'damage') break;
+      const crc = crc32c(reader.data, this.crc);
+      const wrong = crc !== reader.crc ? 'CRC mismatch' : this.replay.add(reader.type, reader.data);
+      if (wrong !== null) {
+        reader.reason = wrong;
+        break;
+      }
+      this.crc = crc;
+      reader.accept();
+    }
+    this.#chained = true;
+    return reader;
+  }
+
+  /**
+   * Reads the Crc and Metadata records. They were synced before the segment got its name, so damage is rot in any
+   * segment.
+   */
+  #head(reader: SegmentReader, segment: SegmentName): void {
+    this.#mustRecord(reader, WalRecordType.CRC, 'Crc');
+    if (reader.data.length !== 0) throw rot(reader, 'its Crc record has data');
+    if (this.#chained && reader.crc !== this.crc)
+      throw rot(reader, 'it does not continue the CRC chain of the one before');
+    if (segment.sequence === 0 && reader.crc !== 0)
+      throw rot(reader, 'the CRC of the first segment does not begin at 0');
+    this.crc = reader.crc;
+    reader.accept();
+    this.#mustRecord(reader, WalRecordType.METADATA, 'Metadata');
+    const crc = crc32c(reader.data, this.crc);
+    if (crc !== reader.crc) throw rot(reader, 'CRC mismatch');
+    if (this.metadataBytes === null) {
+      this.metadataBytes = Buffer.from(reader.data);
+      try {
+        this.metadata = MetadataCodec.decode(this.metadataBytes);
+      } catch (err) {
+        throw rot(reader, `its metadata do not decode: ${(err as Error).message}`);
+      }
+    } else if (!this.metadataBytes.equals(reader.data)) throw rot(reader, 'its metadata are those of another log');
+    this.crc = crc;
+    reader.accept();
+  }
+
+  #mustRecord(reader: SegmentReader, type: number, name: string): void {
+    const found = reader.next();
+    if (found === 'damage') throw rot(reader, reader.reason);
+    if (found === 'end' || reader.type !== type) throw rot(reader, `there is no ${name} record`);
+  }
+
+  /**
+   * Compares the running CRC with the mark's. A mark inside a frame fails later, when the end of the log is checked.
+   */
+  #atMark(reader: SegmentReader, mark: Mark): void {
+    if (reader.offset === mark.offset && this.crc !== mark.crc) {
+      throw rot(reader, `the running CRC is ${this.crc}, and it was ${mark.crc} when this had been synced`);
+    }
+  }
+}

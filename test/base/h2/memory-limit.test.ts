@@ -1,0 +1,96 @@
+import { expect, test } from 'vitest';
+import type { UnaryCall } from '../../../src/base/h2/index.js';
+import type { TestClient } from './support/dial.js';
+import { TestServer } from './support/dial.js';
+import { call, data, E, headers, message, request, settings, windowUpdate } from './support/wire.js';
+
+// Many connections, each within its bounds, that together exceed them.
+
+const LOOK_MS = 1000;
+/** Sends a request that the test answers, in frames of allowed size. */
+function hold(id: number, body: string): Buffer {
+  const bytes = message(body);
+  const frames = [headers(id, request({ ':path': '/t.T/Hold' }))];
+  for (let at = 0; at < bytes.length; at += 16_000) {
+    frames.push(data(id, bytes.subarray(at, at + 16_000), at + 16_000 >= bytes.length));
+  }
+  return Buffer.concat(frames);
+}
+const big = (id: number, bytes: number) => call(id, String(bytes), { ':path': '/t.T/Big' });
+
+function connect(clients: number, limits: ConstructorParameters<typeof TestServer>[0]): [TestClient[], TestServer] {
+  const server = new TestServer({ keepaliveIntervalMs: 1e9, ...limits });
+  return [Array.from({ length: clients }, () => server.dial([4, 0])), server];
+}
+
+const goaways = (clients: readonly TestClient[]) => clients.map((client) => client.goaway !== null);
+
+test('unanswered requests above the total bound close the connections with the most, until the rest fits', () => {
+  const [clients, server] = connect(3, { serverBytesMax: 300_000 });
+  const [a, b, c] = clients as [TestClient, TestClient, TestClient];
+  a.send(hold(1, 'x'.repeat(100_000)));
+  b.send(hold(1, 'x'.repeat(150_000)));
+  server.time.advance(LOOK_MS);
+  expect(goaways(clients)).toEqual([false, false, false]);
+  c.send(hold(1, 'x'.repeat(60_000)));
+  server.time.advance(LOOK_MS);
+  expect(goaways(clients)).toEqual([false, true, false]);
+  expect(b.goaway).toBe(E.ENHANCE_YOUR_CALM);
+  expect(b.goawayText).toMatch(/too much memory/);
+  // Memory of a closed connection is released, and answered requests no longer count.
+  for (const one of server.held) one.reply(Buffer.from('ok'));
+  server.time.advance(LOOK_MS);
+  for (const client of [a, c]) client.send(settings([4, 1000]));
+  server.time.advance(LOOK_MS);
+  a.send(hold(3, 'x'.repeat(140_000)));
+  c.send(hold(3, 'x'.repeat(140_000)));
+  server.time.advance(LOOK_MS);
+  expect(goaways(clients)).toEqual([false, true, false]);
+});
+
+test('incomplete messages and endless streams count towards the total bound', () => {
+  const [clients, server] = connect(2, { serverBytesMax: 300_000 });
+  const [parts, streams] = clients as [TestClient, TestClient];
+  for (let id = 1; id < 40; id += 2) {
+    parts.send(headers(id, request({ ':path': '/t.T/Echo' })), data(id, message('x'.repeat(20_000)).subarray(0, 9000)));
+  }
+  server.time.advance(LOOK_MS);
+  expect(goaways(clients)).toEqual([false, false]);
+  for (let id = 1; id < 2 * 400; id += 2) streams.send(headers(id));
+  server.time.advance(LOOK_MS);
+  expect(goaways(clients)).toEqual([false, true]);
+});
+
+test('unread answers above the total bound spare clients that read', () => {
+  const [clients, server] = connect(4, { serverBytesMax: 300_000 });
+  const [reader, ...others] = clients as [TestClient, ...TestClient[]];
+  reader.send(big(1, 200_000));
+  for (const client of others) client.send(big(1, 60_000));
+  reader.send(windowUpdate(1, 20_000));
+  server.time.advance(LOOK_MS);
+  expect(goaways(clients)).toEqual([false, true, true, false]);
+  reader.send(windowUpdate(1, 20_000));
+  others[2]?.send(big(3, 500_000));
+  server.time.advance(LOOK_MS);
+  expect(goaways(clients)).toEqual([false, true, true, true]);
+});
+
+test('clients that read are closed above twice the total bound', () => {
+  const [clients, server] = connect(3, { serverBytesMax: 300_000 });
+  for (const [i, client] of clients.entries()) client.send(big(1, 260_000 + i), windowUpdate(1, 20_000));
+  server.time.advance(LOOK_MS);
+  expect(goaways(clients)).toEqual([false, false, true]);
+});
+
+test('a reply in several pieces is one message', () => {
+  const server = new TestServer();
+  const client = server.dial();
+  client.send(hold(1, 'x'));
+  const [one] = server.held as unknown as [UnaryCall];
+  const reply = one.replyInParts(20_003, { onDrain: () => {}, onClose: () => {} });
+  for (const part of ['ab', '', 'c'.repeat(20_000), 'd']) reply.write(Buffer.from(part));
+  reply.end();
+  server.time.settle();
+  expect(client.body(1).equals(message(`ab${'c'.repeat(20_000)}d`))).toBe(true);
+  expect(client.answer(1).code).toBe('0');
+});

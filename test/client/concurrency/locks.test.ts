@@ -1,0 +1,242 @@
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import type { KeelClient } from '../../../src/client/index.js';
+import { Election, Mutex, Op, Session } from '../../../src/client/index.js';
+import { Etcdctl } from '../../support/etcdctl.js';
+import { describeStores } from '../../support/stores.js';
+import { needs } from '../../support/tiers.js';
+import { codeOf, compactAll, keysOf, oneMember } from '../one-member.js';
+
+describeStores('locks and elections of the client', (kind) => {
+  const { cluster, connect, connectFaulty } = oneMember(kind);
+  const queued = (client: KeelClient, name: string, count: number) =>
+    expect.poll(() => keysOf(client, `${name}/`)).toHaveLength(count);
+
+  type Around = (work: () => Promise<void>) => Promise<void>;
+  const under =
+    (mutex: Mutex): Around =>
+    async (work) => {
+      await mutex.lock();
+      await work();
+      await mutex.unlock();
+    };
+  const sharing: Record<string, (session: Session, name: string) => Around> = {
+    'a session': (session, name) => (work) => under(new Mutex(session, name))(work),
+    'a Mutex': (session, name) => under(new Mutex(session, name)),
+    'a lease':
+      ({ client, lease }, name) =>
+      async (work) =>
+        under(new Mutex(await Session.open(client, { lease }), name))(work),
+    'a session in an election': (session, name) => async (work) => {
+      const election = new Election(session, name);
+      await election.campaign('me');
+      await work();
+      await election.resign();
+    },
+    'a client, with withLock':
+      ({ client }, name) =>
+      (work) =>
+        client.withLock(name, work),
+  };
+  it.each(Object.keys(sharing))('ten tasks that share %s exclude each other', async (name) => {
+    const client = connect();
+    const around = sharing[name]!(await Session.open(client), name);
+    const increment = async () => {
+      const old = Number((await client.text().get(name)) ?? 0);
+      await client.put(name, String(old + 1));
+    };
+    await Promise.all(Array.from({ length: 10 }, () => around(increment)));
+    expect([await client.text().get(name), await keysOf(client, `${name}/`)]).toEqual(['10', []]);
+  });
+
+  it('a task that is refused or gives up leaves the lock of a shared Mutex with its holder', async () => {
+    const client = connect();
+    const mutex = new Mutex(await Session.open(client), 'shared');
+    await mutex.lock();
+    expect(await codeOf(mutex.tryLock())).toBe('ERR_LOCKED');
+    expect(await codeOf(mutex.lock({ signal: AbortSignal.timeout(10) }))).toBe('ERR_CANCELED');
+    expect((await client.txn({ compare: [mutex.isHeld()], success: [Op.put('k', '')] })).succeeded).toBe(true);
+  });
+
+  it('isHeld refuses while the Mutex only waits', async () => {
+    const client = connect();
+    await new Mutex(await Session.open(client), 'waits').lock();
+    const mutex = new Mutex(await Session.open(client), 'waits');
+    void mutex.lock().catch(() => {});
+    await expect.poll(() => mutex.key).not.toBeNull();
+    expect(() => mutex.isHeld()).toThrow('mutex: not locked');
+  });
+
+  it('a second campaign of a leading Election changes its value', async () => {
+    const election = new Election(await Session.open(connect()), 'again');
+    await election.campaign('one');
+    await election.campaign('two');
+    expect(`${(await election.leader())?.value}`).toBe('two');
+  });
+
+  it('another Session on the lease of an orphaned one takes over its lock', async () => {
+    const client = connect();
+    const first = await Session.open(client);
+    await new Mutex(first, 'handed').lock();
+    first.orphan();
+    expect(await codeOf(new Mutex(await Session.open(client, { lease: first.lease }), 'handed').tryLock())).toBe(
+      'resolved',
+    );
+  });
+
+  it('a session whose lease was revoked unnoticed fails with ERR_SESSION_EXPIRED, and closes quietly', async () => {
+    const [client, line] = connectFaulty();
+    line.cutStreams();
+    const session = await Session.open(client);
+    await client.lease.revoke(session.lease);
+    const mutex = new Mutex(session, 'gone');
+    for (const call of [() => mutex.lock(), () => mutex.tryLock(), () => new Election(session, 'gone').campaign('')]) {
+      expect(await codeOf(call())).toBe('ERR_SESSION_EXPIRED');
+    }
+    await session.close();
+    await session.close();
+  });
+
+  it.each([
+    ['session', 'ERR_SESSION_EXPIRED'],
+    ['client', 'ERR_CANCELED'],
+  ])('closing the %s ends every wait for a lock with %s', async (what, code) => {
+    const client = connect();
+    await new Mutex(await Session.open(connect()), what).lock();
+    const session = await Session.open(client);
+    const waits = [new Mutex(session, what).lock(), new Mutex(session, what).lock()].map(codeOf);
+    await queued(client, what, 2);
+    await (what === 'session' ? session : client).close();
+    expect(await Promise.all(waits)).toEqual([code, code]);
+    await session.close();
+  });
+
+  it.each([
+    ['lock', (session: Session, signal: AbortSignal) => new Mutex(session, 'abort').lock({ signal })],
+    ['campaign', (session: Session, signal: AbortSignal) => new Election(session, 'abort').campaign('', { signal })],
+  ])('%s: an abort while joining an empty queue is refused and leaves no key behind', async (_, begin) => {
+    const [client, line] = connectFaulty();
+    const enough = new AbortController();
+    const code = codeOf(begin(await Session.open(client), enough.signal));
+    while (line.txns === 0) await Promise.resolve();
+    enough.abort();
+    expect([await code, await keysOf(client, 'abort/')]).toEqual(['ERR_CANCELED', []]);
+  });
+
+  it('a join that is applied after its task has left does not hold the lock', async () => {
+    const [client, line] = connectFaulty();
+    const mutex = new Mutex(await Session.open(client), 'late');
+    const deliver = line.holdRequest();
+    await mutex.lock();
+    await mutex.unlock();
+    await deliver();
+    await queued(client, 'late', 0);
+  });
+
+  it('an unlock that is applied late does not take the lock from the next task of the session', async () => {
+    const [client, line] = connectFaulty();
+    const mutex = new Mutex(await Session.open(client), 'unlock');
+    await mutex.lock();
+    const deliver = line.holdRequest();
+    await mutex.unlock();
+    await mutex.lock();
+    await deliver();
+    expect(await keysOf(client, 'unlock/')).toHaveLength(1);
+  });
+
+  it('a waiting lock and an observer read the queue again when a compaction hides a change', async () => {
+    const other = connect();
+    const leader = new Election(await Session.open(other), 'hidden');
+    await leader.campaign('first');
+    const [client, line] = connectFaulty();
+    line.cutStreams();
+    const election = new Election(await Session.open(client), 'hidden');
+    const leaders = election.observe();
+    await leaders.next();
+    const next = leaders.next();
+    const won = election.campaign('second');
+    await queued(other, 'hidden', 2);
+    await leader.resign();
+    await compactAll(other);
+    line.heal();
+    await won;
+    expect(`${(await next).value?.value}`).toBe('second');
+  });
+
+  it('withLock gives growing tokens, returns the result, and releases the lock when the work throws', async () => {
+    const client = connect();
+    const first = await client.withLock('token', ({ token }) => token);
+    await expect(client.withLock('token', () => Promise.reject(new Error('mine')))).rejects.toThrow('mine');
+    expect(await client.withLock('token', ({ token }) => token)).toBeGreaterThan(first);
+    expect(await keysOf(client, 'token/')).toEqual([]);
+  });
+
+  it('withLock fires its signal when its key is deleted, fails isHeld, and rejects', async () => {
+    const client = connect();
+    let written: boolean | undefined;
+    const held = client.withLock('deleted', async ({ signal, isHeld }) => {
+      await Promise.all([once(signal, 'abort'), client.delete('deleted/', { prefix: true })]);
+      written = (await client.txn({ compare: [isHeld()], success: [Op.put('k', '')] })).succeeded;
+    });
+    expect([await codeOf(held), written]).toEqual(['ERR_SESSION_EXPIRED', false]);
+  });
+
+  it('a leader that cannot renew its lease is stopped before the next one begins', async () => {
+    const [client, line] = connectFaulty();
+    const order: string[] = [];
+    let next: Promise<unknown> = Promise.resolve();
+    const led = client.withLeadership(
+      'cut',
+      'first',
+      async ({ signal }) => {
+        signal.addEventListener('abort', () => order.push('first stops'));
+        next = connect().withLeadership('cut', 'second', () => order.push('second begins'));
+        line.cutStreams();
+        await sleep(60_000, undefined, { signal });
+      },
+      { ttl: 2 },
+    );
+    expect(await codeOf(led)).toBe('ERR_SESSION_EXPIRED');
+    await next;
+    expect(order).toEqual(['first stops', 'second begins']);
+  });
+
+  it('an abort ends the wait of withLock and leaves the queue', async () => {
+    const client = connect();
+    await client.withLock('timeout', async () => {
+      expect(await codeOf(client.withLock('timeout', () => {}, { signal: AbortSignal.timeout(50) }))).toBe(
+        'ERR_CANCELED',
+      );
+      await queued(client, 'timeout', 1);
+    });
+  });
+
+  it('a lock of a namespace lies in it, and guards transactions of any namespace', async () => {
+    const client = connect();
+    const mutex = new Mutex(await Session.open(client.namespace('app/')), 'l');
+    await mutex.lock();
+    expect(await codeOf(new Mutex(await Session.open(client), 'app/l').tryLock())).toBe('ERR_LOCKED');
+    for (const where of [client, client.namespace('app/'), client.namespace('other/')]) {
+      expect((await where.txn({ compare: [mutex.isHeld()], success: [Op.put('k', '')] })).succeeded).toBe(true);
+    }
+  });
+
+  it("withLock and Go's Mutex in etcdctl wait for each other", needs('etcdctl'), async () => {
+    const client = connect();
+    const etcdctl = new Etcdctl(cluster());
+    try {
+      let go!: ReturnType<Etcdctl['background']>;
+      const released = await client.withLock('go', async () => {
+        go = etcdctl.background(['lock', 'go', '-w', 'json']);
+        await queued(client, 'go', 2);
+        return (await client.put('k', '')).header.revision;
+      });
+      const answer = JSON.parse(await go.until((stdout) => stdout.endsWith('\n')));
+      expect(answer.header.revision).toBeGreaterThan(released);
+      expect(await codeOf(client.withLock('go', () => {}, { signal: AbortSignal.timeout(300) }))).toBe('ERR_CANCELED');
+    } finally {
+      etcdctl.kill();
+    }
+  });
+});

@@ -1,0 +1,61 @@
+import { describe, expect, test } from 'vitest';
+import type { Node, Pod } from '../../../../src/kube/api/api-types.js';
+import { Ways } from '../../../../src/kube/apiserver/http/index.js';
+
+/** Judges alone: nothing here connects. */
+const ways = new Ways({
+  ranges: ['10.96.0.0/12', '10.244.0.0/16'],
+  isOwn: (ip, port) => port === 6443 && ['192.168.1.5', '127.0.0.1'].includes(ip),
+});
+
+const node = (runtime: string, podCIDR?: string): Node =>
+  ({
+    metadata: { name: 'n' },
+    spec: { podCIDR },
+    status: { nodeInfo: { containerRuntimeVersion: runtime } },
+  }) as unknown as Node;
+
+const pod = (podIP: string): Pod => ({ metadata: { name: 'p' }, status: { podIP } }) as unknown as Pod;
+
+describe('where the server goes on a word in an object', () => {
+  test.each([
+    ['127.0.0.1', 'this machine itself'],
+    ['127.244.0.5', 'this machine itself'],
+    ['0.0.0.0', 'this machine itself'],
+    ['::1', 'this machine itself'],
+    ['::', 'this machine itself'],
+    ['::ffff:127.0.0.1', 'this machine itself'],
+    ['::ffff:7f00:1', 'this machine itself'],
+    ['::127.0.0.1', 'this machine itself'],
+    ['169.254.7.7', "this machine's own link"],
+    ['fe80::1%lo', "this machine's own link"],
+    ['10.244.3.4', 'where nothing runs'],
+    ['10.100.0.1', 'where nothing runs'],
+    ['::ffff:10.244.3.4', 'where nothing runs'],
+    ['192.168.1.5', 'the API server itself'],
+  ])('not to an endpoint at %s', (host, why) => {
+    expect(() => ways.address(host, 6443)).toThrow(why);
+  });
+
+  test('to an endpoint on another machine, and to another port of an address that it has', () => {
+    expect(ways.address('192.168.1.6', 6443)).toMatchObject({ host: '192.168.1.6', port: 6443 });
+    expect(ways.address('192.168.1.5', 443)).toMatchObject({ host: '192.168.1.5', port: 443 });
+  });
+
+  test('to a webhook of this machine by its URL, but not to the API server or where nobody is', () => {
+    expect(ways.url('127.0.0.1', 9443)).toMatchObject({ host: '127.0.0.1', port: 9443 });
+    expect(() => ways.url('127.0.0.1', 6443)).toThrow('the API server itself');
+    expect(() => ways.url('10.244.0.1', 443)).toThrow('where nothing runs');
+    expect(() => ways.url('169.254.7.7', 443)).toThrow('own link');
+  });
+
+  test('to pods that are real, at their own address; never to simulated ones and those of nodes that are gone', () => {
+    expect(ways.pod(pod('10.244.0.9'), node('containerd://2'), 80)).toMatchObject({ host: '10.244.0.9', port: 80 });
+    const beside = node('process://1', '127.244.1.0/24');
+    expect(ways.pod(pod('127.244.1.7'), beside, 80)).toMatchObject({ host: '127.244.1.7' });
+    expect(() => ways.pod(pod('127.0.0.1'), beside, 80)).toThrow('this machine itself');
+    expect(() => ways.pod(pod('10.244.0.9'), node('sim://1'), 80)).toThrow('pod "p" is simulated');
+    expect(() => ways.pod(pod('10.244.0.9'), null, 80)).toThrow('on no node that there is');
+    expect(() => ways.node(node('sim://1'), '172.18.0.1', 10250)).toThrow('node "n" is simulated');
+  });
+});

@@ -1,0 +1,61 @@
+import { expect, test } from 'vitest';
+import { podKind } from '../../../../src/kube/apiserver/kinds/core/pod/pod.js';
+
+const container = (resources: object, more: object = {}): any => ({ name: 'c', image: 'i', resources, ...more });
+const sized = (cpu: string, memory: string): any => ({
+  requests: { cpu, memory },
+  limits: { cpu: '2', memory: '2Gi' },
+});
+const pod = (containers: any[], initContainers: any[] = []): any => ({
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name: 'p' },
+  spec: { containers, initContainers },
+});
+
+const told = (now: any, then: any): string[] =>
+  podKind.validatePartUpdate!(now, then, 'resize').map(({ field, message }) => `${field}: ${message}`);
+
+const BEFORE = container(sized('1', '1Gi'));
+const less = { ...sized('1', '1Gi'), limits: { cpu: '1', memory: '1Gi' } };
+
+test('cpu and memory may change, memory limits downwards only where the container is restarted', () => {
+  expect(told(pod([container(sized('500m', '2Gi'))]), pod([BEFORE]))).toEqual([]);
+  const resizePolicy = [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }];
+  const wide = container({ ...sized('500m', '1Gi'), limits: { cpu: '2', memory: '3Gi' } }, { resizePolicy });
+  expect(told(pod([container(sized('500m', '1Gi'), { resizePolicy })]), pod([wide]))).toEqual([]);
+  const sidecar = { restartPolicy: 'Always' };
+  const init = (cpu: string) => [container(sized(cpu, '1Gi'), sidecar)];
+  expect(told(pod([BEFORE], init('2')), pod([BEFORE], init('1')))).toEqual([]);
+});
+
+// Texts of a kube-apiserver 1.33.
+test.each([
+  [
+    pod([container({ ...less, requests: { cpu: '500m', memory: '1Gi' } })]),
+    'spec.containers[0].resources.limits[memory]: Forbidden: memory limits cannot be decreased unless resizePolicy is RestartContainer',
+  ],
+  [
+    pod([container({ requests: { cpu: '1', memory: '1Gi' } })]),
+    'spec.containers[0].resources.limits: Forbidden: resource limits cannot be removed',
+  ],
+  [
+    pod([container({ ...sized('1', '1Gi'), requests: { cpu: '1', memory: '1Gi', 'ephemeral-storage': '1Gi' } })]),
+    'spec: Forbidden: only cpu and memory resources are mutable',
+  ],
+  [pod([{ ...BEFORE, image: 'j' }]), 'spec: Forbidden: only cpu and memory resources are mutable'],
+  [pod([BEFORE, BEFORE]), 'spec.containers: Forbidden: containers may not be added or removed on resize'],
+  [
+    pod([container({ requests: { cpu: '2', memory: '2Gi' }, limits: { cpu: '2', memory: '2Gi' } })]),
+    'spec: Invalid value: "Burstable": Pod QOS Class may not change as a result of resizing',
+  ],
+])('%#: %s', (now, message) => {
+  expect(told(now, pod([BEFORE]))).toEqual([message]);
+});
+
+test('init containers that are no sidecars stay as they are', () => {
+  const init = (cpu: string) => [container(sized(cpu, '1Gi'))];
+  expect(told(pod([BEFORE], init('2')), pod([BEFORE], init('1')))).toEqual([
+    'spec: Forbidden: resources for non-sidecar init containers are immutable',
+  ]);
+});

@@ -1,0 +1,68 @@
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { connect } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { BodyTimer } from '../../../src/store/gateway/body-timer.js';
+import type { HttpExchange } from '../../../src/store/gateway/index.js';
+import { httpServerOf } from '../../../src/store/gateway/node-http.js';
+import { FakeTimers } from '../rpc/support/fake.js';
+
+test('a body may take minutes on a thin line, but must not trickle', () => {
+  const timers = new FakeTimers();
+  let late = 0;
+  const timer = new BodyTimer(timers, () => late++);
+  const run = (seconds: number, bytesPerSecond: number): number => {
+    for (let i = 0; i < seconds; i++) {
+      timer.received(bytesPerSecond);
+      timers.advance(1000);
+    }
+    return late;
+  };
+  expect([run(600, 1000), run(30, 10), timers.waiting]).toEqual([0, 1, 0]);
+});
+
+async function serve(handle: (exchange: HttpExchange) => void, errors: string[] = []): Promise<number> {
+  const times = { headMs: 10_000, checkMs: 2000, idleMs: 10_000, stallMs: 500 };
+  const server = httpServerOf({ handle }, times, (err) => errors.push(err.message));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  return (server.address() as AddressInfo).port;
+}
+
+test('a large answer over HTTP/1.1 arrives whole, and its connection is closed if nobody reads', async () => {
+  const body = Buffer.alloc(40_000_001, 'abc');
+  let onClose = (): void => {};
+  const port = await serve((exchange) => {
+    exchange.listen({ onData: () => {}, onEnd: () => {}, onDrain: () => {}, onClose: () => onClose() });
+    exchange.respond(200, { 'Content-Length': String(exchange.path === '/all' ? body.length : 200_001) });
+    exchange.end(exchange.path === '/all' ? body : body.subarray(0, 200_001));
+  });
+  const got = await (await fetch(`http://127.0.0.1:${port}/`)).arrayBuffer();
+  expect(Buffer.from(got).equals(body.subarray(0, 200_001))).toBe(true);
+  const socket = connect(port, '127.0.0.1').on('error', () => {});
+  socket.write('GET /all HTTP/1.1\r\nHost: a\r\n\r\n');
+  await once(socket, 'readable');
+  await new Promise<void>((resolve) => {
+    onClose = resolve;
+  });
+  socket.destroy();
+});
+
+test('an exception while a request is served over HTTP/1.1 is answered with 500, and reported', async () => {
+  const errors: string[] = [];
+  const fail = (): never => {
+    throw new TypeError('oops');
+  };
+  const port = await serve((exchange) => {
+    if (exchange.method === 'GET') fail();
+    exchange.listen({ onData: fail, onEnd: fail, onDrain: () => {}, onClose: () => {} });
+    exchange.read();
+  }, errors);
+  const statuses = [];
+  for (const init of [{}, { method: 'POST', body: 'x' }])
+    statuses.push((await fetch(`http://127.0.0.1:${port}/`, init)).status);
+  expect([statuses, errors]).toEqual([
+    [500, 500],
+    ['oops', 'oops'],
+  ]);
+});

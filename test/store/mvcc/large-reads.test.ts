@@ -1,0 +1,268 @@
+import { describe, expect, it } from 'vitest';
+import type { RangeRequest } from '../../../src/base/wire/index.js';
+import { rowFieldBytes } from '../../../src/base/wire/index.js';
+import type { Caller, LargeRows, RangeResult, TxnResult } from '../../../src/store/mvcc/index.js';
+import { plainRange, plainTxn } from './support/answers.js';
+import type { TestOptions, World } from './support/harness.js';
+import { MemoryWorld, TestStore } from './support/harness.js';
+import { compare, del, opPut, opRange, range, txn } from './support/requests.js';
+import { SimBackendWorld } from './support/sim-backend.js';
+
+const ALL = { key: '\0', rangeEnd: '\0' };
+const KEYS = 3000;
+
+/** Writes every key once, in rows of some 270 bytes. */
+function fill(subject: TestStore, letter: string): void {
+  for (let i = 0; i < KEYS; i += 100) {
+    const success = Array.from({ length: 100 }, (_, k) => opPut(`k${10_000 + i + k}`, letter.repeat(250)));
+    subject.apply((store) => store.applyTxn(txn({ success })));
+  }
+}
+
+function filled(options: TestOptions = {}, world?: World): TestStore {
+  const subject = new TestStore({ valueCacheBytes: 0, ...options }, world);
+  fill(subject, 'a');
+  subject.flush();
+  return subject;
+}
+
+/** Writes every key again and compacts at the new revision. */
+function compactAll(subject: TestStore): { isDone: boolean } {
+  fill(subject, 'b');
+  subject.apply((store) => store.applyDeleteRange(del('k12000', 'k12500')));
+  subject.apply((store) => store.applyCompact(store.currentRev));
+  const compaction = { isDone: false };
+  subject.store.onCompacted(() => {
+    compaction.isDone = true;
+  });
+  return compaction;
+}
+
+interface Asked {
+  result?: RangeResult | string;
+}
+
+function ask(subject: TestStore, init: Partial<RangeRequest>, caller: Caller = {}): Asked {
+  const asked: Asked = {};
+  const note = (err: Error | null, result: RangeResult | string | null): void => {
+    asked.result = err?.message ?? result!;
+  };
+  subject.store.rangeLater(range({ ...ALL, ...init }), note, caller);
+  return asked;
+}
+
+const streamed = (remote: string): Caller => ({ remote, delivery: 'streamed' });
+const largeOf = ({ result }: Asked): LargeRows => (result as RangeResult).large!;
+const answered = (all: readonly Asked[]): number => all.filter(({ result }) => result !== undefined).length;
+
+/** Takes all rows of a large answer. */
+function take(subject: TestStore, asked: Asked): ReturnType<typeof plainRange> {
+  const large = largeOf(asked);
+  const kvs: Buffer[] = [];
+  let left = large.sizes[0]!;
+  while (left > 0) {
+    const before = left;
+    large.next((err, rows) => {
+      expect(err).toBe(null);
+      kvs.push(...rows);
+      for (const row of rows) left -= rowFieldBytes(row.length);
+    });
+    subject.loop.run();
+    expect(left).toBeLessThan(before);
+  }
+  expect(left).toBe(0);
+  large.close();
+  return plainRange({ ...(asked.result as RangeResult), kvs });
+}
+
+describe('a compaction beside readers', () => {
+  it('ends while lists overlap, none of which fails', () => {
+    const subject = filled();
+    const counts: unknown[] = [];
+    const list = (): void =>
+      subject.store.rangeLater(range(ALL), (_err, result) => {
+        counts.push((result as RangeResult).kvs?.length ?? result);
+        list();
+      });
+    for (let i = 0; i < 6; i++) {
+      list();
+      subject.loop.run(3);
+    }
+    const compaction = compactAll(subject);
+    subject.loop.run(500);
+    expect(compaction.isDone).toBe(true);
+    expect(new Set(counts)).toEqual(new Set([KEYS, KEYS - 500]));
+  });
+
+  it.each([
+    ['in memory', () => new MemoryWorld()],
+    ['on LevelDB', () => new SimBackendWorld(1)],
+  ])('ends while clients take nothing, and they get their whole answers later: %s', (_, world) => {
+    const subject = filled({}, world());
+    // Some of the rows are not flushed yet.
+    subject.apply((store) => store.applyTxn(txn({ success: [opPut('k10001', 'late')] })));
+    const revision = subject.store.currentRev;
+    const requests = [{}, { revision }, { revision: 25 }, { sortOrder: 2 }, { limit: 2500 }];
+    const wanted = requests.map((init) => plainRange(subject.store.range(range({ ...ALL, ...init }))));
+    // More than one client may be sent at once.
+    const all = [0, 1, 2].flatMap(() => requests.map((init) => ask(subject, init, streamed('a'))));
+    const compaction = compactAll(subject);
+    subject.loop.run();
+    expect([compaction.isDone, subject.store.compactedRows > KEYS]).toEqual([true, true]);
+    const got = new Map<Asked, unknown>();
+    for (const _ of all) {
+      const next = all.find((one) => one.result !== undefined && !got.has(one))!;
+      got.set(next, take(subject, next));
+      subject.loop.run();
+    }
+    expect(all.map((one) => got.get(one))).toEqual([...wanted, ...wanted, ...wanted]);
+  });
+
+  it('passes reads that wait for other clients: one of the current revision takes place later', () => {
+    const subject = filled({ rangeBytes: 100_000 });
+    const revision = subject.store.currentRev;
+    const hogs = ['a', 'b'].map((remote) => ask(subject, {}, streamed(remote)));
+    subject.loop.run();
+    const [current, old] = [ask(subject, {}), ask(subject, { revision })];
+    const compaction = compactAll(subject);
+    subject.loop.run();
+    expect([compaction.isDone, answered([current, old]), largeOf(hogs[0]!).isWanted]).toEqual([true, 0, true]);
+    for (const hog of hogs) largeOf(hog).close();
+    subject.loop.run();
+    expect(plainRange(current.result!)).toEqual(plainRange(subject.store.range(range(ALL))));
+    expect(old.result).toBe('compacted');
+  });
+
+  it('leaves a transaction that began before it the comparisons and ranges of its revisions', () => {
+    const subject = filled();
+    const req = txn({
+      compare: [compare({ ...ALL, target: 3, targetUnion: 7, value: Buffer.from('a'.repeat(250)) })],
+      success: [opRange(ALL), opRange({ ...ALL, revision: 20 }), opRange({ ...ALL, keysOnly: true })],
+    });
+    const wanted = plainTxn(subject.store.readTxn(req));
+    let got: unknown;
+    subject.store.txnLater(req, (_err, result) => {
+      got = plainTxn(result as TxnResult);
+    });
+    const compaction = compactAll(subject);
+    subject.loop.run();
+    expect([compaction.isDone, got]).toEqual([true, wanted]);
+    expect(got).toMatchObject({ succeeded: true });
+  });
+
+  it('ends before a slow HashKV, whose hash stays right', () => {
+    const subject = filled({ sliceRows: 20 });
+    fill(subject, 'c');
+    subject.apply((store) => store.applyCompact(store.currentRev - 5));
+    const hashes: unknown[] = [];
+    subject.store.hashKv(0, (_err, result) => hashes.push(result));
+    subject.loop.run();
+    // A cursor that does not answer.
+    const { backend } = subject;
+    const scan = backend.scan.bind(backend);
+    let resume = (): void => {};
+    backend.scan = (...args) => {
+      const cursor = scan(...args);
+      let calls = 0;
+      const next: typeof cursor.next = (n, cb) => {
+        if (++calls === 3) resume = () => cursor.next(n, cb);
+        else cursor.next(n, cb);
+      };
+      return { next, close: () => cursor.close() };
+    };
+    subject.store.hashKv(0, (_err, result) => hashes.push(result));
+    const compaction = compactAll(subject);
+    subject.loop.run();
+    expect([compaction.isDone, hashes.length]).toEqual([true, 1]);
+    resume();
+    subject.loop.run();
+    expect(hashes[1]).toEqual(hashes[0]);
+  });
+});
+
+describe('large reads', () => {
+  it('are sent eight at a time to a client, beside those of other clients and small reads', () => {
+    const subject = filled();
+    const many = Array.from({ length: 20 }, () => ask(subject, {}, streamed('a')));
+    const others = [ask(subject, {}, streamed('b')), ask(subject, { limit: 10 }, streamed('a'))];
+    subject.loop.run();
+    expect([answered(many), answered(others), largeOf(many[0]!).isWanted]).toEqual([8, 2, false]);
+    largeOf(many[0]!).close();
+    subject.loop.run();
+    expect(answered(many)).toBe(9);
+  });
+
+  it('include hundreds of middle-sized ones that come at once, but no tiny one', () => {
+    const subject = filled({ valueCacheBytes: 64 << 20 });
+    // Some 100 kB each.
+    const all = Array.from({ length: 420 }, () => ask(subject, { limit: 370 }, streamed('a')));
+    const tiny = ask(subject, { limit: 1 }, streamed('a'));
+    subject.loop.run();
+    expect(answered(all)).toBeLessThan(400);
+    subject.store.tick();
+    const later = ask(subject, { limit: 370 }, streamed('a'));
+    subject.loop.run();
+    expect(answered([tiny, later])).toBe(2);
+  });
+
+  it('are sent 256 at a time in all', () => {
+    const subject = filled();
+    const all = Array.from({ length: 300 }, (_, i) => ask(subject, {}, streamed(`${i}`)));
+    subject.loop.run();
+    expect([answered(all), largeOf(all[0]!).isWanted]).toEqual([256, true]);
+  });
+
+  it.each([
+    ['sorted', { sortTarget: 3, sortOrder: 2 }, 'streamed'],
+    ['kept whole by their callers', {}, 'buffered'],
+  ] as const)('wait for memory, clients in turns, if they are %s', (_, init, delivery) => {
+    const subject = filled({ rangeBytes: 2_500_000 });
+    const many = Array.from({ length: 6 }, () => ask(subject, init, { remote: 'a', delivery }));
+    subject.loop.run();
+    const other = ask(subject, init, { remote: 'b', delivery });
+    const plain = ask(subject, {}, streamed('c'));
+    subject.loop.run();
+    expect([answered(many), answered([other]), answered([plain])]).toEqual([2, 0, 1]);
+    for (const one of many.slice(0, 2)) largeOf(one).close();
+    subject.loop.run();
+    expect([answered(many), answered([other])]).toEqual([3, 1]);
+    expect(take(subject, other)).toEqual(plainRange(subject.store.range(range({ ...ALL, ...init }))));
+  });
+
+  it('leave the line when their callers are gone', () => {
+    const subject = filled();
+    const caller = { ...streamed('a'), isOver: false };
+    const all = Array.from({ length: 10 }, () => ask(subject, {}, caller));
+    subject.loop.run();
+    caller.isOver = true;
+    subject.store.tick();
+    expect(all.slice(7).map(({ result }) => typeof result === 'string' && result)).toEqual([
+      false,
+      'abandoned',
+      'abandoned',
+    ]);
+  });
+
+  it('that are being sent outlast the installation of a snapshot', () => {
+    const subject = filled();
+    const wanted = plainRange(subject.store.range(range(ALL)));
+    const asked = ask(subject, {}, streamed('a'));
+    subject.loop.run();
+    const leader = filled();
+    compactAll(leader);
+    leader.loop.run();
+    subject.restore(leader.snapshot({ defer: (fn) => subject.loop.defer(fn) }));
+    expect(take(subject, asked)).toEqual(wanted);
+  });
+
+  it('are refused if the answer exceeds the largest message, before any row is read', () => {
+    const subject = new TestStore();
+    for (let i = 0; i < 20; i++)
+      subject.apply((store) => store.applyTxn(txn({ success: [opPut(`${i}`, 'x'.repeat(1e6))] })));
+    const answers: unknown[] = [];
+    const success = Array.from({ length: 128 }, () => opRange(ALL));
+    subject.store.txnLater(txn({ success }), (_err, result) => answers.push(result));
+    subject.loop.run();
+    expect(answers).toEqual(['too-large']);
+  });
+});

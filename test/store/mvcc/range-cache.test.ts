@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { MemoryBackend } from '../../../src/store/storage/backend/index.js';
+import { plainRange } from './support/answers.js';
+import { TestStore } from './support/harness.js';
+import { put, range } from './support/requests.js';
+
+const ROW_BYTES = 2000;
+
+/** Counts the rows that a range of all keys reads from the store, for each request. */
+function rowsRead(keys: number, cacheBytes: number): number[] {
+  const it = new TestStore({ valueCacheBytes: cacheBytes });
+  for (let i = 0; i < keys; i++) it.apply((store) => store.applyPut(put(`k${i}`, 'x'.repeat(ROW_BYTES))));
+  it.flush();
+  it.crash();
+  let read = 0;
+  const backend = it.backend as MemoryBackend;
+  expect(backend).toBeInstanceOf(MemoryBackend);
+  const getMany = backend.getMany.bind(backend);
+  backend.getMany = (bucket, asked, cb) => {
+    read += asked.length;
+    getMany(bucket, asked, cb);
+  };
+  return [1, 2, 3].map(() => {
+    const before = read;
+    let count = 0;
+    it.store.rangeLater(range({ key: 'k', rangeEnd: 'l' }), (_err, result) => {
+      count = (plainRange(result as never) as { kvs: unknown[] }).kvs.length;
+    });
+    it.loop.run();
+    expect(count).toBe(keys);
+    return read - before;
+  });
+}
+
+test('a range that is requested again is read from memory', () => {
+  expect(rowsRead(1500, 64 << 20)).toEqual([1500, 0, 0]);
+});
+
+test('a range larger than an eighth of the cache leaves the rest of it alone', () => {
+  const [first, second] = rowsRead(3000, 8 << 20) as [number, number];
+  expect(first).toBe(3000);
+  // The range fills its megabyte, and the rest of a piece.
+  expect((first - second) * ROW_BYTES).toBeGreaterThan(0.9 * 2 ** 20);
+  expect((first - second) * ROW_BYTES).toBeLessThan(1.5 * 2 ** 20);
+});

@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+import { RowCache } from '../../../src/store/mvcc/row-cache.js';
+
+const ROW = Buffer.alloc(872, 'x'); // 1000 bytes with what a Buffer costs
+
+describe('the row cache', () => {
+  it('tells the rows of one revision apart', () => {
+    const cache = new RowCache(1 << 20);
+    for (let sub = 0; sub < 300; sub++) cache.set(7, sub, Buffer.from(`row ${sub}`));
+    const kept = Array.from({ length: 300 }, (_, sub) => cache.get(7, sub)?.toString() ?? null);
+    // A row is evicted when its four slots are taken.
+    expect(kept.filter((row) => row !== null).length).toBeGreaterThan(280);
+    for (const [sub, row] of kept.entries()) if (row !== null) expect(row).toBe(`row ${sub}`);
+    expect(cache.get(8, 0)).toBe(null);
+  });
+
+  it('keeps a copy of a row', () => {
+    const cache = new RowCache(1 << 20);
+    const row = Buffer.from('as it was');
+    cache.set(5, 0, row);
+    row.fill('!');
+    expect(cache.get(5, 0)?.toString()).toBe('as it was');
+  });
+
+  it('stays within its bytes', () => {
+    const cache = new RowCache(50_000);
+    for (let main = 2; main < 5000; main++) {
+      cache.set(main, 0, ROW);
+      expect(cache.bytes).toBeLessThanOrEqual(50_000);
+    }
+    expect(cache.bytes).toBeGreaterThan(40_000);
+  });
+
+  it('keeps a row that was read longer than others', () => {
+    const cache = new RowCache(100_000);
+    cache.set(2, 0, ROW);
+    for (let main = 3; main < 3000; main++) {
+      expect(cache.get(2, 0)).not.toBe(null);
+      cache.set(main, 0, ROW);
+    }
+  });
+
+  it('counts its bytes right when rows are removed and added again', () => {
+    const cache = new RowCache(1 << 20);
+    for (let main = 2; main < 100_000; main++) {
+      cache.set(main, 0, ROW);
+      cache.set(main, 0, ROW);
+      cache.delete(main, 0);
+      cache.delete(main, 0);
+    }
+    expect(cache.bytes).toBe(0);
+    cache.set(7, 0, ROW);
+    expect(cache.bytes).toBe(1000);
+  });
+
+  it('frees the memory of a key that is written all the time, between rows that stay', () => {
+    const cache = new RowCache(64 << 20);
+    const rowOf = (sub: number) => Buffer.alloc(500, `${sub} `);
+    let main = 3;
+    for (let sub = 0; sub < 2000; sub++) {
+      cache.set(2, sub, rowOf(sub));
+      for (let i = 0; i < 40; i++) {
+        cache.delete(main, 0);
+        cache.set(++main, 0, ROW);
+      }
+    }
+    const rows = Array.from({ length: 2000 }, (_, sub) => cache.get(2, sub));
+    expect(rows.filter((row, sub) => row !== null && !row.equals(rowOf(sub)))).toEqual([]);
+    expect(rows.filter((row) => row !== null).length).toBeGreaterThan(1500);
+    const slabs = new Set(rows.flatMap((row) => row?.buffer ?? []));
+    expect([...slabs].reduce((sum, slab) => sum + slab.byteLength, 0)).toBeLessThan(4 * cache.bytes);
+  });
+
+  it('does not take a row that is larger than the whole cache', () => {
+    const cache = new RowCache(500);
+    cache.set(2, 0, ROW);
+    expect(cache.get(2, 0)).toBe(null);
+    expect(cache.bytes).toBe(0);
+  });
+});

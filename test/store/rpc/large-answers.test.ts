@@ -1,0 +1,149 @@
+import { connect } from 'node:net';
+import { gzipSync } from 'node:zlib';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { nullLogger } from '../../../src/base/util/log.js';
+import { RangeResponse, TxnResponse } from '../../../src/base/wire/index.js';
+import { toJson } from '../../../src/store/gateway/json/encode.js';
+import type { LargeRows } from '../../../src/store/mvcc/index.js';
+import type { PartListener, PartSink } from '../../../src/store/rpc/index.js';
+import { LargeAnswer } from '../../../src/store/rpc/large-answer.js';
+import { encode } from '../../support/etcd-proto.js';
+import { FakeTimers, FakeUnary } from './support/fake.js';
+import { framed, H2Client } from './support/h2-client.js';
+import type { TestMember } from './support/member.js';
+import { startTestMember } from './support/member.js';
+
+const KV = '/etcdserverpb.KV';
+const VALUES = Array.from({ length: 40 }, (_, i) => Buffer.alloc(i % 4 === 0 ? i : 400_000, i));
+const keyOf = (i: number): string => `k${100 + i}`;
+const ALL = { key: Buffer.from('k'), range_end: Buffer.from('l') };
+const ALL_JSON = { key: 'aw==', range_end: 'bA==' };
+
+describe('a large answer of a member', () => {
+  let member: TestMember;
+  let client: H2Client;
+  beforeAll(async () => {
+    member = await startTestMember();
+    client = new H2Client(member.endpoint);
+    for (const [i, value] of VALUES.entries())
+      await client.unary(`${KV}/Put`, encode('PutRequest', { key: Buffer.from(keyOf(i)), value }));
+  });
+  afterAll(async () => {
+    client.close();
+    await member.stop();
+  });
+
+  const post = async (path: string, body: object): Promise<string> =>
+    (await fetch(`http://${member.endpoint}/v3/kv/${path}`, { method: 'POST', body: JSON.stringify(body) })).text();
+
+  /** Indexes of the values that the rows have, each with its own key. */
+  const indexesOf = ({ kvs }: RangeResponse): number[] =>
+    kvs.map(({ key, value }) => VALUES.findIndex((one, i) => keyOf(i) === key && one.equals(value)));
+  const UP = VALUES.map((_, i) => i);
+
+  test.each([
+    ['everything', {}, UP, false],
+    ['a page', { limit: 7 }, UP.slice(0, 7), true],
+    ['a sorted page', { limit: 7, sort_order: 2 }, UP.slice(-7).reverse(), true],
+  ])('is the same by gRPC, compressed and as JSON: %s', async (_, options, indexes, more) => {
+    const request = encode('RangeRequest', { ...ALL, ...options });
+    const [message] = (await client.unary(`${KV}/Range`, request)).messages as [Buffer];
+    const response = RangeResponse.decode(message);
+    expect([indexesOf(response), response.more, response.count]).toEqual([indexes, more, 40]);
+    expect(RangeResponse.encode(response).equals(message)).toBe(true);
+    const packed = await client.raw(`${KV}/Range`, framed(gzipSync(request), 1), { 'grpc-encoding': 'gzip' });
+    expect(packed.messages[0]?.equals(message)).toBe(true);
+    expect((await post('range', { ...ALL_JSON, ...options })) === toJson(RangeResponse, response)).toBe(true);
+  });
+
+  test('to a read-only transaction is the same by gRPC and as JSON', async () => {
+    const options = [
+      { limit: 3 },
+      { count_only: true },
+      { keys_only: true },
+      { limit: 2, sort_order: 2 },
+      { limit: 1 },
+    ];
+    const txn = (keys: object) => ({ success: options.map((more) => ({ request_range: { ...keys, ...more } })) });
+    const [message] = (await client.unary(`${KV}/Txn`, encode('TxnRequest', txn(ALL)))).messages as [Buffer];
+    const response = TxnResponse.decode(message);
+    expect(TxnResponse.encode(response).equals(message)).toBe(true);
+    const json = await post('txn', txn(ALL_JSON));
+    expect(json === toJson(TxnResponse, response)).toBe(true);
+    const ranges = JSON.parse(json).responses.map((one: { response_range: unknown }) => one.response_range);
+    expect(ranges.map(({ kvs = [] }) => kvs.length)).toEqual([3, 0, 40, 2, 1]);
+  });
+
+  test('takes little memory while nobody reads it, and holds up no other call of its connection', async () => {
+    const before = process.memoryUsage().arrayBuffers;
+    // 60 answers of 12 MB.
+    const headers = { ':method': 'POST', ':path': `${KV}/Range`, 'content-type': 'application/grpc' };
+    const streams = Array.from({ length: 40 }, () =>
+      client.session.request(headers).end(framed(encode('RangeRequest', ALL))),
+    );
+    const body = JSON.stringify(ALL_JSON);
+    const [host, port] = member.endpoint.split(':');
+    const sockets = Array.from({ length: 20 }, () => connect(Number(port), host).on('error', () => {}));
+    const begun = [new Promise((done) => streams[7]!.once('response', done))];
+    for (const socket of sockets) {
+      socket.write(`POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+      begun.push(new Promise((done) => socket.once('readable', () => done(null))));
+    }
+    await Promise.all(begun);
+    const put = await client.unary(`${KV}/Put`, encode('PutRequest', { key: Buffer.from('small') }));
+    const compaction = { revision: 42, physical: true };
+    expect([put.code, (await client.unary(`${KV}/Compact`, encode('CompactionRequest', compaction))).code]).toEqual([
+      0, 0,
+    ]);
+    expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(300e6);
+    for (const stream of streams) stream.close(8);
+    for (const socket of sockets) socket.destroy();
+    const [message] = (await client.unary(`${KV}/Range`, encode('RangeRequest', ALL))).messages as [Buffer];
+    expect(indexesOf(RangeResponse.decode(message))).toEqual(UP);
+  });
+});
+
+describe('the progress of a large answer', () => {
+  /** Starts an answer whose transport is always full. */
+  function started(isWanted: boolean) {
+    const timers = new FakeTimers();
+    const seen = { sentBytes: 0, hasUnsent: true, aborted: false, closed: false };
+    class Call extends FakeUnary {
+      override replyInParts(_outline: unknown, _bytes: number, _listener: PartListener): PartSink {
+        const abort = (): void => void (seen.aborted = true);
+        return Object.assign(seen, { frame: () => {}, rows: () => false, end: () => {}, abort });
+      }
+    }
+    const call = new Call(Buffer.alloc(0));
+    call.env = { timers, log: nullLogger } as never;
+    const close = (): void => void (seen.closed = true);
+    const rows: LargeRows = { sizes: [1e9], isWanted, next: (cb) => cb(null, [Buffer.alloc(9)]), close };
+    new LargeAnswer(call, rows).start({ frames: [], sample: () => Buffer.alloc(0) });
+    /** @returns whether the answer was broken off */
+    const run = (seconds: number, bytesPerSecond: number): boolean => {
+      for (let i = 0; i < seconds; i++) {
+        seen.sentBytes += bytesPerSecond;
+        timers.advance(1000);
+      }
+      expect([seen.closed, timers.waiting]).toEqual([seen.aborted, seen.aborted ? 0 : 1]);
+      return seen.aborted;
+    };
+    return { run, seen };
+  }
+
+  test('may be as slow as the line while nobody waits, but must not stop for five minutes', () => {
+    const { run } = started(false);
+    expect([run(3600, 10), run(280, 0), run(20, 0)]).toEqual([false, false, true]);
+  });
+
+  test('must be 64 KiB in ten seconds while others wait', () => {
+    const { run } = started(true);
+    expect([run(600, 7000), run(10, 100)]).toEqual([false, true]);
+  });
+
+  test('is not judged while the member itself is slow', () => {
+    const { run, seen } = started(true);
+    seen.hasUnsent = false;
+    expect(run(600, 0)).toBe(false);
+  });
+});

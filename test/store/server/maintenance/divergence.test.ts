@@ -1,0 +1,216 @@
+import { describe, expect, test } from 'vitest';
+import type { SimNode } from '../../../../src/sim/node.js';
+import type { MvccStore } from '../../../../src/store/mvcc/index.js';
+import type { HashPoint } from '../../../../src/store/server/maintenance/hash-trail.js';
+import { HashTrail, judge } from '../../../../src/store/server/maintenance/hash-trail.js';
+import { DiskLab } from '../../../sim/support/disk-lab.js';
+
+describe('HashTrail', () => {
+  test('keeps hashes densely for recent entries and sparsely for old ones', () => {
+    const trail = new HashTrail(10);
+    for (let index = 1; index <= 100_000; index++) if (trail.wants(index)) trail.note(index, index * 2);
+    const points = trail.points();
+    expect(points.slice(-3)).toEqual([
+      [99_980, 199_960],
+      [99_990, 199_980],
+      [100_000, 200_000],
+    ]);
+    expect(points[0]?.[0]).toBeLessThan(60_000);
+    expect(points.length).toBeLessThan(3 * 64);
+    expect(trail.at(99_990)).toBe(199_980);
+    expect(trail.at(99_995)).toBeUndefined();
+    trail.clear();
+    expect(trail.points()).toEqual([]);
+  });
+});
+
+describe('the verdict on state hashes', () => {
+  const trails = (...all: HashPoint[][]) => new Map(all.map((points, i) => [BigInt(i + 1), points]));
+  const voters = [1n, 2n, 3n];
+
+  test.each<[string, HashPoint[][], unknown]>([
+    [
+      'no verdict if all hashes at common indexes are equal',
+      [
+        [
+          [10, 1],
+          [20, 2],
+        ],
+        [[10, 1]],
+        [[20, 2]],
+      ],
+      null,
+    ],
+    ['no verdict without common indexes', [[[10, 1]], [[20, 1]], [[30, 1]]], null],
+    [
+      'the one of three voters that differs has diverged',
+      [
+        [
+          [10, 1],
+          [20, 2],
+        ],
+        [
+          [10, 1],
+          [20, 2],
+        ],
+        [
+          [10, 1],
+          [20, 9],
+        ],
+      ],
+      { index: 20, diverged: [3n], undecided: false },
+    ],
+    ['no verdict if two voters differ and the third has not answered', [[[10, 1]], [[10, 2]], []], null],
+    [
+      'the verdict falls at an older index if only that one has a majority',
+      [
+        [
+          [10, 1],
+          [20, 2],
+        ],
+        [[10, 1]],
+        [
+          [10, 5],
+          [20, 6],
+        ],
+      ],
+      { index: 10, diverged: [3n], undecided: false },
+    ],
+    [
+      'three different states are undecided',
+      [[[10, 1]], [[10, 2]], [[10, 3]]],
+      { index: 10, diverged: [], undecided: true },
+    ],
+    [
+      'a learner that differs has diverged',
+      [[[10, 1]], [[10, 1]], [], [[10, 3]]],
+      { index: 10, diverged: [4n], undecided: false },
+    ],
+    ['a learner does not count for the majority', [[[10, 1]], [[10, 2]], [], [[10, 2]]], null],
+  ])('%s', (_, points, expected) => {
+    expect(judge(trails(...points), voters)).toEqual(expected);
+  });
+
+  test('two voters that differ are undecided', () => {
+    expect(judge(trails([[10, 1]], [[10, 2]]), [1n, 2n])).toEqual({ index: 10, diverged: [], undecided: true });
+  });
+});
+
+/** Makes a member apply its next put twice. */
+function skew(node: SimNode): void {
+  const mvcc = node.member?.inside.mvcc as MvccStore;
+  const applyPut = mvcc.applyPut.bind(mvcc);
+  mvcc.applyPut = (req) => {
+    mvcc.applyPut = applyPut;
+    applyPut(req);
+    return applyPut(req);
+  };
+}
+
+const QUICK = { stateHashEvery: 4, stateHashCheckMs: 200 };
+
+/** Writes through every member but `not`, whose answers would be wrong. */
+function writes(lab: DiskLab, ms: number, not: SimNode): void {
+  const end = lab.cluster.engine.now + ms * 1000;
+  while (lab.cluster.engine.now < end) {
+    lab.put(lab.cluster.rng.pick(lab.nodes.filter((node) => node !== not)));
+    lab.cluster.run(15);
+  }
+}
+
+const alarmsOf = (node: SimNode) => node.member?.alarms().map(({ memberId, alarm }) => [memberId, alarm]);
+const idOf = (node: SimNode) => node.member?.memberId as bigint;
+
+describe('a diverged member', () => {
+  test.each([
+    ['a follower with a compacted log', 1, false, {}],
+    ['a follower with a complete log', 2, false, { snapshotCount: 10_000 }],
+    ['the leader', 3, true, {}],
+  ])('%s stops, and its next start rebuilds the state of the majority', (_, seed, leads, config) => {
+    const lab = new DiskLab({ seed, tuning: QUICK, config });
+    lab.start();
+    lab.load(1000);
+    // Let requests in flight finish on a sound member.
+    lab.cluster.run(500);
+    const node = leads ? (lab.leader as SimNode) : lab.follower();
+    skew(node);
+    const started = lab.cluster.engine.now;
+    writes(lab, 2500, node);
+    expect(lab.failures.map(({ node: name, err }) => [name, err.code])).toEqual([[node.name, 'ERR_DIVERGED']]);
+    expect(lab.cluster.engine.now - started).toBeLessThan(3_000_000);
+    if (leads) expect(lab.leader?.name).not.toBe(node.name);
+    node.start();
+    lab.until(30_000, 'it serves again', () => node.ready);
+    expect(lab.asides(node)).toHaveLength(1);
+    expect(String(lab.asides(node)[0]?.fields.reason)).toMatch(/^diverged: at entry \d+/);
+    lab.load(1000);
+    lab.settle();
+    expect(alarmsOf(node)).toEqual([]);
+  });
+
+  test('a member that diverges twice within an hour raises CORRUPT instead of being rebuilt', () => {
+    const lab = new DiskLab({ seed: 4, tuning: QUICK });
+    lab.start();
+    lab.load(500);
+    const node = lab.follower();
+    for (let round = 0; round < 2; round++) {
+      skew(node);
+      writes(lab, 2500, node);
+      if (round === 0) {
+        expect(lab.failures).toHaveLength(1);
+        node.start();
+        lab.until(30_000, 'it serves again', () => node.ready);
+      }
+    }
+    expect(lab.failures).toHaveLength(1);
+    expect(alarmsOf(lab.nodes[0] as SimNode)).toEqual([[idOf(node), 2]]);
+  });
+
+  test('with --on-disk-damage=stop a diverged member raises CORRUPT and sets nothing aside', () => {
+    const lab = new DiskLab({ seed: 5, tuning: QUICK, config: { onDiskDamage: 'stop' } });
+    lab.start();
+    const node = lab.follower();
+    skew(node);
+    writes(lab, 2500, node);
+    expect(lab.failures).toEqual([]);
+    expect(alarmsOf(lab.nodes[0] as SimNode)).toEqual([[idOf(node), 2]]);
+  });
+
+  test('two members that differ raise CORRUPT for member 0', () => {
+    const lab = new DiskLab({ seed: 6, size: 2, tuning: QUICK });
+    lab.start();
+    lab.load(300);
+    skew(lab.follower());
+    lab.load(2500);
+    expect(lab.failures).toEqual([]);
+    expect(alarmsOf(lab.leader as SimNode)).toEqual([[0n, 2]]);
+  });
+
+  test('without the comparison of state hashes a diverged member keeps running', () => {
+    const lab = new DiskLab({ seed: 1, tuning: { ...QUICK, stateHashCheckMs: 0 } });
+    lab.start();
+    const node = lab.follower();
+    skew(node);
+    writes(lab, 2500, node);
+    expect(lab.failures).toEqual([]);
+    expect(() => lab.settle()).toThrow(/HashKV/);
+  });
+});
+
+test('members that restart, lag and receive snapshots do not count as diverged', { timeout: 60_000 }, () => {
+  for (let seed = 20; seed < 23; seed++) {
+    const lab = new DiskLab({ seed, tuning: { ...QUICK, stateHashEvery: 1 } });
+    lab.start();
+    for (let round = 0; round < 2; round++) {
+      lab.load(500);
+      const node = lab.cluster.rng.pick(lab.nodes);
+      node.crash(lab.cluster.rng.pick(['process', 'none', 'mixed']));
+      lab.load(lab.cluster.rng.pick([100, 1500]));
+      node.start();
+    }
+    lab.load(500);
+    lab.settle();
+    expect(lab.failures).toEqual([]);
+    expect(lab.lines.filter((line) => line.level === 'error').map((line) => line.msg)).toEqual([]);
+  }
+});

@@ -1,0 +1,153 @@
+import { describe, expect, it } from 'vitest';
+import { Pacer } from '../../../../src/store/server/replication/pacer.js';
+
+/** A leader's log whose indexes the test moves, and a clock that it advances. */
+function setUp() {
+  const calls: string[] = [];
+  const raft = {
+    lastIndex: 10,
+    commitIndex: 10,
+    owesNotice: false,
+    holdNotices: (hold: boolean) => calls.push(hold ? 'hold' : 'free'),
+    sendNotices: () => calls.push('notices'),
+  };
+  let now = 1000;
+  let timers: { at: number; fn: () => void }[] = [];
+  const env = {
+    clock: { now: () => now },
+    timers: { set: (ms: number, fn: () => void) => timers.push({ at: now + ms, fn }) },
+  };
+  const pacer = new Pacer(
+    env as never,
+    raft as never,
+    () => calls.push('wake'),
+    () => calls.push('save'),
+  );
+  return {
+    pacer,
+    raft,
+    calls,
+    now: () => now,
+    timers: () => timers.length,
+    /** Advances the clock by `ms`, and starts a round of one entry every `every` ms, if given. */
+    pass(ms: number, every = 0): void {
+      for (const end = now + ms; now < end; ) {
+        now += every || 0.5;
+        if (every > 0) {
+          pacer.roundStarted(now);
+          pacer.entriesWritten(now);
+        }
+        const due = timers.filter((t) => t.at <= now);
+        timers = timers.filter((t) => t.at > now);
+        for (const t of due) t.fn();
+      }
+    },
+  };
+}
+
+describe('a round of the log', () => {
+  it('starts at once if none is in flight', () => {
+    const { pacer, now } = setUp();
+    expect(pacer.shouldGather(now(), 1, 100)).toBe(false);
+  });
+
+  it('waits for the one in flight', () => {
+    const { pacer, raft, now, pass } = setUp();
+    pacer.roundStarted(now());
+    raft.lastIndex++;
+    expect(pacer.shouldGather(now(), 1, 100)).toBe(true);
+    pass(1);
+    expect(pacer.shouldGather(now(), 1, 100)).toBe(true);
+    raft.commitIndex++;
+    expect(pacer.shouldGather(now(), 1, 100)).toBe(false);
+  });
+
+  it('waits at most 2 ms, with a single timer', () => {
+    const { pacer, raft, calls, now, pass } = setUp();
+    pacer.roundStarted(now());
+    raft.lastIndex++;
+    pacer.shouldGather(now(), 1, 100);
+    pass(0.5);
+    pacer.shouldGather(now(), 2, 200);
+    calls.length = 0;
+    pass(3);
+    expect(calls).toEqual(['wake']);
+    expect(pacer.shouldGather(now(), 2, 200)).toBe(false);
+  });
+
+  it('does not wait if it is large', () => {
+    const { pacer, raft, now } = setUp();
+    pacer.roundStarted(now());
+    raft.lastIndex++;
+    expect(pacer.shouldGather(now(), 64, 100)).toBe(false);
+    expect(pacer.shouldGather(now(), 2, 64 << 10)).toBe(false);
+  });
+});
+
+describe('the commit index for followers', () => {
+  it('is sent at once while rounds are rare', () => {
+    const { calls, pass } = setUp();
+    pass(100, 5);
+    expect(new Set(calls)).toEqual(new Set(['free']));
+  });
+
+  it('waits for the next round under load, and is sent alone if none follows', () => {
+    const { pacer, raft, calls, now, pass } = setUp();
+    pass(20, 1);
+    expect(calls.at(-1)).toBe('hold');
+    calls.length = 0;
+    raft.owesNotice = true;
+    pacer.turnEnded(now());
+    pass(4);
+    expect(calls).toEqual([]);
+    pass(2);
+    expect(calls).toEqual(['notices', 'wake']);
+  });
+
+  it('is never sent alone while rounds follow each other, and needs one timer in 5 ms', () => {
+    const { pacer, raft, calls, now, timers, pass } = setUp();
+    pass(20, 1);
+    raft.owesNotice = true;
+    for (let i = 0; i < 100; i++) {
+      pass(1, 1);
+      pacer.turnEnded(now());
+      expect(timers()).toBeLessThanOrEqual(1);
+    }
+    expect(calls).not.toContain('notices');
+    raft.owesNotice = false;
+    pass(20);
+    expect(timers()).toBe(0);
+    expect(calls).not.toContain('notices');
+  });
+
+  it('is sent at once again soon after a burst', () => {
+    const { calls, pass } = setUp();
+    pass(100, 1);
+    pass(20, 10);
+    expect(calls.at(-1)).toBe('free');
+  });
+});
+
+describe('the commit index in our own log', () => {
+  it('is written with the next round', () => {
+    const { pacer, calls, now, pass } = setUp();
+    for (let i = 0; i < 50; i++) {
+      pass(i % 2 === 0 ? 1 : 40, 40);
+      pacer.commitMoved(now());
+    }
+    expect(calls).not.toContain('save');
+  });
+
+  it('is written alone after 50 ms without a round', () => {
+    const { pacer, calls, now, pass } = setUp();
+    pass(20, 1);
+    calls.length = 0;
+    pacer.commitMoved(now());
+    pass(49.5);
+    expect(calls).toEqual([]);
+    pass(1);
+    expect(calls).toEqual(['save']);
+    pass(100);
+    expect(calls).toEqual(['save']);
+  });
+});

@@ -1,0 +1,107 @@
+import { describe, expect, it } from 'vitest';
+import { Ticker } from '../../../../src/store/server/replication/ticker.js';
+
+const HEARTBEAT = 100;
+
+/** A ticker, the times of its ticks and wakes, and a clock that the test advances by milliseconds. */
+function setUp({ isLeader = false } = {}) {
+  const elections: number[] = [];
+  const ticks: number[] = [];
+  const wakes: number[] = [];
+  let now = 1000;
+  let timer: { at: number; fn: () => void } | null = null;
+  const env = {
+    clock: { now: () => now },
+    timers: {
+      set: (ms: number, fn: () => void) => {
+        timer = { at: now + ms, fn };
+        return timer;
+      },
+      clear: () => {
+        timer = null;
+      },
+    },
+    fatal: (err: Error) => {
+      throw err;
+    },
+  };
+  const raft = { isLeader, tick: () => void elections.push(now) };
+  const ticker = new Ticker(env as never, raft, HEARTBEAT, [{ tick: (at) => void ticks.push(at) }]);
+  ticker.start();
+  const pass = (ms: number): void => {
+    for (const end = now + ms; now < end; ) {
+      now++;
+      if (timer === null || timer.at > now) continue;
+      const { fn } = timer;
+      timer = null;
+      wakes.push(now);
+      fn();
+    }
+  };
+  const heartbeats = (count: number, every = HEARTBEAT + 1): void => {
+    for (let i = 0; i < count; i++) {
+      pass(every);
+      ticker.heartbeat();
+    }
+  };
+  return { ticker, elections, ticks, wakes, pass, heartbeats, now: () => now };
+}
+
+describe('a ticker', () => {
+  it('ticks every heartbeat interval by itself', () => {
+    const { ticks, pass } = setUp();
+    pass(1000);
+    expect(ticks).toEqual([1000, 1100, 1200, 1300, 1400, 1500, 1600, 1700, 1800, 1900, 2000]);
+  });
+
+  it('ticks with the heartbeats of a leader, and then seldom wakes by itself', () => {
+    const { ticks, wakes, heartbeats } = setUp();
+    heartbeats(3);
+    ticks.length = 0;
+    wakes.length = 0;
+    heartbeats(30);
+    expect(ticks).toHaveLength(30);
+    expect(wakes.length).toBeLessThanOrEqual(16);
+  });
+
+  it('ticks once for heartbeats that arrive together', () => {
+    const { ticker, ticks, pass } = setUp();
+    pass(99);
+    for (let i = 0; i < 5; i++) ticker.heartbeat();
+    expect(ticks).toHaveLength(2);
+  });
+
+  it('counts all intervals of an election timeout when the heartbeats end', () => {
+    const { elections, heartbeats, pass } = setUp();
+    heartbeats(10);
+    elections.length = 0;
+    pass(10 * HEARTBEAT);
+    expect(elections).toHaveLength(10);
+  });
+
+  it('ticks at once when the leader may be gone, and each interval from then on', () => {
+    const { ticker, ticks, heartbeats, pass, now } = setUp();
+    heartbeats(10);
+    pass(150);
+    ticks.length = 0;
+    const from = now();
+    ticker.hurry();
+    pass(202);
+    expect(ticks).toEqual([from + 1, from + 101, from + 201]);
+  });
+
+  it('counts the late heartbeats of a leader', () => {
+    const { ticker, pass } = setUp({ isLeader: true });
+    pass(1000);
+    expect(ticker.lateHeartbeats).toBe(0);
+    expect(ticker.latenessMax).toBe(0);
+  });
+
+  it('does not tick after its end', () => {
+    const { ticker, ticks, pass } = setUp();
+    ticker.stop();
+    ticker.heartbeat();
+    pass(500);
+    expect(ticks).toHaveLength(1);
+  });
+});

@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import { Lessor } from '../../../../src/store/lease/index.js';
+import type { Reader, ReadIndexer } from '../../../../src/store/server/replication/read-index.js';
+import type { LeaseKeeperParts } from '../../../../src/store/server/requests/lease-keeper.js';
+import { LeaseKeeper } from '../../../../src/store/server/requests/lease-keeper.js';
+import { MemoryBackend } from '../../../../src/store/storage/backend/index.js';
+
+/** The leader's, with a lease of two keys, in the middle of a transaction. Leadership is confirmed at once. */
+function within(): { lessor: Lessor; endTxn: () => void; ask: () => unknown[] } {
+  const lessor = new Lessor(new MemoryBackend((fn) => fn()));
+  lessor.grant(1n, 60);
+  for (const key of ['a', 'b']) lessor.attach(1n, key);
+  const waiting: (() => void)[] = [];
+  const parts = {
+    lessor,
+    raft: { isLeader: true },
+    clock: { now: () => 0, wall: () => 0 },
+    reads: { add: (reader: Reader) => reader.ready(0) } as unknown as ReadIndexer,
+    mvcc: { whenReadable: (cb: () => void) => void waiting.push(cb) },
+    wake: () => {},
+  } as unknown as LeaseKeeperParts;
+  const keeper = new LeaseKeeper(parts, { checkMs: 100, revokeRate: 1000, extendMs: 0 });
+  keeper.leadershipGained(1);
+  return {
+    lessor,
+    endTxn: () => waiting.forEach((cb) => void cb()),
+    ask: () => {
+      const answers: unknown[] = [];
+      keeper.timeToLive(1n, true, (err, value) => answers.push(err?.code ?? value?.keys));
+      return answers;
+    },
+  };
+}
+
+test('LeaseTimeToLive waits for a transaction that deletes keys of the lease', () => {
+  const { lessor, endTxn, ask } = within();
+  lessor.detach('a');
+  const answers = ask();
+  expect(answers).toEqual([]);
+  lessor.detach('b');
+  endTxn();
+  expect(answers).toEqual([[]]);
+});
+
+test('LeaseTimeToLive fails if leadership is lost while it waits', () => {
+  const { lessor, endTxn, ask } = within();
+  const answers = ask();
+  lessor.demote();
+  endTxn();
+  expect(answers).toEqual(['ERR_NOT_LEADER']);
+});

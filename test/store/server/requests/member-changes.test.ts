@@ -1,0 +1,88 @@
+import { expect, test } from 'vitest';
+import type { Member } from '../../../../src/store/server/index.js';
+import { NO_DEADLINE, Serving } from './members-support.js';
+
+test.each([1, 2, 3])('a follower that is asked to remove itself answers that it has (seed %i)', (seed) => {
+  const cluster = new Serving({ seed });
+  const outcome = cluster.call(cluster.follower, (member, done) =>
+    member.memberRemove(member.memberId, NO_DEADLINE, done),
+  );
+  expect(outcome).toBe('ok');
+  expect(cluster.lead.member?.members()).toHaveLength(2);
+});
+
+test('a promotion succeeds when the leader applies it and dies before it answers', () => {
+  const cluster = new Serving();
+  cluster.addLearner('n1');
+  const learner = cluster.join('n1');
+  cluster.run(10_000, () => learner.ready);
+  const { memberId } = learner.member as Member;
+  const { lead, follower } = cluster;
+  const { hub } = (lead.member as Member).inside as unknown as { hub: { handlers: { onRequest: unknown } } };
+  const { handlers } = hub;
+  const onRequest = handlers.onRequest as (from: bigint, kind: string, body: unknown, reply: () => void) => void;
+  handlers.onRequest = (from: bigint, kind: string, body: unknown, reply: () => void) =>
+    onRequest.call(
+      handlers,
+      from,
+      kind,
+      body,
+      kind === 'member-promote' ? () => lead.crashAfterEvents(1, 'process') : reply,
+    );
+  const promote = () => cluster.call(follower, (member, done) => member.memberPromote(memberId, NO_DEADLINE, done));
+  expect(promote()).toBe('ok');
+  expect(lead.up).toBe(false);
+  expect(follower.member?.configuration.voters).toContain(memberId);
+  expect(promote()).toBe('ERR_MEMBER_NOT_LEARNER');
+});
+
+test('a leader says that it cannot reach a new member, once a minute, until that has caught up', () => {
+  const cluster = new Serving();
+  cluster.addLearner('n1');
+  cluster.run(80_000);
+  const line = 'member is not catching up; it is not running, or cannot be reached at its peer URLs';
+  expect(cluster.warnings(cluster.lead, 'not catching up')).toEqual([line, line]);
+  const learner = cluster.join('n1');
+  cluster.run(80_000);
+  expect(cluster.warnings(cluster.lead, 'not catching up')).toHaveLength(2);
+  expect(cluster.warnings(learner, 'not serving')).toEqual([]);
+});
+
+test('a new member that no leader talks to says that it waits for one', () => {
+  const cluster = new Serving();
+  cluster.addLearner('n1');
+  cluster.run(1000);
+  for (const node of [cluster.follower, cluster.lead]) node.crash('process');
+  const learner = cluster.join('n1');
+  cluster.run(20_000);
+  expect(cluster.warnings(learner, 'not serving').at(-1)).toBe(
+    'not serving clients yet; waiting for the leader, which must list this member and reach its peer URLs',
+  );
+});
+
+test('a member that restarts alone says that it waits for a connection', () => {
+  const cluster = new Serving();
+  for (const node of cluster.nodes) node.crash('process');
+  cluster.node('m1').start();
+  cluster.run(7000);
+  expect(cluster.warnings(cluster.node('m1'), 'not serving')).toEqual([
+    'not serving clients yet; waiting for a connection to another member',
+  ]);
+});
+
+test.each([
+  [9, ''],
+  [0, '{'],
+])('a leader does not append a change of type %i with the context "%s", which no member could apply', (type, json) => {
+  const cluster = new Serving();
+  const { memberId } = cluster.lead.member as Member;
+  const change = { id: '1', type, nodeId: '7', context: Buffer.from(json) };
+  const outcome = cluster.call(cluster.follower, (member, done) =>
+    member.inside.hub.request(memberId, 'conf-change', change, 1000, (err) =>
+      err === null ? done.ok(null) : done.fail(err as never),
+    ),
+  );
+  expect(outcome).toBe('ERR_BAD_REQUEST');
+  cluster.run(1000);
+  expect(cluster.members()).toHaveLength(3);
+});

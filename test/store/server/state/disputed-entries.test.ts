@@ -1,0 +1,165 @@
+import { describe, expect, test, vi } from 'vitest';
+import type { RequestOp } from '../../../../src/base/wire/index.js';
+import * as wire from '../../../../src/base/wire/index.js';
+import type { SimNode } from '../../../../src/sim/node.js';
+import type { CallContext, Member } from '../../../../src/store/server/index.js';
+import { AlarmAction, AlarmType } from '../../../../src/store/server/state/alarms.js';
+import { agrees } from '../../../../src/store/server/state/disputed-entries.js';
+import { DowngradeAction, isDowngrading } from '../../../../src/store/server/state/downgrade.js';
+import { del, opDel, opPut, opRange, opTxn, txn } from '../../mvcc/support/requests.js';
+import { NO_DEADLINE, Serving } from '../requests/members-support.js';
+
+const { InternalKind: Kind } = wire;
+const as = (certificateName: string): CallContext => ({ deadline: 0, certificateName });
+const txnOf = (...success: RequestOp[]) => wire.encodeTxnRequest(txn({ success }));
+const grant = (key: string, rangeEnd: string) =>
+  wire.AuthRoleGrantPermissionRequest.encode({ name: 'app', perm: { permType: 1, key, rangeEnd } });
+const noSpace = { action: AlarmAction.ACTIVATE, memberId: 1n, alarm: AlarmType.NOSPACE };
+
+/** A cluster with auth, in which app may only write k. */
+function withUsers(isFull = false): Serving {
+  const cluster = new Serving();
+  const ask = (kind: number, body: Buffer): void =>
+    expect(cluster.call(cluster.lead, (member, done) => member.auth.ask(kind, body, NO_DEADLINE, done))).toBe('ok');
+  for (const name of ['root', 'app']) {
+    ask(Kind.AUTH_USER_ADD, wire.AuthUserAddRequest.encode({ name }));
+    ask(Kind.AUTH_ROLE_ADD, wire.AuthRoleAddRequest.encode({ name }));
+    ask(Kind.AUTH_USER_GRANT_ROLE, wire.AuthUserGrantRoleRequest.encode({ user: name, role: name }));
+  }
+  ask(Kind.AUTH_ROLE_GRANT_PERMISSION, grant('k', ''));
+  if (isFull) ask(Kind.ALARM, wire.AlarmRequest.encode(noSpace));
+  ask(Kind.AUTH_ENABLE, Buffer.alloc(0));
+  cluster.run(500);
+  return cluster;
+}
+
+/** Makes a member take its leader for an etcd. */
+function leaderIsEtcd(cluster: Serving, node: SimNode, version: string): void {
+  const { hub } = (node.member as Member).inside;
+  const { memberId } = cluster.lead.member as Member;
+  vi.spyOn(hub, 'runsEtcd').mockImplementation((id) => id === memberId);
+  vi.spyOn(hub, 'versionOf').mockImplementation((id) => (id === memberId ? version : '3.6.14'));
+}
+
+/** Puts a request into the log as an etcd does, unchecked. */
+function append(cluster: Serving, user: string, kind: number, body: Buffer): void {
+  cluster.lead.enter(({ inside: { raft, auth } }) => {
+    raft.propose([wire.encodeInternalRequest(1n, user, auth.revision, kind, body)]);
+  });
+  cluster.run(1000);
+}
+
+const DENIED = 'ERR_PERMISSION_DENIED';
+// user, kind, body, whether NOSPACE is raised, Keel's answer, an etcd that differs, an etcd that agrees
+const DISPUTED = {
+  'a put with prev_kv': ['app', Kind.TXN, txnOf(opPut('k', 'v', { prevKv: true })), false, DENIED, '3.5.29', '3.5.30'],
+  'a nested put': ['app', Kind.TXN, txnOf(opTxn({ success: [opPut('x')] })), false, DENIED, '3.6.8', '3.6.11'],
+  'a forbidden read': ['app', Kind.TXN, txnOf(opRange({ key: 'x' }), opPut('k')), false, DENIED, '3.6.14', '3.7.0'],
+  'a nested put without space': [
+    'root',
+    Kind.TXN,
+    txnOf(opTxn({ success: [opPut('x')] })),
+    true,
+    'ERR_NO_SPACE',
+    '3.6.13',
+    '3.6.14',
+  ],
+  'a delete during an alarm': [
+    'app',
+    Kind.DELETE_RANGE,
+    wire.encodeDeleteRangeRequest(del('x')),
+    true,
+    DENIED,
+    '3.5.33',
+    '3.6.0',
+  ],
+  'an empty permission': [
+    'root',
+    Kind.AUTH_ROLE_GRANT_PERMISSION,
+    grant('b', 'a'),
+    false,
+    'ERR_INVALID_AUTH_MGMT',
+    '3.5.7',
+    '3.5.8',
+  ],
+} as const;
+
+describe.each(Object.entries(DISPUTED))('%s that an older etcd applies', (_, row) => {
+  const [user, kind, body, isFull, answer, differing, agreeing] = row;
+
+  test('is refused to a client of Keel before it reaches the log', () => {
+    const cluster = withUsers(isFull);
+    const { raft } = (cluster.lead.member as Member).inside;
+    const { lastIndex } = raft;
+    expect(cluster.call(cluster.follower, (member, done) => member.auth.ask(kind, body, as(user), done))).toBe(answer);
+    expect(raft.lastIndex).toBe(lastIndex);
+  });
+
+  test('is refused from the log, and stops only a member beside such an etcd', () => {
+    const cluster = withUsers(isFull);
+    const [beside, safe] = cluster.nodes.filter((node) => node !== cluster.lead) as [SimNode, SimNode];
+    leaderIsEtcd(cluster, beside, differing);
+    leaderIsEtcd(cluster, safe, agreeing);
+    append(cluster, user, kind, body);
+    expect(beside.failure?.message).toContain(`is etcd ${differing}`);
+    expect([safe, cluster.lead].map((node) => node.member?.revision)).toEqual([1, 1]);
+  });
+});
+
+test('entries that every etcd refuses stop no member', () => {
+  const cluster = withUsers();
+  leaderIsEtcd(cluster, cluster.follower, '3.5.0');
+  append(cluster, 'app', Kind.TXN, txnOf(opPut('x')));
+  append(cluster, 'app', Kind.TXN, txnOf(opDel('k', '', true)));
+  append(cluster, 'app', Kind.DELETE_RANGE, wire.encodeDeleteRangeRequest(del('x')));
+  expect(cluster.nodes.map((node) => node.member?.revision)).toEqual([1, 1, 1]);
+});
+
+test('a write that reads a future revision is refused before the log beside an etcd, and stops a member from the log', () => {
+  const cluster = new Serving();
+  const { follower } = cluster;
+  leaderIsEtcd(cluster, follower, '3.6.14');
+  cluster.run(500);
+  const body = txnOf(opRange({ key: 'k', revision: 9 }), opPut('k'));
+  expect(cluster.call(follower, (member, done) => member.auth.ask(Kind.TXN, body, NO_DEADLINE, done))).toBe(
+    'ERR_FUTURE_REV',
+  );
+  expect(follower.up).toBe(true);
+  append(cluster, '', Kind.TXN, body);
+  expect(follower.failure?.message).toContain('with a read that fails');
+});
+
+test('a member that applied a disputed entry before it knew its peer stops once it does', () => {
+  const cluster = withUsers();
+  const { follower } = cluster;
+  vi.spyOn((follower.member as Member).inside.hub, 'versionOf').mockReturnValue(null);
+  append(cluster, 'app', Kind.TXN, DISPUTED['a put with prev_kv'][2]);
+  expect(follower.up).toBe(true);
+  leaderIsEtcd(cluster, follower, '3.5.16');
+  cluster.run(1000);
+  expect(follower.failure?.message).toContain('etcd before 3.5.30');
+});
+
+test('a downgrade that an etcd has enabled is stored, and a client of Keel can cancel it', () => {
+  const cluster = new Serving();
+  const rows = () => cluster.members().map(({ inside }) => isDowngrading(inside.backend));
+  append(cluster, '', Kind.DOWNGRADE_INFO_SET, wire.DowngradeInfoSetRequest.encode({ enabled: true, ver: '3.5.0' }));
+  append(cluster, '', Kind.DOWNGRADE_VERSION_TEST, Buffer.alloc(0));
+  append(cluster, '', Kind.RANGE, Buffer.alloc(0));
+  expect(rows()).toEqual([true, true, true]);
+  const cancel = { action: DowngradeAction.CANCEL, version: '' };
+  expect(cluster.call(cluster.follower, (member, done) => member.downgrade(cancel, NO_DEADLINE, done))).toBe('ok');
+  cluster.run(500);
+  expect(rows()).toEqual([false, false, false]);
+});
+
+test.each([
+  ['3.4.40', false],
+  ['3.5.29', false],
+  ['3.5.30', true],
+  ['3.6.0-rc.1', false],
+  ['3.6.11', true],
+  ['3.7.0', true],
+])('whether etcd %s has a fix of 3.5.30 and 3.6.11: %s', (version, has) => {
+  expect(agrees({ what: '', agreedSince: ['3.5.30', '3.6.11'] }, version)).toBe(has);
+});

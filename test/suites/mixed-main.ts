@@ -1,0 +1,104 @@
+/** `npm run test:mixed`: clusters of Keel and etcd with real processes, see docs/internals/process-suites.md. */
+import type { StoreKind } from '../support/binaries.js';
+import { etcdctlBinary, missing } from '../support/binaries.js';
+import { runCycles } from '../support/cycles/cycles.js';
+import { runAway } from '../support/mixed/away.js';
+import { CORRUPTION_CHECKS, runMove } from '../support/mixed/move.js';
+import { suiteArgs } from './suite-args.js';
+
+const USAGE = `usage: npm run test:mixed -- [--only move|secure|kills|away] [--kinds K,K,K] [--minutes N] [--entries N] [--seed S]
+
+  --only PART   move: three etcds become other etcds, Keels and etcds again, under load
+                secure: the same over TLS, with users
+                kills: kills, pauses and cuts in clusters of both kinds
+                away: members catch up from a leader of the other kind
+  --kinds K,K,K of the members that are killed; default: etcd,etcd,keel and etcd,keel,keel
+  --minutes N   of kills in each cluster, default 1
+  --entries N   that a member misses, default 100000
+  --seed S      default: from the clock
+`;
+
+const KINDS: readonly (readonly StoreKind[])[] = [
+  ['etcd', 'etcd', 'keel'],
+  ['etcd', 'keel', 'keel'],
+];
+
+function kindOf(name: string): StoreKind {
+  if (name !== 'etcd' && name !== 'keel') throw new Error(`--kinds ${name}: etcd or keel is meant`);
+  return name;
+}
+
+const began = performance.now();
+function say(line: string): void {
+  const seconds = (performance.now() - began) / 1000;
+  process.stdout.write(`${seconds.toFixed(0).padStart(5)} s  ${line}\n`);
+}
+
+async function main(): Promise<number> {
+  const values = suiteArgs(USAGE, {
+    only: { type: 'string' },
+    kinds: { type: 'string' },
+    minutes: { type: 'string', default: '1' },
+    entries: { type: 'string', default: '100000' },
+    seed: { type: 'string', default: String(Date.now() % 1_000_000) },
+  });
+  const reason = missing('keel') ?? missing('etcd') ?? (etcdctlBinary() ? undefined : 'no etcdctl on PATH');
+  if (reason) {
+    process.stderr.write(`test:mixed: ${reason}\n`);
+    return 1;
+  }
+  const { only } = values;
+  const seed = Number(values.seed);
+  const clusters = values.kinds === undefined ? KINDS : [values.kinds.split(',').map(kindOf)];
+  say(`seed ${seed}`);
+  let failures = 0;
+  const parts: Record<string, () => Promise<void>> = {
+    move: async () => void (failures += await move(false, seed)),
+    secure: async () => void (failures += await move(true, seed)),
+    kills: async () => {
+      for (const kinds of clusters) failures += await kills(kinds, 60 * Number(values.minutes), seed);
+    },
+    away: async () => {
+      const reports = await runAway(Number(values.entries), say);
+      failures += reports.filter(({ isBySnapshot, hashes }) => !isBySnapshot || hashes.length !== 1).length;
+    },
+  };
+  if (only !== undefined && !(only in parts)) {
+    process.stderr.write(`test:mixed: --only ${only}\n${USAGE}`);
+    return 2;
+  }
+  for (const [name, run] of Object.entries(parts)) if (only === undefined || only === name) await run();
+  say(failures === 0 ? 'all is well' : `${failures} failures`);
+  return failures === 0 ? 0 : 1;
+}
+
+async function move(secure: boolean, seed: number): Promise<number> {
+  say(secure ? 'the move over TLS, with users' : 'the move');
+  const steps = await runMove({ to: ['etcd', 'keel', 'etcd'], secure, seed, progress: say });
+  const violations = steps.flatMap((step) => step.violations);
+  for (const violation of violations.slice(0, 5)) process.stdout.write(`\nVIOLATION ${violation}\n`);
+  return violations.length;
+}
+
+async function kills(kinds: readonly StoreKind[], secondsMax: number, seed: number): Promise<number> {
+  say(`kills, pauses and cuts: ${kinds.join(', ')}`);
+  const report = await runCycles({
+    cycles: Number.MAX_SAFE_INTEGER,
+    secondsMax,
+    seed,
+    kinds,
+    flags: CORRUPTION_CHECKS,
+    lossy: 'none',
+    proxied: true,
+    progress: say,
+  });
+  const { cycles, pauses, netFaults, acknowledged, violations, kept } = report;
+  say(
+    `${cycles} cycles, ${report.kills} kills, ${pauses} pauses, ${netFaults} faults of the network, ${acknowledged} acknowledged`,
+  );
+  for (const violation of violations.slice(0, 5)) process.stdout.write(`\nVIOLATION ${violation}\n`);
+  if (kept.length > 0) say(`data, logs and history: ${kept.join(' ')}`);
+  return violations.length;
+}
+
+process.exitCode = await main();
