@@ -3,7 +3,6 @@
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { builtinModules } from 'node:module';
 import { dirname, join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseAst } from 'vitest/node';
@@ -119,11 +118,12 @@ export function importsOf(file: SourceFile): Import[] {
  * that need each other can only be understood together.
  */
 export function importCircles(files: readonly SourceFile[]): string[] {
+  const byOutput = new Map(files.map(({ path }) => [path.replace(/tsx?$/, 'js'), path]));
   const imported = new Map(
     files.map((file) => {
       const own = importsOf(file).filter(({ specifier }) => specifier[0] === '.');
       const folder = posix.dirname(file.path);
-      return [file.path, own.map(({ specifier }) => posix.join(folder, specifier).replace(/js$/, 'ts'))];
+      return [file.path, own.flatMap(({ specifier }) => byOutput.get(posix.join(folder, specifier)) ?? [])];
     }),
   );
   const circles: string[] = [];
@@ -139,159 +139,11 @@ export function importCircles(files: readonly SourceFile[]): string[] {
   return circles;
 }
 
-/** Rooms of src/ from the top down. A room imports rooms of lower rows; those of one row do not know each other. */
-export const ROOMS: readonly (readonly string[])[] = [
-  ['cli'],
-  ['testing'],
-  ['kube'],
-  ['cluster'],
-  ['client'],
-  ['gateway'],
-  ['rpc'],
-  ['h2'],
-  ['server'],
-  ['peer'],
-  ['auth', 'lease', 'mvcc'],
-  ['storage'],
-  ['raft'],
-  ['wire'],
-  ['env'],
-  ['util'],
-  ['ui'],
+/** The folders that are synchronous state machines with callbacks: they run in the simulator as they are. */
+export const SANS_IO = [
+  ...['raft', 'storage', 'mvcc', 'lease', 'auth', 'server', 'peer'].map((name) => `store/${name}`),
+  'client/core',
 ];
-
-/** The rooms of src/kube/, likewise; those of one pipeline may know each other. */
-export const KUBE_ROOMS: readonly (readonly string[])[] = [
-  ['app'],
-  ['controllers', 'scheduler'],
-  ['node'],
-  ['kit'],
-  ['server'],
-  ['crd'],
-  ['authn', 'authz', 'admission'],
-  ['rest'],
-  ['kinds'],
-  ['registry'],
-  ['cel'],
-  ['machinery'],
-];
-const KUBE_PIPELINE = ['authn', 'authz', 'admission'];
-
-/** Where lower is not enough: the only rooms that these see. */
-const SEES_ONLY: Record<string, readonly string[]> = {
-  // A member is started through src/index.ts; the offline tools of keelutl read the store's files.
-  cli: ['index', 'kube', 'cluster', 'client', 'auth', 'lease', 'mvcc', 'storage', 'raft', 'wire', 'env', 'util'],
-  // Servers are child processes. A cut between members reads the handshake of peer.
-  testing: ['kube', 'cluster', 'client', 'peer', 'util'],
-  // A client of the store, so that it runs on a real etcd as well. Its server speaks HTTP/2.
-  kube: ['client', 'h2', 'util'],
-  // Members are child processes: it knows their addresses, not their insides.
-  cluster: ['client', 'wire', 'env', 'util'],
-  client: ['wire', 'util'],
-  // gRPC over HTTP/2, and nothing of etcd.
-  h2: ['util'],
-  // For browsers, which have none of the others.
-  ui: [],
-};
-
-/** The real machine is chosen at the top and handed down. sim compares its types only. */
-const IMPORTS_ENV = ['cli', 'cluster', 'index'];
-
-/** Packages, and the rooms that may know them. */
-const PACKAGES: Record<string, readonly string[]> = {
-  '@grpc/grpc-js': ['rpc', 'client'],
-  '@grpc/proto-loader': ['rpc'],
-  bcryptjs: ['env'],
-  '@preact/signals': ['ui'],
-  'classic-level': ['env'],
-  'dns-packet': ['kube'],
-  msgpackr: ['peer', 'wire'],
-  jose: ['kube'],
-  preact: ['ui'],
-  'prom-client': ['gateway', 'kube'],
-  re2js: ['kube'],
-  protobufjs: ['wire'],
-  ws: ['kube'],
-  yaml: ['cli', 'kube'],
-};
-
-/**
- * The offences of one file of src/ against the direction of imports, as
- * `src/store/raft/log.ts:3: imports ../server/pump.js: raft does not see server`.
- */
-export function importOffences(file: SourceFile): string[] {
-  const offences: string[] = [];
-  const from = roomOf(file.path);
-  for (const { specifier, line, typeOnly } of importsOf(file)) {
-    const offence = (why: string) => offences.push(`${file.path}:${line}: imports ${specifier}: ${why}`);
-    if (!specifier.startsWith('.')) {
-      const why = packageOffence(from, specifier, typeOnly);
-      if (why !== undefined) offence(why);
-      continue;
-    }
-    const target = posix.join(posix.dirname(file.path), specifier);
-    if (!target.startsWith('src/')) {
-      offence('outside of src');
-      continue;
-    }
-    if (!/\.[cm]?js$/.test(specifier)) offence('a relative import ends in .js');
-    const to = roomOf(target);
-    const why =
-      roomOffence(from, to, typeOnly) ??
-      (from === 'kube' && to === 'kube' ? kubeOffence(file.path, target) : undefined);
-    if (why !== undefined) offence(why);
-  }
-  return offences;
-}
-
-/** The room of a path in src: the folder's name, or `index` for the files that lie in src itself. */
-function roomOf(path: string): string {
-  const parts = path.split('/');
-  return parts.length > 2 ? parts[1]! : 'index';
-}
-
-function rank(rows: readonly (readonly string[])[], room: string): number {
-  return rows.findIndex((row) => row.includes(room));
-}
-
-function roomOffence(from: string, to: string, typeOnly: boolean): string | undefined {
-  if (from === to) return undefined;
-  if (to === 'sim') return 'nothing imports sim';
-  if (from === 'sim') return to === 'env' && !typeOnly ? 'sim sees types of env only' : undefined;
-  if (from === 'index') {
-    return ['cli', 'testing', 'kube', 'cluster'].includes(to) ? `src/index.ts does not see ${to}` : undefined;
-  }
-  if (rank(ROOMS, from) < 0) return `${from} is no room of the house`;
-  if (to !== 'index' && rank(ROOMS, to) < 0) return `${to} is no room of the house`;
-  if (SEES_ONLY[from] !== undefined && !SEES_ONLY[from].includes(to)) return `${from} does not see ${to}`;
-  if (to === 'env' && !IMPORTS_ENV.includes(from)) return `${from} is handed its environment (base/util/env.ts)`;
-  if (to === 'index') return SEES_ONLY[from]?.includes('index') ? undefined : `${from} lies below src/index.ts`;
-  return rank(ROOMS, from) < rank(ROOMS, to) ? undefined : `${from} does not see ${to}`;
-}
-
-function kubeOffence(path: string, target: string): string | undefined {
-  const room = (p: string) => (p.split('/').length > 3 ? p.split('/')[2]! : 'index');
-  const [from, to] = [room(path), room(target)];
-  if (from === to || from === 'index') return undefined;
-  if (KUBE_PIPELINE.includes(from) && KUBE_PIPELINE.includes(to)) return undefined;
-  if (rank(KUBE_ROOMS, from) < 0) return `kube/${from} is no room of the house`;
-  if (to !== 'index' && rank(KUBE_ROOMS, to) < 0) return `kube/${to} is no room of the house`;
-  return to !== 'index' && rank(KUBE_ROOMS, from) < rank(KUBE_ROOMS, to)
-    ? undefined
-    : `kube/${from} does not see kube/${to}`;
-}
-
-function packageOffence(from: string, specifier: string, typeOnly: boolean): string | undefined {
-  if (specifier.startsWith('node:')) return undefined; // which built-ins a room may use is the linter's table
-  if (builtinModules.includes(specifier)) return `write node:${specifier}`;
-  const name = specifier.startsWith('@') ? specifier.split('/').slice(0, 2).join('/') : specifier.split('/')[0]!;
-  const rooms = PACKAGES[name];
-  if (rooms === undefined) return `${name} is not a package that src may use`;
-  return rooms.includes(from) || typeOnly ? undefined : `${name} is for ${rooms.join(', ')}`;
-}
-
-/** The rooms (and folders) that are synchronous state machines with callbacks: they run in the simulator as they are. */
-export const SANS_IO = ['raft', 'storage', 'mvcc', 'lease', 'auth', 'server', 'peer', 'client/core'];
 
 /** What the linter's tables do not reach: promises and the few members of otherwise harmless globals. */
 export function sansIoOffences(file: SourceFile): string[] {

@@ -1,11 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { importCircles, importOffences, importsOf, sourceFiles } from './house.js';
+import { importCircles, importsOf, sourceFiles } from './house.js';
+import { importOffences } from './layers.js';
 
 const sources = sourceFiles();
 
-/** The offences of a file that lies at `path` and has these imports. */
+/** The offences of a file that lies at `path` below src/ and has these imports. */
 const offencesOf = (path: string, ...specifiers: string[]) =>
-  importOffences({ path, text: specifiers.map((s, i) => `import { a${i} } from '${s}';\n`).join('') });
+  importOffences({ path: `src/${path}`, text: specifiers.map((s, i) => `import { a${i} } from '${s}';\n`).join('') });
 
 describe('the direction of imports', () => {
   test('every file of src keeps to it', () => {
@@ -14,54 +15,58 @@ describe('the direction of imports', () => {
   });
 
   test.each([
-    ['up', 'src/store/raft/log.ts', '../server/pump.js', 'raft does not see server'],
-    ['up from a folder in a room', 'src/store/storage/wal/wal.ts', '../../mvcc/index.js', 'storage does not see mvcc'],
-    ['sideways', 'src/store/lease/lessor.ts', '../mvcc/index.js', 'lease does not see mvcc'],
-    ['util to a room', 'src/base/util/rng.ts', '../wire/index.js', 'util does not see wire'],
+    ['store/raft/log.ts', '../server/api.js', 'store/raft does not see store/server'],
+    ['store/storage/wal/wal.ts', '../../mvcc/index.js', 'store/storage does not see store/mvcc'],
+    ['store/lease/lessor.ts', '../mvcc/index.js', 'store/lease does not see store/mvcc'],
+    ['store/rpc/kv.ts', '../../index.js', 'store does not see index'],
+    ['store/rpc/kv.ts', '../../client/index.js', 'client is for '],
     [
-      'the real machine below the top',
-      'src/store/server/pump.ts',
-      '../env/index.js',
-      'server is handed its environment',
+      'store/server/state/applier.ts',
+      '../replication/pump.js',
+      'store/server/state does not see store/server/replication',
     ],
-    ['the simulator', 'src/cli/keel.ts', '../sim/index.js', 'nothing imports sim'],
-    ['the real machine in the simulator', 'src/sim/cluster.ts', '../env/index.js', 'sim sees types of env only'],
-    ['the member from the client', 'src/client/watch.ts', '../server/api.js', 'client does not see server'],
-    ['the member from the cluster', 'src/cluster/up.ts', '../server/api.js', 'cluster does not see server'],
-    ['the member from testing', 'src/testing/cluster.ts', '../index.js', 'testing does not see index'],
-    ['the member past its front door', 'src/cli/keel.ts', '../rpc/kv.js', 'cli does not see rpc'],
-    ['the store from kube', 'src/kube/apiserver/registry/store.ts', '../../mvcc/index.js', 'kube does not see mvcc'],
-    ['etcd from h2', 'src/base/h2/frames.ts', '../wire/index.js', 'h2 does not see wire'],
-    ['the front door from below', 'src/store/rpc/kv.ts', '../index.js', 'rpc lies below src/index.ts'],
-    ['kube, up', 'src/kube/api/patch.ts', '../kinds/pod.js', 'kube/machinery does not see kube/kinds'],
-    [
-      'kube, sideways',
-      'src/kube/scheduler/fit.ts',
-      '../controllers/job.js',
-      'kube/scheduler does not see kube/controllers',
-    ],
-    ['a room that is none', 'src/store/raft/log.ts', '../helpers/x.js', 'helpers is no room of the house'],
-    ['a room that is none, from within', 'src/helpers/x.ts', '../util/x.js', 'helpers is no room of the house'],
-    ['out of src', 'src/store/raft/log.ts', '../../test/support/fc.js', 'outside of src'],
-    ['without .js', 'src/store/raft/log.ts', './progress', 'a relative import ends in .js'],
-    ['a package of another room', 'src/store/server/pump.ts', 'classic-level', 'classic-level is for env'],
-    ['a package of nobody', 'src/store/server/pump.ts', 'lodash/map', 'lodash is not a package that src may use'],
-    ['a built-in without its prefix', 'src/cli/keel.ts', 'fs', 'write node:fs'],
-  ])('catches %s', (_name, path, specifier, why) => {
-    const offences = offencesOf(path, '../util/assert.js', specifier).filter((o) => !o.includes('util/assert'));
-    expect(offences).toHaveLength(1);
-    expect(offences[0]).toContain(`${path}:2: imports ${specifier}: ${why}`);
+    ['store/server/requests/reads.ts', '../boot/open.js', 'store/server/requests does not see store/server/boot'],
+    ['store/server/api.ts', './state/alarms.js', 'store/server/api does not see store/server/state'],
+    ['store/server/boot/open.ts', '../index.js', 'store/server/boot does not see store/server/index'],
+    ['store/server/boot/open.ts', '../../../base/env/real-env.js', 'base/env is for '],
+    ['store/peer/hub.ts', '../../base/h2/index.js', 'base/h2 is for '],
+    ['base/util/rng.ts', '../wire/index.js', 'base/util does not see base/wire'],
+    ['base/h2/frame.ts', '../wire/index.js', 'base/h2 does not see base/wire'],
+    ['cli/keel.ts', '../sim/main.js', 'cli does not see sim'],
+    ['cli/keel.ts', '../store/rpc/kv.js', 'cli sees only '],
+    ['sim/cluster.ts', '../base/env/real-env.js', 'base/env is for '],
+    ['sim/cluster.ts', '../ui/api/kv.js', 'ui is for itself'],
+    ['client/watch.ts', '../store/server/api.js', 'client does not see store'],
+    ['cluster/status.ts', '../store/server/api.js', 'cluster sees only '],
+    ['testing/cluster.ts', '../index.js', 'testing sees only '],
+    ['ui/views/app.tsx', '../../base/util/hex.js', 'ui does not see base'],
+    ['kube/apiserver/registry/codec.ts', '../../../store/mvcc/index.js', 'kube sees only '],
+    ['kube/apiserver/kinds/kind.ts', '../rest/resource.js', 'kube/apiserver/kinds does not see kube/apiserver/rest'],
+    ['kube/api/object.ts', '../apiserver/kinds/kind.js', 'kube/api does not see kube/apiserver'],
+    ['kube/api/object.ts', './cel/index.js', 'kube/api/object does not see kube/api/cel'],
+    ['kube/scheduler/queue.ts', '../controllers/pods.js', 'kube/scheduler does not see kube/controllers'],
+    ['store/raft/log.ts', '../helpers/x.js', 'store/helpers has no place in LAYERS'],
+    ['helpers/x.ts', '../base/util/hex.js', 'helpers has no place in LAYERS'],
+    ['store/raft/log.ts', '../../../test/support/fc.js', 'outside of src'],
+    ['store/raft/log.ts', './progress', 'a relative import ends in .js'],
+    ['store/server/api.ts', 'classic-level', 'classic-level is for base/env'],
+    ['store/server/api.ts', 'lodash/map', 'lodash is not a package that src may use'],
+    ['cli/keel.ts', 'fs', 'write node:fs'],
+  ])('%s may not import %s', (path, specifier, why) => {
+    expect(offencesOf(path, specifier)).toEqual([
+      expect.stringContaining(`src/${path}:1: imports ${specifier}: ${why}`),
+    ]);
   });
 
   test.each([
-    ['src/store/raft/log.ts', '../wire/index.js', '../util/rng.js', './progress.js'],
-    ['src/store/server/pump.ts', '../raft/index.js', '../mvcc/index.js', '../auth/index.js', '../peer/api.js'],
-    ['src/cli/keel.ts', '../index.js', '../client/index.js', '../env/index.js', 'node:fs'],
-    ['src/index.ts', './env/index.js', './rpc/index.js', './server/index.js', './client/index.js'],
-    ['src/sim/cluster.ts', '../server/index.js', '../client/core/watcher.js'],
-    ['src/kube/app/start.ts', '../controllers/job.js', '../server/https.js', '../../client/index.js'],
-    ['src/kube/apiserver/http/pipeline.ts', '../authn/index.js', '../kinds/pod.js'],
-  ])('lets %s see what lies below', (path, ...specifiers) => {
+    ['store/raft/log.ts', '../../base/wire/index.js', '../../base/util/rng.js', './progress.js'],
+    ['store/server/replication/pump.ts', '../state/applier.js', '../api.js', '../../raft/index.js'],
+    ['cli/keel.ts', '../index.js', '../client/index.js', '../base/env/real-env.js', 'node:fs'],
+    ['index.ts', './store/embed/start-member.js', './client/index.js'],
+    ['sim/cluster.ts', '../store/server/index.js', '../client/core/watcher.js'],
+    ['kube/app/start-kube.ts', '../controllers/pods.js', '../apiserver/http/index.js', '../../client/index.js'],
+    ['kube/apiserver/authn/chain.ts', '../authz/index.js', '../kinds/kind.js', '../../api/object.js'],
+  ])('%s may import what lies below it', (path, ...specifiers) => {
     expect(offencesOf(path, ...specifiers)).toEqual([]);
   });
 
@@ -87,6 +92,12 @@ describe('the direction of imports', () => {
 describe('circles of imports', () => {
   test('no files of src import each other in a circle, even for types', () => {
     expect(importCircles(sources)).toEqual([]);
+  });
+
+  test('a circle through a .tsx file is found', () => {
+    const view = { path: 'src/ui/view.tsx', text: "import { a } from './state.js'; export const b = <p>{a}</p>;" };
+    const state = { path: 'src/ui/state.ts', text: "import { b } from './view.js';" };
+    expect(importCircles([view, state])).toEqual(['src/ui/view.tsx -> src/ui/state.ts -> src/ui/view.tsx']);
   });
 
   test('a circle is named by its files', () => {

@@ -20,9 +20,9 @@ const HOST = ['registry', 'npmjs', 'org'].join('.');
 describe('sans-I/O', () => {
   test('the state machines use no promise, clock, timer or random number of their own', () => {
     const files = filesUnder('src', '.ts').filter((file) =>
-      SANS_IO.some((room) => file.path.startsWith(`src/${room}/`)),
+      SANS_IO.some((folder) => file.path.startsWith(`src/${folder}/`)),
     );
-    expect(files.length).toBeGreaterThan(5);
+    expect(files.length).toBeGreaterThan(200);
     expect(files.flatMap(sansIoOffences)).toEqual([]);
   });
 

@@ -7,7 +7,7 @@ import { RAFT_MUTANTS } from './raft.js';
 import { SERVER_MUTANTS } from './server.js';
 import { STORAGE_MUTANTS } from './storage.js';
 
-/** All known bugs that the simulator can put back, by room. */
+/** All known bugs that the simulator can put back, by folder. */
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...SERVER_MUTANTS,

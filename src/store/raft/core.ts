@@ -13,7 +13,7 @@ const EMPTY = Buffer.alloc(0);
 
 /**
  * State of one member and its role changes. The handlers of messages and ticks are in follower.ts, election.ts,
- * leader.ts, replication.ts and read-index.ts; other rooms use `Raft`.
+ * leader.ts, replication.ts and read-index.ts; other folders use `Raft`.
  */
 export class Core {
   readonly id: NodeId;

@@ -68,3 +68,13 @@ export function pathOf({ group, version, plural, isNamespaced }: Kind, namespace
   const space = isNamespaced && namespace !== '' ? `/namespaces/${encodeURIComponent(namespace)}` : '';
   return `${api}${space}/${plural}${name === '' ? '' : `/${encodeURIComponent(name)}`}`;
 }
+
+/** Fields that the page knows of any object. */
+export interface AnyObject {
+  readonly metadata: { readonly uid?: string };
+  readonly spec?: {
+    readonly replicas?: number;
+    readonly selector?: { readonly matchLabels?: Readonly<Record<string, string>> };
+    readonly template?: object;
+  };
+}

@@ -2,8 +2,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { Dialog } from '../views/dialog.js';
 import { call } from './call.js';
-import type { Kind } from './kinds.js';
-import type { AnyObject } from './object-panel.js';
+import type { AnyObject, Kind } from './kinds.js';
 import type { ObjectPlace } from './place.js';
 import { closeObject, idOf } from './place.js';
 

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { call, getJson } from './call.js';
 import { Events } from './events.js';
-import type { Kind } from './kinds.js';
+import type { AnyObject, Kind } from './kinds.js';
 import { PODS, pathOf } from './kinds.js';
 import { LiveTable } from './live-table.js';
 import { Logs } from './logs.js';
@@ -15,16 +15,6 @@ import type { Pod } from './pod-state.js';
 import { reasonOf, runningContainers } from './pod-state.js';
 import { Shell } from './shell.js';
 import { Yaml } from './yaml.js';
-
-/** Fields that the page knows of any object. */
-export interface AnyObject {
-  readonly metadata: { readonly uid?: string };
-  readonly spec?: {
-    readonly replicas?: number;
-    readonly selector?: { readonly matchLabels?: Readonly<Record<string, string>> };
-    readonly template?: object;
-  };
-}
 
 interface Loaded {
   readonly object: AnyObject;

@@ -1,6 +1,6 @@
 /**
  * Shape of a value, used by decoding, pruning, defaults, strategic merge, server-side apply and OpenAPI. Built-in kinds
- * get it from the type tables (`machinery/types`), custom resources from the openAPIV3Schema of their definition. Users
+ * get it from the type tables (`api/types`), custom resources from the openAPIV3Schema of their definition. Users
  * of a Schema need not know which.
  */
 

@@ -1,4 +1,4 @@
-/** Patches of all types but apply. The algorithms are in machinery/. */
+/** Patches of all types but apply. The algorithms are in api/patch/. */
 
 import type { ApiError } from '../../api/api-error.js';
 import { badRequest, conflict, unsupportedMediaType } from '../../api/api-error.js';

@@ -21,7 +21,7 @@ interface Row {
   readonly value: Buffer;
 }
 
-/** Simple Backend for the tests of other rooms: a map that each flush copies. Only flush() and close() flush. */
+/** Simple Backend for the tests of other folders: a map that each flush copies. Only flush() and close() flush. */
 export class MemoryBackend implements Backend {
   onFlushed: ((index: number, term: number) => void) | null = null;
   onError: ((err: BackendError) => void) | null = null;

@@ -13,7 +13,7 @@ interface Event {
   readonly epoch: number;
 }
 
-/** One member's disk and stores in virtual time: what the storage rooms need of an environment, and no more. */
+/** One member's disk and stores in virtual time: what the storage folders need of an environment, and no more. */
 export class SimWorld {
   readonly rng: Rng;
   readonly disk: MemDisk;

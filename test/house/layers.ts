@@ -1,0 +1,139 @@
+/** The direction of imports in src/, as ARCHITECTURE.md draws it. All paths here are below src/. */
+import { builtinModules } from 'node:module';
+import { posix } from 'node:path';
+import type { SourceFile } from './house.js';
+import { importsOf } from './house.js';
+
+/**
+ * Layers of a folder, from the top down. A file imports from its own folder and from lower rows; folders of one row do not see
+ * each other, unless `+` joins them. `*` stands for all that is not named. A folder that is not listed has no layers.
+ */
+const LAYERS: Readonly<Record<string, readonly string[]>> = {
+  '': ['sim', 'cli', 'testing', 'kube', 'cluster', 'index', 'store', 'client', 'base', 'ui'],
+  store: ['embed', 'gateway', 'rpc', 'server', 'peer', 'auth lease mvcc', 'storage', 'raft'],
+  'store/server': ['index', 'boot', 'maintenance', 'requests', 'replication', 'state', 'api+config+errors+ids+metrics'],
+  kube: ['app', 'controllers scheduler', 'node', 'kit', 'apiserver', 'api', 'util'],
+  'kube/apiserver': ['http', 'crd', 'authn+authz+admission', 'rest', 'kinds', 'registry'],
+  'kube/api': ['cel', '*'],
+  base: ['h2 wire', 'env', 'pki', 'go', 'util'],
+};
+
+const HELPERS = ['base/pki', 'base/go', 'base/util'];
+
+/** Folders for which lower is not enough, and all that they see outside of themselves. */
+const SEES_ONLY: Readonly<Record<string, readonly string[]>> = {
+  // A member is started through index.ts and embed; the offline tools of keelutl read the store's files.
+  cli: [
+    ...['index', 'kube', 'cluster', 'client', 'base'],
+    ...['store/embed', 'store/auth', 'store/lease', 'store/mvcc', 'store/storage', 'store/raft'],
+  ],
+  // Servers are child processes. A cut between members reads the handshake of peer.
+  testing: ['kube', 'cluster', 'client', 'store/peer', ...HELPERS],
+  // A client of the store, so that it runs on a real etcd as well. Its server speaks HTTP/2.
+  kube: ['client', 'base/h2', ...HELPERS],
+  // Members are child processes: it knows their addresses, not their insides.
+  cluster: ['client', 'base'],
+  client: ['base/wire', ...HELPERS],
+};
+
+/** Folders that not all above them may import, and those that may. */
+const SEEN_ONLY_BY: Readonly<Record<string, readonly string[]>> = {
+  // The real machine is chosen at the top and handed down as an Env.
+  'base/env': ['cli', 'cluster', 'index', 'store/embed'],
+  'base/h2': ['sim', 'kube', 'store/embed', 'store/gateway', 'store/rpc'],
+  client: ['sim', 'cli', 'testing', 'kube', 'cluster', 'index', 'store/embed'],
+  // Its code runs in browsers.
+  ui: [],
+};
+
+/** Packages, and the folders that may import them. */
+const PACKAGES: Record<string, readonly string[]> = {
+  '@grpc/grpc-js': ['store/rpc', 'client'],
+  '@grpc/proto-loader': ['store/rpc'],
+  bcryptjs: ['base/env'],
+  '@preact/signals': ['ui'],
+  'classic-level': ['base/env'],
+  'dns-packet': ['kube'],
+  msgpackr: ['store/peer', 'base/wire'],
+  jose: ['kube'],
+  preact: ['ui'],
+  'prom-client': ['store/gateway', 'kube'],
+  re2js: ['kube'],
+  protobufjs: ['base/wire'],
+  ws: ['kube'],
+  yaml: ['cli', 'kube'],
+};
+
+/**
+ * The offences of one file of src/ against the direction of imports, as
+ * `src/store/raft/log.ts:3: imports ../server/api.js: store/raft does not see store/server`.
+ */
+export function importOffences(file: SourceFile): string[] {
+  const from = moduleOf(file.path);
+  return importsOf(file).flatMap(({ specifier, line, typeOnly }) => {
+    const why = specifier.startsWith('.')
+      ? fileOffence(from, posix.join(posix.dirname(file.path), specifier), typeOnly)
+      : packageOffence(from, specifier, typeOnly);
+    return why === undefined ? [] : [`${file.path}:${line}: imports ${specifier}: ${why}`];
+  });
+}
+
+/** `src/store/raft/log.ts` becomes `store/raft/log`. */
+function moduleOf(path: string): string {
+  return path.replace(/^src\/|\.\w+$/g, '');
+}
+
+function isIn(path: string, folder: string): boolean {
+  return path === folder || path.startsWith(`${folder}/`);
+}
+
+function fileOffence(from: string, target: string, typeOnly: boolean): string | undefined {
+  if (!target.startsWith('src/')) return 'outside of src';
+  if (!/\.[cm]?js$/.test(target)) return 'a relative import ends in .js';
+  const to = moduleOf(target);
+  // The simulator compares its own environment with the types of the real one.
+  if (isIn(from, 'sim') && isIn(to, 'base/env') && typeOnly) return undefined;
+  return layerOffence(from, to) ?? limitOffence(from, to);
+}
+
+/** Compares the two paths in the folder where they part. */
+function layerOffence(from: string, to: string): string | undefined {
+  const [own, other] = [from.split('/'), to.split('/')];
+  const depth = own.findIndex((name, i) => name !== other[i]);
+  const rows = LAYERS[own.slice(0, depth).join('/')];
+  if (rows === undefined) return undefined;
+  const [a, b] = [own, other].map((names) => {
+    const named = rows.findIndex((row) => row.split(/[ +]/).includes(names[depth]!));
+    return { path: names.slice(0, depth + 1).join('/'), row: named < 0 ? rows.indexOf('*') : named };
+  }) as [Place, Place];
+  const unknown = [a, b].find(({ row }) => row < 0);
+  if (unknown !== undefined) return `${unknown.path} has no place in LAYERS`;
+  const isAllowed = a.row < b.row || (a.row === b.row && /[+*]/.test(rows[a.row]!));
+  return isAllowed ? undefined : `${a.path} does not see ${b.path}`;
+}
+
+interface Place {
+  readonly path: string;
+  readonly row: number;
+}
+
+function limitOffence(from: string, to: string): string | undefined {
+  const isOutside = (path: string, folders: readonly string[]) => !folders.some((folder) => isIn(path, folder));
+  for (const [folder, seen] of Object.entries(SEES_ONLY)) {
+    if (isIn(from, folder) && isOutside(to, [folder, ...seen])) return `${folder} sees only ${seen.join(', ')}`;
+  }
+  for (const [folder, users] of Object.entries(SEEN_ONLY_BY)) {
+    if (isIn(to, folder) && isOutside(from, [folder, ...users]))
+      return `${folder} is for ${users.join(', ') || 'itself'}`;
+  }
+  return undefined;
+}
+
+function packageOffence(from: string, specifier: string, typeOnly: boolean): string | undefined {
+  if (specifier.startsWith('node:')) return undefined; // the linter's table says which built-ins a folder may use
+  if (builtinModules.includes(specifier)) return `write node:${specifier}`;
+  const name = specifier.startsWith('@') ? specifier.split('/').slice(0, 2).join('/') : specifier.split('/')[0]!;
+  const users = PACKAGES[name];
+  if (users === undefined) return `${name} is not a package that src may use`;
+  return typeOnly || users.some((folder) => isIn(from, folder)) ? undefined : `${name} is for ${users.join(', ')}`;
+}
