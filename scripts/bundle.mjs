@@ -10,12 +10,18 @@ import { bundlePage } from './bundle-page.mjs';
 
 const dist = process.argv[2];
 const cli = join(dist, 'cli');
+/** Small modules that commands share in many combinations. Each combination would be a file to load. */
+const HELPERS = /[\\/](go[\\/]\w+|own|did-you-mean|page-file|start-options)\.js$/;
 const small = { minify: { mangle: false, compress: false, codegen: { removeWhitespace: true } } };
 
 await packPrograms(['keelctl', 'keelutl'], { ...small, chunkFileNames: named('') });
 // Its lines stay lines: they are in the stacks that people report, and in profiles.
 // The program of a thread lies beside the code that names it.
-await packPrograms(['keel', 'keel/kube-controllers'], { chunkFileNames: named('keel-'), comments: false });
+await packPrograms(['keel', 'keel/kube-controllers'], {
+  chunkFileNames: named('keel-'),
+  comments: false,
+  codeSplitting: { groups: [{ name: 'helpers', test: HELPERS }] },
+});
 // Found beside the code that names it, and loaded by pods.
 copyFileSync(join(dist, 'kube', 'node', 'process', 'network', 'pod-net.cjs'), join(cli, 'packed', 'pod-net.cjs'));
 // Likewise; it is the program of a thread.
