@@ -36,7 +36,7 @@ const story = (fake: string, moment: Moment) => {
     const client = new KeelClient({ endpoints: cluster.endpoints, requestTimeoutMs: 60000 });
     const { header } = await client.put('k', '1');
     ${at('after the start')}
-    const events = client.watch('k', { revision: header.revision + 1 })[Symbol.asyncIterator]();
+    const events = client.watch('k', { startRevision: header.revision + 1 })[Symbol.asyncIterator]();
     const first = await cluster.leader();
     await cluster.cut(first);
     assert.notEqual((await cluster.leader()).name, first.name);
