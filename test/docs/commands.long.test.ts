@@ -1,12 +1,12 @@
 // @module-tag extended
-/** The commands of the pages that take long, or a real etcd beside: see commands.test.ts. */
+/** The commands of the pages that take long, or need another program: see commands.test.ts. */
 import { expect, test } from 'vitest';
 import { LONG_PAGES, stepsOf } from '../support/docs.js';
 import { run } from '../support/docs-shell.js';
 import { needs } from '../support/tiers.js';
 
 for (const [page, needed] of LONG_PAGES) {
-  const options = { ...(needed === 'etcd' ? needs('etcd', 'etcdctl') : {}), timeout: 300_000 };
+  const options = { ...needs(...needed), timeout: 300_000 };
   test(`the commands of ${page} do what it says`, options, async () => {
     const steps = stepsOf(page);
     expect(steps.length).toBeGreaterThan(3);

@@ -109,7 +109,7 @@ describe('documents', () => {
   test('every file that a document names is there', () => {
     const documents = [
       ...filesUnder('src', 'DESIGN.md'),
-      ...trackedFiles().filter((f) => /^(ARCHITECTURE|README)\.md$/.test(f.path)),
+      ...trackedFiles().filter((f) => /^(ARCHITECTURE|CONTRIBUTING|README)\.md$/.test(f.path)),
     ];
     expect(documents.map((file) => file.path)).toContain('ARCHITECTURE.md');
     const missing = documents.flatMap((file) =>

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Program } from './binaries.js';
 import { REPO_ROOT } from './binaries.js';
 
 /** A fenced block of a page. */
@@ -14,11 +15,12 @@ export interface Block {
   readonly notRun: string | undefined;
 }
 
-/** Pages whose commands take long, with the program that they need besides ours. */
-export const LONG_PAGES: ReadonlyMap<string, 'etcd' | 'nothing else'> = new Map([
-  ['docs/store/operations.md', 'nothing else'],
-  ['docs/store/migrating.md', 'etcd'],
-  ['docs/store/troubleshooting.md', 'nothing else'],
+/** Pages whose commands take long, with the programs that they need besides ours. */
+export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
+  ['docs/tutorial.md', ['kubectl']],
+  ['docs/store/operations.md', []],
+  ['docs/store/migrating.md', ['etcd', 'etcdctl']],
+  ['docs/store/troubleshooting.md', []],
 ]);
 
 /** The pages that people read, by their paths from the root. */

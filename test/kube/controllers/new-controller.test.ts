@@ -1,4 +1,4 @@
-/** The controller that ARCHITECTURE.md shows, as it stands there. */
+/** The controller that CONTRIBUTING.md shows, as it stands there. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,8 +10,8 @@ import { KubeWorld } from '../../support/kube-world.js';
 
 const CONTROLLERS = join(REPO_ROOT, 'dist', 'kube', 'controllers');
 
-test.skipIf(!existsSync(CONTROLLERS))('the controller of ARCHITECTURE.md deletes what is due', async () => {
-  const page = readFileSync(join(REPO_ROOT, 'ARCHITECTURE.md'), 'utf8');
+test.skipIf(!existsSync(CONTROLLERS))('the controller of CONTRIBUTING.md deletes what is due', async () => {
+  const page = readFileSync(join(REPO_ROOT, 'CONTRIBUTING.md'), 'utf8');
   const [, block = ''] = /^ {3}```ts\n(.*?)^ {3}```$/ms.exec(page) ?? [];
   const folder = mkdtempSync(join(tmpdir(), 'keel-controller-'));
   const file = join(folder, 'configmap-expiry.ts');
