@@ -128,6 +128,14 @@ export class RaftLog {
   /**
    * Finds the last index at or below `index` with a term at or below `term`. No later entry can match a log that has
    * `term` at `index`. Leader and follower both use it, so that a rejection skips whole terms (paper 5.3).
+   *
+   *   index             1 2 3 4 5 6 7 8
+   *   leader's terms    1 1 3 3 3 6 6 6
+   *   follower's terms  1 1 2 2 4 4 4
+   *
+   * The leader appends after index 8, term 6. The follower ends at 7, where its term is 4, and answers (7, 4). The leader
+   * skips its entries of term 6 and tries (5, 3). The follower skips its term 4 and answers (4, 2). The leader skips its
+   * term 3 and tries (2, 1), which matches: two rejections, where going back by one index takes six.
    */
   findConflictByTerm(index: number, term: number): number {
     let i = index;

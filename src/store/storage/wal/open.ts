@@ -36,6 +36,14 @@ export interface Found {
 /**
  * Reads a log and tells rot from a torn tail by the mark (DESIGN.md, "Opening"). Its only write is the repair of a torn
  * tail, which is not synced here.
+ *
+ * Example: frames begin at bytes 400, 480 and 560, and the one at 480 fails its CRC.
+ *
+ *   mark at 480   Torn. No sync is known to have covered that frame, so the log is cut at 480. The sound frame at 560
+ *                 goes too: a disk may write the sectors of one batch in any order.
+ *   mark at 640   Rot. The frame was synced, and may have been acknowledged; a cut would lose it unnoticed.
+ *   no mark       Either. The log is cut at 480 and is `uncertain` until a leader has caught the member up.
+ *
  * @throws WalError
  */
 export function readLog(disk: Disk, dir: string, from: WalPoint, keep = 0): Found {

@@ -10,7 +10,7 @@ import { WalCursor } from './cursor.js';
 import { WalEncoder } from './encoder.js';
 import { WalError } from './errors.js';
 import type { SegmentName } from './format.js';
-import { pathIn, segmentName, segmentsAmong } from './format.js';
+import { pathIn, segmentName, segmentsAmong, WORD_BYTES } from './format.js';
 import { encodeBoth, encodeMark, encodePromise, markPath, readMark, slotOffset } from './mark.js';
 import { readLog } from './open.js';
 import type { WalOpened, WalOptions, WalPoint, WalPromise } from './types.js';
@@ -169,6 +169,12 @@ export class Wal {
     setMark();
     disk.fsyncDir(dirname(dir));
 
+    // Pairs with the check in `save`: the entries continue the backend's, up to the index that the next one follows.
+    assert(
+      replay.lastIndex === from.index + replay.entries.length,
+      'wal: the entries read do not reach the last index',
+    );
+    assert(offset % WORD_BYTES === 0, 'wal: the log that was read ends inside a frame');
     const hs = replay.hardState;
     const hardState =
       hs === null ? null : { ...hs, commit: Math.max(from.index, Math.min(hs.commit, replay.lastIndex)) };
@@ -285,6 +291,8 @@ export class Wal {
         this.#lastIndex = entry.index;
       }
       if (state !== null) {
+        // Replay would refuse it as damage at the next start.
+        assert(state.term >= (this.#hardState?.term ?? 0), 'wal: the term of the hard state goes back');
         encoder.hardState(state);
         promised = this.#promises(state);
         this.#hardState = { term: state.term, vote: state.vote, commit: state.commit };
@@ -412,6 +420,7 @@ export class Wal {
 
   #append(): void {
     const bytes = this.#encoder.bytes;
+    assert(bytes % WORD_BYTES === 0, 'wal: a write ends inside a frame');
     this.#file.write(this.#offset, this.#encoder.finish());
     this.#offset += bytes;
     this.writtenBytes += bytes;
@@ -449,7 +458,8 @@ export class Wal {
   readonly #onDone = (err: Error | null): void => {
     if (err !== null) this.#fail(err);
     const cb = this.#pending.shift();
-    if (cb !== null && cb !== undefined) cb(this.#failed);
+    assert(cb !== undefined, 'wal: the disk answered more often than it was asked');
+    if (cb !== null) cb(this.#failed);
   };
 
   #fail(err: unknown): void {
