@@ -14,6 +14,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { constants } from 'node:os';
@@ -138,7 +139,6 @@ export async function ensureBuilt({ force = false, loose = false } = {}) {
     say('building (tsc) ...');
     if (!(await compile('tsconfig.build.json', next)) && !loose) fail('the build failed');
     copyAssets(join(root, 'src'), next);
-    generalizeTypes(next);
     const bundle = [join(root, 'scripts', 'bundle.mjs'), next];
     const packed = await run('packing the programs', process.execPath, bundle);
     if (packed.status !== 0) fail('packing the programs failed');
@@ -160,7 +160,7 @@ export async function ensureSuitesBuilt() {
 }
 
 /**
- * Compiles a folder of programs, and the parts of test/support/ that they use, with their imports of ../src/ pointed at
+ * Compiles a folder of programs, and the parts of test/support/ that they use, with src/ as a link to
  * dist/: what they try is the code that is shipped.
  */
 async function ensureProgramsBuilt({ folder, out, config }) {
@@ -180,15 +180,8 @@ async function ensureProgramsBuilt({ folder, out, config }) {
     if (!(await compile(config, next))) fail(`the build of ${folder} failed`);
     // The compiler follows the imports and emits src/ as well; that copy is not used.
     rmSync(join(next, 'src'), { recursive: true, force: true });
-    for (const file of listFiles(next)) {
-      if (!file.endsWith('.js')) continue;
-      const path = join(next, file);
-      // One folder deeper than the sources: dist-bench/bench/ and dist-bench/test/support/.
-      writeFileSync(
-        path,
-        readFileSync(path, 'utf8').replace(/((?:from|import) ?\(?['"](?:\.\.\/)+)src\//g, '$1../dist/'),
-      );
-    }
+    // A junction needs no privilege on Windows. Other systems ignore the type.
+    symlinkSync(join('..', 'dist'), join(next, 'src'), 'junction');
     copyAssets(join(root, folder), join(next, folder));
   });
 }
@@ -235,16 +228,6 @@ function copyAssets(from, to) {
     if (/\.(tsx?|md)$/.test(file)) continue;
     mkdirSync(dirname(join(to, file)), { recursive: true });
     cpSync(join(from, file), join(to, file));
-  }
-}
-
-/** `Buffer<ArrayBuffer>`, which the compiler infers, is not known to a TypeScript before 5.7; `Buffer` is to all. */
-function generalizeTypes(folder) {
-  for (const file of listFiles(folder)) {
-    if (!file.endsWith('.d.ts')) continue;
-    const text = readFileSync(join(folder, file), 'utf8');
-    const general = text.replaceAll(/\b(\w+)<ArrayBuffer(?:Like)?>/g, '$1');
-    if (general !== text) writeFileSync(join(folder, file), general);
   }
 }
 

@@ -29,7 +29,7 @@ export const Flag = {
 } as const;
 
 /** First bytes of every client (section 3.4). */
-export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
+export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 
 /** Largest value of a window, an increment and a stream id. */
 export const INT31_MAX = 0x7fff_ffff;

@@ -89,7 +89,7 @@ export function openingFrames(limits: Limits): Buffer {
   return out;
 }
 
-export const SETTINGS_ACK = (() => {
+export const SETTINGS_ACK: Buffer = (() => {
   const frame = Buffer.alloc(FRAME_HEAD_BYTES);
   putFrameHead(frame, 0, 0, FrameType.SETTINGS, Flag.ACK, 0);
   return frame;

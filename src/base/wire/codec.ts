@@ -118,7 +118,9 @@ function field<V>(number: number, kind: Kind, proto?: string): Field<V> {
 
 export const key = (n: number, proto?: string) => field<string>(n, 'key', proto);
 export const text = (n: number, proto?: string) => field<string>(n, 'text', proto);
-export const bytes = (n: number, proto?: string) => field<Buffer>(n, 'bytes', proto);
+/** Named, so that declarations say `Buffer`: the inferred type has an argument that TypeScript before 5.7 refuses. */
+export type BytesField = Field<Buffer>;
+export const bytes = (n: number, proto?: string): BytesField => field<Buffer>(n, 'bytes', proto);
 export const string = (n: number, proto?: string) => field<string>(n, 'string', proto);
 export const int = (n: number, proto?: string) => field<number>(n, 'int', proto);
 export const uint = (n: number, proto?: string) => field<number>(n, 'uint', proto);

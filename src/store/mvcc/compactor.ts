@@ -6,8 +6,8 @@ import type { PackedLeaf } from './keys/packed-leaf.js';
 import type { Keyspace } from './keyspace.js';
 import { encodeRevision } from './revision.js';
 
-export const SCHEDULED_COMPACT = Buffer.from('scheduledCompactRev');
-export const FINISHED_COMPACT = Buffer.from('finishedCompactRev');
+export const SCHEDULED_COMPACT: Buffer = Buffer.from('scheduledCompactRev');
+export const FINISHED_COMPACT: Buffer = Buffer.from('finishedCompactRev');
 
 interface Waiting {
   readonly revision: number;

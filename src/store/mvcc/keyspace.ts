@@ -23,7 +23,7 @@ export class Keyspace {
   cutRev = -1;
 
   /** Lengths of the stored rows of these two revisions, by key. */
-  readonly markBytes = new Map<Buffer, number>();
+  readonly markBytes: Map<Buffer, number> = new Map();
 
   /**
    * The index comes from a checkpoint, and a compaction was interrupted: some of its entries below the compact revision

@@ -16,7 +16,7 @@ export class Tally {
   sent = 0;
   sentBytes = 0;
   /** Ended calls by code. */
-  readonly handled = new Float64Array(CODES);
+  readonly handled: Float64Array = new Float64Array(CODES);
   /** Duration of calls, seconds; null without --metrics=extensive. */
   readonly times: Histogram | null;
   readonly #now: (() => number) | null;

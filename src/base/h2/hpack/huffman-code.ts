@@ -17,9 +17,9 @@ const LENGTHS: readonly number[] = [
 export const END_OF_STRING = 256;
 const BITS_MAX = 30;
 
-export const CODE_BITS = Uint8Array.from(LENGTHS);
+export const CODE_BITS: Uint8Array = Uint8Array.from(LENGTHS);
 /** Codes, each in the low CODE_BITS[symbol] bits. */
-export const CODES = canonical(CODE_BITS);
+export const CODES: Uint32Array = canonical(CODE_BITS);
 
 function canonical(bits: Uint8Array): Uint32Array {
   const codes = new Uint32Array(bits.length);

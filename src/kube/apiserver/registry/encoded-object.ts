@@ -99,7 +99,7 @@ export class EncodedObject {
    * @param object with its resourceVersion; must not change any more
    * @param value its stored form, where that is known
    */
-  static of(object: KubeObject, value = encodeStored(object)): EncodedObject {
+  static of(object: KubeObject, value: Buffer = encodeStored(object)): EncodedObject {
     const { name, labels, resourceVersion } = object.metadata;
     const kept = { name, labels, isComplete: isComplete(object) };
     return new EncodedObject(headOf(object), ownCopy(value), Number(resourceVersion), kept, object);

@@ -296,7 +296,7 @@ export class Applier {
   }
 }
 
-export const CLUSTER_VERSION_KEY = Buffer.from('clusterVersion');
+export const CLUSTER_VERSION_KEY: Buffer = Buffer.from('clusterVersion');
 const LATER = Symbol('answered later');
 const UNFINISHED = Symbol('applied in part');
 

@@ -35,9 +35,9 @@ export interface Counters {
 export const FORMAT = 1;
 
 const COUNTERS_KEY = Buffer.from([PRIVATE_BUCKET, 0x63]);
-export const CONSISTENT_INDEX = Buffer.from('consistent_index');
-export const TERM = Buffer.from('term');
-export const CONF_STATE = Buffer.from('confState');
+export const CONSISTENT_INDEX: Buffer = Buffer.from('consistent_index');
+export const TERM: Buffer = Buffer.from('term');
+export const CONF_STATE: Buffer = Buffer.from('confState');
 export const CONSISTENT_INDEX_KEY: Buffer = rowKey(Bucket.meta, CONSISTENT_INDEX);
 export const TERM_KEY: Buffer = rowKey(Bucket.meta, TERM);
 export const CONF_STATE_KEY: Buffer = rowKey(Bucket.meta, CONF_STATE);
