@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { usesTrick } from '../util/tricks.js';
 
 /** Garbage that may accumulate before a full collection. */
 const GARBAGE_BYTES = 96 << 20;
@@ -21,37 +22,49 @@ const GROWN_BYTES = 16 << 20;
 /** Largest heap to compact: the program stops meanwhile, 50 ms for that of a member. */
 const COMPACT_BYTES_MAX = 64 << 20;
 
+/** Sets V8's flags for a member. They are for the whole process, so only a program calls this, not a library. */
+export function tuneHeap(): void {
+  if (usesTrick('serial-scavenge') && availableParallelism() < CORES_FOR_HELPERS) {
+    setFlagsFromString('--no-parallel-scavenge');
+  }
+  if (usesTrick('heap-growth')) {
+    growHeapFreely();
+    setInterval(growHeapFreely, EVERY_MS).unref();
+  }
+  if (usesTrick('idle-gc')) collectWhenIdle();
+}
+
 /**
  * Makes full collections rarer. Most memory of a member is outside its heap of some 20 MB. V8 lets such a small heap only
  * double, and starts marking when the rest is smaller than the young generation, which is always: five collections a second
  * under load, a quarter of the CPU time. The larger the heap, the more V8's own rule applies.
- *
- * The flag is for the whole process, so only a program calls this, not a library.
  */
-export function growHeapFreely(): void {
-  if (availableParallelism() < CORES_FOR_HELPERS) setFlagsFromString('--no-parallel-scavenge');
+function growHeapFreely(): void {
+  const { used_heap_size: used } = getHeapStatistics();
+  const percent = Math.min(GROWTH_PERCENT_MAX, Math.floor((100 * GARBAGE_BYTES) / used));
+  // 0 selects V8's own rule, which allows at least 30 %.
+  setFlagsFromString(`--heap-growing-percent=${percent < 30 ? 0 : percent}`);
+}
+
+function collectWhenIdle(): void {
   let before = performance.eventLoopUtilization();
   let restMs = 0;
-  let smallest = Number.POSITIVE_INFINITY;
-  const set = (): void => {
-    const { used_heap_size: used } = getHeapStatistics();
-    const percent = Math.min(GROWTH_PERCENT_MAX, Math.floor((100 * GARBAGE_BYTES) / used));
-    // 0 selects V8's own rule, which allows at least 30 %.
-    setFlagsFromString(`--heap-growing-percent=${percent < 30 ? 0 : percent}`);
+  let smallest = footprint();
+  const look = (): void => {
     const now = performance.eventLoopUtilization();
     const { utilization } = performance.eventLoopUtilization(now, before);
     before = now;
     if (utilization < IDLE) shrinkYoungGeneration();
     restMs = utilization < AT_REST ? restMs + EVERY_MS : 0;
     smallest = Math.min(smallest, footprint());
-    if (restMs >= REST_MS && used < COMPACT_BYTES_MAX && footprint() > smallest + GROWN_BYTES) {
+    const isSmall = getHeapStatistics().used_heap_size < COMPACT_BYTES_MAX;
+    if (restMs >= REST_MS && isSmall && footprint() > smallest + GROWN_BYTES) {
       compactHeap();
       // Buffers are freed in the background, so the next look takes the new size.
       smallest = Number.POSITIVE_INFINITY;
     }
   };
-  set();
-  setInterval(set, EVERY_MS).unref();
+  setInterval(look, EVERY_MS).unref();
 }
 
 function footprint(): number {

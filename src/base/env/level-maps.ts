@@ -3,6 +3,7 @@
  * a read just fails. LevelDB has no option for it, so a store of empty tables, a filler, uses up all maps while a real store
  * is open. LevelDB counts its maps for the process, but a filler belongs to one thread and is closed with it.
  */
+
 import { randomBytes } from 'node:crypto';
 import { linkSync, mkdirSync, readFileSync, rmSync, truncateSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,6 +11,7 @@ import { isMainThread } from 'node:worker_threads';
 import { ClassicLevel } from 'classic-level';
 import { crc32c } from '../util/crc32c.js';
 import type { Logger } from '../util/log.js';
+import { usesTrick } from '../util/tricks.js';
 import { masked } from './level-manifest.js';
 import { TABLE_MAGIC } from './level-tables.js';
 
@@ -40,6 +42,7 @@ let steps = Promise.resolve();
  * @param dir parent of a temporary folder
  */
 export async function holdMaps(dir: string, log: Logger): Promise<() => Promise<void>> {
+  if (!usesTrick('level-maps')) return async () => {};
   // LevelDB maps nothing on Windows or with 32 bits.
   if (process.platform === 'win32' || ['arm', 'ia32'].includes(process.arch)) return async () => {};
   const holder = { dir, log };

@@ -15,6 +15,7 @@ import type {
 } from '../util/env.js';
 import type { Logger } from '../util/log.js';
 import { nullLogger } from '../util/log.js';
+import { usesTrick } from '../util/tricks.js';
 import { fileNames } from './file-names.js';
 import { GatheredReads } from './gathered-reads.js';
 import { holdMaps } from './level-maps.js';
@@ -71,7 +72,7 @@ export class LevelStores implements KvStores {
     if (create) fs.mkdirSync(dir, { recursive: true, mode: 0o700 });
     const releaseMaps = await holdMaps(dirname(dir), this.#log);
     try {
-      await verifyTables(dir);
+      if (usesTrick('level-check')) await verifyTables(dir);
       return await this.#openChecked(dir, create, releaseMaps);
     } catch (err) {
       await releaseMaps();

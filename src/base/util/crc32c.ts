@@ -1,5 +1,6 @@
 import type { Blocks } from './crc32c-blocks.js';
 import { BLOCK_BYTES, compileBlocks } from './crc32c-blocks.js';
+import { usesTrick } from './tricks.js';
 
 /**
  * CRC-32C (Castagnoli, RFC 3720 appendix B.4): the checksum of etcd's WAL records and of our stored values. Polynomial
@@ -14,8 +15,8 @@ const POLYNOMIAL = 0x82f63b78;
 const TABLE = buildTable();
 /** Minimum length for which the call into WebAssembly is faster. */
 const BLOCKS_MIN = 128;
-/** Compiled at first use; null if that failed. */
-let blocks: Blocks | null | undefined;
+/** Compiled at first use; null if that failed or is turned off. */
+let blocks: Blocks | null | undefined = usesTrick('wasm-crc') ? undefined : null;
 
 function buildTable(): Int32Array {
   const table = new Int32Array(BLOCK_BYTES * 256);

@@ -7,6 +7,7 @@ import { addressBytes, canonicalHost } from './addresses.js';
 import { queryDns } from './dns-query.js';
 import type { NameSettings } from './resolver-settings.js';
 import { machineNameSettings, plainName } from './resolver-settings.js';
+import { usesTrick } from './tricks.js';
 
 /** Look-ups that libuv runs at once, in half of its four threads. Further ones would wait behind them. */
 const SYSTEM_LOOKUPS_MAX = 2;
@@ -74,7 +75,7 @@ export class Names {
   }
 
   async #find(host: string): Promise<string[]> {
-    if (isReplaced(dns.lookup) || isReplaced(dns.promises.lookup)) return inSystem(host);
+    if (mustAskNode()) return inSystem(host);
     const settings = this.#settings();
     const { signal } = this.#closing;
     const name = plainName(host);
@@ -128,7 +129,13 @@ function candidates(host: string, { search, ndots }: NameSettings): string[] {
   return names.filter((name) => name.length < 254 && name.split('.').every((label) => /^[\w-]{1,63}$/.test(label)));
 }
 
-/** Whether the program has put its own function in place of Node's, as the pods of `keel kube` do for the cluster's names. */
+/** Whether `dns.lookup` may know names that the machine does not: in a pod of `keel kube`, it has those of the cluster. */
+function mustAskNode(): boolean {
+  if (!usesTrick('own-dns') || process.env.KEEL_POD_IP) return true;
+  return isReplaced(dns.lookup) || isReplaced(dns.promises.lookup);
+}
+
+/** Whether the program has put its own function in place of Node's, maybe before this module was loaded. */
 function isReplaced(lookup: object): boolean {
   return !String(lookup).includes('validateOneOf(');
 }

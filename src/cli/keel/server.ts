@@ -1,4 +1,4 @@
-import { growHeapFreely } from '../../base/env/heap.js';
+import { tuneHeap } from '../../base/env/heap.js';
 import { JsonLogger } from '../../base/env/json-logger.js';
 import type { Logger } from '../../base/util/log.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
@@ -90,7 +90,7 @@ function logSettings(log: Logger, { given, notes }: Parsed): void {
 async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Promise<void> {
   const log = logger.with({ caller: 'cli/keel/server.ts' });
   logSettings(log, parsed);
-  growHeapFreely();
+  tuneHeap();
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));
   let member: Awaited<ReturnType<typeof startMember>>;
   try {

@@ -14,6 +14,7 @@ beforeEach(async () => {
 afterEach(() => {
   server.close();
   vi.restoreAllMocks();
+  vi.unstubAllEnvs();
 });
 
 test('many silent names delay no other name, take no thread, and end with their owner', async () => {
@@ -73,6 +74,12 @@ test("a program's own dns.lookup is asked instead of DNS", async () => {
 });
 
 // The C library reads 127.1 as an address, and asks no server for it.
+test("in a pod of keel kube a name is asked of dns.lookup, which has the cluster's", async () => {
+  vi.stubEnv('KEEL_POD_IP', '127.244.0.5');
+  expect(await server.names().lookup('127.1')).toEqual(['127.0.0.1']);
+  expect(server.asked).toEqual([]);
+});
+
 test('a name that DNS does not know is asked of other modules in nsswitch.conf', async () => {
   const nsswitch = 'passwd: files\nhosts: files mdns4_minimal [NOTFOUND=return] dns';
   expect(parseNameSettings('', '', nsswitch).sources).toEqual(['files', 'mdns4_minimal', 'dns']);

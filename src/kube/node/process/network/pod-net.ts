@@ -1,5 +1,7 @@
 /** Makes the Node programs of a pod use the pod's address: a module that they load first, and its settings. */
+
 import { fileURLToPath } from 'node:url';
+import { usesTrick } from '../../../../base/util/tricks.js';
 import type { Pod } from '../../../api/api-types.js';
 import { lowestPort } from '../../low-ports.js';
 import { clusterSearches } from '../../network/dns/resolv-conf.js';
@@ -33,7 +35,7 @@ export function withPodNet(env: Readonly<Record<string, string>>, request: PodNe
     KEEL_HOSTS: hostsOf(pod, podIp).join(' '),
     ...(server === undefined ? {} : { KEEL_DNS: server, KEEL_DNS_SEARCH: search.join(' ') }),
     ...(lowest === 0 ? {} : { KEEL_LOWEST_PORT: String(lowest) }),
-    NODE_OPTIONS: env.NODE_OPTIONS ? `${preload} ${env.NODE_OPTIONS}` : preload,
+    ...(usesTrick('pod-net') ? { NODE_OPTIONS: env.NODE_OPTIONS ? `${preload} ${env.NODE_OPTIONS}` : preload } : {}),
   };
 }
 

@@ -1,0 +1,22 @@
+import { readFileSync } from 'node:fs';
+import { afterEach, expect, test, vi } from 'vitest';
+import { parseTricksOff, TRICKS } from '../../../src/base/util/tricks.js';
+
+afterEach(() => vi.restoreAllMocks());
+
+test('KEEL_TRICKS_OFF turns off the tricks that it names, or all', () => {
+  expect([...parseTricksOff(undefined)]).toEqual([]);
+  expect([...parseTricksOff('own-dns, idle-gc')]).toEqual(['idle-gc', 'own-dns']);
+  expect([...parseTricksOff('all')]).toEqual(TRICKS);
+});
+
+test('an unknown name in KEEL_TRICKS_OFF causes a warning, and the others still count', () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  expect([...parseTricksOff('maps,pod-net')]).toEqual(['pod-net']);
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/unknown trick "maps".*level-maps/));
+});
+
+test('the page of tricks has a row for each switch, and for no other', () => {
+  const page = readFileSync('docs/internals/tricks.md', 'utf8');
+  expect(page.match(/(?<=^\| `)[a-z-]+(?=` \|)/gm)?.sort()).toEqual([...TRICKS].sort());
+});
