@@ -151,8 +151,8 @@ function knock(files: CertFiles | null, alpn: string): Promise<string> {
   });
 }
 
-describe('certificates', () => {
-  test('without a good one the connection ends before a byte of it is read, and the log says why', async () => {
+describe('client certificates under attack', () => {
+  test('a connection without a valid certificate ends before any byte is read, and the log says why', async () => {
     expect(await knock(certs.good, 'http/1.1')).toBe('HTTP/1.1 200 OK');
     const cases: [string, CertFiles | null, RegExp][] = [
       ['none', null, /didn't provide a certificate/],
@@ -170,7 +170,7 @@ describe('certificates', () => {
     }
   });
 
-  test('many at once with bad ones leave nothing behind', async () => {
+  test('many connections with invalid certificates leak nothing', async () => {
     const bad = [null, certs.foreign, certs.expired, certs.revoked];
     await Promise.all(Array.from({ length: 80 }, (_, n) => knock(bad[n % bad.length] as CertFiles | null, 'h2')));
     const seen = honest.latencies();
@@ -180,7 +180,7 @@ describe('certificates', () => {
   });
 });
 
-describe('tokens', () => {
+describe('auth tokens under attack', () => {
   const encoded = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
   const rs256 = (text: string, key: string): string =>
     createSign('sha256').update(text).sign(key).toString('base64url');
@@ -189,7 +189,7 @@ describe('tokens', () => {
     return outcome.ok ? 'OK' : outcome.text;
   };
 
-  test('forged ones', async () => {
+  test('forged tokens are refused', async () => {
     const [head, body, signature] = (caller.tokenOf('alice') as string).split('.') as [string, string, string];
     const claims = JSON.parse(Buffer.from(body, 'base64url').toString()) as Record<string, unknown>;
     expect(await ask(`${head}.${body}.${signature}`)).toBe('OK');
@@ -237,7 +237,7 @@ describe('tokens', () => {
     });
   });
 
-  test('one that was not used for its time', async () => {
+  test('a token that was idle for its TTL is refused', async () => {
     await byEtcdsRule.login('alice', 'a');
     expect((await byEtcdsRule.call(KV.Range, { key: 'b' }, 'alice')).ok).toBe(true);
     await pause(6500);
@@ -248,7 +248,7 @@ describe('tokens', () => {
   test.each([
     ['simple', () => byEtcdsRule, BAD_TOKEN],
     ['web', () => caller, '3 etcdserver: revision of auth store is old'],
-  ] as const)('of a user who was deleted: %s', async (_, by, text) => {
+  ] as const)('a token of a deleted user is refused: %s', async (_, by, text) => {
     const one = by();
     await one.call(Auth.UserAdd, { name: 'gone', password: 'g' }, 'root');
     await one.login('root', 'r');
@@ -270,7 +270,7 @@ const deleteOp = (key: string, rangeEnd = ''): RequestOp =>
   makeRequestOp(OpKind.DELETE_RANGE, DeleteRangeRequest.make({ key, rangeEnd }));
 const txnOp = (request: Partial<TxnRequest>): RequestOp => makeRequestOp(OpKind.TXN, TxnRequest.make(request));
 
-describe('ranges', () => {
+describe('key permissions under attack', () => {
   test.each<[string, Partial<RangeRequest>, boolean]>([
     ['what may be read', { key: 'b', rangeEnd: 'd' }, true],
     ['one key of it', { key: 'c' }, true],
@@ -321,7 +321,7 @@ describe('ranges', () => {
     expect(await caller.call(KV.Txn, request, 'alice')).toEqual({ ok: false, text: DENIED });
   });
 
-  test('by way of a lease, and what is for root alone', async () => {
+  test('cannot be bypassed through a lease, and root-only calls stay refused', async () => {
     const granted = await caller.call(Lease.LeaseGrant, { ttl: 60, id: 77n }, 'root');
     expect(granted.ok).toBe(true);
     expect((await caller.call(KV.Put, { key: 'a', lease: 77n }, 'root')).ok).toBe(true);
@@ -342,7 +342,7 @@ describe('ranges', () => {
 test.each([
   ['ends with --auth-recheck-watches', true],
   ["goes on by etcd's rule", false],
-] as const)('a watch whose permission goes %s', async (_, ends) => {
+] as const)('a watch whose permission is revoked %s', async (_, ends) => {
   const one = ends ? caller : byEtcdsRule;
   await one.login('root', 'r');
   await one.login('bob', 'b');

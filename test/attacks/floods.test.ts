@@ -198,7 +198,7 @@ function indexed(name: string, value: string): Buffer {
   return Buffer.concat([Buffer.from([0x40]), long(name), long(value)]);
 }
 
-test.each(floods)('a flood: $name', async ({ name, bytes, code, first }) => {
+test.each(floods)('a member survives a flood: $name', async ({ name, bytes, code, first }) => {
   const attackers = await Promise.all(Array.from({ length: 2 }, () => RawH2.open(victim.clientPort, [4, 65_535])));
   for (const attacker of attackers) {
     if (first !== undefined) attacker.write(first);
@@ -227,7 +227,7 @@ test.each(floods)('a flood: $name', async ({ name, bytes, code, first }) => {
   expect(seen.medianMs).toBeLessThan(MEDIAN_MS);
 });
 
-test('whoever is sent away finds the address, the reason and the way out in the log, and the reason in a metric', async () => {
+test('a client that is cut off is logged with address, reason and remedy, and counted in a metric', async () => {
   const count = async () => (await victim.metrics())('keel_client_connections_cut_off_total');
   const earlier = await count();
   const attacker = await RawH2.open(victim.clientPort);
@@ -243,7 +243,7 @@ test('whoever is sent away finds the address, the reason and the way out in the 
   });
 });
 
-test('a flood of connections, silent or half-way', async () => {
+test('a member survives a flood of silent and half-open connections', async () => {
   const first = [Buffer.alloc(0), Buffer.from('PRI * HT'), Buffer.from('POST /v3/kv/range HTTP/1.1\r\nHo'), u32(1)];
   const sockets = Array.from({ length: 600 }, (_, n) => {
     const socket = connect(victim.clientPort, '127.0.0.1');

@@ -81,8 +81,8 @@ function range(more: string, body = SECRET, path = '/v3/kv/range'): string {
   return `POST ${path} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n${more}Content-Length: ${body.length}\r\n\r\n${body}`;
 }
 
-describe('who asks', () => {
-  test('with a token of his own he is himself', async () => {
+describe("the caller's identity at the gateway", () => {
+  test("is the user of the request's own token", async () => {
     const token = caller.tokenOf('alice') as string;
     expect(await say(range(`Authorization: ${token}\r\n`, MINE))).toContain('"value":"aGlkZGVu"');
     expect(await say(range(`Authorization: Bearer ${token}\r\n`, MINE))).toContain('"value":"aGlkZGVu"');
@@ -112,13 +112,13 @@ describe('who asks', () => {
     ['a bare line feed', (token) => `Authorization: ${token}\nGrpc-Metadata-Token: root\r\n`],
     ['a bare carriage return', (token) => `Authorization: ${token}\rGrpc-Metadata-Token: root\r\n`],
     ['a NUL', (token) => `Authorization: ${token}\0root\r\n`],
-  ])('he who says so is not root: %s', async (_, headersOf) => {
+  ])('does not become root by claiming it: %s', async (_, headersOf) => {
     const text = await say(range(headersOf(caller.tokenOf('alice') as string)));
     expect(statuses(text)[0] ?? 400).toBeGreaterThanOrEqual(400);
     expect(text).not.toContain('aGlkZGVu');
   });
 
-  test('metadata is taken for what gRPC would take, and counts as little', async () => {
+  test('cannot be raised by metadata headers, which count as in gRPC', async () => {
     const alice = caller.tokenOf('alice') as string;
     const root = caller.tokenOf('root') as string;
     expect(await say(range(`Grpc-Metadata-Token: ${root}\r\n`))).toContain('"value":"aGlkZGVu"');
@@ -141,14 +141,14 @@ describe('who asks', () => {
     ['/v3/auth/disable?token=root', [400, 401]],
     ['/v3beta/auth/disable', [400, 401]],
     ['/v3/auth/disable/', [404, 301]],
-  ])('by another way to the same: %s', async (path, allowed) => {
+  ])('is checked on other routes to the same call: %s', async (path, allowed) => {
     const text = await say(range('', '{}', path));
     expect(allowed).toContain(statuses(text)[0]);
     expect((await caller.call(Auth.AuthStatus, {}, 'root')) as object).toMatchObject({ value: { enabled: true } });
   });
 });
 
-describe('one request that is meant to be two', () => {
+describe('request smuggling at the gateway', () => {
   // What would be served if the two sides did not agree where the first one ends.
   const hidden = `POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nAuthorization: TOKEN\r\nContent-Length: ${SECRET.length}\r\n\r\n${SECRET}`;
 
@@ -183,7 +183,7 @@ describe('one request that is meant to be two', () => {
     expect(others).toEqual([]);
   });
 
-  test('what came behind an HTTP/2 preface is HTTP/2 alone, and the other way round', async () => {
+  test('a connection cannot switch between HTTP/1.1 and HTTP/2', async () => {
     const text = await say(Buffer.concat([PREFACE, settings(), settingsAck, Buffer.from(hidden)]), QUIET_MS);
     expect(text).not.toContain('HTTP/1.1');
     const upgrade = await say(
@@ -218,7 +218,7 @@ describe('one request that is meant to be two', () => {
   });
 });
 
-describe('too large', () => {
+describe('oversized requests', () => {
   test.each<[string, () => string, number[]]>([
     ['a header', () => range(`A: ${'b'.repeat(100_000)}\r\n`), [431]],
     ['many headers', () => range('Abcd: efgh\r\n'.repeat(10_000)), [431]],
@@ -233,7 +233,7 @@ describe('too large', () => {
     expect(allowed).toContain(first);
   });
 
-  test('chunks without end', async () => {
+  test('an endless chunked body is refused', async () => {
     const socket = connect(victim.clientPort, '127.0.0.1');
     socket.on('error', () => {});
     let text = '';
@@ -252,7 +252,7 @@ describe('too large', () => {
     socket.destroy();
   });
 
-  test('over gRPC: messages, transactions, headers', async () => {
+  test('gRPC messages, transactions and headers above the limits are refused', async () => {
     const value = Buffer.alloc(300_000);
     expect(await caller.call(KV.Put, { key: 'a', value }, 'root')).toEqual({
       ok: false,

@@ -83,7 +83,7 @@ export function hogSuite(keys: number): void {
     expect(seen.worstMs).toBeLessThan(worstMs);
   }
 
-  test('ranges of everything that nobody reads, many on each connection', async () => {
+  test('a member survives many unread full ranges on each connection', async () => {
     const attackers = await attack(12);
     for (const attacker of attackers)
       for (let id = 1; id < 100; id += 2) attacker.write(everything(id, { sort_target: 3 }));
@@ -94,7 +94,7 @@ export function hogSuite(keys: number): void {
     await finish('ranges that nobody reads', attackers, 6000);
   });
 
-  test('sorted ranges that nobody reads are broken off when others wait', async () => {
+  test('unread sorted ranges are aborted when others wait', async () => {
     // Each connection stays within its bound, and there are many of them.
     const attackers = await attack(60);
     for (const attacker of attackers) attacker.write(everything(1, { sort_target: 3 }), everything(3));
@@ -106,7 +106,7 @@ export function hogSuite(keys: number): void {
     await finish('too many that read nothing', attackers, 6000);
   }, 90_000);
 
-  test('watches from the beginning whose events nobody reads', async () => {
+  test('a member survives unread watches from the first revision', async () => {
     const attackers = await attack(10);
     for (const attacker of attackers) for (let id = 1; id < 40; id += 2) attacker.write(watchAll(id, 1));
     await pause(3000);
@@ -118,7 +118,7 @@ export function hogSuite(keys: number): void {
     await finish('watches that nobody reads', attackers, 6000);
   });
 
-  test('a window that opens by a byte at a time', async () => {
+  test('a member survives a flow-control window that opens one byte at a time', async () => {
     const attackers = await attack(4);
     for (const attacker of attackers) attacker.write(everything(1), watchAll(3, 1));
     const floods = attackers.map((attacker) =>
@@ -128,7 +128,7 @@ export function hogSuite(keys: number): void {
     await finish('a window that opens by a byte', attackers, 6000);
   });
 
-  test('JSON of everything that nobody reads', async () => {
+  test('a member survives unread full ranges over the JSON gateway', async () => {
     const body = '{"key":"aw==","range_end":"bA=="}';
     const request = `POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
     const sockets = Array.from({ length: 40 }, () => {

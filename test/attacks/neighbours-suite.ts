@@ -31,7 +31,7 @@ const told = process.env.KEEL_ATTACK_REPORT === '1';
 
 /** Clients that mean no harm and want much, beside others that want little. */
 export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
-  describe('huge ranges', () => {
+  describe('a member that serves huge ranges', () => {
     let victim: Victim;
 
     beforeAll(async () => {
@@ -45,7 +45,7 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
       ['by revision, downwards', { sort_target: 3, sort_order: 2 }],
       ['by value', { sort_target: 4, sort_order: 1 }],
       ['keys alone', { keys_only: true }],
-    ])(`of ${keys} keys let others through: %s`, async (_, more) => {
+    ])(`of ${keys} keys keeps serving other clients: %s`, async (_, more) => {
       const honest = await Honest.start(victim.endpoint);
       await pause(500);
       const alone = honest.latencies();
@@ -73,7 +73,7 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
     });
   });
 
-  describe('three members', () => {
+  describe('three members under heavy load', () => {
     let cluster: Cluster;
 
     beforeAll(async () => {
@@ -81,7 +81,7 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
     }, 60_000);
     afterAll(() => cluster.dispose());
 
-    test('full of puts: a short lease stays alive by way of each of them, and the leader stays', async () => {
+    test('keep their leader, and renew a short lease through each member', async () => {
       const clients = cluster.members.map(({ endpoint }) => new RawClient(endpoint));
       const status = async (client: RawClient): Promise<string> => {
         const result = await client.status(5000);
@@ -126,7 +126,7 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
       for (const client of clients) client.close();
     });
 
-    test('a leader that is told to stop under load hands over, answers what it took, and hangs up', async () => {
+    test('a stopping leader hands over, answers accepted requests, and closes its connections', async () => {
       const clients = cluster.members.map(({ endpoint }) => new RawClient(endpoint));
       const leaderOf = async (): Promise<number> => {
         for (const [n, client] of clients.entries()) {

@@ -137,7 +137,9 @@ export function slowSuite(isLong: boolean): void {
     ca.remove();
   });
 
-  test('who begins and does not go on is cut off, and nobody waits for them', { timeout: 60_000 }, async () => {
+  test('clients that stall in the middle of a request are cut off, and delay no other client', {
+    timeout: 60_000,
+  }, async () => {
     const ends = await Promise.all(chosen.flatMap((one) => Array.from({ length: 10 }, () => attack(one))));
     const seen = honest.latencies();
     for (const { name, within, told } of chosen) {
@@ -152,7 +154,7 @@ export function slowSuite(isLong: boolean): void {
     expect(seen.worstMs).toBeLessThan(5000);
   });
 
-  test('a message over HTTP/2 that never ends holds up neither its connection nor others, and goes with it', async () => {
+  test('an endless HTTP/2 message blocks no connection, and is freed when its own closes', async () => {
     const sockets = Array.from({ length: 20 }, () => connect(victim.clientPort, '127.0.0.1'));
     const half = message(Buffer.alloc(1_000_000, 'x')).subarray(0, 16_000);
     for (const socket of sockets) {

@@ -50,8 +50,8 @@ afterEach(() => {
   for (const server of servers.splice(0)) server.close();
 });
 
-describe('load generator', () => {
-  it('sends what HTTP/2 and protobuf readers understand, over and over', async () => {
+describe("the benchmark's load generator", () => {
+  it('repeats requests that HTTP/2 and protobuf readers accept', async () => {
     const value = Buffer.alloc(300, 'v');
     const requests: Request[] = [
       { path: PUT, message: putMessage(Buffer.from('key'), value) },
@@ -82,7 +82,7 @@ describe('load generator', () => {
     expect(result.failed).toBeGreaterThanOrEqual(result.done);
   });
 
-  it('keeps a rate', async () => {
+  it('sends at the requested rate', async () => {
     const { port } = await echoServer(() => grpcMessage(Buffer.from('x')));
     const request = { path: PUT, message: putMessage(Buffer.from('k'), Buffer.from('v')) };
     const result = await driveAtRate({
@@ -121,7 +121,7 @@ describe('load generator', () => {
     expect([...blocks.block(PUT)]).toEqual([0x83, 0x86, 0x80 | 66, 0x80 | 65, 0x80 | 64, 0x80 | 63]);
   });
 
-  it('reads the tails of events out of messages in pieces', () => {
+  it('reads the tails of watch events from fragmented messages', () => {
     const value = (n: number) => {
       const buf = Buffer.alloc(300, 'x');
       buf.writeDoubleBE(n, 292);
@@ -146,8 +146,8 @@ describe('load generator', () => {
   });
 });
 
-describe('histogram', () => {
-  it('is within two percent of the truth', () => {
+describe("the benchmark's latency histogram", () => {
+  it('is within two percent of the exact quantiles', () => {
     const histogram = new Histogram();
     const values = Array.from({ length: 10_000 }, (_, i) => ((i * 7919) % 10_000) ** 2 / 10_000 + 0.05);
     for (const value of values) histogram.record(value);
@@ -160,11 +160,11 @@ describe('histogram', () => {
     expect(histogram.max).toBe(values.at(-1));
   });
 
-  it('of nothing is zero', () => expect(new Histogram().quantile(0.99)).toBe(0));
+  it('reports zero when it is empty', () => expect(new Histogram().quantile(0.99)).toBe(0));
 });
 
-describe('options', () => {
-  it('have defaults, and say what is wrong', () => {
+describe("the benchmark's options", () => {
+  it('have defaults, and invalid ones are refused with the reason', () => {
     const options = parseOptions(['--quick', '--clients', '10,5x2'], { KEEL_BENCH_ETCD: '/somewhere/etcd' });
     expect(options).toMatchObject({
       etcd: '/somewhere/etcd',

@@ -157,7 +157,7 @@ const LINES: Line[] = [
   { args: 'get x' },
 ];
 
-describe('auth, user and role as etcdctl has them', needs('etcd', 'etcdctl'), () => {
+describe("keelctl auth, user and role behave like etcdctl's", needs('etcd', 'etcdctl'), () => {
   let theirs: Cluster;
   const ours: TestMember[] = [];
 

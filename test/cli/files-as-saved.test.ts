@@ -55,7 +55,7 @@ const FILES: Readonly<Record<string, readonly [text: string, result: () => unkno
   ],
 };
 
-describe.each(Object.entries(FILES))('%s reads the same', (_name, [text, result]) => {
+describe.each(Object.entries(FILES))('%s is read like a clean file', (_name, [text, result]) => {
   test.each(Object.entries(SAVED))('%s', async (_how, save) => {
     writeFileSync(path, text);
     const clean = await result();
@@ -64,17 +64,17 @@ describe.each(Object.entries(FILES))('%s reads the same', (_name, [text, result]
   });
 });
 
-test('a carriage return ends a line, else all behind a comment would be one', () => {
+test('a carriage return ends a line of a text file, also after a comment', () => {
   writeFileSync(path, '# a member\rname: a\r');
   expect(readText(path)).toBe('# a member\nname: a\n');
 });
 
-test('a blank that is none is refused with its line', () => {
+test('a no-break space in a text file is refused with its line number', () => {
   writeFileSync(path, '# Attention\u00a0: un\u00a0test\na: 1\nname:\u00a0x\n');
   expect(() => readText(path)).toThrow(`${path} has a no-break space on line 3: type a plain one`);
 });
 
-test('text in another encoding is refused with the file, the line and the way out', () => {
+test('a text file in another encoding is refused with the file, the line and the remedy', () => {
   writeFileSync(path, Buffer.from('a: 1\nname: Zo\xeb\n', 'latin1'));
   expect(() => readText(path)).toThrow(`${path} is not UTF-8 (see line 2): save it in this encoding`);
 });

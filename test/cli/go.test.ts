@@ -141,7 +141,7 @@ describe('texts that Go refuses', () => {
     expect(['"\\U00110000"', '"\\ud800"', '"\\400"'].map(unquote)).toEqual([undefined, undefined, undefined]);
   });
 
-  it('include a unit, a target and an operator named like a member of every object', () => {
+  it('include a unit, a target and an operator named like a property of Object.prototype', () => {
     expect(parseDurationMs('1constructor')).toContain('unknown unit');
     expect(() => parseCompare('constructor("a") = "1"')).toThrow('unknown target');
     expect(() => parseCompare('mod("a") constructor "1"')).toThrow('unknown operator');

@@ -24,7 +24,7 @@ describe(`keelctl and etcdctl on three members of ${kinds}`, needs('etcd', 'etcd
   });
   afterAll(() => Promise.all([...clusters.values()].map((cluster) => cluster.dispose())));
 
-  it('a member comes, leads, and goes', { timeout: 60_000 }, async () => {
+  it('print the same while a member is added, becomes leader and is removed', { timeout: 60_000 }, async () => {
     const told = await Promise.all(
       kinds.map(async (kind) => {
         const cluster = clusters.get(kind)!;

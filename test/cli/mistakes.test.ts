@@ -32,7 +32,7 @@ test.each<[string, string, string | undefined, number, string]>([
     3,
     'invalid txn request: put a b --leas=1 (unknown flag: --leas)\n',
   ],
-])('%s that is mistyped ends with an error that says what is wrong', async (_, line, stdin, code, text) => {
+])('a mistyped command ends with an error that says what is wrong: %s', async (_, line, stdin, code, text) => {
   const result = await runKeelctl({ args: line.split(' '), ...(stdin === undefined ? {} : { stdin }) });
   expect(result.err).toContain(`${text}`);
   expect([result.code, result.out]).toEqual([code, '']);

@@ -24,7 +24,7 @@ function form({ code, out, err }: CtlResult): CtlResult {
 }
 
 describe('keelctl check beside etcdctl', needs('etcdctl'), () => {
-  describeStores('on a store', (kind) => {
+  describeStores('keelctl check on a store', (kind) => {
     let cluster: Cluster;
     beforeAll(async () => {
       cluster = await Cluster.start({ kind, size: 1 });

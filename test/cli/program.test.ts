@@ -13,7 +13,7 @@ import { describeStores } from '../support/stores.js';
 import { needsSystem } from '../support/systems.js';
 
 describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
-  describeStores('on a store', (kind) => {
+  describeStores('keelctl on a store', (kind) => {
     let cluster: Cluster;
     let client: KeelClient;
     let at: string[];

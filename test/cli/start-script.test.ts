@@ -42,37 +42,37 @@ async function interrupted(env: Record<string, string> = {}): Promise<{ code: nu
 /** A compiler that begins at once and does not come to an end. */
 const SLOW_TSC = `require('node:fs').mkdirSync(process.argv.at(-1)); console.log('begun'); setTimeout(() => {}, 10000);`;
 
-test('Ctrl-C while npm installs ends npm at once, and the next start installs anew', needsSystem('posix'), async () => {
-  write('node_modules/.package-lock.json', '{"packages":{"node_modules/gone":{}}}');
-  write(
-    'npm.js',
-    `require('node:fs').writeFileSync('pid', String(process.pid)); console.log('begun'); setInterval(() => {}, 1000);
-     process.on('SIGINT', () => {});`,
-  );
-  const { code, left } = await interrupted({ npm_execpath: join(dir, 'npm.js') });
-  expect(code).toBe(130);
-  expect(() => process.kill(Number(readFileSync(join(dir, 'pid'), 'utf8')), 0)).toThrow('ESRCH');
-  expect(left).not.toContain('dist.lock');
-  expect(readdirSync(join(dir, 'node_modules'))).toEqual([]);
-});
-
 test(
-  'Ctrl-C while it builds leaves no half of a build, nor does a build that was killed before',
+  'Ctrl-C during the install of npm start ends npm at once, and the next start installs again',
   needsSystem('posix'),
   async () => {
-    write('node_modules/.package-lock.json', '{"packages":{}}');
-    write('scripts/bundle.mjs', '');
-    write('node_modules/typescript/bin/tsc', SLOW_TSC);
-    // No process has such a number.
-    write('dist.99999999/a.js', '');
-    write('dist.lock/pid', '99999999');
-    const { code, left } = await interrupted();
+    write('node_modules/.package-lock.json', '{"packages":{"node_modules/gone":{}}}');
+    write(
+      'npm.js',
+      `require('node:fs').writeFileSync('pid', String(process.pid)); console.log('begun'); setInterval(() => {}, 1000);
+     process.on('SIGINT', () => {});`,
+    );
+    const { code, left } = await interrupted({ npm_execpath: join(dir, 'npm.js') });
     expect(code).toBe(130);
-    expect(left.filter((name) => name.startsWith('dist'))).toEqual([]);
+    expect(() => process.kill(Number(readFileSync(join(dir, 'pid'), 'utf8')), 0)).toThrow('ESRCH');
+    expect(left).not.toContain('dist.lock');
+    expect(readdirSync(join(dir, 'node_modules'))).toEqual([]);
   },
 );
 
-test('two first starts at once install once, and a package whose folder is gone is installed again', async () => {
+test('npm start leaves no partial build after Ctrl-C or a killed build', needsSystem('posix'), async () => {
+  write('node_modules/.package-lock.json', '{"packages":{}}');
+  write('scripts/bundle.mjs', '');
+  write('node_modules/typescript/bin/tsc', SLOW_TSC);
+  // No process has such a number.
+  write('dist.99999999/a.js', '');
+  write('dist.lock/pid', '99999999');
+  const { code, left } = await interrupted();
+  expect(code).toBe(130);
+  expect(left.filter((name) => name.startsWith('dist'))).toEqual([]);
+});
+
+test('two concurrent first runs of npm start install once, and a missing package is installed again', async () => {
   const list = '{"packages":{"node_modules/a":{"version":"1.0.0"}}}';
   write('package-lock.json', list);
   write('node_modules/.package-lock.json', list);

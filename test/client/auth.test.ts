@@ -63,8 +63,8 @@ describeStores('client with a user', (kind) => {
     await root.close();
   });
 
-  describe('whose token the server has forgotten', () => {
-    it('gets a new one, for calls and for watches', async () => {
+  describe('a client whose token the server has forgotten', () => {
+    it('gets a new token for calls and for watches', async () => {
       const root = as('root', 'secret');
       await root.put('public/b', '1');
       const watch = root.watch('public/b');

@@ -37,7 +37,7 @@ describeStores('client, one member', (kind) => {
     }
   });
 
-  describe('keys', () => {
+  describe("the client's key-value API", () => {
     it('puts and gets, also at an old revision', async () => {
       const put = await client.put('a', 'one');
       expect(put.prevKv).toBeNull();
@@ -103,7 +103,7 @@ describeStores('client, one member', (kind) => {
     });
   });
 
-  describe('transactions', () => {
+  describe("the client's transaction API", () => {
     it('runs one branch or the other, nested too', async () => {
       const txn = Txn.if(Compare.missing('t'))
         .do(Op.put('t', '1'), Op.get('t'))
@@ -138,7 +138,7 @@ describeStores('client, one member', (kind) => {
     });
   });
 
-  describe('errors', () => {
+  describe('a failing client call', () => {
     const failure = (promise: Promise<unknown>): Promise<KeelError> =>
       promise.then(
         () => {
@@ -190,7 +190,7 @@ describeStores('client, one member', (kind) => {
     });
   });
 
-  describe('watches', () => {
+  describe("the client's watch API", () => {
     it('delivers events in order from a revision on, with previous values', async () => {
       const { header } = await client.put('w/a', '1');
       await client.put('w/a', '2');
@@ -267,7 +267,7 @@ describeStores('client, one member', (kind) => {
     });
   });
 
-  describe('leases', () => {
+  describe("the client's lease API", () => {
     it('grants a lease, attaches a key, shows the TTL, renews once and revokes', async () => {
       const { id, ttl } = await client.lease.grant(60);
       expect(ttl).toBe(60);

@@ -21,7 +21,7 @@ test.each([
   ['unix:a.sock', 'unix:a.sock', null],
   ['unix:///run/a.sock', 'unix:/run/a.sock', null],
   ['unixs:///run/a.sock', 'unix:/run/a.sock', true],
-])('the endpoint %j is read as people write it', (endpoint, target, secure) => {
+])('the endpoint %j is accepted and normalized', (endpoint, target, secure) => {
   expect(parseEndpoint(endpoint)).toEqual({ target, secure });
 });
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { GrpcCode, makeStatus } from '../../src/client/core/status.js';
 import { KeelError } from '../../src/client/errors.js';
 
-describe('whether a failed write may have happened', () => {
+describe('a failed write tells whether it may have been applied', () => {
   it.each([
     // The write that fills the database is applied, and answered with this.
     [GrpcCode.RESOURCE_EXHAUSTED, 'etcdserver: mvcc: database space exceeded', true],

@@ -8,7 +8,7 @@ import { Cluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
 import { describeStores } from '../support/stores.js';
 
-describeStores('client, three members, at length', (kind) => {
+describeStores('client, three members, long failovers', (kind) => {
   let cluster: Cluster;
   const clients: KeelClient[] = [];
 

@@ -161,7 +161,7 @@ describeStores('client, three members', (kind) => {
     await client.put('synced', 'v');
   });
 
-  describe('recipes', () => {
+  describe('locks and elections during a failover', () => {
     it('a lock is held by one at a time, also when its holder dies', async () => {
       const sessions = await Promise.all(Array.from({ length: 3 }, async () => Session.open(connect())));
       let inside = 0;

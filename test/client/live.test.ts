@@ -19,7 +19,7 @@ describeStores('live maps and registrations of the client', (kind) => {
     expect(seen).toEqual(['a=undefined in {"__proto__":2}', '__proto__=2 in {"__proto__":2}']);
   });
 
-  it('a live map tells what a compaction hid from it, and only that', async () => {
+  it('a live map reports exactly the changes that a compaction hid', async () => {
     const other = connect();
     for (const key of ['changed', 'deleted', 'same']) await other.put(`hid/${key}`, 'old');
     const [client, line] = connectFaulty();
@@ -48,7 +48,7 @@ describeStores('live maps and registrations of the client', (kind) => {
     expect([...map]).toEqual([['port', 80]]);
   });
 
-  it('a registration comes back after a deletion, a revoke and an expiry, and goes with close', async () => {
+  it('a registration is restored after a deletion, a revoke and an expiry, and close removes it', async () => {
     const other = connect();
     const [client, line] = connectFaulty();
     const registration = await client.json().register('up/a', { port: 80 }, { ttl: 2 });

@@ -124,11 +124,11 @@ describe('programs that use the client', () => {
     await expect(async () => call(connect(), options as never)).rejects.toThrow(`Did you mean ${meant}`);
   });
 
-  it('a lease in the place of the options is refused', async () => {
+  it('a lease passed as the options argument is refused', async () => {
     expect(await codeOf(connect().put('a', '', 5n as never))).toBe('ERR_INVALID_ARGUMENT');
   });
 
-  it('any other unknown option causes one warning, and the call goes on', async () => {
+  it('an unknown option that resembles no known one causes one warning, and the call continues', async () => {
     const { stderr } = await run(
       write(`for (const i of [1, 2]) await client.get('a', { traceId: i }); await client.close();`),
     );

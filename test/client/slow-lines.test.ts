@@ -41,7 +41,7 @@ async function line(carry: (from: Socket, to: Socket) => void): Promise<number> 
   return (server.address() as AddressInfo).port;
 }
 
-test('a large answer on a thin line arrives, although pings wait behind it', async () => {
+test('a large response arrives over a low-bandwidth link, although pings wait behind it', async () => {
   await clientOf(port).put('large', Buffer.alloc(600_000));
   let connections = 0;
   const thin = await line((from, to) => {
@@ -67,7 +67,7 @@ test('a call to a member that has vanished ends after the keepalive times', asyn
   await expect(client.put('a', 'b')).rejects.toMatchObject({ grpcCode: 14, mayHaveHappened: true });
 });
 
-test('a connection that hangs in its handshake is made anew after 20 s', async () => {
+test('a connection that hangs in its handshake is redialed after 20 s', async () => {
   let connections = 0;
   const hanging = await line((from, to) => connections++ > 0 && from.pipe(to));
   const answer = clientOf(hanging, { dialTimeoutMs: 100 }).get('a');

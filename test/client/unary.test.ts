@@ -29,7 +29,7 @@ function setUp(options: { urls?: string[]; balance?: Balance; auth?: boolean } =
   return { time, network, core, results, call };
 }
 
-describe('the retry policy', () => {
+describe("the client's retry policy", () => {
   const table: [status: Status, read: string, write: string][] = [
     [makeStatus(14, 'connection refused', false), 'retry', 'retry'],
     [makeStatus(14, 'etcdserver: no leader'), 'retry', 'retry'],
@@ -58,7 +58,7 @@ describe('the retry policy', () => {
   });
 });
 
-describe('a call', () => {
+describe('a unary call of the client', () => {
   it('succeeds with one request to one endpoint', () => {
     const { time, network, results, call } = setUp();
     call('write');
@@ -267,7 +267,7 @@ describe('a call', () => {
   });
 });
 
-describe('a token', () => {
+describe("the client's auth token", () => {
   const token = (text: string) => AuthenticateResponse.encode({ token: text });
 
   it('is fetched once for all waiting calls, and sent with them', () => {
@@ -328,7 +328,7 @@ describe('a token', () => {
   });
 });
 
-describe('a client on a long or thin line', () => {
+describe('a client on a high-latency or low-bandwidth link', () => {
   it('takes the answer of a slow first attempt, and cancels the later one', () => {
     const { time, network, results, call } = setUp();
     call('read', 3000);

@@ -85,7 +85,7 @@ function setUp(options: { urls?: string[]; auth?: boolean; progressRequestMs?: n
   return { time, network, core, mux, log, watch };
 }
 
-describe('a watch', () => {
+describe('a watch of the client', () => {
   it('is created, gets its events, and carries hasleader', () => {
     const { time, network, log, watch } = setUp();
     watch();
@@ -217,7 +217,7 @@ describe('a watch', () => {
   });
 });
 
-describe('cancel', () => {
+describe('cancelling a watch of the client', () => {
   it('removes a queued, a pending or a live watch from the stream', () => {
     const { time, network, mux, log, watch } = setUp();
     const early = watch({}, 'early ');
@@ -284,7 +284,7 @@ describe('a watch with a full queue', () => {
   });
 });
 
-describe('a progress notification', () => {
+describe('a progress notification of a watch', () => {
   it('advances the revision to resume from', () => {
     const { time, network, log, watch } = setUp();
     watch({ startRevision: 2, progressNotify: true });

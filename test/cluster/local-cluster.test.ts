@@ -72,7 +72,7 @@ afterAll(async () => {
 });
 
 describe('keel cluster', () => {
-  test('prints nothing while its members are well, and shows their state with the status command', async () => {
+  test('prints nothing while its members are healthy, and shows their state with the status command', async () => {
     expect(output.split('\n').filter((line) => /^n\d \| .*"level":"info"/.test(line))).toEqual([]);
     const begun = output.length;
     const client = new KeelClient({ endpoints: [`127.0.0.1:${clientPorts[0]}`] });

@@ -10,12 +10,12 @@ import { run } from '../support/docs-shell.js';
 
 const lacking = sayIfMissing('the commands of the pages', 'keel');
 
-test.each(pages())('%s says of each block what it is', (page) => {
+test.each(pages())('%s marks the kind of each code block', (page) => {
   for (const { line, language } of blocksOf(page)) expect(language, `${page}:${line}`).not.toBe('');
 });
 
-describe.skipIf(lacking)('the commands', () => {
+describe.skipIf(lacking)("the manual's commands", () => {
   const runnable = pages().filter((page) => stepsOf(page).length > 0 && !LONG_PAGES.has(page));
-  test('are on several pages', () => expect(runnable.length).toBeGreaterThan(1));
+  test('the manual has tested commands on several pages', () => expect(runnable.length).toBeGreaterThan(1));
   test.each(runnable)('%s', async (page) => run(stepsOf(page)), 100_000);
 });

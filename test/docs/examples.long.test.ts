@@ -58,7 +58,7 @@ describe('an example program, when the leader of its cluster is killed', () => {
     await cluster.leader();
   };
 
-  test('lock.mjs does every round, each with a token of its own', async () => {
+  test('lock.mjs completes every round, each with its own fencing token', async () => {
     const both = [start('lock', env), start('lock', env)];
     await both[0]!.goesOn(4);
     await killLeader();
@@ -69,7 +69,7 @@ describe('an example program, when the leader of its cluster is killed', () => {
     expect(new Set(both.flatMap(({ lines }) => lines)).size).toBe(80);
   });
 
-  test('election.mjs keeps its leader, and has another when that one ends', async () => {
+  test('election.mjs keeps its leader, and elects another when the leader exits', async () => {
     const first = start('election', env, 'first');
     await first.says('first leads');
     const second = start('election', env, 'second');
@@ -81,7 +81,7 @@ describe('an example program, when the leader of its cluster is killed', () => {
     await second.says('second leads');
   });
 
-  test('configuration.mjs follows the settings', async () => {
+  test('configuration.mjs follows changes of the settings', async () => {
     await cluster.client.put('config/color', '"red"');
     const program = start('configuration', env);
     await program.says('{"color":"red"}');
@@ -90,7 +90,7 @@ describe('an example program, when the leader of its cluster is killed', () => {
     await program.says('{"color":"green"}');
   });
 
-  test('discovery.mjs sees programs come and go', async () => {
+  test('discovery.mjs sees programs register and leave', async () => {
     const a = start('discovery', env, 'a', '1');
     await a.says('a');
     await killLeader();
@@ -101,7 +101,7 @@ describe('an example program, when the leader of its cluster is killed', () => {
   });
 });
 
-test('embedded.mjs counts on, and never twice, while each of its three programs is killed in turn', async () => {
+test('embedded.mjs keeps counting without duplicates while each of its three programs is killed in turn', async () => {
   const env = { PEERS: (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`).join() };
   const running = [...'abc'].map((name) => start('embedded', env, name));
   const all = [...running];

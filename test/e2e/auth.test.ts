@@ -8,8 +8,10 @@ import { withCluster } from '../support/cluster.js';
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED users on three members: ${reason}`);
 
-describe.skipIf(reason)('three members', () => {
-  it('know a token that one of them gave, at once, and a change of the rules', { timeout: 60_000 }, async () => {
+describe.skipIf(reason)('auth on three members', () => {
+  it('all members accept a token from any of them at once, and apply a change of permissions', {
+    timeout: 60_000,
+  }, async () => {
     await withCluster({ kind: 'keel', size: 3, flags: ['--bcrypt-cost', '4'] }, async (cluster) => {
       const callers = cluster.endpoints.map((endpoint) => new AuthCaller(endpoint));
       const [first] = callers as [AuthCaller];

@@ -41,7 +41,7 @@ afterEach(async () => {
 });
 
 if (process.env.KEEL_TEST_REWRITE === '1') {
-  test.skipIf(lacking).each(ENDS)('make the folder of a member that was %s', async (end) => {
+  test.skipIf(lacking).each(ENDS)('record the data folder fixture of a member that was %s', async (end) => {
     const path = fixture(KEEL_FORMAT, end);
     if (existsSync(path)) return;
     await start();
@@ -55,7 +55,7 @@ if (process.env.KEEL_TEST_REWRITE === '1') {
 }
 
 test.skipIf(lacking).each(VERSIONS.flatMap((version) => ENDS.map((end) => [version, end] as const)))(
-  'a folder of format %d, its member %s, is opened as it was left',
+  'a data folder of format %d, whose member was %s, opens with all its data',
   async (version, end) => {
     const { answers, files } = JSON.parse(readFileSync(fixture(version, end), 'utf8'));
     unpackFolder(JSON.stringify(files), join(dir, 'data'));
@@ -73,7 +73,7 @@ test.skipIf(lacking).each(VERSIONS.flatMap((version) => ENDS.map((end) => [versi
   },
 );
 
-test.skipIf(lacking)('a folder of a later format is refused, and the way out is named', async () => {
+test.skipIf(lacking)('a data folder of a later format is refused with the remedy', async () => {
   const { files } = JSON.parse(readFileSync(fixture(1, 'stopped'), 'utf8'));
   const data = join(dir, 'data');
   unpackFolder(JSON.stringify(files), data);

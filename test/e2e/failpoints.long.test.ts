@@ -23,7 +23,7 @@ describe.skipIf(reason)('every failpoint', () => {
   const atBirth = Object.keys(PLACES).filter((name) => PLACES[name]!.by === 'birth');
 
   it.each(atBirth)(
-    '%s: a new member dies there, and the cluster is born',
+    '%s: a new member dies there, and the cluster still forms',
     async (name) => {
       const born = await FailpointCluster.start(name);
       try {
@@ -46,7 +46,7 @@ describe.skipIf(reason)('every failpoint', () => {
     90_000,
   );
 
-  it('a sleep holds up a leader for as long as it is set; it can be ended over HTTP', async () => {
+  it('a sleep failpoint stalls a leader while it is set, and can be cleared over HTTP', async () => {
     const leader = await all.cluster.leader();
     expect((await all.gofail(leader, 'PUT', 'raftBeforeSave', 'sleep("1s")')).status).toBe(204);
     for (let i = 0; i < 10; i++) await all.write(leader);
@@ -57,7 +57,7 @@ describe.skipIf(reason)('every failpoint', () => {
     await all.check();
   }, 60_000);
 
-  it('lost nothing', async () => {
+  it('no acknowledged write is lost at any failpoint', async () => {
     await all.check();
     expect(all.acknowledged).toBeGreaterThan(500);
     passed++;

@@ -19,7 +19,7 @@ describe.skipIf(reason)('members that panic at a failpoint', () => {
     await all?.cluster.dispose({ keep: failed });
   });
 
-  it('are listed by each member, and all are tried', async () => {
+  it('every member lists all failpoints, and the tests cover each', async () => {
     const answer = await all.gofail('m1', 'GET', '');
     const names = (await answer.text()).trim().split('\n');
     expect(names).toEqual(names.toSorted());
@@ -32,7 +32,7 @@ describe.skipIf(reason)('members that panic at a failpoint', () => {
     60_000,
   );
 
-  it('lost nothing', async () => {
+  it('no acknowledged write is lost at any failpoint', async () => {
     await all.check();
     expect(all.acknowledged).toBeGreaterThan(10);
     failed = false;

@@ -8,7 +8,7 @@ if (reason) console.warn(`SKIPPED test hosts: ${reason}`);
 
 // A part of `npm run test:hosts`, without etcd and so without a verdict on speed.
 test.skipIf(reason).each(['leader-vanishes-in-snapshot', 'leader-disk', 'thin-snapshot', 'long-line', 'silent-names'])(
-  'on test hosts, writes go on, members get level and no write or lease is lost: %s',
+  'on test hosts, writes continue, members catch up and no write or lease is lost: %s',
   (fault) => {
     const args = ['scripts/suite.mjs', 'hosts', '--only', fault];
     const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: REPO_ROOT, encoding: 'utf8' });

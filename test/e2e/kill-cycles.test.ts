@@ -10,7 +10,7 @@ if (reason) console.warn(`SKIPPED cycles of kill -9: ${reason}`);
 // The short run of `npm run test:kill`.
 describe('cycles of kill -9', () => {
   it.skipIf(reason)(
-    '4 cycles, half of them with the lossy disk, with proxies between the members',
+    'lose no write in 4 cycles, half of them with the lossy disk, with proxies between the members',
     async () => {
       const seed = Number(process.env.KEEL_E2E_SEED ?? defaultSeed());
       const report = await runCycles({ cycles: 4, perEpoch: 2, seed, lossy: 'half', proxied: true, clients: 5 });

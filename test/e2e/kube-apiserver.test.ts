@@ -176,16 +176,16 @@ async function tellStory(endpoint: string): Promise<void> {
   }
 }
 
-describe("a kube-apiserver's calls", () => {
+describe('the store calls that a kube-apiserver makes', () => {
   let member: TestMember;
   beforeAll(async () => {
     member = await startTestMember();
   });
   afterAll(() => member.stop());
 
-  test('are answered as it needs them', () => tellStory(member.endpoint));
+  test('are answered by Keel as the apiserver expects', () => tellStory(member.endpoint));
 
-  test('as by a real etcd', needs('etcd'), async () => {
+  test('are answered by a real etcd in the same way', needs('etcd'), async () => {
     const etcd = await Cluster.start({ kind: 'etcd', size: 1 });
     try {
       await tellStory(etcd.endpoints[0]!);

@@ -23,7 +23,7 @@ async function refused(call: Promise<unknown>): Promise<[number, string]> {
   throw new Error('it was not refused');
 }
 
-describe.skipIf(reason)('of three members', () => {
+describe.skipIf(reason)('membership changes in a cluster of three', () => {
   let cluster: Cluster;
   let client: KeelClient;
   let voters: Map<string, bigint>;
@@ -40,7 +40,7 @@ describe.skipIf(reason)('of three members', () => {
     await cluster?.dispose();
   });
 
-  it('an add is refused until all have been connected for 5 s', async () => {
+  it('adding a member is refused until all members have been connected for 5 s', async () => {
     expect(await refused(client.cluster.memberAdd([URLS[0]]))).toEqual([14, 'etcdserver: unhealthy cluster']);
     expect(await refused(client.cluster.memberAdd([URLS[0]], { isLearner: true }))).toEqual([
       14,
@@ -58,7 +58,7 @@ describe.skipIf(reason)('of three members', () => {
     },
   );
 
-  it('what cannot be applied is refused where it is applied', async () => {
+  it('an invalid membership change is refused when it is applied', async () => {
     const taken = `http://127.0.0.1:${cluster.members[0]?.peerPort}`;
     const notFound = [5, 'etcdserver: member not found'];
     expect(await refused(client.cluster.memberAdd([taken]))).toEqual([9, 'etcdserver: Peer URLs already exists']);
@@ -75,7 +75,7 @@ describe.skipIf(reason)('of three members', () => {
     }
   });
 
-  it('a learner that never ran is no voter, and the only one', async () => {
+  it('a learner that never ran cannot be promoted, and a second learner is refused', async () => {
     const { member, members, header } = await client.cluster.memberAdd([URLS[1], URLS[0]], { isLearner: true });
     expect(header.revision).toBe(0);
     expect(member).toMatchObject({ name: '', peerUrls: [URLS[0], URLS[1]], clientUrls: [], isLearner: true });
@@ -95,14 +95,14 @@ describe.skipIf(reason)('of three members', () => {
     expect(await refused(client.cluster.memberRemove(member.id))).toEqual([5, 'etcdserver: member not found']);
   });
 
-  it('three changes at once take their turns', async () => {
+  it('three concurrent membership changes run one after the other', async () => {
     const ids = [...voters.values()] as [bigint, bigint, bigint];
     const own = cluster.members.map(({ peerPort }) => `http://127.0.0.1:${peerPort}`);
     const byName = cluster.names.map((name) => voters.get(name) as bigint);
     await Promise.all(ids.map((_, i) => client.cluster.memberUpdate(byName[i] as bigint, [own[i] as string])));
   });
 
-  it('only the leader hands leadership on', async () => {
+  it('only the leader can transfer leadership', async () => {
     const leader = await cluster.leader();
     const follower = cluster.names.find((name) => name !== leader) as string;
     const target = voters.get(follower) as bigint;
@@ -116,7 +116,7 @@ describe.skipIf(reason)('of three members', () => {
     await client.maintenance.moveLeader(target, cluster.member(follower).endpoint);
   });
 
-  it('a member that was removed stops, is refused a restart, and leaves two that need each other', async () => {
+  it('a removed member stops and cannot restart, and the quorum then needs both others', async () => {
     const name = cluster.names.find((candidate) => voters.get(candidate) !== undefined) as string;
     await client.cluster.memberRemove(voters.get(name) as bigint);
     const { process } = cluster.member(name);
@@ -137,8 +137,8 @@ describe.skipIf(reason)('of three members', () => {
   });
 });
 
-describe.skipIf(reason)('of one member', () => {
-  it('grows by a learner that its leader promotes, and goes on alone by --force-new-cluster', async () => {
+describe.skipIf(reason)('membership changes in a cluster of one', () => {
+  it('a cluster grows by an auto-promoted learner, and shrinks to one member with --force-new-cluster', async () => {
     // Its leader is to go on leading for a while when it is alone.
     const electionMs = 5000;
     await withCluster({ kind: 'keel', size: 1, electionMs, keelFlags: ['--auto-promote'] }, async (cluster) => {

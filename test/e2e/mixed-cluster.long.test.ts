@@ -8,7 +8,7 @@ import { needs } from '../support/tiers.js';
 
 // The short run of `npm run test:mixed`.
 describe('clusters of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 180_000 }, () => {
-  test('two etcds become Keels under load, and etcds again, over TLS and with users', async () => {
+  test('two etcd members are replaced by Keel under load and back, with TLS and auth', async () => {
     const steps = await runMove({
       to: ['keel', 'etcd'],
       secure: true,
@@ -21,7 +21,7 @@ describe('clusters of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 18
     for (const { acknowledged, seconds } of steps) expect(acknowledged).toBeGreaterThan(10 * seconds);
   });
 
-  test('an etcd and two Keels survive kills, pauses and cuts', async () => {
+  test('an etcd and two Keel members survive kills, pauses and partitions', async () => {
     const seed = Number(process.env.KEEL_E2E_SEED ?? defaultSeed());
     const options = { cycles: 2, perEpoch: 2, seed, lossy: 'none', proxied: true, clients: 5 } as const;
     const report = await runCycles({ ...options, kinds: ['etcd', 'keel', 'keel'], flags: CORRUPTION_CHECKS });
@@ -31,7 +31,7 @@ describe('clusters of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 18
     expect(report.acknowledged).toBeGreaterThan(20);
   });
 
-  test('a member that was away catches up from a leader of the other kind', async () => {
+  test('a member that was down catches up from a leader of the other implementation', async () => {
     const reports = await runAway(2000);
     expect(reports.map(({ isBySnapshot, hashes }) => [isBySnapshot, hashes.length])).toEqual([
       [true, 1],

@@ -63,7 +63,7 @@ describe.skipIf(lacking)('the package, installed in a project', () => {
     expect(stdout).toBe('hello function,function,function,function\n');
   });
 
-  test('its types need no newer TypeScript than its users have', async () => {
+  test("the package's types compile with the oldest supported TypeScript", async () => {
     const types = readdirSync(keel, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.d.ts'));
     expect(types.length).toBeGreaterThan(100);
     // Generic since 5.7.

@@ -47,7 +47,7 @@ const peer = (file: string, spec: Parameters<Authority['issue']>[1]): TlsOptions
   return { certFile: cert, keyFile: key, trustedCaFile: ca.caFile, clientCertAuth: true };
 };
 
-test('three members with certificates', async () => {
+test('three members form a cluster over peer TLS', async () => {
   const all = await members((name) => ({
     ...peer(`peer-${name}`, { commonName: 'member', hosts: ['127.0.0.1'] }),
     allowedCns: ['member'],
@@ -66,7 +66,7 @@ test('three members with certificates', async () => {
   expect(bench.log.filter(({ level }) => level === 'error')).toEqual([]);
 });
 
-test('--peer-auto-tls', async () => {
+test('members form a cluster with --peer-auto-tls', async () => {
   const all = await members(() => ({ auto: true }));
   await Promise.all(all.map((member) => member.ready));
   expect(existsSync(join(bench.dir, 'a', 'fixtures', 'peer', 'cert.pem'))).toBe(true);
@@ -93,7 +93,7 @@ const outsiders: [string, () => TlsOptions, RegExp][] = [
   ['that is revoked', () => peer('x', HERE), /^transport: certificate serial [0-9a-f]+ revoked$/],
 ];
 
-test.each(outsiders)('a member %s stays outside', async (what, tlsOf, why) => {
+test.each(outsiders)('a member %s is refused by its peers', async (what, tlsOf, why) => {
   const bad = tlsOf();
   const revoked = what === 'that is revoked' ? [readFileSync(bad.certFile as string, 'utf8')] : [];
   const crlFile = ca.revoke('peer.crl', revoked);
@@ -120,7 +120,7 @@ test.each(outsiders)('a member %s stays outside', async (what, tlsOf, why) => {
   expect(await Promise.race([isReady, new Promise((done) => setTimeout(done, 50, 'waiting'))])).toBe('waiting');
 });
 
-test('a start with https and no certificate', async () => {
+test('a member with an https peer URL and no certificate refuses to start', async () => {
   const [port] = await freePorts(1);
   const config = { listenPeerUrls: [`https://127.0.0.1:${port}`] };
   await expect(bench.start({ config })).rejects.toThrow(
@@ -128,7 +128,7 @@ test('a start with https and no certificate', async () => {
   );
 });
 
-test('a stop waits for nobody who has not shaken hands', async () => {
+test('a stopping member does not wait for unfinished TLS handshakes', async () => {
   const [member] = await members((name) => peer(`peer-${name}`, { commonName: 'member', hosts: ['127.0.0.1'] }), ['a']);
   await member?.ready;
   const { hostname, port } = new URL(member?.peerUrls[0] as string);

@@ -54,7 +54,7 @@ describe(`${kind}: a member whose two peers were killed`, () => {
     expect(await raw('Maintenance/HashKV', 'HashKVRequest', 'HashKVResponse', {})).toMatchObject({ ok: true });
   });
 
-  test('fails writes and linearizable reads with codes and texts of etcd, within the request timeout', async () => {
+  test("fails writes and linearizable reads with etcd's codes and texts, within the request timeout", async () => {
     const key = Buffer.from('after');
     const [put, get, list] = await Promise.all([
       timed(raw('KV/Put', 'PutRequest', 'PutResponse', { key, value: key })),
@@ -69,7 +69,7 @@ describe(`${kind}: a member whose two peers were killed`, () => {
     expect(error(list.result)).toBe('14 etcdserver: request timed out');
   });
 
-  test('answers again when one of the two is back', async () => {
+  test('serves again when one of the two peers is back', async () => {
     await cluster.restart('m2');
     const key = Buffer.from('again');
     expect(await raw('KV/Put', 'PutRequest', 'PutResponse', { key, value: key })).toMatchObject({ ok: true });

@@ -6,9 +6,9 @@ const reason = missing('keel');
 if (reason) console.warn(`SKIPPED soak: ${reason}`);
 
 // The short run of `npm run soak`.
-describe('soak', () => {
+describe('the soak test', () => {
   it.skipIf(reason)(
-    'a minute of mixed load: memory, descriptors, lag and hashes',
+    'keeps memory, descriptors and lag bounded and hashes equal for a minute of mixed load',
     async () => {
       const report = await runSoak({ durationMs: 60_000, intervalMs: 5000, rate: 200 });
       expect(report.problems).toEqual([]);

@@ -108,7 +108,7 @@ async function sendPlain(url: string, bytes: string): Promise<void> {
 }
 
 describe('mutual TLS', () => {
-  test('keelctl, the TypeScript client, npm etcd3 and the gateway, by ALPN, over one port', async () => {
+  test('serves keelctl, the TypeScript client, npm etcd3 and the gateway on one port, by ALPN', async () => {
     const member = await startMutual();
     const url = member.clientUrls[0] as string;
     expect(url).toMatch(/^https:\/\/127\.0\.0\.1:\d+$/);
@@ -146,7 +146,7 @@ describe('mutual TLS', () => {
     expect(bench.log.map((line) => line.msg)).toContain('serving client traffic securely');
   });
 
-  test('the real etcdctl', needs('etcdctl'), async () => {
+  test('serves the real etcdctl', needs('etcdctl'), async () => {
     const member = await startMutual();
     const real = (files: CertFiles | null, ...args: string[]) =>
       runEtcdctl({ args: [endpoint(member), ...tlsArgs(files), ...args] });
@@ -159,7 +159,7 @@ describe('mutual TLS', () => {
     await bench.until(() => bench.refusals().includes("tls: client didn't provide a certificate"));
   });
 
-  test('the common name is the user; without --client-cert-auth it is nobody', async () => {
+  test('takes the common name as the user, but only with --client-cert-auth', async () => {
     const member = await startMutual();
     for (const args of [
       ['user', 'add', 'root', '--no-password'],
@@ -194,8 +194,8 @@ describe('mutual TLS', () => {
   });
 });
 
-describe('who is trusted', () => {
-  test('what an authority issued whose own root nobody named: by clients, by members, and among them', async () => {
+describe('TLS trust', () => {
+  test('an intermediate CA is trusted without its root, by clients, by members and between peers', async () => {
     const issuing = ca.authority('issuing');
     const own = issuing.issue('own', { commonName: 'own', hosts: ['127.0.0.1'] });
     const tls = { certFile: own.cert, keyFile: own.key, trustedCaFile: issuing.caFile };
@@ -217,7 +217,7 @@ describe('who is trusted', () => {
     await client.close();
   });
 
-  test('without an authority that is named, those of the system', async () => {
+  test("the system's CAs are trusted if no CA file is given", async () => {
     const member = await bench.start({ clientTls: { certFile: server.cert, keyFile: server.key } });
     await member.ready;
     const args = [endpoint(member), '--insecure-transport=false', '--command-timeout=2s', 'put', 'a', 'b'];
@@ -228,7 +228,7 @@ describe('who is trusted', () => {
     vi.unstubAllEnvs();
   });
 
-  test('who forgets TLS is told that the endpoint begins with https://', async () => {
+  test('a client without TLS is told that the endpoint begins with https://', async () => {
     const member = await bench.start({ clientTls: { certFile: server.cert, keyFile: server.key } });
     await member.ready;
     const endpoints = member.clientUrls[0]!.replace('https', 'http');
@@ -238,7 +238,7 @@ describe('who is trusted', () => {
   });
 });
 
-describe('the words of keelctl, which are those of etcdctl', () => {
+describe("keelctl's TLS flags and errors match etcdctl's", () => {
   const cases: [string, () => string[], string][] = [
     ['no such file', () => ['--cacert=nowhere.pem'], 'open nowhere.pem: no such file or directory'],
     ['a folder', () => [`--cacert=${tmpdir()}`], `read ${tmpdir()}: is a directory`],
@@ -294,7 +294,7 @@ describe('the words of keelctl, which are those of etcdctl', () => {
     }
   });
 
-  test('TLS that is asked for is spoken, whatever the endpoint leaves open', async () => {
+  test('TLS flags turn TLS on for an endpoint without a scheme', async () => {
     const host = (member.clientUrls[0] as string).replace('https://', '');
     const skip = ['--insecure-skip-tls-verify', '--insecure-transport=false'];
     for (const how of [[`--cacert=${ca.caFile}`], skip]) {
@@ -303,8 +303,8 @@ describe('the words of keelctl, which are those of etcdctl', () => {
   });
 });
 
-describe('who is refused', () => {
-  test('no certificate, a stranger, one that has expired, plain HTTP', async () => {
+describe('a member with TLS refuses', () => {
+  test('a missing, untrusted or expired certificate, and plain HTTP', async () => {
     const member = await startMutual();
     const url = member.clientUrls[0] as string;
     const others = Authority.make('another ca', join(ca.dir, 'other'));
@@ -335,7 +335,7 @@ describe('who is refused', () => {
     expect((await keelctl(member, root, 'put', 'still', 'there')).out).toBe('OK\n');
   });
 
-  test('a revoked certificate, from the moment that the list names it', async () => {
+  test('a revoked certificate as soon as the revocation list names it', async () => {
     const crlFile = ca.revoke('crl.der', []);
     const member = await startMutual({ crlFile });
     const url = member.clientUrls[0] as string;
@@ -355,7 +355,7 @@ describe('who is refused', () => {
     expect(bench.refusals()[1]).toMatch(/^asn1: |^x509: malformed crl/);
   });
 
-  test('a certificate that is good for no allowed host', async () => {
+  test('a certificate that matches no allowed host name', async () => {
     const member = await startMutual({ allowedHostnames: ['app.example.com', '10.1.2.3'] });
     const url = member.clientUrls[0] as string;
     const files = [['*.example.com'], ['10.1.2.3'], ['other.example.org', '10.1.2.4']].map((hosts, i) =>
@@ -373,7 +373,7 @@ describe('who is refused', () => {
     // A client may come from anywhere, whatever its certificate names; that is asked of peers alone.
   });
 
-  test('an older TLS, and another cipher, than is allowed', async () => {
+  test('a TLS version or cipher suite that is not allowed', async () => {
     const member = await startMutual({ minVersion: 'TLSv1.3' });
     const url = member.clientUrls[0] as string;
     expect(await knock(url, { ...pems(alice), maxVersion: 'TLSv1.2' })).toBe('ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION');
@@ -409,19 +409,19 @@ describe('who is refused', () => {
       'AllowedCNs and AllowedHostnames are mutually exclusive (cns=["a"], hostnames=["b"])',
     ],
     ['a year of none', { auto: true, autoYears: 0 }, 'selfSignedCertValidity is invalid,it should be greater than 0'],
-  ])('a start with %s', async (_, clientTls, message) => {
+  ])('to start with %s', async (_, clientTls, message) => {
     await expect(bench.start({ clientTls })).rejects.toThrow(message);
     expect(existsSync(join(bench.dir, 'data'))).toBe(false);
   });
 
-  test('a start with the key of another certificate', async () => {
+  test('to start with the key of another certificate', async () => {
     const refused = bench.start({ clientTls: { certFile: server.cert, keyFile: alice.key } });
     await expect(refused).rejects.toThrow(`tls: private key does not match public key (${server.cert}, ${alice.key})`);
   });
 });
 
-describe('certificates come and go', () => {
-  test('a new certificate is shown from the next handshake on; open connections stay', async () => {
+describe('certificate rotation', () => {
+  test('a new certificate is used from the next handshake on, and open connections stay', async () => {
     const files = ca.issue('rotated', { commonName: 'first', hosts: ['127.0.0.1'] });
     const member = await bench.start({ clientTls: { certFile: files.cert, keyFile: files.key } });
     await member.ready;
@@ -467,8 +467,8 @@ describe('certificates come and go', () => {
   });
 });
 
-describe('where it listens', () => {
-  test('gRPC alone at the client URLs, HTTP and metrics at their own', async () => {
+describe('the listeners of a member', () => {
+  test('serve only gRPC at the client URLs if HTTP and metrics have their own', async () => {
     const clientTls = { certFile: server.cert, keyFile: server.key };
     const member = await bench.start({
       listenClientUrls: ['https://127.0.0.1:0', 'http://127.0.0.1:0'],
@@ -502,7 +502,7 @@ describe('where it listens', () => {
     expect(warned.map(({ fields }) => fields['client-url'])).toEqual(['http://127.0.0.1:0', 'http://127.0.0.1:0']);
   });
 
-  test('one address with and without TLS, for a move from the one to the other', async () => {
+  test('serve one address with and without TLS, for a migration', async () => {
     const [free] = await freePorts(1);
     const urls = [`http://127.0.0.1:${free}`, `https://127.0.0.1:${free}`];
     const clientTls = { certFile: server.cert, keyFile: server.key };
@@ -522,13 +522,13 @@ describe('where it listens', () => {
     await expect(fetch(`${urls[0]}/health`)).rejects.toThrow();
   });
 
-  test('metrics over TLS want the clients’ certificate', async () => {
+  test('require a client certificate for metrics over TLS', async () => {
     await expect(
       bench.start({ listenClientUrls: ['http://127.0.0.1:0'], listenMetricsUrls: ['https://127.0.0.1:0'] }),
     ).rejects.toThrow('client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url');
   });
 
-  test('a socket file, with and without TLS', needsSystem('posix'), async () => {
+  test('serve a unix socket, with and without TLS', needsSystem('posix'), async () => {
     const paths = ['plain', 'secure'].map((name) => join(bench.dir, `${name}.sock`)) as [string, string];
     const member = await bench.start({
       listenClientUrls: [`unix://${paths[0]}`, `unixs://${paths[1]}`],

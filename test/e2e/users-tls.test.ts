@@ -215,7 +215,7 @@ async function tellEtcd3(url: string): Promise<string[]> {
   return lines;
 }
 
-test('etcdctl and etcd3 over mutual TLS with users and roles', {
+test('etcdctl and etcd3 work over mutual TLS with users and roles', {
   ...needs('etcd', 'etcdctl'),
   timeout: 120_000,
 }, async () => {
@@ -225,14 +225,18 @@ test('etcdctl and etcd3 over mutual TLS with users and roles', {
   expect(ours).toEqual(await tell('etcd', runEtcdctl));
 });
 
-test.skipIf(!keelBuilt())('keelctl and etcd3 the same', { timeout: 60_000 }, async () => {
-  const ours = await tell('keel', runKeelctl);
-  // What is said of etcdctl's own is in its own words.
-  const plain = ours.filter(
-    (text) => !/^(nobody|root|alice|bob)/.test(text) || / 0 \||: 0|permission denied/.test(text),
-  );
-  expect(plain.length).toBeGreaterThan(50);
-  for (const want of ['alice  put app/1 by certificate: 0 | OK', 'bob  put app/2 without a password: 0 | OK']) {
-    expect(ours).toContain(want);
-  }
-});
+test.skipIf(!keelBuilt())(
+  'keelctl and etcd3 work over mutual TLS with users and roles, as etcdctl does',
+  { timeout: 60_000 },
+  async () => {
+    const ours = await tell('keel', runKeelctl);
+    // What is said of etcdctl's own is in its own words.
+    const plain = ours.filter(
+      (text) => !/^(nobody|root|alice|bob)/.test(text) || / 0 \||: 0|permission denied/.test(text),
+    );
+    expect(plain.length).toBeGreaterThan(50);
+    for (const want of ['alice  put app/1 by certificate: 0 | OK', 'bob  put app/2 without a password: 0 | OK']) {
+      expect(ours).toContain(want);
+    }
+  },
+);

@@ -1,4 +1,4 @@
 import { describe } from 'vitest';
 import { watchTest } from './watch-suite.js';
 
-describe('watchers lose nothing', () => watchTest(60));
+describe('watchers lose no event in a long run with faults', () => watchTest(60));

@@ -50,7 +50,7 @@ function isSlow({ source, flags }: Expression): boolean {
   }
 }
 
-test('no expression of the sources takes more than linear time for a hostile text', () => {
+test('no regular expression in src takes more than linear time on hostile input', () => {
   const all = expressions();
   expect(all.length).toBeGreaterThan(200);
   expect(all.filter(isSlow).map(({ where, source }) => `${where}: /${source}/`)).toEqual([]);

@@ -9,7 +9,7 @@ const offencesOf = (path: string, ...specifiers: string[]) =>
   importOffences({ path: `src/${path}`, text: specifiers.map((s, i) => `import { a${i} } from '${s}';\n`).join('') });
 
 describe('the direction of imports', () => {
-  test('every file of src keeps to it', () => {
+  test('is respected by every file of src', () => {
     expect(sources.length).toBeGreaterThan(5);
     expect(sources.flatMap(importOffences)).toEqual([]);
   });
@@ -70,7 +70,7 @@ describe('the direction of imports', () => {
     expect(offencesOf(path, ...specifiers)).toEqual([]);
   });
 
-  test('sees every form of an import', () => {
+  test('is checked for every form of import', () => {
     const text = `
       import type { A } from './a.js';
       import b, { type C } from './b.js';
@@ -89,8 +89,8 @@ describe('the direction of imports', () => {
   });
 });
 
-describe('circles of imports', () => {
-  test('no files of src import each other in a circle, even for types', () => {
+describe('import cycles', () => {
+  test('do not exist in src, even for types', () => {
     expect(importCircles(sources)).toEqual([]);
   });
 
@@ -100,7 +100,7 @@ describe('circles of imports', () => {
     expect(importCircles([view, state])).toEqual(['src/ui/view.tsx -> src/ui/state.ts -> src/ui/view.tsx']);
   });
 
-  test('a circle is named by its files', () => {
+  test('are reported with their files', () => {
     const file = (name: string, text: string) => ({ path: `src/x/${name}.ts`, text });
     const start = file('start', "import { a } from './a.js';");
     const a = file('a', "export { b } from './b.js';");

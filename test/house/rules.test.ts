@@ -17,7 +17,7 @@ import {
 const NOTES = ['', 'work', 'notes.md'].join('/');
 const HOST = ['registry', 'npmjs', 'org'].join('.');
 
-describe('sans-I/O', () => {
+describe('the sans-I/O rule', () => {
   test('the state machines use no promise, clock, timer or random number of their own', () => {
     const files = filesUnder('src', '.ts').filter((file) =>
       SANS_IO.some((folder) => file.path.startsWith(`src/${folder}/`)),
@@ -47,7 +47,7 @@ describe('sans-I/O', () => {
     );
   });
 
-  test('does not take words for deeds', () => {
+  test('ignores forbidden names in comments and strings', () => {
     const text = `
       // a Promise made by Date.now() in Math.random()
       const text = 'setTimeout(new Promise())';
@@ -58,7 +58,7 @@ describe('sans-I/O', () => {
   });
 });
 
-describe('files', () => {
+describe('the files of the repository', () => {
   test('comments begin with their subject and cite only sources that a reader can open', () => {
     expect(sourceFiles().flatMap(commentOffences)).toEqual([]);
   });
@@ -98,7 +98,7 @@ describe('files', () => {
   });
 
   test.each(['a/work/b', 'https://example.com/opt/x', './tmp/x', 'homework', '/api/home', 'FIXMEUP', 'RFC 9113 §6.8'])(
-    'lets %s be',
+    'accepts %s',
     (text) => {
       expect(textOffences({ path: 'a.md', text })).toEqual([]);
     },
@@ -106,7 +106,7 @@ describe('files', () => {
 });
 
 describe('documents', () => {
-  test('every file that a document names is there', () => {
+  test('name only files that exist', () => {
     const documents = [
       ...filesUnder('src', 'DESIGN.md'),
       ...trackedFiles().filter((f) => /^(ARCHITECTURE|CONTRIBUTING|README)\.md$/.test(f.path)),
@@ -120,7 +120,7 @@ describe('documents', () => {
     expect(missing).toEqual([]);
   });
 
-  test('knows a path when it sees one', () => {
+  test('have their file paths recognized by this check', () => {
     const text = 'See `src/store/raft/DESIGN.md`, `raft/` and `ARCHITECTURE.md`; `npm test`; `test/house/`.';
     expect(pathsNamedIn({ path: 'x.md', text })).toEqual([
       'src/store/raft/DESIGN.md',
@@ -130,10 +130,10 @@ describe('documents', () => {
   });
 });
 
-describe('the package', () => {
+describe('package.json', () => {
   const { bin, exports, scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
-  test('every command and entry point it promises has a source', () => {
+  test('has a source file for every command and entry point', () => {
     const promised = [
       ...Object.values<string>(bin),
       ...Object.values<{ default: string }>(exports).map((e) => e.default),
@@ -146,7 +146,7 @@ describe('the package', () => {
     expect(commands.filter((path) => first(path) !== '#!/usr/bin/env node')).toEqual([]);
   });
 
-  test('every script it names is there', () => {
+  test('names only scripts that exist', () => {
     const named = Object.values<string>(scripts).flatMap((script) => script.match(/(?:scripts|\.ci)\/[\w.-]+/g) ?? []);
     expect(named.length).toBeGreaterThan(5);
     expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([]);

@@ -13,7 +13,7 @@ const others = PROGRAMS.filter((program) => !atHand.includes(program)).map(({ na
 if (others.length > 0) console.warn(`SKIPPED clients that npm run test:clients installs: ${others.join(', ')}`);
 
 test.skipIf(sayIfMissing('programs with real clients', 'keel'))(
-  `no call fails of ${atHand.map(({ library }) => library).join(', ')}, at full speed, over TCP and TLS`,
+  `no call fails at full speed over TCP and TLS with ${atHand.map(({ library }) => library).join(', ')}`,
   async () => {
     const runs = await runClients(atHand, cache, 'keel', { full: 3, steady: 0, kill: 0 }, 1);
     expect(failuresOf(runs), table(runs)).toBe(0);
@@ -24,7 +24,7 @@ test.skipIf(sayIfMissing('programs with real clients', 'keel'))(
   120_000,
 );
 
-test('a killed member excuses what fails until it is back, and nothing else', () => {
+test('test:clients tolerates failed calls only while a killed member is down', () => {
   const tally = new Tally({ from: 10_000, until: 20_000 });
   for (const line of [
     'read 8000 1.5 ',

@@ -53,7 +53,9 @@ describe(`a real etcd on a copy of the log of ${kind}`, needs('etcd'), () => {
 describe(`a folder of ${kind} on which an etcd was started by mistake`, needs('etcd'), () => {
   const put = (key: string) => ({ kind: 'put', key, value: 'x', lease: '0', prev: false }) as const;
 
-  test('is served by its own member again, with all that the etcd took meanwhile', { timeout: 60_000 }, async () => {
+  test('is served by its own member again, with all writes that the etcd accepted meanwhile', {
+    timeout: 60_000,
+  }, async () => {
     await withCluster({ kind, size: 1, keelFlags: ['--cluster-version-max', '3.5'] }, async (cluster) => {
       await must(cluster, 'm1', put('before'));
       await cluster.stop('m1');

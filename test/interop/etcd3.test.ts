@@ -184,7 +184,7 @@ describe.skipIf(sayIfMissing('the npm package etcd3', kind))(`npm package etcd3 
     );
   });
 
-  it('locks', async () => {
+  it('acquires and releases locks', async () => {
     const first = client.lock('mutex').ttl(5);
     await first.acquire();
     await client

@@ -137,7 +137,7 @@ describe('membership changes, compared with a real etcd', needs('etcd', 'etcdctl
     await Promise.all([ours?.dispose(), theirs?.dispose()]);
   });
 
-  it('by etcdctl and by keelctl', { timeout: 60_000 }, async () => {
+  it('give the same output with etcdctl and keelctl', { timeout: 60_000 }, async () => {
     const [etcdctlOurs, etcdctlTheirs] = await Promise.all([script(ours, runEtcdctl), script(theirs, runEtcdctl)]);
     expect(etcdctlOurs).toEqual(etcdctlTheirs);
     // What was removed may not come back, and in the same second the same URLs make the same id.

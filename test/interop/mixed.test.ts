@@ -57,7 +57,7 @@ describe('a cluster of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 1
     const probed = async () => /peer_round_trip_time_seconds_count\{[^}]*\} [1-9]/.test(await metricsOf(keel.endpoint));
     await expect.poll(probed, { timeout: 20_000 }).toBe(true);
   });
-  test('members that were away get the database of a leader of the other kind', async () => {
+  test('members that were down get the database from a leader of the other implementation', async () => {
     const flags = ['--snapshot-count=50', '--experimental-snapshot-catchup-entries=10'];
     cluster = await MixedCluster.start(['etcd', 'etcd'], { flags });
     await cluster.ctl('put', 'a', 'before');
@@ -103,7 +103,7 @@ describe('a cluster of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 1
     await cluster.lead('k1');
     await cluster.add('k2', 'keel', { learner: true });
   });
-  test('a member that was away catches up from a leader that joined meanwhile', async () => {
+  test('a member that was down catches up from a leader that joined meanwhile', async () => {
     cluster = await MixedCluster.start(['etcd', 'etcd', 'keel'], { flags: ['--strict-reconfig-check=false'] });
     for (const [away, kind] of [
       ['m1', 'keel'],
@@ -120,7 +120,7 @@ describe('a cluster of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 1
     }
   });
 
-  test('a Keel goes on while an etcd beside it enables a downgrade', async () => {
+  test('a Keel member keeps serving while an etcd peer enables a downgrade', async () => {
     cluster = await MixedCluster.start(['etcd']);
     const keel = await cluster.add('k1', 'keel', { learner: true });
     const etcd = cluster.member('m1');
@@ -148,7 +148,7 @@ describe('a cluster of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 1
     expect(cluster.member('k1').process.log()).toContain('etcd before 3.5.30');
   });
 
-  test('members that were removed end, whoever leads', async () => {
+  test('removed members exit, whichever implementation leads', async () => {
     cluster = await MixedCluster.start(['etcd', 'keel', 'keel', 'etcd']);
     const ended = async (name: string) => {
       const { process } = cluster!.member(name);

@@ -22,7 +22,10 @@ afterEach(() => {
   for (const child of children.splice(0)) child.kill('SIGKILL');
 });
 
-test('the tour prints what it prints beside a real etcd', { ...needs('etcd'), ...skipFor(noPython) }, async () => {
+test('the python-etcd3 tour prints the same against Keel as against a real etcd', {
+  ...needs('etcd'),
+  ...skipFor(noPython),
+}, async () => {
   const ours = await tour('keel');
   expect(ours.split('\n').length).toBeGreaterThan(15);
   expect(ours).toContain('compacted');
@@ -46,7 +49,7 @@ interface Line {
   readonly at: number;
 }
 
-test('two candidates: one leads, and the other after it; the loss of a member changes nothing but by time', {
+test('two python-etcd3 candidates lead in turn, and the loss of a member only delays them', {
   ...skipFor(noPython),
   timeout: 60_000,
 }, async () => {

@@ -35,8 +35,8 @@ const programs: [string, typeof runKeelctl, Program[]][] = [
   ['etcdctl', runEtcdctl, ['etcdctl']],
 ];
 
-describe.each(programs)('told by %s', (program, run, needed) => {
-  test('ours', { ...needs(...needed), timeout: 60_000 }, async () => {
+describe.each(programs)('the quota alarm, driven by %s', (program, run, needed) => {
+  test('Keel raises and clears the quota alarm as recorded', { ...needs(...needed), timeout: 60_000 }, async () => {
     const ctl: Ctl = (args, stdin) =>
       run({ args: [`--endpoints=${ours.endpoint}`, ...args], ...(stdin ? { stdin } : {}) });
     expect(await story(ctl)).toMatchInlineSnapshot(`
@@ -81,7 +81,10 @@ describe.each(programs)('told by %s', (program, run, needed) => {
     `);
   });
 
-  test("etcd's is the same", { ...needs('etcd', ...needed), timeout: 60_000 }, async () => {
+  test('a real etcd raises and clears the quota alarm as recorded', {
+    ...needs('etcd', ...needed),
+    timeout: 60_000,
+  }, async () => {
     const both: string[][] = [];
     for (const endpoint of [ours.endpoint, theirs!.endpoints[0]!]) {
       const ctl: Ctl = (args, stdin) =>

@@ -172,7 +172,7 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
     expect(rowsOf(last, ...passing)).toEqual(rowsOf(first, ...passing));
   });
 
-  it('takes users along, with their passwords and what they may do', { timeout: 120_000 }, async () => {
+  it('keeps users, their passwords and their permissions', { timeout: 120_000 }, async () => {
     const etcd = await history();
     await ctl(etcd, 'snapshot', 'save', at('users.db'));
     await etcd.stop('m1');
@@ -209,7 +209,7 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
     expect((await runEtcdctl({ args })).err).toContain('etcdserver: permission denied');
   }
 
-  it('bumps revisions as etcdutl does: the same hashes from then on', { timeout: 120_000 }, async () => {
+  it('bumps revisions as etcdutl does, with equal hashes afterwards', { timeout: 120_000 }, async () => {
     const etcd = await history();
     await ctl(etcd, 'snapshot', 'save', at('bump.db'));
     await etcd.stop('m1');
@@ -233,7 +233,7 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
     expect(await contentOf(home)).toEqual(await contentOf(theirs));
   });
 
-  it('of a store under load is one state, and writes go on meanwhile', { timeout: 120_000 }, async () => {
+  it('of a store under load is consistent, and does not block writes', { timeout: 120_000 }, async () => {
     const keel = keep(await Cluster.start({ kind: 'keel', size: 1 }));
     const client = keel.client('m1');
     const put = (i: number) =>

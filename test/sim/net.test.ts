@@ -32,7 +32,7 @@ function twoHosts() {
   return { net, a, accepted, run, connect, received: (i = 0) => Buffer.concat(accepted[i]?.chunks ?? []) };
 }
 
-describe('a simulated line with a bandwidth', () => {
+describe('a simulated link with limited bandwidth', () => {
   test('delivers a large write in pieces, whole and in order, at its speed', () => {
     const { net, run, connect, received } = twoHosts();
     net.shape('a', 'b', THIN);

@@ -5,7 +5,7 @@ import { parseArguments, reproduceLine } from '../../src/sim/runner/arguments.js
 import { withTrap } from '../../src/sim/runner/trap.js';
 import { mutated } from '../support/mutants.js';
 
-describe('the trap of a simulation', () => {
+describe("the simulator's trap for real time, timers and randomness", () => {
   test.each<[string, () => unknown]>([
     ['Date.now()', () => Date.now()],
     ['new Date()', () => new Date()],

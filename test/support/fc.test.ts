@@ -13,7 +13,7 @@ function messageOf(run: () => void): string {
   throw new Error('the property passed');
 }
 
-describe('check', () => {
+describe('check(), the wrapper of fast-check,', () => {
   test('prints seed, path, a command and the counterexample', () => {
     const message = messageOf(() => check(failing, { seed: 42 }));
     expect(message).toMatch(/\{ seed: 42, path: "[\d:]+" \}/);
@@ -45,7 +45,7 @@ describe('check', () => {
     expect(() => parameters({}, { KEEL_FC_PATH: '1:2' })).toThrow('KEEL_FC_PATH');
   });
 
-  test('a property with promises', async () => {
+  test('runs an asynchronous property', async () => {
     const bad = fc.asyncProperty(fc.nat(), async (n) => n < 0);
     await expect(checkAsync(bad)).rejects.toThrow('reproduce: ');
     await checkAsync(fc.asyncProperty(fc.nat(), async (n) => n >= 0));

@@ -78,7 +78,7 @@ test('a member starts and restarts below a folder that cannot be listed', needsS
   expect(stdout).toBe('served\n');
 });
 
-test('a unix socket that the system cannot make is refused with the way out', async () => {
+test('a unix socket that the system cannot create is refused with the remedy', async () => {
   const listenClientUrls = [`unix://${join(dir, 'x'.repeat(110))}`];
   const config = { dataDir: join(dir, 'socket') };
   const started = startMember({ config, listenClientUrls, listenPeerUrls: [], logger: nullLogger });

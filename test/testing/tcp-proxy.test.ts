@@ -59,7 +59,7 @@ describe('TcpProxy', () => {
     expect(proxy.open).toBe(1);
   });
 
-  test('cuts one dialer, now and at every try, and lets it in again when healed', async () => {
+  test("cuts one dialer's open and new connections, and accepts it again when healed", async () => {
     const a = dial();
     const b = dial();
     a.say('a1');
@@ -82,7 +82,7 @@ describe('TcpProxy', () => {
   test.each([
     { way: 'in' as const, arrives: false },
     { way: 'out' as const, arrives: true },
-  ])('holds one way ($way) and loses nothing', async ({ way, arrives }) => {
+  ])('holds back one direction ($way) and loses nothing', async ({ way, arrives }) => {
     let received = '';
     echo.on('connection', (socket: Socket) =>
       socket.on('data', (chunk: Buffer) => {
@@ -102,7 +102,7 @@ describe('TcpProxy', () => {
     await until(() => client.heard === 'a1a2');
   });
 
-  test('delays', async () => {
+  test('delays bytes by the given time', async () => {
     proxy.spoil(null, { delayMs: 60 });
     const client = dial();
     const start = performance.now();
@@ -113,7 +113,7 @@ describe('TcpProxy', () => {
     expect(performance.now() - start).toBeGreaterThan(115);
   });
 
-  test('drops what is open and nothing else', async () => {
+  test('drops open connections, and accepts new ones', async () => {
     const client = dial();
     client.say('a1');
     await until(() => client.heard === 'a1');
@@ -124,7 +124,7 @@ describe('TcpProxy', () => {
     await until(() => again.heard === 'a2');
   });
 
-  test('a target that is not there is a broken connection', async () => {
+  test('breaks the connection if the target is unreachable', async () => {
     for (const socket of sockets.splice(0)) socket.destroy();
     await new Promise<void>((done) => echo.close(() => done()));
     const client = dial();

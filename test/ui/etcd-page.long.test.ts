@@ -10,7 +10,7 @@ import { needs } from '../support/tiers.js';
 
 const WAIT = { timeout: 30_000 };
 
-test('keel ui shows an etcd', needs('chromium', 'etcd'), async () => {
+test('keel ui shows the keys and members of a real etcd', needs('chromium', 'etcd'), async () => {
   await withCluster({ kind: 'etcd' }, async (cluster) => {
     const leader = await cluster.leader();
     const ui = spawn(process.execPath, [KEEL_PROGRAM, 'ui', `http://${cluster.member(leader).endpoint}`]);

@@ -9,7 +9,7 @@ import { DEPLOYMENTS, KubePageWorld, WAIT } from './kube-page-world.js';
 
 const SERVER = findProgram('headlamp-server');
 
-test('Headlamp shows and changes what runs', needs('chromium', 'headlamp-server'), async () => {
+test('Headlamp shows and changes the workloads of keel kube', needs('chromium', 'headlamp-server'), async () => {
   const [world, [port]] = await Promise.all([KubePageWorld.start(), freePorts(1)]);
   const { plane, browser, api } = world;
   const flags = ['--no-browser', '--listen-addr=127.0.0.1', `--port=${port}`, `--kubeconfig=${plane.kube.kubeconfig}`];

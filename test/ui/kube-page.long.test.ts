@@ -3,42 +3,46 @@ import { expect, test } from 'vitest';
 import { needs } from '../support/tiers.js';
 import { DEPLOYMENTS, KubePageWorld, WAIT } from './kube-page-world.js';
 
-test('a Deployment is scaled, edited and followed, and nobody is overwritten', needs('chromium'), async () => {
-  const world = await KubePageWorld.start();
-  try {
-    await world.deploy('web', 2, { image: 'web:1' });
-    const page = await world.open('#apps/deployments');
-    await page.getByRole('button', { name: /^default web 2\/2/ }).click(WAIT);
-    await page.getByRole('button', { name: 'Scale' }).click(WAIT);
-    await page.getByLabel('Pods of web').fill('3');
-    await page.getByRole('dialog').getByRole('button', { name: 'Scale' }).click();
-    await page.getByText('All 3 pods are well').waitFor(WAIT);
+test(
+  'the page scales, edits and follows a Deployment without overwriting a concurrent change',
+  needs('chromium'),
+  async () => {
+    const world = await KubePageWorld.start();
+    try {
+      await world.deploy('web', 2, { image: 'web:1' });
+      const page = await world.open('#apps/deployments');
+      await page.getByRole('button', { name: /^default web 2\/2/ }).click(WAIT);
+      await page.getByRole('button', { name: 'Scale' }).click(WAIT);
+      await page.getByLabel('Pods of web').fill('3');
+      await page.getByRole('dialog').getByRole('button', { name: 'Scale' }).click();
+      await page.getByText('All 3 pods are well').waitFor(WAIT);
 
-    await page.locator('pre', { hasText: 'readyReplicas: 3' }).waitFor(WAIT);
-    await page.getByRole('button', { name: 'Edit' }).click();
-    const yaml = page.getByRole('textbox', { name: 'YAML' });
-    await yaml.fill((await yaml.inputValue()).replace('image: web:1', 'image: web:missing'));
-    await page.getByRole('button', { name: 'Show changes' }).click();
-    await page.locator('.added', { hasText: 'image: web:missing' }).waitFor(WAIT);
-    expect((await world.api.call(`GET ${DEPLOYMENTS}/web`)).text).toContain('web:1');
-    await page.getByRole('button', { name: 'Apply' }).click();
-    await page.getByRole('button', { name: /^default web-.*(?:ErrImagePull|ImagePullBackOff)/ }).waitFor(WAIT);
-    await page.getByText('1 of 4 pods does not run').waitFor(WAIT);
+      await page.locator('pre', { hasText: 'readyReplicas: 3' }).waitFor(WAIT);
+      await page.getByRole('button', { name: 'Edit' }).click();
+      const yaml = page.getByRole('textbox', { name: 'YAML' });
+      await yaml.fill((await yaml.inputValue()).replace('image: web:1', 'image: web:missing'));
+      await page.getByRole('button', { name: 'Show changes' }).click();
+      await page.locator('.added', { hasText: 'image: web:missing' }).waitFor(WAIT);
+      expect((await world.api.call(`GET ${DEPLOYMENTS}/web`)).text).toContain('web:1');
+      await page.getByRole('button', { name: 'Apply' }).click();
+      await page.getByRole('button', { name: /^default web-.*(?:ErrImagePull|ImagePullBackOff)/ }).waitFor(WAIT);
+      await page.getByText('1 of 4 pods does not run').waitFor(WAIT);
 
-    await page.getByRole('button', { name: 'Edit' }).click();
-    await world.api.call(`PATCH ${DEPLOYMENTS}/web`, {
-      body: JSON.stringify({ metadata: { labels: { from: 'another' } } }),
-      headers: { 'content-type': 'application/merge-patch+json' },
-    });
-    await page.getByRole('button', { name: 'Show changes' }).click();
-    await page.getByText('somebody changed this object meanwhile').waitFor(WAIT);
-    expect(world.browser.errors).toEqual([]);
-  } finally {
-    await world.stop();
-  }
-});
+      await page.getByRole('button', { name: 'Edit' }).click();
+      await world.api.call(`PATCH ${DEPLOYMENTS}/web`, {
+        body: JSON.stringify({ metadata: { labels: { from: 'another' } } }),
+        headers: { 'content-type': 'application/merge-patch+json' },
+      });
+      await page.getByRole('button', { name: 'Show changes' }).click();
+      await page.getByText('somebody changed this object meanwhile').waitFor(WAIT);
+      expect(world.browser.errors).toEqual([]);
+    } finally {
+      await world.stop();
+    }
+  },
+);
 
-test('a shell runs in a container', needs('chromium'), async () => {
+test('the page opens a shell in a container', needs('chromium'), async () => {
   const world = await KubePageWorld.start({ node: 'process' });
   try {
     const main = { name: 'main', image: 'busybox', command: ['sleep', '600'], env: [{ name: 'WHO', value: 'a pod' }] };

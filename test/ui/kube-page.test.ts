@@ -113,7 +113,7 @@ describe('the page of keel kube', needs('chromium'), () => {
     }
   });
 
-  test('has made no errors in the browser', () => {
+  test('causes no errors in the browser', () => {
     expect(world.browser.errors).toEqual([]);
   });
 });

@@ -5,7 +5,7 @@ import { StoreWorld } from './store-world.js';
 
 const WAIT = { timeout: 30_000 };
 
-describe("the store's page at length", needs('chromium'), () => {
+describe("the store's page in a long session", needs('chromium'), () => {
   let world: StoreWorld;
   beforeAll(async () => {
     world = await StoreWorld.start();
@@ -14,7 +14,7 @@ describe("the store's page at length", needs('chromium'), () => {
 
   const ctl = (...args: string[]): Promise<string> => world.ctl(...args);
 
-  test('creates a key, but not over another, and keeps what was typed', async () => {
+  test('creates a key without overwriting an existing one, and keeps the typed input', async () => {
     await ctl('put', '/new/taken', 'old');
     const page = await world.open('#below=/new/');
     await page.getByRole('button', { name: 'New key' }).click(WAIT);
@@ -31,7 +31,7 @@ describe("the store's page at length", needs('chromium'), () => {
     await page.close();
   });
 
-  test('is walked with the keyboard', async () => {
+  test('can be navigated with the keyboard', async () => {
     await ctl('put', '/walk/a/one', '1');
     await ctl('put', '/walk/b', '2');
     const page = await world.open();
@@ -64,7 +64,7 @@ describe("the store's page at length", needs('chromium'), () => {
     await page.close();
   });
 
-  test('has made no errors in the browser', () => {
+  test('causes no errors in the browser', () => {
     expect(world.browser.errors).toEqual([]);
   });
 });

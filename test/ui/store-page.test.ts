@@ -26,7 +26,7 @@ describe("the store's page", needs('chromium'), () => {
     await page.close();
   });
 
-  test('edits a value, and saves nothing over the change of another', async () => {
+  test('edits a value without overwriting a concurrent change', async () => {
     await ctl('put', '/edit/me', 'first');
     const page = await world.open('#key=/edit/me');
     const edit = async (text: string): Promise<void> => {
@@ -63,7 +63,7 @@ describe("the store's page", needs('chromium'), () => {
     await page.close();
   });
 
-  test('stays when the member that sent it dies, and shows who leads then', async () => {
+  test('keeps working when the member that served it dies, and shows the new leader', async () => {
     const dying = await world.cluster.leader();
     const page = await world.open('', dying);
     const health = page.getByRole('status');
@@ -78,7 +78,7 @@ describe("the store's page", needs('chromium'), () => {
     await page.close();
   });
 
-  test('has made no errors in the browser', () => {
+  test('causes no errors in the browser', () => {
     expect(world.browser.errors).toEqual([]);
   });
 });

@@ -19,7 +19,7 @@ function shown(...outputs: readonly string[]) {
   return { lines: lines.map(textOf), past: past.map(textOf), at: [x, y], answers, emulator };
 }
 
-describe('output', () => {
+describe('the terminal emulator', () => {
   test.each([
     ['a prompt that is typed over', ['$ lx\b \bs\r\n'], ['$ ls', '', '', '']],
     ['a line that is too long', ['0123456789ab'], ['0123456789', 'ab', '', '']],
@@ -40,12 +40,12 @@ describe('output', () => {
     expect(shown(...outputs).lines).toEqual(lines);
   });
 
-  test('lines that leave at the top can be read again', () => {
+  test('keeps lines that scroll off the top', () => {
     const { lines, past } = shown('1\r\n2\r\n3\r\n4\r\n5\r\n6');
     expect({ lines, past }).toEqual({ lines: ['3', '4', '5', '6'], past: ['1', '2'] });
   });
 
-  test('a full-screen program leaves the screen as it found it', () => {
+  test('restores the screen after a full-screen program', () => {
     const { emulator } = shown('$ less', '\x1b[?1049h\x1b[H1\r\n2\r\n3\r\n4\r\n5');
     expect(emulator.screen.lines.map(textOf)).toEqual(['2', '3', '4', '5']);
     emulator.write('\x1b[?1049l!');
@@ -53,7 +53,7 @@ describe('output', () => {
     expect(emulator.screen.past).toEqual([]);
   });
 
-  test('a lower terminal keeps the line of the cursor in sight', () => {
+  test("keeps the cursor's line visible when it shrinks", () => {
     const { emulator } = shown('1\r\n2\r\n3');
     emulator.screen.resize(5, 2);
     expect(emulator.screen.lines.map(textOf)).toEqual(['2', '3']);
@@ -61,7 +61,7 @@ describe('output', () => {
     expect(emulator.screen.lines.map(textOf)).toEqual(['34', '5']);
   });
 
-  test('colours and weight', () => {
+  test('applies colours and bold', () => {
     const { emulator } = shown('\x1b[1;31ma\x1b[0;48;5;196mb\x1b[m\x1b[38;2;1;2;3mc\x1b[7;39md');
     const looks = emulator.screen.lines[0]?.slice(0, 4).map(({ look }) => look);
     expect(looks).toMatchObject([
@@ -72,12 +72,12 @@ describe('output', () => {
     ]);
   });
 
-  test('a program that asks where the cursor is gets an answer', () => {
+  test('answers a query for the cursor position', () => {
     expect(shown('ab\x1b[6n').answers).toEqual(['\x1b[1;3R']);
   });
 });
 
-test('keys send what xterm sends, and some belong to the browser', () => {
+test("terminal keys send xterm's sequences, and some are left to the browser", () => {
   const press = (key: string, held = '', hasApplicationArrows = false): string => {
     const [ctrlKey, altKey, shiftKey] = ['ctrl', 'alt', 'shift'].map((name) => held.includes(name)) as [
       boolean,

@@ -5,7 +5,7 @@ import { compactHeap, shrinkYoungGeneration } from '../../../src/base/env/heap.j
 
 const young = (): number => getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')?.space_size ?? 0;
 
-test('an idle program gives back what its young generation grew by under load', async () => {
+test('an idle program releases the memory that its young generation gained under load', async () => {
   // Objects that survive two collections make V8 enlarge it.
   const kept: object[][] = [];
   for (let i = 0; i < 4000 && young() <= 8 << 20; i++) {
@@ -19,7 +19,7 @@ test('an idle program gives back what its young generation grew by under load', 
   expect(young()).toBeLessThanOrEqual(4 << 20);
 });
 
-test('compacting the heap gives back pages that have few live objects', () => {
+test('compacting the heap releases pages that have few live objects', () => {
   const old = (): number => getHeapSpaceStatistics().find((space) => space.space_name === 'old_space')!.space_size;
   const all: (object | null)[] = Array.from({ length: 1_000_000 }, (_, n) => ({ n }));
   compactHeap();

@@ -9,7 +9,7 @@ import { JsonLogger } from '../../../src/base/env/json-logger.js';
 const dir = mkdtempSync(join(tmpdir(), 'keel-journal-'));
 const path = join(dir, 'stdout');
 
-test('the journal gets lines with the priority of their level, and stderr those after the journal failed', async () => {
+test('journald gets lines with the priority of their level, and stderr gets them after journald failed', async () => {
   const rest: string[] = [];
   expect(journal((line) => rest.push(line), path)).toBeNull();
   let heard = '';

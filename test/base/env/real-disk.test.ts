@@ -269,7 +269,7 @@ describe.each([
   });
 });
 
-describe('the main thread', () => {
+describe('disk writes on the main thread', () => {
   const open = (): DiskFile =>
     makeDisk(
       false,

@@ -79,7 +79,7 @@ describe('an invalid TLS file is named with the reason:', () => {
     expect(() => readPair(files.cert, files.key)).toThrow(new TlsError(`${text} (${files[which]})`));
   });
 
-  test('authorities with a truncated one', () => {
+  test('a CA bundle with a truncated certificate', () => {
     const path = join(ca.dir, 'several.pem');
     const one = readFileSync(ca.caFile, 'utf8');
     writeFileSync(path, `${one}\n${one}`);

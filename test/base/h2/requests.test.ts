@@ -161,7 +161,7 @@ describe('plain HTTP requests', () => {
     expect(client.answer(3).message).toBe('invalid gRPC request content-type "application/grpcx"');
   });
 
-  describe('with a handler', () => {
+  describe('plain HTTP requests with a handler', () => {
     beforeEach(() => {
       server = new TestServer({ streamWindowBytes: 65_535 }, true);
       client = server.dial();

@@ -25,14 +25,14 @@ function thin(limits: ConstructorParameters<typeof TestServer>[0] = {}) {
   return { server, client, socket, carry };
 }
 
-test('writes become small on a thin line, so that pings and small answers wait little, and large again on a fast one', () => {
+test('writes shrink on a low-bandwidth link, so that pings and small answers wait little, and grow again on a fast one', () => {
   const { client, carry } = thin();
   client.send(big(1, 5_000_000));
   expect(carry(500)).toBeLessThan(50_000);
   expect([carry(1), carry(1), carry(1)].at(-1)).toBeGreaterThan(250_000);
 });
 
-test('a client that takes a large answer is alive without an answer to our ping, until it takes no more', () => {
+test('a client that keeps reading a large answer counts as alive without answering a ping', () => {
   const { server, client, socket, carry } = thin({ keepaliveIntervalMs: 2000, keepaliveTimeoutMs: 3000 });
   client.send(big(1, 5_000_000));
   for (let i = 0; i < 30; i++) carry(2500);
@@ -41,7 +41,7 @@ test('a client that takes a large answer is alive without an answer to our ping,
   expect(socket.destroyed).toBe(true);
 });
 
-test('a client that said GOAWAY gets time for the end of its last answer, but not for ever', () => {
+test('a client that sent GOAWAY gets a bounded time to read its last answer', () => {
   const server = new TestServer();
   const client = server.dial();
   client.send(big(1, 50_000), frame(T.GOAWAY, 0, 0, Buffer.alloc(8)));
@@ -67,7 +67,7 @@ test('the acknowledgement of SETTINGS may be behind a request that is still arri
   expect(cutOffs.map(({ reason }) => reason)).toEqual(['silence']);
 });
 
-test('one answer above the bound of all memory is sent over a thin line as long as it moves', () => {
+test('a single answer above the total memory bound is sent over a slow link while it makes progress', () => {
   const { server, client, carry } = thin({ serverBytesMax: 300_000 });
   client.send(big(1, 50_000_000));
   for (let i = 0; i < 20; i++) carry(2000);
@@ -84,7 +84,7 @@ test('a ping that measures the bandwidth is answered at once after a large answe
   expect(client.socket.log.of(T.PING)).toHaveLength(1);
 });
 
-test('an exception ends its own connection alone, and is reported', () => {
+test('an exception closes only its own HTTP/2 connection, and is reported', () => {
   const { clock, timers } = new FakeTime();
   const errors: string[] = [];
   const lookup = (): never => {

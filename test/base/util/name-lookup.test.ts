@@ -17,7 +17,7 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-test('many silent names delay no other name, take no thread, and end with their owner', async () => {
+test('many unanswered look-ups delay no other name, take no thread, and end with their owner', async () => {
   const names = server.names();
   const silent = Array.from({ length: 20 }, (_, i) => `dead-${i}.test`);
   for (const name of silent) server.silent.add(name);

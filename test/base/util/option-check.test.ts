@@ -32,11 +32,11 @@ test.each([
   [{ tls: { endpoints: [] } }, '"tls.endpoints". Did you mean endpoints?'],
   [{ Hosts: 'a' }, '"Hosts". Did you mean endpoints?'],
   [{ auth: { userName: 'a' } }, '"auth.userName". Did you mean auth.name?'],
-])('an option that is plainly meant is refused with its spelling: %j', (options, text) => {
+])('an option that resembles a known one is refused with the right spelling: %j', (options, text) => {
   expect(() => checker().check(options)).toThrow(new TypeError(`connect: unknown option ${text}`));
 });
 
-test('any other unknown option causes one warning', () => {
+test('an unknown option that resembles no known one causes one warning', () => {
   const { check, warnings } = checker();
   for (let i = 0; i < 2; i++) check({ key: 1, constructor: 1, tls: { colour: 1 } });
   expect(warnings()).toEqual(
@@ -50,7 +50,7 @@ test('an option whose right spelling is given too only causes a warning', () => 
   expect(warnings()).toHaveLength(1);
 });
 
-test('known and undefined options pass in silence', () => {
+test('known and undefined options cause no warning', () => {
   const { check, warnings } = checker();
   check(undefined);
   check({ endpoints: ['a'], hosts: undefined, auth: { name: 'a', password: 'b' }, tls: Buffer.from('a') });

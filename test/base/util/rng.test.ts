@@ -4,7 +4,7 @@ import { Rng } from '../../../src/base/util/rng.js';
 const draw = (rng: Rng, n: number) => Array.from({ length: n }, () => rng.u32());
 
 describe('Rng', () => {
-  test('gives the same numbers for a seed for ever', () => {
+  test('always gives the same numbers for a seed', () => {
     // Written down once: a seed in a bug report must replay on every later version.
     expect(draw(new Rng(0), 4)).toEqual([3799989776, 4097805877, 3598092660, 2247338123]);
     expect(draw(new Rng(0x1f2e), 4)).toEqual([1733298526, 3553051645, 1674915189, 3679826739]);

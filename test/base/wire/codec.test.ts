@@ -85,7 +85,7 @@ test('random bytes decode to a message or a WireError, the same as by a simple r
   expect(bad).toBeGreaterThan(50);
 });
 
-test('the last of repeated scalars, messages or oneof members wins', () => {
+test('the last of repeated scalars, messages or oneof fields wins', () => {
   for (const [name, codec] of named) {
     if (name === 'etcdserverpb.Compare' || codec.fields.some((f) => f.repeated || f.oneof || f.always)) continue;
     check(

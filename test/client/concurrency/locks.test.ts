@@ -124,7 +124,7 @@ describeStores('locks and elections of the client', (kind) => {
     expect([await code, await keysOf(client, 'abort/')]).toEqual(['ERR_CANCELED', []]);
   });
 
-  it('a join that is applied after its task has left does not hold the lock', async () => {
+  it('a lock request that is applied after its task gave up does not hold the lock', async () => {
     const [client, line] = connectFaulty();
     const mutex = new Mutex(await Session.open(client), 'late');
     const deliver = line.holdRequest();
@@ -212,7 +212,7 @@ describeStores('locks and elections of the client', (kind) => {
     });
   });
 
-  it('a lock of a namespace lies in it, and guards transactions of any namespace', async () => {
+  it('a lock of a namespace has its key in that namespace, and guards transactions of any namespace', async () => {
     const client = connect();
     const mutex = new Mutex(await Session.open(client.namespace('app/')), 'l');
     await mutex.lock();

@@ -153,7 +153,7 @@ describe('the model of permissions', () => {
   });
 });
 
-describe('auth that is on, in a run of the simulator', { timeout: 60_000 }, () => {
+describe('a simulator run with auth enabled', { timeout: 60_000 }, () => {
   afterEach(() => void vi.restoreAllMocks());
 
   const options = drawOptions(3, { others: { auth: 2 }, faultKinds: [], members: 3 });

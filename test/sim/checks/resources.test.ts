@@ -15,7 +15,7 @@ describe('the check of resources at the end of a run (I16)', () => {
     [{ ...held, proposalsPending: 1 }, /m1 holds 1 proposals/],
     [{ ...held, connections: 7 }, /m1 holds 7 connections, not 6/],
     [{ ...held, events: 10 }, /m1 waits for 10 timers/],
-  ])('%o is too much', (member, text) => {
+  ])('refuses the surplus %o', (member, text) => {
     expect(leftBehind([member], limits)).toMatch(text);
   });
 });

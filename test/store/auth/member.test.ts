@@ -120,7 +120,7 @@ describe('a waiting Lock or Observe after its user lost the permission', () => {
 
 describe('JSON Web Tokens', () => {
   it.each(['RS256', 'PS384', 'ES256', 'EdDSA', 'HS512'])(
-    '%s: made, checked, and outdated by a change',
+    '%s tokens are issued, verified, and invalidated by an auth change',
     async (method) => {
       const [file, secret] = keyFile(method);
       const { caller } = await start({ authToken: `jwt,sign-method=${method},priv-key=${file},ttl=1m` });

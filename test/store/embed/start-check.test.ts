@@ -58,7 +58,7 @@ test('startMember drops no flag of keel server that has an effect', () => {
   ]);
 });
 
-test('startMember warns of an option that means nothing to it', () => {
+test('startMember warns of an unknown option', () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   expect(check({ colour: 'red' })).toEqual({});
   expect(warn.mock.calls[0]?.[0]).toBe('startMember: unknown option "colour" has no effect');

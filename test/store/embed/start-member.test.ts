@@ -172,7 +172,7 @@ describe('a member started by startMember', () => {
     await expect(alone('2')).rejects.toThrow('listen tcp 127.0.0.1:2380: bind: address already in use');
   });
 
-  test('takes settings of ports and rpcs in `config` too, where they were before, unless they are given beside it', async () => {
+  test('still takes port and rpc settings in `config`, and top-level options win', async () => {
     const [before, now] = ['before', 'now'].map((name) => join(dir, name)) as [string, string];
     const url = 'http://127.0.0.1:0';
     const former = await start({ config: { auditLogPath: before, listenPeerUrls: [url] } });

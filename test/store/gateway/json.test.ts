@@ -35,7 +35,7 @@ describe('messages as JSON', () => {
     }
   });
 
-  test('leave out zero values, except a set member of a oneof', () => {
+  test('leave out zero values, except the set field of a oneof', () => {
     expect(toJson(KeyValue, KeyValue.make())).toBe('{}');
     expect(toJson(WatchRequest, WatchRequest.make({ kind: 3, request: {} } as never))).toBe('{"progress_request":{}}');
     expect(toJson(AlarmResponse, AlarmResponse.make({ alarms: [{ memberId: 2n ** 64n - 1n, alarm: 1 }] }))).toBe(
@@ -127,7 +127,7 @@ describe('the JSON splitter', () => {
   });
 });
 
-test('the name of a member of every object is no value of an enum', () => {
+test('a property name of Object.prototype is not accepted as an enum value', () => {
   const alarms = fromJson(AlarmResponse, Buffer.from('{"alarms":[{"alarm":"constructor"},{"alarm":"__proto__"}]}'));
   expect(toJson(AlarmResponse, alarms)).toBe('{"alarms":[{},{}]}');
 });

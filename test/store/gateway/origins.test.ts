@@ -32,7 +32,7 @@ test('/debug/vars is refused to a page of another site', async () => {
   expect((await ask({ url: '/debug/vars', headers: { origin: 'https://other.example' } })).status).toBe(403);
 });
 
-describe('calls of the API by a page', () => {
+describe('gateway calls from a web page', () => {
   const status = async (origin: string, host: string, options: SiteOptions = {}, secure = false): Promise<number> =>
     (await ask({ method: 'POST', url: '/v3/kv/put', headers: { origin, host }, secure }, options)).status;
 
@@ -64,7 +64,7 @@ describe('calls of the API by a page', () => {
     expect(await status('https://keel.example', 'keel.example', {}, true)).toBe(200);
   });
 
-  test('tell what lets them', async () => {
+  test('are refused with the flag that would allow them', async () => {
     const { body } = await ask({ method: 'POST', url: '/v3/kv/put', headers: { origin: 'https://a.example' } });
     expect(body).toBe('pages of https://a.example may not use this API; --cors=https://a.example lets them\n');
   });

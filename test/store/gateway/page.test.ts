@@ -29,8 +29,8 @@ function ask(asked: Asked, options: SiteOptions = {}, hasUsers = false): Promise
   return exchange.done;
 }
 
-describe('the page', () => {
-  test('may run its own files and call the members, and nothing else', async () => {
+describe('the web page of a member', () => {
+  test('may load only its own files and call only the members', async () => {
     const { status, headers } = await ask({ url: '/ui/' });
     expect(status).toBe(200);
     expect(headers['Content-Security-Policy']).toBe(
@@ -46,7 +46,7 @@ describe('the page', () => {
     expect([again.status, again.body]).toEqual([304, '']);
   });
 
-  test('needs users before it opens on other machines', async () => {
+  test('needs auth enabled before it opens on other machines', async () => {
     const far = { url: '/ui/', remote: '10.0.0.9:5000' };
     expect(await ask(far)).toMatchObject({ status: 403, body: expect.stringContaining('auth enable') });
     expect((await ask(far, {}, true)).status).toBe(200);
@@ -54,13 +54,13 @@ describe('the page', () => {
     expect((await ask({ ...far, remote: '[::ffff:127.0.0.1]:5000' })).status).toBe(200);
   });
 
-  test('is where a browser is led to, and no program', async () => {
+  test('is the redirect target for browsers, but not for other clients', async () => {
     const browser = { accept: 'text/html,*/*' };
     expect(await ask({ url: '/', headers: browser })).toMatchObject({ status: 302, headers: { Location: '/ui/' } });
     expect((await ask({ url: '/' })).status).toBe(404);
   });
 
-  test('can be turned off, and goes with the gateway', async () => {
+  test('can be turned off, and is off when the gateway is', async () => {
     for (const options of [{ page: false }, { gateway: null }]) {
       expect((await ask({ url: '/ui/' }, options)).status).toBe(404);
       expect((await ask({ url: '/', headers: { accept: 'text/html' } }, options)).status).toBe(404);

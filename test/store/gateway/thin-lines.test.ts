@@ -7,7 +7,7 @@ import type { HttpExchange } from '../../../src/store/gateway/index.js';
 import { httpServerOf } from '../../../src/store/gateway/node-http.js';
 import { FakeTimers } from '../rpc/support/fake.js';
 
-test('a body may take minutes on a thin line, but must not trickle', () => {
+test('a request body may take minutes on a low-bandwidth link, but must not trickle', () => {
   const timers = new FakeTimers();
   let late = 0;
   const timer = new BodyTimer(timers, () => late++);

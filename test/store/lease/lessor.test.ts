@@ -70,7 +70,7 @@ describe('a lease revoke', () => {
   });
 });
 
-describe('a key', () => {
+describe('a key with a lease', () => {
   it('is attached to at most one lease', () => {
     const lessor = leader();
     lessor.grant(1n, 10);

@@ -77,7 +77,7 @@ describe('checks of a transaction without the store', () => {
     ['a put at an empty delete', [opDel('a', 'a'), opPut('a')], false],
   ];
   for (const [what, ops, duplicate] of cases) {
-    it(`${duplicate ? 'refuses' : 'accept'} ${what}`, () => {
+    it(`${duplicate ? 'refuse' : 'accept'} ${what}`, () => {
       expect(checkTxn(txn({ success: ops }), 128)).toBe(duplicate ? 'duplicate-key' : null);
       expect(checkTxn(txn({ failure: ops }), 128)).toBe(duplicate ? 'duplicate-key' : null);
     });

@@ -87,7 +87,7 @@ const TEXT: Record<string, string> = {
   future: 'etcdserver: mvcc: required revision is a future revision',
 };
 
-describe('a random history says the same as a real etcd', needs('etcd'), () => {
+describe('a random history gives the same results as on a real etcd', needs('etcd'), () => {
   let etcd: RealEtcd;
   beforeAll(async () => {
     etcd = await RealEtcd.start();

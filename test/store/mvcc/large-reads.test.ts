@@ -75,7 +75,7 @@ function take(subject: TestStore, asked: Asked): ReturnType<typeof plainRange> {
   return plainRange({ ...(asked.result as RangeResult), kvs });
 }
 
-describe('a compaction beside readers', () => {
+describe('a compaction with concurrent readers', () => {
   it('ends while lists overlap, none of which fails', () => {
     const subject = filled();
     const counts: unknown[] = [];
@@ -97,7 +97,7 @@ describe('a compaction beside readers', () => {
   it.each([
     ['in memory', () => new MemoryWorld()],
     ['on LevelDB', () => new SimBackendWorld(1)],
-  ])('ends while clients take nothing, and they get their whole answers later: %s', (_, world) => {
+  ])('ends while clients read nothing, and they get their whole answers later: %s', (_, world) => {
     const subject = filled({}, world());
     // Some of the rows are not flushed yet.
     subject.apply((store) => store.applyTxn(txn({ success: [opPut('k10001', 'late')] })));
@@ -118,7 +118,7 @@ describe('a compaction beside readers', () => {
     expect(all.map((one) => got.get(one))).toEqual([...wanted, ...wanted, ...wanted]);
   });
 
-  it('passes reads that wait for other clients: one of the current revision takes place later', () => {
+  it('does not wait for queued reads, and a queued read of the current revision runs later', () => {
     const subject = filled({ rangeBytes: 100_000 });
     const revision = subject.store.currentRev;
     const hogs = ['a', 'b'].map((remote) => ask(subject, {}, streamed(remote)));
@@ -133,7 +133,7 @@ describe('a compaction beside readers', () => {
     expect(old.result).toBe('compacted');
   });
 
-  it('leaves a transaction that began before it the comparisons and ranges of its revisions', () => {
+  it('keeps the revisions that a transaction begun earlier compares and reads', () => {
     const subject = filled();
     const req = txn({
       compare: [compare({ ...ALL, target: 3, targetUnion: 7, value: Buffer.from('a'.repeat(250)) })],
@@ -192,7 +192,7 @@ describe('large reads', () => {
     expect(answered(many)).toBe(9);
   });
 
-  it('include hundreds of middle-sized ones that come at once, but no tiny one', () => {
+  it('include hundreds of concurrent medium reads, but no tiny read', () => {
     const subject = filled({ valueCacheBytes: 64 << 20 });
     // Some 100 kB each.
     const all = Array.from({ length: 420 }, () => ask(subject, { limit: 370 }, streamed('a')));
@@ -205,7 +205,7 @@ describe('large reads', () => {
     expect(answered([tiny, later])).toBe(2);
   });
 
-  it('are sent 256 at a time in all', () => {
+  it('are sent at most 256 at a time in total', () => {
     const subject = filled();
     const all = Array.from({ length: 300 }, (_, i) => ask(subject, {}, streamed(`${i}`)));
     subject.loop.run();
@@ -215,7 +215,7 @@ describe('large reads', () => {
   it.each([
     ['sorted', { sortTarget: 3, sortOrder: 2 }, 'streamed'],
     ['kept whole by their callers', {}, 'buffered'],
-  ] as const)('wait for memory, clients in turns, if they are %s', (_, init, delivery) => {
+  ] as const)('wait for memory, client by client, if they are %s', (_, init, delivery) => {
     const subject = filled({ rangeBytes: 2_500_000 });
     const many = Array.from({ length: 6 }, () => ask(subject, init, { remote: 'a', delivery }));
     subject.loop.run();
@@ -229,7 +229,7 @@ describe('large reads', () => {
     expect(take(subject, other)).toEqual(plainRange(subject.store.range(range({ ...ALL, ...init }))));
   });
 
-  it('leave the line when their callers are gone', () => {
+  it('leave the queue when their callers are gone', () => {
     const subject = filled();
     const caller = { ...streamed('a'), isOver: false };
     const all = Array.from({ length: 10 }, () => ask(subject, {}, caller));

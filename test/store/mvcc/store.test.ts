@@ -28,7 +28,7 @@ function rows(subject: TestStore): string[] {
   return found;
 }
 
-describe('revisions', () => {
+describe('store revisions', () => {
   it('begin at 1, and the first write gets 2', () => {
     const subject = new TestStore();
     expect([subject.store.currentRev, subject.store.compactRev]).toEqual([1, -1]);

@@ -356,7 +356,7 @@ describe('a snapshot between members', () => {
     expect(log).toEqual(['closed', 'null']);
   });
 
-  test('is given up at both ends if the line is cut without a word', () => {
+  test('is aborted at both ends if the link is cut silently', () => {
     const log: string[] = [];
     a.hub.sendSnapshot(2n, source(Array.from({ length: 10_000 }, String), log), (err) => log.push(String(err)));
     run(50);

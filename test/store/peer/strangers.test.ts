@@ -15,7 +15,7 @@ const frame = (type: number, payload: Buffer = Buffer.alloc(0)) =>
   Buffer.concat([frameHeader(type, payload.length), payload]);
 const hello = (purpose: 'ask' | 'link') => frame(FrameType.Hello, encodeHello(PEER, US.memberId, purpose));
 
-describe('a stranger at the peer port', () => {
+describe('a non-member at the peer port', () => {
   test('cannot announce a frame of 2 MiB, before or after its hello, but a member can', () => {
     const large = frameHeader(FrameType.Request, 2 << 20);
     const closes = (...bytes: Buffer[]) => new PeerRig().connect(Buffer.concat(bytes)).isClosed;
@@ -64,7 +64,7 @@ describe('MessagePack of a peer', () => {
   });
 });
 
-describe('an answer of the wrong shape', () => {
+describe("a peer's answer of the wrong shape", () => {
   test.each([
     ['members', 'null'],
     ['members', '[null]'],

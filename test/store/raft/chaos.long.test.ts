@@ -5,7 +5,7 @@ import { FAULTS, longRun } from './support/chaos.js';
 /** KEEL_RAFT_SEEDS=FROM-TO; a failure names its seed, and that seed alone reproduces it. */
 const [from, to] = (process.env.KEEL_RAFT_SEEDS ?? '1-1500').split('-').map(Number) as [number, number];
 
-it(`keeps every invariant, seeds ${from} to ${to}`, { timeout: 600_000 }, () => {
+it(`raft keeps every invariant under random faults, seeds ${from} to ${to}`, { timeout: 600_000 }, () => {
   for (let seed = from; seed <= to; seed++) {
     const rng = new Rng(seed);
     const run = {

@@ -23,9 +23,9 @@ const cluster = {
   settings,
 };
 
-describe('chaos', () => {
+describe('raft under random faults', () => {
   // Few steps, each of them fast-check's choice: what fails here is shrunk to a story of a few lines.
-  it('keeps every invariant, whatever happens, and recovers', () => {
+  it('keeps every invariant, and recovers', () => {
     const steps = (weights: [Action, number][]) =>
       fc.array(
         fc.record<Step>({

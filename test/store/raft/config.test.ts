@@ -33,7 +33,7 @@ function refusal(change: Partial<RaftConfig>): string {
 }
 
 describe('RaftConfig', () => {
-  it('is accepted where it is good', () => expect(refusal({})).toBe('accepted'));
+  it('is accepted if it is valid', () => expect(refusal({})).toBe('accepted'));
 
   it.each<[Partial<RaftConfig>, string]>([
     [{ id: 0n }, 'ERR_RAFT_CONFIG raft: id must not be 0'],
@@ -46,7 +46,7 @@ describe('RaftConfig', () => {
     [{ preVote: true, checkQuorum: false }, 'ERR_RAFT_CONFIG raft: preVote needs checkQuorum'],
     [{ maxAppendBytes: -1 }, 'ERR_RAFT_CONFIG raft: maxAppendBytes must be an integer of 1 or more, not -1'],
     [{ maxInflightBytes: 10 }, 'ERR_RAFT_CONFIG raft: maxInflightBytes must be an integer of 1048576 or more, not 10'],
-  ])('refused (%#)', (change, message) => expect(refusal(change)).toBe(message));
+  ])('is refused if it is invalid (case %#)', (change, message) => expect(refusal(change)).toBe(message));
 
   it.each<[Partial<InitialState>, string]>([
     [{ entries: entries([1, 2], 2) }, 'ERR_RAFT_STATE raft: entry 2 follows entry 0'],
@@ -56,19 +56,19 @@ describe('RaftConfig', () => {
     [{ hardState: { term: 3, vote: NONE, commit: 9 } }, 'ERR_RAFT_STATE raft: commit 9 is after the last entry 3'],
     [{ confState: { voters: [1n, 1n], learners: [] } }, 'ERR_RAFT_STATE raft: the configuration names member 1 twice'],
     [{ confState: { voters: [1n], learners: [0n] } }, 'ERR_RAFT_STATE raft: the configuration names member 0'],
-  ])('initial state refused (%#)', (change, message) => {
+  ])('not with an inconsistent initial state (case %#)', (change, message) => {
     expect(refusal({ initial: { ...initial, ...change } })).toBe(message);
   });
 });
 
 describe('Raft starts', () => {
-  it('with what the disk had', () => {
+  it('with the state that the disk had', () => {
     const raft = new Raft(config);
     expect(raft.status()).toMatchObject({ term: 3, commit: 2, applied: 1, stable: 3, lastIndex: 3, withheld: false });
     expect(raft.ready().committedEntries.map((e) => e.index)).toEqual([2]);
   });
 
-  it('in the term that its entries prove, if a write was torn behind them', () => {
+  it('in the term of its last entry, if the hard state after it was torn', () => {
     const raft = new Raft({ ...config, initial: { ...initial, hardState: { term: 1, vote: 2n, commit: 0 } } });
     expect(raft.status()).toMatchObject({ term: 2, vote: NONE, commit: 1 });
   });
@@ -82,7 +82,7 @@ describe('Raft starts', () => {
   });
 
   // Whoever is the only voter has nobody who could catch it up.
-  it('and withholds its vote only where others can catch it up', () => {
+  it('and withholds its vote only if other members can catch it up', () => {
     const withhold = { ...initial, withholdVote: true };
     expect(new Raft({ ...config, initial: withhold }).status().withheld).toBe(true);
     const alone = { ...withhold, confState: { voters: [1n], learners: [2n] } };

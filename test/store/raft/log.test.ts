@@ -28,11 +28,11 @@ describe('RaftLog', () => {
     expect(terms(l)).toEqual(result);
   });
 
-  it('never replaces what is committed', () => {
+  it('never replaces committed entries', () => {
     expect(() => log([1, 2, 3], 3).maybeAppend(1, 1, entries([4], 2))).toThrow(AssertionError);
   });
 
-  it('never commits what it does not have, nor takes a commit back', () => {
+  it('never commits an entry that it lacks, and never lowers the commit index', () => {
     const l = log([1, 1]);
     expect(() => l.commitTo(3)).toThrow(/was the log lost/);
     expect(l.commitTo(2)).toBe(true);
@@ -55,7 +55,7 @@ describe('RaftLog', () => {
     expect(log([1, 2, 3]).findConflictByTerm(Math.min(index, 3), term)).toBe(found);
   });
 
-  it('hands each entry to the disk once, and what replaced it again', () => {
+  it('hands each entry to the disk once, and its replacement too', () => {
     const l = log([]);
     l.maybeAppend(0, 0, entries([1, 1]));
     expect(l.offer(1, 0).entries.map((e) => e.index)).toEqual([1, 2]);
@@ -88,7 +88,7 @@ describe('RaftLog', () => {
     expect(l.stable).toBe(3);
   });
 
-  it('compacts up to what is applied, and keeps the term there', () => {
+  it('compacts up to the applied index, and keeps the term of that entry', () => {
     const l = log([1, 2, 2, 3], 3, 2);
     const before = l.bytes;
     expect(() => l.compact(3)).toThrow(AssertionError);
@@ -100,7 +100,7 @@ describe('RaftLog', () => {
     expect(() => l.slice(2, 100)).toThrow(AssertionError);
   });
 
-  it('is empty behind a snapshot, and applies nothing until it is installed', () => {
+  it('is empty after a snapshot, and applies nothing until the snapshot is installed', () => {
     const l = log([1, 1, 1], 1);
     l.maybeAppend(3, 1, entries([1], 4));
     l.offer(1, 0);
@@ -121,7 +121,7 @@ describe('RaftLog', () => {
     expect(l.takeCommitted().map((e) => e.index)).toEqual([11]);
   });
 
-  it('books bytes as a dumb count does, whatever happens', () => {
+  it('counts the same bytes as a naive sum under random operations', () => {
     const op = fc.oneof(
       fc.record({ what: fc.constant('append' as const), sizes: fc.array(fc.nat(50), { maxLength: 4 }) }),
       fc.record({

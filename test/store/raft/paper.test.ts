@@ -103,7 +103,7 @@ describe('5.2 leader election', () => {
     [5, 2, true],
     [7, 2, false],
     [7, 3, true],
-  ])('of %i members, %i votes beside its own: elected %s', (size, votes, elected) => {
+  ])('a candidate among %i members with %i votes beside its own is elected: %s', (size, votes, elected) => {
     const s = new Solo({ voters: Array.from({ length: size }, (_, i) => i + 1) });
     s.raft.campaign();
     s.pump();
@@ -111,7 +111,7 @@ describe('5.2 leader election', () => {
     expect(s.raft.isLeader).toBe(elected);
   });
 
-  it('counts a vote once', () => {
+  it('a candidate counts each vote once', () => {
     const s = new Solo({ voters: [1, 2, 3, 4, 5] });
     s.raft.campaign();
     s.pump();
@@ -129,7 +129,7 @@ describe('5.2 leader election', () => {
     [3, 3, false],
     [2, 3, true],
     [3, 2, true],
-  ])('having voted for %i, asked by %i: refuses %s', (vote, from, reject) => {
+  ])('a member that voted for %i and is asked by %i refuses: %s', (vote, from, reject) => {
     const s = new Solo({ hardState: { term: 1, vote } });
     expect(s.step(K.Vote, from, 1)[0]).toMatchObject({ kind: K.VoteResp, reject });
   });
@@ -173,7 +173,7 @@ describe('5.2 leader election', () => {
     throw new Error('it never campaigned');
   });
 
-  it('few of three members collide', () => {
+  it('election timeouts of three members rarely collide', () => {
     let collisions = 0;
     for (let seed = 1; seed <= 300; seed++) {
       const c = new Cluster({ voters: [1, 2, 3], settings: { preVote: false, electionTicks: 20 }, seed });
@@ -217,7 +217,7 @@ describe('5.3 log replication', () => {
     [4, 2, true],
     [5, 1, false],
     [5, 2, true],
-  ])('of %i members, %i have it beside the leader: committed %s', (size, acks, committed) => {
+  ])('an entry among %i members that %i followers have is committed: %s', (size, acks, committed) => {
     const s = lead({ voters: Array.from({ length: size }, (_, i) => i + 1) });
     for (let id = 2; id < 2 + acks; id++) ackAll(s, id);
     expect(s.raft.commitIndex).toBe(committed ? 1 : 0);
@@ -227,7 +227,7 @@ describe('5.3 log replication', () => {
   // Reference: section 5.3, "This also commits all preceding entries in the leader's log, including entries created by
   // previous leaders."
   it.each([[[]], [[2]], [[1, 2]], [[1]]])(
-    'entries %j of earlier leaders are committed with its own',
+    'entries %j of earlier leaders are committed with an entry of the current term',
     (log: number[]) => {
       const s = lead({ log, hardState: { term: 2 } });
       ackAll(s, 2);
@@ -249,7 +249,7 @@ describe('5.3 log replication', () => {
 
   // Reference: figure 2, "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)":
   // what follows behind may differ from the leader's.
-  it('nothing behind the last new entry is taken for committed', () => {
+  it('a follower commits nothing beyond the last new entry', () => {
     const s = new Solo({ log: [1, 1, 1] });
     s.step(K.App, 2, 2, { index: 1, logTerm: 1, commit: 3 });
     expect(s.raft.commitIndex).toBe(1);
@@ -264,7 +264,7 @@ describe('5.3 log replication', () => {
     [1, 2, true],
     [2, 1, true],
     [3, 3, true],
-  ])('an append behind %i of term %i: refused %s', (index, logTerm, reject) => {
+  ])('an append after index %i of term %i is refused: %s', (index, logTerm, reject) => {
     const s = new Solo({ log: [1, 2], hardState: { term: 2 } });
     expect(s.step(K.App, 2, 2, { index, logTerm })[0]).toMatchObject({ kind: K.AppResp, reject });
   });
@@ -336,17 +336,20 @@ describe('5.4 safety', () => {
     [[2], 1, 1, true],
     [[2], 1, 5, true],
     [[1, 2], 2, 1, true],
-  ])('with a log of terms %j, asked by one that ends in term %i at %i: refuses %s', (log, logTerm, index, reject) => {
-    const s = new Solo({ log, hardState: { term: 2 } });
-    expect(s.step(K.Vote, 2, 3, { logTerm, index })[0]).toMatchObject({ kind: K.VoteResp, reject });
-  });
+  ])(
+    'a voter with a log of terms %j, asked by a candidate whose log ends in term %i at %i, refuses: %s',
+    (log, logTerm, index, reject) => {
+      const s = new Solo({ log, hardState: { term: 2 } });
+      expect(s.step(K.Vote, 2, 3, { logTerm, index })[0]).toMatchObject({ kind: K.VoteResp, reject });
+    },
+  );
 
   // Reference: section 5.4.2, "Only log entries from the leader's current term are committed by counting replicas".
   it.each([
     [1, 0],
     [2, 0],
     [3, 3],
-  ])('having %i entries on a majority commits up to %i', (index, commit) => {
+  ])('a leader with %i entries on a majority commits up to %i', (index, commit) => {
     const s = lead({ log: [1, 2] });
     s.step(K.AppResp, 2, 3, { index });
     expect(s.raft.commitIndex).toBe(commit);
@@ -356,7 +359,7 @@ describe('5.4 safety', () => {
 describe('5.5 crashes', () => {
   // Reference: section 5.5, "Raft RPCs are idempotent ... if a follower receives an AppendEntries request that includes
   // log entries already present in its log, it ignores those entries in the new request."
-  it('doubled and late appends change nothing', () => {
+  it('duplicated and late appends change nothing', () => {
     const s = new Solo();
     s.step(K.App, 2, 1, { entries: entries([1, 1, 1]) });
     const again = s.step(K.App, 2, 1, { entries: entries([1, 1]) });
@@ -368,7 +371,7 @@ describe('5.5 crashes', () => {
 describe('thesis 3.10 leadership transfer', () => {
   // Reference: thesis 3.10, "The prior leader sends a TimeoutNow request to the target server. This request has the same
   // effect as the target server's election timer firing".
-  it('the target campaigns at once, whatever leases say', () => {
+  it('the target campaigns at once, and voters ignore their leader lease', () => {
     const c = new Cluster({ voters: [1, 2, 3] });
     c.elect(1);
     expect(c.get(1).up.transferLeadership(3n)).toBe('started');
@@ -380,7 +383,7 @@ describe('thesis 3.10 leadership transfer', () => {
 
   // Reference: thesis 3.10, "The prior leader stops accepting new client requests" and "If leadership transfer does not
   // complete after about an election timeout, the prior leader aborts the transfer and resumes accepting client requests."
-  it('proposals stop until it is done or given up', () => {
+  it('proposals stop until the transfer is done or aborted', () => {
     const s = lead({ checkQuorum: false });
     expect(s.raft.transferLeadership(2n)).toBe('started');
     expect(s.raft.propose([Buffer.from('a')])).toBe('dropped-transferring');
@@ -412,7 +415,7 @@ describe('thesis 4 membership', () => {
 
   // Reference: Ongaro on raft-dev, 2015 ("bug in single-server membership changes"): a leader must not append a new
   // configuration until it has committed an entry from its current term.
-  it('no change before an entry of the own term is committed', () => {
+  it('a leader accepts no change before it has committed an entry of its term', () => {
     const s = lead({ log: [1] });
     expect(s.raft.proposeConfChange(change(ConfChangeType.ADD_NODE, 4))).toBe('dropped-term-not-committed');
     ackAll(s, 2);
@@ -455,7 +458,7 @@ describe('thesis 4 membership', () => {
 
   // Reference: thesis 4.2.3, "if a server receives a RequestVote request within the minimum election timeout of hearing
   // from a current leader, it does not update its term or grant its vote".
-  it('a disruptive member is not heard while the leader lives', () => {
+  it('a disruptive member is ignored while the leader lives', () => {
     const s = new Solo({ hardState: { term: 1 } });
     s.step(K.Heartbeat, 2, 1);
     expect(s.step(K.Vote, 3, 9, { index: 9, logTerm: 9 })).toEqual([]);
@@ -542,7 +545,7 @@ describe('thesis 9.6 pre-vote', () => {
     expect(s.raft.status()).toMatchObject({ term: 1, vote: NONE });
   });
 
-  it('an answer to an earlier campaign is none to this one', () => {
+  it('a response to an earlier campaign does not count for the current one', () => {
     const s = new Solo({ preVote: true, hardState: { term: 1 } });
     s.raft.campaign();
     s.pump();
@@ -560,7 +563,7 @@ describe('thesis 9.6 pre-vote', () => {
 describe('thesis 10.2.1 writing to the disk in parallel', () => {
   // Reference: thesis 10.2.1, "the leader can replicate new log entries in parallel to writing them to its own disk ...
   // may even commit an entry before it has been written to the leader's disk, if a majority of followers have".
-  it('entries leave before the disk has them, and commit by the followers alone', () => {
+  it("entries are sent before the leader's disk has them, and can commit by followers alone", () => {
     const s = lead();
     ackAll(s, 2);
     ackAll(s, 3);

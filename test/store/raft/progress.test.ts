@@ -6,7 +6,7 @@ import { ProgressState } from '../../../src/store/raft/status.js';
 import { check } from '../../support/fc.js';
 
 describe('Inflights', () => {
-  it('is what a plain list is', () => {
+  it('behaves like a plain list', () => {
     const op = fc.oneof(
       fc.record({ add: fc.integer({ min: 1, max: 3 }), bytes: fc.nat(100) }),
       fc.record({ free: fc.nat(60) }),
@@ -43,7 +43,7 @@ describe('Inflights', () => {
     );
   });
 
-  it('refuses what does not fit', () => {
+  it('refuses an append when it is full', () => {
     const inflights = new Inflights(1, 100);
     inflights.add(1, 1);
     expect(() => inflights.add(2, 1)).toThrow(/window is full/);
@@ -88,7 +88,7 @@ describe('Progress', () => {
     expect([p.match, p.next]).toEqual([12, 13]);
   });
 
-  it('goes on behind a snapshot that was taken, and before one that was not', () => {
+  it('continues after an accepted snapshot, and before a refused one', () => {
     const taken = make(3, 11, Snapshot);
     taken.becomeProbe();
     expect(taken.next).toBe(11);
@@ -98,7 +98,7 @@ describe('Progress', () => {
     expect(lost.next).toBe(4);
   });
 
-  it('notices that next does not exceed match', () => {
+  it('asserts that next exceeds match', () => {
     const p = make(5, 6, Probe);
     p.next = 5;
     expect(() => p.check()).toThrow(/match 5, next 5/);

@@ -28,7 +28,7 @@ function dumbVote(votes: readonly (boolean | null)[]): VoteResult {
   return VoteResult.Pending;
 }
 
-describe('quorum', () => {
+describe("raft's quorum", () => {
   it('two majorities share a member', () => {
     for (let n = 1; n <= 7; n++) {
       for (const a of majorities(n)) for (const b of majorities(n)) expect(a.some((i) => b.includes(i))).toBe(true);
@@ -39,7 +39,7 @@ describe('quorum', () => {
     for (let n = 1; n <= 12; n++) expect(majority(n) + majority(n + 1)).toBeGreaterThan(n + 1);
   });
 
-  it('commits what the dumb twin commits', () => {
+  it('commits the same index as a naive implementation', () => {
     check(
       fc.property(fc.array(fc.nat(20), { minLength: 0, maxLength: 9 }), (values) => {
         // A scratch array is longer than what counts in it.
@@ -50,7 +50,7 @@ describe('quorum', () => {
     );
   });
 
-  it('counts votes as the dumb twin does', () => {
+  it('counts votes like a naive implementation', () => {
     check(
       fc.property(fc.array(fc.constantFrom(true, false, null), { minLength: 0, maxLength: 9 }), (votes) => {
         const granted = votes.filter((v) => v === true).length;

@@ -8,10 +8,10 @@ import { runScript } from './support/script.js';
 const DIR = join(import.meta.dirname, '../../testdata/raft');
 const REWRITE = process.env.KEEL_TEST_REWRITE === '1' || process.env.KEEL_REWRITE === '1';
 
-describe('scripts', () => {
+describe("raft's datadriven scripts", () => {
   const files = readdirSync(DIR).filter((f) => f.endsWith('.txt'));
 
-  it('are at least 30', () => expect(files.length).toBeGreaterThanOrEqual(30));
+  it('number at least 30', () => expect(files.length).toBeGreaterThanOrEqual(30));
 
   for (const file of files) {
     it(file, () => {

@@ -66,7 +66,7 @@ function run(batch: number, rounds: number): { steps: number; committed: number;
   return { steps, committed: leader.commitIndex, ms: (user + system) / 1000 };
 }
 
-it('steps', () => {
+it('prints how many steps per second raft takes', () => {
   for (const batch of [1, 32]) {
     run(batch, 2000);
     const { steps, committed, ms } = run(batch, Math.ceil(30_000 / batch));

@@ -92,7 +92,7 @@ describe('a member that needs a snapshot', () => {
     expect(cluster.put(third)).toBe('ok');
   });
 
-  test('gets level with one snapshot although the log is cut many times meanwhile, which is then released', () => {
+  test('catches up with one snapshot although the log is compacted many times meanwhile, and the kept log is then released', () => {
     const cluster = new Cluster(SHORT_LOG);
     const late = cluster.laggard(60, 20_000, 200_000);
     const segments = (): number => cluster.lead.disk.list(`/${cluster.lead.name}/member/wal`).length;
@@ -124,8 +124,8 @@ describe('a member that needs a snapshot', () => {
   });
 });
 
-describe('over a thin line', () => {
-  test('a member catches up from the log in the time that the line needs, without losing its leader', () => {
+describe('replication over a low-bandwidth link', () => {
+  test('a member catches up from the log at the speed of the link, without losing its leader', () => {
     const cluster = new Cluster();
     const term = raftOf(cluster.lead).term;
     const late = cluster.laggard(30, 100_000, 100_000);
@@ -145,7 +145,7 @@ describe('over a thin line', () => {
   });
 });
 
-describe('over a long line', () => {
+describe('leases over a high-latency link', () => {
   test.each([175, 1000])('a follower %i ms from the leader answers linearizable reads', (delayMs) => {
     const cluster = new Cluster({ electionMs: 5000 });
     const { follower } = cluster;
@@ -217,7 +217,7 @@ describe('a lease that is being renewed', () => {
   });
 });
 
-test('a leader keeps its lead if all disks hang', () => {
+test('a leader stays leader if all disks hang', () => {
   const cluster = new Cluster();
   const { lead } = cluster;
   for (const node of cluster.nodes) node.hangDisk();

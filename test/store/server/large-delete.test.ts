@@ -72,7 +72,7 @@ function deleteAll(it: DiskLab, way: Way, within: (node: SimNode, member: Member
 }
 
 describe.each(WAYS)('a %s that takes more than a turn', (way) => {
-  test('is atomic for a read in between', () => {
+  test('a large delete is atomic for a concurrent read', () => {
     const it = lab(1);
     const counts: number[] = [];
     const req = { ...makeRangeRequest(), ...ALL, serializable: true, countOnly: true };
@@ -96,7 +96,7 @@ describe.each(WAYS)('a %s that takes more than a turn', (way) => {
     expect(it.nodes.map((node) => it.rowsOf(node).size)).toEqual([0, 0, 0]);
   });
 
-  test('is finished before the member stops', () => {
+  test('a large delete is finished before the member stops', () => {
     const it = lab(3);
     const leader = it.leader as SimNode;
     const stopped: string[] = [];

@@ -6,7 +6,7 @@ const SOUND: Round = { pauseMs: 1000, renewals: 50, failedRenewals: 0, leasesLos
 const rounds = (count: number, figures: Partial<Round> = {}): Round[] => Array(count).fill({ ...SOUND, ...figures });
 const problems = (keel: Round[], etcd: Round[]) => judge({ name: 'x', title: '', elects: true, keel, etcd }).problems;
 
-test('test:hosts takes a longer election for noise in one round, and for a problem in twenty', () => {
+test('test:hosts treats a longer election as noise in one round, and as a problem in twenty', () => {
   expect(problems(rounds(1, { pauseMs: 1500 }), rounds(1))).toEqual([]);
   expect(problems(rounds(20, { pauseMs: 1500 }), rounds(20))).toEqual(["pause 1.5 times etcd's"]);
   expect(problems(rounds(100, { pauseMs: 1190 }), rounds(100))).toEqual([]);

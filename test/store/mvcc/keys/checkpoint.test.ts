@@ -196,7 +196,7 @@ class Run {
 
 describe('an index checkpoint', () => {
   let used = 0;
-  it('restores what the rows say, whenever it was taken and whatever was written afterwards', () => {
+  it('restores the same index as a scan of the rows, whenever it was taken', () => {
     check(
       fc.property(fc.array(anyStep, { maxLength: 80, size: 'max' }), (steps) => {
         const run = new Run();

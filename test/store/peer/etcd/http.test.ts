@@ -21,7 +21,7 @@ function read(text: string, size: number, closes = false): string[] {
 }
 
 describe.each([1, 5, 1000])('HTTP in chunks of %i bytes', (size) => {
-  test('has bodies with a length, in chunks, and none', () => {
+  test('the peer HTTP reader accepts bodies with a length, chunked bodies and no body', () => {
     const requests = [
       'POST /raft HTTP/1.1\r\nContent-Length: 3\r\n\r\nabc',
       'GET /members HTTP/1.1\r\nHost: x\r\n\r\n',
@@ -34,7 +34,7 @@ describe.each([1, 5, 1000])('HTTP in chunks of %i bytes', (size) => {
     ]);
   });
 
-  test('has responses that last as long as the connection', () => {
+  test('the peer HTTP reader accepts responses that end with the connection', () => {
     const responses = 'HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 204 No Content\r\n\r\nHTTP/1.1 200 OK\r\n\r\nstream';
     expect(read(responses, size)).toEqual(['HTTP/1.1 204 No Content: ']);
     expect(read(responses, size, true)[1]).toBe('HTTP/1.1 200 OK: stream');
@@ -50,7 +50,7 @@ describe.each([1, 5, 1000])('HTTP in chunks of %i bytes', (size) => {
   });
 });
 
-test('writes what it reads', () => {
+test('the peer HTTP reader reads what the writer wrote', () => {
   const bytes = Buffer.concat(httpMessage('GET / HTTP/1.1', { Host: 'x' }, Buffer.from('body'))).toString();
   expect(read(bytes, 3)).toEqual(['GET / HTTP/1.1: body']);
 });

@@ -52,7 +52,7 @@ describe('streams between members', () => {
   });
 });
 
-describe('contexts', () => {
+describe('raft message contexts between Keel and etcd', () => {
   test('an etcd follower acknowledges our round of reads and our commit index', () => {
     const codec = ours();
     const sent = codec.encode(message(MessageKind.Heartbeat, 1n, 2n, { context: 12, commit: 99 }));
@@ -89,7 +89,7 @@ describe('contexts', () => {
     expect(new RaftCodec(new Rng(2)).decode(answer)).toBeNull();
   });
 
-  test('what only our members know is not sent', () => {
+  test('fields that only Keel knows are not sent to etcd', () => {
     const vote = message(MessageKind.Vote, 1n, 2n, { index: 5, logTerm: 6, commit: 4, commitTerm: 6, context: 1 });
     const sent = RaftMessage.decode(ours().encode(vote) as Buffer);
     expect({ ...sent, context: sent.context.toString() }).toMatchObject({

@@ -245,7 +245,7 @@ describe('without a safe repair', () => {
     expect(c.up).toBe(true);
   });
 
-  test('a single member stops and names the way out, and its data stay in place', () => {
+  test('a single member stops and names the remedy, and its data stay in place', () => {
     const lab = new DiskLab({ seed: 7, size: 1 });
     lab.start();
     lab.load(1500);

@@ -91,7 +91,7 @@ describe('rounds of ReadIndex', () => {
     expect(log).toEqual(['a ready 0']);
   });
 
-  test('overlap on a long line, and an answer confirms the rounds that began before its request', () => {
+  test('overlap on a high-latency link, and an answer confirms the rounds that began before its request', () => {
     const { asked, log, indexer, add } = setup();
     for (const [name, at] of Object.entries({ a: 0, b: 100, c: 200 })) {
       add(name, at);

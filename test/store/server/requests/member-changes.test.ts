@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Member } from '../../../../src/store/server/index.js';
 import { NO_DEADLINE, Serving } from './members-support.js';
 
-test.each([1, 2, 3])('a follower that is asked to remove itself answers that it has (seed %i)', (seed) => {
+test.each([1, 2, 3])('a follower that is asked to remove itself answers with success (seed %i)', (seed) => {
   const cluster = new Serving({ seed });
   const outcome = cluster.call(cluster.follower, (member, done) =>
     member.memberRemove(member.memberId, NO_DEADLINE, done),
@@ -36,7 +36,7 @@ test('a promotion succeeds when the leader applies it and dies before it answers
   expect(promote()).toBe('ERR_MEMBER_NOT_LEARNER');
 });
 
-test('a leader says that it cannot reach a new member, once a minute, until that has caught up', () => {
+test('a leader logs once a minute that it cannot reach a new member, until the member has caught up', () => {
   const cluster = new Serving();
   cluster.addLearner('n1');
   cluster.run(80_000);
@@ -48,7 +48,7 @@ test('a leader says that it cannot reach a new member, once a minute, until that
   expect(cluster.warnings(learner, 'not serving')).toEqual([]);
 });
 
-test('a new member that no leader talks to says that it waits for one', () => {
+test('a new member that hears from no leader logs that it waits for one', () => {
   const cluster = new Serving();
   cluster.addLearner('n1');
   cluster.run(1000);
@@ -60,7 +60,7 @@ test('a new member that no leader talks to says that it waits for one', () => {
   );
 });
 
-test('a member that restarts alone says that it waits for a connection', () => {
+test('a member that restarts alone logs that it waits for a connection', () => {
   const cluster = new Serving();
   for (const node of cluster.nodes) node.crash('process');
   cluster.node('m1').start();

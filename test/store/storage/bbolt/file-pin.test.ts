@@ -30,7 +30,7 @@ async function scan(pin: BackendPin, bucket: Bucket): Promise<{ rows: Row[]; atO
   }
 }
 
-test('a file has its rows, and the position that its sender names', async () => {
+test('a pinned bbolt file has its rows, and the position that its sender names', async () => {
   const theirs: Row[] = [
     ['cluster', b('clusterVersion'), b('3.5.0')],
     ['meta', b('consistent_index'), Buffer.alloc(8, 1)],
@@ -47,14 +47,14 @@ test('a file has its rows, and the position that its sender names', async () => 
   expect(pin.rowCount).toBe(5);
 });
 
-test('large rows are read a few at a time', async () => {
+test('large rows of a bbolt file are read a few at a time', async () => {
   const rows = Array.from({ length: 9 }, (_, i): Row => ['authUsers', b(`u${i}`), Buffer.alloc(400_000, i)]);
   const found = await scan(await pinOf(await write(rows)), Bucket.authUsers);
   expect(found.rows).toEqual(sorted(rows));
   expect(found.atOnce).toEqual([3, 3, 3]);
 });
 
-test('a row that no member can read ends the snapshot', async () => {
+test('an unreadable row in a bbolt file fails the snapshot', async () => {
   const file = await write([['key', b('no revision'), b('x')]]);
   await expect(pinOf(file)).rejects.toMatchObject({ code: 'ERR_FORMAT' });
 });

@@ -29,7 +29,7 @@ function written(batches: readonly { back: number; count: number; bytes: number 
   return { wal, disk, time, log, readAll };
 }
 
-test('a WAL cursor reads the entries that count, not those that were overwritten, from any index', () => {
+test('a WAL cursor reads the current entries from any index, and skips overwritten ones', () => {
   const batch = fc.record({ back: fc.nat(12), count: fc.integer({ min: 1, max: 15 }), bytes: fc.nat(300) });
   const starts = fc.array(fc.nat(), { minLength: 1, maxLength: 4 });
   check(

@@ -59,7 +59,7 @@ describe('a deferred hard state, whose commit index alone is new,', () => {
     expect(commitNow()).toBe(2);
   });
 
-  test('is written before a snapshot record, which etcd would else ignore', () => {
+  test('is written before a snapshot record, which etcd would otherwise ignore', () => {
     const { time, wal, reopened } = log();
     wal.defer(state(2));
     wal.saveSnapshot(walSnapshot({ index: 2, term: 1, confState: { voters: [1n], learners: [] } }), nothing);

@@ -13,8 +13,8 @@ import { DIR, diskWith, entry, expected, IDENTITY, MARK, saveNow, show, simDisk 
 const FIXTURE = readFileSync(new URL('../../../testdata/wal/etcd-3.5.16.wal', import.meta.url));
 const FIRST = `${DIR}/${segmentName(0, 0)}`;
 
-describe('a log of etcd', () => {
-  test('is read', () => {
+describe('a write-ahead log written by etcd', () => {
+  test('is read by Keel', () => {
     const { disk } = diskWith(new Map([[FIRST, FIXTURE]]));
     const opened = Wal.open(disk, DIR, { index: 0, term: 0 });
     expect(opened.metadata).toEqual(IDENTITY);
@@ -75,7 +75,7 @@ describe('WAL file names', () => {
   });
 });
 
-describe('saved entries', () => {
+describe('entries saved in the write-ahead log', () => {
   test('are read back, of any size, in any batches and over segments', () => {
     const size = fc.oneof(fc.nat(40), fc.nat(600), fc.integer({ min: 8000, max: 8400 }), fc.constant(70_000));
     const batch = fc.record({ sizes: fc.array(size, { maxLength: 5 }), state: fc.boolean(), sync: fc.boolean() });

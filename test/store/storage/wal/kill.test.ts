@@ -106,7 +106,7 @@ async function read(wal: string) {
 }
 
 describe.each([true, false])('a log whose process is killed (disk drops unsynced writes: %s)', (lossy) => {
-  test('has every acknowledged entry after each of several kills', async () => {
+  test('a write-ahead log has every acknowledged entry after each of several kills', async () => {
     const wal = join(dir, `stream-${lossy}`, 'member', 'wal');
     let acked = 0;
     for (let round = 0; round < 4; round++) {
