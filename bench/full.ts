@@ -13,7 +13,7 @@ const PUTS_PER_TXN = 100;
 const IN_FLIGHT = 16;
 const VALUE = Buffer.alloc(256, 'full ');
 
-/** On a store of `keys` keys: the fill itself, and what it is like to live with. In this order, on one pair of clusters. */
+/** Rounds on a store of `keys` keys: the fill, then the work on the full store. They run in order on one pair of clusters. */
 export function fullRounds(options: BenchOptions): Round[] {
   const count = options.keys.toLocaleString('en');
   const round = (
@@ -117,7 +117,7 @@ async function fill(system: System, keys: number): Promise<Metrics> {
   };
 }
 
-/** What is resident when nothing has been asked for a while: flushes and collections of garbage are through. */
+/** Resident memory after an idle time, when flushes and garbage collections are over. */
 async function residentAfter(system: System): Promise<Metrics> {
   await delay(10_000);
   const memory = system.memory();

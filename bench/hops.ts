@@ -32,7 +32,7 @@ const STEPS = [
   'leader to client: socket, wake',
 ] as const;
 
-/** One client with one put in flight on three members. @returns a table of what each step takes, in Markdown */
+/** Measures one client with one put in flight on three members. @returns a table of what each step takes, in Markdown */
 export async function measureHops(options: BenchOptions): Promise<string> {
   const cluster = await Cluster.start({
     kind: 'keel',

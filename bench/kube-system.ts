@@ -18,7 +18,7 @@ process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
 
-/** Which API server, and what it keeps its state in. */
+/** The API server under test, and its store. */
 export type KubeSubject = 'keel kube' | 'keel kube on etcd' | 'kube-apiserver on etcd' | 'kube-apiserver on keel';
 
 /** An API server as a process of its own, on one member. */
@@ -53,7 +53,7 @@ export class KubeSystem {
       '--bind-address=127.0.0.1',
       `--token-auth-file=${tokens}`,
       '--authorization-mode=RBAC',
-      // Nobody makes the account of each namespace where there are no controllers.
+      // Without controllers, no namespace gets its default ServiceAccount.
       '--disable-admission-plugins=ServiceAccount',
       '--service-cluster-ip-range=10.96.0.0/16',
       ...(store === null ? [] : [`--etcd-servers=http://${store.endpoints[0]}`]),
@@ -126,7 +126,7 @@ export class KubeSystem {
   }
 }
 
-/** What a kube-apiserver insists on besides. */
+/** Further flags that a kube-apiserver requires. */
 function ownFlags(dir: string): string[] {
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const key = join(dir, 'sa.key');

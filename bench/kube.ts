@@ -128,7 +128,7 @@ async function begin(system: KubeSystem): Promise<Metrics> {
   const body = JSON.stringify({ metadata: { name: 'bench' } });
   const { status } = await system.load.call({ method: 'POST', path: '/api/v1/namespaces', body });
   if (status !== 201) throw new Error(`the namespace could not be made: ${status}`);
-  // For compilers and caches.
+  // Warm up the JIT compilers and caches.
   let left = WARM_UP;
   const path = '/apis/coordination.k8s.io/v1/namespaces/bench/leases';
   const lease = (): Call => ({ method: 'POST', path, body: JSON.stringify({ metadata: { name: `warm-${left}` } }) });
@@ -173,7 +173,7 @@ function podText(i: number): string {
   });
 }
 
-/** From sending a write to having its event, at each watcher. */
+/** Measures the time from sending a write to receiving its event, at each watcher. */
 async function watch(system: KubeSystem, durationMs: number): Promise<Metrics> {
   const { load } = system;
   const path = '/apis/coordination.k8s.io/v1/namespaces/bench/leases';

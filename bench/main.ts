@@ -86,7 +86,7 @@ async function measure(options: BenchOptions): Promise<Report> {
       });
       continue;
     }
-    // What changes the store for good starts on an empty one each time.
+    // Rounds that change the store permanently start on an empty one each time.
     for (let i = 0; i < options.repeat; i++)
       await withSystems(options, versions, (systems) => runAll(ours, systems, i, results, notes));
   }

@@ -8,7 +8,7 @@ import type { System } from './system.js';
 
 const HOST = '127.0.0.1';
 
-/** What each of very many idle things costs in memory, of the member that holds it. */
+/** Rounds that measure a member's memory for each of very many idle objects. */
 export function manyRounds(options: BenchOptions): Round[] {
   const scale = Math.min(1, options.keys / 1_000_000);
   const streams = Math.round(10_000 * scale);

@@ -10,7 +10,7 @@ export interface Metrics {
   cpuMicros: number;
   /** Milliseconds; null where the generator does not tell. */
   latency: { p50: number; p99: number; p999: number; max: number } | null;
-  /** Something of which less is better: a time, an amount of memory. */
+  /** A measurement for which less is better: a time or an amount of memory. */
   amount?: { value: number; unit: 'ms' | 'MiB' | 'bytes' };
   /** Bytes of an answer, where the generator tells: equal work has equal answers. */
   bytesPerAnswer?: number;

@@ -6,7 +6,7 @@ export interface Load {
   streams: number;
 }
 
-/** What can be named in `--only`: each is some rounds that share a subject. */
+/** Names for `--only`. Each is a group of rounds with one subject. */
 export const GROUPS = [
   'put',
   'range',
@@ -31,19 +31,19 @@ export const GROUPS = [
 export type Group = (typeof GROUPS)[number];
 
 export interface BenchOptions {
-  /** Path of a real etcd to run beside. */
+  /** Path of a real etcd to compare with. */
   etcd: string | undefined;
-  /** Path of a real kube-apiserver to run beside ours, on that etcd. */
+  /** Path of a real kube-apiserver to compare with; it runs on that etcd. */
   kubeApiserver: string | undefined;
-  /** What is measured: `etcd` puts a second etcd in our place, which shows how much of a difference is noise. */
+  /** System under test. `etcd` puts a second etcd in Keel's place, which shows how much of a difference is noise. */
   subject: 'keel' | 'etcd';
   durationMs: number;
-  /** Of each round of the group latency. */
+  /** Duration of each round of the group `latency`. */
   tailMs: number;
   loads: Load[];
   /** Clients and connections of the matrix. */
   matrix: Load[];
-  /** Of the fan-out, each number a round. */
+  /** Watcher counts of the fan-out, one round each. */
   watchers: number[];
   /** Keys of the fill. */
   keys: number;
@@ -121,7 +121,7 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
     kubeApiserver: values['kube-apiserver'],
     subject,
     durationMs: seconds * 1000,
-    // One answer in a hundred decides: a single hiccup of the disk is more than that of two seconds.
+    // p99 needs a longer round: in two seconds, a single stall of the disk delays more than 1% of the answers.
     tailMs: 1000 * (values.tail === undefined ? 3 * seconds : positive('--tail', values.tail)),
     loads: values.clients.split(',').map((text) => parseLoad('--clients', text)),
     matrix: values.matrix.split(',').map((text) => parseLoad('--matrix', text)),

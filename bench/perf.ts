@@ -19,7 +19,7 @@ async function checkPerf(system: System): Promise<Metrics> {
   const text = await outputOf(program, ['--endpoints', endpoint, 'check', 'perf', '--load', 'xl']);
   const elapsedMs = performance.now() - began;
   const spent = system.cpu() - cpu;
-  // Its own words: `FAIL: Throughput too low: 4250 writes/s`, or `PASS: Throughput is 14999 writes/s`.
+  // The program prints `FAIL: Throughput too low: 4250 writes/s`, or `PASS: Throughput is 14999 writes/s`.
   const told = /Throughput[^\d]*(\d+) writes\/s/.exec(text);
   const made = (await system.revision()) - revision;
   if (!told && made < 1000) throw new Error(`etcdctl check perf: ${text.slice(-300)}`);
@@ -35,7 +35,7 @@ async function checkPerf(system: System): Promise<Metrics> {
   };
 }
 
-/** What it says on both, whether or not it calls that a success: a machine that is slow "fails". */
+/** Returns stdout and stderr whatever the exit code, since the check "fails" on a slow machine. */
 function outputOf(program: string, args: string[]): Promise<string> {
   return new Promise((resolve) => {
     execFile(program, args, { timeout: 120_000 }, (_err, stdout, stderr) => resolve(`${stdout}${stderr}`));

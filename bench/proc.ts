@@ -19,7 +19,7 @@ export function residentBytes(pid: number): number {
 
 export interface ProcessMemory {
   resident: number;
-  /** Of it, pages of mapped files: the system's cache, which it can take back; a store that is mapped counts there. */
+  /** Resident pages of mapped files, which the system can reclaim. A memory-mapped store counts here. */
   files: number;
 }
 
@@ -29,7 +29,7 @@ export function processMemory(pid: number): ProcessMemory {
   return { resident: of('VmRSS'), files: of('RssFile') + of('RssShmem') };
 }
 
-/** What the metrics were taken on, in one line each. */
+/** Describes the machine of a run, one line for each property. */
 export function machine(folder: string): Record<string, string> {
   return {
     cpu: `${cpus().length} x ${cpus()[0]?.model.trim() ?? 'unknown'}`,

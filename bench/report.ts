@@ -10,7 +10,7 @@ export interface RoundReport {
 
 export interface Report {
   machine: Record<string, string>;
-  /** What was asked for, as on the command line. */
+  /** Options of the run, as on the command line. */
   options: Record<string, string>;
   /** Ours first, then what it is compared with. */
   systems: { label: string; version: string }[];
@@ -94,12 +94,12 @@ function result(metrics: Metrics): string {
   return perSecond > 0 ? `${Math.round(perSecond).toLocaleString('en')} /s` : '-';
 }
 
-/** What two systems are compared by. */
+/** The number by which two systems are compared. */
 export function resultOf(metrics: Metrics): number {
   return metrics.amount?.value ?? metrics.perSecond;
 }
 
-/** What a reader of the metrics must know, e.g. that two systems' answers differ, so that their rates cannot be compared. */
+/** Caveats for the reader, e.g. that two systems' answers differ, so that their rates cannot be compared. */
 function remarks(own: Metrics, reference: Metrics | undefined): string {
   const [a, b] = [own.bytesPerAnswer ?? 0, reference?.bytesPerAnswer ?? 0];
   const unequal = a > 0 && b > 0 && Math.abs(a - b) > 0.05 * b + 16;

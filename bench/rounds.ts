@@ -43,7 +43,7 @@ export interface Round {
   run(system: System): Promise<Metrics>;
 }
 
-/** What is measured, in order. */
+/** The rounds of the benchmark, in order. */
 export function rounds(options: BenchOptions): Round[] {
   const h2load = options.generator === 'auto' ? onPath('h2load') : undefined;
   const main = options.loads[0]!;
@@ -166,7 +166,7 @@ async function measureClosed(
   const result = await drive(options.durationMs);
   const metrics = toMetrics(result, system.cpu() - cpu, h2load ? 'h2load' : 'own');
   if (writes) {
-    // What was answered must have been done: the generator does not read the answers.
+    // The generator does not read the answers, so check that the acknowledged writes happened.
     const made = (await system.revision()) - revision;
     if (made < result.done) metrics.failed += result.done - made;
   }

@@ -2,7 +2,7 @@ import type { Metrics } from './metrics.js';
 
 type Metric = 'rate' | 'cpu' | 'p99' | 'amount';
 
-/** The rounds that say most, each with its words, the round's name and the metric that is compared. */
+/** A headline round: its label, the pattern of its name and the metric that is compared. */
 type Headline = readonly [work: string, round: RegExp, metric: Metric];
 
 const STORE: readonly Headline[] = [

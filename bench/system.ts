@@ -14,7 +14,7 @@ import { cpuMicros, processMemory, residentBytes } from './proc.js';
 const PROBE = new URL('./probe.mjs', import.meta.url).href;
 const PROBE_FILE = join(tmpdir(), `keel-bench-probe-${process.pid}`);
 
-/** What bench/probe.mjs writes. */
+/** Output of bench/probe.mjs. */
 interface Probed {
   over20: { raw: number; own: number };
   worst: { raw: number[]; own: number[] };

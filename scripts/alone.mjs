@@ -7,7 +7,7 @@ export const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 const ASK_MS = 200;
 const TELL_MS = 5000;
 
-/** Does the work as soon as no other process has `folder`/dist.lock; `onWait` hears, again and again, of the one that has it. */
+/** Runs `work` once no other process holds `folder`/dist.lock. `onWait` is called repeatedly with the holder. */
 export async function alone(folder, work, onWait) {
   const lock = join(folder, 'dist.lock');
   for (let waited = 0; !take(folder, lock); waited += ASK_MS) {
@@ -20,7 +20,7 @@ export async function alone(folder, work, onWait) {
     await new Promise((resolve) => setTimeout(resolve, ASK_MS));
   }
   const leave = () => giveBack(folder, lock);
-  // Who runs a program meanwhile listens as well, and ends us when that has ended.
+  // A caller that runs a child process has its own listener, and exits when the child has ended.
   const end = (signal) => process.listenerCount(signal) > 1 || process.exit(128 + constants.signals[signal]);
   for (const signal of SIGNALS) process.on(signal, end);
   process.once('exit', leave);
@@ -49,7 +49,7 @@ function take(folder, lock) {
   }
 }
 
-/** In one step, so that nobody takes it half removed. */
+/** Releases the lock atomically, so that no process finds it half removed. */
 function giveBack(folder, lock) {
   const own = join(folder, `dist.lock.${process.pid}`);
   try {
@@ -78,7 +78,7 @@ function isAlive(pid) {
   }
 }
 
-/** Folders of builds that were killed; nobody builds but us. */
+/** Removes the folders of killed builds. The caller holds the lock. */
 function removeLeftovers(folder) {
   for (const name of readdirSync(folder)) {
     if (/^dist(-\w+)?(\.old)?\.\d+$/.test(name)) rmSync(join(folder, name), { recursive: true, force: true });

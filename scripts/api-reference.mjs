@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { parseAst } from 'rolldown/parseAst';
 import { root } from './ensure.mjs';
 
-/** Its types have hundreds of fields, which Kubernetes' own reference describes. */
+/** This file's types have hundreds of fields, which Kubernetes' own reference describes. */
 const KUBERNETES_TYPES = /api-types\.d\.ts$/;
 
 export function apiReference() {

@@ -15,7 +15,7 @@ const HELPERS = /[\\/](go[\\/]\w+|own|did-you-mean|page-file|start-options)\.js$
 const small = { minify: { mangle: false, compress: false, codegen: { removeWhitespace: true } } };
 
 await packPrograms(['keelctl', 'keelutl'], { ...small, chunkFileNames: named('') });
-// Its lines stay lines: they are in the stacks that people report, and in profiles.
+// The output keeps its line breaks, for readable stack traces and profiles.
 // The program of a thread lies beside the code that names it.
 await packPrograms(['keel', 'keel/kube-controllers'], {
   chunkFileNames: named('keel-'),
@@ -43,11 +43,11 @@ async function packPrograms(names, to) {
     },
     { dir: cli, format: 'esm', entryFileNames: '[name].js', ...to },
   );
-  // They were of the compiler's files.
+  // These files belonged to the compiler's unbundled output.
   for (const name of names) rmSync(join(cli, `${name}.js.map`), { force: true });
 }
 
-/** What several commands share is called after DIST, which may be a folder for the time of the build. */
+/** Shared chunks would be named after DIST, which may be a temporary folder of the build. */
 function named(prefix) {
   return ({ name }) => `packed/${prefix}${name.startsWith('dist') ? 'common' : name}.js`;
 }
@@ -58,7 +58,7 @@ function isPackage(id) {
 
 async function pack(options, to) {
   const bundle = await rolldown({ platform: 'node', logLevel: 'warn', ...options });
-  // One character above Latin-1 makes V8 keep a whole file at two bytes each, for as long as the program runs.
+  // A single character above Latin-1 makes V8 keep a whole file at two bytes each, for as long as the program runs.
   await bundle.write({ charset: 'ascii', ...to });
   await bundle.close();
 }

@@ -1,5 +1,5 @@
 /**
- * What `npm start`, `npm test` and the rest do for themselves on a fresh clone: install and build, and neither where
+ * The steps that `npm start`, `npm test` and the rest do for themselves on a fresh clone: install and build, and neither where
  * it is done already. Only Node's own modules are imported here, since nothing else may be installed yet.
  */
 import { spawn, spawnSync } from 'node:child_process';
@@ -26,9 +26,9 @@ export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
 const isWindows = process.platform === 'win32';
 const NODE_MAJOR_MIN = 20;
-/** How long a program may say nothing before we say that it is at work. */
+/** Silence of a child process after which a progress message is printed. */
 const SILENCE_MS = 5000;
-/** Tells `prepare` that whoever runs npm builds as well. */
+/** Tells `prepare` that the caller of npm runs the build itself. */
 export const NO_PREPARE = 'KEEL_NO_PREPARE';
 
 /** Installs the dependencies that package-lock.json names, unless exactly these are installed. */
@@ -84,7 +84,7 @@ async function run(doing, command, argv, { env = process.env, stdio = ['ignore',
     child.stdout?.on('data', (chunk) => interruption ?? process.stdout.write(chunk));
     child.stderr?.on('data', (chunk) => interruption ?? process.stderr.write(chunk));
     child.once('error', (error) => resolve({ status: null, error }));
-    // With pipes this is when the last process has gone that had them: the compiler's launcher ends before the compiler.
+    // `close` waits for every process that holds the pipes: the compiler's launcher exits before the compiler.
     child.once('close', (status) => resolve({ status }));
   });
   clearInterval(timer);
@@ -98,7 +98,7 @@ function killGroup(pid) {
     if (isWindows) spawnSync('taskkill', ['/pid', String(pid), '/t', '/f'], { stdio: 'ignore' });
     else process.kill(-pid, 'SIGKILL');
   } catch {
-    // It has ended already.
+    // The process has ended already.
   }
 }
 
@@ -222,7 +222,7 @@ async function compile(config, outDir) {
   return status === 0;
 }
 
-/** What is not TypeScript and is needed at run time (a worker's .mjs, a .json) goes where the compiled files are. */
+/** Copies run-time files that are not TypeScript (a worker's .mjs, a .json) to the compiled files. */
 function copyAssets(from, to) {
   for (const file of listFiles(from)) {
     if (/\.(tsx?|md)$/.test(file)) continue;

@@ -1,6 +1,6 @@
 /**
  * `npm test`: installs and builds what is missing, then runs vitest; further arguments go to vitest.
- * It runs the quick tests, or every test of the files that are named; test/README.md describes the tiers.
+ * Runs the quick tests, or every test of the files that are named; test/README.md describes the tiers.
  *   --extended the slow tests and those with outside programs (npm run test:extended)
  *   --all      both, and *.long.test.ts (npm run test:all)
  *   --quick    the quick tests alone, also of files that are named
@@ -22,7 +22,7 @@ if (take('--rewrite')) env.KEEL_TEST_REWRITE = '1';
 const tier = chooseTier();
 if (tier === undefined) delete env.KEEL_TEST_TIER;
 else env.KEEL_TEST_TIER = tier;
-// In a file or a pipe the closing lines are to be read by programs too.
+// No colours in a file or a pipe, where programs read the summary.
 if (!process.stdout.isTTY && env.FORCE_COLOR === undefined) env.NO_COLOR = '1';
 
 if (args.length === 0) {
@@ -46,7 +46,7 @@ const vitest = spawn(
   { cwd: root, env, stdio: 'inherit' },
 );
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
-  // From a terminal vitest gets the signal itself; here it is only kept from ending us before vitest has cleaned up.
+  // In a terminal vitest gets the signal itself. This listener keeps us alive until vitest has cleaned up.
   process.on(signal, () => process.stdin.isTTY || vitest.kill(signal));
 }
 vitest.on('error', (error) => end(1, error.message));

@@ -33,11 +33,11 @@ export interface Call {
 
 const READ_BYTES = 1 << 16;
 const RECEIVE_WINDOW = 0x40000000;
-/** SETTINGS_MAX_FRAME_SIZE at its least. A message is to fit a stream's first window: nothing is sent on credit. */
+/** The smallest SETTINGS_MAX_FRAME_SIZE. A message must fit a stream's initial window: flow control is not tracked. */
 const FRAME_BYTES_MAX = 16_384;
 
 /**
- * One HTTP/2 connection of the load: calls go out in one write a turn, answers cost a few field reads. It does not
+ * An HTTP/2 connection of the load: calls go out in one write a turn, answers cost a few field reads. It does not
  * look into trailers: an answer with a message is a success.
  */
 export class LoadConnection {
@@ -54,7 +54,7 @@ export class LoadConnection {
   #out = Buffer.allocUnsafe(1 << 16);
   #outLength = 0;
   #flushScheduled = false;
-  /** One for all reads: what is left of a frame stands at its beginning. */
+  /** Buffer for all reads. An incomplete frame stays at its beginning. */
   readonly #in = Buffer.allocUnsafeSlow(2 * READ_BYTES);
   #left = 0;
   #sendWindow = 65_535;

@@ -28,7 +28,7 @@ export interface DriveOptions {
 export async function driveClosed(
   options: DriveOptions & {
     streams: number;
-    /** So many answers are waited for, however long that takes; default none. */
+    /** Minimum number of answers to wait for, however long that takes; default 0. */
     atLeast?: number;
   },
 ): Promise<DriveResult> {

@@ -13,7 +13,7 @@ export interface FanOutResult {
   latency: Histogram;
 }
 
-/** One writer with `inFlight` puts on one key, and watchers of its prefix, each on a stream of its own. */
+/** Runs one writer with `inFlight` puts on one key, and watchers of its prefix, each on a stream of its own. */
 export async function driveFanOut(options: {
   host: string;
   writerPort: number;

@@ -41,7 +41,7 @@ export function writeFrameHeader(
   out.writeUInt32BE(stream, at + 5);
 }
 
-/** What we announce: streams may send us all they like (no window of ours is ever in the way). */
+/** Our SETTINGS: windows so large that flow control never holds the server back. */
 export function clientSettings(): Buffer {
   const payload = Buffer.alloc(12);
   payload.writeUInt16BE(4, 0); // SETTINGS_INITIAL_WINDOW_SIZE

@@ -45,7 +45,7 @@ export async function runH2load(options: {
   child.stderr.on('data', (chunk) => {
     output += chunk;
   });
-  // It measures from when all are connected, so a server that leaves one waiting would keep it going for ever.
+  // h2load starts measuring when all clients are connected, so one that is left waiting would block it for ever.
   const timer = setTimeout(() => child.kill('SIGKILL'), seconds * 1000 + PATIENCE_MS);
   const code = await new Promise((resolve, reject) => {
     child.once('error', reject);

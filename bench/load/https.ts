@@ -23,7 +23,7 @@ export interface Closed {
   bytes: number;
   elapsedMs: number;
   latency: Histogram;
-  /** Of the first that failed. */
+  /** Error of the first failed request. */
   problem: string;
 }
 
@@ -41,7 +41,7 @@ export class HttpsLoad {
 
   constructor(target: Target) {
     this.#target = target;
-    // Its certificate is its own; who it is does not matter here.
+    // The server's certificate is self-signed, and its identity does not matter here.
     this.#agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
   }
 
@@ -101,7 +101,7 @@ export class HttpsLoad {
     });
   }
 
-  /** So many at once, each after its answer the next, until `next` has no more or the time is over. */
+  /** Closed loop with `atOnce` requests in flight, until `next` has no more or the time is over. */
   async closed(atOnce: number, durationMs: number, next: () => Call | null, http2 = false): Promise<Closed> {
     const result: Closed = { done: 0, failed: 0, bytes: 0, elapsedMs: 0, latency: new Histogram(), problem: '' };
     const began = performance.now();

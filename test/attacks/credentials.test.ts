@@ -31,7 +31,7 @@ import { report } from './support/report.js';
 import type { Vitals } from './support/victim.js';
 import { Victim } from './support/victim.js';
 
-// Who is not who he says, or wants more than he may.
+// Clients with false credentials, or with requests beyond their permissions.
 
 const DENIED = '7 etcdserver: permission denied';
 const BAD_TOKEN = '16 etcdserver: invalid auth token';
@@ -91,7 +91,7 @@ beforeAll(async () => {
   caller = new AuthCaller(victim.endpoint, credentialsOf(certs.good));
   byEtcdsRule = new AuthCaller(relaxed.endpoint);
   for (const one of [caller, byEtcdsRule]) await makeUsers(one);
-  // By the name in his certificate, so that no change of the rules outdates him.
+  // The client authenticates by certificate, which no auth change invalidates.
   honest = await Honest.start(victim.endpoint, credentialsOf(certs.honest));
   await pause(300);
   before = await victim.vitals();
@@ -229,7 +229,7 @@ describe('auth tokens under attack', () => {
     };
     for (const [trick, token] of Object.entries(tricks)) expect(await ask(token), trick).toBe(BAD_TOKEN);
     expect(await ask(made(claims))).toBe('OK');
-    // A user who never was, rightly signed: whoever has the key may say so, and nobody is behind it.
+    // A validly signed token of a user that does not exist has no permissions.
     expect(await ask(made({ ...claims, username: 'nobody' }))).not.toBe('OK');
     expect(await byEtcdsRule.call(KV.Range, { key: 'b' })).toEqual({
       ok: false,

@@ -24,9 +24,9 @@ import { report } from './support/report.js';
 import type { Vitals } from './support/victim.js';
 import { Victim } from './support/victim.js';
 
-// Floods over HTTP/2. An honest client goes on all the while, and afterwards the member keeps no more than before.
+// Floods over HTTP/2. A well-behaved client works throughout, and afterwards the member holds no more than before.
 
-/** Two cores are shared with whoever floods: what is bounded here is standstill. */
+/** The flooder shares the cores with the member, so this bound only detects a standstill. */
 const WORST_MS = 5000;
 const MEDIAN_MS = 1000;
 
@@ -66,12 +66,12 @@ const watchOf = (id: number): Buffer =>
     data(id, message(encode('WatchRequest', { create_request: { key: Buffer.from('honest') } }))),
   ]);
 
-/** Frames of client streams, each n of its own. */
+/** Id of the n-th client stream. */
 const idOf = (n: number): number => 2 * n + 1;
 
 interface Flood {
   readonly name: string;
-  /** What it writes, the n-th time. */
+  /** Bytes of the n-th write. */
   readonly bytes: (n: number) => Buffer;
   /** Code of the GOAWAY that ends it; null: it may go on for as long as it likes. */
   readonly code: number | null;
@@ -205,7 +205,7 @@ test.each(floods)('a member survives a flood: $name', async ({ name, bytes, code
     if (name === 'answers that are never read') attacker.stopReading();
     else if (code === null) attacker.onlyCount();
   }
-  // One that is to be cut off goes on until it is.
+  // A flood that should be cut off continues until it is.
   const ms = code === null ? 1000 : 20_000;
   const written = await Promise.all(attackers.map((attacker) => attacker.flood(bytes, ms)));
   if (code !== null) {

@@ -51,10 +51,10 @@ afterAll(async () => {
   await victim.stop();
 });
 
-/** For what may leave the connection open: what has not come by then does not. */
+/** Wait for requests that may leave the connection open: no response is expected after it. */
 const QUIET_MS = 700;
 
-/** Everything that comes back until the connection is closed, or for so long. */
+/** Sends bytes, and returns all that arrives until the connection closes or `ms` have passed. */
 function say(bytes: string | Buffer, ms = 10_000): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect(victim.clientPort, '127.0.0.1');
@@ -122,7 +122,7 @@ describe("the caller's identity at the gateway", () => {
     const alice = caller.tokenOf('alice') as string;
     const root = caller.tokenOf('root') as string;
     expect(await say(range(`Grpc-Metadata-Token: ${root}\r\n`))).toContain('"value":"aGlkZGVu"');
-    // Of two that differ it is never the union.
+    // Two different tokens never give the union of their permissions.
     expect(await say(range(`Grpc-Metadata-Token: ${alice}\r\n`))).toContain('permission denied');
     expect(await say(range(`Grpc-Metadata-Hasleader: true\r\nAuthorization: ${alice}\r\n`))).toContain(
       'permission denied',
@@ -149,7 +149,7 @@ describe("the caller's identity at the gateway", () => {
 });
 
 describe('request smuggling at the gateway', () => {
-  // What would be served if the two sides did not agree where the first one ends.
+  // This request would be served if the two sides disagreed on where the first one ends.
   const hidden = `POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nAuthorization: TOKEN\r\nContent-Length: ${SECRET.length}\r\n\r\n${SECRET}`;
 
   test.each<[string, string]>([

@@ -50,7 +50,7 @@ export function hogSuite(keys: number): void {
     victim = await Victim.start();
     await fill(victim.endpoint, keys, VALUE_BYTES);
     honest = await Honest.start(victim.endpoint);
-    // The cache has what it will have.
+    // Fill the cache first.
     const reader = await RawH2.open(victim.clientPort, [4, 0x7fffffff]);
     reader.onlyCount();
     reader.write(windowUpdate(0, 0x7fff0000 - 65_535), everything(1));
@@ -60,7 +60,7 @@ export function hogSuite(keys: number): void {
     before = await victim.vitals();
     honest.latencies();
   }, 60_000);
-  // Where a test fails too: the next one has them on its hands otherwise.
+  // Clean up after a failed test too, or its connections would disturb the next one.
   afterEach(() => {
     for (const attacker of attacking) attacker.destroy();
   });
@@ -89,7 +89,7 @@ export function hogSuite(keys: number): void {
       for (let id = 1; id < 100; id += 2) attacker.write(everything(id, { sort_target: 3 }));
     await pause(4000);
     const during = await victim.vitals(false);
-    // Of 600 answers of many MiB each.
+    // The bound is for 600 answers of many MiB each.
     expect(kept(during) - kept(before)).toBeLessThan(900 * MIB);
     await finish('ranges that nobody reads', attackers, 6000);
   });

@@ -20,16 +20,16 @@ const call = (path: string): Header[] => [
 
 export interface Sizes {
   readonly keys: number;
-  /** How long big ranges are asked for, one behind the other. */
+  /** Duration of the back-to-back big ranges. */
   readonly rangeMs: number;
-  /** Of the honest client meanwhile, ms. */
+  /** Bound on the p99 latency of the well-behaved client, in ms. */
   readonly p99Ms: number;
   readonly loadMs: number;
 }
 
 const told = process.env.KEEL_ATTACK_REPORT === '1';
 
-/** Clients that mean no harm and want much, beside others that want little. */
+/** Tests of heavy but legitimate clients that share a member with light ones. */
 export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
   describe('a member that serves huge ranges', () => {
     let victim: Victim;
@@ -148,7 +148,7 @@ export function neighbourSuite({ keys, rangeMs, p99Ms, loadMs }: Sizes): void {
             outcomes.ok++;
             continue;
           }
-          // Nothing listens any more: it was not taken by anybody.
+          // The member no longer listens, so it did not accept the write.
           if (result.error.code === 14) outcomes.gone++;
           else outcomes.lost.push(`${result.error.code} ${result.error.message}`);
           await pause(50);

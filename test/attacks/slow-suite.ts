@@ -20,7 +20,7 @@ import { report } from './support/report.js';
 import type { Vitals } from './support/victim.js';
 import { Victim } from './support/victim.js';
 
-// Clients that begin and never come to an end: all at once, since what ends them is time.
+// Clients that never finish a request. They run concurrently, since each waits for a timeout.
 
 let victim: Victim;
 let secure: Victim;
@@ -31,9 +31,9 @@ let before: Vitals;
 interface Slow {
   readonly name: string;
   readonly bytes: Buffer | string;
-  /** One of these bytes every 300 ms. */
+  /** Bytes to send one at a time, every 300 ms. */
   readonly drip?: string;
-  /** What it is told before it is cut off. */
+  /** Expected response before the client is cut off. */
   readonly told?: RegExp;
   /** s */
   readonly within: number;

@@ -41,7 +41,7 @@ describe.skipIf(missing !== undefined)(`completion in bash${missing === undefine
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  /** What bash would offer for a line with the cursor at its end. */
+  /** Completions that bash offers for a line with the cursor at its end. */
   const offered = (line: string, verb = ''): string[] => {
     const script = `
       eval "$(keelctl completion bash ${verb})"

@@ -9,7 +9,7 @@ import { storesNamed } from '../support/stores.js';
 import { needs } from '../support/tiers.js';
 
 /**
- * What the lines of parity.test.ts, on one member, cannot show: a learner that is promoted, leadership that moves, and
+ * Covers what the lines of parity.test.ts, on one member, cannot show: a learner that is promoted, leadership that moves, and
  * commands that ask several endpoints. Told by etcdctl and by keelctl, of Keel and of a real etcd.
  */
 const kinds = storesNamed();
@@ -129,7 +129,7 @@ async function story(cluster: Cluster, program: Program): Promise<string[]> {
   names.ID = /Member +(\w+) added/.exec(added.out)?.[1] ?? '';
   await fresh.join(founders.map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`));
   await say('member list');
-  // A 3.5 says Unavailable here, and etcdctl asks a hundred times before it believes it.
+  // etcd 3.5 answers Unavailable here, and etcdctl retries a hundred times.
   if (cluster.kind === 'keel') await say(LEARNER_HEALTH);
   await until('member promote {ID}');
   await say('member promote {ID}');

@@ -1,4 +1,4 @@
-/** What parity.test.ts has no time for: the two checks, whose figures differ and whose form must not. */
+/** Compares the two `check` commands, too slow for parity.test.ts. Their numbers differ, but their format must not. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { etcdctlBinary } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';

@@ -85,7 +85,7 @@ async function runLine(line: Line, seat: Seat): Promise<CtlResult> {
   const endpoint = cluster.endpoints[0]!;
   const values: Record<string, string> = { ...captured, E: endpoint, D: folder };
   const words = split(line.args).map((w) => w.replace(/\{(\w)\}/g, (_, name: string) => values[name]!));
-  // What completes a command line takes all of it.
+  // Completion commands take the whole command line, so no flag is added.
   const args = words[0]?.startsWith('__') ? words : ['--endpoints', endpoint, ...words];
   const result = await (seat.program === 'etcdctl' ? runEtcdctl : runKeelctl)({
     args,

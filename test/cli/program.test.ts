@@ -159,7 +159,7 @@ describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
       const path = join(folder, 'snapshot.db');
       const run = await runKeelctlProgram({ args: [...at, 'snapshot', 'save', path] });
       if (kind === 'keel' && run.code !== 0) {
-        // The server's part comes later; what matters here is that nothing half is left.
+        // Only check that no partial file is left.
         expect(run.code).toBe(5);
         expect(existsSync(path) || existsSync(`${path}.part`)).toBe(false);
         return;

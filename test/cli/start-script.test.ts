@@ -39,7 +39,7 @@ async function interrupted(env: Record<string, string> = {}): Promise<{ code: nu
   return { code, left: readdirSync(dir) };
 }
 
-/** A compiler that begins at once and does not come to an end. */
+/** A compiler that starts at once and never finishes. */
 const SLOW_TSC = `require('node:fs').mkdirSync(process.argv.at(-1)); console.log('begun'); setTimeout(() => {}, 10000);`;
 
 test(
@@ -76,7 +76,7 @@ test('two concurrent first runs of npm start install once, and a missing package
   const list = '{"packages":{"node_modules/a":{"version":"1.0.0"}}}';
   write('package-lock.json', list);
   write('node_modules/.package-lock.json', list);
-  // Takes a moment, in which the other one comes.
+  // The install takes a moment, during which the second start arrives.
   write(
     'npm.js',
     `setTimeout(() => {

@@ -73,7 +73,7 @@ describe('connecting to a member', () => {
     const proxy = await TcpProxy.start(Number(port));
     client = new KeelClient({ endpoints: `http://pod-0.test:${proxy.port}` });
     await client.put('a', 'b');
-    // Its old address refuses; the new one is another interface of the same port.
+    // The old address refuses; the new one is another interface of the same port.
     address = '127.0.0.2';
     const { port: old } = proxy;
     await proxy.close();

@@ -18,7 +18,7 @@ describeStores('client, three members, long failovers', (kind) => {
     return client;
   };
 
-  /** Brings back whoever was killed or stopped. */
+  /** Restarts or resumes the members that were killed or paused. */
   const heal = async () => {
     for (const m of cluster.members) if (m.process.paused) cluster.resume(m.name);
     await cluster.restart(...cluster.members.filter((m) => !m.process.running).map((m) => m.name));
@@ -53,7 +53,7 @@ describeStores('client, three members, long failovers', (kind) => {
       expect((await client.get('stopped')).kvs[0]?.value.toString()).toBe('v');
       times.push(performance.now() - start);
     }
-    // It was asked once, for a third of the time; then it is known.
+    // The stopped member was tried once, for a third of the timeout, and avoided afterwards.
     expect(times.filter((t) => t > 900).length).toBeLessThanOrEqual(1);
     await client.put('stopped', 'w');
   }, 30_000);

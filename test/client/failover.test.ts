@@ -19,7 +19,7 @@ describeStores('client, three members', (kind) => {
     return client;
   };
 
-  /** Brings back whoever was killed or stopped. */
+  /** Restarts or resumes the members that were killed or paused. */
   const heal = async () => {
     for (const m of cluster.members) if (m.process.paused) cluster.resume(m.name);
     await cluster.restart(...cluster.members.filter((m) => !m.process.running).map((m) => m.name));
@@ -64,7 +64,7 @@ describeStores('client, three members', (kind) => {
     try {
       await more(100);
       await cluster.kill9(await cluster.leader());
-      // Of those that were under way the members that are left can answer a few; the others are the next leader's.
+      // The remaining members can answer a few of the pending writes; the others go to the next leader.
       await more(100);
     } finally {
       stop = true;
@@ -74,7 +74,7 @@ describeStores('client, three members', (kind) => {
     const byKey = new Map(found.kvs.map((kv) => [kv.key.toString(), kv]));
     for (const key of acknowledged) expect(byKey.get(key)?.version, key).toBe(1);
     for (const kv of found.kvs) expect(kv.version, kv.key.toString()).toBe(1);
-    // What was not acknowledged and is there must have been reported as uncertain.
+    // A write that was stored but not acknowledged must have been reported as uncertain.
     const known = new Set([...acknowledged, ...uncertain]);
     for (const key of byKey.keys()) expect(known.has(key), key).toBe(true);
   });
@@ -105,7 +105,7 @@ describeStores('client, three members', (kind) => {
           if (Number(kvs[0]?.value ?? 0) >= n) break;
           const { header } = await writer.put('seq', String(n), { timeoutMs: 5000 });
           if (n % 20 === 10) {
-            // What it has not seen is not to be compacted: that is the next test.
+            // Do not compact revisions that the watch has not seen: the next test covers that.
             while (seen.length < n - 3) await sleep(5);
             await writer.compact(header.revision - 5, { timeoutMs: 5000 }).catch(() => {});
           }
@@ -193,7 +193,7 @@ describeStores('client, three members', (kind) => {
       expect((await waiting.client.get('lock/', { prefix: true })).count).toBe(1);
       await held.unlock();
 
-      // Nobody renews this one's lease from the moment that it has the lock.
+      // This session's lease is no longer renewed once it holds the lock.
       const dying = await Session.open(connect(), { ttl: 2 });
       await new Mutex(dying, 'lock').lock();
       dying.orphan();

@@ -19,7 +19,7 @@ interface Timer {
   fn: () => void;
 }
 
-/** A clock that stands still until it is told to run. */
+/** A clock that advances only when the test runs it. */
 export class VirtualTime {
   now = 0;
   #order = 0;
@@ -61,7 +61,7 @@ export class VirtualTime {
   }
 }
 
-/** One call that arrived at a fake endpoint; the test decides what becomes of it. */
+/** A call that arrived at a fake endpoint; the test decides what becomes of it. */
 export class FakeCall implements Call {
   readonly url: string;
   readonly path: string;
@@ -125,7 +125,7 @@ export class FakeStream implements Stream {
     this.sent.push(request);
   }
 
-  /** From the member. */
+  /** Delivers a reply of the member. */
   push(reply: Buffer): void {
     this.#env.timers.defer(() => {
       if (!this.canceled && !this.ended) this.#handlers.message(reply);
@@ -154,7 +154,7 @@ export class FakeNetwork implements Dialer {
   readonly env: ClientEnv;
   readonly calls: FakeCall[] = [];
   readonly streams: FakeStream[] = [];
-  /** What each endpoint does with a unary call, by URL; absent: the call waits for the test. */
+  /** Handler of unary calls, by endpoint URL. Without one, the call waits for the test. */
   readonly answer = new Map<string, (call: FakeCall) => void>();
   readonly closed: string[] = [];
 

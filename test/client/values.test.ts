@@ -1,7 +1,7 @@
 import { afterAll, expect, test } from 'vitest';
 import { Compare, KeelClient, KeelError, Op } from '../../src/client/index.js';
 
-/** Nobody is there: what is not refused before it is sent ends with a deadline. */
+/** No member listens here, so a call that passes validation ends at its deadline. */
 const client = new KeelClient({ endpoints: 'http://127.0.0.1:1', requestTimeoutMs: 200 });
 afterAll(() => client.close());
 

@@ -45,7 +45,7 @@ function answer({ revision = 0, ...rest }: Answer): Buffer {
   return WatchResponse.encode({ ...makeWatchResponse(), header: makeResponseHeader(1n, 2n, revision, 3), ...rest });
 }
 
-/** What was asked for on a stream: `create k@5`, `cancel 0`, `progress`. */
+/** Requests sent on a stream: `create k@5`, `cancel 0`, `progress`. */
 function asked(stream: FakeStream): string[] {
   return stream.sent.map((bytes) => {
     const r = decodeWatchRequest(bytes);

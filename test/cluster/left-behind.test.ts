@@ -58,7 +58,7 @@ test('members stop when their cluster process is killed', async () => {
 
 test('a cluster stops its members and ends when its stdout is closed', async () => {
   up.stdout!.destroy();
-  // It notices when it has something to tell, as that the member has ended.
+  // The cluster notices the closed stdout at its next write, e.g. when it reports that a member has ended.
   await promisify(execFile)(process.execPath, [KEEL_PROGRAM, 'cluster', 'kill', 'm'], { cwd: dir });
   await exited;
   expect(await isServed(clientPort)).toBe(false);

@@ -85,7 +85,7 @@ describe('keel cluster', () => {
     // Another leader is news, on a machine that has no time for this one.
     const told = (output.slice(begun).match(/^keel: .*/gm) ?? []).map((line) => line.replaceAll(/ \d+/g, ''));
     expect(told.filter((line, i) => line === told[i - 1])).toEqual([]);
-    // It tells of this moment, in which one may be late or another be elected.
+    // The status is of one moment, in which a member may lag or an election may run.
     await expect
       .poll(() => keel(['cluster', 'status']))
       .toMatchObject({
@@ -138,7 +138,7 @@ describe('keel cluster', () => {
   ])('explains what is wrong with %j, status %i', async (args, status, text) => {
     const { code, stderr } = await keel(args);
     expect(stderr).toContain(text);
-    // And it is still in sight under what follows it.
+    // The error must not scroll out of sight.
     expect(stderr.split('\n').length).toBeLessThan(24);
     expect(code).toBe(status);
   });

@@ -27,7 +27,7 @@ function supervised(script: string, more: Partial<ClusterMember> = {}) {
   return { supervisor, lines };
 }
 
-/** It takes its time to stop, and gives up by itself: a test that fails leaves nothing behind. */
+/** This member stops slowly, and exits by itself in the end, so that a failed test leaves no process. */
 const SLOW = 'trap "echo asked; sleep 0.2; exit" TERM; echo begun; for i in $(seq 100); do sleep 0.05; done';
 
 test('a restart of a member does not start it again if the cluster is stopped meanwhile', async () => {

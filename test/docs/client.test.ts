@@ -58,7 +58,7 @@ async function plainMember(): Promise<Record<string, string>> {
   return { '127.0.0.1:2379': first!, '127.0.0.1:22379': second!, '127.0.0.1:32379': third! };
 }
 
-/** It asks for certificates, and for the password of alice. */
+/** Starts a member that requires client certificates and alice's password. */
 async function secureMember(): Promise<Record<string, string>> {
   const authority = Authority.make('ca', dir);
   const server = authority.issue('server', { commonName: 'server', hosts: ['127.0.0.1'] });

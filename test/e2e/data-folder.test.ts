@@ -61,7 +61,7 @@ test.skipIf(lacking).each(VERSIONS.flatMap((version) => ENDS.map((end) => [versi
     unpackFolder(JSON.stringify(files), join(dir, 'data'));
     await start(ROOT);
     expect(await look(client!)).toEqual(answers);
-    // It goes on from there, and reads itself again.
+    // The member accepts new writes, and can reopen its own folder.
     const { header } = await client!.put('after', 'it goes on');
     expect(header.revision).toBe(answers.revision + 1);
     await client!.close();
@@ -96,7 +96,7 @@ test.skipIf(lacking)('a data folder of a later format is refused with the remedy
 async function start(auth?: typeof ROOT): Promise<void> {
   const [clientPort, peerPort] = await freePorts(2);
   const url = `http://127.0.0.1:${clientPort}`;
-  // Who a member is comes from its peer URL in --initial-cluster; the folder keeps it.
+  // A member's id comes from its peer URL in --initial-cluster, and is stored in the folder.
   const flags = ['--name', 'fixture', '--data-dir', join(dir, 'data'), '--snapshot-count', '60'];
   flags.push('--listen-client-urls', url, '--advertise-client-urls', url);
   flags.push('--listen-peer-urls', `http://127.0.0.1:${peerPort}`);
@@ -139,7 +139,7 @@ function portOf(): string {
   return /http:\/\/127\.0\.0\.1:(\d+)/.exec(member!.spec.flags.join(' '))![1]!;
 }
 
-/** What a client can see of it. */
+/** The store's content as a client sees it. */
 async function look(given: KeelClient) {
   const c = client ?? given;
   const { header, kvs } = await c.get('\0', { fromKey: true });

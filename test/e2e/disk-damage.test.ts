@@ -138,7 +138,7 @@ async function equal(): Promise<void> {
 interface Case {
   what: string;
   damage: () => void;
-  /** What the log must say; null where LevelDB may never look at the damaged bytes again. */
+  /** Text that the log must say; null where LevelDB may never look at the damaged bytes again. */
   found: RegExp | null;
 }
 

@@ -8,16 +8,16 @@ const SNAPSHOT_COUNT = 20;
 const CATCH_UP = 5;
 
 interface Place {
-  /** Who is to reach the place. */
+  /** Role of the member that should hit the failpoint. */
   readonly at: 'leader' | 'follower';
   /**
-   * What makes it be reached; writes are made in any case. `snapshot`: the member is down until it can be caught up by
+   * Trigger of the failpoint; writes are made in any case. `snapshot`: the member is down until it can be caught up by
    * a snapshot only, and the failpoint is set from its start. `birth`: it is reached when a new cluster begins.
    */
   readonly by?: 'snapshot' | 'birth' | ((cluster: Cluster, target: string) => unknown);
 }
 
-/** Each of these is asked once: it is to arrive where the machine stands still for a moment, too. */
+/** Timeout of calls that are not retried; long enough for a short stall of the machine. */
 const PATIENCE_MS = 10_000;
 
 const compact = async (cluster: Cluster, target: string): Promise<void> => {
@@ -37,7 +37,7 @@ const lease =
   (question: (client: RawClient, id: string) => unknown, forwarded: boolean) =>
   async (cluster: Cluster, target: string): Promise<void> => {
     const client = cluster.client(forwarded ? cluster.names.find((name) => name !== target)! : target);
-    // It may be there already.
+    // The lease may be there already.
     await client.run({ kind: 'grant', lease: '77', ttl: 600e6 }, PATIENCE_MS);
     question(client, '77');
   };
@@ -121,7 +121,7 @@ export class FailpointCluster {
     return fetch(`http://127.0.0.1:${this.#ports.get(name)}/${path}`, { method, ...(body ? { body } : {}) });
   }
 
-  /** Has a member die at this place while clients write, and come back; then nothing that was acknowledged is missing. */
+  /** Panics a member at this failpoint while clients write, restarts it, and checks every acknowledged write. */
   async panicAt(failpoint: string): Promise<void> {
     const { at, by } = PLACES[failpoint]!;
     const { cluster } = this;
@@ -156,11 +156,11 @@ export class FailpointCluster {
     await this.check();
   }
 
-  /** One write, somewhere. What has no answer is forgotten: its key is never used again. */
+  /** Writes to some member. The key of an unanswered write is never used again. */
   async write(except: string): Promise<void> {
     const serial = ++this.#serial;
     const names = this.cluster.names.filter((name) => name !== except);
-    // Mostly at the others, so that it goes on when the member is gone.
+    // Write mostly to the other members, so that writes continue when this one is gone.
     const name =
       serial % 4 === 0 && this.cluster.member(except).process.running ? except : names[serial % names.length]!;
     const key = `w/${serial}`;

@@ -59,7 +59,7 @@ class Store {
     });
   }
 
-  /** As one of several servers does it: who wins the transaction compacts to what it saw the time before. */
+  /** Compacts like one of several apiservers: the winner of the transaction compacts to the revision that it saw last time. */
   async compact(version: number, seen: number): Promise<Body> {
     const key = 'compact_rev_key';
     const answer = await this.call('KV/Txn', {
@@ -126,7 +126,7 @@ async function tellStory(endpoint: string): Promise<void> {
     const count = await store.call('KV/Range', { key: PODS, range_end: PODS_END, count_only: true });
     expect([count.count, count.kvs]).toEqual([24, undefined]);
 
-    // List, then watch from behind it: what came meanwhile is told first, with what it replaced.
+    // List, then watch from the next revision: changes made meanwhile come first, with their previous values.
     const watch = store.watch({
       key: PODS,
       range_end: PODS_END,
@@ -159,7 +159,7 @@ async function tellStory(endpoint: string): Promise<void> {
     await store.call('Lease/LeaseRevoke', { ID });
     expect((await store.call('KV/Range', { key: '/registry/events/e' })).kvs).toBeUndefined();
 
-    // Two servers compact: one wins each time; a list that goes on below is told so, and so is a watch.
+    // Two servers compact, and one wins each time. A list or a watch below the compact revision fails.
     expect((await store.compact(0, 0)).succeeded).toBe(true);
     expect((await store.compact(0, 0)).succeeded).toBeUndefined();
     const seen = (await store.call('KV/Range', { key: 'compact_rev_key' })).header.revision;

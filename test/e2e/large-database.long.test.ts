@@ -7,7 +7,7 @@ import { withCluster } from '../support/cluster.js';
 const KEYS = 40_000;
 const VALUE_BYTES = 25_000;
 const WRITERS = 50;
-/** Of a member that holds a gigabyte: the caches, which are bounded, the index and Node itself. */
+/** Memory bound for a member that holds a gigabyte: the bounded caches, the index and Node itself. */
 const MEMORY_MAX = 500 << 20;
 
 /** Memory that is not a copy of a file, which the system can take back. */

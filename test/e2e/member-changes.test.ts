@@ -7,7 +7,7 @@ import { Cluster, withCluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
 import { newcomer } from '../support/newcomer.js';
 
-/** What each call of Cluster and MoveLeader answers, and what flags do to members. */
+/** Answers of the Cluster calls and of MoveLeader, and the effect of flags on membership. */
 const reason = missing('keel');
 if (reason) console.warn(`SKIPPED membership changes: ${reason}`);
 
@@ -112,7 +112,7 @@ describe.skipIf(reason)('membership changes in a cluster of three', () => {
     ]);
     await client.maintenance.moveLeader(target, cluster.member(leader).endpoint);
     expect(await cluster.leader()).toBe(follower);
-    // To itself: done at once.
+    // A transfer to the leader itself succeeds at once.
     await client.maintenance.moveLeader(target, cluster.member(follower).endpoint);
   });
 
@@ -139,7 +139,7 @@ describe.skipIf(reason)('membership changes in a cluster of three', () => {
 
 describe.skipIf(reason)('membership changes in a cluster of one', () => {
   it('a cluster grows by an auto-promoted learner, and shrinks to one member with --force-new-cluster', async () => {
-    // Its leader is to go on leading for a while when it is alone.
+    // A long election timeout keeps the leader in place for a while when it is alone.
     const electionMs = 5000;
     await withCluster({ kind: 'keel', size: 1, electionMs, keelFlags: ['--auto-promote'] }, async (cluster) => {
       const client = new KeelClient({ endpoints: cluster.endpoints });
@@ -159,7 +159,7 @@ describe.skipIf(reason)('membership changes in a cluster of one', () => {
       const own = (await client.cluster.memberList()).members.find(({ name }) => name === 'm1')?.id;
 
       await cluster.kill9('m2');
-      // In the log of one, and with nobody to commit it: its client hears of no success, and it may have happened.
+      // This write reaches one log and cannot commit: its client gets no success, but it may take effect later.
       const unanswered = client.put('b', 'in the log', { timeoutMs: 1500 });
       await expect(unanswered).rejects.toMatchObject({ mayHaveHappened: true });
       await cluster.kill9('m1');
@@ -171,7 +171,7 @@ describe.skipIf(reason)('membership changes in a cluster of one', () => {
       const { kvs, header } = await client.get('a');
       expect(kvs[0]?.value.toString()).toBe('2');
       expect(header.clusterId).toBe(before.header.clusterId);
-      // Nothing of the log falls away: an acknowledged entry may not be known to be committed either.
+      // No log entry is dropped: even an acknowledged one may not be known to be committed.
       expect((await client.get('b')).kvs[0]?.value.toString()).toBe('in the log');
       expect(readFileSync(m1.process.spec.logFile, 'utf8')).toContain('"keeping WAL entries that are not known');
       await client.put('a', '3');

@@ -43,7 +43,7 @@ class Load {
         this.#acked.set(key, n);
         this.puts++;
       } catch {
-        // Its outcome is unknown; the next number is higher in any case.
+        // The write's outcome is unknown; the next number is higher in any case.
         await sleep(20);
       }
       await sleep(1);
@@ -70,7 +70,7 @@ class Load {
 
 export interface MembersTestOptions {
   rounds: number;
-  /** So small that a newcomer needs a snapshot. */
+  /** Small enough that a new member needs a snapshot. */
   snapshotCount?: number;
   timeoutMs: number;
 }
@@ -162,7 +162,7 @@ class Turnover {
     this.#endpoints();
   }
 
-  /** A member dies for good: it is removed, and a new one takes its place. */
+  /** Kills a member permanently, removes it, and adds a new one in its place. */
   async #replace(): Promise<void> {
     const leader = await this.#cluster.leader();
     const name = this.#cluster.names.find((candidate) => candidate !== leader) as string;

@@ -14,7 +14,7 @@ const modules = join(dir, 'node_modules');
 const keel = join(modules, 'keel');
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-/** A project that has installed the package: beside it lies what it depends on, and nothing that only we need. */
+/** Set up a project that has the package and its dependencies, but none of the development ones. */
 beforeAll(async () => {
   if (lacking) return;
   mkdirSync(modules);

@@ -74,7 +74,7 @@ test('members form a cluster with --peer-auto-tls', async () => {
 
 const HERE = { commonName: 'member', hosts: ['127.0.0.1'] };
 
-/** Who is not let in, and the cause that the others log. */
+/** Members that must be refused, and the cause that the others log. */
 const outsiders: [string, () => TlsOptions, RegExp][] = [
   ['of another name', () => peer('x', { ...HERE, commonName: 'else' }), /^client certificate authentication failed$/],
   [
@@ -105,7 +105,7 @@ test.each(outsiders)('a member %s is refused by its peers', async (what, tlsOf, 
   ];
   await Promise.all([a.ready, b.ready]);
   await bench.until(() => bench.refusals('peer').some((error) => why.test(String(error))));
-  // Nobody speaks to it either.
+  // The other members do not connect to it either.
   const id = x.member.memberId.toString(16);
   await bench.until(() =>
     bench.log.some(({ msg, fields }) => msg === 'cannot connect to a remote peer' && fields['remote-peer-id'] === id),

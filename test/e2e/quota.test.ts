@@ -33,7 +33,7 @@ it.skipIf(reason)(
           });
         }
         expect(refused).toMatchObject(NO_SPACE);
-        // The alarm went through the log: whoever is asked, and whichever member it is.
+        // The alarm went through the log, so every member reports it.
         for (const client of clients) {
           const full = expect.objectContaining({ alarm: 'NOSPACE' });
           await expect.poll(() => alarmsOf(client)).toContainEqual(full);

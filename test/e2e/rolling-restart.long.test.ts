@@ -87,7 +87,7 @@ test.skipIf(sayIfMissing('the rolling restart', kind))(
       for (const name of cluster.names) {
         const before = reads + writes;
         await new Promise((done) => setTimeout(done, PAUSE_MS));
-        // It went on beside the member before.
+        // The load continued while the previous member restarted.
         expect(reads + writes).toBeGreaterThan(before);
         expect(await cluster.stop(name)).toBe('was ended by SIGTERM');
         delete cluster.member(name).process.spec.program;
@@ -103,7 +103,7 @@ test.skipIf(sayIfMissing('the rolling restart', kind))(
       );
     const until = Date.now() + 10_000;
     while (missed().length > 0 && Date.now() < until) await new Promise((done) => setTimeout(done, 50));
-    // What the watch did not bring: is it the watch's loss, or the store's?
+    // For each missed event, find out whether the watch or the store lost it.
     for (const name of missed()) {
       const [key = '', n = ''] = name.split(' ');
       const revision = revisions.get(name) ?? 0;

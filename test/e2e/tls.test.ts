@@ -177,7 +177,7 @@ describe('mutual TLS', () => {
     const watch = await keelctl(member, alice, 'lease', 'grant', '100');
     expect(watch.code).toBe(0);
     expect((await keelctl(member, root, 'user', 'list')).out).toBe('alice\nroot\n');
-    // Through the gateway a certificate's name is nobody's.
+    // The gateway does not take a certificate's name as the user.
     expect(await get(`${member.clientUrls[0]}/v3/kv/range`, alice, { method: 'POST' })).toEqual([
       400,
       'CommonName of client sending a request against gateway will be ignored and not used as expected\n',
@@ -348,7 +348,7 @@ describe('a member with TLS refuses', () => {
       expect(bench.refusals()[0]).toMatch(/^transport: certificate serial [0-9a-f]{32} revoked$/);
       expect((await get(`${url}/health`, root))[0]).toBe(200);
     }
-    // Nobody can say who is revoked: nobody comes in.
+    // With an unreadable revocation list, every client is refused.
     writeFileSync(crlFile, 'nonsense');
     await expect(get(`${url}/health`, root)).rejects.toThrow();
     await bench.until(() => bench.refusals().length === 2);
@@ -370,7 +370,7 @@ describe('a member with TLS refuses', () => {
       'dns-names': ['other.example.org'],
       error: 'client certificate authentication failed',
     });
-    // A client may come from anywhere, whatever its certificate names; that is asked of peers alone.
+    // Only a peer's address is checked against its certificate; a client may connect from anywhere.
   });
 
   test('a TLS version or cipher suite that is not allowed', async () => {
@@ -441,7 +441,7 @@ describe('certificate rotation', () => {
     expect(await shown()).toBe('second');
     await client.put('k', '2');
     await client.close();
-    // Half of a rotation: what was there before stays.
+    // After half of a rotation, the previous certificate stays in use.
     writeFileSync(files.key, readFileSync(alice.key));
     expect(await shown()).toBe('second');
     const kept = bench.log.find(({ msg }) => msg.startsWith('failed to reload TLS files'));
@@ -541,7 +541,7 @@ describe('the listeners of a member', () => {
     const secure = await runKeelctl({ args: [`--endpoints=unixs://${paths[1]}`, `--cacert=${ca.caFile}`, 'get', 'a'] });
     expect(secure).toEqual({ code: 0, out: 'a\nb\n', err: '' });
     if (etcdctlBinary() !== undefined) {
-      // It takes the file's name for the server's.
+      // The client takes the file's name for the server's.
       const skip = ['--insecure-skip-tls-verify', '--insecure-transport=false'];
       const real = await runEtcdctl({ args: [`--endpoints=unixs://${paths[1]}`, ...skip, 'get', 'a'] });
       expect(real).toMatchObject({ code: 0, out: 'a\nb\n' });

@@ -20,7 +20,7 @@ import { needs } from '../support/tiers.js';
 let ca: Authority;
 let dir: string;
 let server: CertFiles;
-/** Who has which name in his certificate. nobody is no user. */
+/** Client certificates by common name. `nobody` is not a user. */
 let by: Record<'root' | 'alice' | 'bob' | 'nobody', CertFiles>;
 
 beforeAll(() => {
@@ -69,7 +69,7 @@ async function start(kind: StoreKind): Promise<[MemberProcess, string]> {
   return [member, url];
 }
 
-/** What ctl says, without what differs from run to run. */
+/** Output of ctl, without the parts that differ between runs. */
 function line(result: CtlResult): string {
   const error =
     result.err
@@ -98,7 +98,7 @@ const before: string[][] = [
   ['auth', 'enable'],
 ];
 
-/** Whose certificate, whose name and password, and what. */
+/** Each step has a certificate, a user with password, and a command. */
 const steps: [Who, string, ...string[]][] = [
   ['alice', '', 'put', 'app/1', 'by certificate'],
   ['alice', '', 'get', 'app/1'],
@@ -230,7 +230,7 @@ test.skipIf(!keelBuilt())(
   { timeout: 60_000 },
   async () => {
     const ours = await tell('keel', runKeelctl);
-    // What is said of etcdctl's own is in its own words.
+    // Errors that etcdctl raises itself have its own wording.
     const plain = ours.filter(
       (text) => !/^(nobody|root|alice|bob)/.test(text) || / 0 \||: 0|permission denied/.test(text),
     );

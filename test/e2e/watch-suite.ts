@@ -34,7 +34,7 @@ interface Told {
   readonly type: number;
   readonly key: string;
   readonly value: string;
-  /** null: none was told. */
+  /** null if the event had no previous value. */
   readonly prev: string | null;
 }
 
@@ -48,17 +48,17 @@ interface Spec {
   readonly progressNotify: boolean;
 }
 
-/** One watcher: what it was told, by revision, whichever member and stream it came by. */
+/** A watcher and the events that it received, by revision, across members and streams. */
 class Watcher {
   readonly spec: Spec;
   readonly told = new Map<number, Told[]>();
-  /** Nothing below it is still to come. */
+  /** Lowest revision that may still arrive. */
   next: number;
   readonly #from: number;
-  /** Revisions that it missed because of a compaction, and was told so. */
+  /** Ranges of revisions that the watcher missed because of a reported compaction. */
   readonly gaps: [from: number, to: number][] = [];
   faults: string[] = [];
-  /** It is one of its stream's now: created, and not ended by a compaction. */
+  /** Whether the watcher is created on its stream, and not ended by a compaction. */
   active = false;
 
   constructor(spec: Spec, next: number) {
@@ -81,7 +81,7 @@ class Watcher {
     this.next = last + 1;
   }
 
-  /** It has been told of everything up to here. */
+  /** Records that the watcher has received all events up to `revision`. */
   progress(revision: number): void {
     this.next = Math.max(this.next, revision + 1);
   }
@@ -97,7 +97,7 @@ class Watcher {
     return (end === '' ? key === from : key >= from && key < end) && !(type === 0 ? noPut : noDelete);
   }
 
-  /** Completeness, atomicity and prev_kv, against what a watcher of everything was told. */
+  /** Checks completeness, atomicity and prev_kv against the events of a watcher of all keys. */
   check(log: ReadonlyMap<number, readonly Told[]>): string[] {
     const faults = [...this.faults];
     const skipped = (revision: number): boolean => this.gaps.some(([from, to]) => revision >= from && revision <= to);
@@ -139,7 +139,7 @@ class Stream {
     this.#rng = rng;
   }
 
-  /** Who has not heard of a revision. */
+  /** Describes a watcher that has missed a revision. */
   toString(revision: number): string {
     const late = this.watchers
       .filter(({ next }) => next <= revision)
@@ -214,7 +214,7 @@ class Stream {
       if (compactRevision !== 0) {
         watcher.compacted(compactRevision);
         watcher.active = false;
-        // Its id stays taken until it is cancelled. It begins anew with what the compaction has left.
+        // The watch id stays taken until it is cancelled. The watcher restarts at the compact revision.
         stream.send(encodeWatchRequest(makeWatchRequest(WatchKind.CANCEL, { watchId })));
         stream.send(this.#create(Number(watchId), watcher));
       } else if (watcher.active) watcher.faults.push(`cancelled: ${response.cancelReason}`);
@@ -227,7 +227,7 @@ class Stream {
   }
 }
 
-/** Writes transactions and knows what became of them, where it was told. */
+/** Writes transactions, and records the outcome of those that were answered. */
 class Writer {
   readonly acknowledged = new Map<number, [type: number, key: string, value: string][]>();
   readonly #cluster: Cluster;
@@ -240,7 +240,7 @@ class Writer {
 
   /** Revisions that a compaction leaves: less than a slow watcher may be behind. */
   readonly #kept: number;
-  /** It is to be told of everything, also where it is between two members: no compaction passes it. */
+  /** This watcher must get every event, also while it changes members, so no compaction passes it. */
   readonly #witness: Watcher;
 
   constructor(cluster: Cluster, rng: Rng, kept: number, witness: Watcher) {
@@ -271,7 +271,7 @@ class Writer {
     }
   }
 
-  /** One to three changes of different keys in one revision. */
+  /** Writes one to three changes of different keys in one revision. */
   async write(): Promise<boolean> {
     const rng = this.#rng;
     const keys = new Set(Array.from({ length: 1 + rng.below(3) }, () => KEYS[rng.below(KEYS.length)]!));
@@ -371,7 +371,7 @@ export function watchTest(seconds: number): void {
         const kills = await disturb(cluster, Date.now() + seconds * 1000, Math.min(4000, seconds * 250));
         writer.stopped = true;
         await running.at(-1);
-        // One more, so that there is something to wait for.
+        // Write once more, so that the watchers have an event to wait for.
         const end = new Writer(cluster, rng, kept, all);
         while (!(await end.write()));
         const watchers = streams.flatMap((stream) => stream.watchers);

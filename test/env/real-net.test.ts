@@ -136,7 +136,7 @@ test('onClose is called as soon as the peer ends the connection', async () => {
   conn.onClose = () => {
     isOver = true;
   };
-  // What is written from here on reaches nobody: whoever writes must hear of it.
+  // Bytes written from here on reach nobody, and the writer must be told.
   await new Promise((resolve) => socket.on('end', resolve));
   expect({ isOver, isTaken: conn.write([Buffer.from('lost')]) }).toEqual({ isOver: true, isTaken: false });
 });

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { sourceFiles, walk } from './house.js';
 
 const RUN = 30_000;
-/** For all texts. Linear ones take a few milliseconds; quadratic ones a second or more. */
+/** Time limit for all texts. Linear expressions take a few milliseconds, quadratic ones a second or more. */
 const PATIENCE_MS = 700;
 const CHARACTERS = [...' /-0aA*.,=\\"_:\t\n@([{%<&#~+|;'];
 const PAIRS = ['a.', '1s', 'a-', 'a,', 'a/', 'a=', 'a ', '1 ', '1.', '\\a', '--', '\n-', 'a:', '\r\n', 'a\n', ', '];

@@ -15,11 +15,11 @@ export interface SourceFile {
   text: string;
 }
 
-/** One import or re-export, in whatever form it is written. */
+/** An import or re-export, in whatever form it is written. */
 export interface Import {
   specifier: string;
   line: number;
-  /** Nothing of it is left at run time. */
+  /** Whether the import is erased at run time. */
   typeOnly: boolean;
 }
 
@@ -43,7 +43,7 @@ export function filesUnder(folder: string, ending: string): SourceFile[] {
   return paths.map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }));
 }
 
-/** What git tracks, as far as it is text and there. In a folder without git (an unpacked archive): all files of ours. */
+/** Text files that git tracks and that exist. Without git (an unpacked archive): all of the project's files. */
 export function trackedFiles(): SourceFile[] {
   const files: SourceFile[] = [];
   for (const path of trackedPaths()) {
@@ -145,7 +145,7 @@ export const SANS_IO = [
   'client/core',
 ];
 
-/** What the linter's tables do not reach: promises and the few members of otherwise harmless globals. */
+/** Finds what the linter's tables cannot: promises, and a few properties of otherwise harmless globals. */
 export function sansIoOffences(file: SourceFile): string[] {
   const offences: string[] = [];
   walk(file, (node, line) => {

@@ -42,7 +42,7 @@ const SEEN_ONLY_BY: Readonly<Record<string, readonly string[]>> = {
   'base/env': ['cli', 'cluster', 'index', 'store/embed'],
   'base/h2': ['sim', 'kube', 'store/embed', 'store/gateway', 'store/rpc'],
   client: ['sim', 'cli', 'testing', 'kube', 'cluster', 'index', 'store/embed'],
-  // Its code runs in browsers.
+  // The page's code runs in browsers.
   ui: [],
 };
 

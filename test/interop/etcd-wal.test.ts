@@ -83,7 +83,7 @@ describe(`a folder of ${kind} on which an etcd was started by mistake`, needs('e
   });
 });
 
-/** Something of everything that goes through the log. */
+/** Makes one request of each kind that goes through the log. */
 async function write(cluster: Cluster): Promise<void> {
   const name = cluster.names[0]!;
   for (let i = 0; i < 50; i++)

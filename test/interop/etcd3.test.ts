@@ -6,7 +6,7 @@ import { kindUnderTest, sayIfMissing } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
 
-// The npm package `etcd3` is a client that knows nothing of us: what it can do with a real etcd it must do here.
+// The npm package `etcd3` is an independent client: whatever works with a real etcd must work with Keel.
 const kind = kindUnderTest();
 
 describe.skipIf(sayIfMissing('the npm package etcd3', kind))(`npm package etcd3 against ${kind}`, () => {
@@ -161,12 +161,12 @@ describe.skipIf(sayIfMissing('the npm package etcd3', kind))(`npm package etcd3 
   });
 
   it('keeps leases alive, and loses them', async () => {
-    // As long as a machine may stop, and more.
+    // The TTL outlasts a stall of the machine.
     const lease: Lease = client.lease(5);
     await lease.put('leased/kept').value('1');
     let renewed = 0;
     lease.on('keepaliveSucceeded', () => renewed++);
-    // It asks every third of the TTL: without it the lease would be gone by now.
+    // The client asks every third of the TTL: without it the lease would be gone by now.
     await until(() => renewed >= 4, 20_000);
     expect(await client.get('leased/kept').string()).toBe('1');
     await lease.revoke();

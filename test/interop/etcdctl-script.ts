@@ -1,6 +1,6 @@
 import type { Etcdctl } from '../support/etcdctl.js';
 
-/** One command with what came of it, masked. */
+/** A command and its masked output. */
 export interface TranscriptEntry {
   command: string;
   code: number | null;
@@ -82,7 +82,7 @@ export async function walk(ctl: Etcdctl, prefix: string): Promise<TranscriptEntr
     const watch = ctl.background(args);
     note(args.join(' '), await watch.until((text) => /DELETE|"type":1/.test(text)));
   }
-  // Nobody else writes. With the next revision it hears of all that follows, even if it begins late.
+  // There is no other writer, so a watch from the next revision sees all that follows, even if it starts late.
   const next = String(Number(from) + 3);
   const live = ctl.background(['watch', k('live/'), '--prefix', '--prev-kv', '--rev', next]);
   await settle();
@@ -114,7 +114,7 @@ export async function walk(ctl: Etcdctl, prefix: string): Promise<TranscriptEntr
   await run(['get', k('leased'), '-w', 'json']);
   await run(['lease', 'timetolive', lease]);
   await run(['lease', 'timetolive', lease, '--keys', '-w', 'fields']);
-  // A second key only now: the order of a lease's keys is nobody's business.
+  // Attach the second key only now: the order of a lease's keys is unspecified.
   await run(['put', k('leased2'), 'y', '--lease', lease]);
   await run(['lease', 'timetolive', lease, '-w', 'json']);
   await run(['lease', 'keep-alive', lease, '--once']);

@@ -14,7 +14,7 @@ import { needs } from '../support/tiers.js';
 
 type Tool = (run: { args: readonly string[] }) => Promise<CtlResult>;
 
-/** Of members that never run; none twice for an add, since ids are made of URLs and the second. */
+/** Peer URLs of members that never run. None is added twice, since an id is made of the URLs and the current second. */
 const URLS = [1, 2, 3, 4, 5].map((port) => `http://127.0.0.1:${port}`);
 
 async function script(cluster: Cluster, tool: Tool): Promise<string[]> {
@@ -108,12 +108,12 @@ function sorted(out: string): string {
   return initial.includes('ETCD_NAME') ? initial : initial.split('\n').sort().join('\n');
 }
 
-/** etcdctl's client says what it retries, one JSON object a line. */
+/** Removes the retry log of etcdctl's client, one JSON object per line. */
 function withoutLog(err: string): string {
   return err.replace(/^\{.*\}\n/gm, '');
 }
 
-/** What 3.6, and so keelctl, words otherwise than an etcdctl of 3.5. */
+/** Rewrites the messages of etcdctl 3.5 in the wording of 3.6, which keelctl uses. */
 function as36(transcript: readonly string[]): string[] {
   return transcript.map((entry) =>
     entry
@@ -140,7 +140,7 @@ describe('membership changes, compared with a real etcd', needs('etcd', 'etcdctl
   it('give the same output with etcdctl and keelctl', { timeout: 60_000 }, async () => {
     const [etcdctlOurs, etcdctlTheirs] = await Promise.all([script(ours, runEtcdctl), script(theirs, runEtcdctl)]);
     expect(etcdctlOurs).toEqual(etcdctlTheirs);
-    // What was removed may not come back, and in the same second the same URLs make the same id.
+    // A removed id may not return, and the same URLs give the same id within one second.
     await sleep(1000);
     const [keelctlOurs, keelctlTheirs] = await Promise.all([script(ours, runKeelctl), script(theirs, runKeelctl)]);
     expect(keelctlOurs).toEqual(keelctlTheirs);

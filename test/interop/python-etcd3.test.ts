@@ -75,7 +75,7 @@ test('two python-etcd3 candidates lead in turn, and the loss of a member only de
   try {
     const candidates = new Map([run('ada', 0), run('bob', 1)].map((c, i) => [['ada', 'bob'][i]!, c] as const));
     const first = await led(0);
-    // The store's leader goes: whoever leads renews in time through another member, or loses the seat and is followed.
+    // Kill the store's leader. The elected candidate renews in time through another member, or gets a successor.
     const leader = await cluster.leader();
     await cluster.kill9(leader);
     await new Promise((resolve) => setTimeout(resolve, 3000));

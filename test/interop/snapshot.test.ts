@@ -25,7 +25,7 @@ async function ok(result: Promise<CtlResult>): Promise<string> {
 const ctl = (cluster: Cluster, ...args: string[]): Promise<string> =>
   ok(runEtcdctl({ args: ['--endpoints', cluster.endpoints.join(','), ...args] }));
 
-/** What a user sees of a cluster. */
+/** A cluster's content as a user sees it. */
 async function contentOf(cluster: Cluster) {
   const hashes = JSON.parse(await ctl(cluster, 'endpoint', 'hashkv', '-w', 'json')) as {
     HashKV: { hash: number; compact_revision?: number; header: { revision: number } };
@@ -43,7 +43,7 @@ async function contentOf(cluster: Cluster) {
   };
 }
 
-/** Each lease with what it was granted, and its keys; what is left of it begins anew. */
+/** Each lease with its granted TTL and its keys. The remaining TTL restarts at a restore. */
 async function leasesOf(cluster: Cluster): Promise<string[]> {
   const [, ...ids] = (await ctl(cluster, 'lease', 'list')).trim().split('\n');
   const told = ids.map((id) => ctl(cluster, 'lease', 'timetolive', id, '--keys'));
@@ -62,7 +62,7 @@ async function restored(kind: StoreKind, size: number, file: string, ...flags: s
     member.process.start();
   }
   await cluster.allReady();
-  // Where auth is on, etcd from 3.5.30 on tells nobody but root how far it is.
+  // With auth enabled, etcd 3.5.30 and later report their status only to root.
   if (size > 1) await cluster.converged();
   return cluster;
 }
@@ -123,7 +123,7 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
     await etcd.stop('m1');
     const database = join(etcd.members[0]!.dataDir, 'member/snap/db');
 
-    // The file of the stopped member says what its snapshot says.
+    // The stopped member's database has the same status as its snapshot.
     for (const file of [at('etcd.db'), database]) {
       const theirs = JSON.parse(await ok(runEtcdutl(['snapshot', 'status', file, '-w', 'json'])));
       const ours = JSON.parse(await ok(runKeelutl(['snapshot', 'status', file, '-w', 'json'])));
@@ -159,7 +159,7 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
     expect(await ctl(home, 'role', 'get', 'r')).toBe(
       'Role r\nKV Read:\n\t[k/, k0) (prefix k/)\nKV Write:\n\t[k/, k0) (prefix k/)\n',
     );
-    // It is a member like any other: it starts again, and takes writes.
+    // The restored member restarts and takes writes like any other.
     await ctl(home, 'put', 'home', 'again');
     await home.stop('m1');
     await home.restart('m1');
@@ -179,7 +179,7 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
     const keel = keep(await restored('keel', 1, at('users.db')));
     expect(await ctl(keel, 'auth', 'enable')).toBe('Authentication Enabled\n');
     await mayOnly(keel, 'u:pw', 'k/1');
-    // What is done here comes along too: a hash of ours, a role, auth that is on.
+    // Changes made on Keel are carried over too: a password hash, a role, enabled auth.
     await ctl(keel, '--user', 'root:pw', 'user', 'add', 'v:höhe');
     await ctl(keel, '--user', 'root:pw', 'user', 'grant-role', 'v', 'r');
     await ctl(keel, '--user', 'root:pw', 'user', 'passwd', 'u', '--interactive=false');

@@ -11,7 +11,7 @@ test.each(['calm', 'swarm'] as const)(
     expect(failure).toBeNull();
     if (profile !== 'calm') return;
     const without = runSeed({ options: { ...options, others: {} } }).result;
-    // They have done something.
+    // The clients have made progress.
     expect(result?.operations).toBeGreaterThan((without?.operations ?? 0) + 50);
   },
 );

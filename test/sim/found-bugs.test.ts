@@ -15,7 +15,7 @@ describe('a member whose folder was set aside', () => {
   test.each([0, 1, 2])(
     'm%# + 1 rejoins under any leader, though it learns of the other members one by one',
     (victim) => {
-      // One entry a message: after the first of them it knows a single other member, which need not be the leader.
+      // With one entry per message, the member first knows a single other member, which need not be the leader.
       const tuning = { maxAppendBytes: 1, walSegmentBytes: 64 * 1024 };
       const cluster = new SimCluster({ seed: 5, tuning });
       cluster.startAll();

@@ -3,7 +3,7 @@ import { drawOptions } from '../../src/sim/draw-options.js';
 import { runSeed } from '../../src/sim/runner/seed.js';
 import { defaultSeed, TESTS_ALL } from '../support/slow.js';
 
-/** Always the same ones, and in `test:all` some that nobody has run before; KEEL_SIM_SEED runs one alone. */
+/** Fixed seeds, and fresh ones in `test:all`. KEEL_SIM_SEED runs a single seed. */
 const FIXED = TESTS_ALL ? [2, 3, 4, 5, 6, 7, 8, 9] : [4, 5, 6, 8];
 const FRESH_COUNT = 3;
 

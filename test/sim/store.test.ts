@@ -23,7 +23,7 @@ function write(world: SimWorld, store: KvStore, n: number, sync: boolean): void 
   world.wait<void>((cb) => batch.write({ sync }, cb));
 }
 
-/** Which of batches 0..n-1 are there after a power cut: '1' whole, '0' not at all, '?' torn. */
+/** State of batches 0..n-1 after a power cut: '1' whole, '0' missing, '?' torn. */
 function survivors(world: SimWorld, n: number): string {
   world.crash();
   const store = open(world);

@@ -98,7 +98,7 @@ export function missing(kind: StoreKind): string | undefined {
   return missingProgram('etcd');
 }
 
-/** Says on the terminal, once a file, what was left out and why. */
+/** Prints what was skipped and why, once per file. */
 export function sayIfMissing(what: string, kind: StoreKind): boolean {
   const reason = missing(kind);
   if (reason) console.warn(`SKIPPED ${what}: ${reason}`);

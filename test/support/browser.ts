@@ -34,7 +34,7 @@ export class Browser {
 
   static async start(): Promise<Browser> {
     const profile = mkdtempSync(join(tmpdir(), 'keel-browser-'));
-    // The API server's certificate is of an authority of its own.
+    // The API server's certificate is signed by its own CA.
     const options = {
       executablePath: findProgram('chromium') as string,
       args: QUIET,

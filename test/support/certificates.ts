@@ -8,7 +8,7 @@ import { integer, oid, pem, sequence, time } from '../../src/base/pki/der.js';
 
 const HOUR_MS = 3_600_000;
 
-/** Where one certificate lies. */
+/** Paths of a certificate's files. */
 export interface CertFiles {
   readonly cert: string;
   readonly key: string;
@@ -27,12 +27,12 @@ export class Authority {
     writeFileSync(this.caFile, this.#ca.cert);
   }
 
-  /** In a new folder of the system's, or in `dir`. */
+  /** Creates a CA in a new temporary folder, or in `dir`. */
   static make(name = 'test ca', dir = mkdtempSync(join(tmpdir(), 'keel-certs-'))): Authority {
     return new Authority(dir, name);
   }
 
-  /** One below this one, in a folder within its own. */
+  /** Creates an intermediate CA, in a subfolder of this one's. */
   authority(name: string): Authority {
     return new Authority(join(this.dir, name), name, this.#ca);
   }

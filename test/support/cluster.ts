@@ -27,7 +27,7 @@ export interface ClusterOptions {
   nodeArgs?: string[];
   /** Holds unsynced WAL bytes in memory, so that `kill -9` is a power cut (our own server only). */
   lossyDisk?: boolean;
-  /** With it each member serves clients over TLS too: see `Member.tlsEndpoint`. */
+  /** If set, each member also serves clients over TLS: see `Member.tlsEndpoint`. */
   certificate?: CertFiles;
   /** Puts a TCP proxy in front of each member's peer port: see `Cluster.net`. */
   peerProxies?: boolean;
@@ -191,7 +191,7 @@ export class Cluster {
     return new RawClient(endpoint);
   }
 
-  /** What each running, not paused member says of itself; members that do not answer are left out. */
+  /** Status of each member that runs and is not paused. Members that do not answer are left out. */
   async statuses(deadlineMs = 500): Promise<Map<string, Status>> {
     const answers = new Map<string, Status>();
     await Promise.all(
@@ -242,7 +242,7 @@ export class Cluster {
     throw new Error(`members did not converge within ${timeoutMs} ms (${seen}), logs in ${this.dir}`);
   }
 
-  /** Ends every member and removes the folder, unless it is to be kept for a look. */
+  /** Ends every member and removes the folder, unless `keep` is set for debugging. */
   async dispose({ keep = false }: { keep?: boolean } = {}): Promise<void> {
     for (const client of this.#clients.values()) client.close();
     this.#clients.clear();

@@ -9,7 +9,7 @@ export interface CtlRun {
   args: readonly string[];
   stdin?: string | Buffer;
   env?: Record<string, string>;
-  /** SIGINT, when the output has it, after so many ms, or when that has come about. */
+  /** Sends SIGINT when the output matches, after this many ms, or when the promise resolves. */
   interrupt?: RegExp | number | Promise<unknown>;
 }
 
@@ -26,7 +26,7 @@ export async function runKeelctl(run: CtlRun): Promise<CtlResult> {
   const err: Buffer[] = [];
   const stdin = Buffer.from(run.stdin ?? '');
   let interrupt = (): void => {};
-  /** As a signal that nobody handles ends a process. */
+  /** Exit like a process that is killed by an unhandled signal. */
   const killed = new Promise<number>((resolve) => {
     interrupt = () => resolve(KILLED);
   });

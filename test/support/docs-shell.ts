@@ -38,7 +38,7 @@ async function portMap(steps: readonly Step[]): Promise<Map<string, string>> {
   return new Map([...named, '2379'].map((name, i) => [name, String(ports[i])]));
 }
 
-/** One bash that is fed block by block. Its children are its process group, and end with it. */
+/** A bash process that is fed block by block. Its children share its process group, and end with it. */
 class Shell {
   readonly #child;
   readonly #ports: Map<string, string>;

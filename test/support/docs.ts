@@ -6,7 +6,7 @@ import { REPO_ROOT } from './binaries.js';
 /** A fenced block of a page. */
 export interface Block {
   readonly page: string;
-  /** Of its first line. */
+  /** Number of the block's first line. */
   readonly line: number;
   /** After the fence: `sh`, `text`, `ts` ... */
   readonly language: string;
@@ -35,7 +35,7 @@ export function blocksOf(page: string): Block[] {
   const lines = readFileSync(join(REPO_ROOT, page), 'utf8').split('\n');
   const blocks: Block[] = [];
   for (let i = 0; i < lines.length; i++) {
-    // What has to stand before the page's commands can be given, where readers have it already.
+    // A setup block creates what the page assumes that its readers already have.
     if (lines[i] === '<!-- setup') {
       const end = lines.indexOf('-->', i);
       const text = lines.slice(i + 1, end).join('\n');
@@ -55,7 +55,7 @@ export function blocksOf(page: string): Block[] {
   return blocks;
 }
 
-/** A block of commands with what it has to print, if the page says so right behind it. */
+/** A block of commands with its expected output, if the page gives one right after it. */
 export interface Step {
   readonly block: Block;
   readonly prints: readonly string[];

@@ -64,7 +64,7 @@ export class Etcdctl {
     for (const child of this.#children) child.kill('SIGKILL');
   }
 
-  /** What two clusters may differ in, replaced by names: addresses, server-chosen ids, terms, sizes, times, versions. */
+  /** Replaces values that may differ between clusters by names: addresses, generated ids, terms, sizes, times, versions. */
   mask(text: string): string {
     let masked = text;
     for (const [text, name] of this.#own) masked = masked.replaceAll(text, name);

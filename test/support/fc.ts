@@ -34,7 +34,7 @@ export async function checkAsync<Ts>(property: fc.IAsyncProperty<Ts>, opts: Chec
   report(await fc.check(property, parameters<Ts>(opts)), file);
 }
 
-/** What goes to fast-check: environment first, then the test's own options. */
+/** Parameters for fast-check: the environment first, then the test's own options. */
 export function parameters<Ts>(
   opts: CheckOptions,
   env: Record<string, string | undefined> = process.env,

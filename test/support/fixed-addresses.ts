@@ -3,7 +3,7 @@ import { afterAll, beforeAll } from 'vitest';
 import { sleep } from './member-process.js';
 import { listen } from './ports.js';
 
-/** Who listens here has the addresses. Below the ports that tests get. */
+/** The process that listens on this port owns the addresses. The port is below those that tests get. */
 const LOCK_PORT = 9_999;
 const PATIENCE_MS = 900_000;
 

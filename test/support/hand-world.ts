@@ -7,10 +7,10 @@ import { HandClock } from './hand-clock.js';
 
 const keyOf = ({ metadata }: KubeObject): string => `${metadata.namespace ?? ''}/${metadata.name}`;
 
-/** A server that has what a test gives it, and informers that hear of it when the test says so. */
+/** A fake API server whose objects the test sets, and whose informers get events only when the test sends them. */
 export class HandWorld {
   readonly clock = new HandClock();
-  /** What was written, as `update nodes /n`. */
+  /** Writes so far, as `update nodes /n`. */
   readonly writes: string[] = [];
   readonly #there = new Map<string, Map<string, KubeObject>>();
   readonly #informers = new Map<string, { heard: Map<string, KubeObject>; handlers: Set<InformerHandler> }>();
@@ -38,7 +38,7 @@ export class HandWorld {
     return this.#objects(gvr).get(key);
   }
 
-  /** The controllers hear of it. */
+  /** Delivers an object to the controllers' informers. */
   tell(gvr: Gvr, object: KubeObject): void {
     const { heard, handlers } = this.#heard(gvr);
     const old = heard.get(keyOf(object));

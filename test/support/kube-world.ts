@@ -20,7 +20,7 @@ export interface KubeWorldOptions {
   readonly store?: PlaneStore;
   /** The controllers' time; timers of the clients stay real. */
   readonly clock?: KubeClock;
-  /** How the server is started, beside the controllers. */
+  /** Options of the API server that the controllers use. */
   readonly plane?: Partial<KubeOptions>;
 }
 
@@ -29,7 +29,7 @@ export class KubeWorld {
   readonly plane: Plane;
   readonly client: ApiClient;
   readonly context: ControllerContext;
-  /** What the controllers logged. */
+  /** Log lines of the controllers. */
   readonly log: LogLine[];
   #controllers: Controller[];
 

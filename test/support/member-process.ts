@@ -27,11 +27,11 @@ export interface MemberSpec {
   name: string;
   /** etcd's flags, which are also ours. */
   flags: string[];
-  /** Of our own program. Default `server`. */
+  /** Subcommand of `keel`. Default `server`. */
   command?: string;
   /** Another build of it. Default: `KEEL_PROGRAM`. */
   program?: string;
-  /** What it says when it serves. */
+  /** Text that the process logs when it serves. */
   ready?: string;
   /** Output goes straight into this file: a pipe would stall the member while the test's event loop is busy. */
   logFile: string;
@@ -42,7 +42,7 @@ export interface MemberSpec {
   wrapper?: string[];
 }
 
-/** One member as a child process that can be killed, paused and started again. */
+/** A member as a child process that can be killed, paused and started again. */
 export class MemberProcess {
   readonly spec: MemberSpec;
   #child: ChildProcess | undefined;
@@ -109,7 +109,7 @@ export class MemberProcess {
     }
   }
 
-  /** What this run of the process has logged so far. */
+  /** Log of the current run of the process. */
   log(): string {
     return readFileSync(this.spec.logFile).subarray(this.#logStart).toString('utf8');
   }
@@ -149,7 +149,7 @@ export class MemberProcess {
 
 const SETPRIV = onPath('setpriv');
 
-/** Where the system can (Linux), the kernel ends a member whose test process was itself killed by SIGKILL. */
+/** On Linux, makes the kernel end a member whose test process was killed by SIGKILL. */
 function leashed(program: string, args: string[]): [string, string[]] {
   return SETPRIV ? [SETPRIV, ['--pdeathsig', 'KILL', program, ...args]] : [program, args];
 }

@@ -67,7 +67,7 @@ export class MixedCluster {
     return [...this.#members.values()];
   }
 
-  /** Of the voters that serve. */
+  /** Client URLs of the voters that serve. */
   get endpoints(): string[] {
     return this.members.filter(({ name }) => this.#voters.has(name)).map(({ endpoint }) => endpoint);
   }
@@ -261,7 +261,7 @@ export class MixedCluster {
     }
   }
 
-  /** Ends every member and removes the folder, unless it is to be kept for a look. */
+  /** Ends every member and removes the folder, unless `keep` is set for debugging. */
   async dispose({ keep = false } = {}): Promise<void> {
     await Promise.all(this.members.map(({ process }) => process.kill9()));
     if (!keep) rmSync(this.dir, { recursive: true, force: true });

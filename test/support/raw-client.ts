@@ -43,7 +43,7 @@ export interface WatchHandlers {
   /** Events of one response (empty: progress), with the header's revision. */
   batch(revision: number, events: (KvEvent & { prev: Kv | null })[], fragment: boolean): void;
   canceled?(compactRevision: number, reason: string): void;
-  /** The stream broke; nothing comes any more. */
+  /** The stream broke, and no more events follow. */
   end(error: WireError): void;
 }
 
@@ -56,7 +56,7 @@ export interface WatchOptions {
   fragment?: boolean;
 }
 
-/** How a client proves who it is, and whom it trusts. */
+/** A client's credentials and trusted CAs. */
 export interface Access {
   /** Certificate of the authority; default: no TLS. */
   readonly ca?: Buffer;
@@ -187,7 +187,7 @@ export class RawClient {
     }
   }
 
-  /** One renewal on a stream of its own. */
+  /** Renews a lease once, on a stream of its own. */
   keepAlive(lease: string, ms = 2000): Promise<Result<Response>> {
     return new Promise((resolve) => {
       const stream = this.#client.makeBidiStreamRequest(
@@ -295,7 +295,7 @@ export class RawClient {
         {
           batch: (_, events) => {
             for (const { type, kv } of events) {
-              // One response may hold what came after the end as well: a lease that expired meanwhile.
+              // A response may also hold events after the end, from a lease that expired meanwhile.
               if (kv.mod > end) continue;
               const last = log.at(-1);
               if (last?.revision === kv.mod) last.events.push({ type, kv });
@@ -405,7 +405,7 @@ function txnRequest(op: TxnOp): Record<string, unknown> {
   };
 }
 
-/** Its header has no revision. */
+/** A nested transaction's header has no revision. */
 function innerTxnResponse(r: Decoded): InnerResponse {
   return { kind: 'txn', revision: 0, succeeded: r.succeeded, responses: r.responses.map(responseOp) };
 }

@@ -27,7 +27,7 @@ export interface ScheduleLoad {
 export interface ScheduleFigures {
   /** From the first pod's creation to the last one's binding, ms. */
   readonly placedMs: number;
-  /** And to the last one's being Running; null without kubelets. */
+  /** Time until the last pod is Running; null without kubelets. */
   readonly runningMs: number | null;
   /** Creations alone. */
   readonly createdMs: number;
@@ -39,13 +39,13 @@ const GIVE_UP_MS = 180_000;
 const CREATORS = 8;
 let runs = 0;
 
-/** Server, scheduler, nodes and who creates the pods, all in this process; the store is where the endpoints say. */
+/** Runs server, scheduler, nodes and the creator of the pods in this process, on the store at the given endpoints. */
 export async function scheduleLoad(load: ScheduleLoad): Promise<ScheduleFigures> {
   const dir = mkdtempSync(join(tmpdir(), 'keel-schedule-'));
   const kube = await startKube({
     endpoints: load.endpoints,
     dataDir: dir,
-    // Of each run its own: several may share a store.
+    // Each run has its own prefix, since several may share a store.
     prefix: `/schedule-${process.pid}-${runs++}`,
     port: 0,
     log: nullLogger,
@@ -68,7 +68,7 @@ export async function scheduleLoad(load: ScheduleLoad): Promise<ScheduleFigures>
   };
   context.informers.of(PODS).onChange({ add: seen, update: (_, pod) => seen(pod) });
   try {
-    // In place of the controller that makes it.
+    // Create the ServiceAccount, since its controller does not run.
     const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'default' } };
     await client.resource(SERVICE_ACCOUNTS).create('default', account);
     for (let i = 1; i <= load.nodes && !load.run; i++) await nodes.create('', bareNode(`node-${i}`));

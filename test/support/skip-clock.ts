@@ -6,7 +6,7 @@ interface Timer {
   real: NodeJS.Timeout | null;
 }
 
-/** The machine's time, which a test can put forward: timers whose hour has come then fire at once. */
+/** Real time that a test can skip forward. Timers that are then due fire at once. */
 export class SkipClock implements KubeClock {
   #ahead = 0;
   readonly #timers = new Set<Timer>();

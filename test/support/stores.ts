@@ -8,7 +8,7 @@ export function storesNamed(): StoreKind[] {
   return (process.env.KEEL_CLIENT_STORES ?? 'etcd,keel').split(',') as StoreKind[];
 }
 
-/** One suite for Keel, one for the real etcd, and one for etcd 3.7. */
+/** Declares a suite each for Keel, the real etcd and etcd 3.7. */
 export function describeStores(name: string, body: (kind: StoreKind) => void): void {
   for (const kind of storesNamed()) {
     describe(`${name} (${kind})`, kind === 'etcd' ? needs('etcd') : skipFor(missing(kind)), () => body(kind));

@@ -36,14 +36,14 @@ export class TestKubelet {
     this.#off = pods.onChange({ add: seen, update: (_, pod) => seen(pod), delete: () => this.#count() });
   }
 
-  /** From now on the fewest ready pods are counted. */
+  /** Starts tracking the minimum number of ready pods. */
   watchFloor(): void {
     this.#floor = true;
     this.fewestReady = Number.POSITIVE_INFINITY;
     this.#count();
   }
 
-  /** Those that are `held` go now and from now on, until `hold`. */
+  /** Releases the `held` pods, now and until the next `hold`. */
   letGo(): void {
     this.#lettingGo = true;
     for (const pod of this.#context.informers.of(PODS).list()) this.#work(pod);
@@ -86,7 +86,7 @@ export class TestKubelet {
   async #step(seen: KubeObject): Promise<void> {
     const client = this.#context.client.resource(PODS);
     const { namespace = '', name = '', uid } = seen.metadata;
-    // What was seen may be old by now.
+    // The pod that was seen may be stale by now.
     const pod = this.#context.informers.of(PODS).get(namespace, name);
     if (this.#stopped || pod === undefined || pod.metadata.uid !== uid) return;
     const image = pod.spec.containers[0]?.image ?? '';

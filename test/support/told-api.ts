@@ -11,7 +11,7 @@ interface Write {
 export class ToldApi {
   readonly client: ApiClient;
   readonly writes: Write[] = [];
-  /** Who reads an object waits for this. */
+  /** Every read of an object waits for this hook. */
   beforeGet = async (): Promise<void> => {};
   readonly #objects = new Map<string, KubeObject>();
   readonly #watches = new Map<string, (event: WatchEventFromServer) => void>();
@@ -29,12 +29,12 @@ export class ToldApi {
     this.#watches.get(plural)?.({ type, object });
   }
 
-  /** What was written of a resource, so far. */
+  /** Objects of a resource that were written so far. */
   of(verb: Write['verb'], plural: string): KubeObject[] {
     return this.writes.filter((one) => one.verb === verb && one.plural === plural).map(({ object }) => object);
   }
 
-  /** All that can be done without being told anything has been done. */
+  /** Waits until the controllers have done all that they can without further events. */
   async settled(): Promise<void> {
     for (let i = 0; i < 10; i++) await new Promise((resolve) => setImmediate(resolve));
   }

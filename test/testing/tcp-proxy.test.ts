@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { TcpProxy } from '../../src/testing/tcp-proxy.js';
 import { sleep } from '../support/member-process.js';
 
-/** A server that says back what it hears. */
+/** An echo server. */
 let echo: Server;
 let proxy: TcpProxy;
 const sockets: Socket[] = [];
@@ -27,7 +27,7 @@ afterEach(async () => {
   await new Promise<void>((done) => echo.close(() => done()));
 });
 
-/** A client that keeps what it hears, and whether it is still connected. */
+/** A client that records the bytes that it receives, and whether it is still connected. */
 function dial(): { say(text: string): void; heard: string; over: string | null } {
   const socket = connect(proxy.port, '127.0.0.1');
   sockets.push(socket);

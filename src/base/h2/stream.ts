@@ -86,7 +86,7 @@ export abstract class Stream implements Timed {
   closed = false;
   /** The stream is in the sender's ring or waits for the connection's window. */
   isQueued = false;
-  /** Its handler bounds the queued bytes, so they are no part of connection.pendingBytes and hold up no other call. */
+  /** The stream's handler bounds the queued bytes, so they are no part of connection.pendingBytes and hold up no other call. */
   isPaced = false;
   /** The listener waits for `onDrain`. */
   isFull = false;

@@ -173,7 +173,7 @@ class Attempt<Out, In> implements Transaction<Out, In> {
     const found = this.#client.get(key, { ...this.#call, revision: revision ?? 0 });
     if (isFirst) {
       this.#snapshot = found.then(({ header }) => header.revision);
-      // Its failure is reported by the first read.
+      // The snapshot's failure is reported by the first read.
       this.#snapshot.catch(() => {});
     }
     try {

@@ -164,7 +164,7 @@ export class LeaseKeeper {
   #returned(): void {
     for (const lease of this.#leases.values()) {
       lease.askedAt = lease.slowAskedAt;
-      // Its renewal may have gone to the dropped stream.
+      // The lease's renewal may have gone to the dropped stream.
       if (lease.askedAt === Number.POSITIVE_INFINITY) lease.nextAt = 0;
     }
   }

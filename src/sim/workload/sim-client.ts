@@ -17,7 +17,7 @@ export interface SimClient {
 }
 
 export interface ClientKind {
-  /** Its key in SimOptions.others: `--set others=name:2`. */
+  /** The kind's key in SimOptions.others: `--set others=name:2`. */
   readonly name: string;
   /** Draws the number of clients in a seed. @param rng stream of this kind */
   draw(rng: Rng, profile: Profile): number;

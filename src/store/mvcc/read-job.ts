@@ -63,10 +63,10 @@ export class ReadJob implements LargeRows {
   readonly sizes: number[] = [];
   /** Lowest revision that it reads. */
   oldest = 0;
-  /** Its plans are complete, so that it needs the index no more. */
+  /** Whether the job's plans are complete, so that it no longer needs the index. */
   isPlanned = false;
   isAnswered = false;
-  /** Its share of `plans`; null: small so far. */
+  /** The job's share of `plans`; null: small so far. */
   planShare: Share | null = null;
   /** Source of its rows once the backend may have lost them. Set by the owner. */
   view: BackendView | null = null;

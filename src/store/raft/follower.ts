@@ -85,7 +85,7 @@ function maybeRestore(r: Core, s: SnapshotMeta): boolean {
     return false;
   }
   r.trace?.(`restores snapshot ${s.term}/${s.index}`);
-  // Its configuration takes effect when it is installed; until then earlier entries are still applied.
+  // The snapshot's configuration takes effect when it is installed; until then earlier entries are still applied.
   r.log.restore(s);
   return true;
 }

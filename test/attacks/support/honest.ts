@@ -115,7 +115,7 @@ export class Honest {
     return result;
   }
 
-  /** What it saw since this was asked before. @throws what it could not do */
+  /** Latencies since the last call. @throws if one of the client's calls failed */
   latencies(): Latencies {
     if (this.#failed !== null) throw this.#failed;
     const times = this.#times.splice(0).sort((a, b) => a - b);

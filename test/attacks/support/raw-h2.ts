@@ -1,11 +1,11 @@
 import * as net from 'node:net';
 import { FrameLog, frame, PREFACE, settings, settingsAck, T } from '../../base/h2/support/wire.js';
 
-/** A client of HTTP/2 that sends what it likes, over a real socket. */
+/** An HTTP/2 client that can send arbitrary frames over a real socket. */
 export class RawH2 {
   readonly socket: net.Socket;
   readonly log = new FrameLog();
-  /** Counts what comes without keeping it. */
+  /** Count of received bytes. */
   bytes = 0;
   closed = false;
   readonly over: Promise<void>;
@@ -38,7 +38,7 @@ export class RawH2 {
     return client;
   }
 
-  /** One that has shaken hands. */
+  /** Opens a connection and completes the HTTP/2 handshake. */
   static async open(port: number, ...pairs: [number, number][]): Promise<RawH2> {
     const client = await RawH2.dial(port);
     client.write(PREFACE, settings(...pairs), settingsAck);
@@ -72,7 +72,7 @@ export class RawH2 {
     this.socket.pause();
   }
 
-  /** What comes is read and counted, and not kept. */
+  /** Reads and counts incoming data without keeping it. */
   onlyCount(): void {
     this.#keeps = false;
   }

@@ -11,7 +11,7 @@ export interface Seen {
 
 const mib = (bytes: number): string => `${(bytes / (1 << 20)).toFixed(1)} MiB`;
 
-/** One line an attack, where KEEL_ATTACK_REPORT=1 asks for it. */
+/** Prints one line for an attack, if KEEL_ATTACK_REPORT=1. */
 export function report(name: string, { written, goaway, seen, before, after }: Seen): void {
   if (process.env.KEEL_ATTACK_REPORT !== '1') return;
   const kept = (vitals: Vitals): string => mib(vitals.heapBytes + vitals.externalBytes);

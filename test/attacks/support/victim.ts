@@ -12,7 +12,7 @@ export interface VictimOptions {
   readonly secure?: boolean;
 }
 
-/** What a member keeps, after its garbage is collected. */
+/** Resources that a member holds after a garbage collection. */
 export interface Vitals {
   readonly heapBytes: number;
   /** Outside of V8's heap: buffers. */
@@ -24,7 +24,7 @@ export interface Vitals {
   readonly watchers: number;
 }
 
-/** A real member process, alone in its cluster, that is to be attacked; and a port of its own to look at it. */
+/** A real single-member cluster to attack, with a separate port for inspecting its process. */
 export class Victim {
   readonly process: MemberProcess;
   readonly clientPort: number;
@@ -74,7 +74,7 @@ export class Victim {
     if (how !== 'exited with code 0' && !/SIGTERM/.test(how)) throw new Error(`the member ${how}`);
   }
 
-  /** What it logged, line by line, with this message. */
+  /** The member's log lines with this message. */
   logged(msg: string): Record<string, unknown>[] {
     const lines = this.process
       .log()
@@ -114,7 +114,7 @@ export class Victim {
     };
   }
 
-  /** Waits until it keeps no more than before, with some room; what it keeps at last. @throws what is left */
+  /** Waits until resource use is back near `before`, and returns it. @throws with the resources that leaked */
   async recovered(before: Vitals, ms = 20_000, roomBytes = 32 << 20): Promise<Vitals> {
     const until = Date.now() + ms;
     for (;;) {

@@ -22,7 +22,7 @@ afterEach(async () => {
   await gofail.stop();
 });
 
-/** One exchange as its bytes, without the date. */
+/** Sends a raw request, and returns the raw response without its date. */
 function raw(request: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect(port, '127.0.0.1');
@@ -109,7 +109,7 @@ describe('a failpoint that is hit', () => {
       first();
       slept.push(performance.now() - start);
     }
-    // Only within a sleep could it be told: the loop has not turned.
+    // The answer can only have come during the sleep: the event loop has not turned.
     expect(answer()).toBe('204');
     expect(gofail.disable('beforeCommit')).toBe('failpoint: failpoint is disabled');
     // The machine may stand still during one of them, and not during all.

@@ -121,7 +121,7 @@ test('a range is compacted in pieces, which frees the space of deleted rows', as
   for (const fill of [true, false]) {
     const batch = store.newBatch();
     for (let i = 0; i < 20_000; i++) {
-      // Not to be compressed away.
+      // Incompressible values.
       if (fill)
         batch.put(
           key(i),

@@ -118,7 +118,7 @@ describe('tables of a LevelDB store', () => {
     bytes[20]! ^= 4;
     writeFileSync(join(manifest, name), bytes);
     expect(await codeOf(verifyTables(manifest))).toBe('ERR_CORRUPT');
-    // Cut to nothing it may look unfinished; then LevelDB has the say.
+    // An empty file may look unfinished, and is then left to LevelDB.
     writeFileSync(join(manifest, name), Buffer.alloc(200, 7));
     expect(await codeOf(open(manifest))).toBe('ERR_CORRUPT');
   });

@@ -41,7 +41,7 @@ export async function code(promise: Promise<unknown>): Promise<string> {
   );
 }
 
-/** What every kind of KvStores does. */
+/** Tests that every implementation of KvStores must pass. */
 export function storeSuite(name: string, fixture: () => { stores: KvStores; dir: string; end: () => void }): void {
   describe(name, () => {
     let stores: KvStores;

@@ -4,7 +4,7 @@ import { combine, crc32c, update } from '../../../src/base/util/crc32c.js';
 import { compileBlocks } from '../../../src/base/util/crc32c-blocks.js';
 import { check } from '../../support/fc.js';
 
-/** One bit at a time, straight from the polynomial. */
+/** Computes the checksum bit by bit, straight from the polynomial. */
 function dumb(bytes: Uint8Array): number {
   let crc = 0xffffffff;
   for (const byte of bytes) {

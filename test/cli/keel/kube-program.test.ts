@@ -177,7 +177,7 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
     const options = { port, host: '127.0.0.1', path, ca: own.cert, ...me, agent: false };
     const [answer] = await once(request(options).end(), 'response');
     answer.resume();
-    // Nobody makes it: no controllers run.
+    // No controllers run, so nothing creates the object.
     expect(answer.statusCode).toBe(404);
     expect(await running.stop('SIGTERM')).toBe(0);
     await etcd.stop('SIGTERM');

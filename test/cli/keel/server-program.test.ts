@@ -62,7 +62,7 @@ describe.skipIf(!keelBuilt())('keel server', () => {
     return { status, level, msg, error: plain(error) };
   };
 
-  // Each costs a process: the rest is asked below, beside a real etcd.
+  // Each case costs a process. The others run below, in the comparison with a real etcd.
   test.each(wrongUse.slice(0, 2))('prints the usage for %s', (_name, args) => {
     const { status, first, stdout } = run(keel, args);
     expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
@@ -133,7 +133,7 @@ describe.skipIf(!keelBuilt())('keel server', () => {
       mkdirSync(bin);
       writeFileSync(
         join(bin, 'systemd-notify'),
-        // It takes longer than a member's stop.
+        // The notification takes longer than a member's stop.
         `#!/bin/sh\n[ "$1" = STOPPING=1 ] && sleep 0.5\necho "$NOTIFY_SOCKET $@" >> '${join(folder, 'notified')}'\n`,
       );
       chmodSync(join(bin, 'systemd-notify'), 0o755);

@@ -1,7 +1,7 @@
 import type { StoreKind } from '../../support/binaries.js';
 import type { CtlResult } from '../../support/ctl.js';
 
-/** One command line, done by both programs. */
+/** A command line that both programs run. */
 export interface Line {
   /** Words as a shell would split them; {A} is replaced by what was captured under that name, {E} by the
    * endpoint, {D} by a folder. */
@@ -14,7 +14,7 @@ export interface Line {
   anyOrder?: boolean;
   /** From the output of etcdctl 3.5 to that of 3.6, with the section that says so. @param kind of the store */
   as36?: (r: CtlResult, kind: StoreKind) => CtlResult;
-  /** What no two runs share, beyond what is masked for all. */
+  /** Output that differs between runs, beyond the common masks. */
   hide?: RegExp;
   /** SIGINT, when the output has it or after so many ms: for commands that go on until then. */
   interrupt?: RegExp | number;
@@ -64,7 +64,7 @@ const moreGetFlags = (r: CtlResult): CtlResult => {
   return { ...all, out: all.out.replace(/( {6}--order="")/, `${more.join('')}$1`) };
 };
 
-/** Keel's own: who mistypes the command of a family is told so, and a script does not go on. */
+/** Unlike etcdctl, keelctl fails for a mistyped subcommand, so that a script stops. */
 const noSuch = (family: string, word: string) => (): CtlResult => {
   const text = `Error: unknown command "${word}" for "keelctl ${family}"\n`;
   return { code: 1, out: '', err: `${text}Run 'keelctl ${family} --help' for usage.\n${text}` };

@@ -13,7 +13,7 @@ export function inOrder(r: CtlResult): CtlResult {
   return { ...r, out: text.split('\n').sort().join('\n') };
 }
 
-/** Takes out what no two stores share, and what etcd's client logs of its own accord. */
+/** Masks the values that differ between stores, and the log lines of etcd's client. */
 export function mask(r: CtlResult, cluster: Cluster, captured: Record<string, string>): CtlResult {
   const member = cluster.members[0]!;
   const text = (from: string): string => {
@@ -49,7 +49,7 @@ export function mask(r: CtlResult, cluster: Cluster, captured: Record<string, st
         .replace(/"HashRevision" : \d+/g, '"HashRevision" : R')
         .replace(/^(\S+CLIENT, \d+), \d+$/gm, '$1, R')
         .replace(/^(\S+CLIENT), \d+/gm, '$1, N')
-        // What only a server of 3.6 says, etcdctl 3.5 does not read.
+        // etcdctl 3.5 does not read the fields that only a 3.6 server sends.
         .replace(/,"(hash_revision|dbSizeQuota)":\d+|,"storageVersion":"[^"]*"|,"downgradeInfo":\{[^}]*\}/g, '')
         .replace(/"version":"\d+\.\d+\.\d+"/g, '"version":"V"')
         .replace(/"(ttl|TTL)":9\d\d/g, '"$1":TTL')

@@ -14,12 +14,12 @@ import type { CtlResult } from '../../support/ctl.js';
 import { needs } from '../../support/tiers.js';
 import { runEtcdutl, runKeelutl } from '../../support/utl.js';
 
-/** Not compared, and why: each is etcdutl 3.6's where the one beside us is 3.5's, or a name. */
+/** Masks with their reasons: differences between etcdutl 3.5 and 3.6, and program names. */
 const MASKS: readonly (readonly [RegExp, string])[] = [
-  // Its own name, and its own log lines on stderr.
+  // Mask the program's name, and its log lines on stderr.
   [/etcdutl|keelutl/g, '<program>'],
   [/^\d{4}-\d\d-\d\dT\S+\t(info|warn)\t.*\n/gm, ''],
-  // bbolt 1.4 says how small.
+  // bbolt 1.4 adds the file's size.
   [/file size too small \d+/, 'file size too small'],
   // 3.6 counts the user keys that exist, 3.5 all rows; 3.6 names the storage version.
   [/"totalKey":\d+/, '"totalKey":N'],

@@ -115,7 +115,7 @@ function memberFor(draw: Draw, schema: Schema): readonly [string, Schema | undef
   return [draw.oneIn(2) ? draw.name() : draw.pick(KEYS), schema.additionalProperties];
 }
 
-/** Changes one member somewhere in the value, mostly below what it has already. */
+/** Changes one field somewhere in the value, mostly below the existing ones. */
 export function changed(draw: Draw, schema: Schema, value: Loose, isTyped: boolean): Loose {
   if (Array.isArray(value) && schema.items !== undefined && value.length > 0) {
     return grown(draw, [changed(draw, schema.items, value[0], isTyped), ...value.slice(1)]);

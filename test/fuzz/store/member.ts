@@ -141,7 +141,7 @@ const common = {
   costFactor: 8,
 };
 
-/** One member with authentication gets all inputs, on all its ports, from strangers and a user with one prefix. */
+/** A single member with authentication gets all inputs, on all its ports, from strangers and a user with one prefix. */
 export const member: FuzzTarget = {
   ...common,
   name: 'member',

@@ -102,7 +102,7 @@ const op: fc.Arbitrary<Op> = fc.oneof(
   },
 );
 
-/** One operation of one client: how long before and after its instant it hangs about, and what becomes of it. */
+/** A client's operation: how long it lasts before and after it takes effect, and its outcome. */
 const step = fc.record({
   client: fc.nat(3),
   op,
@@ -126,7 +126,7 @@ export const histories: fc.Arbitrary<History> = fc.array(step, { minLength: 1, m
     const instant = 10 * (i + 1);
     const invoke = Math.max(instant - before, (busyUntil.get(client) ?? 0) + 1);
     if (invoke > instant) continue; // the client is still busy
-    // A lease is revoked once: whoever comes second is refused.
+    // A lease is revoked once; a second revoke is refused.
     if (op.kind === 'revoke' && records.some((record) => record.op.kind === 'revoke')) continue;
     const end = fate === 'ok' ? instant + after : instant;
     busyUntil.set(client, end);

@@ -116,7 +116,7 @@ function staleRead({ records, log }: History, at: number): (History & { key: str
   const putAt = (revision: number) =>
     records.find((r) => r.response?.kind === 'put' && r.response.revision === revision);
   const [writer, overwriter] = [putAt(event.kv.mod), putAt(current.kv.mod)];
-  // That the one came after the other must be known without a look at revisions.
+  // The order of the two writes must follow from their times alone, not from revisions.
   if (!writer || !overwriter || writer.return >= overwriter.invoke) return undefined;
   const end = Math.max(...records.map((r) => (r.outcome === 'ok' ? r.return : r.invoke)));
   const read = record({

@@ -73,7 +73,7 @@ export class DiskLab {
     return this.cluster.leader();
   }
 
-  /** One that follows, drawn. */
+  /** Picks a random follower. */
   follower(): SimNode {
     return this.cluster.rng.pick(this.nodes.filter((node) => node !== this.leader && node.up));
   }
@@ -158,10 +158,10 @@ export class DiskLab {
     return got[0] as T;
   }
 
-  /** Everything is as it should be: all serve, are equal, vote, and have every acknowledged write. */
+  /** Waits until all members serve, are equal, vote, and have every acknowledged write. */
   settle(): void {
     for (const node of this.nodes) node.start();
-    // What is under way ends by itself, as done or as too late.
+    // Let pending calls finish or time out.
     this.cluster.run(9000);
     const applied = (): number[] => this.nodes.map((node) => node.member?.status().raftAppliedIndex ?? -1);
     const votes = (): boolean => this.nodes.every((node) => node.member !== null && !this.withheld(node));
@@ -185,7 +185,7 @@ export class DiskLab {
     }
   }
 
-  /** Its raft does not vote until a leader has caught it up. */
+  /** Whether the node withholds its vote until a leader has caught it up. */
   withheld(node: SimNode): boolean {
     return node.member?.inside.raft.status().withheld ?? false;
   }
@@ -194,7 +194,7 @@ export class DiskLab {
     return this.lines.filter((line) => line.fields.member === node.name && line.level !== 'debug');
   }
 
-  /** What was set aside on a node so far, as its log says. */
+  /** Log lines about files that the node has set aside. */
   asides(node: SimNode): LogLine[] {
     return this.linesOf(node).filter((line) => line.msg.startsWith('damaged data was set aside'));
   }
@@ -225,7 +225,7 @@ export class DiskLab {
       .map((name) => `${dir}/${name}`);
   }
 
-  /** Of the newest segment: where its records begin that are neither head nor tail, and where they end. */
+  /** Offsets in the newest segment: the starts of the records between head and tail, and their end. */
   written(node: SimNode): { path: string; end: number } {
     const path = this.segments(node).at(-1) as string;
     const bytes = node.disk.read(path, 0, node.disk.size(path));

@@ -8,7 +8,7 @@ export const FAULTS = ['flip', 'zero', 'truncate', 'torn', 'misdirect', 'EIO', '
 export type Row = (typeof ROWS)[number];
 export type Fault = (typeof FAULTS)[number];
 
-/** One way to bring a fault about; a cell of the matrix has one or more. */
+/** A way to cause a fault. A cell of the matrix has one or more. */
 export interface Case {
   readonly row: Row;
   readonly fault: Fault;
@@ -18,11 +18,11 @@ export interface Case {
   readonly lab?: Partial<LabOptions>;
   /** @returns false where the case must be tried in another way (`attempt` is one more then) */
   readonly act: (lab: DiskLab, node: SimNode, attempt: number) => void;
-  /** What the member, or the leader for a snapshot on its way, must say of it: in a line of the log or as it stops. */
+  /** Expected log line or fatal error of the member, or of the leader for a snapshot in transit. */
   readonly says: RegExp;
-  /** What became of it. */
+  /** Outcome of the case. */
   readonly outcome: string;
-  /** Tries so many ways of `act` until one `says` what is asked for. Default 1 */
+  /** Number of variants of `act` to try until one produces `says`. Default 1. */
   readonly attempts?: number;
 }
 
@@ -45,7 +45,7 @@ function read(node: SimNode, path: string): Buffer {
   return node.disk.read(path, 0, node.disk.size(path));
 }
 
-/** Not closed: that is queued, and the queue of a member that is down does not move. */
+/** The file stays open: a close is queued, and the disk queue of a member that is down does not move. */
 function truncate(node: SimNode, path: string, length: number): void {
   const file = node.disk.open(path, { create: false });
   file.truncateSync(length);
@@ -59,7 +59,7 @@ function replace(node: SimNode, path: string, bytes: Buffer): void {
   file.syncSync();
 }
 
-/** So many more pages of 4 KiB may be written. */
+/** Lets the disk accept only `pages` more pages of 4 KiB. */
 function fill(node: SimNode, pages: number): void {
   const used = node.disk.options.capacityBytes - node.disk.free('/');
   node.disk.configure({ capacityBytes: used + pages * 4096 });
@@ -90,7 +90,7 @@ function middle(lab: DiskLab, node: SimNode): { path: string; at: number; bytes:
 
 const ROT = /damaged data was set aside.*"damaged":"log"/;
 /**
- * What may not be said where `says` is ROT: the member opened the log and voted with it. That a leader may still find out
+ * Log line that is forbidden where `says` is ROT: the member opened the log and voted with it. That a leader may still find out
  * later, by its commit index, comes too late.
  */
 const TAKEN_FOR_TORN = /cut a torn tail.*"uncertain":false/;
@@ -561,7 +561,7 @@ export const CASES: readonly Case[] = [
 ];
 
 /**
- * One case on one seed: load, the fault on a follower, load, and in the end all is well again.
+ * Runs one case on one seed: load, the fault on a follower, load, and in the end all is well again.
  * @returns what became of it
  * @throws where it was not noticed, a wrong byte was served, or the members do not come together
  */

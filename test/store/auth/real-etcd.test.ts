@@ -85,7 +85,7 @@ describe.each(Object.keys(STORIES) as (keyof typeof STORIES)[])('auth calls comp
 });
 
 afterAll(() => {
-  // A difference that is no more is to be taken off the list.
+  // A difference that no longer exists must be removed from the list.
   const stale = DIFFERENCES.filter((difference) => !seen.has(difference)).map(({ why }) => why);
   if (etcd === undefined) expect(stale).toEqual([]);
 });

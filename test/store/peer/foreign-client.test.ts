@@ -74,7 +74,7 @@ test('malformed messages and snapshots of a member are refused, and change nothi
   expect(await post('/raft', Buffer.alloc(0), { 'X-Etcd-Cluster-ID': '1' })).toEqual([412, 'cluster ID mismatch']);
   const long = Buffer.alloc(2 << 20, 0xff);
   expect(await post('/raft', long)).toEqual([400, 'error unmarshalling raft message']);
-  // Nobody else makes a member keep that much.
+  // Only a peer may make a member buffer that much.
   await expect(post('/raft', long, { 'X-Etcd-Cluster-ID': '1' })).rejects.toThrow();
   expect(await post('/raft/snapshot', Buffer.alloc(8))).toEqual([500, 'this member takes no snapshot now']);
   expect(await post('/raft/snapshot', Buffer.alloc(3))).toEqual([500, 'the snapshot has no message']);

@@ -14,7 +14,7 @@ let engine: Engine;
 let net: SimNet;
 let logs: LogLine[];
 
-/** One member's hub, with everything it hears written down. */
+/** A member's hub, which records everything that it receives. */
 class Peer implements PeerHandlers {
   readonly name: string;
   readonly hub: NetPeerHub;

@@ -81,7 +81,7 @@ describe('Raft starts', () => {
     expect(raft.hasReady()).toBe(false);
   });
 
-  // Whoever is the only voter has nobody who could catch it up.
+  // A sole voter has no peer that could catch it up.
   it('and withholds its vote only if other members can catch it up', () => {
     const withhold = { ...initial, withholdVote: true };
     expect(new Raft({ ...config, initial: withhold }).status().withheld).toBe(true);

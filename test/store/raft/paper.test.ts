@@ -4,7 +4,7 @@ import { Cluster } from './support/cluster.js';
 import { historyOf } from './support/member.js';
 import { entries, Solo } from './support/solo.js';
 
-// One test for each claim of the Raft paper (Ongaro and Ousterhout, extended version) and of Ongaro's thesis.
+// A test for each claim of the Raft paper (Ongaro and Ousterhout, extended version) and of Ongaro's thesis.
 
 const K = MessageKind;
 
@@ -166,7 +166,7 @@ describe('5.2 leader election', () => {
     for (let term = 2; term < 12; term++) {
       const [answer] = s.step(K.Vote, 2, term, { index: 1, logTerm: 1 });
       expect(answer).toMatchObject({ kind: K.VoteResp, reject: true, term });
-      // Its timeout is half of ours.
+      // The other member's timeout is half of ours.
       for (let i = 0; i < 5; i++) s.tick();
       if (s.raft.role === Role.Candidate) return;
     }

@@ -13,14 +13,14 @@ function majorities(n: number): number[][] {
   return found;
 }
 
-/** The dumb twin: the best that some majority has reached in common. */
+/** Naive reference: the highest value that some majority has reached. */
 function dumbValue(values: readonly number[]): number {
   let best = 0;
   for (const m of majorities(values.length)) best = Math.max(best, Math.min(...m.map((i) => values[i] as number)));
   return best;
 }
 
-/** The dumb twin: won if a majority granted; lost if no majority without a refusal is left. */
+/** Naive reference: won if a majority granted; lost if no majority without a refusal is left. */
 function dumbVote(votes: readonly (boolean | null)[]): VoteResult {
   const all = majorities(votes.length);
   if (all.some((m) => m.every((i) => votes[i] === true))) return VoteResult.Won;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { runScript } from './support/script.js';
 
-// Each file tells a story; `npm run test:rewrite` writes what happens now, and the diff is to be read.
+// Each file is a scenario. `npm run test:rewrite` records the current output; review its diff.
 
 const DIR = join(import.meta.dirname, '../../testdata/raft');
 const REWRITE = process.env.KEEL_TEST_REWRITE === '1' || process.env.KEEL_REWRITE === '1';

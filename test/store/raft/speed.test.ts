@@ -52,7 +52,7 @@ function run(batch: number, rounds: number): { steps: number; committed: number;
   settle();
   const data = Buffer.alloc(256);
   const datas = new Array<Buffer>(batch).fill(data);
-  // Of the processor: how long others had it says nothing about us.
+  // Measure CPU time, which other processes do not affect.
   const start = process.cpuUsage();
   steps = 0;
   for (let i = 0; i < rounds; i++) {

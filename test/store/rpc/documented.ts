@@ -5,7 +5,7 @@
 export interface Documented {
   /** Texts of the refusals, without those that any rpc may meet (COMMON). A watch tells its own in `cancel_reason`. */
   readonly errors: readonly string[];
-  /** By text, or 'OK' for success: the test file that shows it, where no script does. */
+  /** Test files that show answers which no script does, by error text or 'OK'. */
   readonly elsewhere?: Readonly<Record<string, string>>;
 }
 
@@ -157,7 +157,7 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'Health/List': { errors: [] },
 };
 
-/** Not served, and why in one word: docs/store/divergence.md says it in more. */
+/** Rpcs that are not served, each with a short reason. docs/store/divergence.md has the details. */
 export const NOT_SERVED: Readonly<Record<string, string>> = {
   'KV/RangeStream': 'etcd 3.7',
 };

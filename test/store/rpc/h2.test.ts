@@ -72,7 +72,7 @@ describe('a member over h2', () => {
   test('etcdctl can put, get, watch and grant a lease', needs('etcdctl'), async () => {
     const run = async (...args: string[]) =>
       (await promisify(execFile)(etcdctl!, ['--endpoints', member.endpoint, ...args])).stdout.trim();
-    // From the first revision on: it hears of all, however long it takes to begin.
+    // A watch from the first revision gets every event, however late it starts.
     const watch = ['--endpoints', member.endpoint, 'watch', 'ctl/', '--prefix', '--rev', '1'];
     const watching = new BackgroundCommand(spawn(etcdctl!, watch));
     expect(await run('put', 'ctl/a', '1')).toBe('OK');

@@ -12,7 +12,7 @@ export interface ClientProgram {
   readonly name: 'python' | 'go' | 'java' | 'rust' | 'node' | `kube-${'python' | 'go' | 'java' | 'fabric8' | 'node'}`;
   /** The client library, for the table. */
   readonly library: string;
-  /** What has to be on PATH to install it. */
+  /** Programs that must be on PATH to install the client. */
   readonly tools: readonly string[];
   /** Installs the library and builds the program, in a copy of its sources. Default: nothing to do. */
   readonly install?: (folder: string) => Command[];
@@ -146,7 +146,7 @@ export async function install(program: ClientProgram, cache: string): Promise<st
   return undefined;
 }
 
-/** @returns what it said, if it failed */
+/** @returns the program's output if it failed */
 function runToEnd([program, ...args]: Command, cwd: string, env: NodeJS.ProcessEnv): Promise<string | undefined> {
   const child = spawn(program.includes('/') ? join(cwd, program) : program, args, { cwd, env });
   let said = '';

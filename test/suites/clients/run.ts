@@ -14,7 +14,7 @@ import { parseCall, Tally } from './tally.js';
 export interface Stages {
   readonly full: number;
   readonly steady: number;
-  /** At the steady rate; the leader is killed after a quarter, and started again after half. */
+  /** Stage at the steady rate in which the leader is killed after a quarter, and restarted after half. */
   readonly kill: number;
 }
 
@@ -27,7 +27,7 @@ export interface ClientRun {
   readonly stages: ReadonlyMap<Stage, Tally>;
 }
 
-/** How long a cluster may serve nobody when its leader is killed, and clients may fail to notice that it is back. */
+/** Longest tolerated outage after the leader is killed, including the time for clients to notice the recovery. */
 const RECOVERY_MS = 10_000;
 /** A member that comes back on a busy machine has much to read. */
 const READY_MS = 60_000;
@@ -66,7 +66,7 @@ export async function runClients(
   try {
     for (const stage of ['full', 'steady', 'kill'] as const) {
       if (seconds[stage] === 0) continue;
-      // The leader comes first: that is the member which some clients use alone, as long as it is there.
+      // List the leader first: some clients use only the first endpoint while it is up.
       const leader = await cluster.leader();
       const members = [...cluster.members].sort((a, b) => Number(b.name === leader) - Number(a.name === leader));
       const outage: Outage = { from: Number.POSITIVE_INFINITY, until: Number.POSITIVE_INFINITY };

@@ -3,7 +3,7 @@ import { failuresOf } from './run.js';
 
 const HEAD = ['client', 'over', 'store', 'full speed', 'steady', 'failures', 'slowest', 'a member killed'];
 
-/** What each client did: calls, failures, the slowest, and what a killed member cost; below it why calls failed. */
+/** Table of each client's calls, failures, slowest call and outage after a kill, followed by the causes of failures. */
 export function table(runs: readonly ClientRun[]): string {
   const rows = runs.map(({ program, store, transport, stages }) => {
     const calls = (stage: Stage) => stages.get(stage)?.calls.toLocaleString('en-US') ?? '-';

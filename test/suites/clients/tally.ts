@@ -1,4 +1,4 @@
-/** What a program printed of one call: `read 1767225600000 1.250 [problem]`, the epoch's ms and how long it took. */
+/** A call as a program prints it: `read 1767225600000 1.250 [problem]`, with ms since the epoch and its duration. */
 export interface Call {
   readonly what: string;
   readonly at: number;
@@ -14,7 +14,7 @@ export function parseCall(line: string): Call | null {
   return { what, at: Number(at), ms: Number(ms), problem: problem!.trim() };
 }
 
-/** From when to when a killed member excuses calls that fail, ms of the epoch; set as it happens. */
+/** Period in which a killed member excuses failed calls, in ms since the epoch. Set during the run. */
 export interface Outage {
   from: number;
   until: number;

@@ -52,12 +52,12 @@ export class Network {
     await Promise.all(HOSTS.map((host) => this.#createHost(host)));
   }
 
-  /** @returns the words before a command that is to run on this host */
+  /** @returns the command prefix that runs a program on this host */
   enter(host: number): string[] {
     return ['nsenter', `--net=${this.#namespace(host)}`];
   }
 
-  /** Drops every packet between the host and its peers, and tells nobody. */
+  /** Silently drops every packet between the host and its peers. */
   unplug(host: number): Promise<void> {
     return ip([`link set peer${host} nomaster`]);
   }

@@ -1,6 +1,6 @@
 import type { Round } from './trial.js';
 
-/** All rounds of one fault. `etcd` is empty if none ran beside. */
+/** All rounds of one fault. `etcd` is empty if no etcd was run for comparison. */
 export interface Row {
   readonly name: string;
   readonly title: string;

@@ -26,7 +26,7 @@ export interface ChaosReport {
 
 /**
  * Clients write and read while members die; afterwards everything that was seen is held against what the members have.
- * What is needed to look at a failure is written into the cluster's folder.
+ * Writes the evidence of a failure into the cluster's folder.
  */
 export async function runChaos(cluster: Cluster, options: ChaosOptions): Promise<ChaosReport> {
   const seed = options.seed ?? Number(process.env.KEEL_E2E_SEED ?? defaultSeed());

@@ -2,12 +2,12 @@ import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
 import { now } from './workload.js';
 
-/** What goes wrong, in turn. */
+/** Kinds of faults, injected in turn. */
 export type Fault = 'kill leader' | 'kill two' | 'kill follower' | 'kill all' | 'pause leader';
 
 /** Breaks members, one fault after the other, and mends them, until time is up. */
 export class Nemesis {
-  /** What was done and when, for the reader of a failed run. */
+  /** Injected faults with their times, for debugging a failed run. */
   readonly journal: string[] = [];
   /** When each member was killed: a member that comes back may know less than it did. */
   readonly restarts = new Map<string, number[]>();

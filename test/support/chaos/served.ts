@@ -9,7 +9,7 @@ export interface ServingMember {
 
 /** A cluster whose answers are recorded and checked. */
 export interface Served {
-  /** Folder for what is kept of a failure. */
+  /** Folder for the evidence of a failure. */
   readonly dir: string;
   /** Members that serve clients now. */
   readonly members: readonly ServingMember[];

@@ -1,12 +1,12 @@
 import type { WatchRecord } from '../../../src/sim/checkers/index.js';
 
-/** What a watcher saw up to a revision: a lease may end after the log was read, and its watchers hear of it. */
+/** Cuts a watch record at a revision: a lease may end after the log was read, and its watchers get those events. */
 export function upTo(watch: WatchRecord, revision: number): WatchRecord {
   const batches = watch.batches.map((batch) => ({
     ...batch,
     events: batch.events.filter((event) => event.kv.mod <= revision),
   }));
-  // What was nothing but later events is not a progress notification either.
+  // A batch that had only later events must not pass for a progress notification.
   return { ...watch, batches: batches.filter((batch, i) => batch.events.length > 0 || isProgress(watch, i)) };
 }
 

@@ -4,14 +4,14 @@ import type { RawClient } from '../raw-client.js';
 import type { Served } from './served.js';
 
 /**
- * One watcher a member over all keys from the beginning; cut, it resumes after the last revision it has seen, at another
+ * A watcher per member over all keys from the beginning; cut, it resumes after the last revision it has seen, at another
  * member if its own was removed.
  */
 export class Watchers {
   readonly records: WatchRecord[] = [];
   readonly #cluster: Pick<Served, 'members' | 'connect'>;
   readonly #clients: RawClient[] = [];
-  /** What ends the stream that is open now, by member: a channel that is closed lives on with its streams. */
+  /** Cancels the open stream, by member: closing a channel does not end its streams. */
   readonly #stops = new Map<string, () => void>();
   readonly #seen = new Map<string, number>();
   #stopping = false;

@@ -15,7 +15,7 @@ const PAIR = ['pair/a', 'pair/b'];
 const LEASE_TTL_US = 2_000_000;
 
 export interface WorkloadOptions {
-  /** Of the first operation; values and leases carry it, so that none comes twice in the life of a store. Default 1. */
+  /** Id of the first operation; values and leases carry it, so that none comes twice in the life of a store. Default 1. */
   firstId?: number;
   /** After an answer a client rests for up to so long. Default 9. */
   restMs?: number;

@@ -59,7 +59,7 @@ function writeImages(dir: string, programs: string): string {
   const escalating = join(dir, 'nonewprivs');
   if (existsSync(join(programs, 'nonewprivs'))) {
     copyFileSync(join(programs, 'nonewprivs'), escalating);
-    // It tells whether a program can run as its owner.
+    // This setuid file shows whether a program can run as its owner.
     chmodSync(escalating, 0o4755);
   }
   const images = {
@@ -114,7 +114,7 @@ export async function runConformance(options: ConformanceOptions): Promise<TestO
       '--node=process',
       // Interfaces of the real machine are not for tests to change.
       ...(process.env.KEEL_OWN_NETWORK === undefined ? ['--pod-network=machine'] : []),
-      // One test waits for a compaction.
+      // A conformance test waits for a compaction.
       '--etcd-compaction-interval=2m30s',
       // Some tests need two.
       '--node-name=east,west',

@@ -18,7 +18,7 @@ export interface CyclesOptions {
   /** Flags of all members. */
   readonly flags?: readonly string[];
   readonly seed: number;
-  /** In which cycles the members lose unsynced bytes with their lives. `half`: in every other stretch. */
+  /** Cycles in which a killed member loses its unsynced bytes. `half`: in every other stretch. */
   readonly lossy: 'half' | 'all' | 'none';
   /** Cycles between two checks. Default 10. */
   readonly perEpoch?: number;
@@ -41,7 +41,7 @@ export interface CyclesReport {
   netFaults: number;
   acknowledged: number;
   unknown: number;
-  /** Of the unknown: those that turned out to have happened. */
+  /** Operations of unknown outcome that turned out to have been applied. */
   resolved: number;
   revisions: number;
   keysSearched: number;
@@ -103,7 +103,7 @@ export async function runCycles(options: CyclesOptions): Promise<CyclesReport> {
   return report;
 }
 
-/** One cluster from its birth to its end. */
+/** A cluster from its first start to its end. */
 class Life {
   readonly #options: CyclesOptions;
   readonly #plan: RoundPlan;
@@ -236,7 +236,7 @@ async function compact(cluster: Cluster, nemesis: CycleNemesis, revision: number
   await client.call('KV/Compact', 'CompactionRequest', 'CompactionResponse', { revision }, 3000);
 }
 
-/** What must never be in a log, whoever was killed. */
+/** Checks that no log has a line that no kill may cause. */
 function mustBeCalm(cluster: Cluster): void {
   for (const { name, process } of cluster.members) {
     const line = process

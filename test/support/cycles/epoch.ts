@@ -15,9 +15,9 @@ import { Watchers } from '../chaos/watchers.js';
 import { now, Workload } from '../chaos/workload.js';
 import { sleep } from '../member-process.js';
 
-/** What an epoch leaves to the next one. */
+/** State that an epoch passes to the next one. */
 export interface EpochEnd {
-  /** What the store holds. */
+  /** Content of the store. */
   readonly state: ModelState;
   /** Operations that may still take place, and leases that may still expire. */
   readonly open: readonly OpRecord[];
@@ -31,7 +31,7 @@ export interface EpochReport {
   readonly violations: Violation[];
   readonly acknowledged: number;
   readonly unknown: number;
-  /** Operations that were not answered, by what the client was told. */
+  /** Counts of unanswered operations, by the client's error. */
   readonly errors: Readonly<Record<string, number>>;
   readonly resolved: number;
   readonly revisions: number;
@@ -142,7 +142,7 @@ export class Epoch {
     throw new Error(`no last read of ${member}: ${error}`);
   }
 
-  /** One revision that all members have, with the hashes there: a lease that runs out meanwhile is no matter. */
+  /** Finds a revision that all members have, and their hashes at it. A lease that expires meanwhile does no harm. */
   async #agree(): Promise<{ revision: number; hashes: Map<string, number> }> {
     const revision = await this.#cluster.converged(SETTLE_MS);
     const hashes = new Map<string, number>();
@@ -180,7 +180,7 @@ function errorsOf(records: readonly OpRecord[]): Record<string, number> {
 }
 
 /**
- * What of a history may still have an effect later: writes without an answer that are not in the log, and leases. The
+ * Operations that may still have an effect later: writes without an answer that are not in the log, and leases. The
  * members have agreed on a log, so only what waits in a member's queue is left, and a server gives that up in seconds.
  */
 function stillOpen(records: readonly OpRecord[], log: readonly LogRevision[]): OpRecord[] {
@@ -201,7 +201,7 @@ function stillOpen(records: readonly OpRecord[], log: readonly LogRevision[]): O
     if (outcome !== 'ok') continue;
     if (op.kind === 'revoke') leases.delete(op.lease);
     const lease = op.kind === 'keepalive' ? leases.get(op.lease) : undefined;
-    // To the next history it is granted anew whenever it is renewed.
+    // The next history sees each renewal as a new grant.
     if (lease && op.kind === 'keepalive' && invoke > lease.invoke) leases.set(op.lease, unanswered(lease, invoke));
   }
   const oldest = now() - OPEN_US;

@@ -4,9 +4,9 @@ import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
 import type { CyclePlan, NetFault, Whom } from './plan.js';
 
-/** Does to a cluster what the plans say, and notes it. */
+/** Injects the planned faults into a cluster, and records them. */
 export class CycleNemesis {
-  /** What was done and when, for the reader of a failed run. */
+  /** Injected faults with their times, for debugging a failed run. */
   readonly journal: string[] = [];
   /** When each member was killed, since the last `forget`. */
   restarts = new Map<string, number[]>();
@@ -73,7 +73,7 @@ export class CycleNemesis {
     this.note(`start ${names.join(' ')}`);
   }
 
-  /** Nobody dies but by us. */
+  /** Checks that no member has died unless it was killed. */
   mustRun(): void {
     for (const { name, process } of this.#cluster.members) {
       if (process.running) continue;

@@ -10,7 +10,7 @@ export interface RoundPlan {
   readonly proxied: boolean;
 }
 
-/** What is wrong with the network while members die. */
+/** Network fault that is active while members die. */
 export type NetFault =
   | { kind: 'isolate'; whom: Whom }
   | { kind: 'hold'; whom: Whom }
@@ -21,7 +21,7 @@ export type NetFault =
 /** A member by its role at that moment. `other` is any of the rest. */
 export type Whom = 'leader' | 'follower' | 'any';
 
-/** One cycle: at least one member dies by SIGKILL and comes back. */
+/** Plan of a cycle: at least one member dies by SIGKILL and comes back. */
 export interface CyclePlan {
   readonly kill: 'leader' | 'follower' | 'any' | 'two' | 'all';
   /** A member is stopped (SIGSTOP) before the kill and goes on after it. */

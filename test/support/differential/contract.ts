@@ -68,7 +68,7 @@ function scalar(field: protobuf.Field, value: unknown): unknown {
   return value;
 }
 
-/** As protobuf.js takes 64 bits where no library for them is. */
+/** Converts a 64-bit value to the form that protobuf.js accepts without the `long` library. */
 function long(value: bigint): { low: number; high: number; unsigned: boolean } {
   return { low: Number(BigInt.asIntN(32, value)), high: Number(BigInt.asIntN(32, value >> 32n)), unsigned: false };
 }

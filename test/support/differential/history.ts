@@ -17,7 +17,7 @@ export class Difference extends Error {}
 
 /** ms that a real etcd may take until a watcher that began in the past is one of the present: its loop runs every 100 ms. */
 const SYNC_MS = 260;
-/** ms until what both must say has been said. */
+/** Timeout in ms for responses that both servers must give. */
 const PATIENCE_MS = 10_000;
 
 export interface Counts {
@@ -158,7 +158,7 @@ export class History {
     return Promise.all([call(this.#pair.keel), call(this.#pair.etcd)]);
   }
 
-  /** Both ids are the server's where none was given, and what is left of the time is not looked at. */
+  /** The server chooses the id if none is given, and the remaining TTL is not compared. */
   async #briefLease(id: string, ttl: string): Promise<void> {
     const rpc = method('Lease/LeaseGrant');
     const req = { ID: id, TTL: ttl };
@@ -202,7 +202,7 @@ export class History {
     await this.#settle(false);
   }
 
-  /** Not every request is answered. A create is, and so it tells that those before it have been, or the stream's end. */
+  /** Not every request is answered, but a create is. Its answer, or the stream's end, fences the earlier requests. */
   async #sendAndFence(stream: number, bytes: Buffer, fence: boolean): Promise<void> {
     const { keel, etcd } = this.#streams[stream]!;
     const before = created(keel);
@@ -313,14 +313,14 @@ function masked(rpc: string, answer: Answer): Answer {
   if (answer.body === null) return answer;
   const body = headerless(answer.body);
   if (rpc === 'Lease/LeaseTimeToLive') {
-    // What is left of the time is within seconds of what was granted, or the lease is not there.
+    // The remaining TTL is within seconds of the granted one, or the lease is gone.
     const { TTL, grantedTTL, keys, ...rest } = body;
     const left = Number(TTL);
     const near = left <= Number(grantedTTL) && left > Number(grantedTTL) - 60;
     const sorted = keys === undefined ? {} : { keys: [...(keys as string[])].sort() };
     return { ...answer, body: { ...rest, TTL: near ? 'near' : TTL, grantedTTL, ...sorted } };
   }
-  // Of those that end at nearly the same time either may be the first.
+  // Leases that expire at nearly the same time may come in either order.
   if (rpc === 'Lease/LeaseLeases') {
     const leases = ((body.leases ?? []) as { ID: string }[]).map(({ ID }) => ID).sort();
     return { ...answer, body: { ...body, leases } };

@@ -4,7 +4,7 @@ import { REPO_ROOT } from '../binaries.js';
 import type { Json } from './contract.js';
 import type { Answer } from './target.js';
 
-/** One answer each, as far as it can be compared: ids of members and terms are left out, nothing else. */
+/** The comparable part of both servers' answers: only member ids and terms are left out. */
 export interface Answers {
   readonly rpc: string;
   readonly req: Json;
@@ -15,7 +15,7 @@ export interface Answers {
 }
 
 /**
- * What a real etcd 3.5 is known to answer otherwise; the reasons stand in test/testdata/compat-3.5/differential.txt, by
+ * Known differences of a real etcd 3.5; the reasons stand in test/testdata/compat-3.5/differential.txt, by
  * these names. Each rule is as narrow as it can be: it looks at both answers.
  */
 const RULES: Readonly<Record<string, (answers: Answers) => boolean>> = {

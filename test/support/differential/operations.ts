@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import type { Json } from './contract.js';
 
 /**
- * One step of a history. Revisions in requests may be written `now-3` or `compact+1`: they are filled in when the step
+ * A step of a history. Revisions in requests may be written `now-3` or `compact+1`: they are filled in when the step
  * is taken, so that a part of a history means the same as in the whole.
  */
 export type Operation =
@@ -70,7 +70,7 @@ const range = message({
   range_end: once(2, rangeEnd).chain((end) => (end === undefined ? once(3, rangeEnd) : fc.constant(end))),
   limit: once(3, limit),
   revision: once(2, revision),
-  // Not the unknown ones: a real etcd 3.5 does not survive them (test/testdata/rpc/kv.txt).
+  // Unknown sort values are left out, since they crash a real etcd 3.5 (test/testdata/rpc/kv.txt).
   sort_order: once(2, fc.integer({ min: 0, max: 2 })),
   sort_target: once(2, fc.integer({ min: 0, max: 4 })),
   serializable: once(3, yes),
@@ -194,7 +194,7 @@ const watchRequest = fc.oneof(
 );
 const stream = fc.integer({ min: 0, max: STREAMS - 1 });
 
-/** What a garbled request may do when it is still one: nothing that one side alone remembers. */
+/** Rpcs for garbled requests: if one still decodes, it must leave no state on one side alone. */
 const harmless = fc.oneof(
   range.map((req) => ({ rpc: 'KV/Range', req })),
   fc.record({ revision }).map((req) => ({ rpc: 'Maintenance/HashKV', req })),

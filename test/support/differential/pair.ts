@@ -2,7 +2,7 @@ import type { StoreKind } from '../binaries.js';
 import { Cluster } from '../cluster.js';
 import { Target } from './target.js';
 
-/** A Keel cluster and a real etcd, started together and told the same from then on. */
+/** A Keel cluster and a real etcd that start together and get the same requests. */
 export class Pair {
   readonly keel: Target;
   readonly etcd: Target;
@@ -27,7 +27,7 @@ export class Pair {
     return new Pair(clusters);
   }
 
-  /** What the processes have logged last, where one of them is gone. */
+  /** Last log lines of the processes, if one of them has died. */
   get dead(): string | null {
     for (const { kind, members } of this.#clusters) {
       const { process } = members[0]!;

@@ -9,7 +9,7 @@ export interface DifferentialOptions {
   /** Steps to take. */
   readonly operations: number;
   readonly seed: number;
-  /** One history alone: the path that a failing run has printed. */
+  /** Replays a single history: the path that a failing run printed. */
   readonly path?: string;
   /** ms after which no further history is begun. Default: none. */
   readonly limitMs?: number;
@@ -38,7 +38,7 @@ export async function runDifferential(options: DifferentialOptions): Promise<Dif
   const over = (): boolean => counts.operations >= options.operations || Date.now() > until;
   const property = fc.asyncProperty(histories, async (operations: Operation[]) => {
     if (over()) return;
-    // One pair serves all histories, as long as nothing differs.
+    // The same pair serves all histories, as long as nothing differs.
     pair ??= await Pair.start();
     await new History(pair, counts).run(operations);
     options.progress?.(counts);
@@ -46,7 +46,7 @@ export async function runDifferential(options: DifferentialOptions): Promise<Dif
   try {
     for (let seed = options.seed; !over(); seed++) {
       const path = options.path === undefined ? {} : { path: options.path };
-      // Whatever shrinks it has to begin with fresh servers, so it is done here and not by fast-check.
+      // Shrinking needs fresh servers, so it is done here and not by fast-check.
       const details = await fc.check(property, { seed, numRuns: HISTORIES, endOnFailure: true, ...path });
       if (details.failed) {
         const [operations] = details.counterexample as [Operation[]];

@@ -12,7 +12,7 @@ export interface Answer {
 const raw = (bytes: Buffer): Buffer => bytes;
 const DEADLINE_MS = 20_000;
 
-/** One server as its clients see it: bytes in, decoded answers out. */
+/** A server as its clients see it: bytes in, decoded answers out. */
 export class Target {
   readonly name: string;
   readonly #client: grpc.Client;
@@ -35,7 +35,7 @@ export class Target {
     });
   }
 
-  /** One request of a stream, its one response, and the end. */
+  /** Sends one request on a stream, reads one response, and ends the stream. */
   exchange(rpc: Method, request: Buffer): Promise<Answer> {
     return new Promise((resolve) => {
       const stream = this.#client.makeBidiStreamRequest(rpc.path, raw, raw, { deadline: Date.now() + DEADLINE_MS });
@@ -61,7 +61,7 @@ export class Target {
   }
 }
 
-/** One event of a watcher, and what its response said beside it. */
+/** A watcher's event, with the other fields of its response. */
 export interface SeenEvent {
   readonly event: Json;
   readonly revision: number;
@@ -74,9 +74,9 @@ export interface SeenEvent {
 export class WatchStream {
   /** Created, cancelled and progress responses. */
   readonly answers: Json[] = [];
-  /** By watcher: what it was told, from its (last) creation on. */
+  /** Events of each watcher since its last creation. */
   readonly events = new Map<string, Json[]>();
-  /** What no server may do. */
+  /** Protocol violations of the server. */
   readonly faults: string[] = [];
   end: string | null = null;
   readonly #stream: grpc.ClientDuplexStream<Buffer, Buffer>;

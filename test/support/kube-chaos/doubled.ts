@@ -1,4 +1,4 @@
-/** What may not be so at any moment, whatever fails. */
+/** Invariants that must hold at every moment, whatever fails. */
 import type { KubeObject } from '../../../src/kube/api/object.js';
 
 /** Addresses that two pods, and addresses or ports that two Services have at once. Each list is of one moment. */

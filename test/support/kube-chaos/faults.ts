@@ -8,11 +8,11 @@ export interface Fault {
   readonly name: string;
   /** ms since the epoch */
   readonly from: number;
-  /** When it was started again or went on. */
+  /** Time at which the process was restarted or resumed. */
   until: number;
 }
 
-/** From one kill to the next, ms, about. */
+/** Approximate ms between kills. */
 const BETWEEN_MS = 2500;
 /** Longer than a lost node, or a leader, is waited for. */
 const DOWN_MS_MAX = 9000;
@@ -54,7 +54,7 @@ export class Faults {
     await this.#plant.heal();
   }
 
-  /** A `keel kube` ends when the store does not answer for long at its start; whoever runs it starts it again. */
+  /** Restarts a `keel kube` that exited because the store was unavailable at its start, as a supervisor would. */
   #revive(): void {
     for (const one of this.#plant.processes) {
       if (one.running || this.#busy.has(one)) continue;

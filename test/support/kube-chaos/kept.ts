@@ -14,7 +14,7 @@ export class Kept {
   readonly gvr: Gvr;
   readonly namespace: string;
   readonly name: string;
-  /** As the last write that was answered left it; null before the first, and when it was deleted. */
+  /** The object after the last acknowledged write; null before the first, and after a deletion. */
   last: KubeObject | null = null;
   removed = false;
   /** A create of unknown fate may still be on its way when the object has been deleted. */
@@ -78,7 +78,7 @@ export class Kept {
     }
   }
 
-  /** As it is now; null, and a problem, where what was written is not there. */
+  /** Reads the object. Returns null, and records a problem, if the written one is missing. */
   async look(): Promise<KubeObject | null> {
     let found: KubeObject;
     try {

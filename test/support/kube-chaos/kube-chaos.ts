@@ -17,21 +17,21 @@ import { Workload } from './workload.js';
 
 export interface KubeChaosOptions extends PlantOptions {
   readonly seed: number;
-  /** How long processes fail. */
+  /** Duration of the faults. */
   readonly chaosMs: number;
   readonly deployments: number;
   readonly statefulSets: number;
   readonly jobs: number;
   /** Less than 1: clients and faults come faster, and processes are back sooner. Default 1. */
   readonly pace?: number;
-  /** How long all may take to be as declared, once everything runs. Default 2 min. */
+  /** Time limit for converging once all processes run. Default 2 min. */
   readonly healMs?: number;
   readonly progress?: (line: string) => void;
 }
 
 export interface KubeChaosReport {
   readonly violations: readonly string[];
-  /** What was done to whom, and when. */
+  /** Injected faults with their targets and times. */
   readonly timeline: readonly string[];
   kills: number;
   pauses: number;
@@ -41,7 +41,7 @@ export interface KubeChaosReport {
   /** Reigns of leaders. */
   leaders: number;
   startS: number;
-  /** From the last process that runs again to the moment where all is as declared. */
+  /** Seconds from the last restart until the cluster has converged. */
   healS: number;
   /** Logs, data and the last state, if something was wrong. */
   kept: string | null;
@@ -49,7 +49,7 @@ export interface KubeChaosReport {
 
 const HEAL_MS = 120_000;
 const LOOK_MS = 1000;
-/** What is under way when all is as declared has ended by then. */
+/** Time for pending writes to end after the cluster has converged. */
 const QUIET_MS = 2000;
 
 /** Real processes fail by chance while clients go on; then all of it must be whole again. */
@@ -126,7 +126,7 @@ async function until(condition: () => Promise<boolean>, ms: number): Promise<voi
   for (const late = Date.now() + ms; !(await condition()) && Date.now() < late; ) await sleep(LOOK_MS / 4);
 }
 
-/** Objects that are written although nobody has changed anything. Signs of life are the exception. */
+/** Objects that are rewritten although nothing has changed, except for heartbeats. */
 async function restless(client: SteadyClient): Promise<string[]> {
   const versions = async () => {
     const { nodes: _, ...state } = await readState(client);
@@ -155,7 +155,7 @@ async function watchDoubled(
   client.close();
 }
 
-/** Objects that are not as their clients were told, or are there although they were deleted. */
+/** Objects that differ from their acknowledged writes, or that exist after their deletion. */
 function lost(state: State, { kept }: Workload): string[] {
   const all = new Map(
     Object.values(state).flatMap((list) => list.map((one) => [`${one.kind} ${one.metadata.name}`, one])),

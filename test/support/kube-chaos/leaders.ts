@@ -1,18 +1,18 @@
 import type { Fault } from './faults.js';
 
-/** One process believed to lead for so long, ms since the epoch. */
+/** A period in which a process believed that it led, in ms since the epoch. */
 export interface Reign {
   readonly name: string;
   readonly from: number;
   readonly until: number;
 }
 
-/** A process that goes on after a pause finds out by its next timer that it was deposed. */
+/** A resumed process notices at its next timer that it was deposed. */
 const WAKE_MS = 2000;
-/** Shorter ones say more about a busy machine than about the Lease. */
+/** Shorter overlaps point to a busy machine, not to a fault of the Lease. */
 const OVERLAP_MS = 1000;
 
-/** As a process has logged it; a kill ends a reign, and nobody rules while paused. */
+/** Periods of leadership in a process's log. A kill ends one, and pauses do not count. */
 export function reignsOf(name: string, log: string, faults: readonly Fault[]): Reign[] {
   const own = faults.filter((fault) => fault.name === name);
   const changes: { at: number; leads: boolean }[] = own

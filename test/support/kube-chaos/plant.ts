@@ -10,7 +10,7 @@ export interface PlantOptions {
   readonly members: number;
   /** Nodes of each `keel kube` with controllers. */
   readonly replicas: readonly number[];
-  /** Nodes of each one without controllers: what is killed with it is nodes alone. */
+  /** Node counts of the processes without controllers: killing one of them takes down only nodes. */
   readonly workers: readonly number[];
   readonly baseDir?: string;
 }
@@ -25,7 +25,7 @@ const TIMES = [
 ];
 const READY_MS = 60_000;
 
-/** One cluster of processes: the store's members, and several `keel kube` on them that share `pki/`. */
+/** A cluster of processes: the store's members, and several `keel kube` on them that share `pki/`. */
 export class Plant {
   readonly store: Cluster;
   readonly kubes: readonly MemberProcess[];
@@ -89,7 +89,7 @@ export class Plant {
     return this.kubes.map(({ spec }) => fromKubeconfig(join(this.dir, `${spec.name}.kubeconfig`)));
   }
 
-  /** Whatever was done to them: all run and serve. */
+  /** Undoes all faults, so that every process runs and serves. */
   async heal(): Promise<void> {
     for (const one of this.processes) {
       if (one.paused) one.resume();

@@ -28,7 +28,7 @@ const KINDS = {
   addresses: { group: 'networking.k8s.io', version: 'v1', plural: 'ipaddresses' },
 } satisfies Record<string, Gvr>;
 
-/** What a server says there is, kind by kind. */
+/** Objects that a server lists, by kind. */
 export type State = Readonly<Record<keyof typeof KINDS, readonly KubeObject[]>>;
 
 export async function readState(client: SteadyClient): Promise<State> {

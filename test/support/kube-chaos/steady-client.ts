@@ -2,7 +2,7 @@ import type { ApiClientOptions, Gvr, ResourceClient } from '../../../src/kube/ki
 import { ApiStatusError, HttpApiClient } from '../../../src/kube/kit/index.js';
 import { sleep } from '../member-process.js';
 
-/** Whether a write has come about is not known: its server died, was silent, or could not reach the store. */
+/** The outcome of a write is unknown: its server died, was silent, or could not reach the store. */
 export class UnknownFate extends Error {}
 
 const CALL_MS = 5000;
@@ -22,7 +22,7 @@ export class SteadyClient {
     for (const client of this.#clients) client.close();
   }
 
-  /** Asks until somebody answers. @throws ApiStatusError for refusals; Error when nobody does for two minutes */
+  /** Retries until a server answers. @throws ApiStatusError for refusals; Error after two minutes without an answer */
   async read<T>(gvr: Gvr, call: (resource: ResourceClient) => Promise<T>): Promise<T> {
     for (const late = Date.now() + 120_000; ; ) {
       try {

@@ -1,11 +1,11 @@
-/** What must be so when nothing has failed for a while: every status is its spec's, and nothing is left over. */
+/** Conditions after a time without faults: every status matches its spec, and nothing is left over. */
 import type { KubeObject, Loose, OwnerReference } from '../../../src/kube/api/object.js';
 import type { State } from './state.js';
 
 /** A record of an address that no Service has is taken back after a minute, by the look that servers take every three. */
 const LEAK_MS = 5 * 60_000;
 
-/** In words, one a finding; empty when all is well. @param now ms since the epoch */
+/** One line for each finding; empty if the cluster has converged. @param now ms since the epoch */
 export function unsettled(state: State, now: number): string[] {
   return [
     ...state.nodes.flatMap(ofNode),
@@ -27,7 +27,7 @@ function title({ kind, metadata }: KubeObject): string {
   return `${kind} ${metadata.name}`;
 }
 
-/** Of one object: those of the fields that are not as wanted. Absent counts as 0. */
+/** Fields of an object that differ from the wanted values. An absent field counts as 0. */
 function differing(object: KubeObject, wanted: Readonly<Record<string, unknown>>): string[] {
   const { status = {}, metadata } = object;
   const words = Object.entries(wanted)

@@ -34,9 +34,9 @@ const POLICIES = ['Background', 'Foreground'] as const;
 
 type Random = (n: number) => number;
 
-/** Clients that create, scale, update, roll back and delete, each what is its own. */
+/** Clients that create, scale, update, roll back and delete their own objects. */
 export class Workload {
-  /** All that was ever made. */
+  /** Every object that was ever created. */
   readonly kept: Kept[] = [];
   readonly problems: string[] = [];
   /** Steps that were done. */
@@ -70,7 +70,7 @@ export class Workload {
     this.#act('note', (actor) => this.#notes(actor));
   }
 
-  /** Every step that was begun comes to its end, so that the last write of each object was answered. */
+  /** Finishes the running steps, so that the last write of each object is acknowledged. */
   async stop(): Promise<void> {
     this.#stopping = true;
     await Promise.all(this.#actors);
@@ -183,7 +183,7 @@ export class Workload {
     }
   }
 
-  /** Many small writes: what is most likely to show one that was lost. */
+  /** Makes many small writes, which are the most likely to reveal a lost one. */
   async #notes(actor: Actor): Promise<void> {
     const notes: Kept[] = [];
     for (let round = 1; await actor.pause(200); round++) {

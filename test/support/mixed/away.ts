@@ -4,10 +4,10 @@ import { MixedCluster } from '../mixed-cluster.js';
 export interface AwayReport {
   readonly away: StoreKind;
   readonly leader: StoreKind;
-  /** From its start until it serves. */
+  /** Seconds from the member's start until it serves. */
   readonly seconds: number;
   readonly isBySnapshot: boolean;
-  /** One if all members are equal. */
+  /** Distinct hashes: a single one if all members are equal. */
   readonly hashes: readonly string[];
 }
 

@@ -28,12 +28,12 @@ export interface MoveOptions {
   readonly progress?: (line: string) => void;
 }
 
-/** What clients saw while all members were replaced. */
+/** Clients' observations while all members were replaced. */
 export interface MoveStep {
   readonly to: StoreKind;
   readonly seconds: number;
   readonly acknowledged: number;
-  /** Operations without an answer, by what the client was told. */
+  /** Counts of unanswered operations, by the client's error. */
   readonly errors: Readonly<Record<string, number>>;
   readonly violations: readonly string[];
 }

@@ -122,7 +122,7 @@ export class Churn {
     }
   }
 
-  /** By turns: a connection that is cut with its watches open, and a stream that is cancelled on one that stays. */
+  /** Alternates between cutting a connection with open watches and cancelling a stream on a lasting connection. */
   #visit(): void {
     const { name, clientPort } = this.#cluster.members[this.#ticks % this.#cluster.members.length]!;
     if (this.#ticks % 2 === 0) {

@@ -2,13 +2,13 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster, Member } from '../cluster.js';
 
-/** What one member looked like at one moment. */
+/** A member's resource use at one moment. */
 export interface Sample {
   readonly member: string;
   /** ms since the run began */
   readonly at: number;
   readonly residentBytes: number;
-  /** What the last full garbage collection left; 0: there was none yet. */
+  /** Heap size after the last full garbage collection; 0 if there was none yet. */
   readonly heapBytes: number;
   readonly fds: number;
   readonly threads: number;
@@ -23,7 +23,7 @@ export interface Sample {
   readonly logBytes: number;
 }
 
-/** One sample of every member. @param began performance.now() of the run's begin */
+/** Samples every member. @param began performance.now() of the run's begin */
 export async function sampleAll(cluster: Cluster, began: number): Promise<Sample[]> {
   const seen = await Promise.all(cluster.members.map((member) => look(cluster, member)));
   const furthest = Math.max(...seen.map(({ status }) => status.raftAppliedIndex));
@@ -80,7 +80,7 @@ function diskFigures(folder: string): Pick<Sample, 'storeBytes' | 'logBytes'> {
 export interface Trend {
   readonly least: number;
   readonly most: number;
-  /** From the first point to the last, along the line that fits best. */
+  /** Growth from the first point to the last, along the best-fit line. */
   readonly growth: number;
   readonly percentPerHour: number;
 }

@@ -112,7 +112,7 @@ async function differing(cluster: Cluster): Promise<string | undefined> {
   for (const name of cluster.names) {
     const hash = await cluster.client(name).hashKv(revision);
     if (!hash.ok) return undefined; // compacted meanwhile: the next one will do
-    // Of a member that has compacted further, the hash is over fewer rows.
+    // A member that has compacted further hashes fewer rows.
     hashes.set(name, `${hash.value.hash} compacted at ${hash.value.compactRevision}`);
   }
   const compacted = new Set([...hashes.values()].map((hash) => hash.split(' ').at(-1)));

@@ -123,7 +123,7 @@ function askMembers(client: HttpClient, timeoutMs: number, cb: PeerReply): void 
   );
 }
 
-/** Whatever `read` throws is the answer's fault: its JSON may have any shape. */
+/** An exception of `read` counts as a bad answer: the peer's JSON may have any shape. */
 function settle(cb: PeerReply, read: () => unknown): void {
   let answer: unknown;
   try {

@@ -4,10 +4,10 @@ import { Auth, Election, LeaderResponse, Watch, WatchRequest, WatchResponse } fr
 
 export type Outcome<Res> = { readonly ok: true; readonly value: Res } | { readonly ok: false; readonly text: string };
 
-/** A plain gRPC client of one member that says who it is, call by call. */
+/** A plain gRPC client of one member that chooses its user for each call. */
 export class AuthCaller {
   readonly #client: grpc.Client;
-  /** By user. */
+  /** Tokens by user. */
   readonly #tokens = new Map<string, string>();
 
   /** @param endpoint host:port */
@@ -34,7 +34,7 @@ export class AuthCaller {
     return this.#tokens.get(user);
   }
 
-  /** @param user one who has logged in; `token:...` a token as it is; null: nobody */
+  /** @param user a logged-in user; `token:...` for a literal token; null for no credentials */
   async call<Req, Res>(rpc: Rpc<Req, Res>, request: Partial<Req>, user: string | null = null): Promise<Outcome<Res>> {
     const metadata = this.#metadata(user);
     const bytes = encode(rpc.request, request);
@@ -57,7 +57,7 @@ export class AuthCaller {
     });
   }
 
-  /** Sends one message on a stream and gives back the first that comes, or how it ended. */
+  /** Sends one message on a stream, and returns the first response or the stream's status. */
   first<Req, Res>(rpc: Rpc<Req, Res>, request: Partial<Req>, user: string | null): Promise<Outcome<Res>> {
     return new Promise((done) => {
       const stream = this.#client.makeBidiStreamRequest(rpc.path, same, same, this.#metadata(user), deadline());
@@ -126,7 +126,7 @@ export class WatchTap {
     this.#stream.write(encode(WatchRequest, request));
   }
 
-  /** The next response. @param timeoutMs then it is undefined; default: one is to come, and is waited for */
+  /** The next response. @param timeoutMs returns undefined after this time; by default a response is required */
   async next(timeoutMs?: number): Promise<WatchResponse | undefined> {
     if (this.#got.length === 0) {
       let timer: NodeJS.Timeout | undefined;

@@ -152,7 +152,7 @@ class Run {
     this.#crashWith(this.#kept);
     this.used++;
     expect(this.look()).toEqual(plain);
-    // What follows finds an index of which nothing was read yet.
+    // The following steps start with an index of which nothing was read yet.
     this.#crashWith(this.#kept);
   }
 

@@ -29,7 +29,7 @@ export class Loop {
   }
 }
 
-/** Where a store lives: its turns, and what is left of its backend after a crash. */
+/** Environment of a store: its event-loop turns, and the backend that a crash leaves. */
 export interface World {
   readonly loop: Pick<Loop, 'defer' | 'pending' | 'run'>;
   open(): Backend;
@@ -58,7 +58,7 @@ export class MemoryWorld implements World {
 }
 
 export interface TestOptions extends MvccOptions {
-  /** That of a build with a known bug. */
+  /** Replacement from a build with a known bug. */
   readonly openMvcc?: typeof openMvcc;
 }
 

@@ -71,7 +71,7 @@ export const anyBounds: fc.Arbitrary<TestOptions> = fc.record({
   watchFragmentBytes: fc.constantFrom(100, 1 << 20),
 });
 
-/** A store beside its twin; every step is done to both and everything the store says is compared. */
+/** A store and its reference model. Each step is applied to both, and every result is compared. */
 export class Model {
   readonly subject: TestStore;
   twin = new Twin();
@@ -90,7 +90,7 @@ export class Model {
     const { subject, twin } = this;
     switch (step.do) {
       case 'put': {
-        // The twin goes first: watchers are told in the middle of the store's apply.
+        // Apply to the twin first: watchers get their events during the store's apply.
         const wanted = twin.put(step.req);
         same(plainPut(subject.apply((store) => store.applyPut(step.req))), wanted);
         break;
@@ -195,7 +195,7 @@ export class Model {
     this.#checkSmall();
   }
 
-  /** Everything comes to rest, and nobody lacks anything. */
+  /** Runs until all work is done, and checks that nothing is missing. */
   settle(): void {
     const { subject, twin } = this;
     for (const stream of this.#streams) this.#resume(stream);

@@ -4,10 +4,10 @@ import type { MvccStore, WatchPart, WatchSink, WatchStream } from '../../../../s
 import type { Kv, Twin, TwinEvent } from './twin.js';
 import { inRange } from './twin.js';
 
-/** Keeps what it is sent; full when it is told to be. */
+/** Records the parts that it is sent. The test decides when it is full. */
 export class RecordingSink implements WatchSink {
   parts: WatchPart[] = [];
-  /** false: takes what comes, and says that it is full. */
+  /** If false, the sink still accepts parts, but reports that it is full. */
   open = true;
   onPart: (part: WatchPart) => void = () => {};
 
@@ -60,7 +60,7 @@ export function plainKv(row: Buffer): Kv {
 /** Compares the events of one watcher with those that the model expects. Throws at the first difference. */
 class Expectation {
   readonly req: WatchCreateRequest;
-  /** The next revision that it may hear of. */
+  /** Next revision that the watcher may receive. */
   next: number;
   ended = false;
   /** Whether a compaction overtook the watcher, or it started below one. */
@@ -137,7 +137,7 @@ export class CheckedStream {
     this.#expected.delete(id);
   }
 
-  /** A compaction comes. @param lagging whether watchers may be behind */
+  /** Announces a compaction. @param lagging whether watchers may be behind */
   compacting(lagging: boolean): void {
     if (lagging) for (const expectation of this.#expected.values()) expectation.mayEnd = true;
   }
@@ -150,7 +150,7 @@ export class CheckedStream {
     return [...this.#taken];
   }
 
-  /** Everything was delivered: nobody lacks anything up to the store's revision. */
+  /** Checks that every watcher has all events up to the store's revision. */
   checkComplete(): void {
     const rev = this.#store().currentRev;
     for (const [id, expectation] of this.#expected) {

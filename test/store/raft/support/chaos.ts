@@ -6,7 +6,7 @@ import { Invariants } from './invariants.js';
 import type { Member, Settings } from './member.js';
 import { historyOf } from './member.js';
 
-/** One thing that happens; `a` and `b` choose among what there is. */
+/** A random event; `a` and `b` select its targets. */
 export interface Step {
   readonly what: Action;
   readonly a: number;
@@ -45,7 +45,7 @@ export const ACTIONS = [
 ] as const;
 export type Action = (typeof ACTIONS)[number];
 
-/** How often each thing happens, relative to the others. */
+/** Relative frequency of each action. */
 export const CALM: [Action, number][] = [
   ['deliver', 40],
   ['deliverAll', 30],
@@ -76,7 +76,7 @@ export const FAULTS: [Action, number][] = [
   ['amnesia', 1],
   ['crashAll', 1],
 ];
-/** What ends faults again, in every run. */
+/** Actions that end faults, in every run. */
 export const REPAIRS: [Action, number][] = [
   ['restart', 6],
   ['heal', 2],
@@ -271,7 +271,7 @@ export class Chaos {
    * it has a leader again it counts as down, so the configuration must not shrink to where it is needed.
    */
   #amnesia(member: Member, b: number): void {
-    // Of two voters the other needs this one's vote, and this one a leader: that is for an operator to decide.
+    // With two voters, the other needs this one's vote and this one needs a leader. Only an operator can resolve that.
     if (this.#changes > 0 || this.cluster.members.size < 3) return;
     const others = [...this.cluster.members.values()].filter((m) => m !== member);
     if (others.some((m) => m.raft === null || m.disk.lost) || member.disk.lost) return;
@@ -280,7 +280,7 @@ export class Chaos {
     const { disk } = member;
     const min = disk.machine.applied - disk.offset;
     disk.entries = disk.entries.slice(0, Math.max(min, disk.entries.length - (b % 5)));
-    // One connection breaks and another begins: what left before does not come after.
+    // A reconnect: packets sent on the old connection do not arrive after those of the new one.
     this.cluster.packets = this.cluster.packets.filter((p) => p.message.from !== member.id || p.snapshot !== null);
     disk.lost = true;
     member.start();

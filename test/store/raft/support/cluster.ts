@@ -12,11 +12,11 @@ export interface ClusterOptions {
   voters: readonly number[];
   learners?: readonly number[];
   settings?: Settings;
-  /** By member, what differs from `settings`. */
+  /** Overrides of `settings`, by member. */
   special?: ReadonlyMap<number, Settings>;
   traced?: boolean;
   seed?: number;
-  /** Not every hook is of interest to everyone. */
+  /** Optional hooks for the events of members. */
   events?: Partial<MemberEvents>;
 }
 
@@ -27,7 +27,7 @@ export class Cluster {
   packets: Packet[] = [];
   /** `from>to` pairs that are cut. */
   readonly cut = new Set<string>();
-  /** What is sent over a cut waits for the cut to heal, instead of being lost. */
+  /** Whether packets sent across a partition wait for it to heal, instead of being lost. */
   holds = false;
   /** The sender of a snapshot is told that it was not taken, although it was. */
   misreports = false;
@@ -82,7 +82,7 @@ export class Cluster {
     return this.cut.size > 0 && this.cut.has(`${m.from}>${m.to}`);
   }
 
-  /** A message will not arrive. Of snapshots the sender is told. */
+  /** Drops a message. The sender of a snapshot gets a failure report. */
   lost(p: Packet): void {
     if (p.snapshot === null) return;
     this.members.get(p.message.from)?.raft?.reportSnapshot(p.message.to, false);
@@ -99,7 +99,7 @@ export class Cluster {
     if (p.snapshot !== null) this.members.get(p.message.from)?.raft?.reportSnapshot(to.id, !this.misreports);
   }
 
-  /** Delivers everything, and what comes of it, until nothing moves. */
+  /** Delivers all messages and their responses, until none is left. */
   settle(max = 10_000): void {
     for (const m of this.members.values()) m.pump();
     while (this.packets.length > 0) {

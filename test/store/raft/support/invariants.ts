@@ -9,13 +9,13 @@ export class Invariants {
   readonly leaders = new Map<number, NodeId>();
   /** I2: by `index/term`, the data and the term of the entry before. */
   readonly #entries = new Map<string, string>();
-  /** By index - 1: term and data of what anyone took for committed. */
+  /** Term and data of each entry that any member considered committed, at index - 1. */
   readonly committed: { term: number; text: string }[] = [];
   /** I14: by index, the configuration after it. */
   readonly #confs = new Map<number, string>();
-  /** I7: by context, what was committed when it was asked for. */
+  /** I7: the commit index when each read was requested, by context. */
   readonly reads = new Map<number, { floor: number; answered: boolean }>();
-  /** By member, since it started: up to where its commit index was compared. */
+  /** Commit index up to which each member was checked since its start. */
   readonly #checked = new WeakMap<Raft, number>();
   readsAnswered = 0;
   snapshotsInstalled = 0;

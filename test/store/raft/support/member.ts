@@ -15,7 +15,7 @@ import { ConfChange, EntryType, NONE, Raft } from '../../../../src/store/raft/in
 export interface Machine {
   applied: number;
   confState: ConfState;
-  /** One for each index up to `applied`: `term:data`. Later states of the machine may share and lengthen the array. */
+  /** `term:data` for each index up to `applied`. Later states of the machine may share and lengthen the array. */
   readonly history: readonly string[];
 }
 
@@ -30,7 +30,7 @@ function extended(m: Machine, text: string): readonly string[] {
   return history;
 }
 
-/** What survives a crash. */
+/** State that survives a crash. */
 export interface Disk {
   hardState: HardState;
   /** The last entry that is gone. */
@@ -38,11 +38,11 @@ export interface Disk {
   offsetTerm: number;
   entries: Entry[];
   machine: Machine;
-  /** It lost entries, and no leader has said that they are back. */
+  /** Whether entries were lost, and no leader has confirmed that they are back. */
   lost: boolean;
 }
 
-/** What happens to a member; the owner decides what becomes of its messages. */
+/** Events of a member. The owner decides what becomes of its messages. */
 export interface MemberEvents {
   send(from: Member, m: Message, snapshot: Machine | null): void;
   apply(member: Member, e: Entry): void;
@@ -52,7 +52,7 @@ export interface MemberEvents {
 }
 
 export interface Settings extends Partial<Omit<RaftConfig, 'id' | 'initial' | 'snapshotSource' | 'rng' | 'tracer'>> {
-  /** That of a build with a known bug. */
+  /** Replacement from a build with a known bug. */
   readonly Raft?: typeof Raft;
 }
 

@@ -12,7 +12,7 @@ export function printEntries(entries: readonly Entry[]): string {
   return `[${entries.map(printEntry).join(', ')}]`;
 }
 
-/** One line a message: `1->2 MsgApp term=1 prev=1/1 commit=1 [1/2 a]`. Fields that are zero are left out. */
+/** Prints a message on one line: `1->2 MsgApp term=1 prev=1/1 commit=1 [1/2 a]`. Fields that are zero are left out. */
 export function printMessage(m: Message): string {
   const words = [`${m.from}->${m.to}`, MESSAGE_NAMES[m.kind] ?? `kind ${m.kind}`, `term=${m.term}`];
   const add = (name: string, value: number | string) => {

@@ -7,7 +7,7 @@ import { historyOf } from './member.js';
 import { printEntries, printEntry, printMessage } from './print.js';
 import { VERBS } from './verbs.js';
 
-/** One command of a script: `verb N flag key=value`. */
+/** A command of a script: `verb N flag key=value`. */
 export class Command {
   readonly verb: string;
   readonly words: readonly string[];

@@ -16,7 +16,7 @@ export interface SoloOptions extends Partial<Omit<RaftConfig, 'id' | 'initial'>>
 export class Solo {
   readonly raft: Raft;
   readonly readies: Ready[] = [];
-  /** Everything that left, in order; what was promised after the disk. */
+  /** All sent messages, in order; those that promise durability follow the disk write. */
   sent: Message[] = [];
   applied: Entry[] = [];
   reads: { ctx: number; index: number }[] = [];
@@ -73,7 +73,7 @@ export class Solo {
     return this;
   }
 
-  /** A message comes. @returns what leaves because of it */
+  /** Delivers a message. @returns the messages sent in response */
   step(kind: MessageKind, from: number, term: number, fields: Partial<Message> = {}): Message[] {
     this.sent = [];
     this.raft.step(Object.assign(new Message(kind, 1n, BigInt(from), term), fields));

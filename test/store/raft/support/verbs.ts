@@ -6,7 +6,7 @@ import type { Command, Script } from './script.js';
 type Verb = (s: Script, c: Command) => void;
 
 /**
- * What scripts can say. N is a member; FILTER is `TO from=N type=App n=1`, all of it optional.
+ * Commands of the scripts. N is a member; FILTER is `TO from=N type=App n=1`, all of it optional.
  *
  *   nodes N... [learner=N] [prevote=off] [noprevote=N] [checkquorum=off] [election=10] [heartbeat=1]
  *         [maxappend=BYTES] [window=MESSAGES] [uncommitted=BYTES] [page=BYTES]

@@ -7,7 +7,7 @@ import { NO_MESSAGE, OK } from '../../../../src/store/rpc/errors.js';
 import type { StreamRoute, UnaryRoute } from '../../../../src/store/rpc/route.js';
 import type { Router } from '../../../../src/store/rpc/router.js';
 
-/** Bytes on their way to a client above which a stream's sender is to hold back, and below which it may go on. */
+/** Queued bytes above which a stream's sender must pause, and below which it may continue. */
 const PENDING_BYTES_MAX = 256 << 10;
 const PENDING_BYTES_MIN = 64 << 10;
 

@@ -42,7 +42,7 @@ export class GrpcJsServer {
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
   }
 
-  /** H2GrpcServer makes way for many that come at once. */
+  /** Only H2GrpcServer needs this hook, to yield to a burst of connections. */
   connecting(): void {}
 
   /** Serves a connection; nothing of it has been read that was not put back. */

@@ -119,7 +119,7 @@ export class FakeUnary extends UnaryCall {
   }
 }
 
-/** A stream call whose client is the test: `push` is what it sends, read when the service asks. */
+/** A stream call whose client is the test: `push` queues a request, which is read when the service asks. */
 export class FakeStream extends StreamCall {
   readonly deadline = 0;
   readonly #metadata: Record<string, string>;

@@ -6,7 +6,7 @@ import { memoryLogger } from '../../../../src/base/util/log.js';
 import type { MemberConfig, RunningMember, StartOptions } from '../../../../src/index.js';
 import { startMember } from '../../../../src/index.js';
 
-/** A member of its own cluster in this process, in a folder that goes with it. */
+/** A single-member cluster in this process, whose folder is removed with it. */
 export interface TestMember {
   readonly keel: RunningMember;
   /** host:port */
@@ -40,7 +40,7 @@ export async function startTestMember(
     throw err;
   });
   await keel.ready;
-  // A moment after it serves: what /version says does not change from then on.
+  // Wait for the cluster version, after which /version no longer changes.
   while (keel.member.clientVersion.cluster === 'not_decided') await new Promise((done) => setTimeout(done, 5));
   return {
     keel,

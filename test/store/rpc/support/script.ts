@@ -36,7 +36,7 @@ export interface Step {
   keelOnly: boolean;
 }
 
-/** How long nothing must come where the script has `silence` or `open`; and how long what it has may take. */
+/** Duration of the script's `silence` and `open` steps, and the timeout for expected output. */
 const SILENCE_MS = 300;
 const PATIENCE_MS = 20_000;
 const HIDDEN = new Set(

@@ -28,7 +28,7 @@ test('a new member starts, also if none of its peers answers', () => {
   expect(published(cluster, 'm3')).toBe(true);
 });
 
-/** A member has told the cluster its client URLs. */
+/** Whether a member has published its client URLs. */
 function published(cluster: SimCluster, name: string): boolean {
   let found = false;
   for (const member of cluster.members()) {

@@ -4,7 +4,7 @@ import type { ServerError } from '../../../../src/store/server/errors.js';
 import { refusal, SERVER_ERROR_CODES } from '../../../../src/store/server/errors.js';
 import { LeaderCalls } from '../../../../src/store/server/requests/leader-calls.js';
 
-/** A leader that is asked by one that does not lead; time passes when the test says so. */
+/** A follower that calls its leader, on a clock that the test advances. */
 class Bench {
   now = 0;
   leader = 7n;

@@ -135,7 +135,7 @@ describe('a flush that fails', () => {
       expect(errors.length).toBe(1);
       expect((errors[0]!.cause as { code: string }).code).toBe('ENOSPC');
       expect(backend.flushedIndex).toBe(1);
-      // What is applied is still read, from memory.
+      // Applied rows are still read, from memory.
       expect(backend.get(Bucket.key, b('a'))).toBeDefined();
       put(backend, 'c');
       expect(codeOf(() => flush(world, backend))).toBe('ERR_IO');

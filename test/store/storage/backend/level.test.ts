@@ -14,7 +14,7 @@ test('damage anywhere in the log of a real LevelDB is detected, or leaves the st
   const temp = tempDir();
   const env = realEnv();
   const backend = await open(env, `${temp.dir}/keel`);
-  // Each flush says in every row which it was; together they cross several of the log's 32 KiB blocks.
+  // Each flush writes its number into every row. Together they cross several of the log's 32 KiB blocks.
   const FLUSHES = 30;
   for (let i = 1; i <= FLUSHES; i++) {
     for (const key of ['a', 'b', 'c']) backend.put(Bucket.key, b(key), Buffer.alloc(2000, String.fromCharCode(64 + i)));
@@ -22,7 +22,7 @@ test('damage anywhere in the log of a real LevelDB is detected, or leaves the st
     backend.setApplied(i, 1);
     await flush(backend);
   }
-  // What a power cut would leave, taken while the store is open.
+  // A copy of the open store is what a power cut would leave.
   cpSync(`${temp.dir}/keel`, `${temp.dir}/image`, { recursive: true, filter: (path) => !path.endsWith('LOCK') });
   await done((cb) => backend.close(cb));
   const log = readdirSync(`${temp.dir}/image/db-1`).filter((name) => name.endsWith('.log'));

@@ -55,9 +55,9 @@ export interface ModelOptions {
   seed: number;
   sim?: Partial<SimLevelOptions>;
   backend?: Partial<BackendOptions>;
-  /** That of a build with a known bug. */
+  /** Replacement from a build with a known bug. */
   openBackend?: typeof openBackend;
-  /** The store may lose acknowledged flushes; then it must say ERR_HOLE, or be the state at some earlier apply. */
+  /** Whether the store may lose acknowledged flushes. It must then fail with ERR_HOLE, or have the state of an earlier apply. */
   lossy?: boolean;
 }
 
@@ -149,7 +149,7 @@ export function runModel(
         close(backend!.appliedIndex);
         break;
       case 'flush':
-        // Of an apply that is open nothing is promised yet.
+        // An open apply promises nothing yet.
         close(backend!.appliedIndex + 1);
         flush();
         break;
@@ -229,7 +229,7 @@ function checkReads(backend: StoredBackend, b: Bucket, now: ReadonlyMap<string, 
   }
 }
 
-/** The scan's answers come over some milliseconds, in which the backend flushes: it must not see that. */
+/** The scan runs for some milliseconds, and must not see the backend's flushes in that time. */
 function checkScan(
   world: SimWorld,
   backend: StoredBackend,

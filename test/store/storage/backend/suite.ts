@@ -3,10 +3,10 @@ import type { Backend, BackendCursor } from '../../../../src/store/storage/backe
 import { Bucket } from '../../../../src/store/storage/backend/index.js';
 import { done } from '../support/real-env.js';
 
-/** How a kind of backend is made. One fixture a test. */
+/** Creates a kind of backend. Each test has its own fixture. */
 export interface Fixture {
   open(): Promise<Backend>;
-  /** What is found after a crash (nothing is closed before). */
+  /** Returns the backend as it is found after a crash, without a close. */
   crash(backend: Backend): Promise<Backend>;
   /** Removes what open left behind. */
   end(): Promise<void>;
@@ -44,7 +44,7 @@ export function backendSuite(name: string, fixture: () => Fixture): void {
       await f.end();
     });
 
-    /** One apply. */
+    /** Runs a change as one apply. */
     const apply = (change: () => void): void => {
       change();
       backend.setApplied(++index, 1);

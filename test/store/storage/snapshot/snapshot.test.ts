@@ -90,7 +90,7 @@ describe('a snapshot', () => {
         to.crash();
         target = open(to);
       }
-      // And it can be sent on.
+      // The installed snapshot can be exported again.
       expect(chunksOf(to, target, chunkBytes).length).toBe(chunksOf(from, source, chunkBytes).length);
     });
   }

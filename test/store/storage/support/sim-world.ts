@@ -13,7 +13,7 @@ interface Event {
   readonly epoch: number;
 }
 
-/** One member's disk and stores in virtual time: what the storage folders need of an environment, and no more. */
+/** A member's disk and stores in virtual time: the part of an environment that storage needs. */
 export class SimWorld {
   readonly rng: Rng;
   readonly disk: MemDisk;

@@ -77,7 +77,7 @@ class Scenario {
     const acked = expected(this.records.slice(0, this.acked), this.from).entries;
     if (acked.length === 0) return;
     const e = acked[rng.below(acked.length)]!;
-    // What is applied is committed, and is never overwritten: as a leader's log would, ours keeps it.
+    // Applied entries are committed, so they are never overwritten.
     if (expected(this.records, this.from).entries[e.index - this.from.index - 1] !== e) return;
     this.from = { index: e.index, term: e.term };
     const snapshot = { index: e.index, term: e.term, confState: null };
@@ -109,7 +109,7 @@ class Scenario {
       throw new Error(`acked is lost\n got  ${got}\n acked ${want}\n all  ${show(expected(this.records, this.from))}`);
     }
     this.wal = opened.wal;
-    // What was given back counts as durable.
+    // Records that the open returned count as durable.
     this.records.length = survived;
     this.acked = survived;
     this.index = opened.entries.at(-1)?.index ?? this.from.index;
@@ -172,7 +172,7 @@ describe('a log after a crash has every acknowledged entry, and nothing that was
       fc.property(fc.nat(), options, steps, (seed, o, list) => play(seed, o, list)),
       { runs: 150 },
     );
-    // Else the walks would prove little.
+    // Check the coverage, without which the walks would prove little.
     if (process.env.KEEL_FC_PATH === undefined) expect(cuts).toBeGreaterThan(3);
   });
 

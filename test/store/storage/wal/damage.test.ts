@@ -71,7 +71,7 @@ describe('rot in the synced part of a log', () => {
       if (err.code !== 'ERR_WAL_ROT' || !err.file.startsWith(DIR) || err.reason === '') expect.unreachable(where);
     }
     d.overwrite(path, at, Buffer.from([byte]));
-    // In what is preallocated behind the last record nothing had been synced: cut, and all records are there.
+    // Damage in the preallocated space after the last record is truncated, and no record is lost.
     if (found === null) return;
     expect(found.cut, where).not.toBeNull();
     expect(show({ entries: found.replay.entries, hardState: found.replay.hardState }), where).toBe(want);
@@ -136,7 +136,7 @@ describe('rot in the synced part of a log', () => {
   });
 
   test('is reported if member/wal is replaced by an older copy', () => {
-    // A backup put back over a newer log: what was acked since is gone, and the mark knows.
+    // A backup restored over a newer log loses acknowledged entries, which the mark reveals.
     const earlier = smallLog({ segmentBytes: 350 }, 6);
     const old = snapshotOf(earlier.disk);
     old.set(MARK, files.get(MARK)!);
@@ -202,7 +202,7 @@ describe('a torn tail', () => {
       expect(n).toBeGreaterThanOrEqual(3);
       expect(opened.cut === null).toBe(subset === 0 || subset === (1 << sectors.length) - 1);
       expect(opened.uncertain).toBe(false);
-      // It is repaired: shorter entries go over the place, and nothing of the old tail comes up again.
+      // The log is repaired: shorter entries overwrite the place, and nothing of the old tail reappears.
       expect(saveNow(time, opened.wal, null, [entry(n + 1, 2, 5)])).toBeNull();
       disk.crash('none');
       const again = Wal.open(disk, DIR, FROM, { segmentBytes: 16_384 });
@@ -321,7 +321,7 @@ describe('a log on a faulty disk', () => {
       saveNow(time, wal, null, [entry(1, 1, 100)]);
       disk.inject({ kind, path: (p) => p.endsWith('.wal'), shift: 1024 });
       saveNow(time, wal, null, [entry(2, 1, 100)]);
-      // What the cache shows is right where the write was lost: only after a crash is it missed.
+      // The page cache hides a lost write until a crash.
       expect(saveNow(time, wal, null, [entry(3, 1, 100)])).toBeNull();
       wal.close(() => {});
       time.run();

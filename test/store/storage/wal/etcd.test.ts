@@ -72,14 +72,14 @@ describe('a real etcd and Keel', needs('etcd'), () => {
       for (let i = 0; i < 30; i++) await put(client, `etcd/${String(i).padStart(2, '0')}`, 'x'.repeat(i));
     });
 
-    // Its log as a killed member leaves it: all of the state, and no mark.
+    // etcd's log as a killed member leaves it: the whole state, and no mark.
     const from = { index: 0, term: 0 };
     const opened = Wal.open(disk, join(first, 'member/wal'), from);
     expect(opened.uncertain).toBe(false);
     expect(opened.entries.length).toBeGreaterThan(30);
     expect(opened.hardState!.commit).toBeGreaterThanOrEqual(opened.entries.length - 1);
 
-    // One more write into it, as a member would have logged it.
+    // Append one more write, as a member would have logged it.
     const last = opened.entries.at(-1)!;
     const request = PutRequest.encode({ key: 'keel' as never, value: Buffer.from('was here') });
     const data = encodeInternalRequest(77n, '', 0, InternalKind.PUT, request);
@@ -108,7 +108,7 @@ describe('a real etcd and Keel', needs('etcd'), () => {
       ['third', join(first, 'member/wal')],
       ['fourth', wal],
     ] as const) {
-      // Only the log: the state must come out of it.
+      // Copy only the log, so that the state must be rebuilt from it.
       const copy = join(dir, name);
       mkdirSync(join(copy, 'member'), { recursive: true });
       cpSync(source, join(copy, 'member/wal'), { recursive: true });
@@ -118,7 +118,7 @@ describe('a real etcd and Keel', needs('etcd'), () => {
           return keys(client);
         }),
       );
-      // And back: what it appended is read, in the segments that we cut.
+      // Keel reads what etcd appended to the segments that Keel had cut.
       const back = Wal.open(disk, join(copy, 'member/wal'), from, options);
       expect(back.entries.at(-1)!.index).toBeGreaterThan(entry.index);
       expect(back.cut).toBeNull();

@@ -190,7 +190,7 @@ describe('WAL segments', () => {
     time.run();
     expect(left.length).toBe(3);
     expect(() => Wal.open(disk, DIR, { index: 0, term: 0 }, options)).toThrow(/begins at entry/);
-    // Names that were deleted may come back; they are below what matters.
+    // Deleted segments may reappear after a crash; they are older than the ones in use.
     disk.crash('none');
     const from = { index: 55, term: 1 };
     expect(Wal.open(disk, DIR, from, options).entries.map((e) => e.index)).toEqual([56, 57, 58, 59, 60]);

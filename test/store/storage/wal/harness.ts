@@ -21,13 +21,13 @@ export function entry(index: number, term: number, dataBytes = 10, fill = index)
   return new Entry(0, term, index, Buffer.alloc(dataBytes, fill & 0xff || 1));
 }
 
-/** One record as it was given to the log. */
+/** A record as it was given to the log. */
 export type Written =
   | { kind: 'entry'; entry: Entry }
   | { kind: 'state'; state: HardState }
   | { kind: 'snapshot'; snapshot: WalSnapshot };
 
-/** What a log that holds these records is to give back, read from `from`. */
+/** Expected content of a log with these records, read from `from`. */
 export function expected(records: readonly Written[], from: { index: number; term: number }) {
   const log = new Map<number, Entry>();
   let last = 0;

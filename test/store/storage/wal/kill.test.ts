@@ -66,7 +66,7 @@ afterAll(() => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-/** Starts a writer; `onLine` is told each line. Resolves with all lines when it has died. */
+/** Starts a writer, and calls `onLine` for each line. Resolves with all lines when it has died. */
 function writer(
   wal: string,
   what: string,
@@ -128,7 +128,7 @@ describe.each([true, false])('a log whose process is killed (disk drops unsynced
         expect([e.index, e.term]).toEqual([index, 1]);
         expect(e.data.equals(entry(index, 1, 1 + ((index * 37) % 500), index & 0xff || 1).data)).toBe(true);
       });
-      // What was read counts as durable from then on.
+      // Entries that were read count as durable from then on.
       acked = entries.length;
     }
     expect(acked).toBeGreaterThan(60);
