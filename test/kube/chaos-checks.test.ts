@@ -7,7 +7,7 @@ import type { State } from '../support/kube-chaos/state.js';
 import { unsettled } from '../support/kube-chaos/unsettled.js';
 
 /** What the chaos of a control plane looks for is found. */
-describe('the checks of the chaos', () => {
+describe("the chaos suite's checks", () => {
   const T0 = Date.parse('2026-01-01T00:00:00Z');
   const at = (s: number, leads: boolean) =>
     `{"level":"info","ts":"${new Date(T0 + s * 1000).toISOString()}","msg":"leads${leads ? '' : ' no more'}","lease":"x"}`;
@@ -42,13 +42,13 @@ describe('the checks of the chaos', () => {
     });
   const service = (name: string, clusterIP: string) => object('Service', name, { spec: { clusterIP, ports: [] } });
 
-  test('addresses that are had twice', () => {
+  test('detect duplicate addresses', () => {
     const over = pod('c', '1', { phase: 'Succeeded' });
     expect(doubled([pod('a', '1'), pod('b', '2'), over], [service('s', 'None'), service('t', 'None')])).toEqual([]);
     expect(doubled([pod('a', '1'), pod('b', '1')], [service('s', '9'), service('t', '9')])).toHaveLength(2);
   });
 
-  test('what is not as it is declared', () => {
+  test('detect workloads that differ from their spec', () => {
     const ready = { conditions: [{ type: 'Ready', status: 'True' }] };
     const empty = { services: [], endpoints: [], slices: [], deployments: [], replicaSets: [], statefulSets: [] };
     const state: State = {

@@ -7,9 +7,9 @@ const reason = missing('keel');
 if (reason) console.warn(`SKIPPED chaos of a control plane: ${reason}`);
 
 // The short run of `npm run test:kube-chaos`.
-describe('a control plane that fails', () => {
+describe('a control plane under faults', () => {
   it.skipIf(reason)(
-    'two servers with a node each on one member: killed and stopped, and whole again',
+    'two servers with a node each recover from kills and stops on one member',
     async () => {
       const seed = Number(process.env.KEEL_E2E_SEED ?? defaultSeed());
       const report = await runKubeChaos({

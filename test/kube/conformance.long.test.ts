@@ -25,7 +25,7 @@ const CHOICE = [
   'EndpointSliceMirroring',
 ];
 
-test.skipIf(!isReady)('a choice of conformance tests passes', { timeout: 600_000 }, async () => {
+test.skipIf(!isReady)("a selection of Kubernetes' conformance tests passes", { timeout: 600_000 }, async () => {
   const dir = mkdtempSync(join(tmpdir(), 'keel-conformance-'));
   const outcomes = await runConformance({ program: program!, dir, focus: CHOICE.join('|') });
   expect(outcomes.filter(({ failure }) => failure !== undefined)).toEqual([]);

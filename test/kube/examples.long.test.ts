@@ -25,7 +25,7 @@ const EFFECTS = [
   'network-policy',
 ] as const;
 
-test('every example is tried', () => {
+test('every example manifest has a test', () => {
   const files = readdirSync(EXAMPLES).flatMap((name) => /^(.*)\.yaml$/.exec(name)?.[1] ?? []);
   expect(files.sort()).toEqual([...EFFECTS].sort());
 });
@@ -63,7 +63,7 @@ describeKubectl(
       }, PATIENCE);
     });
 
-    test('stateful-set: names and disks stay when a pod goes', { timeout: 120_000 }, async () => {
+    test('stateful-set: a replaced pod keeps its name and volume', { timeout: 120_000 }, async () => {
       await apply('stateful-set');
       await kubectl().run('rollout status statefulset/store --timeout=60s');
       const resolver = new Resolver();
@@ -76,7 +76,7 @@ describeKubectl(
       await says('exec store-0 -- cat /data/started', /^.+\n.+\n$/);
     });
 
-    test('daemon-set, job, cron-job and config-map: their pods say what they should', {
+    test('daemon-set, job, cron-job and config-map: the pods log the expected output', {
       timeout: 120_000,
     }, async () => {
       await Promise.all([apply('daemon-set'), apply('job'), apply('cron-job'), apply('config-map')]);
@@ -94,7 +94,7 @@ describeKubectl(
       await says('logs deployment/greeter', /^Good morning$/m);
     });
 
-    test('role: the account may do what it says, and nothing else', async () => {
+    test("role: the account has exactly the role's permissions", async () => {
       await apply('role');
       const may = (what: string) => `auth can-i ${what} --as=system:serviceaccount:default:reader`;
       await says(may('list pods'), /^yes/);
@@ -110,7 +110,7 @@ describeKubectl(
       expect(refused.stderr).toContain('spec.keep');
     });
 
-    test('network-policy: who has not the label gets no answer', { timeout: 120_000 }, async () => {
+    test('network-policy: a pod without the label gets no response', { timeout: 120_000 }, async () => {
       await apply('network-policy');
       const call = `require('http').get('http://web',r=>r.pipe(process.stdout)).on('error',()=>console.log('no answer'))`;
       const run = (name: string, labels: string) =>

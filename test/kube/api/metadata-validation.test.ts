@@ -15,8 +15,8 @@ const owner = (more: Partial<OwnerReference>): OwnerReference => ({
   ...more,
 });
 
-describe('metadata', () => {
-  it('needs a name, and a namespace where there is one', () => {
+describe('metadata validation', () => {
+  it('requires a name, and a namespace for namespaced kinds', () => {
     expect(texts({})).toEqual([]);
     expect(texts({ name: '', namespace: '' })).toEqual([
       'metadata.name: Required value: name or generateName is required',
@@ -28,7 +28,7 @@ describe('metadata', () => {
     expect(texts({ namespace: 'a.b' })).toEqual(['metadata.namespace: Invalid value: "a.b": must not contain dots']);
   });
 
-  it('has finalizers that are known or have a domain', () => {
+  it('requires finalizers to be standard or have a domain', () => {
     expect(texts({ finalizers: ['orphan', 'kubernetes', 'example.com/x'] })).toEqual([]);
     expect(texts({ finalizers: ['x'] })).toEqual([
       'metadata.finalizers[0]: Invalid value: "x": name is neither a standard finalizer name nor is it fully qualified',
@@ -40,7 +40,7 @@ describe('metadata', () => {
     ]);
   });
 
-  it('names its owners, one of them the controller', () => {
+  it('requires complete owner references, with one controller at most', () => {
     expect(texts({ ownerReferences: [owner({ controller: true }), owner({ name: 'b' })] })).toEqual([]);
     expect(texts({ ownerReferences: [owner({ kind: '', name: '', uid: '' })] })).toEqual([
       'metadata.ownerReferences.kind: Invalid value: "": kind must not be empty',
@@ -59,7 +59,7 @@ describe('metadata', () => {
     );
   });
 
-  it('keeps what is for good', () => {
+  it('refuses changes of immutable fields', () => {
     const old = { name: 'a', uid: 'u', creationTimestamp: '2026-01-01T00:00:00Z' };
     expect(validateMetadataUpdate({ ...old, labels: { a: 'b' } }, old)).toEqual([]);
     const changed = validateMetadataUpdate({ ...old, uid: 'v', deletionTimestamp: '2026-01-01T00:00:00Z' }, old);

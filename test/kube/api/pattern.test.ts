@@ -30,7 +30,7 @@ describe('patterns of schemas', () => {
     expect(matchesPattern(pattern, 'ab')).toBe(false);
   });
 
-  it('takes no longer for a value that leaves many ways open', () => {
+  it('takes no longer for input that would cause backtracking', () => {
     const start = performance.now();
     expect(matchesPattern('^(a+)+$', `${'a'.repeat(40)}!`)).toBe(false);
     expect(performance.now() - start).toBeLessThan(10_000);

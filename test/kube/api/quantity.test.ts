@@ -71,16 +71,16 @@ describe('the canonical text of a quantity', () => {
     '1e',
     '1 Gi',
     '1KI',
-  ])('%j is no quantity', (text) => {
+  ])('is refused for %j', (text) => {
     expect(() => parseQuantity(text)).toThrow(QuantityError);
   });
 
-  test('tells why, in the words of Kubernetes', () => {
+  test("is refused with Kubernetes' error message", () => {
     expect(() => parseQuantity('abc')).toThrow('quantities must match the regular expression');
     expect(() => parseQuantity('1mm')).toThrow("unable to parse quantity's suffix");
   });
 
-  test('of a text without end takes little time', () => {
+  test('is computed quickly for very long input', () => {
     const digits = '9'.repeat(1_000_000);
     expect(canonicalQuantity(digits)).toBe('9223372036854775807');
     expect(canonicalQuantity(`0.${'0'.repeat(1_000_000)}1`)).toBe('1n');
@@ -88,10 +88,10 @@ describe('the canonical text of a quantity', () => {
   });
 });
 
-describe('arithmetic', () => {
+describe('quantity arithmetic', () => {
   const sum = (a: string, b: string) => formatQuantity(addQuantities(parseQuantity(a), parseQuantity(b)));
 
-  test('keeps the format of the first, unless that is zero', () => {
+  test('keeps the format of the first operand, unless it is zero', () => {
     expect(sum('1Gi', '512Mi')).toBe('1536Mi');
     expect(sum('1', '250m')).toBe('1250m');
     expect(sum('0', '1Gi')).toBe('1Gi');
@@ -128,7 +128,7 @@ const SCALE: Record<string, number> = {
   e0: 1,
 };
 
-test('a canonical text is the same amount as its source, by exact arithmetic of fractions', () => {
+test('the canonical text of a quantity has exactly the same value as its source', () => {
   const suffix = fc.constantFrom(...Object.keys(SCALE));
   const number = fc.tuple(fc.constantFrom('', '-', '+'), fc.nat(999_999), fc.option(fc.nat(999)));
   check(

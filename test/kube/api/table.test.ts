@@ -34,7 +34,7 @@ describe('ages', () => {
     for (const [seconds, text] of rows) expect([seconds, humanDuration(seconds * 1000)]).toEqual([seconds, text]);
   });
 
-  it('of nothing are unknown', () => {
+  it('are unknown without a timestamp', () => {
     expect(ageSince(undefined, 0)).toBe('<unknown>');
     expect(ageSince('', 0)).toBe('<unknown>');
     expect(ageSince('1970-01-01T00:00:00Z', 65_000)).toBe('65s');
@@ -60,7 +60,7 @@ describe('tables', () => {
     expect(table.rows).toEqual([{ cells: ['a', '5s'], object: partial }]);
   });
 
-  it('carry what is asked beside the cells', () => {
+  it('include the requested form of the object with each row', () => {
     const source = {
       columns: [{ name: 'Data', type: 'integer', priority: 1 } as const],
       cells: () => [3],
@@ -111,7 +111,7 @@ describe('JSON paths', () => {
   for (const [text, found] of rows) {
     it(text, () => expect(readJsonPath(parseJsonPath(text), value)).toEqual(found));
   }
-  it('that cannot be read are refused', () => {
+  it('are refused for bad syntax', () => {
     for (const text of ['.a[', '.a[x]', '.a..b', '.a[?(b)]', '.a[?(@.b==c)]'])
       expect(() => parseJsonPath(text)).toThrow();
     expect(plainMembers(parseJsonPath('.spec.replicas'))).toEqual(['spec', 'replicas']);

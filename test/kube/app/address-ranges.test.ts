@@ -8,7 +8,7 @@ const PAIR = /^127\.(\d+)\.0\.0\/12 127\.(\d+)\.0\.0\/16$/;
 const text = ({ serviceCidr, clusterCidr }: { serviceCidr: string; clusterCidr: string }) =>
   `${serviceCidr} ${clusterCidr}`;
 
-test('clusters that run on one machine have addresses of their own, which are free again behind them', async () => {
+test('clusters on one machine get separate address ranges, which are released at a stop', async () => {
   const first = await localRanges(NEW);
   const second = await localRanges(NEW);
   expect(text(first)).toMatch(PAIR);
@@ -19,7 +19,7 @@ test('clusters that run on one machine have addresses of their own, which are fr
   second.release();
 });
 
-test('a cluster keeps what its Services have, and says so if somebody else is there', async () => {
+test('a cluster keeps its address ranges, and warns if another process uses them', async () => {
   const log: LogLine[] = [];
   const first = await localRanges(NEW);
   const kubernetesIp = first.serviceCidr.replace('.0/12', '.1');
@@ -30,7 +30,7 @@ test('a cluster keeps what its Services have, and says so if somebody else is th
   again.release();
 });
 
-test('what is given counts', async () => {
+test('address ranges given by flags are used', async () => {
   const given = { serviceCidr: '127.64.0.0/16', clusterCidr: '127.65.0.0/16' };
   const ranges = await localRanges({ ...NEW, ...given });
   expect(text(ranges)).toBe('127.64.0.0/16 127.65.0.0/16');
@@ -38,7 +38,7 @@ test('what is given counts', async () => {
   expect(text(usualRanges({}))).toBe('10.96.0.0/12 10.244.0.0/16');
 });
 
-test('a cluster of simulated nodes does not become one of processes', async () => {
+test('a cluster of simulated nodes cannot get a process node', async () => {
   await expect(localRanges({ kubernetesIp: '10.96.0.1', log: nullLogger })).rejects.toThrow(
     /Services of this cluster have addresses as 10\.96\.0\.1.*another --data-dir/,
   );

@@ -18,7 +18,7 @@ function run(program: string) {
   return spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8', timeout: 60_000 });
 }
 
-test.skipIf(missing('keel'))('an error that no controller catches ends the process, as one here does', () => {
+test.skipIf(missing('keel'))('an uncaught error in the controller thread ends the process', () => {
   const { status, stderr } = run("setTimeout(() => { throw new TypeError('a controller failed'); }, 20);");
   expect(stderr).toMatch(/TypeError.*: a controller failed/);
   expect(status).toBe(1);
@@ -27,7 +27,7 @@ test.skipIf(missing('keel'))('an error that no controller catches ends the proce
   expect(left.status).toBe(1);
 });
 
-test.skipIf(missing('keel'))('a thread that is asked to stop ends without an error', () => {
+test.skipIf(missing('keel'))('the controller thread stops on request without an error', () => {
   const program = `
     import { parentPort } from 'node:worker_threads';
     parentPort.once('message', () => process.exit());

@@ -42,7 +42,7 @@ describe('--controllers', () => {
     expect(names(...selection)).toEqual(expected);
   });
 
-  test('a name that is none is refused', () => {
+  test('an unknown controller name is refused', () => {
     expect(() => names('*', '-nope')).toThrow(
       '--controllers: "nope" is unknown; there are a-controller, b-controller, c',
     );
@@ -52,7 +52,7 @@ describe('--controllers', () => {
   });
 });
 
-describe('controllers beside the server', () => {
+describe("controllers in the server's process", () => {
   let plane: Plane;
   /** Without controllers of its own. */
   let second: Plane;
@@ -84,7 +84,7 @@ describe('controllers beside the server', () => {
     }
   };
 
-  test('a Deployment gets its pods, and the Lease tells who leads', async () => {
+  test("create a Deployment's pods, and record the leader in the Lease", async () => {
     const template = { metadata: { labels: { app: 'x' } }, spec: { containers: [{ name: 'c', image: 'x' }] } };
     await client.resource(DEPLOYMENTS).create('default', {
       apiVersion: 'apps/v1',
@@ -96,7 +96,7 @@ describe('controllers beside the server', () => {
     expect(await holder()).toMatch(/_[0-9a-f-]{36}$/);
   });
 
-  test('end within seconds while the server answers nothing', async () => {
+  test('stop within seconds while the server does not respond', async () => {
     // Nobody reads the other end.
     const client = { server: 'https://127.0.0.1:1', connect: () => memorySockets()[0] };
     const running = startControllers({ client, log: nullLogger, controllers: [['idle', idle]] });
@@ -106,7 +106,7 @@ describe('controllers beside the server', () => {
     expect(performance.now() - began).toBeLessThan(15_000);
   }, 40_000);
 
-  test('of two replicas one runs the controllers; the other takes over when it stops', async () => {
+  test('run in one of two replicas, and the other takes over when it stops', async () => {
     const runs: string[] = [];
     const running = new Set<string>();
     const start = (identity: string): RunningControllers =>
@@ -139,7 +139,7 @@ describe('controllers beside the server', () => {
     expect(running.size).toBe(0);
   });
 
-  test('who loses the Lease writes nothing more, whatever is under way', async () => {
+  test('write nothing after losing the Lease, not even requests in flight', async () => {
     const writes = { failed: 0, done: 0 };
     const replica = startControllers({
       client: fromKubeconfig(second.kube.kubeconfig),

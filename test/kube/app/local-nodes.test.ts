@@ -17,7 +17,7 @@ afterAll(async () => {
   await world?.stop();
 });
 
-test('beside simulated nodes a LoadBalancer has an address, whatever it was before', async () => {
+test('with simulated nodes a LoadBalancer gets an external address, whatever its previous type', async () => {
   const services = world.client.resource(SERVICES);
   for (const [name, type] of Object.entries({ new: 'LoadBalancer', old: 'ClusterIP' })) {
     const spec = { type, ports: [{ port: 80 }] };
@@ -33,7 +33,7 @@ test('beside simulated nodes a LoadBalancer has an address, whatever it was befo
   }
 });
 
-test('a pod that chose its node itself fails if it does not fit', async () => {
+test('a pod with nodeName set fails if it does not fit the node', async () => {
   const pod = (name: string, container: object, spec: object = {}) =>
     world.create(PODS, {
       apiVersion: 'v1',

@@ -15,7 +15,7 @@ afterEach(() => rmSync(home, { recursive: true, force: true }));
 const options = () => ({ dir: join(home, 'data', 'pki'), hosts: ['127.0.0.1'], now: Date.now() });
 const open = (): Pki => openPki(options());
 
-test('two that begin at once have one authority and one key for tokens', () => {
+test('two servers that start at once share one authority and one token key', () => {
   let second: Pki | undefined;
   const first = openPki({
     ...options(),
@@ -30,7 +30,7 @@ test('two that begin at once have one authority and one key for tokens', () => {
   expect(readdirSync(join(home, 'data'))).toEqual(['pki']);
 });
 
-test('a certificate whose key is another one is made anew', () => {
+test('a certificate that does not match its key is reissued', () => {
   const before = open();
   const key = join(home, 'data', 'pki', 'admin.key');
   writeFileSync(key, before.server.key);

@@ -12,7 +12,7 @@ beforeEach(() => {
   [here, there] = [new PortSocket(port1), new PortSocket(port2)];
 });
 
-test('carries all bytes in order, and ends after the last', async () => {
+test('a port socket delivers all bytes in order, then ends', async () => {
   const parts = Array.from({ length: 40 }, (_, i) => Buffer.alloc(i * 3000, i));
   const got = buffer(there);
   for (const part of parts) here.write(part);
@@ -21,7 +21,7 @@ test('carries all bytes in order, and ends after the last', async () => {
   await Promise.all([here, there].map((end) => end.destroyed || once(end, 'close')));
 });
 
-test('a writer waits until the other end has read', async () => {
+test('a port socket blocks the writer until the other end has read', async () => {
   let written = 0;
   for (let i = 0; i < 8; i++) here.write(Buffer.alloc(200_000), () => written++);
   await new Promise((resolve) => setTimeout(resolve, 50));
@@ -31,7 +31,7 @@ test('a writer waits until the other end has read', async () => {
   here.destroy();
 });
 
-test('the other end learns that this one is gone', async () => {
+test('closing a port socket closes its other end', async () => {
   there.resume();
   here.destroy();
   await once(there, 'close');

@@ -49,7 +49,7 @@ describeKubectl(
     });
     afterAll(() => second?.stop());
 
-    test('logs, exec and top of pods on nodes of either, asked of either', async () => {
+    test('logs, exec and top work through either server for pods on the nodes of both', async () => {
       await Promise.all([runOn(k(), 'a', 'near-1'), runOn(k(), 'b', 'far-1')]);
       for (const server of [k().plane.kube, second]) {
         expect(await k().run('logs a --tail=1', at(server))).toBe('here is a\n');
@@ -61,7 +61,7 @@ describeKubectl(
       expect(rows(await k().run('top nodes --no-headers')).map(([name]) => name)).toEqual(['far-1', 'near-1']);
     });
 
-    test('who may write a Node leads nobody to a server that is not of this cluster', async () => {
+    test('editing a Node cannot redirect requests to a server outside the cluster', async () => {
       const asked: string[] = [];
       const stranger = createServer(makeCertificate({ hosts: ['127.0.0.1', 'kubernetes.default.svc'] }), (req, res) => {
         asked.push(req.url ?? '');
@@ -81,7 +81,7 @@ describeKubectl(
       stranger.close();
     });
 
-    test('nodes of one name: one process runs them, the other waits for it; then nobody does', async () => {
+    test('of two processes with the same node names, one runs the nodes and the other takes over when it stops', async () => {
       const third = await open('far');
       try {
         await until(() => log.some(({ msg }) => msg.startsWith('another process runs this node')), 'the warning');

@@ -32,7 +32,7 @@ function start(more: Partial<KubeOptions> = {}) {
   return startKube({ endpoints: [member.endpoint], dataDir, port: 0, log: nullLogger, ...more });
 }
 
-test('a second start finds keys, certificates and objects as they were', needsSystem('posix'), async () => {
+test('a restart keeps keys, certificates and objects', needsSystem('posix'), async () => {
   const first = await start();
   const files = [
     'ca.crt',
@@ -87,7 +87,7 @@ test('two servers on one store are one cluster', async () => {
   await Promise.all([a.stop(), b.stop()]);
 });
 
-test('a certificate is made anew when names are missing, the authority changes or its end is near', () => {
+test('a certificate is reissued when it lacks a name, the authority changes or it nears expiry', () => {
   const day = 24 * 3_600_000;
   const open = (hosts: string[], now = Date.now()) => openPki({ dir: join(dir, 'pki'), hosts, now });
   const first = open(['localhost', '127.0.0.1']);
@@ -104,12 +104,12 @@ test('a certificate is made anew when names are missing, the authority changes o
 test.each([
   [{ serviceCidr: 'nonsense' }, '--service-cluster-ip-range'],
   [{ disableAdmission: ['Nope'] }, '--disable-admission-plugins: "Nope" is unknown'],
-])('%j is refused', async (options, text) => {
+])('the start refuses the options %j', async (options, text) => {
   await expect(start(options)).rejects.toThrow(KubeConfigError);
   await expect(start(options)).rejects.toThrow(text);
 });
 
-test('a store that is not there yet is waited for, and the log says why it cannot be reached', async () => {
+test('the start waits for an unreachable store, and logs the reason', async () => {
   const [port] = await freePorts(1);
   const url = `http://127.0.0.1:${port}`;
   const log: LogLine[] = [];
@@ -121,7 +121,7 @@ test('a store that is not there yet is waited for, and the log says why it canno
   await late.stop();
 }, 30_000);
 
-test('addresses', () => {
+test("the server's addresses follow from the bind address and the Service range", () => {
   expect(firstServiceIp('10.96.0.0/12')).toBe('10.96.0.1');
   expect(firstServiceIp('10.0.0.7/24')).toBe('10.0.0.1');
   expect(firstServiceIp('192.168.255.0/24')).toBe('192.168.255.1');

@@ -43,7 +43,7 @@ async function refused(request: Promise<unknown>): Promise<ApiException<unknown>
 
 const statusOf = ({ body }: ApiException<unknown>) => JSON.parse(body as string);
 
-describe('typed APIs', () => {
+describe('typed APIs of @kubernetes/client-node', () => {
   const container = { name: 'c', image: 'nginx', resources: { requests: { cpu: '100m' } } };
 
   test('a Pod: created with defaults, listed, its status replaced, deleted', async () => {
@@ -73,7 +73,7 @@ describe('typed APIs', () => {
     expect((await refused(core.readNamespacedPod({ name: 'p', namespace }))).code).toBe(404);
   });
 
-  test('what was read can be written back, and changes nothing', async () => {
+  test('writing back an unchanged object is a no-op', async () => {
     await core.createNamespacedPod({
       namespace,
       body: { metadata: { name: 'same' }, spec: { containers: [container] } },
@@ -121,7 +121,7 @@ describe('typed APIs', () => {
     expect((await apps.readNamespacedDeployment({ name, namespace })).spec!.replicas).toBe(7);
   });
 
-  test('ConfigMaps by generateName, in pages, and all at once deleted', async () => {
+  test('ConfigMaps: generateName, pagination and deletecollection', async () => {
     const body = { metadata: { generateName: 'page-', labels: { page: '' } }, data: { ä: 'ö' } };
     await expect(core.createNamespacedConfigMap({ namespace, body })).rejects.toMatchObject({ code: 422 });
     for (let i = 0; i < 7; i++)
@@ -146,7 +146,7 @@ describe('typed APIs', () => {
     expect((await core.listNamespacedConfigMap({ namespace, labelSelector: 'page' })).items).toEqual([]);
   });
 
-  test('dry run, version, and what one may do', async () => {
+  test('dry run, version and access reviews', async () => {
     const made = await core.createNamespacedConfigMap({
       namespace,
       body: { metadata: { name: 'dry' } },
@@ -162,7 +162,7 @@ describe('typed APIs', () => {
     expect(review.status!.allowed).toBe(true);
   });
 
-  test('a namespace comes and goes', async () => {
+  test('a namespace is created and deleted', async () => {
     await core.createNamespace({ body: { metadata: { name: 'gone' } } });
     await core.createNamespacedConfigMap({ namespace: 'gone', body: { metadata: { name: 'a' } } });
     await core.deleteNamespace({ name: 'gone' });
@@ -174,7 +174,7 @@ describe('typed APIs', () => {
 });
 
 describe('server-side apply', () => {
-  test('owners, conflicts, force, giving up', async () => {
+  test('tracks managers, reports conflicts, forces, and releases fields', async () => {
     const name = 'applied';
     const map = (data: Record<string, string>) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data });
     const as = (fieldManager: string, data: Record<string, string>, force?: boolean) =>
@@ -197,7 +197,7 @@ describe('server-side apply', () => {
 });
 
 describe('KubernetesObjectApi', () => {
-  test('create, read, patch, replace, list and delete of anything', async () => {
+  test('creates, reads, patches, replaces, lists and deletes any kind', async () => {
     const spec = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'any', namespace }, data: { a: '1' } };
     const made: any = await objects.create(spec);
     expect(made).toMatchObject({ data: { a: '1' } });
@@ -225,7 +225,7 @@ describe('KubernetesObjectApi', () => {
     expect((await refused(objects.read(head))).code).toBe(404);
   });
 
-  test('a kind that is not there is told so', async () => {
+  test('reports an unknown kind', async () => {
     await expect(objects.create({ apiVersion: 'v1', kind: 'Nothing', metadata: { name: 'a' } })).rejects.toThrow(
       'Unrecognized API version and kind: v1 Nothing',
     );
@@ -268,7 +268,7 @@ describe('custom resources', () => {
     },
   };
 
-  test('defined, served, defaulted, validated, with a status of its own, and gone', async () => {
+  test('are defined, served, defaulted, validated, given a status and deleted', async () => {
     const config = configOf(plane.kube);
     const definitions = config.makeApiClient(ApiextensionsV1Api);
     const custom = config.makeApiClient(CustomObjectsApi);
@@ -384,7 +384,7 @@ describe('errors', () => {
     });
   });
 
-  test('without credentials', async () => {
+  test('a request without credentials is refused', async () => {
     const config = configOf(plane.kube);
     config.users[0] = { name: 'admin' };
     const error = await refused(config.makeApiClient(CoreV1Api).listNamespacedPod({ namespace }));

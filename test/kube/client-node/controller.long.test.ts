@@ -3,7 +3,7 @@ import { missing } from '../../support/binaries.js';
 import { runController } from './controller-run.js';
 
 test.skipIf(missing('keel'))(
-  'a controller of two replicas while the leader of the store is killed: 60 s',
+  "a controller with two replicas keeps working for 60 s while the store's leader is killed",
   async () => {
     const line = await runController(60);
     console.log(line);

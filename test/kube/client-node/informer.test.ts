@@ -79,7 +79,7 @@ class Informed {
 }
 
 describe('informers', () => {
-  test('list, then what happens; what they hold is what is there', async () => {
+  test('list, then follow events, and their cache matches the server', async () => {
     await put('a', '1');
     const one = new Informed();
     await one.informer.start();
@@ -93,7 +93,7 @@ describe('informers', () => {
     expect([one.lists, one.errors]).toEqual([1, 0]);
   });
 
-  test('go on from where they were when server and store come back on the same ports and data', async () => {
+  test('resume after server and store restart on the same ports and data', async () => {
     const other = await Server.start({ endpoints: [`127.0.0.1:${storePort}`] });
     stopping.push(() => void other.stop());
     const elsewhere = configOf(other.kube).makeApiClient(CoreV1Api);
@@ -119,7 +119,7 @@ describe('informers', () => {
     expect(one.lists).toBe(1);
   });
 
-  test('list anew where the history is gone', async () => {
+  test('relist after a compaction', async () => {
     const other = await Server.start({ endpoints: [`127.0.0.1:${storePort}`] });
     stopping.push(() => void other.stop());
     const elsewhere = configOf(other.kube).makeApiClient(CoreV1Api);
@@ -161,7 +161,7 @@ describe('watches', () => {
     return { events, ended: () => ended, said: () => events.map(([type, o]) => `${type} ${o.metadata?.name ?? ''}`) };
   };
 
-  test('tell what is there, what happens, and how far they are', async () => {
+  test('deliver the initial state, changes and bookmarks', async () => {
     await put('a', '1');
     const one = await watch({
       allowWatchBookmarks: true,
@@ -180,7 +180,7 @@ describe('watches', () => {
     expect([short.ended(), short.said()]).toEqual([null, ['BOOKMARK ']]);
   });
 
-  test('end with an error where they cannot begin, and by an abort', async () => {
+  test('end with an error if they cannot start, and on an abort', async () => {
     const wrong = await watch({ resourceVersion: 'abc' });
     await until(() => wrong.ended() !== 'open', 'the refusal');
     expect(wrong.ended()).toMatchObject({ statusCode: 400 });

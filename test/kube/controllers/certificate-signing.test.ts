@@ -33,7 +33,7 @@ async function approved(name: string, usages: string[]) {
   });
 }
 
-test('who was approved comes in with the certificate', async () => {
+test('an approved certificate authenticates its user', async () => {
   const { certificate } = await approved('jane', ['client auth']);
   const cert = Buffer.from(certificate, 'base64').toString();
   const { server, ca } = fromKubeconfig(world.plane.kube.kubeconfig);
@@ -42,7 +42,7 @@ test('who was approved comes in with the certificate', async () => {
   client.close();
 });
 
-test('a client is no server', async () => {
+test('the client signer refuses server usages', async () => {
   const { conditions, certificate } = await approved('server', ['server auth']);
   expect(certificate).toBeUndefined();
   const message = 'invalid usage for client certificate: server auth';
@@ -50,7 +50,7 @@ test('a client is no server', async () => {
   expect(wrongUsage(['digital signature'])).toBe('missing required usage for client certificate: client auth');
 });
 
-test("nobody gets a certificate for another's key", () => {
+test('no certificate is issued for a key that the requester does not hold', () => {
   const issuer = makeCertificate({ isCa: true });
   const another = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey;
   const spec = { issuer, notBefore: 0, notAfter: 1 };

@@ -10,7 +10,7 @@ import { kubectlBinary } from '../support/kubectl.js';
 
 const at = (text: string) => Date.parse(text);
 
-describe('schedules', () => {
+describe('cron schedules', () => {
   test.each<[string, string | undefined, string, string[]]>([
     ['*/15 * * * *', 'UTC', '2026-01-01T00:07:30Z', ['2026-01-01T00:15Z', '2026-01-01T00:30Z']],
     ['0 12 * * mon-fri', 'UTC', '2026-01-02T13:00:00Z', ['2026-01-05T12:00Z', '2026-01-06T12:00Z']],
@@ -45,7 +45,7 @@ describe('schedules', () => {
     if (expected.length === 0) expect(times.next(last)).toBeUndefined();
   });
 
-  test('the last time before now, found without counting all of them', () => {
+  test('the most recent run time is found without enumerating all earlier ones', () => {
     const often = parseSchedule('* * * * *', 'UTC');
     expect(often.latest(at('2016-01-01T00:00:00Z'), at('2026-01-01T00:00:59Z'))).toBe(at('2026-01-01T00:00:00Z'));
     expect(often.latest(at('2026-01-01T00:00:00Z'), at('2026-01-01T00:00:59Z'))).toBeUndefined();
@@ -54,7 +54,7 @@ describe('schedules', () => {
     expect(parseSchedule('@every 10m').latest(0, 35 * 60_000)).toBe(30 * 60_000);
   });
 
-  test('what is none', () => {
+  test('invalid schedules are refused', () => {
     for (const text of [
       '',
       '* * * *',
@@ -69,14 +69,14 @@ describe('schedules', () => {
     }
   });
 
-  test('a time as the wall has it', () => {
+  test('times are converted to the wall clock of a time zone', () => {
     expect(wallText(at('2026-07-01T00:00:00Z'), 'Europe/Berlin')).toBe('2026-07-01T02:00:00+02:00');
     expect(wallText(at('2026-07-01T00:00:00Z'), 'America/St_Johns')).toBe('2026-06-30T21:30:00-02:30');
     expect(wallText(at('2026-07-01T00:00:00Z'), 'UTC')).toBe('2026-07-01T00:00:00Z');
   });
 });
 
-describe('over the API', () => {
+describe('the CronJob controller', () => {
   let world: KubeWorld;
   const clock = new SkipClock();
   /** Once an hour, and not while the tests run, which would make one Job more. */
@@ -118,7 +118,7 @@ describe('over the API', () => {
     ((await world.get(CRON_JOBS, 'default', name))?.status?.active ?? []).map((ref: any) => ref.name);
   const stop = (name: string) => world.client.resource(CRON_JOBS).delete('default', name);
 
-  test('a Job each time, its end, and no more of them than are to be kept', extended, async () => {
+  test('creates a Job per run, records its end, and keeps the history limits', extended, async () => {
     const cron = await make('c', { successfulJobsHistoryLimit: 1 });
     hour();
     const [job] = await count('c', 1);
@@ -143,7 +143,7 @@ describe('over the API', () => {
     await stop('c');
   });
 
-  test('policies: forbid, replace, suspend', async () => {
+  test('honours Forbid, Replace and suspend', async () => {
     await make('no', { concurrencyPolicy: 'Forbid' });
     await make('re', { concurrencyPolicy: 'Replace' });
     await make('off', { suspend: true });
@@ -162,7 +162,7 @@ describe('over the API', () => {
     await Promise.all(['no', 're', 'off'].map(stop));
   });
 
-  test('after a long sleep the latest time only, and it is told', async () => {
+  test('runs only the latest missed time after a long pause, and reports it', async () => {
     // Suspended until the clock stands where it shall: its time is ahead of the server's already, so a Job would be due.
     await make('nap', { suspend: true });
     clock.skip(200 * 3_600_000);

@@ -32,7 +32,7 @@ const STRAY: KubeObject = {
   status: {},
 };
 
-test('a pod that is heard of while another is adopted is not made twice', async () => {
+test('a DaemonSet does not duplicate a pod that appears while another is adopted', async () => {
   const api = new ToldApi({ daemonsets: [SET], nodes: [NODE] });
   const context = controllerContext({ client: api.client, log: nullLogger });
   const controller = startDaemonSets(context);

@@ -27,7 +27,7 @@ const set = (name: string, template: object = {}, more: object = {}, image = 'ag
     },
   }) as unknown as DaemonSet;
 
-describe('which nodes', () => {
+describe('DaemonSet planning', () => {
   const taint = (key: string, effect: string, value?: string) => ({ key, effect, ...(value && { value }) });
   const affinity = (key: string, operator: string, values: string[]) => ({
     affinity: {
@@ -79,7 +79,7 @@ describe('which nodes', () => {
     expect(eligibility(set('d', template), at)).toEqual({ run, stay });
   });
 
-  test('a step of an update', () => {
+  test('plans one step of a rolling update', () => {
     const nodes = ['a', 'b', 'c', 'd'].map((name) => node(name));
     const pod = (at: string, hash: string, ready = true) =>
       ({
@@ -142,7 +142,7 @@ describe('DaemonSets', () => {
         : false;
     });
 
-  test('one on every node, also on one that comes; none on one that is tainted', async () => {
+  test('run a pod on every node, new ones included, but not on tainted ones', async () => {
     await world.create(DAEMON_SETS, set('log'));
     await settled('log', 3);
     expect(await where('log')).toEqual(['n1', 'n2', 'n3']);
@@ -166,7 +166,7 @@ describe('DaemonSets', () => {
     await settled('log', 3);
   });
 
-  test('a node selector, and a label that comes and goes', async () => {
+  test('follow a node selector as labels are added and removed', async () => {
     await world.create(DAEMON_SETS, set('ssd', { nodeSelector: { disk: 'ssd' } }));
     await settled('ssd', 0);
     const label = (value: string | null) =>
@@ -193,7 +193,7 @@ describe('DaemonSets', () => {
     expect(revisions.map((one) => one.revision).sort()).toEqual([1, 2]);
   });
 
-  test('with surge the new pod is there before the old one goes', async () => {
+  test('with maxSurge start the new pod before deleting the old one', async () => {
     const updateStrategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } };
     await world.create(DAEMON_SETS, set('surge', {}, { updateStrategy }));
     await settled('surge', 3);
@@ -207,7 +207,7 @@ describe('DaemonSets', () => {
     expect(kubelet.fewestReady).toBeGreaterThanOrEqual(3);
   });
 
-  test('OnDelete leaves old pods alone; one that failed is replaced', async () => {
+  test('with OnDelete keep old pods, and replace a failed one', async () => {
     await world.create(DAEMON_SETS, set('keep', {}, { updateStrategy: { type: 'OnDelete' } }));
     await settled('keep', 3);
     await world.client.resource(DAEMON_SETS).patch('default', 'keep', 'strategic', {

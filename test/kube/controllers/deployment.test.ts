@@ -45,7 +45,7 @@ function dying(context: ControllerContext, writes: number): { context: Controlle
   return { context: { ...context, client }, dead };
 }
 
-describe('arithmetic', () => {
+describe('Deployment arithmetic', () => {
   const deployment = (replicas: number, surge: unknown, unavailable: unknown) =>
     ({
       apiVersion: 'apps/v1',
@@ -106,7 +106,7 @@ describe('arithmetic', () => {
     },
   );
 
-  test('a size is shared by proportion', () => {
+  test('scaling is shared proportionally among ReplicaSets', () => {
     const of = (replicas: number, ...sets: ReplicaSet[]) =>
       Object.fromEntries([...shares(deployment(replicas, 0, 1), sets)].map(([s, size]) => [s.metadata.name, size]));
     expect(of(20, set('a', 5, 5, 10, 9), set('b', 5, 5, 10, 1))).toEqual({ a: 10, b: 10 });
@@ -117,7 +117,7 @@ describe('arithmetic', () => {
     expect(of(0, set('a', 5, 5, 10, 9), set('b', 5, 5, 10, 1))).toEqual({ a: 0, b: 0 });
   });
 
-  test('hashes', () => {
+  test('computes pod template hashes', () => {
     expect(fnv32a('')).toBe(2166136261);
     expect(fnv32a('a')).toBe(0xe40c292c);
     expect(safeEncode('0123456789')).toMatch(/^[bcdfghjklmnpqrstvwxz2456789]{10}$/);
@@ -193,7 +193,7 @@ describe('Deployments', () => {
       );
     });
 
-  test('makes a set, rolls to another, and back to the first', async () => {
+  test('create a ReplicaSet, roll to another, and roll back', async () => {
     await world.create(DEPLOYMENTS, deployment('web', 3));
     const first = await complete('web');
     expect(first.metadata.annotations?.[REVISION]).toBe('1');
@@ -259,7 +259,7 @@ describe('Deployments', () => {
     expect(two!.metadata.annotations?.[REVISION]).toBe('2');
   });
 
-  test('keeps as much history as it was told to', async () => {
+  test('honour revisionHistoryLimit', async () => {
     await world.create(DEPLOYMENTS, deployment('hist', 1, { revisionHistoryLimit: 2 }));
     for (let version = 2; version <= 5; version++) {
       await complete('hist');
@@ -273,7 +273,7 @@ describe('Deployments', () => {
     });
   });
 
-  test('Recreate: no new pod before the last old one is gone', async () => {
+  test('with Recreate start no new pod until all old ones are gone', async () => {
     kubelet.hold();
     await world.create(DEPLOYMENTS, deployment('re', 2, { strategy: { type: 'Recreate' } }, 'held:1'));
     await complete('re');
@@ -289,7 +289,7 @@ describe('Deployments', () => {
     expect((await sets('re')).map((set) => set.spec.replicas)).toEqual([0, 2]);
   });
 
-  test('paused: scales, but nothing new begins; resumed: it does', async () => {
+  test('scale but do not roll out while paused, and roll out when resumed', async () => {
     await world.create(DEPLOYMENTS, deployment('pause', 2));
     await complete('pause');
     await patch('pause', { paused: true });
@@ -303,7 +303,7 @@ describe('Deployments', () => {
     expect((await sets('pause')).map((set) => set.spec.replicas)).toEqual([0, 3]);
   });
 
-  test('scaled in the middle of a rollout, both sets grow', async () => {
+  test('grow both ReplicaSets when scaled during a rollout', async () => {
     const rollingUpdate = { maxSurge: 2, maxUnavailable: 0 };
     await world.create(DEPLOYMENTS, deployment('mid', 4, { strategy: { type: 'RollingUpdate', rollingUpdate } }));
     await complete('mid');
@@ -322,7 +322,7 @@ describe('Deployments', () => {
     expect((await sets('mid')).map((set) => set.spec.replicas)).toEqual([0, 0, 10]);
   });
 
-  test('a rollout that does not get on is told after the deadline', async () => {
+  test('report a stalled rollout after the progress deadline', async () => {
     const more = {
       progressDeadlineSeconds: 1,
       strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 0 } },
@@ -343,7 +343,7 @@ describe('Deployments', () => {
     await complete('dead');
   });
 
-  test('a set of another owner has its name: it takes the next one', async () => {
+  test('choose another ReplicaSet name after a collision', async () => {
     const probe = deployment('clash', 1);
     await world.create(DEPLOYMENTS, probe);
     await complete('clash');
@@ -377,27 +377,24 @@ describe('Deployments', () => {
     expect(next!.metadata.name).not.toBe(name);
   });
 
-  test.each([1, 3, 9])(
-    'controllers that die after %i writes leave nothing that others cannot go on with',
-    async (n) => {
-      await world.create(DEPLOYMENTS, deployment('die', 4));
-      await complete('die');
-      await world.stopControllers();
-      const { context, dead } = dying(world.context, n);
-      const controllers = [startDeployments(context), startReplicaSets(context)];
-      await image('die', 'app:2');
-      await dead;
-      await Promise.all(controllers.map((controller) => controller.stop()));
-      world.startControllers([startDeployments, startReplicaSets]);
-      await when('die', 'to be new', (d) => d.status.updatedReplicas === 4);
-      await complete('die');
-      const alive = (await world.list(PODS, 'default', 'app=die')).filter((pod) => !pod.metadata.deletionTimestamp);
-      expect(alive.map((pod) => pod.spec.containers[0].image)).toEqual(Array(4).fill('app:2'));
-      expect((await sets('die')).map((set) => set.spec.replicas)).toEqual([0, 4]);
-    },
-  );
+  test.each([1, 3, 9])('finish a rollout whose controllers crash after %i writes', async (n) => {
+    await world.create(DEPLOYMENTS, deployment('die', 4));
+    await complete('die');
+    await world.stopControllers();
+    const { context, dead } = dying(world.context, n);
+    const controllers = [startDeployments(context), startReplicaSets(context)];
+    await image('die', 'app:2');
+    await dead;
+    await Promise.all(controllers.map((controller) => controller.stop()));
+    world.startControllers([startDeployments, startReplicaSets]);
+    await when('die', 'to be new', (d) => d.status.updatedReplicas === 4);
+    await complete('die');
+    const alive = (await world.list(PODS, 'default', 'app=die')).filter((pod) => !pod.metadata.deletionTimestamp);
+    expect(alive.map((pod) => pod.spec.containers[0].image)).toEqual(Array(4).fill('app:2'));
+    expect((await sets('die')).map((set) => set.spec.replicas)).toEqual([0, 4]);
+  });
 
-  test('adopts a set that matches', async () => {
+  test('adopt a matching ReplicaSet', async () => {
     const selector = { matchLabels: { app: 'adopt' } };
     const { spec } = deployment('adopt', 2);
     const metadata = { name: 'by-hand', namespace: 'default', labels: { app: 'adopt' } };

@@ -14,7 +14,7 @@ function pods(ready: number, unready = 0): Pod[] {
   })) as Pod[];
 }
 
-describe('numbers', () => {
+describe('disruption budget arithmetic', () => {
   test.each<[object, number, Pod[], string[], [number, number, number]]>([
     [{ minAvailable: 2 }, 3, pods(3), [], [2, 3, 1]],
     [{ minAvailable: 2 }, 3, pods(1, 2), [], [2, 1, 0]],
@@ -28,7 +28,7 @@ describe('numbers', () => {
   });
 });
 
-describe('over the API', () => {
+describe('the disruption controller', () => {
   let world: KubeWorld;
   beforeAll(async () => {
     world = await KubeWorld.start([startDisruption]);
@@ -45,7 +45,7 @@ describe('over the API', () => {
       spec: { selector: { matchLabels: labels }, ...spec },
     });
 
-  test('pods, evictions and scales', async () => {
+  test('updates a budget after pod changes, evictions and scaling', async () => {
     const template = { metadata: { labels }, spec: { containers: [{ name: 'c', image: 'x' }] } };
     const meta = { name: 'db', namespace: 'default', labels };
     const apiVersion = 'apps/v1';
@@ -85,7 +85,7 @@ describe('over the API', () => {
     });
   });
 
-  test('an evicted pod says why it ends, whatever its resource version was', async () => {
+  test('marks an evicted pod with the reason, whatever its resourceVersion was', async () => {
     const pod = { apiVersion: 'v1', kind: 'Pod', spec: { containers: [{ name: 'c', image: 'x' }] } };
     const metadata = { name: 'held', namespace: 'default', finalizers: ['example.com/hold'] };
     const { resourceVersion = '' } = (await world.create(PODS, { ...pod, metadata })).metadata;
@@ -104,7 +104,7 @@ describe('over the API', () => {
     await world.client.resource(PODS).patch('default', 'held', 'merge', { metadata: { finalizers: null } });
   });
 
-  test('what cannot be counted is told', async () => {
+  test('reports a budget whose pods cannot be counted', async () => {
     const told = async (name: string) =>
       (await world.list(EVENTS, 'default'))
         .filter((event) => event.involvedObject.name === name)

@@ -48,7 +48,7 @@ function told(subsets: ReturnType<typeof subsetsOf>): string[] {
   );
 }
 
-describe('subsets', () => {
+describe('Endpoints subsets', () => {
   const http = [{ name: 'http', port: 80, targetPort: 'http' }];
   test.each<[string, Service, Pod[], string[]]>([
     [
@@ -83,12 +83,12 @@ describe('subsets', () => {
     expect(told(subsetsOf(of, pods))).toEqual(expected);
   });
 
-  test('the name of a pod below its Service', () => {
+  test("include a pod's hostname under its Service", () => {
     const [subset] = subsetsOf(service(http), [pod('a', '1', { spec: { hostname: 'a', subdomain: 'web' } })]);
     expect(subset?.addresses?.[0]).toMatchObject({ ip: '1', nodeName: 'n1', targetRef: { kind: 'Pod', name: 'a' } });
   });
 
-  test('too many: ready ones stay', () => {
+  test('keep ready addresses when truncated', () => {
     const pods = Array.from({ length: 5 }, (_, i) => pod(`p${i}`, `${i}`, { ready: i > 1 }));
     const subsets = subsetsOf(service([{ port: 80 }]), pods);
     expect(truncate(subsets, 4)).toBe(true);
@@ -97,7 +97,7 @@ describe('subsets', () => {
   });
 });
 
-describe('the plan of slices', () => {
+describe('EndpointSlice planning', () => {
   const at = (ip: number, ready = true): Endpoint => ({ addresses: [String(ip)], conditions: { ready } });
   const many = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => at(from + i));
   const slice = (name: string, endpoints: Endpoint[], ports: object[] = []) =>
@@ -113,7 +113,7 @@ describe('the plan of slices', () => {
     };
   };
 
-  test('tables', () => {
+  test('gives the expected creates, updates and deletes', () => {
     expect(plan([], many(0, 7))).toEqual({ create: ['0,1,2', '3,4,5', '6'], update: [], remove: [] });
     expect(plan([], [])).toEqual({ create: [''], update: [], remove: [] });
     expect(plan([slice('a', [])], [])).toEqual({ create: [], update: [], remove: [] });
@@ -132,7 +132,7 @@ describe('the plan of slices', () => {
   });
 });
 
-describe('over the API', () => {
+describe('the endpoint controllers', () => {
   let world: KubeWorld;
   beforeAll(async () => {
     world = await KubeWorld.start([startEndpoints, startEndpointSlices, startEndpointSliceMirroring]);
@@ -161,7 +161,7 @@ describe('over the API', () => {
       .sort();
   };
 
-  test('both follow the pods', extended, async () => {
+  test('update Endpoints and EndpointSlices as pods change', extended, async () => {
     const ports = [{ port: 80, targetPort: 'http' }];
     await world.create(SERVICES, service(ports));
     await world.until('an empty object', async () => (await world.get(ENDPOINTS, 'default', 'web')) !== undefined);
@@ -196,7 +196,7 @@ describe('over the API', () => {
     expect((await world.get(ENDPOINTS, 'default', 'kubernetes'))?.subsets).toHaveLength(1);
   });
 
-  test('who changes them gets them back as they were', async () => {
+  test('revert changes made by others', async () => {
     await makePod('m', '10.0.0.7', true, 'mend');
     await world.create(SERVICES, {
       // Named as `kubectl create service clusterip mend --tcp=80:80` does.
@@ -216,7 +216,7 @@ describe('over the API', () => {
     await world.until('slices', async () => (await slicesOf('mend')).join() === '10.0.0.7 true');
   });
 
-  test('hand-made Endpoints are mirrored', async () => {
+  test('mirror custom Endpoints to EndpointSlices', async () => {
     const metadata = { name: 'hand', namespace: 'default' };
     await world.create(SERVICES, { apiVersion: 'v1', kind: 'Service', metadata, spec: { ports: [{ port: 80 }] } });
     const subsets = [

@@ -17,7 +17,7 @@ const pod = {
   },
 };
 
-test("a volume's claim is made for its pod, which owns it", async () => {
+test('an ephemeral volume gets a claim that its pod owns', async () => {
   const world = new HandWorld();
   world.tell(PODS, pod);
   const controller = startEphemeralVolumes(world.context);
@@ -33,7 +33,7 @@ test("a volume's claim is made for its pod, which owns it", async () => {
   await controller.stop();
 });
 
-test("another's claim of that name is left alone", async () => {
+test("an ephemeral volume leaves another owner's claim of the same name alone", async () => {
   const world = new HandWorld();
   const metadata = { name: 'p-work', namespace: 'default' };
   world.tell(PERSISTENT_VOLUME_CLAIMS, { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec });

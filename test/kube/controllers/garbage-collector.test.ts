@@ -17,7 +17,7 @@ function map(name: string, owners: OwnerReference[] = [], namespace = 'default')
   return { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace, ownerReferences: owners } };
 }
 
-describe('the graph of owners', () => {
+describe("the garbage collector's owner graph", () => {
   class Told {
     lines: string[] = [];
     readonly graph = new OwnerGraph({
@@ -36,7 +36,7 @@ describe('the graph of owners', () => {
     }
   }
 
-  test('an owner seen before and behind its dependents', () => {
+  test('links an owner seen before or after its dependents', () => {
     const t = new Told();
     t.put('late', ['owner']);
     expect(t.graph.get('u-owner')?.observed).toBe(false);
@@ -49,7 +49,7 @@ describe('the graph of owners', () => {
     expect(t.take()).toEqual(['check late', 'check early']);
   });
 
-  test('what names an owner by wrong words is looked at', () => {
+  test('queues a dependent whose reference has the wrong coordinates', () => {
     const t = new Told();
     t.put('owner');
     t.put('other', ['owner'], { namespace: 'b' });
@@ -59,7 +59,7 @@ describe('the graph of owners', () => {
     expect(t.take()).toEqual(['check group']);
   });
 
-  test('two that mean different owners by one uid: the owner is asked for by the words of both', () => {
+  test('checks both references when two dependents give different owners for one uid', () => {
     const t = new Told();
     t.put('a', ['owner']);
     t.put('b', ['owner'], { namespace: 'b' });
@@ -74,7 +74,7 @@ describe('the graph of owners', () => {
     expect(t.graph.get('u-owner')).toBeUndefined();
   });
 
-  test('foreground: dependents are looked at, and the owner when they no longer block or are gone', () => {
+  test('in a foreground deletion queues the dependents, then the owner once none blocks it', () => {
     const t = new Told();
     const owner = t.put('owner');
     const blocking = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid: 'u-owner', blockOwnerDeletion: true }];
@@ -90,7 +90,7 @@ describe('the graph of owners', () => {
     expect(t.take()).toEqual(['check owner']);
   });
 
-  test('owners that nobody names any more are forgotten', () => {
+  test('forgets owners without references', () => {
     const t = new Told();
     t.put('x', ['owner']);
     t.graph.remove('u-x');
@@ -98,7 +98,7 @@ describe('the graph of owners', () => {
   });
 });
 
-describe('the collector', () => {
+describe('the garbage collector', () => {
   let world: KubeWorld;
   beforeAll(async () => {
     world = await KubeWorld.start([startGarbageCollector]);
@@ -129,7 +129,7 @@ describe('the collector', () => {
   const owners = async (gvr: Gvr, name: string) =>
     (await world.get(gvr, 'default', name))?.metadata.ownerReferences?.map((owner) => owner.name) ?? [];
 
-  test('orphan: a child that is heard of when its owner has gone is let go as well', async () => {
+  test('orphans a dependent that is first seen after its owner is gone', async () => {
     const owner = await world.create(CONFIG_MAPS, map('let-go'));
     await remove(CONFIG_MAPS, 'let-go', 'Orphan');
     await gone(CONFIG_MAPS, 'let-go');
@@ -142,7 +142,7 @@ describe('the collector', () => {
     expect(await owners(CONFIG_MAPS, 'late')).toEqual([]);
   });
 
-  test('background: the children follow', async () => {
+  test('deletes dependents after a background deletion', async () => {
     await family('bg');
     await remove(DEPLOYMENTS, 'bg', 'Background');
     expect(await world.get(DEPLOYMENTS, 'default', 'bg')).toBeUndefined();
@@ -150,7 +150,7 @@ describe('the collector', () => {
     await gone(PODS, 'bg');
   });
 
-  test('foreground: the owner goes last', async () => {
+  test('deletes the owner last in a foreground deletion', async () => {
     await family('fg');
     // Somebody holds the pod.
     await world.client.resource(PODS).patch('default', 'fg', 'merge', { metadata: { finalizers: ['test/hold'] } });
@@ -166,7 +166,7 @@ describe('the collector', () => {
     expect(await world.get(REPLICA_SETS, 'default', 'fg')).toBeUndefined();
   });
 
-  test('orphan: the children stay, without an owner', async () => {
+  test('keeps dependents and removes their references in an orphan deletion', async () => {
     await family('or');
     await remove(DEPLOYMENTS, 'or', 'Orphan');
     await gone(DEPLOYMENTS, 'or');
@@ -174,7 +174,7 @@ describe('the collector', () => {
     expect(await owners(PODS, 'or')).toEqual(['or']);
   });
 
-  test('one of two owners goes: its reference goes, too', async () => {
+  test('removes only the reference when one of two owners is deleted', async () => {
     const first = await world.create(CONFIG_MAPS, map('first'));
     const second = await world.create(CONFIG_MAPS, map('second'));
     await world.create(CONFIG_MAPS, map('child', [ref(first), ref(second)]));
@@ -184,7 +184,7 @@ describe('the collector', () => {
     await gone(CONFIG_MAPS, 'child');
   });
 
-  test('an owner that never was, or has another uid, is no owner', async () => {
+  test('treats an owner that never existed or has another uid as absent', async () => {
     const there = await world.create(CONFIG_MAPS, map('there'));
     await world.create(CONFIG_MAPS, map('stray', [{ ...ref(there), uid: 'c0ffee00-0000-4000-8000-000000000000' }]));
     await world.create(CONFIG_MAPS, map('stray2', [{ ...ref(there), name: 'nobody', uid: 'c0ffee01' }]));
@@ -192,7 +192,7 @@ describe('the collector', () => {
     await gone(CONFIG_MAPS, 'stray2');
   });
 
-  test('an owner in another namespace is no owner, and that is told', async () => {
+  test('treats an owner in another namespace as absent, and reports it', async () => {
     const kind = { apiVersion: 'v1', kind: 'Namespace' };
     const namespaces = { group: '', version: 'v1', plural: 'namespaces' };
     await world.create(namespaces, { ...kind, metadata: { name: 'elsewhere' } });
@@ -207,7 +207,7 @@ describe('the collector', () => {
     );
   });
 
-  test('a circle is deleted in the foreground', async () => {
+  test('deletes an ownership cycle in the foreground', async () => {
     const maps = world.client.resource(CONFIG_MAPS);
     const a = await world.create(CONFIG_MAPS, map('circle-a'));
     const b = await world.create(CONFIG_MAPS, map('circle-b', [ref(a, { blockOwnerDeletion: true })]));
@@ -218,7 +218,7 @@ describe('the collector', () => {
     await gone(CONFIG_MAPS, 'circle-b');
   });
 
-  test('custom resources own and are owned', async () => {
+  test('handles custom resources as owners and dependents', async () => {
     const crds = { group: 'apiextensions.k8s.io', version: 'v1', plural: 'customresourcedefinitions' };
     const tacos = { group: 'test.keel', version: 'v1', plural: 'tacos' };
     const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
@@ -242,7 +242,7 @@ describe('the collector', () => {
     await gone(CONFIG_MAPS, 'filling');
   });
 
-  test('kubectl delete deploy, each cascade', needs('kubectl'), async () => {
+  test('handles each --cascade of kubectl delete deployment', needs('kubectl'), async () => {
     const kubectl = world.kubectl();
     for (const name of ['k1', 'k2', 'k3']) await family(name);
     await kubectl.run('delete deploy k1');

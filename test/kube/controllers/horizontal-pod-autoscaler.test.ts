@@ -54,7 +54,7 @@ function samplesOf(sorts: readonly Sort[]): Map<string, Sample> {
   return samples;
 }
 
-describe('replicas by what pods use', () => {
+describe('autoscaler replicas from pod usage', () => {
   const load = (sorts: readonly Sort[], current = sorts.length) => ({
     pods: sorts.map(podOf),
     samples: samplesOf(sorts),
@@ -87,12 +87,12 @@ describe('replicas by what pods use', () => {
     expect(countReplicas(input, gauge)).toMatchObject({ replicas, utilization });
   });
 
-  test('an amount a pod', () => {
+  test('follow an average value per pod', () => {
     expect(countReplicas(load([90, 30]), averageGauge(20))).toEqual({ replicas: 6, average: 60 });
     expect(countReplicas(load([10, 'silent']), averageGauge(20))).toEqual({ replicas: 2, average: 10 });
   });
 
-  test('what cannot be said', () => {
+  test('are not computed from insufficient metrics', () => {
     const gauge = averageGauge(1);
     expect(() => countReplicas(load([]), gauge)).toThrow('no pods returned by selector');
     expect(() => countReplicas(load(['pending']), gauge)).toThrow('did not receive metrics for targeted pods');
@@ -108,14 +108,17 @@ describe('replicas by what pods use', () => {
     [10_000, { averageValue: '2' }, 2, 5, { averageValue: '5' }],
     [4100, { averageValue: '2' }, 2, 2, { averageValue: '2050m' }],
     [4100, { averageValue: '2' }, 0, 3, { averageValue: '0' }],
-  ])('one number of %i thousandths for %j and %i replicas: %i', (value, wanted, current, replicas, told) => {
-    const pods = Array.from({ length: current }, (_, i) => podOf(1, i));
-    const target = { pods, current, running: current, tolerance: TOLERANCE };
-    expect(byValue(value, wanted, target)).toEqual({ replicas, current: told });
-  });
+  ])(
+    'for a single value of %i thousandths, target %j and %i replicas are %i',
+    (value, wanted, current, replicas, told) => {
+      const pods = Array.from({ length: current }, (_, i) => podOf(1, i));
+      const target = { pods, current, running: current, tolerance: TOLERANCE };
+      expect(byValue(value, wanted, target)).toEqual({ replicas, current: told });
+    },
+  );
 });
 
-describe('how fast a target follows', () => {
+describe('autoscaler scaling behavior', () => {
   /** Seconds, what the metrics ask for, what comes of it, and why. Each goes on from the one before. */
   type Step = readonly [at: number, desired: number, replicas: number, able: string, limit: string];
   const READY = 'ReadyForNewScale';
@@ -196,7 +199,7 @@ describe('how fast a target follows', () => {
   });
 });
 
-describe('metrics of other servers', () => {
+describe('custom and external metrics', () => {
   const asked: string[] = [];
   let server: Server;
   let client: HttpApiClient;
@@ -267,7 +270,7 @@ describe('metrics of other servers', () => {
     expect(proposal).toMatchObject({ replicas, name, status: { type, [member]: { current } } });
   });
 
-  test('metrics that nobody has', async () => {
+  test('are reported as unavailable if no server has them', async () => {
     const pods = { type: 'Pods', pods: { metric: { name: 'x' }, target: averageValue('1') } };
     await expect(propose(client, pods, target)).rejects.toMatchObject({
       reason: 'FailedGetPodsMetric',
@@ -282,7 +285,7 @@ describe('metrics of other servers', () => {
   });
 });
 
-describe('over the API', () => {
+describe('the autoscaler controller', () => {
   let world: KubeWorld;
   const clock = new SkipClock();
   beforeAll(async () => {
@@ -326,7 +329,7 @@ describe('over the API', () => {
   const reason = async (name: string, type: string) => (await condition(name, type))?.reason;
   const cpu = (text: string) => ({ 'sim.keel/cpu': text });
 
-  test('a Deployment grows with its load, and shrinks when that has been gone for a while', async () => {
+  test('scales a Deployment up under load, and down after the stabilization window', async () => {
     const labels = { app: 'web' };
     const containers = [{ name: 'c', image: 'x', resources: { requests: { cpu: '100m' } } }];
     await world.create(DEPLOYMENTS, {
@@ -383,7 +386,7 @@ describe('over the API', () => {
     expect(ambiguous).toMatchObject({ status: 'False', reason: 'AmbiguousSelector' });
   }, 180_000);
 
-  test('custom resources have a scale as well; what has none or is not there is told', async () => {
+  test('scales custom resources, and reports targets that are missing or have no scale', async () => {
     const definitions: Gvr = { group: 'apiextensions.k8s.io', version: 'v1', plural: 'customresourcedefinitions' };
     const farms: Gvr = { group: 'example.com', version: 'v1', plural: 'farms' };
     const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };

@@ -21,7 +21,7 @@ const JOB: KubeObject = {
   status: {},
 };
 
-test('a Job is not over before the pod that it has just made is heard of, and ended', async () => {
+test('a Job does not finish until its newly created pod has been seen and has ended', async () => {
   const api = new ToldApi({ jobs: [JOB] });
   const clock = new SkipClock();
   const context = controllerContext({ client: api.client, clock, log: nullLogger });

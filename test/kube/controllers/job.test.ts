@@ -27,8 +27,8 @@ function pod(uid: string, phase: string, meta: object = {}, status: object = {})
   return { apiVersion: 'v1', kind: 'Pod', metadata, spec: {}, status: { phase, ...status } } as Pod;
 }
 
-describe('pure parts', () => {
-  test('indexes', () => {
+describe('Job calculations', () => {
+  test('parse and format completion indexes', () => {
     expect(String(Indexes.parse('1,3-5,9', 9))).toBe('1,3-5');
     expect(String(Indexes.parse('x,,2', 9))).toBe('2');
     expect(String(Indexes.parse('5,0,4,1,3,9', 10))).toBe('0,1,3-5,9');
@@ -36,7 +36,7 @@ describe('pure parts', () => {
     expect(Indexes.parse('0-2147483646', 2 ** 31 - 1).size).toBe(2 ** 31 - 1);
   });
 
-  test('ranges of indexes behave like a set of them', () => {
+  test('index ranges behave like a set of indexes', () => {
     const ranges = fc.array(fc.tuple(fc.nat(30), fc.nat(30)), { maxLength: 5 });
     const all = Array.from({ length: 32 }, (_, i) => i);
     check(
@@ -52,7 +52,7 @@ describe('pure parts', () => {
     );
   });
 
-  test('a pod is counted once, whether it is still there or not', () => {
+  test('a pod is counted once, whether or not it still exists', () => {
     const first = tally(job({ completions: 3 }), [pod('a', 'Succeeded'), pod('b', 'Failed'), pod('c', 'Running')]);
     expect(first).toMatchObject({ counted: { succeeded: 0, failed: 0 }, succeeded: 1, failed: 1 });
     expect(first.uncounted).toEqual({ succeeded: ['a'], failed: ['b'] });
@@ -69,13 +69,13 @@ describe('pure parts', () => {
     expect(tally(job({ completions: 3 }, third), [])).toMatchObject({ counted: { succeeded: 1, failed: 1 } });
   });
 
-  test('a pod that is deleted while it runs has failed', () => {
+  test('a pod deleted while running counts as failed', () => {
     const going = pod('a', 'Running', { deletionTimestamp: 'now' });
     expect(tally(job(), [going]).failed).toBe(1);
     expect(tally(job({ podReplacementPolicy: 'Failed' }), [going]).failed).toBe(0);
   });
 
-  test('indexes are counted by themselves', () => {
+  test('indexed Jobs count each index separately', () => {
     const at = (index: number, more: object = {}) => ({
       annotations: { 'batch.kubernetes.io/job-completion-index': String(index), ...more },
     });
@@ -123,7 +123,7 @@ describe('pure parts', () => {
     expect(outcome === null ? null : `${outcome.type} ${outcome.reason}`).toBe(expected);
   });
 
-  test('how many at once, and when', () => {
+  test('decide how many pods run, and when', () => {
     const sum = (succeeded: number) => ({ ...tally(job(), []), succeeded });
     expect(wantedActive(job({ parallelism: 3, completions: 4 }), sum(2), 0)).toBe(2);
     expect(wantedActive(job({ parallelism: 3 }), sum(0), 0)).toBe(3);
@@ -132,7 +132,7 @@ describe('pure parts', () => {
     expect(waits).toEqual([0, 10_000, 20_000, 40_000, 600_000]);
   });
 
-  test('rules about failures', () => {
+  test('apply the pod failure policy', () => {
     const ended = pod(
       'a',
       'Failed',
@@ -155,7 +155,7 @@ describe('pure parts', () => {
     expect(tally(policy(fail), [ended]).fails).toContain('exit code 42');
   });
 
-  test('when a finished one may go', () => {
+  test('decide when a finished Job may be deleted', () => {
     const done = { conditions: [{ type: 'Complete', status: 'True', lastTransitionTime: '1970-01-01T00:01:00Z' }] };
     expect(expiryOf(job({ ttlSecondsAfterFinished: 5 }, done))).toBe(65_000);
     expect(expiryOf(job({ ttlSecondsAfterFinished: 0 }, {}))).toBeUndefined();
@@ -163,7 +163,7 @@ describe('pure parts', () => {
   });
 });
 
-describe('over the API', () => {
+describe('the Job controller', () => {
   let world: KubeWorld;
   const clock = new SkipClock();
   beforeAll(async () => {
@@ -194,7 +194,7 @@ describe('over the API', () => {
       return now.conditions?.some((c: any) => c.type === type && c.status === 'True') && now;
     });
 
-  test('four completions, two at a time', extended, async () => {
+  test('runs four completions, two at a time', extended, async () => {
     await make('four', { completions: 4, parallelism: 2 });
     await count('four', 2);
     const [first] = await podsOf('four');
@@ -218,7 +218,7 @@ describe('over the API', () => {
     }
   });
 
-  test('a pod deleted after its end still counts', async () => {
+  test('counts a pod that is deleted after it finished', async () => {
     await make('count', { completions: 2, parallelism: 1 });
     await count('count', 1);
     await end('count', 'Succeeded');
@@ -228,7 +228,7 @@ describe('over the API', () => {
     expect(await finished('count', 'Complete')).toMatchObject({ succeeded: 2 });
   });
 
-  test('failures, each later than the one before, up to the limit', async () => {
+  test('retries failures with backoff up to backoffLimit', async () => {
     await make('bad', { backoffLimit: 1 });
     await count('bad', 1);
     await end('bad', 'Failed');
@@ -245,7 +245,7 @@ describe('over the API', () => {
     expect(failed.failed).toBe(2);
   });
 
-  test('a deadline', async () => {
+  test('enforces activeDeadlineSeconds', async () => {
     await make('late', { activeDeadlineSeconds: 60 });
     await count('late', 1);
     await world.until('the start', async () => (await status('late')).startTime !== undefined);
@@ -258,7 +258,7 @@ describe('over the API', () => {
     await world.until('no pods', async () => (await podsOf('late')).length === 0);
   });
 
-  test('indexed', async () => {
+  test('runs an Indexed Job', async () => {
     await make('idx', { completions: 3, parallelism: 3, completionMode: 'Indexed' });
     await count('idx', 3);
     const pods = await podsOf('idx');
@@ -275,7 +275,7 @@ describe('over the API', () => {
     expect(await finished('idx', 'Complete')).toMatchObject({ succeeded: 3, completedIndexes: '0-2' });
   });
 
-  test('a rule about an exit code', async () => {
+  test('applies a failure rule for an exit code', async () => {
     const rules = [{ action: 'FailJob', onExitCodes: { operator: 'In', values: [42] } }];
     await make('rule', { podFailurePolicy: { rules } });
     await count('rule', 1);
@@ -284,7 +284,7 @@ describe('over the API', () => {
     expect(failed.conditions.find((c: any) => c.type === 'Failed').reason).toBe('PodFailurePolicy');
   });
 
-  test('suspended, resumed, scaled', async () => {
+  test('suspends, resumes and scales a Job', async () => {
     await make('sleep', { parallelism: 2, suspend: true });
     await finished('sleep', 'Suspended');
     expect(await podsOf('sleep')).toHaveLength(0);
@@ -299,7 +299,7 @@ describe('over the API', () => {
     expect((await status('sleep')).failed ?? 0).toBe(0);
   });
 
-  test('gone some time after its end, with its pods; and when it is deleted while it runs', async () => {
+  test('deletes a Job and its pods after its TTL, and cleans up one deleted while running', async () => {
     await make('ttl', { ttlSecondsAfterFinished: 100 });
     await count('ttl', 1);
     await end('ttl', 'Succeeded');

@@ -18,7 +18,7 @@ const make = (name: string) => world.create(NAMESPACES, { apiVersion: 'v1', kind
 const gone = (name: string) =>
   world.until(`${name} to go`, async () => (await world.get(NAMESPACES, '', name)) === undefined);
 
-test('an empty one and a full one', extended, async () => {
+test('the namespace controller deletes an empty and a populated namespace', extended, async () => {
   await make('full');
   const spec = { containers: [{ name: 'c', image: 'x' }] };
   await world.create(PODS, { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'p', namespace: 'full' }, spec });
@@ -33,7 +33,7 @@ test('an empty one and a full one', extended, async () => {
   }
 });
 
-test('what holds it is told, and waited for', async () => {
+test('a terminating namespace reports the objects that block it, and waits for them', async () => {
   await make('held');
   const metadata = { name: 'm', namespace: 'held', finalizers: ['test.keel/hold'] };
   await world.create(CONFIG_MAPS, { apiVersion: 'v1', kind: 'ConfigMap', metadata });
@@ -49,7 +49,7 @@ test('what holds it is told, and waited for', async () => {
   await gone('held');
 });
 
-test('discovery: each resource once, in the preferred version, and what fails is told', async () => {
+test('discovery returns each resource once in its preferred version, and reports failed groups', async () => {
   const { resources, failures } = await discoverResources(world.client);
   expect(failures).toEqual([]);
   const names = resources.map(({ gvr }) => `${gvr.group}/${gvr.plural}`);

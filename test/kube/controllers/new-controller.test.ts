@@ -10,7 +10,7 @@ import { KubeWorld } from '../../support/kube-world.js';
 
 const CONTROLLERS = join(REPO_ROOT, 'dist', 'kube', 'controllers');
 
-test.skipIf(!existsSync(CONTROLLERS))('the controller of CONTRIBUTING.md deletes what is due', async () => {
+test.skipIf(!existsSync(CONTROLLERS))('the example controller of CONTRIBUTING.md deletes expired objects', async () => {
   const page = readFileSync(join(REPO_ROOT, 'CONTRIBUTING.md'), 'utf8');
   const [, block = ''] = /^ {3}```ts\n(.*?)^ {3}```$/ms.exec(page) ?? [];
   const folder = mkdtempSync(join(tmpdir(), 'keel-controller-'));

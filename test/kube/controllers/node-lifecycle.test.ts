@@ -15,7 +15,7 @@ function node(conditions: Record<string, string>, spec: object = {}): Node {
   return { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n' }, spec, status: { conditions: list } } as Node;
 }
 
-describe('taints', () => {
+describe('node taints', () => {
   test.each<[Node, boolean, string[]]>([
     [node({ Ready: 'True' }), true, []],
     [node({}), true, ['not-ready NoSchedule']],
@@ -40,14 +40,14 @@ describe('taints', () => {
       true,
       ['gpu NoExecute'],
     ],
-  ])('%#', (of, evict, expected) => {
+  ])("follow the node's conditions: case %#", (of, evict, expected) => {
     const taints = wantedTaints(of, evict, 'now').map(
       ({ key, effect }) => `${key.replace('node.kubernetes.io/', '')} ${effect}`,
     );
     expect(taints).toEqual(expected);
   });
 
-  test('how long a pod may stay', () => {
+  test('determine how long a pod may stay', () => {
     const taints = [{ key: 'a', effect: 'NoExecute', value: 'x' }];
     const stay = (tolerations: object[]) =>
       staySeconds({ apiVersion: '', kind: '', metadata: {}, spec: { tolerations } } as Pod, taints);
@@ -60,10 +60,10 @@ describe('taints', () => {
   });
 });
 
-describe('a clock that is put forward', () => {
+describe('a clock that jumps forward', () => {
   const HOUR = 3_600_000;
 
-  test('makes no node a lost one', async () => {
+  test('marks no node as lost', async () => {
     const world = new HandWorld();
     world.tell(NODES, node({ Ready: 'True' }));
     const controller = nodeLifecycle()(world.context);
@@ -76,7 +76,7 @@ describe('a clock that is put forward', () => {
     await controller.stop();
   });
 
-  test('drives nobody off a node before his time', async () => {
+  test('evicts no pod early', async () => {
     const world = new HandWorld();
     world.tell(NODES, node({}, { taints: [{ key: 'x', effect: 'NoExecute' }] }));
     const stays = (tolerationSeconds: number): KubeObject => {
@@ -96,7 +96,7 @@ describe('a clock that is put forward', () => {
   });
 });
 
-describe('over the API', () => {
+describe('the node lifecycle controller', () => {
   let world: KubeWorld;
   const clock = new SkipClock();
   beforeAll(async () => {
@@ -136,7 +136,7 @@ describe('over the API', () => {
   const gone = (name: string) =>
     world.until(`${name} to go`, async () => (await world.get(PODS, 'default', name)) === undefined);
 
-  test('a node that falls silent, its pods, and its return; a node that goes', async () => {
+  test('handles a node that goes silent and returns, and one that is deleted', async () => {
     await makeNode('good');
     await makeNode('bad');
     await world.until('no taints', async () => (await taintsOf('bad')) === '' && (await taintsOf('good')) === '');
@@ -186,7 +186,7 @@ describe('over the API', () => {
     await gone('long');
   });
 
-  test('time runs out on a tainted node', async () => {
+  test('evicts a pod when its toleration expires', async () => {
     await makeNode('tainted');
     const toleration = { key: 'x', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 100 };
     await makePod('some', 'tainted', [toleration]);

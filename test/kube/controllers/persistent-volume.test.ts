@@ -32,7 +32,7 @@ function claim(name: string, storage: string, spec: object = {}): PersistentVolu
   } as PersistentVolumeClaim;
 }
 
-describe('matching', () => {
+describe('volume matching', () => {
   const affinity = (zone: string) => ({
     nodeAffinity: {
       required: { nodeSelectorTerms: [{ matchExpressions: [{ key: 'z', operator: 'In', values: [zone] }] }] },
@@ -70,13 +70,13 @@ describe('matching', () => {
     expect(bestMatch(wanted, volumes, node)?.metadata.name).toBe(expected);
   });
 
-  test('what is wrong with one that was asked for', () => {
+  test('explains why a requested volume does not fit', () => {
     expect(misfit(volume('v', '1M'), claim('c', '1Gi'))).toBe('requested PV is too small');
     expect(misfit(volume('v', '1Gi'), claim('c', '1Gi'))).toBeUndefined();
   });
 });
 
-describe('of what was not heard yet', () => {
+describe('volume binding with a stale cache', () => {
   const provisioner = 'keel.dev/host-path';
   const asked = claim('c', '1Gi', { storageClassName: 'fast' });
   asked.metadata.annotations = { 'volume.kubernetes.io/storage-provisioner': provisioner };
@@ -86,7 +86,7 @@ describe('of what was not heard yet', () => {
   bound.metadata.resourceVersion = '2';
   bound.spec.volumeName = 'pvc-u-c';
 
-  test('a claim that was bound, and has lost its volume since, gets no empty one', async () => {
+  test('gives no empty volume to a bound claim that lost its volume', async () => {
     const world = new HandWorld();
     const metadata = { name: 'fast' };
     world.tell(STORAGE_CLASSES, { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata, provisioner });
@@ -101,7 +101,7 @@ describe('of what was not heard yet', () => {
     await controller.stop();
   });
 
-  test('a claim whose volume is there has not lost it', async () => {
+  test('does not mark a claim as lost if its volume exists', async () => {
     const world = new HandWorld();
     const ref = { claimRef: { namespace: 'default', name: 'c', uid: 'u-c' } };
     world.put(PERSISTENT_VOLUMES, volume('pvc-u-c', '1Gi', ref));
@@ -114,7 +114,7 @@ describe('of what was not heard yet', () => {
   });
 });
 
-describe('over the API', () => {
+describe('the PersistentVolume controller', () => {
   let world: KubeWorld;
   beforeAll(async () => {
     world = await KubeWorld.start([startPersistentVolumes]);
@@ -147,7 +147,7 @@ describe('over the API', () => {
       (await world.list(EVENTS, 'default')).find((e) => e.involvedObject.name === name && e.reason === reason),
     );
 
-  test('made by hand: bound, kept when the claim goes; one that is too large waits', async () => {
+  test('binds a static volume and retains it; a claim that is too large stays pending', async () => {
     await make(volume('hand', '2Gi', { persistentVolumeReclaimPolicy: 'Retain' }));
     await volumeIs('hand', 'Available');
     await make(claim('big', '3Gi', { storageClassName: '' }));
@@ -170,7 +170,7 @@ describe('over the API', () => {
     expect((await volumeOf('large'))?.spec.claimRef).toBeUndefined();
   });
 
-  test('made for the claim, grown with it, gone with it', async () => {
+  test('provisions, expands and deletes a volume with its claim', async () => {
     const made = await make(claim('dyn', '1Gi', { storageClassName: 'fast' }));
     await claimIs('dyn', 'Bound');
     const name = `pvc-${made.metadata.uid}`;
@@ -185,7 +185,7 @@ describe('over the API', () => {
     await world.until('no volume', async () => (await volumeOf(name)) === undefined);
   });
 
-  test('a claim that named no class gets the one that becomes the default; one that wants none does not', async () => {
+  test('gives a new default class to claims without a class, but not to those with an empty one', async () => {
     await make(claim('early', '50Gi'));
     await make(claim('none', '50Gi', { storageClassName: '' }));
     await said('early', 'FailedBinding');
@@ -197,7 +197,7 @@ describe('over the API', () => {
     await remove('none');
   });
 
-  test('waits for its first consumer, for a foreign provisioner; is lost with its volume', async () => {
+  test('waits for a first consumer or an external provisioner, and marks a claim lost with its volume', async () => {
     await make(claim('late', '1Gi', { storageClassName: 'later' }));
     await make(claim('nfs', '1Gi', { storageClassName: 'foreign' }));
     await said('late', 'WaitForFirstConsumer');

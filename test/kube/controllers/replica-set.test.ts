@@ -9,7 +9,7 @@ import { KubeWorld } from '../../support/kube-world.js';
 import { SkipClock } from '../../support/skip-clock.js';
 import { TestKubelet } from '../../support/test-kubelet.js';
 
-describe('which pods go first', () => {
+describe('ReplicaSet deletion order', () => {
   const NOW = Date.parse('2026-01-01T12:00:00Z');
   const ago = (seconds: number) => new Date(NOW - seconds * 1000).toISOString();
   interface Traits {
@@ -54,7 +54,7 @@ describe('which pods go first', () => {
     expect(deletionOrder(new Map(), NOW)(b, a)).toBeGreaterThan(0);
   });
 
-  test('one of a crowded node, after the cost', () => {
+  test('prefers a pod on a crowded node, after the deletion cost', () => {
     const [a, b] = [pod({ ready: 1000 }), pod({ ready: 1 })];
     const ranks = new Map([
       [a, 3],
@@ -106,7 +106,7 @@ describe('ReplicaSets', () => {
         : false;
     });
 
-  test('makes pods, replaces one that is deleted, follows its number', async () => {
+  test('create pods, replace a deleted one, and follow spec.replicas', async () => {
     const made = await world.create(REPLICA_SETS, set('web', 3));
     const ready = await settled('web', 3);
     expect(ready.status).toEqual({
@@ -148,7 +148,7 @@ describe('ReplicaSets', () => {
     expect(events.find((event) => event.reason === 'SuccessfulDelete')!.message).toMatch(/^Deleted pod: web-.{5}$/);
   });
 
-  test('adopts orphans that match and releases what was relabelled', async () => {
+  test('adopt matching orphans and release relabelled pods', async () => {
     await world.create(PODS, {
       apiVersion: 'v1',
       kind: 'Pod',
@@ -170,7 +170,7 @@ describe('ReplicaSets', () => {
     await settled('own', 2);
   });
 
-  test('tells of a quota, and goes on when there is room', async () => {
+  test('report an exceeded quota, and continue when it allows', async () => {
     await world.create(RESOURCE_QUOTAS, {
       apiVersion: 'v1',
       kind: 'ResourceQuota',
@@ -206,7 +206,7 @@ describe('ReplicaSets', () => {
     expect(well.status.conditions).toBeUndefined();
   });
 
-  test('available after minReadySeconds', async () => {
+  test('count pods as available after minReadySeconds', async () => {
     await world.create(REPLICA_SETS, set('slow', 1, { minReadySeconds: 600 }));
     const ready = await world.until('ready', async () => {
       const found = await world.get(REPLICA_SETS, 'default', 'slow');
@@ -217,7 +217,7 @@ describe('ReplicaSets', () => {
     await settled('slow', 1);
   });
 
-  test('a set that is being deleted makes nothing, a pod that ended is replaced', async () => {
+  test('create no pods while being deleted, and replace a terminated pod', async () => {
     await world.create(REPLICA_SETS, set('end', 1));
     await settled('end', 1);
     const [pod] = await pods('end');
@@ -237,7 +237,7 @@ describe('ReplicaSets', () => {
     await world.client.resource(REPLICA_SETS).patch('default', 'going', 'merge', { metadata: { finalizers: null } });
   });
 
-  test('ReplicationControllers do the same', async () => {
+  test('ReplicationControllers behave like ReplicaSets', async () => {
     await world.create(REPLICATION_CONTROLLERS, {
       apiVersion: 'v1',
       kind: 'ReplicationController',

@@ -40,7 +40,7 @@ test('a quota keeps what it was charged for an object that is written a moment l
   await controller.stop();
 });
 
-test('a quota gets back what it was charged for an object that was never written', async () => {
+test('a quota is refunded for an object that was never written', async () => {
   const controller = startResourceQuotas(context);
   await world.clock.pass(50);
   expect(world.writes).toEqual([]);
@@ -49,7 +49,7 @@ test('a quota gets back what it was charged for an object that was never written
   await controller.stop();
 });
 
-test('an object that is written after its charge was given back is counted again', async () => {
+test('an object written after its quota charge was refunded is counted again', async () => {
   const controller = startResourceQuotas(context);
   await world.clock.pass(500);
   world.tell(RESOURCE_QUOTAS, world.there(RESOURCE_QUOTAS, 'default/q')!);

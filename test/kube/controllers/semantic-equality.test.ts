@@ -3,7 +3,7 @@ import { test } from 'vitest';
 import { canonicalText, sameMeaning } from '../../../src/kube/controllers/semantic-equality.js';
 import { check } from '../../support/fc.js';
 
-test('two values mean the same exactly if their canonical texts are equal', () => {
+test('two values are semantically equal exactly if their canonical texts are equal', () => {
   const leaf = fc.constantFrom<unknown>(null, undefined, 0, 1, '', 'a', true);
   const value = fc.letrec((tie) => ({
     any: fc.oneof(

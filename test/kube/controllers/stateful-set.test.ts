@@ -19,7 +19,7 @@ import { TestKubelet } from '../../support/test-kubelet.js';
 
 const NOW = Date.parse('2026-01-01T00:00:00Z');
 
-describe('the next steps', () => {
+describe('StatefulSet planning', () => {
   const set = (spec: object) =>
     ({
       apiVersion: 'apps/v1',
@@ -95,7 +95,7 @@ describe('the next steps', () => {
     expect(steps(spec, text, update)).toBe(expected);
   });
 
-  test('who owns a claim', () => {
+  test('sets the owners of a claim', () => {
     const claim = {
       apiVersion: 'v1',
       kind: 'PersistentVolumeClaim',
@@ -116,7 +116,7 @@ describe('the next steps', () => {
     expect(kinds('Delete', 'Delete', true)).toEqual(['Pod']);
   });
 
-  test('a claim that has not been heard of yet is asked for', async () => {
+  test('reads a claim from the server if the cache lacks it', async () => {
     const claim: KubeObject = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'data-db-0' } };
     const written: KubeObject[] = [];
     const client = {
@@ -189,7 +189,7 @@ describe('StatefulSets', () => {
       .sort((a, b) => (a.metadata.name! < b.metadata.name! ? -1 : 1))
       .map((pod) => pod.spec.containers[0].image);
 
-  test('starts in order, each with its claim; stops from the end; comes back with the same claim', async () => {
+  test('start in order with a claim each, scale down from the end, and reuse claims', async () => {
     await world.create(STATEFUL_SETS, set('web', 3, claims('www')));
     const { status } = await settled('web', 3);
     expect(status.currentRevision).toBe(status.updateRevision);
@@ -236,7 +236,7 @@ describe('StatefulSets', () => {
     );
   });
 
-  test('updates from the end to the partition, then the rest; revisions; back', async () => {
+  test('update from the last pod to the partition, then the rest, and roll back', async () => {
     await world.create(STATEFUL_SETS, set('roll', 3));
     const first = (await settled('roll', 3)).status.currentRevision;
     await patch('roll', { updateStrategy: { type: 'RollingUpdate', rollingUpdate: { partition: 2 } } });
@@ -286,7 +286,7 @@ describe('StatefulSets', () => {
     );
   });
 
-  test('OnDelete waits for somebody to delete', async () => {
+  test('with OnDelete update a pod only after it is deleted', async () => {
     await world.create(STATEFUL_SETS, set('on', 2, { updateStrategy: { type: 'OnDelete' } }));
     await settled('on', 2);
     await image('on', 'db:2');
@@ -297,7 +297,7 @@ describe('StatefulSets', () => {
     expect(await images('on')).toEqual(['db:2', 'db:1']);
   });
 
-  test('Parallel waits for nobody; claims go where the policy says', async () => {
+  test('with Parallel do not wait for pods, and apply the claim retention policy', async () => {
     const more = {
       podManagementPolicy: 'Parallel',
       persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete', whenScaled: 'Delete' },
@@ -313,7 +313,7 @@ describe('StatefulSets', () => {
     expect(await owner('data-par-1')).toEqual(['StatefulSet']);
   });
 
-  test('a claim that is being deleted is waited for', async () => {
+  test('wait for a claim that is being deleted', async () => {
     const claim = {
       apiVersion: 'v1',
       kind: 'PersistentVolumeClaim',
@@ -334,7 +334,7 @@ describe('StatefulSets', () => {
     await settled('wait', 1);
   });
 
-  test('takes back the pods and the revision that a deleted set has left', async () => {
+  test('adopt the pods and revision of a deleted set', async () => {
     await world.create(STATEFUL_SETS, set('left', 2));
     await settled('left', 2);
     const uids = async () => (await world.list(PODS, 'default', 'app=left')).map((pod) => pod.metadata.uid).sort();
@@ -358,7 +358,7 @@ describe('StatefulSets', () => {
     expect(await uids()).toEqual(before);
   });
 
-  test('one that failed is made anew', async () => {
+  test('recreate a failed pod', async () => {
     await world.create(STATEFUL_SETS, set('fail', 1));
     await settled('fail', 1);
     const before = (await world.get(PODS, 'default', 'fail-0'))!;

@@ -21,7 +21,7 @@ import { planeStores } from '../support/plane.js';
 const BINDINGS: Gvr = { group: 'rbac.authorization.k8s.io', version: 'v1', plural: 'rolebindings' };
 const STORAGE = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
 
-describe.each(planeStores())('controllers that keep order (%s)', (store) => {
+describe.each(planeStores())('housekeeping controllers (%s)', (store) => {
   let world: KubeWorld;
   beforeAll(async () => {
     world = await KubeWorld.start([], { store });
@@ -41,7 +41,7 @@ describe.each(planeStores())('controllers that keep order (%s)', (store) => {
     world.until(`${name} to go`, async () => (await world.get(gvr, within, name)) === undefined);
   const remove = (gvr: Gvr, within: string, name: string) => world.client.resource(gvr).delete(within, name);
 
-  it('a new namespace is fit for pods at once, and gets back what it loses', async () => {
+  it('a new namespace accepts pods at once, and its default objects are restored', async () => {
     await namespace('fresh');
     const { spec } = await pod('fresh', 'p');
     expect(spec).toMatchObject({ serviceAccountName: 'default', priority: 0 });
@@ -55,7 +55,7 @@ describe.each(planeStores())('controllers that keep order (%s)', (store) => {
     await world.until('a new account', () => world.get(SERVICE_ACCOUNTS, 'fresh', 'default'));
   });
 
-  it('a quota holds against many pods at once, and gets back what was deleted or has ended', async () => {
+  it('a quota holds under concurrent creates, and is refunded for deleted and finished pods', async () => {
     await namespace('tight');
     await make(RESOURCE_QUOTAS, 'ResourceQuota', { name: 'q', namespace: 'tight' }, { spec: { hard: { pods: '5' } } });
     const used = async () => (await world.get(RESOURCE_QUOTAS, 'tight', 'q'))?.status.used?.pods;
@@ -84,7 +84,7 @@ describe.each(planeStores())('controllers that keep order (%s)', (store) => {
     });
   });
 
-  it('a Secret for a token is filled, is good as long as it is there, and goes with its account', async () => {
+  it('a token Secret is populated, is valid while it exists, and is deleted with its account', async () => {
     const secret = (name: string, account: string) => {
       const metadata = { name, namespace: 'default', annotations: { 'kubernetes.io/service-account.name': account } };
       return make(SECRETS, 'Secret', metadata, { type: 'kubernetes.io/service-account-token' });
@@ -146,7 +146,7 @@ describe.each(planeStores())('controllers that keep order (%s)', (store) => {
     await gone(PERSISTENT_VOLUMES, '', 'v');
   });
 
-  it('admin, edit and view have the rules that they gather, also through others, and no others', async () => {
+  it('admin, edit and view have exactly their aggregated rules, transitively', async () => {
     const resources = async (name: string): Promise<string[]> =>
       ((await world.get(CLUSTER_ROLES, '', name))?.rules ?? []).flatMap((rule: any) => rule.resources ?? []);
     await world.until('admin to be filled', async () => (await resources('admin')).length > 50);
@@ -177,7 +177,7 @@ describe.each(planeStores())('controllers that keep order (%s)', (store) => {
   });
 });
 
-it('a server without controllers fills no namespace and ends none', async () => {
+it('a server without controllers neither populates nor finalizes namespaces', async () => {
   const world = await KubeWorld.start([], { plane: { controllers: [] } });
   try {
     await world.create(NAMESPACES, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'a' } });

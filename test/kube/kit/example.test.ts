@@ -39,7 +39,7 @@ afterAll(async () => {
 });
 
 test.skipIf(lacking)(
-  'the controller of the page makes, mends and counts as one of several',
+  'the example controller of the docs creates and restores ConfigMaps under leader election',
   async () => {
     const [block] = blocksOf('docs/kubernetes/controllers.md').filter((b) => b.language === 'js');
     const file = join(plane.dir, 'greeter.mjs');

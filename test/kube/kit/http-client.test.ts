@@ -24,7 +24,7 @@ afterAll(() => {
   server?.close();
 });
 
-test('a connection that was closed while it lay idle is no answer to a question, and may be one to a change', async () => {
+test('a connection closed while idle makes the client retry a read, but not a write', async () => {
   const maps = client.resource(CONFIG_MAPS);
   for (let i = 0; i < 3; i++) await maps.get('default', 'a');
   expect(asked).toEqual(['GET', 'GET', 'GET', 'GET', 'GET']);

@@ -134,7 +134,7 @@ describe('with a server', () => {
     ['prints no JSON', plugIn('console.log("hello")'), 'printed no JSON'],
     ['prints no token', plugIn(`console.log('{"apiVersion":"${apiVersion}"}')`), 'neither a token nor'],
     ['hangs', plugIn('setInterval(() => {}, 1000)'), 'gave no answer within timeoutMs'],
-  ])('a call says so if the exec plug-in %s', async (how, user, reason) => {
+  ])('a call fails with the reason if the exec plug-in %s', async (how, user, reason) => {
     await expect(whoIs(connect({ ...as(user), timeoutMs: how === 'hangs' ? 200 : 60_000 }))).rejects.toThrow(reason);
   });
 

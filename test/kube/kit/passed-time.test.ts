@@ -51,7 +51,7 @@ function candidate(clock: HandClock, holderIdentity: string) {
   return { server, election, ends };
 }
 
-test('a clock that is put forward takes the lead from nobody', async () => {
+test('a clock that jumps forward deposes no leader', async () => {
   const clock = new HandClock();
   const { election } = candidate(clock, 'another');
   await clock.pass(3000);
@@ -62,7 +62,7 @@ test('a clock that is put forward takes the lead from nobody', async () => {
   expect(election.leading).toBe(true);
 });
 
-test('a leader whose clock is put back steps down in time all the same', async () => {
+test('a leader whose clock jumps back still steps down in time', async () => {
   const clock = new HandClock();
   const { server, election, ends } = candidate(clock, '');
   await clock.pass(3000);
@@ -74,7 +74,7 @@ test('a leader whose clock is put back steps down in time all the same', async (
   expect(ends).toEqual([LOST]);
 });
 
-test('a leader leads from when it asked for the Lease, not from the answer', async () => {
+test("a leader's term counts from its request for the Lease, not from the response", async () => {
   const clock = new HandClock();
   const { server, election } = candidate(clock, '');
   server.lateMs = 9000;
@@ -86,7 +86,7 @@ test('a leader leads from when it asked for the Lease, not from the answer', asy
   expect(election.leading).toBe(false);
 });
 
-test('a clock that is put back does not hold up what is tried again', async () => {
+test('a clock that jumps back does not delay retries', async () => {
   const clock = new HandClock();
   const queue = new KeyQueue('q', clock, nullLogger);
   let tries = 0;

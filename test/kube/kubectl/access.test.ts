@@ -22,7 +22,7 @@ describeKubectl('kubectl: access', (k) => {
     expect(await k().outcome('auth can-i get /healthz --as=bob')).toMatchObject({ code: 0 });
   });
 
-  test('a role and its binding allow what they say and nothing else', async () => {
+  test('a role and its binding grant exactly their rules', async () => {
     await k().run('create role reader --verb=get,list --resource=pods,deployments.apps');
     await k().run('create rolebinding bob --role=reader --user=bob');
     await soon('list pods --as=bob');
@@ -43,7 +43,7 @@ describeKubectl('kubectl: access', (k) => {
     expect(refused.stderr).toContain('cannot create resource "rolebindings"');
   });
 
-  test('nobody hands out more than they hold', async () => {
+  test('users cannot grant permissions that they lack', async () => {
     await k().run('create ns grants');
     await k().run(
       'create role granter -n grants --verb=get,create --resource=roles.rbac.authorization.k8s.io,rolebindings.rbac.authorization.k8s.io',
@@ -55,7 +55,7 @@ describeKubectl('kubectl: access', (k) => {
     );
   });
 
-  test('cluster roles: predefined, bound, gathered', async () => {
+  test('cluster roles: predefined, bound, aggregated', async () => {
     const names = await k().run('get clusterroles -o name');
     for (const name of ['cluster-admin', 'admin', 'edit', 'view', 'system:discovery']) {
       expect(names).toContain(`clusterrole.rbac.authorization.k8s.io/${name}\n`);
@@ -94,7 +94,7 @@ describeKubectl('kubectl: access', (k) => {
     await expect.poll(async () => (await as('get cm')).stderr).toContain('You must be logged in to the server');
   });
 
-  test('another user by --as and --as-group', async () => {
+  test('--as and --as-group impersonate another user', async () => {
     expect(await k().run('auth whoami --as=sue --as-group=dev')).toMatch(/sue[\s\S]*dev/);
     const { status } = await k().json('auth whoami --as=sue --as-group=dev --as-group=ops');
     expect(status.userInfo.groups).toEqual(['dev', 'ops', 'system:authenticated']);

@@ -34,7 +34,7 @@ webhooks:
   namespaceSelector: {matchLabels: {mesh: "on"}}
 ${more}`;
 
-  test('a pod gets its account, its token and the time it stays on a lost node', async () => {
+  test('a pod gets its account, its token and default tolerations', async () => {
     await k().run('run p --image=x');
     const { spec } = await k().json('get pod p');
     expect(spec.serviceAccountName).toBe('default');
@@ -51,7 +51,7 @@ ${more}`;
     );
   });
 
-  test('a namespace goes with its pods; some stay', async () => {
+  test('a namespace is deleted with its pods; system namespaces are protected', async () => {
     await k().run('create ns doomed');
     await k().run('run p --image=x -n doomed');
     expect(await k().run('delete ns doomed')).toBe('namespace "doomed" deleted\n');
@@ -64,7 +64,7 @@ ${more}`;
     );
   });
 
-  test('a quota and limits', async () => {
+  test('a ResourceQuota and a LimitRange are enforced', async () => {
     await k().run('create ns tight');
     await k().run('create quota q --hard=pods=1 -n tight');
     await k().run(`wait quota/q -n tight --for=jsonpath='{.status.used.pods}'=0 --timeout=100s`);
@@ -116,7 +116,7 @@ ${more}`;
     expect((await k().refused('run q --image=x -n mesh --dry-run=server')).stderr).toContain('denied the request: no');
   });
 
-  test('a Secret for a token is filled, and the token is an account', async () => {
+  test('a token Secret is populated, and its token authenticates the account', async () => {
     const secret = `
 apiVersion: v1
 kind: Secret

@@ -42,7 +42,7 @@ describeKubectl('kubectl: files', (k) => {
     expect(await k().run(`delete -f ${file}`)).toBe('configmap "filed" deleted\n');
   });
 
-  test('apply: created, unchanged, configured; what left the file leaves the object, the rest stays', async () => {
+  test('apply: created, unchanged, configured; only fields removed from the file are deleted', async () => {
     const apply = (text: string) => k().run('apply -f -', stdin(text));
     expect(await apply(MAP('applied', { a: '1', b: '2' }))).toBe('configmap/applied created\n');
     expect(await apply(MAP('applied', { a: '1', b: '2' }))).toBe('configmap/applied unchanged\n');
@@ -74,7 +74,7 @@ describeKubectl('kubectl: files', (k) => {
     ]);
   });
 
-  test('apply to what was not applied before warns once', async () => {
+  test('apply warns once about an object that was not created by apply', async () => {
     await k().run('create cm plain --from-literal=a=1');
     const first = await k().outcome('apply -f -', stdin(MAP('plain', { a: '1' })));
     expect(first.stderr).toContain('is missing the kubectl.kubernetes.io/last-applied-configuration annotation');
@@ -82,7 +82,7 @@ describeKubectl('kubectl: files', (k) => {
     expect((await k().outcome('apply -f -', stdin(MAP('plain', { a: '1' })))).stderr).toBe('');
   });
 
-  test('apply --prune takes away what is no longer in the files', async () => {
+  test('apply --prune deletes objects that are no longer in the files', async () => {
     const two = `${MAP('p1', { a: '1' }, 'set: p')}---\n${MAP('p2', { a: '1' }, 'set: p')}`;
     await k().run('apply -f - -l set=p', stdin(two));
     const out = await k().run(
@@ -111,7 +111,7 @@ describeKubectl('kubectl: files', (k) => {
     ).toEqual(['kubectl', 'other']);
   });
 
-  test('server-side apply takes over what was applied by the client', async () => {
+  test('server-side apply takes over from client-side apply', async () => {
     await k().run('apply -f -', stdin(MAP('moved', { a: '1', b: '2' })));
     expect(await k().run('apply --server-side -f -', stdin(MAP('moved', { a: '2' })))).toBe(
       'configmap/moved serverside-applied\n',
@@ -119,7 +119,7 @@ describeKubectl('kubectl: files', (k) => {
     expect((await k().json('get cm moved')).data).toEqual({ a: '2' });
   });
 
-  test('diff tells by its status', async () => {
+  test('diff reports differences by its exit status', async () => {
     await k().run('apply -f -', stdin(MAP('differs', { a: '1' })));
     expect((await k().outcome('diff -f -', stdin(MAP('differs', { a: '1' })))).code).toBe(0);
     const { code, stdout } = await k().outcome('diff -f -', stdin(MAP('differs', { a: '2' })));
@@ -143,7 +143,7 @@ describeKubectl('kubectl: files', (k) => {
     );
   });
 
-  test('what is wrong with a file', async () => {
+  test('errors in a manifest are reported', async () => {
     const refused = async (text: string, command = 'create') =>
       (await k().refused(`${command} -f -`, stdin(text))).stderr;
     expect(await refused(MAP('x', { a: '1' }).replace('\ndata:', '\ndate:'))).toBe(
@@ -174,7 +174,7 @@ describeKubectl('kubectl: files', (k) => {
     expect([warned.code, warned.stderr]).toEqual([0, 'Warning: unknown field "date"\n']);
   });
 
-  test('stale versions and immutable fields', async () => {
+  test('stale versions and changes of immutable fields are refused', async () => {
     await k().run('create cm stale --from-literal=a=1');
     const old = await k().run('get cm stale -o yaml');
     await k().run('label cm stale a=b');

@@ -70,7 +70,7 @@ describeKubectl('kubectl: custom resources', (k) => {
     expect(await k().run('describe nw a')).toMatch(/Cidr: +10\.1\.0\.0\/16/);
   });
 
-  test('what does not fit the schema is refused', async () => {
+  test('a custom resource that violates the schema is refused', async () => {
     const refused = async (text: string) => (await k().refused('create -f -', stdin(text))).stderr;
     expect(await refused(NETWORK('b', 'nonsense'))).toBe(
       `The Network "b" is invalid: spec.cidr: Invalid value: "nonsense": spec.cidr in body should match '^[0-9./]+$'\n`,
@@ -95,7 +95,7 @@ describeKubectl('kubectl: custom resources', (k) => {
     expect(lost.stderr).toContain('conflict with "kubectl": .spec.cidr');
   });
 
-  test('with the definition its objects go', async () => {
+  test('deleting a definition deletes its objects', async () => {
     expect(await k().run('delete crd networks.samplecrd.example.com')).toContain('deleted\n');
     expect((await k().refused('get nw')).stderr).toContain('the server could not find the requested resource');
   });

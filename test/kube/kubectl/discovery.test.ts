@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { describeKubectl, rows } from '../support/kubectl.js';
 
-describeKubectl('kubectl: what there is', (k) => {
+describeKubectl('kubectl: discovery', (k) => {
   test('version, cluster-info, config', async () => {
     const { code, stdout, stderr } = await k().outcome('version');
     expect([code, stderr]).toEqual([0, '']);
@@ -53,7 +53,7 @@ describeKubectl('kubectl: what there is', (k) => {
     }
   });
 
-  test('explain', async () => {
+  test('explain describes kinds and fields', async () => {
     const text = await k().run('explain pod.spec.containers');
     expect(text).toMatch(/^KIND: +Pod$/m);
     expect(text).toMatch(/^FIELD: containers <\[\]Container>$/m);
@@ -63,21 +63,21 @@ describeKubectl('kubectl: what there is', (k) => {
     expect((await k().refused('explain pod.nope')).stderr).toContain('field "nope" does not exist');
   });
 
-  test('raw paths', async () => {
+  test('get --raw reads paths', async () => {
     expect(await k().run('get --raw /readyz')).toBe('ok');
     expect(JSON.parse(await k().run('get --raw /apis/apps/v1')).kind).toBe('APIResourceList');
     expect(await k().run('get --raw /metrics')).toContain('apiserver_request_total');
     expect((await k().refused('get --raw /nope')).stderr).toContain('the server could not find the requested resource');
   });
 
-  test('kinds that are not there', async () => {
+  test('unknown kinds are reported', async () => {
     expect((await k().refused('get widgets')).stderr).toBe(
       'error: the server doesn\'t have a resource type "widgets"\n',
     );
     expect((await k().refused('top nodes')).stderr).toContain('Metrics API not available');
   });
 
-  test('the objects of the first moment', async () => {
+  test('a new cluster has its bootstrap objects', async () => {
     expect(await k().run('get ns -o name')).toBe(
       'namespace/default\nnamespace/kube-node-lease\nnamespace/kube-public\nnamespace/kube-system\n',
     );

@@ -15,7 +15,7 @@ describeKubectl(
   (kubectl) => {
     // kubectl gives a connection up on which it has heard no pong for a minute. More than the system's buffers hold it
     // cannot send late in any case: it has a limit of its own for that.
-    test('a command may let its input wait for longer than a minute', async () => {
+    test('a command may leave its stdin unread for more than a minute', async () => {
       await kubectl().run(`create -f ${kubectl().file('pod.json', JSON.stringify(POD))}`);
       const line = `head -c 1000000 /dev/zero | ${kubectlBinary} exec -i p -- sh -c 'sleep 75; wc -c'`;
       const child = spawn('sh', ['-c', line], { env: kubectl().env(), stdio: ['ignore', 'pipe', 'inherit'] });

@@ -69,7 +69,7 @@ const suites = (kubectl: () => Kubectl): void => {
     await kubectl().run('wait --for=condition=Ready pod/p pod/echo pod/reader --timeout=100s');
   });
 
-  test('exec: output and errors apart, and the exit status', async () => {
+  test('exec: separate stdout and stderr, and the exit status', async () => {
     const ended = await kubectl().outcome(`exec p -- sh -c 'echo out; echo err >&2; exit 3'`);
     expect(ended).toMatchObject({ code: 3, stdout: 'out\n' });
     expect(ended.stderr).toMatch(/^err\n.*exit code 3\n$/s);
@@ -80,7 +80,7 @@ const suites = (kubectl: () => Kubectl): void => {
     expect([good.code, bad.code]).toEqual([0, 255]);
   });
 
-  test('exec -i: input to its end, and back', async () => {
+  test('exec -i: stdin is passed until EOF and echoed back', async () => {
     const input = randomBytes(300_000).toString('hex');
     expect(await kubectl().run('exec -i p -- cat', { stdin: input })).toBe(input);
   });
@@ -93,7 +93,7 @@ const suites = (kubectl: () => Kubectl): void => {
     expect((await kubectl().refused('exec p -- no-such-program', { env: SPDY })).stderr).toContain('not found');
   });
 
-  test('refusals say why', async () => {
+  test('a refused stream request gives the reason', async () => {
     const said = async (line: string) => (await kubectl().refused(line)).stderr;
     const all = await Promise.all([
       said('exec p -c x -- true'),
@@ -118,7 +118,7 @@ const suites = (kubectl: () => Kubectl): void => {
     expect(readFileSync(join(home, 'back')).equals(bytes)).toBe(true);
   });
 
-  test('exec does not wait for what is left in the background', async () => {
+  test('exec does not wait for background processes', async () => {
     const left = await kubectl().run(`exec p -- sh -c 'sleep 100 & echo $!'`);
     await kubectl().run(`exec p -- sh -c 'kill ${left.trim()}'`);
   });
@@ -140,12 +140,12 @@ const suites = (kubectl: () => Kubectl): void => {
     expect(typed.exitCode).toBe(130);
   });
 
-  test('attach -i: the container itself, until it ends', async () => {
+  test('attach -i connects to the container until it ends', async () => {
     const { stdout } = await kubectl().outcome('attach -i reader', { stdin: 'this\n' });
     expect(stdout).toContain('got this');
   });
 
-  test('debug: another container beside those of a pod that runs', async () => {
+  test('debug adds an ephemeral container to a running pod', async () => {
     const asked = `debug p -i --image=busybox -c look --profile=general -- sh -c 'read a; echo "saw $a"; exit 5'`;
     expect((await kubectl().outcome(asked, { stdin: 'this\n' })).stdout).toContain('saw this');
     await kubectl().run(
@@ -169,7 +169,7 @@ const suites = (kubectl: () => Kubectl): void => {
     test.each([
       ['WebSocket', {}],
       ['SPDY', SPDY],
-    ])('many connections at once over %s; one that is refused says so', async (_, env) => {
+    ])('carries many connections at once over %s, and reports a refused one', async (_, env) => {
       const forward = kubectl().start(`port-forward pod/echo :7000 :1 --address 127.0.0.1`, env);
       try {
         const [open, refused] = await localPorts(forward, 2);

@@ -140,7 +140,7 @@ function manifest(kind: Kind): Record<string, any> {
 }
 
 describeKubectl('kubectl: every kind', (k) => {
-  test('the table of samples has them all', () => {
+  test('the sample table covers every kind', () => {
     expect(kinds.filter((kind) => BODIES[nameOf(kind)] === undefined).map(nameOf)).toEqual([]);
     expect(CONTAINER.name).toBe('c');
   });

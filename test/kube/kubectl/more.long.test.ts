@@ -15,7 +15,7 @@ function signingRequest(name: string): string {
   });
 }
 
-describeKubectl('kubectl: the rest of its commands', (k) => {
+describeKubectl('kubectl: other commands', (k) => {
   const stdin = (text: string) => ({ stdin: text });
 
   test('certificate approve and deny', async () => {
@@ -60,7 +60,7 @@ describeKubectl('kubectl: the rest of its commands', (k) => {
     expect(refused.stderr).toContain('existing ephemeral containers "joined" may not be removed');
   });
 
-  test('events', async () => {
+  test('kubectl events lists events', async () => {
     const event = (name: string, reason: string) =>
       JSON.stringify({
         apiVersion: 'v1',
@@ -178,7 +178,7 @@ describeKubectl('kubectl: the rest of its commands', (k) => {
     expect(await k().run('cluster-info dump -n default')).toContain('"kind": "DeploymentList"');
   });
 
-  test('1,000 objects in pages and at once', async () => {
+  test('1,000 objects are listed with and without pagination', async () => {
     await k().run('create ns many');
     const list = (from: number) =>
       Array.from(

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { describeKubectl, rows } from '../support/kubectl.js';
 
 describeKubectl('kubectl: objects', (k) => {
-  test('create, get in every form, delete', async () => {
+  test('create, get in every output format, delete', async () => {
     expect(await k().run('create cm a --from-literal=x=1 --from-literal=y=2')).toBe('configmap/a created\n');
     expect(await k().run('get cm a')).toMatch(/^NAME {3}DATA {3}AGE\na {6}2 {6}\d+s\n$/);
     expect(rows(await k().run('get cm a -o wide'))[0]).toEqual(['NAME', 'DATA', 'AGE']);
@@ -64,7 +64,7 @@ describeKubectl('kubectl: objects', (k) => {
     expect((await k().outcome('get secret -n nowhere')).stderr).toBe('No resources found in nowhere namespace.\n');
   });
 
-  test('label and annotate: set, refuse to overwrite, take off', async () => {
+  test('label and annotate: set, refuse to overwrite, remove', async () => {
     await k().run('create cm marked');
     expect(await k().run('label cm marked a=b')).toBe('configmap/marked labeled\n');
     expect((await k().refused('label cm marked a=c')).stderr).toContain(
@@ -135,7 +135,7 @@ describeKubectl('kubectl: objects', (k) => {
     expect(await k().run(`get secret ${n} -o name`)).toBe('');
   });
 
-  test('a finalizer holds an object until it is taken off', async () => {
+  test('a finalizer holds an object until it is removed', async () => {
     await k().run('create cm held');
     await k().run(`patch cm held --type=merge -p '{"metadata":{"finalizers":["example.com/hold"]}}'`);
     expect(await k().run('delete cm held --wait=false')).toBe('configmap "held" deleted\n');
@@ -144,7 +144,7 @@ describeKubectl('kubectl: objects', (k) => {
     expect((await k().refused('get cm held')).code).toBe(1);
   });
 
-  test('get -w follows', async () => {
+  test('get -w follows changes', async () => {
     const watch = k().start('get cm -n watched -w --no-headers');
     await k().run('create ns watched');
     await k().run('create cm one -n watched');

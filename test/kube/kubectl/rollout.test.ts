@@ -9,7 +9,7 @@ import { needs } from '../../support/tiers.js';
 import type { Kubectl } from '../support/kubectl.js';
 import { rows } from '../support/kubectl.js';
 
-describe('kubectl: rollouts that come about', needs('kubectl'), () => {
+describe('kubectl: complete rollouts', needs('kubectl'), () => {
   let world: KubeWorld;
   let kubelet: TestKubelet;
   let k: Kubectl;

@@ -26,7 +26,7 @@ describeKubectl(
       expect((await k().refused('get pod p')).stderr).toContain('NotFound');
     });
 
-    test('logs: all, the last, since, with times, following, of the run before', async () => {
+    test('logs: all, --tail, --since, --timestamps, --follow, --previous', async () => {
       const overrides = JSON.stringify({
         metadata: { annotations: { 'sim.keel/log': 'beat', 'sim.keel/log-every': '100ms' } },
       });
@@ -54,7 +54,7 @@ describeKubectl(
       expect((await k().refused('logs never')).stderr).toContain('trying and failing to pull image');
     });
 
-    test('a container that crashes is started again, later and later', async () => {
+    test('a crashing container is restarted with backoff', async () => {
       await k().run('run crash --image=x:crash');
       await wait('pod/crash', 'jsonpath={.status.containerStatuses[0].state.waiting.reason}=CrashLoopBackOff');
       const [, cells = []] = rows(await k().run('get pod crash'));
@@ -63,7 +63,7 @@ describeKubectl(
       expect(await k().run('logs crash --previous')).toBe('');
     });
 
-    test('top', async () => {
+    test('top shows resource usage', async () => {
       const overrides = JSON.stringify({
         metadata: { annotations: { 'sim.keel/cpu': '250m', 'sim.keel/memory': '64Mi' } },
       });
@@ -75,7 +75,7 @@ describeKubectl(
       expect(nodes[1]?.[1]).toMatch(/^\d+m$/);
     });
 
-    test('a pod that fits nowhere says why', async () => {
+    test('an unschedulable pod gives the reason', async () => {
       await k().run(`run wants --image=x --overrides='${JSON.stringify({ spec: { nodeSelector: { disk: 'ssd' } } })}'`);
       await wait('pod/wants', 'condition=PodScheduled=False');
       const text =

@@ -8,7 +8,7 @@ import { container, Systems, workload } from '../support/systems.js';
 
 const LONG_MS = 300_000;
 
-describe('kubectl: systems that take their time', needs('kubectl'), () => {
+describe('kubectl: slow cluster scenarios', needs('kubectl'), () => {
   let systems: Systems;
   let k: Kubectl;
   beforeAll(async () => {
@@ -18,7 +18,7 @@ describe('kubectl: systems that take their time', needs('kubectl'), () => {
   afterAll(() => systems?.stop());
 
   test(
-    'a new node: DaemonSet, taints, drain within a budget, and its end',
+    'a new node: DaemonSet, taints, drain within a budget, deletion',
     async () => {
       await systems.apply(workload('DaemonSet', 'agent', {}));
       await systems.ready('ds/agent');

@@ -6,7 +6,7 @@ import type { Kubectl } from '../support/kubectl.js';
 import { rows } from '../support/kubectl.js';
 import { container, Systems, workload } from '../support/systems.js';
 
-describe('kubectl: systems', needs('kubectl'), () => {
+describe('kubectl: cluster scenarios', needs('kubectl'), () => {
   let systems: Systems;
   let k: Kubectl;
   beforeAll(async () => {
@@ -15,7 +15,7 @@ describe('kubectl: systems', needs('kubectl'), () => {
   }, 120_000);
   afterAll(() => systems?.stop());
 
-  test('etcd: it holds what kubectl makes, for everybody to read', async () => {
+  test('etcd holds the objects that kubectl creates, readable by any client', async () => {
     await k.run('create configmap kept --from-literal=x=1');
     const store = new KeelClient({ endpoints: systems.world.plane.store.endpoints });
     try {
@@ -26,7 +26,7 @@ describe('kubectl: systems', needs('kubectl'), () => {
     }
   });
 
-  test('pods of several containers, and STATUS while the first ones prepare', async () => {
+  test('multi-container pods, and STATUS while init containers run', async () => {
     const say = (name: string) => ({ name, image: 'x', command: ['sh', '-c', `echo from ${name}; sleep 1000`] });
     const prepare = (name: string) => ({ name, image: 'x', command: ['sleep', '1'] });
     const watched = k.start('get pods -w');
@@ -66,7 +66,7 @@ describe('kubectl: systems', needs('kubectl'), () => {
     expect(await addresses()).not.toContain(`${await k.field(`pod ${first}`, 'status.podIP')}:80`);
   });
 
-  test('Deployment: an image that cannot be had stalls the rollout, and the old pods stay', async () => {
+  test('Deployment: an image that cannot be pulled stalls the rollout, and the old pods stay', async () => {
     await systems.apply(workload('Deployment', 'stall', { replicas: 3 }));
     await systems.ready('deploy/stall');
     await k.run(`patch deploy stall -p '{"spec":{"progressDeadlineSeconds":2}}'`);
@@ -81,7 +81,7 @@ describe('kubectl: systems', needs('kubectl'), () => {
     expect(await systems.ready('deploy/stall')).toContain('successfully rolled out');
   });
 
-  test('StatefulSet: a claim for each pod, bound without a word about classes, and kept by the next pod', async () => {
+  test('StatefulSet: each pod gets a claim of the default class, which its replacement reuses', async () => {
     const mounts = { containers: [container({ volumeMounts: [{ name: 'www', mountPath: '/www' }] })] };
     const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
     const volumeClaimTemplates = [{ metadata: { name: 'www' }, spec: claim }];
@@ -99,7 +99,7 @@ describe('kubectl: systems', needs('kubectl'), () => {
     expect(await k.field('pvc www-db-1', 'spec.volumeName')).toBe(volume);
   });
 
-  test('garbage collector: what is owned goes with its owner, or stays', async () => {
+  test('garbage collector: dependents are deleted with their owner, or orphaned', async () => {
     for (const [mode, sets, pods] of [
       ['background', 0, 0],
       ['foreground', 0, 0],
@@ -115,7 +115,7 @@ describe('kubectl: systems', needs('kubectl'), () => {
     await k.run('delete rs -l app=orphan');
   });
 
-  test('namespaces: one goes with everything in it', async () => {
+  test('namespaces: a deletion removes all content', async () => {
     await k.run('create namespace full');
     await k.run('create deployment web --image=x --replicas=2 -n full');
     await k.run('create configmap c -n full');
@@ -125,7 +125,7 @@ describe('kubectl: systems', needs('kubectl'), () => {
     expect(await k.run('get deploy,rs,pods,cm -A -o name --field-selector=metadata.namespace=full')).toBe('');
   });
 
-  test('metrics of server and kubelet; what Kubernetes no longer has', async () => {
+  test('metrics of server and kubelet, and APIs removed from Kubernetes', async () => {
     expect(await k.run('get --raw /metrics')).toMatch(/^apiserver_request_total\{.*verb="LIST".*\} \d+$/m);
     const usage = await k.run('get --raw /api/v1/nodes/node-1/proxy/metrics/resource');
     expect(usage).toMatch(/^node_cpu_usage_seconds_total [\d.]+$/m);

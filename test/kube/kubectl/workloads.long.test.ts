@@ -68,7 +68,7 @@ describeKubectl('kubectl: workloads', (k) => {
     expect(await k().field('svc sel', 'spec.selector')).toBe('{"a":"b"}');
   });
 
-  test('rollout: pause, resume, restart, history, status of one that waits', async () => {
+  test('rollout: pause, resume, restart, history, status of a pending rollout', async () => {
     await k().run('create deployment roll --image=nginx:1');
     expect(await k().run('rollout pause deploy/roll')).toBe('deployment.apps/roll paused\n');
     expect((await k().refused('rollout pause deploy/roll')).stderr).toContain('is already paused');

@@ -66,7 +66,7 @@ export function loadSuite(kind: PlaneStore, { creates, watchers }: LoadSize): vo
   }
   let refusals = 0;
 
-  test(`${creates} objects created at once: all are there, once, each with a version of its own`, async () => {
+  test(`${creates} concurrent creates each store one object with a unique resourceVersion`, async () => {
     const secrets = await space();
     const reflector = new Reflector(api, secrets);
     reflector.start();
@@ -96,7 +96,7 @@ export function loadSuite(kind: PlaneStore, { creates, watchers }: LoadSize): vo
     console.log(`${kind}: ${count} creates; sent away with 429 and come again: ${refusals}`);
   }, 120_000);
 
-  test('50 of a name at once: one is the first', async () => {
+  test('of 50 concurrent creates of one name exactly one succeeds', async () => {
     const secrets = await space();
     const answers = await Promise.all(
       Array.from({ length: 50 }, (_, i) => patient(`POST ${secrets}`, { body: secret('one', { i: `${i}` }) })),
@@ -109,7 +109,7 @@ export function loadSuite(kind: PlaneStore, { creates, watchers }: LoadSize): vo
     expect(json.data).toEqual(won[0]!.json.data);
   });
 
-  test('50 who count one object up, each with the version it read: no step is lost', async () => {
+  test('50 clients incrementing one object with optimistic locking lose no update', async () => {
     const secrets = await space();
     await api.call(`POST ${secrets}`, { body: secret('n', { n: '0' }) });
     const steps = 2;
@@ -135,7 +135,7 @@ export function loadSuite(kind: PlaneStore, { creates, watchers }: LoadSize): vo
     console.log(`${kind}: 50 x ${steps} steps; conflicts on the way: ${conflicts}`);
   });
 
-  test('50 who patch one object without a version: every patch is in, and was told once', async () => {
+  test('50 concurrent unconditional patches are each applied and reported once', async () => {
     const secrets = await space();
     await api.call(`POST ${secrets}`, {
       body: { ...secret('n'), metadata: { name: 'n', finalizers: ['x.io/first'] } },

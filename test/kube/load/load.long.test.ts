@@ -4,5 +4,5 @@ import { loadSuite } from './load-suite.js';
 
 const SIZE = { creates: 1000, watchers: 200 };
 
-describe('over a member of our own', () => loadSuite('embedded', SIZE));
-describe('over a real etcd', needs('etcd'), () => loadSuite('etcd', SIZE));
+describe('load on an embedded member', () => loadSuite('embedded', SIZE));
+describe('load on a real etcd', needs('etcd'), () => loadSuite('etcd', SIZE));

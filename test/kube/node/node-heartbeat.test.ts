@@ -15,7 +15,7 @@ const FACTS = {
   runtimeVersion: 'x://1',
 };
 
-test('a range that arrives while the status is in flight is reported at once', async () => {
+test("a pod CIDR assigned while the node's status is in flight is reported at once", async () => {
   let node: KubeObject = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n', uid: 'u' }, spec: {}, status: {} };
   const told: string[] = [];
   const nodes = {

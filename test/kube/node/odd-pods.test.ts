@@ -33,7 +33,7 @@ test('the containers of a large pod share syncs, since each looks at all of them
   expect(set.mock.calls.length).toBeLessThan(50);
 });
 
-test('a simulated loop of nothing but spaces is read at once', () => {
+test('a simulated loop that holds only spaces is parsed quickly', () => {
   const spaces = ' '.repeat(900);
   expect(stepsOf(['sh', '-c', `while :${spaces}do ${spaces}done${spaces}1`])).toBeNull();
 });

@@ -65,7 +65,7 @@ function livePod(containers: readonly object[], spec: object = {}) {
   };
 }
 
-test('a container without a probe runs and is ready after a second, and never if it ends before', async () => {
+test('a container without a probe is ready after a second, and never if it ends earlier', async () => {
   const pod = livePod([{ name: 'c' }]);
   await pod.clock.pass(900);
   await pod.end('c', 1);

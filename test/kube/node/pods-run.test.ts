@@ -149,7 +149,7 @@ describe('pods on simulated nodes', () => {
     expect(over.status.initContainerStatuses[0].restartCount).toBe(2);
   });
 
-  test('restart policies', async () => {
+  test('containers are restarted according to restartPolicy', async () => {
     await pod('never', { spec: { restartPolicy: 'Never', containers: [sh('c', 'exit 3')] } });
     await pod('done', { spec: { restartPolicy: 'OnFailure', containers: [sh('c', 'exit 0')] } });
     await pod('again', { spec: { restartPolicy: 'OnFailure', containers: [sh('c', 'exit 1')] } });

@@ -161,7 +161,7 @@ describe('affinity between pods', () => {
     expect(typeof outcome(web('p', near('zone')), viewOf(nodes))).toBe('string');
   });
 
-  test('anti-affinity of the pod and of running pods', () => {
+  test('anti-affinity applies from both the new pod and running pods', () => {
     const view = viewOf(nodes, { a1: [web('w')], b1: [web('v')] });
     expect(outcome(web('p', far('kubernetes.io/hostname')), view)).toBe('a2');
     expect(outcome(web('p', far('zone')), view)).toEqual(["3 node(s) didn't match pod anti-affinity rules"]);
@@ -172,7 +172,7 @@ describe('affinity between pods', () => {
     expect(outcome(pod('p'), viewOf([nodes[0]!], { a1: [web('w', far('zone'))] }))).toBe('a1');
   });
 
-  test('namespaces of terms', () => {
+  test('affinity terms select namespaces', () => {
     const other: Pod = {
       ...web('w'),
       metadata: { name: 'w', namespace: 'other', uid: 'w', labels: { app: 'web' } },
@@ -223,7 +223,7 @@ describe('affinity between pods', () => {
   });
 });
 
-describe('volumes', () => {
+describe("the scheduler's volume filter", () => {
   const claim = (status: string, spec: object = {}) => ({
     kind: 'PersistentVolumeClaim',
     metadata: {},
@@ -232,7 +232,7 @@ describe('volumes', () => {
   });
   const uses = pod('p', { spec: { volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'c' } }] } });
   const world = (objects: Record<string, any>) => viewOf([node('n'), node('m')], {}, objects);
-  test('claims that are missing, unbound, waiting or bound to a node', () => {
+  test('handles claims that are missing, unbound, waiting or bound to a node', () => {
     expect(outcome(uses, world({}))).toEqual(['persistentvolumeclaim "c" not found']);
     expect(outcome(uses, world({ 'persistentvolumeclaims/c': claim('Pending') }))).toEqual([
       'pod has unbound immediate PersistentVolumeClaims',
@@ -256,7 +256,7 @@ describe('volumes', () => {
     expect(outcome(uses, world(bound))).toEqual(["2 node(s) didn't match PersistentVolume's node affinity"]);
   });
 
-  test('missing volumes and ephemeral claims', () => {
+  test('handles missing volumes and ephemeral claims', () => {
     const lost = { 'persistentvolumeclaims/c': claim('Lost', { volumeName: 'v' }) };
     expect(outcome(uses, world(lost))).toEqual([
       'persistentvolumeclaim "c" bound to non-existent persistentvolume "v"',
@@ -268,7 +268,7 @@ describe('volumes', () => {
   });
 });
 
-test('messages of FailedScheduling events', () => {
+test('FailedScheduling events summarize the reasons', () => {
   const reasons = new Map([
     ['node(s) were unschedulable', 2],
     ['Insufficient cpu', 1],

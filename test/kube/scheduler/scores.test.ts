@@ -5,13 +5,13 @@ import { choosePreemption } from '../../../src/kube/scheduler/preemption.js';
 import { SchedulingQueue } from '../../../src/kube/scheduler/queue.js';
 import { decide, node, outcome, pod, viewOf } from './world.js';
 
-test('prefers the emptier node', () => {
+test('the scheduler prefers the emptier node', () => {
   expect(
     outcome(pod('p', { cpu: '1' }), viewOf([node('a'), node('b')], { a: [pod('o', { cpu: '2', memory: '4Gi' })] })),
   ).toBe('b');
 });
 
-test('weighs preferred labels against free resources', () => {
+test('the scheduler weighs preferred labels against free resources', () => {
   const preferred = [
     { weight: 50, preference: { matchExpressions: [{ key: 'disk', operator: 'In', values: ['ssd'] }] } },
   ];
@@ -22,14 +22,14 @@ test('weighs preferred labels against free resources', () => {
   expect(outcome(pod('p', { spec }), view)).toBe('a');
 });
 
-test('avoids PreferNoSchedule taints that are not tolerated', () => {
+test('the scheduler avoids PreferNoSchedule taints that are not tolerated', () => {
   const taints = [{ key: 'k', value: 'v', effect: 'PreferNoSchedule' }];
   const view = viewOf([node('a', { spec: { taints } }), node('b')], { b: [pod('o', { cpu: '1', memory: '2Gi' })] });
   expect(outcome(pod('p'), view)).toBe('b');
   expect(outcome(pod('p', { spec: { tolerations: [{ key: 'k', operator: 'Exists' }] } }), view)).toBe('a');
 });
 
-test('follows preferred affinity and anti-affinity between pods', () => {
+test('the scheduler follows preferred affinity and anti-affinity between pods', () => {
   const preferred = [
     {
       weight: 100,
@@ -45,18 +45,18 @@ test('follows preferred affinity and anti-affinity between pods', () => {
   expect(outcome(pod('p', { spec: spec('podAntiAffinity') }), view())).toBe('b');
 });
 
-test('spreads the pods of a Service over hosts', () => {
+test('the scheduler spreads the pods of a Service over hosts', () => {
   const web = (name: string) => pod(name, { labels: { app: 'web' } });
   const service: any = { metadata: { name: 'web', namespace: 'default' }, spec: { selector: { app: 'web' } } };
   expect(outcome(web('p'), viewOf([node('a'), node('b')], { a: [web('w')] }, { 'services/web': service }))).toBe('b');
 });
 
-test('prefers nodes that have the image', () => {
+test('the scheduler prefers nodes that have the image', () => {
   const images = [{ names: ['x:latest'], sizeBytes: 500 * 1024 * 1024 }];
   expect(outcome(pod('p'), viewOf([node('a', { status: { images } }), node('b'), node('c')]))).toBe('a');
 });
 
-test('checks all of a hundred nodes, and a part of thousands', () => {
+test('the scheduler checks all of a hundred nodes, and a sample of thousands', () => {
   expect([10, 100, 200, 1000, 5000, 10_000].map(enoughNodes)).toEqual([10, 100, 100, 420, 500, 500]);
 });
 

@@ -12,7 +12,7 @@ function run(expression: string): Promise<{ value: Value; cost: number }> {
   return evaluate(compile(expression, new Map([['self', DYN]])), () => self);
 }
 
-describe('a long evaluation', () => {
+describe('a long CEL evaluation', () => {
   test.each([
     'self.numbers.all(x, self.numbers.exists(y, x == y))',
     'self.numbers.map(x, self.numbers.filter(y, y > x).size())',
@@ -35,7 +35,7 @@ describe('a long evaluation', () => {
     expect(paused.cost).toBe(whole.cost);
   });
 
-  test('lets others in within a moment', async () => {
+  test('yields to other requests promptly', async () => {
     let longest = 0;
     let last = performance.now();
     const timer = setInterval(() => {
@@ -53,7 +53,7 @@ describe('a long evaluation', () => {
 const doubled = (first: string, step: string, times: number) => `[${first}]${`.map(x, ${step})`.repeat(times)}`;
 const MEGABYTE = doubled("'a'", 'x + x', 20);
 
-describe('work that upstream does not count is paid before it is done', () => {
+describe('CEL work that is free in Kubernetes is charged in advance', () => {
   test.each([
     ['a format of a list that holds itself twice at each level', `'%s'.format(${doubled('1', '[x, x]', 40)})`],
     ['a join of one long text', `${MEGABYTE}.map(x, (self.numbers + self.numbers).map(y, x).join())`],
@@ -90,15 +90,15 @@ test('a URL with half of a surrogate pair has a path', async () => {
   expect((await evaluate(program, () => '/\ud800')).value).toBe('/%EF%BF%BD');
 });
 
-test('a type that doubles at each step is refused', () => {
+test('a CEL type that doubles at each step is refused', () => {
   expect(() => run(doubled('1', '{x: x}', 20))).toThrow('a type in the expression has more than 300 parts');
 });
 
-test('an error tells the first hundred faults of an expression', () => {
+test('a CEL compile error lists the first hundred issues', () => {
   expect(() => run(`${'#'.repeat(300)}1`)).toThrow(/\n200 more errors were truncated$/);
 });
 
-describe('an evaluation that would cost too much is cancelled', () => {
+describe('a CEL evaluation over the cost limit is cancelled', () => {
   test.each([
     'self.numbers.all(x, self.numbers.all(y, self.numbers.all(z, true)))',
     'self.names.map(x, self.names.join(",")).map(x, x.replace("n", "nnnnnnnnnnnnnnnnnnnn")).map(x, x.replace("n", "nnnnnnnnnnnnnnnnnnnn")).size() > 0',
@@ -108,13 +108,13 @@ describe('an evaluation that would cost too much is cancelled', () => {
   });
 });
 
-describe('any text', () => {
+describe('arbitrary CEL text', () => {
   const words = fc.constantFrom(
     ...['self', 'a', '1', '2u', '1.5', '"x"', "b'y'", 'true', 'null', '(', ')', '[', ']', '{', '}', '.', '?', ':', ','],
     ...['+', '-', '*', '/', '%', '!', '&&', '||', '==', '<', 'in', 'has(', 'self.numbers.all(x, ', '.map(', '.size()'],
     ...['\\', '"', "'", '@', '\n', 'duration("1h")', 'optional.of(', 'type(', '.orValue(', 'é'],
   );
-  test('is compiled or refused with a place', () => {
+  test('is compiled, or refused with a position', () => {
     check(
       fc.property(fc.array(words, { maxLength: 12 }), (parts) => {
         const text = parts.join(' ');
@@ -157,7 +157,7 @@ describe('any text', () => {
   });
 });
 
-describe('integers are those of 64 bits', () => {
+describe('CEL integers have 64 bits', () => {
   const ints = fc.bigInt({ min: -(1n << 63n), max: (1n << 63n) - 1n });
   test('sums and products overflow with an error', async () => {
     await checkAsync(

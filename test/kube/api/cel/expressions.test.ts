@@ -79,7 +79,7 @@ async function resultOf(expression: string): Promise<string> {
   }
 }
 
-test('expressions have the results that kube-apiserver 1.33 gives', async () => {
+test('CEL expressions have the same results as in kube-apiserver 1.33', async () => {
   const lines = readFileSync(new URL('expressions.txt', import.meta.url), 'utf8')
     .trim()
     .split('\n');

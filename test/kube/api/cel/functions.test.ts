@@ -48,7 +48,7 @@ const values: fc.Arbitrary<Value> = fc.oneof(
   fc.jsonValue({ maxDepth: 2 }).map((json) => fromJson(json as never)),
 );
 
-test('no function throws, whatever it is given', () => {
+test('no CEL function throws, whatever its arguments', () => {
   const all = [...functions.values()].flat();
   expect(all.length).toBeGreaterThan(200);
   /** Results of functions are arguments of others: addresses, quantities. */

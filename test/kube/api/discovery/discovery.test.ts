@@ -129,7 +129,7 @@ describe('aggregated discovery', () => {
     });
   });
 
-  test('has the versions of other servers, stale or not', () => {
+  test('includes the versions of aggregated servers, stale or not', () => {
     const nodes = { name: 'nodes', singularName: '', namespaced: false, kind: 'NodeMetrics', verbs: ['get', 'list'] };
     const remote = { group: 'metrics.k8s.io', version: 'v1beta1', stale: true, resources: [nodes] };
     const more = new Discovery([...kinds], [remote]);
@@ -148,7 +148,7 @@ describe('aggregated discovery', () => {
   });
 });
 
-test('versions are in the order of their promise', () => {
+test("API versions are sorted by Kubernetes' version priority", () => {
   const versions = [
     'foo',
     'v1alpha1',

@@ -20,7 +20,7 @@ describe('OpenAPI v3', () => {
   const openapi = served();
   const apps = read(openapi.document('apis/apps/v1'));
 
-  test('indexes a document a group version by its hash', () => {
+  test('indexes one document per group version by its hash', () => {
     const { paths } = read(openapi.index());
     expect(Object.keys(paths)).toEqual([
       'api/v1',
@@ -36,7 +36,7 @@ describe('OpenAPI v3', () => {
     expect(Object.keys(read(openapi.index(remote)).paths)).toHaveLength(6);
   });
 
-  test('names the words that a member may hold', () => {
+  test('lists the enum values of a field', () => {
     const { properties } = apps.components.schemas['io.k8s.api.apps.v1.DeploymentStrategy'];
     expect(properties.type.enum).toEqual(['Recreate', 'RollingUpdate']);
   });
@@ -95,7 +95,7 @@ describe('OpenAPI v3', () => {
     expect(bytes.toString('latin1')).toBe(`\x0a\x032.0\x4a\x1f\x0a\x1d\x0a\x01a\x12\x18${schema}`);
   });
 
-  test('has schemas with the marks that patches need', () => {
+  test('has schemas with the patch strategy extensions', () => {
     const { schemas } = apps.components;
     expect(schemas['io.k8s.api.apps.v1.Deployment']).toMatchObject({
       type: 'object',
@@ -124,7 +124,7 @@ describe('OpenAPI v3', () => {
   });
 
   test.each(['api/v1', 'apis/apps/v1', 'apis/autoscaling/v2', 'apis/apiextensions.k8s.io/v1'])(
-    '%s names no component that is not there',
+    '%s refers to no missing component',
     (path) => {
       const document = openapi.document(path)?.body.toString() ?? '';
       const { schemas } = JSON.parse(document).components;
@@ -159,7 +159,7 @@ describe('a custom resource in OpenAPI v3', () => {
     expect(Object.keys(item.patch.requestBody.content)).not.toContain('application/strategic-merge-patch+json');
   });
 
-  test('costs one new document when it comes or changes', () => {
+  test('rebuilds only one document when it is added or changed', () => {
     const openapi = served();
     const before = openapi.document('api/v1');
     const index = openapi.index();

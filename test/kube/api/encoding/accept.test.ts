@@ -47,7 +47,7 @@ describe('fieldValidation', () => {
     );
   });
 
-  test('Warn tells them and drops them; the last duplicate holds', () => {
+  test('Warn reports and drops unknown fields; the last duplicate wins', () => {
     const { object, warnings } = read(body, DEPLOYMENT, 'Warn');
     expect(warnings).toEqual([
       'unknown field "spec.replica"',
@@ -62,16 +62,16 @@ describe('fieldValidation', () => {
     });
   });
 
-  test('Ignore drops them silently', () => {
+  test('Ignore drops unknown fields silently', () => {
     expect(read(body, DEPLOYMENT, 'Ignore').warnings).toEqual([]);
   });
 
-  test('knows the members of maps and of raw values for free', () => {
+  test('allows any key in maps and raw values', () => {
     const object = { metadata: { labels: { any: 'x' }, managedFields: [{ fieldsV1: { 'f:spec': { 'f:x': {} } } }] } };
     expect(read(object).object.metadata).toEqual(object.metadata);
   });
 
-  test('tells duplicates with escapes in their names, once each, and not those of different objects', () => {
+  test('reports duplicates with escaped names once each, and only within one object', () => {
     const text =
       '{"metadata":{"labels":{"a":"1","\\u0061":"2","a":"3"}},"spec":{"template":{"metadata":{"name":"x"}}}}';
     expect(read(text, DEPLOYMENT, 'Warn').warnings).toEqual(['duplicate field "metadata.labels.a"']);
@@ -80,7 +80,7 @@ describe('fieldValidation', () => {
   });
 });
 
-describe('a body that does not fit', () => {
+describe('a request body is refused', () => {
   const why = (body: unknown, expected = DEPLOYMENT) => refusal(() => read(body, expected)).message;
 
   test.each([
@@ -121,11 +121,11 @@ describe('a body that does not fit', () => {
       { spec: { template: { spec: { containers: [{ resources: { limits: { cpu: 'much' } } }] } } } },
       "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'",
     ],
-  ])('%j', (body, text) => {
+  ])('for a wrong type in %j', (body, text) => {
     expect(why(body)).toBe(`Deployment in version "v1" cannot be handled as a Deployment: ${text}`);
   });
 
-  test('has bytes that are no base64', () => {
+  test('for invalid base64', () => {
     expect(why({ data: { a: 'hello!' } }, SECRET)).toBe(
       'Secret in version "v1" cannot be handled as a Secret: illegal base64 data at input byte 5',
     );
@@ -133,7 +133,7 @@ describe('a body that does not fit', () => {
     expect(read({ data: { a: 'Y\nQ==' } }, SECRET).object.data).toEqual({ a: 'YQ==' });
   });
 
-  test('is of another type', () => {
+  test('for the wrong kind', () => {
     expect(why({ apiVersion: 'v1', kind: 'Pod' })).toBe(
       'the API version in the data (v1) does not match the expected API version (apps/v1)',
     );
@@ -142,7 +142,7 @@ describe('a body that does not fit', () => {
     );
   });
 
-  test('cannot be read at all', () => {
+  test('for bad syntax', () => {
     expect(why('{"kind":')).toMatch(
       /^the object provided is unrecognized \(must be of type Deployment\): couldn't get version\/kind; json parse error: .* \(\{"kind":\)$/,
     );
@@ -154,7 +154,7 @@ describe('a body that does not fit', () => {
     expect(why('{"metadata":{"labels":{"__pr\\u006fto__":"x"}}}')).toContain('__proto__');
   });
 
-  test('has more lists and objects than can be parsed quickly; brackets in strings do not count', () => {
+  test('for too many lists and objects; brackets in strings do not count', () => {
     expect(why(`{"kind":"Deployment","x":[${'[],'.repeat(200_000)}0]}`)).toContain(
       'more than 200000 lists and objects',
     );
@@ -164,7 +164,7 @@ describe('a body that does not fit', () => {
     expect(why(`{"kind":"Deployment","x":"${'[{\\"'.repeat(200_000)}"}`)).toContain('unknown field "x"');
   });
 
-  test('is of a media type that nobody reads', () => {
+  test('for an unsupported media type', () => {
     const error = refusal(() => read({}, DEPLOYMENT, 'Strict', 'application/cbor'));
     expect(error.code).toBe(415);
     expect(error.message).toBe(
@@ -174,8 +174,8 @@ describe('a body that does not fit', () => {
   });
 });
 
-describe('an object', () => {
-  test('has its type although its body leaves it out, and no nulls, zeros or empty things that mean nothing', () => {
+describe('a decoded object', () => {
+  test('gets its type if the body omits it, and loses meaningless nulls, zeros and empty values', () => {
     const { object } = read({
       metadata: { name: 'web', creationTimestamp: null, labels: {}, annotations: { a: '', b: null } },
       spec: {
@@ -218,7 +218,7 @@ describe('an object', () => {
     });
   });
 
-  test('refuses days that are none', () => {
+  test('is refused for an invalid date', () => {
     expect(() => read({ metadata: { creationTimestamp: '2026-02-30T00:00:00Z' } })).toThrow('parsing time');
   });
 });
@@ -227,7 +227,7 @@ describe('a YAML body', () => {
   const yaml = (text: string, expected = DEPLOYMENT, validation: FieldValidation = 'Warn') =>
     read(text, expected, validation, 'application/yaml; charset=utf-8');
 
-  test('is the JSON that it means, with words for words and octal modes', () => {
+  test('is converted to JSON, keeping strings and reading octal modes', () => {
     const text = `
 metadata: {name: web, labels: {on: "yes", port: 'x'}, annotations: {a: no}}
 spec:
@@ -245,7 +245,7 @@ spec:
     });
   });
 
-  test('is one document without aliases that explode', () => {
+  test('must be one document without exponential aliases', () => {
     expect(refusal(() => yaml('a: 1\n---\nb: 2')).message).toContain('more than one document');
     expect(refusal(() => yaml('a: [')).message).toContain('yaml: ');
     const bomb = `a0: &a0 [x,x,x,x,x,x,x,x,x]\n${[1, 2, 3, 4, 5, 6, 7]
@@ -256,7 +256,7 @@ spec:
     expect(refusal(() => yaml('['.repeat(5000))).code).toBe(400);
   });
 
-  test('tells duplicates with their lines', () => {
+  test('reports duplicates with their lines', () => {
     const text = 'spec:\n  replicas: 1\n  replicas: 2\n';
     const warning = 'yaml: unmarshal errors:\n  line 3: key "replicas" already set in map';
     expect(yaml(text).warnings).toEqual([warning]);
@@ -264,8 +264,8 @@ spec:
   });
 });
 
-describe('what a patch made', () => {
-  test('is an object and the names of what is unknown', () => {
+describe('the result of a patch', () => {
+  test('is an object and a list of its unknown fields', () => {
     const document = { kind: 'Deployment', apiVersion: 'apps/v1', spec: { replica: 1, replicas: 2, strategy: null } };
     expect(decodePatched(DEPLOYMENT, document, {})).toEqual({
       object: { apiVersion: 'apps/v1', kind: 'Deployment', metadata: {}, spec: { replicas: 2 } },
@@ -284,7 +284,7 @@ describe('what a patch made', () => {
   });
 });
 
-describe('a custom resource', () => {
+describe('a decoded custom resource', () => {
   const string: Schema = { type: 'string' };
   const schema: Schema = {
     type: 'object',
@@ -310,7 +310,7 @@ describe('a custom resource', () => {
   const expected = { group: 'example.com', version: 'v1', kind: 'Widget', schema };
   const type = { apiVersion: 'example.com/v1', kind: 'Widget' };
 
-  test('says what it is', () => {
+  test('must have apiVersion and kind', () => {
     expect(refusal(() => read({ apiVersion: type.apiVersion }, expected)).message).toContain(
       "Object 'Kind' is missing",
     );
@@ -319,7 +319,7 @@ describe('a custom resource', () => {
     );
   });
 
-  test('loses what its schema does not name and keeps the rest as it is', () => {
+  test('loses fields outside its schema and keeps the rest unchanged', () => {
     const spec = {
       size: 'not yet',
       free: { known: null, other: { x: 0 } },

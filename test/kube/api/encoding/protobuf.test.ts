@@ -48,7 +48,7 @@ const body = {
 };
 
 describe('a protobuf body', () => {
-  test('comes out as the object that it is, without what was not set', () => {
+  test('decodes to its object, without unset fields', () => {
     const sent = encodeBody('apps.v1/Deployment', body);
     const object = readObject(
       sent,
@@ -170,19 +170,19 @@ describe('a protobuf body', () => {
       wrap('v1', 'ConfigMap', bytesField(2, bytesField(1, '__proto__'))),
       '__proto__',
     ],
-  ])('is refused with 400 and the place: %s', (_, bytes, text) => {
+  ])('is refused with 400 and the position: %s', (_, bytes, text) => {
     const error = refusal(bytes);
     expect(error.code).toBe(400);
     expect(error.message).toContain(text);
   });
 
-  test('that nests without end is refused, not followed', () => {
+  test('is refused if nested too deeply', () => {
     let raw = wrap('apps/v1', 'ControllerRevision', Buffer.alloc(0));
     for (let i = 0; i < 300; i++) raw = wrap('apps/v1', 'ControllerRevision', bytesField(2, bytesField(1, raw)));
     expect(refusal(raw).message).toContain('exceeded max depth');
   });
 
-  test('of any bytes is an object or a refusal', () => {
+  test('of arbitrary bytes is decoded or refused', () => {
     const whole = encodeBody('apps.v1/Deployment', body);
     const changes = fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { minLength: 1, maxLength: 6 });
     const run = (bytes: Buffer) => {
@@ -214,7 +214,7 @@ describe('a protobuf body', () => {
     );
   });
 
-  test('brings back every object that the tables can say', () => {
+  test('round-trips every object of the type tables', () => {
     const kinds = allRefs().filter(isTopLevel);
     check(
       fc.property(
@@ -312,6 +312,6 @@ function messageOf(ref: string, depth: number): fc.Arbitrary<JsonObject> {
     .map((record) => ({ ...record }) as JsonObject);
 }
 
-test('the encoder writes what the annotated bytes of the format say', () => {
+test('the protobuf encoder writes the bytes of the annotated example', () => {
   expect(encodeMessage('core.v1/ContainerPort', { name: 'a', containerPort: 80 }).toString('hex')).toBe('0a01611850');
 });

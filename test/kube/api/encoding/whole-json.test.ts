@@ -6,7 +6,7 @@ import { parseYamlText } from '../../../../src/kube/api/encoding/yaml-text.js';
 import { equalJson } from '../../../../src/kube/api/json-value.js';
 import { check } from '../../../support/fc.js';
 
-test('any JSON value with integers of 64 bits is read back as it was written', () => {
+test('any JSON value with 64-bit integers round-trips', () => {
   const text = fc.oneof(fc.string(), fc.constantFrom(':1234567890123456789', '\\', '",12345678901234567,"'));
   const leaf = fc.oneof(
     fc.bigInt(INT64_MIN, INT64_MAX).map(narrowed),
@@ -42,7 +42,7 @@ test.each([
   expect(parseYamlText(`a: ${text}`).value).toEqual({ a: value });
 });
 
-test('a number equals what is read back after it was stored, and no neighbour', () => {
+test('a stored number equals itself when read back, and no adjacent number', () => {
   expect(equalJson(1e18, parseWhole(jsonText(1e18)))).toBe(true);
   expect(equalJson(1e18, 10n ** 18n + 1n)).toBe(false);
 });

@@ -69,7 +69,7 @@ const cm = (data: object | undefined, metadata: object = {}): any => ({
 });
 
 describe('server-side apply', () => {
-  it('creates with the fields of the configuration as the manager’s own', () => {
+  it("gives the manager the configuration's fields on create", () => {
     const config = {
       apiVersion: 'apps/v1',
       kind: 'Deployment',
@@ -114,7 +114,7 @@ describe('server-side apply', () => {
     ]);
   });
 
-  it('says nothing changed when nothing did, and keeps the time', () => {
+  it('reports a no-op as unchanged, and keeps the timestamp', () => {
     const first = apply(configMaps, null, cm({ x: '1' }));
     const again = apply(configMaps, first.object, cm({ x: '1' }), { now: '2027-01-01T00:00:00Z' });
     expect(again.changed).toBe(false);
@@ -124,7 +124,7 @@ describe('server-side apply', () => {
     expect(more.managedFields[0]!.time).toBe('2027-01-01T00:00:00Z');
   });
 
-  it('removes what the manager names no more, unless another owns it', () => {
+  it('removes fields that the manager omits, unless another owns them', () => {
     let live = apply(configMaps, null, cm({ x: '1', y: '2', z: '3' })).object;
     live = apply(configMaps, live, cm({ y: '2' }), { manager: 'n' }).object;
     live = apply(configMaps, live, cm({ x: '1' })).object;
@@ -137,7 +137,7 @@ describe('server-side apply', () => {
     expect(live.metadata).not.toHaveProperty('managedFields');
   });
 
-  it('tells one conflict as clients know it', () => {
+  it("reports one conflict in Kubernetes' words", () => {
     const live = apply(configMaps, null, cm({ x: '1' }), { manager: 'a' }).object;
     const error = refusal(() => apply(configMaps, live, cm({ x: '2' }), { manager: 'b' }));
     expect(error.toStatus()).toMatchObject({
@@ -151,7 +151,7 @@ describe('server-side apply', () => {
     expect(owners(forced.object)).toEqual({ b: ['.data.x'] });
   });
 
-  it('tells several conflicts by manager', () => {
+  it('reports several conflicts by manager', () => {
     const config = (replicas: number, image: string): any => ({
       apiVersion: 'apps/v1',
       kind: 'Deployment',
@@ -172,7 +172,7 @@ describe('server-side apply', () => {
     expect(owners(same.object).b).toEqual(owners(same.object).a!.concat('.spec.replicas').sort());
   });
 
-  it('gives an object that nobody tracked to before-first-apply', () => {
+  it("assigns an untracked object's fields to before-first-apply", () => {
     const { object } = apply(configMaps, cm({ x: '1', y: '1' }, { labels: { l: 'v' } }), cm({ x: '1' }));
     expect(owners(object)).toEqual({
       m: ['.data.x'],
@@ -182,7 +182,7 @@ describe('server-side apply', () => {
     expect(error.message).toBe('Apply failed with 1 conflict: conflict with "before-first-apply" using v1: .data.x');
   });
 
-  it('lets kubectl have back what it applied from the client’s side', () => {
+  it('lets kubectl take over the fields of its client-side apply', () => {
     const annotation = JSON.stringify(cm({ x: '1', y: '1' }));
     let live = update(
       configMaps,
@@ -202,12 +202,12 @@ describe('server-side apply', () => {
     expect(error.message).toBe('Apply failed with 1 conflict: conflict with "e" using v1: .data.x');
   });
 
-  it('takes a null for a removal', () => {
+  it('treats null as a removal', () => {
     const live = update(configMaps, null, (o) => Object.assign(o, cm({ x: '1', y: '1' })));
     expect(apply(configMaps, live, cm({ x: null }), { force: true }).object.data).toEqual({ y: '1' });
   });
 
-  it('takes a null in place of a container for nothing said about what others put there', () => {
+  it("keeps other managers' fields below a map that is set to null", () => {
     const first = apply(configMaps, null, cm({ x: '1' }, { labels: { a: 'b' } }), { manager: 'one' }).object;
     const second = apply(configMaps, first, cm(null as any, { labels: null }), { manager: 'two' }).object;
     expect([second.data, second.metadata.labels]).toEqual([{ x: '1' }, { a: 'b' }]);
@@ -250,8 +250,8 @@ describe('server-side apply', () => {
   });
 });
 
-describe('updates', () => {
-  it('own on create what Kubernetes says they own', () => {
+describe('managedFields of updates', () => {
+  it('own the same fields on create as in Kubernetes', () => {
     const sent = {
       apiVersion: 'apps/v1',
       kind: 'Deployment',
@@ -300,7 +300,7 @@ describe('updates', () => {
     });
   });
 
-  it('own what they add, and take it from others', () => {
+  it('own the fields that they set, and take them from other managers', () => {
     let live = update(configMaps, null, (o) => Object.assign(o, cm({ x: '1', y: '1' })), { manager: 'a' });
     expect(owners(live)).toEqual({ a: ['.data', '.data.x', '.data.y'] });
     live = update(configMaps, live, (o) => (o.data.x = '2'), { manager: 'b', now: '2026-02-01T00:00:00Z' });
@@ -316,7 +316,7 @@ describe('updates', () => {
     expect(again.metadata.managedFields).toEqual(live.metadata.managedFields);
   });
 
-  it('that keep a null own nothing by it', () => {
+  it('take no ownership of a null that they leave unchanged', () => {
     const open: Schema = {
       type: 'object',
       properties: () => new Map([['spec', { type: 'any', preserveUnknown: true }]]),
@@ -327,11 +327,11 @@ describe('updates', () => {
     expect(owners(again)).toEqual({ a: ['.spec', '.spec.a'], b: ['.spec.b'] });
   });
 
-  it('do not track what was not tracked from the start', () => {
+  it('stay empty for an object that was never tracked', () => {
     expect(update(configMaps, cm({ x: '1' }), (o) => (o.data.x = '2')).metadata.managedFields).toEqual([]);
   });
 
-  it('let a client edit and reset managedFields, but not by leaving them out', () => {
+  it('can be edited and reset by a client, but not by omission', () => {
     const live = apply(configMaps, null, cm({ x: '1' })).object;
     const kept = update(configMaps, live, (o) => delete o.metadata.managedFields);
     expect(kept.metadata.managedFields).toEqual(live.metadata.managedFields);
@@ -347,7 +347,7 @@ describe('updates', () => {
     expect(broken.metadata.managedFields).toEqual(live.metadata.managedFields);
   });
 
-  it('of many managers are folded, the oldest first', () => {
+  it('are merged when there are too many, oldest first', () => {
     let live = update(configMaps, null, (o) => Object.assign(o, cm({ k0: '' })), { manager: 'm0' });
     for (let i = 1; i < 14; i++) {
       const now = `2026-02-01T00:00:${String(i).padStart(2, '0')}Z`;
@@ -369,7 +369,7 @@ describe('updates', () => {
 });
 
 /** Stories played by upstream's structured-merge-diff 4.7 and recorded, with the schema they were played in. */
-describe('as the library of Kubernetes does it', () => {
+describe("server-side apply matches Kubernetes' library", () => {
   const struct = (members: Record<string, Schema>, more: Partial<Schema> = {}): Schema => {
     const map = new Map(Object.entries(members));
     return { type: 'object', properties: () => map, ...more };
@@ -409,7 +409,7 @@ describe('as the library of Kubernetes does it', () => {
     readFileSync(new URL('./testdata/apply-scenarios.json', import.meta.url), 'utf8'),
   ) as Step[][];
   stories.forEach((story, i) => {
-    it(`story ${i}`, () => {
+    it(`scenario ${i}`, () => {
       let live: any = { metadata: {} };
       for (const { operation, manager, force, object, live: after, managers, conflicts } of story) {
         const play = (): void => {

@@ -171,7 +171,7 @@ spec:
       - {name: two, image: two}
 `;
 
-  test('lists what is served', async () => {
+  test('lists the served resources', async () => {
     const { out } = await run('api-resources', '--no-headers');
     expect(out).toMatch(/^deployments +deploy +apps\/v1 +true +Deployment$/m);
     expect(out).toMatch(/^widgets +example.com\/v1 +true +Widget$/m);
@@ -180,7 +180,7 @@ spec:
     );
   });
 
-  test('explains', async () => {
+  test('explains kinds and fields', async () => {
     const { out, err } = await run('explain', 'deployment.spec.template.spec.containers', '--recursive');
     expect(err).toBe('');
     expect(out).toContain('GROUP:      apps\nKIND:       Deployment\nVERSION:    v1\n');
@@ -201,7 +201,7 @@ spec:
     }
   });
 
-  test('create -f asks for strict validation and prints what we tell it', async () => {
+  test("create -f asks for strict validation and prints the server's errors", async () => {
     const path = file('bad.yaml', DEPLOYMENT('a', 'replica: 3'));
     const { code, err } = await run('create', '-f', path);
     expect(code).toBe(1);
@@ -273,7 +273,7 @@ spec:
     ['quota', 'q', '--hard=cpu=1,memory=1024Mi,pods=2', '--scopes=BestEffort'],
     ['poddisruptionbudget', 'p', '--selector=a=b', '--min-available=50%'],
     ['priorityclass', 'p', '--value=-5', '--description=d', '--preemption-policy=Never'],
-  ])('create %s %s: the protobuf that it sends is the JSON that it would send', async (...args) => {
+  ])('create %s %s: its protobuf decodes to the JSON that it would send', async (...args) => {
     const whole = await run('create', ...args);
     expect(whole.err).toBe('');
     const sent = stub.sent[0];

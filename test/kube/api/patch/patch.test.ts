@@ -41,7 +41,7 @@ describe('patches', () => {
     });
   }
 
-  describe('as the real kubectl does them', needs('kubectl'), () => {
+  describe('patches match the real kubectl', needs('kubectl'), () => {
     for (const example of PATCH_CASES) {
       if (example.differs === true) continue;
       it(`${example.type}: ${example.name}`, () => {
@@ -65,14 +65,14 @@ function costOf(work: () => unknown): number {
 }
 
 describe('JSON patch', () => {
-  it('refuses copies that would double a part of the object again and again', () => {
+  it('refuses copies that grow the object exponentially', () => {
     const patch = Array.from({ length: 40 }, (_, i) => ({ op: 'copy', from: '/metadata', path: `/metadata/x${i}` }));
     const object = { metadata: { name: 'a', annotations: { text: 'x'.repeat(1000) } } };
     expect(costOf(() => expect(() => applyJsonPatch(object, patch)).toThrow('the server rejected'))).toBeLessThan(1000);
     expect(applyJsonPatch(object, patch.slice(0, 8))).toHaveProperty('metadata.x7.x6');
   });
 
-  it('refuses to shift a long list again and again', () => {
+  it('refuses to shift a long list too often', () => {
     const list = new Array(500_000).fill(0);
     const insert = new Array(JSON_PATCH_OPERATIONS_MAX).fill({ op: 'add', path: '/list/0', value: 1 });
     expect(costOf(() => expect(() => applyJsonPatch({ list }, insert)).toThrow('the server rejected'))).toBeLessThan(
@@ -81,7 +81,7 @@ describe('JSON patch', () => {
     expect((applyJsonPatch({ list: [1] }, insert).list as unknown[]).length).toBe(JSON_PATCH_OPERATIONS_MAX + 1);
   });
 
-  it('refuses in the words of the API server', () => {
+  it("returns kube-apiserver's error messages", () => {
     const refusal = (patch: any): ApiError => {
       try {
         applyJsonPatch({ a: 1 }, patch);
@@ -108,7 +108,7 @@ describe('JSON patch', () => {
     expect(applyJsonPatch({ a: 1 }, many.slice(1))).toEqual({ a: 1 });
   });
 
-  it('makes a member that is to be replaced and is not there, as the API server does; not every kubectl', () => {
+  it('creates a missing field on replace, as kube-apiserver does', () => {
     const replace = (path: string) => [{ op: 'replace', path, value: true }];
     expect(applyJsonPatch({ spec: { a: [] } }, replace('/spec/paused'))).toEqual({ spec: { a: [], paused: true } });
     expect(() => applyJsonPatch({ spec: { a: [] } }, replace('/status/paused'))).toThrow('rejected');
@@ -121,7 +121,7 @@ describe('JSON patch', () => {
     expect('a' in {}).toBe(false);
   });
 
-  it('differs from a merge patch and a copy, which keep __proto__ as a member', () => {
+  it('differs from a merge patch and a copy, which keep __proto__ as a field', () => {
     const merged = applyMergePatch({ data: {} }, JSON.parse('{"data":{"__proto__":{"polluted":"x"}}}'));
     expect(JSON.stringify(copyJson(merged))).toBe('{"data":{"__proto__":{"polluted":"x"}}}');
     expect(({} as any).polluted).toBeUndefined();
@@ -129,7 +129,7 @@ describe('JSON patch', () => {
 });
 
 describe('strategic merge patch', () => {
-  it('merges long lists in time that grows with their length', () => {
+  it('merges long lists in linear time', () => {
     const variables = (value: string) => Array.from({ length: 20_000 }, (_, i) => ({ name: `v${i}`, value }));
     const pod = (value: string) => ({ spec: { containers: [{ name: 'a', env: variables(value) }] } });
     const finalizers = Array.from({ length: 20_000 }, (_, i) => `example.com/${i}`);
@@ -144,7 +144,7 @@ describe('strategic merge patch', () => {
 });
 
 describe('merge patch', () => {
-  it('leads from any object to any other without nulls', () => {
+  it('transforms any object without nulls into any other', () => {
     const value = fc.letrec((tie) => ({
       value: fc.oneof({ maxDepth: 3 }, fc.constantFrom(1, 'x', true), fc.array(fc.integer()), tie('object')),
       object: fc.dictionary(fc.constantFrom('a', 'b', 'c'), tie('value')),

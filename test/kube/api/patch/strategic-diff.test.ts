@@ -44,8 +44,8 @@ const pod = fc.record({
   }),
 });
 
-describe('a strategic patch made of two objects', () => {
-  it('leads from one to the other', () => {
+describe('a two-way strategic patch', () => {
+  it('transforms the first object into the second', () => {
     check(
       fc.property(pod, pod, (a: any, b: any) => {
         const patch = createTwoWayPatch(pods, a, b);
@@ -56,7 +56,7 @@ describe('a strategic patch made of two objects', () => {
     );
   });
 
-  it('leads the real kubectl there as well', needs('kubectl'), () => {
+  it('gives the same result in the real kubectl', needs('kubectl'), () => {
     check(
       fc.property(pod, pod, (a: any, b: any) => {
         const named = (o: any): any => ({ ...o, metadata: { ...o.metadata, name: 'x' } });
@@ -69,7 +69,7 @@ describe('a strategic patch made of two objects', () => {
     );
   });
 
-  it('says what kubectl says', () => {
+  it('equals the patch that kubectl computes', () => {
     const container = (image: string): any => ({ name: 'c', image });
     const web = (replicas: number, image: string, strategy: any): any => ({
       spec: { replicas, strategy, template: { spec: { containers: [container(image), { name: 'd' }] } } },
@@ -97,7 +97,7 @@ describe('a strategic patch made of two objects', () => {
 });
 
 describe('a three-way patch', () => {
-  it('brings in what is wanted and keeps what only the live object has', () => {
+  it('applies the desired changes and keeps fields that only the live object has', () => {
     check(
       fc.property(pod, pod, pod, (last: any, wanted: any, live: any) => {
         const after = applyStrategicPatch(pods, live, createThreeWayPatch(pods, last, wanted, live));
@@ -118,7 +118,7 @@ describe('a three-way patch', () => {
     );
   });
 
-  it('of an apply after an edit by others', () => {
+  it('handles an apply after an edit by others', () => {
     const last = { spec: { replicas: 1, template: { spec: { containers: [{ name: 'c', image: 'a', tty: true }] } } } };
     const wanted = { spec: { template: { spec: { containers: [{ name: 'c', image: 'b' }] } } } };
     const live = {
@@ -147,7 +147,7 @@ describe('a three-way patch', () => {
     });
   });
 
-  it('needs the keys of its lists', () => {
+  it('requires the merge keys of its lists', () => {
     const nameless = { spec: { containers: [{ image: 'a' }] } };
     expect(() => createTwoWayPatch(pods, { spec: { containers: [] } }, nameless)).toThrow(
       'map: map[image:a] does not contain declared merge key: name',

@@ -31,13 +31,13 @@ test.each([
   ['core.v1/ResourceFieldSelector', { resource: 'limits.cpu' }, { divisor: '0' }],
   ['core.v1/ContainerPort', { hostPort: 1 }, { containerPort: 0, protocol: 'TCP' }],
   ['core.v1/PersistentVolumeClaimSpec', { volumeMode: 'Block' }, { resources: {} }],
-])('%s', (ref, given, added) => {
+])('completion with defaults: %s', (ref, given, added) => {
   const object = structuredClone(given);
   complete(schemaOf(ref), object);
   expect(object).toEqual({ ...given, ...added });
 });
 
-test('kinds of metadata and maps alone have nothing to complete', () => {
+test('kinds with only metadata and maps need no completion', () => {
   expect(mayBeCompleted(schemaOf('core.v1/ConfigMap'))).toBe(false);
   expect(mayBeCompleted(schemaOf('core.v1/Pod'))).toBe(true);
 });

@@ -50,7 +50,7 @@ describe('label selectors', () => {
     });
   }
 
-  it('that cannot be read say why, as the upstream parser does', () => {
+  it("report syntax errors as Kubernetes' parser does", () => {
     const rows: [string, string][] = [
       ['a=b=c', "found '=', expected: ',' or 'end of string'"],
       ['!a=b', "found '=', expected: ',' or 'end of string'"],
@@ -81,7 +81,7 @@ describe('label selectors', () => {
     );
   });
 
-  it('of objects', () => {
+  it('are built from LabelSelector objects', () => {
     const selector = labelSelectorOf({
       matchLabels: { b: '1' },
       matchExpressions: [
@@ -104,7 +104,7 @@ describe('label selectors', () => {
     );
   });
 
-  it('of objects are validated', () => {
+  it('are validated as LabelSelector objects', () => {
     const errors = validateLabelSelector(
       {
         matchLabels: { 'a b': 'c' },
@@ -140,7 +140,7 @@ describe('field selectors', () => {
     expect(matchesFields(parseFieldSelector('metadata.name!=n'), fieldValues(object, readers))).toBe(false);
   });
 
-  it('are refused when they cannot be read or answered', () => {
+  it('are refused for bad syntax or unsupported fields', () => {
     expect(refusal(() => parseFieldSelector('data'))).toBe("invalid selector: 'data'; can't understand 'data'");
     expect(refusal(() => parseFieldSelector('a=b\\c'))).toMatch('invalid escape sequence');
     expect(refusal(() => parseFieldSelector('a=b=c'))).toBe('invalid field selector: unescaped character in value: 61');
@@ -152,7 +152,7 @@ describe('field selectors', () => {
     );
   });
 
-  it('and labels make one filter', () => {
+  it('combine with label selectors into one filter', () => {
     expect(parseSelection(null, undefined, undefined)).toMatchObject({ name: undefined, filter: undefined });
     expect(parseSelection('', 'metadata.name=n', undefined)).toMatchObject({ name: 'n', filter: undefined });
     const both = parseSelection('a=b', 'metadata.name=n,metadata.namespace=s', undefined);

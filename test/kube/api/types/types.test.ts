@@ -20,8 +20,8 @@ function at(schema: Schema, path: string): Schema {
   }, schema);
 }
 
-describe('the tables', () => {
-  test('parse, and every message they name is there', () => {
+describe('the type tables', () => {
+  test('parse, and define every message that they refer to', () => {
     const refs = allRefs();
     expect(refs.length).toBeGreaterThan(450);
     for (const ref of refs)
@@ -45,7 +45,7 @@ describe('the tables', () => {
     expect(outdated, 'npm run generate -- kube-types').toBe(false);
   });
 
-  test('refuse a line that is none', () => {
+  test('refuse a malformed line', () => {
     expect(() => parseLine('Pod: 1 spec s', 'core.v1')).toThrow();
     expect(() => parseLine('Pod = 1 spec', 'core.v1')).toThrow();
     expect(() => parseLine('Pod = 1 spec s%', 'core.v1')).toThrow();
@@ -74,7 +74,7 @@ describe('a schema', () => {
     expect(schemaOfKind('example.com', 'v1', 'Widget')).toBeUndefined();
   });
 
-  test('carries the marks of its table', () => {
+  test('carries the merge and list markers of its table', () => {
     const { description: _, ...replicas } = at(deployment, 'spec.replicas');
     expect(replicas).toEqual({ type: 'integer', format: 'int32', presence: true, default: 1 });
     expect(at(deployment, 'spec.strategy')).toMatchObject({ ref: 'apps.v1/DeploymentStrategy', retainKeys: true });
@@ -98,7 +98,7 @@ describe('a schema', () => {
     expect(at(deployment, 'spec.selector').mapType).toBe('atomic');
   });
 
-  test('has the members of inlined messages as its own', () => {
+  test('includes the fields of inlined messages', () => {
     const volume = schemaOf('core.v1/Volume');
     expect(at(volume, 'emptyDir.sizeLimit').format).toBe('quantity');
     expect(memberOf(volume, 'volumeSource')).toBeUndefined();
@@ -112,7 +112,7 @@ describe('a schema', () => {
     expect(at(props, 'properties.a.items.properties.b.additionalProperties.type').type).toBe('string');
   });
 
-  test('has words of our own for what people ask about', () => {
+  test('has descriptions for commonly used fields', () => {
     expect(describedCount()).toBeGreaterThan(450);
     expect(at(deployment, 'spec.replicas').description).toBe('How many pods. Default 1.');
     expect(at(deployment, 'spec.template.spec.containers.[].image').description).toContain('image');
@@ -120,14 +120,14 @@ describe('a schema', () => {
     expect(schemaOf('core.v1/Pod').description).toContain('containers');
   });
 
-  test('never describes what the tables do not have', () => {
+  test('has no description for a field that the tables lack', () => {
     for (const [ref, member] of describedNames()) {
       const members = schemaOf(ref).properties?.();
       expect(member === undefined || members?.has(member), `${ref}.${member}`).toBe(true);
     }
   });
 
-  test('tells the words of members that hold one of a few, and only of those that there are', () => {
+  test('lists enum values, and only for existing fields', () => {
     expect(at(schemaOf('core.v1/Service'), 'spec.type').enum).toEqual([
       'ClusterIP',
       'ExternalName',

@@ -38,8 +38,8 @@ function range(...limits: object[]): void {
 }
 const create = (object: KubeObject) => admissionRequest({ kind: object.kind, object });
 
-describe('defaults of a LimitRange', () => {
-  it('fill what is left out, and say so', async () => {
+describe('LimitRange defaults', () => {
+  it('fill in missing requests and limits, and record them in an annotation', async () => {
     range({
       type: 'Container',
       default: { cpu: '500m', memory: '256Mi' },
@@ -64,7 +64,7 @@ describe('defaults of a LimitRange', () => {
     });
   });
 
-  it('touch nothing that says everything, and no update', async () => {
+  it('leave complete pods and updates unchanged', async () => {
     range({ type: 'Container', default: { cpu: '1' } });
     const full = pod({ a: { limits: { cpu: '2' } } });
     await ranger.admit(create(full));
@@ -75,7 +75,7 @@ describe('defaults of a LimitRange', () => {
   });
 });
 
-describe('bounds of a LimitRange', () => {
+describe('LimitRange bounds', () => {
   it.each<[string, object, Lists, string]>([
     [
       'a limit above',
@@ -136,7 +136,7 @@ describe('bounds of a LimitRange', () => {
     });
   });
 
-  it('let in what keeps to them', async () => {
+  it('admit pods within the bounds', async () => {
     range(
       { type: 'Container', min: { cpu: '100m' }, max: { cpu: '1' }, maxLimitRequestRatio: { cpu: '2' } },
       { type: 'Pod', max: { cpu: '2' } },
@@ -149,7 +149,7 @@ describe('bounds of a LimitRange', () => {
     await ranger.validate({ ...create(pod({})), operation: 'UPDATE' });
   });
 
-  it('also bound claims', async () => {
+  it('apply to PersistentVolumeClaims', async () => {
     range({ type: 'PersistentVolumeClaim', min: { storage: '1Gi' }, max: { storage: '5Gi' } });
     const claim = (storage: string): KubeObject => ({
       apiVersion: 'v1',
@@ -170,7 +170,7 @@ describe('bounds of a LimitRange', () => {
   });
 });
 
-describe('what a pod asks for', () => {
+describe("a pod's total requests and limits", () => {
   const cpu = (text: string): Lists => ({ requests: { cpu: text }, limits: { cpu: text } });
 
   it.each<[string, KubeObject, string]>([
@@ -192,7 +192,7 @@ describe('what a pod asks for', () => {
     expect(listOf(podLimits(object))).toEqual({ cpu: total });
   });
 
-  it('and its overhead; a limit only where there is one', () => {
+  it('include the overhead, in limits only where a limit is set', () => {
     const object = pod({ a: { requests: { cpu: '1', memory: '1Gi' }, limits: { cpu: '1' } } });
     object.spec.overhead = { cpu: '250m', memory: '64Mi' };
     expect(listOf(podRequests(object))).toEqual({ cpu: '1250m', memory: '1088Mi' });

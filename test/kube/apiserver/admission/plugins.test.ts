@@ -25,7 +25,7 @@ function pod(spec: Record<string, unknown> = {}, metadata: KubeObject['metadata'
 const create = (object: KubeObject, namespace = 'default') =>
   admissionRequest({ kind: object.kind, object, namespace: object.kind === 'Node' ? '' : namespace });
 
-describe('the chain', () => {
+describe('the admission chain', () => {
   const trace: string[] = [];
   const plugin = (name: string, refuse = false): AdmissionPlugin => ({
     name,
@@ -40,7 +40,7 @@ describe('the chain', () => {
     trace.length = 0;
   });
 
-  it('takes turns in order, and hands on what is to be undone', async () => {
+  it('runs plug-ins in order and returns their undo steps', async () => {
     const request = create(pod());
     const chain = new AdmissionChain([plugin('a'), { name: 'none' }, plugin('b')]);
     await chain.admit(request);
@@ -50,7 +50,7 @@ describe('the chain', () => {
     expect(request.undos).toHaveLength(2);
   });
 
-  it('undoes backwards when one refuses, and asks no more', async () => {
+  it('undoes in reverse order and stops when a plug-in refuses', async () => {
     const request = create(pod());
     const chain = new AdmissionChain([plugin('a'), plugin('b', true), plugin('c')]);
     expect((await refused(chain.admit(request))).message).toBe('pods "p" is forbidden: b');
@@ -58,7 +58,7 @@ describe('the chain', () => {
     expect(request.undos).toEqual([]);
   });
 
-  it('lets nobody in before it has its plug-ins', async () => {
+  it('refuses all requests until its plug-ins are set', async () => {
     const chain = new AdmissionChain();
     expect((await refused(chain.admit(create(pod())))).code).toBe(503);
     chain.use([]);
@@ -82,7 +82,7 @@ describe('NamespaceLifecycle', () => {
     lifecycle = new NamespaceLifecycle(cached, cluster, () => now);
   });
 
-  it('needs the namespace, and asks live for one that the cache does not know', async () => {
+  it('requires the namespace, and reads it from the store on a cache miss', async () => {
     expect(await refused(lifecycle.admit(create(pod(), 'x')))).toMatchObject({
       code: 404,
       message: 'namespaces "x" not found',
@@ -96,7 +96,7 @@ describe('NamespaceLifecycle', () => {
     expect(cluster.reads).toEqual([]);
   });
 
-  it('makes nothing in one that is going, but changes and deletes', async () => {
+  it('refuses creates in a terminating namespace, but allows updates and deletes', async () => {
     cached.seed(namespace('tq', 'Terminating'));
     const configMap: KubeObject = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'q' } };
     expect((await refused(lifecycle.admit(create(configMap, 'tq')))).toStatus()).toMatchObject({
@@ -121,7 +121,7 @@ describe('NamespaceLifecycle', () => {
     }
   });
 
-  it('does not believe the cache after a deletion went through', async () => {
+  it('bypasses the cache after a namespace was deleted', async () => {
     cached.seed(namespace('x'));
     cluster.seed(namespace('x', 'Terminating'));
     await lifecycle.admit(admissionRequest({ kind: 'Namespace', operation: 'DELETE', name: 'x' }));
@@ -130,7 +130,7 @@ describe('NamespaceLifecycle', () => {
     await lifecycle.admit(create(pod(), 'x'));
   });
 
-  it.each(['default', 'kube-system', 'kube-public'])('keeps %s', async (name) => {
+  it.each(['default', 'kube-system', 'kube-public'])('refuses to delete the namespace %s', async (name) => {
     const request = admissionRequest({ kind: 'Namespace', operation: 'DELETE', name });
     expect(await refused(lifecycle.admit(request))).toMatchObject({
       code: 403,
@@ -138,13 +138,13 @@ describe('NamespaceLifecycle', () => {
     });
   });
 
-  it('has nothing to say of what is in no namespace', async () => {
+  it('ignores cluster-scoped objects', async () => {
     await lifecycle.admit(create({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'n' } }));
     await lifecycle.admit(admissionRequest({ kind: 'Namespace', operation: 'DELETE', name: 'other' }));
   });
 });
 
-describe('ServiceAccount', () => {
+describe('ServiceAccount admission', () => {
   const plugin = () =>
     new ServiceAccountPlugin({
       cached: cluster,
@@ -168,7 +168,7 @@ describe('ServiceAccount', () => {
     mountPath: '/var/run/secrets/kubernetes.io/serviceaccount',
   };
 
-  it('gives pods the default one and its token', async () => {
+  it('gives pods the default account and its token', async () => {
     account('default', { imagePullSecrets: [{ name: 'reg' }] });
     expect(await admitted(pod({ initContainers: [{ name: 'i' }] }))).toEqual({
       serviceAccountName: 'default',
@@ -196,7 +196,7 @@ describe('ServiceAccount', () => {
     });
   });
 
-  it('mounts it once: a second run and a mount of their own change nothing', async () => {
+  it("mounts the token once, also on a second run or with the pod's own mount", async () => {
     account('default');
     const twice = pod();
     await admitted(twice);
@@ -219,14 +219,14 @@ describe('ServiceAccount', () => {
       { automountServiceAccountToken: true },
       true,
     ],
-  ])('mounts none if %s says so', async (_name, ofAccount, ofPod, mounted) => {
+  ])('mounts no token if %s opts out', async (_name, ofAccount, ofPod, mounted) => {
     account('robot', ofAccount);
     const spec = await admitted(pod({ serviceAccountName: 'robot', ...ofPod }));
     expect('volumes' in spec).toBe(mounted);
     expect(spec.serviceAccount).toBe('robot');
   });
 
-  it('needs the account; the default one is waited for', async () => {
+  it('requires the account, and waits for the default one', async () => {
     expect(await refused(admitted(pod({ serviceAccountName: 'x' })))).toMatchObject({
       code: 403,
       message: 'pods "p" is forbidden: error looking up service account default/x: serviceaccount "x" not found',
@@ -239,13 +239,13 @@ describe('ServiceAccount', () => {
     expect(naps).toBe(3);
   });
 
-  it('leaves pods of a kubelet as they are', async () => {
+  it('leaves mirror pods unchanged', async () => {
     const mirror = pod({}, { annotations: { 'kubernetes.io/config.mirror': 'x' } });
     expect(await admitted(mirror)).toEqual(pod().spec);
   });
 });
 
-describe('Priority', () => {
+describe('Priority admission', () => {
   const plugin = () => priority(cluster, cluster);
   const priorityClass = (name: string, value: number, more: Record<string, unknown> = {}) =>
     cluster.seed({ apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass', metadata: { name }, value, ...more });
@@ -255,7 +255,7 @@ describe('Priority', () => {
     return [priority, preemptionPolicy, priorityClassName];
   };
 
-  it('is that of the class, of the default class, or nothing', async () => {
+  it('takes the priority from the class, else from the default class, else 0', async () => {
     expect(await admitted(pod())).toEqual([0, 'PreemptLowerPriority', undefined]);
     priorityClass('high', 1000, { preemptionPolicy: 'Never' });
     expect(await admitted(pod({ priorityClassName: 'high' }))).toEqual([1000, 'Never', 'high']);
@@ -278,14 +278,14 @@ describe('Priority', () => {
     expect(await refused(admitted(pod(spec)))).toMatchObject({ code: 403, message: `pods "p" is forbidden: ${why}` });
   });
 
-  it('stays when an update leaves it out', async () => {
+  it('keeps the priority when an update omits it', async () => {
     const object = pod();
     const oldObject = pod({ priority: 5, preemptionPolicy: 'Never' });
     await plugin().admit(admissionRequest({ kind: 'Pod', operation: 'UPDATE', object, oldObject }));
     expect(object.spec).toMatchObject({ priority: 5, preemptionPolicy: 'Never' });
   });
 
-  it('has one default class', async () => {
+  it('allows only one default class', async () => {
     priorityClass('a', 1, { globalDefault: true });
     const object = {
       apiVersion: 'scheduling.k8s.io/v1',
@@ -313,7 +313,7 @@ describe('DefaultTolerationSeconds', () => {
     [[{ key: notReady!.key, effect: 'NoSchedule' }], [notReady, unreachable]],
     [[{ operator: 'Exists' }], []],
     [[notReady, unreachable], []],
-  ])('%j', async (given, added) => {
+  ])('keeps the tolerations %j and adds the missing defaults', async (given, added) => {
     const object = pod(given.length === 0 ? {} : { tolerations: given });
     await defaultTolerationSeconds.admit(create(object));
     expect(object.spec.tolerations).toEqual([...given, ...added]);
@@ -330,7 +330,7 @@ describe('TaintNodesByCondition', () => {
   });
 });
 
-describe('default classes', () => {
+describe('default class admission', () => {
   const storageClass = (name: string, mark: string, creationTimestamp: string) => {
     const annotations = { 'storageclass.kubernetes.io/is-default-class': mark };
     cluster.seed({
@@ -350,7 +350,7 @@ describe('default classes', () => {
     return object.spec.storageClassName;
   };
 
-  it('of storage: the newest that is marked, for claims that name none', async () => {
+  it('gives claims without a class the newest default StorageClass', async () => {
     expect(await classOf(claim())).toBeUndefined();
     storageClass('old', 'true', '2026-01-01T00:00:00Z');
     storageClass('new', 'true', '2026-02-01T00:00:00Z');
@@ -361,7 +361,7 @@ describe('default classes', () => {
     expect(await classOf(claim({}, { 'volume.beta.kubernetes.io/storage-class': 'y' }))).toBeUndefined();
   });
 
-  it('of ingresses', async () => {
+  it('gives Ingresses the default IngressClass', async () => {
     const annotations = { 'ingressclass.kubernetes.io/is-default-class': 'true' };
     cluster.seed({ apiVersion: 'networking.k8s.io/v1', kind: 'IngressClass', metadata: { name: 'web', annotations } });
     const ingress: KubeObject = { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name: 'i' } };
@@ -369,7 +369,7 @@ describe('default classes', () => {
     expect(ingress.spec).toEqual({ ingressClassName: 'web' });
   });
 
-  it('a claim grows only where its class says that it can', async () => {
+  it('lets a claim grow only if its class allows expansion', async () => {
     const grow = async (to: string, phase = 'Bound', name = 'fixed') => {
       const of = (storage: string): KubeObject => ({
         ...claim({ storageClassName: name, resources: { requests: { storage } } }),

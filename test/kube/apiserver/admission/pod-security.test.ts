@@ -17,7 +17,7 @@ const SAFE = { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } };
 const told = (level: 'baseline' | 'restricted', spec: object) =>
   violationsOf(level, spec as PodSpec).map(({ title, detail }) => `${title} (${detail})`);
 
-describe('the standards', () => {
+describe('Pod Security Standards', () => {
   test.each<[object, string[]]>([
     [{ containers: [container('a')] }, []],
     [
@@ -56,7 +56,7 @@ describe('the standards', () => {
     ],
   ])('baseline: %j', (spec, violations) => expect(told('baseline', spec)).toEqual(violations));
 
-  test('the older annotation of AppArmor counts like its field', () => {
+  test('the deprecated AppArmor annotation counts like the field', () => {
     const key = (name: string) => `container.apparmor.security.beta.kubernetes.io/${name}`;
     const spec = { containers: [container('a', STRICT)], securityContext: SAFE } as unknown as PodSpec;
     const annotations = {
@@ -132,7 +132,7 @@ describe('PodSecurity', () => {
     });
   const plugin = () => podSecurity(cluster, cluster);
 
-  it('refuses pods and warns of templates', async () => {
+  it('refuses pods and warns about templates', async () => {
     cluster.seed(namespace({ enforce: 'baseline', warn: 'baseline', 'warn-version': 'v1.30' }));
     expect((await refused(plugin().validate(request(pod('p', { hostPID: true }))))).message).toBe(
       'pods "p" is forbidden: violates PodSecurity "baseline:latest": host namespaces (hostPID=true)',
@@ -150,14 +150,14 @@ describe('PodSecurity', () => {
     expect(asked.warnings).toEqual(['would violate PodSecurity "baseline:v1.30": host namespaces (hostPID=true)']);
   });
 
-  it('lets a pod end that was there before', async () => {
+  it('lets a pod that predates the policy terminate', async () => {
     cluster.seed(namespace({ enforce: 'restricted' }));
     const old = pod('p');
     await plugin().validate(request({ ...old, metadata: { ...old.metadata, labels: { a: 'b' } } }, old));
     expect((await refused(plugin().validate(request(pod('p', { hostPID: true }), old)))).code).toBe(403);
   });
 
-  it('refuses labels that say nothing, and tells which pods do not fit a stricter one', async () => {
+  it('refuses invalid labels, and lists the pods that violate a stricter level', async () => {
     const wrong = request(namespace({ enforce: 'strict', 'audit-version': '1.30' }));
     expect((await refused(plugin().validate(wrong))).details?.causes?.map(({ field }) => field)).toEqual([
       `metadata.labels[${LABEL}enforce]`,
@@ -188,7 +188,7 @@ describe('RuntimeClass', () => {
     return object.spec;
   };
 
-  it('gives the pod what the class costs and where it runs', async () => {
+  it('gives a pod the overhead and scheduling constraints of its class', async () => {
     cluster.seed({
       apiVersion: 'node.k8s.io/v1',
       kind: 'RuntimeClass',

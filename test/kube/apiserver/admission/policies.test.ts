@@ -38,8 +38,8 @@ async function validate(replicas = 7, more: Partial<AdmissionRequest> = {}): Pro
 }
 const small = { expression: 'object.spec.replicas <= 5' };
 
-describe('a policy', () => {
-  it('denies what breaks it, once it is bound', async () => {
+describe('a ValidatingAdmissionPolicy', () => {
+  it('denies violating requests once it is bound', async () => {
     policy({ validations: [small] });
     expect(await validate()).toEqual([]);
     bind();
@@ -65,7 +65,7 @@ describe('a policy', () => {
     [{ messageExpression: "'a text and a number: ' + object.spec.replicas" }, 'failed expression: .*', 422],
     [{ reason: 'Forbidden', message: 'no' }, 'no', 403],
     [{ reason: 'RequestEntityTooLarge', message: 'no' }, 'no', 413],
-  ])('says why: %j', async (more, message, code) => {
+  ])('gives the reason of a denial: %j', async (more, message, code) => {
     policy({ validations: [{ ...small, ...more }] });
     bind();
     const error = await refused(validate());
@@ -73,7 +73,7 @@ describe('a policy', () => {
     expect(error.code).toBe(code);
   });
 
-  it('fails as failurePolicy says', async () => {
+  it('follows failurePolicy when an expression fails', async () => {
     const validations = [{ expression: 'object.spec.none > 1' }];
     policy({ validations });
     bind();
@@ -84,7 +84,7 @@ describe('a policy', () => {
     expect(await validate()).toEqual([]);
   });
 
-  it('reads its variables when they are needed', async () => {
+  it('evaluates its variables lazily', async () => {
     const variables = [
       { name: 'limit', expression: "namespaceObject.metadata.labels['env'] == 'prod' ? 5 : 1" },
       { name: 'double', expression: 'variables.limit * 2' },
@@ -104,7 +104,7 @@ describe('a policy', () => {
     );
   });
 
-  it('lets others in while a variable takes long', async () => {
+  it('yields to other requests during a slow variable', async () => {
     const list = `[${Array.from({ length: 300 }, (_, i) => i).join()}]`;
     const variables = [
       { name: 'slow', expression: `${list}.all(x, ${list}.all(y, x + y >= object.spec.replicas - 1))` },
@@ -114,7 +114,7 @@ describe('a policy', () => {
     expect(await validate(1)).toEqual([]);
   });
 
-  it('is asked about what it matches alone', async () => {
+  it('is evaluated only for matching requests', async () => {
     const matchConditions = [{ name: 'c', expression: "object.metadata.labels['tier'] == 'web'" }];
     policy({ validations: [small], matchConditions });
     bind({ matchResources: { namespaceSelector: { matchLabels: { env: 'prod' } } } });
@@ -139,7 +139,7 @@ describe('a policy', () => {
   });
 });
 
-describe('the types of a policy', () => {
+describe('type checks of a ValidatingAdmissionPolicy', () => {
   const checked = async (spec: object, oldObject: any = null) => {
     const constraints = { matchConstraints: { resourceRules } };
     const object: any = { metadata: { name: 'p' }, spec: { ...constraints, ...spec }, status: oldObject?.status };
@@ -152,7 +152,7 @@ describe('the types of a policy', () => {
     return object;
   };
 
-  it('are checked when it is written', async () => {
+  it('run when the policy is written', async () => {
     const [fine, wrong] = [
       await checked({ validations: [{ expression: 'object.spec.replicas > 1 && object.metadata.labels.size() < 9' }] }),
       await checked({
@@ -176,15 +176,15 @@ describe('the types of a policy', () => {
     ]);
   });
 
-  it('are those of the newest generation', async () => {
+  it('report on the newest generation', async () => {
     const old = { ...(await checked({ validations: [small] })), metadata: { name: 'p', generation: 3 } };
     expect((await checked({ validations: [small] }, old)).status.observedGeneration).toBe(3);
     expect((await checked({ validations: [small, small] }, old)).status.observedGeneration).toBe(4);
   });
 });
 
-describe('a binding', () => {
-  it('may warn instead', async () => {
+describe('a ValidatingAdmissionPolicyBinding', () => {
+  it('warns instead of denying with the action Warn', async () => {
     policy({ validations: [small] });
     bind({ validationActions: ['Warn', 'Audit'] });
     expect(await validate()).toEqual([
@@ -210,7 +210,7 @@ describe('a binding', () => {
       });
     });
 
-    it('finds them by name, in the namespace of the request', async () => {
+    it("finds parameters by name in the request's namespace", async () => {
       bind({ paramRef: { name: 'limits' } });
       expect((await refused(validate())).message).toContain(
         'failed to configure binding: no params found for policy binding with `Deny` parameterNotFoundAction',
@@ -221,7 +221,7 @@ describe('a binding', () => {
       expect(await validate()).toEqual([]);
     });
 
-    it('applies all that a selector finds, or none', async () => {
+    it('applies all parameter objects that a selector matches, or none', async () => {
       bind({ paramRef: { selector: { matchLabels: { a: 'b' } }, parameterNotFoundAction: 'Allow' } });
       expect(await validate()).toEqual([]);
       limit('x', 9, { a: 'b' });
@@ -232,7 +232,7 @@ describe('a binding', () => {
   });
 });
 
-describe('a policy that cannot be read is refused', () => {
+describe('an invalid ValidatingAdmissionPolicy is refused', () => {
   const kind = kinds.findKind(GROUP, 'v1', 'ValidatingAdmissionPolicy')!;
   const errorsOf = (spec: object): string[] => {
     const object: any = { metadata: { name: 'p' }, spec: { matchConstraints: { resourceRules }, ...spec } };

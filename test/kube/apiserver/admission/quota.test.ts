@@ -36,7 +36,7 @@ const usedOf = (name: string) => cluster.resource('', 'resourcequotas').find('de
 const create = (object: KubeObject, more: Partial<AdmissionRequest> = {}) =>
   admissionRequest({ object, ...more, kind: object.kind });
 
-describe('usage', () => {
+describe('quota usage', () => {
   const claim = (className?: string): KubeObject => ({
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
@@ -139,7 +139,7 @@ describe('usage', () => {
 });
 
 describe('ResourceQuota', () => {
-  it('charges what is made, and refuses what goes over', async () => {
+  it('charges creates, and refuses those that exceed the quota', async () => {
     quota('q', { pods: '2', 'requests.cpu': '1' }, { used: { pods: '1', 'requests.cpu': '400m' } });
     await plugin.validate(create(pod('a', asking({ cpu: '500m' }))));
     expect(usedOf('q')).toEqual({ pods: '2', 'requests.cpu': '900m' });
@@ -153,7 +153,7 @@ describe('ResourceQuota', () => {
     expect(usedOf('q')).toEqual({ pods: '2', 'requests.cpu': '900m' });
   });
 
-  it('names what is over, and no more', async () => {
+  it('names only the exceeded resources in its error', async () => {
     quota('q', { pods: '10', memory: '1Gi' }, { used: { pods: '10', memory: '0' } });
     const error = await refused(plugin.validate(create(pod('x', asking({ memory: '1Mi' })))));
     expect(error.message).toBe(
@@ -161,7 +161,7 @@ describe('ResourceQuota', () => {
     );
   });
 
-  it('counts for itself where nobody has yet', async () => {
+  it('computes the usage if the status has none yet', async () => {
     quota('q', { pods: '2' });
     cluster.seed(pod('a'), pod('b', {}, 'Failed'));
     await plugin.validate(create(pod('c')));
@@ -169,7 +169,7 @@ describe('ResourceQuota', () => {
     expect((await refused(plugin.validate(create(pod('d'))))).message).toMatch(/exceeded quota: q/);
   });
 
-  it('wants to know what it limits', async () => {
+  it('requires pods to specify the resources that it limits', async () => {
     quota(
       'q',
       { 'limits.cpu': '2', 'requests.memory': '2Gi' },
@@ -181,7 +181,7 @@ describe('ResourceQuota', () => {
     await plugin.validate(create(pod('x', asking({ memory: '1Gi' }, { cpu: '1' }))));
   });
 
-  it('charges the growth of an update, and gives nothing back for what shrinks', async () => {
+  it('charges an update that grows, and refunds nothing for one that shrinks', async () => {
     quota('q', { 'services.nodeports': '3' }, { used: { 'services.nodeports': '1' } });
     const service = (ports: number): KubeObject => ({
       apiVersion: 'v1',
@@ -200,7 +200,7 @@ describe('ResourceQuota', () => {
     expect(usedOf('q')).toEqual({ 'services.nodeports': '3' });
   });
 
-  it('gives back when the write does not come about', async () => {
+  it('refunds the charge when the write fails', async () => {
     quota('q', { pods: '2' }, { used: { pods: '0' } });
     const request = create(pod('a'));
     await plugin.validate(request);
@@ -216,7 +216,7 @@ describe('ResourceQuota', () => {
     expect(usedOf('a')).toEqual({ pods: '0' });
   });
 
-  it('charges nothing for a dry run, parts, other namespaces and objects out of scope', async () => {
+  it('charges nothing for dry runs, subresources, other namespaces and objects out of scope', async () => {
     quota('q', { pods: '1' }, { used: { pods: '0' }, scopes: ['BestEffort'] });
     await plugin.validate(create(pod('a'), { dryRun: true }));
     await plugin.validate(create(pod('a'), { subresource: 'status', operation: 'UPDATE' }));
@@ -227,7 +227,7 @@ describe('ResourceQuota', () => {
     expect((await refused(plugin.validate(create(pod('b'), { dryRun: true })))).code).toBe(403);
   });
 
-  it('lets in as many as fit of those that come at once, two servers sharing a quota', async () => {
+  it('admits exactly as many concurrent creates as fit, across two servers', async () => {
     quota('q', { pods: '7' }, { used: { pods: '0' } });
     const stale = new FakeCluster();
     stale.seed(...cluster.resource('', 'resourcequotas').all());

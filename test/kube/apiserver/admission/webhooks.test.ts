@@ -58,8 +58,8 @@ const validate = (given: AdmissionRequest = request()) =>
 const mutate = (given: AdmissionRequest, again: AdmissionPlugin[] = []) =>
   mutatingWebhooks(reviewer, tools(), cluster, again).admit(given);
 
-describe('a call', () => {
-  it('carries the review, and the time that is left', async () => {
+describe('a webhook call', () => {
+  it('carries the AdmissionReview and the remaining timeout', async () => {
     register('Validating', 'v', hook('v.example.com', { timeoutSeconds: 7 }));
     const oldObject = pod({ a: 'b' });
     await validate(
@@ -90,7 +90,7 @@ describe('a call', () => {
     ]);
   });
 
-  it('goes to an endpoint of a service, whose name the certificate bears', async () => {
+  it("goes to an endpoint of the Service, and checks the certificate for the Service's name", async () => {
     const service = { namespace: 'infra', name: 'hook', path: '/check' };
     register('Validating', 'v', hook('v.example.com', { clientConfig: { service, caBundle: server.caBundle } }));
     await validate();
@@ -102,14 +102,14 @@ describe('a call', () => {
     );
   });
 
-  it('goes to the clean path of its URL', async () => {
+  it('uses the normalized path of its URL', async () => {
     const url = `${server.url('/')}/a//b/`;
     register('Validating', 'v', hook('v.example.com', { clientConfig: { url, caBundle: server.caBundle } }));
     await validate();
     expect(server.paths).toEqual(['/a/b?timeout=10s']);
   });
 
-  it('keeps its connection', async () => {
+  it('reuses its connection', async () => {
     register('Validating', 'v', hook('v.example.com'));
     const before = server.connections;
     for (let i = 0; i < 5; i++) await validate();
@@ -125,7 +125,7 @@ describe('a call', () => {
   });
 });
 
-describe('a refusal', () => {
+describe("a webhook's denial", () => {
   it.each<[string, Record<string, unknown>, number, string, string]>([
     ['with words', { status: { message: 'no sidecar' } }, 400, '', 'denied the request: no sidecar'],
     [
@@ -155,7 +155,7 @@ describe('a refusal', () => {
     expect((await refused(validate())).message).toBe('admission webhook "w" denied the request without explanation');
   });
 
-  it('is that of the first in order, although all are asked', async () => {
+  it('is that of the first webhook in order, although all are called', async () => {
     register('Validating', 'b', hook('b1'), hook('b2'));
     register('Validating', 'a', hook('a1'));
     server.answer = (_request, path) => ({ allowed: path.startsWith('/a1'), status: { message: path } });
@@ -164,7 +164,7 @@ describe('a refusal', () => {
   });
 });
 
-describe('a call that fails', () => {
+describe('a failed webhook call', () => {
   const failing = (name: string, more: Partial<Webhook> = {}) => register('Validating', 'v', hook(name, more));
   const prefix = (name: string) =>
     `Internal error occurred: failed calling webhook "${name}": failed to call webhook: Post "${server.url(`/${name}?timeout=10s`)}": `;
@@ -211,13 +211,13 @@ describe('a call that fails', () => {
     expect((await refused(validate())).message.slice(0, start.length)).toBe(start);
   });
 
-  it('that takes too long', async () => {
+  it('is reported after a timeout', async () => {
     failing('w', { timeoutSeconds: 1 });
     server.answer = () => 'hang';
     expect((await refused(validate())).message).toBe(`${prefix('w').replace('10s', '1s')}context deadline exceeded`);
   });
 
-  it('to a server of strangers, or to nobody', async () => {
+  it('is reported for an untrusted or unreachable server', async () => {
     failing('w', { clientConfig: { url: server.url('/w') } });
     expect((await refused(validate())).message).toMatch(/^Internal error .*: unable to .*certificate/);
     failing('w', { clientConfig: { url: 'https://127.0.0.1:1/w' } });
@@ -226,7 +226,7 @@ describe('a call that fails', () => {
     expect((await refused(validate())).message).toMatch(/is not https$/);
   });
 
-  it('is let be with failurePolicy Ignore; a refusal is not', async () => {
+  it('is ignored with failurePolicy Ignore, but a denial is not', async () => {
     failing('w', { failurePolicy: 'Ignore' });
     server.answer = () => 500;
     await validate();
@@ -234,13 +234,13 @@ describe('a call that fails', () => {
     expect((await refused(validate())).code).toBe(400);
   });
 
-  it('for a version that is not spoken here', async () => {
+  it('is reported for an unsupported AdmissionReview version', async () => {
     failing('w', { admissionReviewVersions: ['v2'] });
     expect((await refused(validate())).code).toBe(500);
   });
 });
 
-describe('dry run', () => {
+describe('webhooks on a dry run', () => {
   it.each([
     ['None', true],
     ['NoneOnDryRun', true],
@@ -260,7 +260,7 @@ describe('dry run', () => {
   });
 });
 
-describe('whom a webhook concerns', () => {
+describe('webhook matching', () => {
   const rule = (more: object) => ({ rules: [{ ...rules[0]!, ...more }] });
 
   it.each<[string, Partial<Webhook>, Partial<AdmissionRequest>, boolean]>([
@@ -299,7 +299,7 @@ describe('whom a webhook concerns', () => {
     expect(server.requests.length).toBe(asked ? 1 : 0);
   });
 
-  it('namespaces by their own labels, and configurations of webhooks never', async () => {
+  it('matches namespaces by their own labels, and never webhook configurations', async () => {
     register('Validating', 'v', hook('w', { namespaceSelector: { matchLabels: { a: 'b' } } }));
     const namespace = (labels: Record<string, string>) =>
       admissionRequest({ kind: 'Namespace', object: { apiVersion: 'v1', kind: 'Namespace', metadata: { labels } } });
@@ -317,7 +317,7 @@ describe('whom a webhook concerns', () => {
   });
 });
 
-describe('another version of the same kind', () => {
+describe('webhooks for another version of a kind', () => {
   const kinds = builtinKinds();
   const scaler = (): AdmissionRequest => {
     const kind = kinds.find('autoscaling', 'v1', 'horizontalpodautoscalers')!;
@@ -336,7 +336,7 @@ describe('another version of the same kind', () => {
   };
   const v2 = { rules: [{ ...rules[0]!, apiGroups: ['autoscaling'], apiVersions: ['v2'] }] };
 
-  it('is what a webhook sees that asks for it, and patches', async () => {
+  it('see and patch the object in the version that they ask for', async () => {
     register('Mutating', 'm', hook('m', v2));
     server.answer = () =>
       patching(
@@ -353,14 +353,14 @@ describe('another version of the same kind', () => {
     expect(given.object).toMatchObject({ apiVersion: 'autoscaling/v1', spec: { targetCPUUtilizationPercentage: 70 } });
   });
 
-  it('is none of its business with matchPolicy Exact', async () => {
+  it('are not called with matchPolicy Exact', async () => {
     register('Validating', 'v', hook('v', { ...v2, matchPolicy: 'Exact' }));
     await validatingWebhooks(reviewer, tools(), kinds).validate(scaler());
     expect(server.requests).toEqual([]);
   });
 });
 
-describe('match conditions', () => {
+describe('matchConditions of webhooks', () => {
   const conditions = (...expressions: string[]) =>
     expressions.map((expression, i) => ({ name: `condition-${i}`, expression }));
   it.each([
@@ -384,7 +384,7 @@ describe('match conditions', () => {
     expect(server.requests.length).toBe(asked ? 2 : 0);
   });
 
-  it('that fail refuse the request, unless failures are ignored or another one does not hold', async () => {
+  it('refuse the request on an error, unless failures are ignored or another condition is false', async () => {
     const failing = conditions('object.spec.none == 1', 'object.spec.nothing.x == 1');
     register('Validating', 'v', hook('v', { matchConditions: failing }));
     expect(await refused(validate())).toMatchObject({
@@ -399,7 +399,7 @@ describe('match conditions', () => {
     expect(server.requests).toEqual([]);
   });
 
-  it('are read when the webhook is written', () => {
+  it('are compiled when the webhook is written', () => {
     const kind = builtinKinds().findKind('admissionregistration.k8s.io', 'v1', 'ValidatingWebhookConfiguration')!;
     const wrong = conditions('object.metadata.name ==', 'object.spec', 'params.a == 1', ' ');
     const object: any = { metadata: { name: 'a' }, webhooks: [hook('a.example.com', { matchConditions: wrong })] };
@@ -418,7 +418,7 @@ describe('match conditions', () => {
 describe('mutating webhooks', () => {
   const addLabel = (name: string) => patching({ op: 'add', path: `/metadata/labels/${name}`, value: 'y' });
 
-  it('change the object in turn, in the order of names', async () => {
+  it('run one after another, ordered by name', async () => {
     register('Mutating', 'b', hook('b1'));
     register('Mutating', 'a', hook('a1'), hook('a2'));
     server.answer = (_request, path) => addLabel(path.slice(1, 3));
@@ -433,7 +433,7 @@ describe('mutating webhooks', () => {
     expect(given.object!.metadata.labels).toEqual({ a1: 'y', a2: 'y', b1: 'y' });
   });
 
-  it('inject a container, which the plug-ins before them see', async () => {
+  it('can inject a container, which earlier plug-ins then see', async () => {
     register('Mutating', 'm', hook('envoy'));
     server.answer = () => patching({ op: 'add', path: '/spec/containers/-', value: { name: 'envoy' } });
     const given = request();
@@ -443,7 +443,7 @@ describe('mutating webhooks', () => {
     expect(seen).toEqual([2]);
   });
 
-  it('are asked again if they want it and a later one changed something', async () => {
+  it('are reinvoked on request if a later webhook changed the object', async () => {
     register(
       'Mutating',
       'm',
@@ -459,13 +459,13 @@ describe('mutating webhooks', () => {
     expect(server.paths.map((path) => path.slice(1, 2))).toEqual(['a', 'b']);
   });
 
-  it('with a patch that does not fit are an error', async () => {
+  it('fail the request if their patch does not apply', async () => {
     register('Mutating', 'm', hook('a', { failurePolicy: 'Ignore' }));
     server.answer = () => patching({ op: 'replace', path: '/spec/none/x', value: 1 });
     expect(await refused(mutate(request()))).toMatchObject({ code: 500, reason: 'InternalError' });
   });
 
-  it('are read as clients are: what the schema does not name is dropped, what it cannot take is an error', async () => {
+  it('have unknown fields dropped from their result, and wrong types refused', async () => {
     register('Mutating', 'm', hook('a'));
     const object = pod();
     const given = { ...request({ object }), kind: builtinKinds().find('', 'v1', 'pods')! };
@@ -481,7 +481,7 @@ describe('mutating webhooks', () => {
     expect(object.spec.hostNetwork).toBeUndefined();
   });
 
-  it('refuse as others do', async () => {
+  it('can deny a request', async () => {
     register('Mutating', 'm', hook('a'));
     server.answer = () => ({ allowed: false, status: { message: 'no' } });
     expect((await refused(mutate(request()))).message).toBe('admission webhook "a" denied the request: no');

@@ -22,10 +22,10 @@ async function authentication(more: { anonymous?: boolean; proxyNames?: string[]
   return makeAuthentication({ keys, objects: new FakeCluster(), tokenFile: TOKENS, ...more });
 }
 
-describe('the chain', () => {
+describe('the authenticator chain', () => {
   const none = { headers: {}, certificate: null };
 
-  it('lets in who shows nothing as anonymous, if it may', async () => {
+  it('treats requests without credentials as anonymous, if enabled', async () => {
     expect(await (await authentication()).authenticate(none)).toEqual({
       username: 'system:anonymous',
       uid: '',
@@ -36,7 +36,7 @@ describe('the chain', () => {
     expect(await refused(closed.authenticate(none))).toMatchObject({ code: 401, message: 'Unauthorized' });
   });
 
-  it('knows static tokens, and refuses those that nobody knows', async () => {
+  it('accepts static tokens and refuses unknown ones', async () => {
     const { authenticate } = await authentication();
     const by = (authorization: string) => authenticate({ headers: { authorization }, certificate: null });
     expect(await by('Bearer t-bob')).toMatchObject({
@@ -52,7 +52,7 @@ describe('the chain', () => {
     expect(await by('Bearer ')).toMatchObject({ username: 'system:anonymous' });
   });
 
-  it('takes the certificate before the token', async () => {
+  it('prefers the certificate to the token', async () => {
     const { authenticate } = await authentication();
     const certificate = { commonName: 'jane', organizations: ['system:masters', 'dev'], fingerprint: 'ab12' };
     expect(await authenticate({ headers: { authorization: 'Bearer t-bob' }, certificate })).toMatchObject({
@@ -62,7 +62,7 @@ describe('the chain', () => {
     });
   });
 
-  it('refuses a certificate of strangers, unless a token helps', async () => {
+  it('refuses an untrusted certificate, unless the token is valid', async () => {
     const { authenticate } = await authentication();
     const certificate = { commonName: 'jane', organizations: [], authority: 'none' as const };
     expect(await refused(authenticate({ headers: {}, certificate }))).toMatchObject({ code: 401 });
@@ -70,7 +70,7 @@ describe('the chain', () => {
     expect(await authenticate({ headers, certificate })).toMatchObject({ username: 'bob' });
   });
 
-  it('believes a proxy of ours, and nobody else, what it says of its user', async () => {
+  it('accepts user headers only from a trusted front proxy', async () => {
     const { authenticate } = await authentication({ proxyNames: ['aggregator'] });
     const headers = {
       'x-remote-user': ['dora'],
@@ -92,7 +92,7 @@ describe('the chain', () => {
   });
 });
 
-describe('the token of a request', () => {
+describe('the bearer token of a request', () => {
   const websocket = (protocols: string) => ({ upgrade: 'websocket', 'sec-websocket-protocol': protocols });
   const carrier = `base64url.bearer.authorization.k8s.io.${Buffer.from('t-bob').toString('base64url')}`;
 
@@ -106,7 +106,7 @@ describe('the token of a request', () => {
     expect(bearerToken(headers)).toBe(token);
   });
 
-  it('is no protocol that may be chosen', () => {
+  it('is not offered as a WebSocket subprotocol', () => {
     expect(offeredProtocols(websocket(`v5.channel.k8s.io,${carrier} , v4.channel.k8s.io`))).toEqual([
       'v5.channel.k8s.io',
       'v4.channel.k8s.io',
@@ -124,14 +124,14 @@ describe('a token file', () => {
   });
 });
 
-describe('certificates of peers', () => {
+describe('client certificates', () => {
   const ca = makeCertificate({ commonName: 'ca', isCa: true });
   const proxyCa = makeCertificate({ commonName: 'proxy-ca', isCa: true });
   const authorities = new CertificateAuthorities({ client: ca.cert, frontProxy: proxyCa.cert });
   const identify = (spec: Parameters<typeof makeCertificate>[0]) =>
     authorities.identify(new X509Certificate(makeCertificate(spec).cert));
 
-  it('are told apart by who signed them', () => {
+  it('are classified by their issuer', () => {
     const spec = { commonName: 'jane', organization: 'dev', usages: ['client' as const] };
     expect(identify({ ...spec, issuer: ca })).toEqual({
       commonName: 'jane',
@@ -145,7 +145,7 @@ describe('certificates of peers', () => {
     expect(identify(spec)).toMatchObject({ authority: 'none' });
   });
 
-  it('count only in their time and for clients', () => {
+  it('are valid only within their lifetime and with client usage', () => {
     const spec = { commonName: 'jane', issuer: ca };
     expect(identify({ ...spec, notBefore: 1e12, notAfter: 1.1e12 })).toMatchObject({ authority: 'none' });
     expect(identify({ ...spec, usages: ['server'] })).toMatchObject({ authority: 'none' });

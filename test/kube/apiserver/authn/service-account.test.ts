@@ -52,7 +52,7 @@ const unauthorized = { code: 401, reason: 'Unauthorized' };
 const pod = { kind: 'Pod', apiVersion: 'v1', name: 'p' };
 
 describe('TokenRequest', () => {
-  it('answers a token, its time and what was filled in', async () => {
+  it('returns a token, its expiry and the defaulted fields', async () => {
     const answer = await request();
     expect(answer).toMatchObject({
       kind: 'TokenRequest',
@@ -74,7 +74,7 @@ describe('TokenRequest', () => {
     });
   });
 
-  it('of a pod for its usual time works on for a year, and says when it should have been renewed', async () => {
+  it("extends a pod's default token to a year, and marks when it should have been renewed", async () => {
     const answer = await request({ expirationSeconds: 3607, boundObjectRef: pod });
     expect(answer.status.expirationTimestamp).toBe('2026-03-01T13:00:07Z');
     expect(decodeJwt(answer.status.token)).toMatchObject({
@@ -120,7 +120,7 @@ describe('TokenRequest', () => {
     expect(await refused(request(spec))).toMatchObject({ code, message });
   });
 
-  it('needs the account', async () => {
+  it('requires the ServiceAccount to exist', async () => {
     expect(await refused(request({}, 'none'))).toMatchObject({
       code: 404,
       message: 'serviceaccounts "none" not found',
@@ -129,7 +129,7 @@ describe('TokenRequest', () => {
 });
 
 describe('a service-account token', () => {
-  it('makes the user, with its groups and where it comes from', async () => {
+  it('authenticates the user, with groups and origin', async () => {
     expect(await login(await tokenOf({ boundObjectRef: pod }))).toEqual({
       username: 'system:serviceaccount:shop:till',
       uid: 'uid-serviceaccounts-till',
@@ -144,7 +144,7 @@ describe('a service-account token', () => {
     });
   });
 
-  it('ends in time', async () => {
+  it('expires', async () => {
     const token = await tokenOf({ expirationSeconds: 600 });
     now += 599_000;
     expect(await login(token)).toMatchObject({ username: 'system:serviceaccount:shop:till' });
@@ -157,7 +157,7 @@ describe('a service-account token', () => {
     expect(await login(await tokenOf({ audiences: ['vault', 'https://kubernetes.default.svc'] }))).toBeTruthy();
   });
 
-  it('dies with its account, also when another of the same name comes', async () => {
+  it('is revoked with its account, even if one of the same name is created', async () => {
     const token = await tokenOf();
     await login(token);
     cluster.resource('', 'serviceaccounts').remove('shop', 'till');
@@ -175,7 +175,7 @@ describe('a service-account token', () => {
     ['pods', pod],
     ['secrets', { kind: 'Secret', apiVersion: 'v1', name: 's' }],
     ['nodes', { kind: 'Node', apiVersion: 'v1', name: 'n1' }],
-  ])('dies with what it is bound to: %s', async (plural, boundObjectRef) => {
+  ])('is revoked with its bound object: %s', async (plural, boundObjectRef) => {
     const token = await tokenOf({ boundObjectRef });
     expect(await login(token)).toBeTruthy();
     cluster.resource('', plural).remove(plural === 'nodes' ? '' : 'shop', boundObjectRef.name);
@@ -184,7 +184,7 @@ describe('a service-account token', () => {
     expect(await refused(login(token))).toMatchObject(unauthorized);
   });
 
-  it('lives for a minute more when its pod is being deleted', async () => {
+  it("stays valid for a minute after its pod's deletion", async () => {
     const token = await tokenOf({ boundObjectRef: pod });
     const object = cluster.resource('', 'pods').find('shop', 'p')!;
     object.metadata.deletionTimestamp = new Date(now).toISOString();
@@ -195,14 +195,14 @@ describe('a service-account token', () => {
     expect(await refused(login(token))).toMatchObject(unauthorized);
   });
 
-  it('reads the store once in a while, not at every request', async () => {
+  it('does not cause a store read for every request', async () => {
     const token = await tokenOf();
     cluster.reads.length = 0;
     for (let i = 0; i < 10; i++) await login(token);
     expect(cluster.reads).toEqual(['serviceaccounts/shop/till']);
   });
 
-  it('is refused when changed or signed by another key; an older key of ours is fine', async () => {
+  it('is refused if altered or signed by an unknown key, and accepted with an older key', async () => {
     const token = await tokenOf();
     const [head, body, signature] = token.split('.') as [string, string, string];
     const claims = { ...decodeJwt(token), sub: 'system:serviceaccount:kube-system:admin' };
@@ -215,21 +215,21 @@ describe('a service-account token', () => {
     expect(await login(token, await make(next, [key]))).toBeTruthy();
   });
 
-  it('that cannot be checked is no refusal: the error of the store goes on', async () => {
+  it("fails with the store's error, not as unauthorized, if it cannot be checked", async () => {
     const token = await tokenOf();
     cluster.get = () => Promise.reject(new Error('store is away'));
     await expect(login(token)).rejects.toThrow('store is away');
   });
 });
 
-describe('reviews', () => {
+describe('authentication reviews', () => {
   const review = (spec: Record<string, unknown>) => {
     const object = { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenReview', metadata: {}, spec };
     const handler = authentication.handlers.get('authentication.k8s.io/tokenreviews')!;
     return handler(object, { user: ALICE, namespace: '', name: '' });
   };
 
-  it('tell whose a token is', async () => {
+  it('TokenReview returns the user of a token', async () => {
     expect((await review({ token: 't-bob' })).status).toEqual({
       authenticated: true,
       user: { username: 'bob', uid: '7', groups: ['system:authenticated'] },
@@ -243,15 +243,18 @@ describe('reviews', () => {
     });
   });
 
-  it('ask about a token', async () => {
+  it('TokenReview requires a token', async () => {
     await expect(review({ token: '' })).rejects.toThrow('token is required for TokenReview in authentication');
   });
 
-  it.each([[{ token: 'nobody' }], [{ token: 'a.b.c', audiences: ['x'] }]])('%j is nobody', async (spec) => {
-    expect((await review(spec)).status).toEqual({ authenticated: false, error: 'invalid bearer token' });
-  });
+  it.each([[{ token: 'nobody' }], [{ token: 'a.b.c', audiences: ['x'] }]])(
+    'TokenReview of %j is not authenticated',
+    async (spec) => {
+      expect((await review(spec)).status).toEqual({ authenticated: false, error: 'invalid bearer token' });
+    },
+  );
 
-  it('tell who I am', async () => {
+  it('SelfSubjectReview returns the caller', async () => {
     const object = { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview', metadata: {} };
     const handler = authentication.handlers.get('authentication.k8s.io/selfsubjectreviews')!;
     expect((await handler(object, { user: ALICE, namespace: '', name: '' })).status).toEqual({

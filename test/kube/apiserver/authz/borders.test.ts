@@ -60,7 +60,7 @@ afterAll(async () => {
   await plane?.stop();
 });
 
-test('who may read one Secret reads no other one by a selector', async () => {
+test('access to one named Secret exposes no other through a selector', async () => {
   expect((await as('bob', `GET ${SECRETS}?fieldSelector=metadata.name%3Ds`)).json.items).toHaveLength(1);
   expect((await as('bob', `GET ${SECRETS}?fieldSelector=metadata.name%3Ds2`)).status).toBe(403);
   const watch = '/api/v1/watch/namespaces/other/secrets/s?timeoutSeconds=1';
@@ -109,7 +109,7 @@ const TRIES: Readonly<Record<string, Try>> = {
 };
 
 test.each(Object.entries(TRIES))(
-  'who may edit or administer one namespace gets no further when he %s',
+  'an editor or admin of one namespace gains no access when the user %s',
   async (_, { user, line, body, headers }) => {
     const { status, text } = await api.call(line, {
       as: 'nobody',
@@ -120,7 +120,7 @@ test.each(Object.entries(TRIES))(
   },
 );
 
-test('a deletion of several needs the right to all of them', async () => {
+test('deletecollection needs permission for the whole collection, and honours selectors', async () => {
   expect((await as('bob', `DELETE ${SECRETS}?fieldSelector=metadata.name%3Ds`)).status).toBe(403);
   expect((await api.call(`GET ${SECRETS}`)).json.items).toHaveLength(2);
   const path = '/api/v1/namespaces/dev/configmaps';

@@ -92,7 +92,7 @@ afterAll(async () => {
   await plane?.stop();
 });
 
-test('a node reads what the pods on it need, and nothing else', async () => {
+test('a node can read only the objects that its pods need', async () => {
   const own = ['mounted', 'in-env', 'projected', 'pull', 'of-volume'].map((name) => `${HERE}/secrets/${name}`);
   const one = '?fieldSelector=metadata.name%3D';
   for (const path of [
@@ -134,7 +134,7 @@ test('a node reads what the pods on it need, and nothing else', async () => {
   }
 });
 
-test('a node writes about itself and its pods, as a kubelet does', async () => {
+test('a node can write its own Node and pods, as a kubelet does', async () => {
   const lease = (name: string) => ({ metadata: { name }, spec: { holderIdentity: name, leaseDurationSeconds: 40 } });
   const labels = { metadata: { labels: { 'node.kubernetes.io/instance-type': 'm', 'example.com/a': 'b' } } };
   const merge = 'application/strategic-merge-patch+json';
@@ -155,7 +155,7 @@ test('a node writes about itself and its pods, as a kubelet does', async () => {
   }
 });
 
-test('a node writes nothing of others, and leads nobody to itself', async () => {
+test("a node cannot write other nodes' objects, or redirect traffic to itself", async () => {
   const merge = 'application/strategic-merge-patch+json';
   const lease = { metadata: { name: 'b' }, spec: {} };
   const role = { metadata: { labels: { 'node-role.kubernetes.io/control-plane': '' } } };
@@ -231,7 +231,7 @@ test('a node writes nothing of others, and leads nobody to itself', async () => 
   }
 });
 
-test('a user who is a node without a name may nothing', async () => {
+test('a node user without a node name has no permissions', async () => {
   const { json } = await as('', `GET ${CORE}/nodes`);
   expect(json.message).toMatch(/: unknown node for user "system:node:"$/);
   expect((await as('', `POST ${CORE}/nodes`, node('c'))).status).toBe(403);

@@ -52,7 +52,7 @@ function slowly(held: PolicyRule[], wanted: PolicyRule[]): PolicyRule[] {
 const texts = (rules: PolicyRule[]) =>
   rules.map(({ verbs, ...rest }) => JSON.stringify([verbs, ...Object.entries(rest).sort()])).sort();
 
-test('what a user lacks of a role is the same as if every combination were asked for', () => {
+test('the missing permissions of a role equal those found by checking every combination', () => {
   const rules = fc.array(rule, { maxLength: 4 });
   const property = fc.property(rules, rules, (held, wanted) => {
     expect(texts(notCovered(held, wanted))).toEqual(texts(slowly(held, wanted)));
@@ -62,7 +62,7 @@ test('what a user lacks of a role is the same as if every combination were asked
 
 const many = (name: string, count: number) => Array.from({ length: count }, (_, i) => `${name}${i}`);
 
-test('a role of a billion combinations is judged in a moment', () => {
+test('a role with a billion combinations is checked quickly', () => {
   const huge = { verbs: many('v', 1000), apiGroups: many('g', 1000), resources: many('r', 1000) };
   const started = process.cpuUsage();
   expect(notCovered([{ verbs: ['get'], apiGroups: [''], resources: ['pods'] }], [huge])).toHaveLength(1000);
@@ -71,7 +71,7 @@ test('a role of a billion combinations is judged in a moment', () => {
   expect(process.cpuUsage(started).user / 1000).toBeLessThan(1000);
 });
 
-test('rules that were made to be hard to compare are refused before they cost much', () => {
+test('rules that are too expensive to compare are refused early', () => {
   // Each value is in another half of the rules, so that no two of them share their fate.
   const part = (name: string, bit: number, i: number) => many(name, 256).filter((_, n) => ((n >> bit) ^ i) & 1);
   const held = Array.from({ length: 512 }, (_, i) => ({

@@ -74,7 +74,7 @@ function asked(text: string, who: UserInfo = bob): Attributes {
 }
 const may = (text: string, who?: UserInfo) => rbac.authorize(asked(text, who));
 
-describe('rules', () => {
+describe('RBAC rules', () => {
   const rule = (more: Partial<PolicyRule>): PolicyRule => ({
     verbs: ['get'],
     apiGroups: [''],
@@ -109,7 +109,7 @@ describe('rules', () => {
   });
 });
 
-describe('bindings', () => {
+describe('RBAC bindings', () => {
   const pods: PolicyRule[] = [{ verbs: ['get'], apiGroups: [''], resources: ['pods'] }];
 
   it.each<[string, Partial<KubeObject>, UserInfo, string, string | null]>([
@@ -150,7 +150,7 @@ describe('bindings', () => {
     expect(await may(text, who)).toEqual({ allowed: reason !== null, reason: reason ?? '' });
   });
 
-  it('to a role that is not there say so', async () => {
+  it('report a missing role', async () => {
     cluster.seed(bind('b', 'ClusterRole/gone', ['User bob']));
     await open();
     const decision = await may('get pods in default');
@@ -160,7 +160,7 @@ describe('bindings', () => {
     });
   });
 
-  it('and roles count as soon as they change', async () => {
+  it('and roles take effect as soon as they change', async () => {
     await open();
     expect((await may('get pods in a')).allowed).toBe(false);
     cluster.seed(role('cr', pods), bind('b', 'ClusterRole/cr', ['User bob']));
@@ -173,8 +173,8 @@ describe('bindings', () => {
   });
 });
 
-describe('before the roles are known', () => {
-  it('nobody is told no: 503; masters need no roles', async () => {
+describe('RBAC without current roles', () => {
+  it('answers 503 instead of 403, and still admits system:masters', async () => {
     cluster.resource('rbac.authorization.k8s.io', 'rolebindings').holdWatch = true;
     source = new WatchedRbac(cluster, cluster).start();
     rbac = new RbacAuthorizer(source);
@@ -187,7 +187,7 @@ describe('before the roles are known', () => {
     expect((await may('get pods in a')).allowed).toBe(false);
   });
 
-  it('what was known is kept while a watch is down, and what went meanwhile is noticed', async () => {
+  it('keeps known roles while its watch is down, and notices deletions afterwards', async () => {
     const timers: (() => void)[] = [];
     cluster.seed(role('cr', [{ verbs: ['*'], apiGroups: ['*'], resources: ['*'] }]));
     cluster.seed(bind('b', 'ClusterRole/cr', ['User bob']));
@@ -210,7 +210,7 @@ describe('before the roles are known', () => {
   });
 });
 
-describe('the words of a refusal', () => {
+describe('the Forbidden message', () => {
   it.each([
     [
       'get pods x in default',
@@ -233,7 +233,7 @@ describe('the words of a refusal', () => {
     expect(forbiddenFor(asked(text), '')).toMatchObject({ code: 403, reason: 'Forbidden', message });
   });
 
-  it('tell the reason, too', () => {
+  it("includes the authorizer's reason", () => {
     expect(forbiddenFor(asked('get nodes'), 'RBAC: x').message).toMatch(/at the cluster scope: RBAC: x$/);
     expect(forbiddenFor(asked('list deployments.apps'), '').details).toEqual({ group: 'apps', kind: 'deployments' });
   });
@@ -247,12 +247,12 @@ describe('impersonation', () => {
       bind('b', 'ClusterRole/imp', ['User bob']),
     );
 
-  it('is nothing without headers', async () => {
+  it('does nothing without headers', async () => {
     await open();
     expect(await act({})).toBe(bob);
   });
 
-  it('makes another user, with the groups that were given', async () => {
+  it('switches to the given user and groups', async () => {
     allow('*', '*');
     await open();
     expect(await act({ 'impersonate-user': 'eve' })).toEqual(user('eve', 'system:authenticated'));
@@ -289,12 +289,12 @@ describe('impersonation', () => {
       { 'impersonate-user': 'system:serviceaccount:shop:till' },
       'serviceaccounts "till" is forbidden: User "bob" cannot impersonate resource "serviceaccounts" in API group "" in the namespace "shop"',
     ],
-  ])('of %s has to be allowed', async (_name, headers, message) => {
+  ])('of %s needs permission', async (_name, headers, message) => {
     await open();
     expect(await refused(act(headers))).toMatchObject({ code: 403, message });
   });
 
-  it('of each group, uid and extra has to be allowed, too', async () => {
+  it('needs permission for each group, uid and extra', async () => {
     allow('users', '', ['eve']);
     await open();
     const eve = { 'impersonate-user': 'eve' };
@@ -320,7 +320,7 @@ describe('impersonation', () => {
   });
 });
 
-describe('what nobody hands out', () => {
+describe('RBAC escalation prevention', () => {
   const secrets: PolicyRule = { verbs: ['get', 'list'], apiGroups: [''], resources: ['secrets'] };
   const pods: PolicyRule = { verbs: ['*'], apiGroups: [''], resources: ['pods', 'pods/log'] };
   const write = (object: Partial<KubeObject>, old?: Partial<KubeObject>, who: UserInfo = bob) =>
@@ -346,7 +346,7 @@ describe('what nobody hands out', () => {
     await open();
   });
 
-  it('a role of more than they hold', async () => {
+  it('refuses a role with permissions that the author lacks', async () => {
     await write(role('r', [{ ...pods, verbs: ['get'] }], 'default'));
     expect(await refused(write(role('r', [pods, secrets], 'default')))).toMatchObject({
       code: 403,
@@ -362,7 +362,7 @@ describe('what nobody hands out', () => {
     );
   });
 
-  it('a label of such a role, by which others might gather it; only what its end needs is free', async () => {
+  it('refuses label changes of such a role, and allows only the changes that its deletion needs', async () => {
     const big = role('r', [secrets]);
     const labels = { 'rbac.authorization.k8s.io/aggregate-to-edit': 'true' };
     expect((await refused(write({ ...big, metadata: { name: 'r', labels } }, big))).code).toBe(403);
@@ -370,7 +370,7 @@ describe('what nobody hands out', () => {
     await write(big, undefined, user('root', 'system:masters'));
   });
 
-  it('unless they may escalate that role', async () => {
+  it('allows such a role with the verb escalate', async () => {
     cluster.seed(
       role('esc', [{ verbs: ['escalate'], apiGroups: ['*'], resources: ['roles'], resourceNames: ['r'] }]),
       bind('e', 'ClusterRole/esc', ['User bob']),
@@ -379,7 +379,7 @@ describe('what nobody hands out', () => {
     expect((await refused(write(role('s', [secrets], 'default')))).code).toBe(403);
   });
 
-  it('a binding to a role of more than they hold', async () => {
+  it('refuses a binding to a role with permissions that the author lacks', async () => {
     await write(bind('x', 'ClusterRole/pods', ['User eve'], 'default'));
     expect(await refused(write(bind('x', 'ClusterRole/secrets', ['User bob'], 'default')))).toMatchObject({
       code: 403,
@@ -392,7 +392,7 @@ describe('what nobody hands out', () => {
     });
   });
 
-  it('unless they may bind to it', async () => {
+  it('allows such a binding with the verb bind', async () => {
     cluster.seed(
       role('binder', [{ verbs: ['bind'], apiGroups: ['*'], resources: ['clusterroles'], resourceNames: ['secrets'] }]),
       bind('e', 'ClusterRole/binder', ['User bob']),
@@ -400,7 +400,7 @@ describe('what nobody hands out', () => {
     await write(bind('x', 'ClusterRole/secrets', ['User eve'], 'default'));
   });
 
-  it('an aggregation, which gathers what is yet to come', async () => {
+  it('refuses an aggregationRule, which could collect future roles', async () => {
     const gathering = { ...role('g', []), aggregationRule: { clusterRoleSelectors: [{ matchLabels: { a: 'b' } }] } };
     expect((await refused(write(gathering))).message).toBe(
       'clusterroles.rbac.authorization.k8s.io "g" is forbidden: must have cluster-admin privileges to use the aggregationRule',
@@ -416,7 +416,7 @@ describe('what nobody hands out', () => {
   });
 });
 
-describe('reviews', () => {
+describe('authorization reviews', () => {
   const review = (kind: string, spec: unknown, who = bob, namespace = '') => {
     const object = { apiVersion: 'authorization.k8s.io/v1', kind, metadata: {}, spec } as KubeObject;
     const handler = authorizationReviews(rbac).get(`authorization.k8s.io/${kind.toLowerCase()}s`)!;
@@ -434,7 +434,7 @@ describe('reviews', () => {
     await open();
   });
 
-  it('of somebody', async () => {
+  it('SubjectAccessReview checks another user', async () => {
     const spec = { user: 'bob', resourceAttributes: { ...pods, name: 'p' } };
     expect((await review('SubjectAccessReview', spec, ALICE)).status).toEqual({
       allowed: true,
@@ -445,7 +445,7 @@ describe('reviews', () => {
     expect((await review('SubjectAccessReview', paths)).status).toMatchObject({ allowed: true });
   });
 
-  it('of oneself, and of one namespace', async () => {
+  it('SelfSubjectAccessReview and LocalSubjectAccessReview check the caller and one namespace', async () => {
     const spec = { resourceAttributes: { ...pods, name: 'p' } };
     expect((await review('SelfSubjectAccessReview', spec)).status).toMatchObject({ allowed: true });
     expect((await review('SelfSubjectAccessReview', spec, ALICE)).status).toEqual({ allowed: false });
@@ -457,7 +457,7 @@ describe('reviews', () => {
     });
   });
 
-  it('of all rules', async () => {
+  it("SelfSubjectRulesReview lists the caller's rules", async () => {
     expect((await review('SelfSubjectRulesReview', { namespace: 'default' })).status).toEqual({
       resourceRules: [{ verbs: ['get'], apiGroups: [''], resources: ['pods'], resourceNames: ['p'] }],
       nonResourceRules: [{ verbs: ['get'], nonResourceURLs: ['/metrics'] }],
@@ -499,7 +499,7 @@ describe('reviews', () => {
 });
 
 describe('the default roles', () => {
-  it('are made once, and do what they are for', async () => {
+  it('are created once, and grant the expected permissions', async () => {
     const written = await bootstrapRbac(cluster, cluster);
     expect(written).toBeGreaterThan(90);
     expect(await bootstrapRbac(cluster, cluster)).toBe(0);
@@ -526,7 +526,7 @@ describe('the default roles', () => {
     });
   });
 
-  it('get back what was taken from them, keep what was added, and are left alone if they say so', async () => {
+  it('regain removed rules, keep added ones, and can opt out of reconciliation', async () => {
     await bootstrapRbac(cluster, cluster);
     const roles = cluster.resource('rbac.authorization.k8s.io', 'clusterroles');
     const bindings = cluster.resource('rbac.authorization.k8s.io', 'clusterrolebindings');
@@ -560,7 +560,7 @@ describe('the default roles', () => {
 });
 
 describe('huge roles', () => {
-  it('hold up nobody but those who are bound to them', async () => {
+  it('slow down only the users bound to them', async () => {
     const names = Array.from({ length: 100_000 }, (_, i) => `name-${i}`);
     const rules = Array.from({ length: 30 }, () => ({
       verbs: ['get'],

@@ -43,8 +43,8 @@ function write(object: KubeObject, subresource = '', ...may: string[]): Promise<
   });
 }
 
-describe('certificates', () => {
-  it('are approved and signed by those who may do so for their signer', async () => {
+describe('CertificateSigningRequests', () => {
+  it('are approved and signed only with permission for their signer', async () => {
     const approved = request('example.com/a', { conditions: [{ type: 'Approved' }] });
     expect((await refused(write(approved, 'approval', 'sign example.com/a'))).message).toBe(
       'certificatesigningrequests.certificates.k8s.io "r" is forbidden: user not permitted to approve requests with signerName "example.com/a"',
@@ -56,7 +56,7 @@ describe('certificates', () => {
     await write(signed, 'status', 'sign example.com/*');
   });
 
-  it('of clients make nobody an administrator, however the group is written', async () => {
+  it('cannot obtain system:masters, however the group is encoded', async () => {
     const wide = der(Tag.BMP_STRING, Buffer.from('system:masters', 'utf16le').swap16());
     for (const text of ['system:masters', wide, der(Tag.PRINTABLE_STRING, Buffer.from('system:masters'))]) {
       const pem = certificateRequest([
@@ -71,7 +71,7 @@ describe('certificates', () => {
     await write(request(CLIENT));
   });
 
-  it('are signed for exactly what was judged, whatever stands around the request', async () => {
+  it('are signed for exactly the request that was checked, whatever surrounds its PEM block', async () => {
     const master = certificateRequest([[ORGANIZATION, 'system:masters']]);
     const dev = certificateRequest([[ORGANIZATION, 'dev']]);
     const head = '-----BEGIN CERTIFICATE REQUEST-----\n';

@@ -78,7 +78,7 @@ beforeEach(async () => {
   answer = (response) => response;
 });
 
-test('objects are written, read, listed and changed in each version', async () => {
+test('custom resources with a conversion webhook are written, read, listed and updated in each version', async () => {
   const { v1, beta } = open();
   const { object: made } = await beta.create(context, 'd', widget('v1beta1', 'a', { text: '3' }));
   expect([made.apiVersion, made.spec]).toEqual([`${GROUP}/v1beta1`, { text: '3' }]);
@@ -95,7 +95,7 @@ test('objects are written, read, listed and changed in each version', async () =
   expect((await beta.delete(context, 'd', 'a', {})).object.spec).toEqual({ text: '5' });
 });
 
-test('objects stay readable after another version has become the stored one', async () => {
+test('custom resources stay readable after the storage version changes', async () => {
   const before = open('v1beta1');
   await before.beta.create(context, 'd', widget('v1beta1', 'old', { text: '7' }));
   const { v1, beta } = open('v1');
@@ -123,7 +123,7 @@ test.each<[string, (response: any) => object, string]>([
   ['refuses', () => ({ result: { status: 'Failure', message: 'no such size' } }), 'no such size'],
   ['loses objects', (r) => ({ ...r, convertedObjects: [] }), 'the response has 0 objects instead of 1'],
   ['answers another call', (r) => ({ ...r, uid: 'x' }), 'the response has the uid "x"'],
-])('a webhook that %s fails the request', async (_, change, why) => {
+])('a conversion webhook that %s fails the request', async (_, change, why) => {
   const { beta } = open();
   answer = change;
   const error = await refused(beta.create(context, 'd', widget('v1beta1', 'bad', { text: '3' })));

@@ -25,7 +25,7 @@ const lines = (source: any, value: any): string[] =>
 const rule = (spec: object): any => ({ type: 'object', properties: { spec } });
 
 describe('the schema of a custom resource', () => {
-  it('has metadata of its own and knows lists and maps', () => {
+  it('has the standard metadata, and list and map types', () => {
     expect(schema.type).toBe('object');
     expect(memberOf(schema, 'metadata')?.ref).toBe('meta.v1/ObjectMeta');
     const spec = memberOf(schema, 'spec')!;
@@ -47,7 +47,7 @@ describe('the schema of a custom resource', () => {
     expect(again).toEqual(object);
   });
 
-  it('prunes what it does not know', () => {
+  it('prunes unknown fields', () => {
     const object = network(
       { cidr: '10.', bogus: 1, free: { any: { thing: 1 } }, ports: [{ name: 'a', x: 1 }], labels: { l: 'v' } },
       { other: true },
@@ -78,7 +78,7 @@ describe('the schema of a custom resource', () => {
 });
 
 describe('validation of custom resources', () => {
-  it('says what clients know', () => {
+  it("returns Kubernetes' error messages", () => {
     const errors = validateCustom(NETWORK_SCHEMA as any, network({}));
     expect(invalidObject('samplecrd.example.com', 'Network', 'n', errors).message).toBe(
       'Network.samplecrd.example.com "n" is invalid: spec.cidr: Required value',
@@ -217,7 +217,7 @@ describe('validation of custom resources', () => {
       expect([source, value, lines(rule(source), value)]).toEqual([source, value, expected]);
   });
 
-  it('knows formats', () => {
+  it('checks string formats', () => {
     const good: Record<string, string[]> = {
       'date-time': ['2026-01-02T03:04:05Z', '2026-01-02T03:04:05.1+01:00'],
       date: ['2026-01-02'],
@@ -247,7 +247,7 @@ describe('validation of custom resources', () => {
   });
 });
 
-describe('kinds of a definition', () => {
+describe('kinds of a CustomResourceDefinition', () => {
   it('are made for each served version, the preferred one first', () => {
     const kinds = customKinds(
       definition([{ name: 'v1beta1' }, { name: 'v1', subresources: { status: {} } }, { name: 'v2', served: false }]),

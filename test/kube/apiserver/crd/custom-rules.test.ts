@@ -34,7 +34,7 @@ async function judged(schema: any, spec: object, old?: object, root: string[] = 
   return [...found.map(({ field, message }) => `${field}: ${message}`), ...warnings];
 }
 
-describe('a rule that does not hold', () => {
+describe('a violated CEL rule', () => {
   const pair = (more: object) => struct({ a: I, b: I }, { rule: 'self.a <= self.b', ...more });
   test.each([
     [{ message: ' a above b ' }, 'spec: Invalid value: "object": a above b'],
@@ -46,18 +46,18 @@ describe('a rule that does not hold', () => {
     [{ messageExpression: 'string(self.a / 0)', message: 'plain' }, 'spec: Invalid value: "object": plain'],
     [{ messageExpression: '" "' }, 'spec: Invalid value: "object": failed rule: self.a <= self.b'],
     [{ messageExpression: '"a\\nb"', message: 'plain' }, 'spec: Invalid value: "object": plain'],
-  ])('is told as %j asks for', async (more, expected) => {
+  ])('is reported as %j specifies', async (more, expected) => {
     expect(await judged(pair(more), { a: 2, b: 1 })).toEqual([expected]);
   });
 
-  test('is told for the whole object, too', async () => {
+  test('is reported at the root of the object too', async () => {
     const root = ['self.metadata.name.size() > 3', 'self.kind == "Widget"'];
     expect(await judged(struct({}), {}, undefined, root)).toEqual([
       '<nil>: Invalid value: "object": failed rule: self.metadata.name.size() > 3',
     ]);
   });
 
-  test('names the item or member', async () => {
+  test('names the list item or field', async () => {
     const short = ruled(S, 'self.size() < 3');
     const schema = struct({ l: { type: 'array', items: short }, m: { type: 'object', additionalProperties: short } });
     expect(await judged(schema, { l: ['a', 'long'], m: { 'a.b': 'long' } })).toEqual([
@@ -67,7 +67,7 @@ describe('a rule that does not hold', () => {
   });
 });
 
-test('a rule that fails says why', async () => {
+test('a CEL rule that cannot be evaluated gives the reason', async () => {
   const schema = struct(
     { a: I, p: ruled({ type: undefined, 'x-kubernetes-int-or-string': true }, 'self > 5') },
     'self.a > 1',
@@ -80,7 +80,7 @@ test('a rule that fails says why', async () => {
 
 describe('oldSelf', () => {
   const fixed = { rule: 'self.a == oldSelf.a', message: 'fixed' };
-  test('is not compared where there is none', async () => {
+  test('rules are skipped without an old value', async () => {
     expect(await judged(struct({ a: I }, fixed), { a: 2 })).toEqual([]);
     expect(await judged(struct({ a: I }, fixed), { a: 2 }, { a: 3 })).toEqual(['spec: Invalid value: "object": fixed']);
   });
@@ -92,7 +92,7 @@ describe('oldSelf', () => {
     expect(await judged(schema, { a: 2 }, { a: 3 })).toEqual(['spec: Invalid value: "object": fixed']);
   });
 
-  test('is the item with the same keys', async () => {
+  test('is the old list item with the same keys', async () => {
     const items = { ...struct({ n: S, v: I }, { rule: 'self.v >= oldSelf.v', message: 'less' }), required: ['n'] };
     const now = [
       { n: 'x', v: 1 },
@@ -121,7 +121,7 @@ test('a value that has not changed may break new rules, with a warning', async (
   ]);
 });
 
-test('rules are left out for an object of wrong types', async () => {
+test('CEL rules are skipped for an object with type errors', async () => {
   const rules = finish(compileRules(customSchema(struct({}, 'false')), 'schema', []))!;
   const found = await checkRules(rules, widget({}), null, [typeInvalid('spec', 1, 'wrong')], () => undefined);
   expect(found).toMatchObject([
@@ -129,7 +129,7 @@ test('rules are left out for an object of wrong types', async () => {
   ]);
 });
 
-test('costs of all rules of an object are bounded together', async () => {
+test('the CEL rules of an object share one cost budget', async () => {
   const numbers = Array.from({ length: 300 }, (_, i) => i);
   const list = { type: 'array', items: I };
   const [alone] = await judged(struct({ l: list }, 'self.l.all(x, self.l.all(y, self.l.all(z, true)))', 'false'), {
@@ -147,7 +147,7 @@ async function errorsOf(...schemas: any[]): Promise<readonly FieldError[]> {
   return [...errors, ...(await definitionKind.checkRules!(object, null, errors, () => undefined))];
 }
 
-describe('a definition is refused', () => {
+describe('a definition with invalid CEL rules is refused', () => {
   const at = 'spec.validation.openAPIV3Schema.properties[spec].x-kubernetes-validations[0]';
   const print = (rule: string) =>
     `Invalid value: apiextensions.ValidationRule{Rule:${JSON.stringify(rule)}, Message:"", MessageExpression:"", Reason:(*apiextensions.FieldValueErrorReason)(nil), FieldPath:"", OptionalOldSelf:(*bool)(nil)}`;
@@ -195,7 +195,7 @@ describe('a definition is refused', () => {
     expect(errors.map(({ field, message }) => `${field}: ${message}`)).toEqual([expect.stringContaining(expected)]);
   });
 
-  test('for oldSelf of items that cannot be told apart', async () => {
+  test('for oldSelf on list items that cannot be correlated', async () => {
     const l = { type: 'array', items: ruled(I, 'self > oldSelf') };
     const openAPIV3Schema = { type: 'object', properties: { l } };
     const [error] = await errorsOf({ openAPIV3Schema });
@@ -215,7 +215,7 @@ describe('a definition is refused', () => {
   });
 });
 
-describe('a value that was there before the schema was tightened', () => {
+describe('validation ratcheting after a schema is tightened', () => {
   const source: any = {
     type: 'object',
     required: ['name'],

@@ -166,7 +166,7 @@ describe('custom resources in a running server', () => {
     expect(await refusal(served()!.patch(context, 'd', 'a', strategic, ''))).toMatch(/^415 /);
   });
 
-  it('without a status of their own are one whole', async () => {
+  it('without a status subresource are written as a whole', async () => {
     await define(definition());
     await until(() => served() !== undefined);
     const body = network('a', { cidr: '10.' }, { status: { replicas: 1 } });
@@ -198,7 +198,7 @@ describe('custom resources in a running server', () => {
     expect((await served('v1')!.get('d', 'a')).spec.gateway).toBe('auto');
   });
 
-  it('follow their definition', async () => {
+  it('follow changes of their definition', async () => {
     await define(definition([{ name: 'v1' }, { name: 'v2' }]));
     await until(() => served('v2') !== undefined);
     await resources.of(definitionKind).modify(context, '', NAME, '', (object) => {
@@ -214,7 +214,7 @@ describe('custom resources in a running server', () => {
     expect(crd.metadata.generation).toBe(2);
   });
 
-  it('go before their definition goes', async () => {
+  it('are deleted before their definition', async () => {
     await define(definition());
     await until(() => served() !== undefined);
     await served()!.create(context, 'd', network('a'));
@@ -243,7 +243,7 @@ describe('custom resources in a running server', () => {
     expect(await refusal(resources.of(definitionKind).get('', NAME))).toMatch(/^404/);
   });
 
-  it('wait for names that others have', async () => {
+  it('are not served until their conflicting names are free', async () => {
     await define(definition());
     await until(() => served() !== undefined);
     const other = definition({}, { names: { plural: 'nets', singular: 'net', kind: 'Net', shortNames: [] } });
@@ -258,7 +258,7 @@ describe('custom resources in a running server', () => {
     await until(() => kinds.find(GROUP, 'v1', 'nets') !== undefined && served() === undefined);
   });
 
-  it('have APIServices, as all groups', async () => {
+  it('get an APIService, like all groups', async () => {
     await services.start();
     const list = async (): Promise<string[]> =>
       (await resources.of(apiServiceKind).list({ namespace: '' })).items.map((o) => o.metadata.name!);
@@ -292,7 +292,7 @@ describe('custom resources in a running server', () => {
     expect(await list()).toEqual(['v1.', 'v1.apiextensions.k8s.io']);
   });
 
-  it('leave groups that other servers answer for to those', async () => {
+  it('leave aggregated groups to their servers', async () => {
     await services.start();
     const metrics: APIService = {
       apiVersion: 'apiregistration.k8s.io/v1',

@@ -16,7 +16,7 @@ const structural = (schema: any): string[] => lines(errorsOf(schema, (field) => 
 const under = (member: any): string[] => structural({ type: 'object', properties: { a: member } });
 
 describe('structural schemas', () => {
-  it('keep to the rules', () => {
+  it('must follow the structural rules', () => {
     const rows: [string[], string[]][] = [
       [structural({ type: 'object' }), []],
       [structural({}), ['s.type: Required value: must not be empty at the root']],
@@ -112,21 +112,21 @@ describe('structural schemas', () => {
     for (const [found, expected] of rows) expect(found).toEqual(expected);
   });
 
-  it('that are nested without end are refused, not walked', () => {
+  it('are refused early if nested too deeply', () => {
     let schema: any = { type: 'string' };
     for (let i = 0; i < 2000; i++) schema = { type: 'array', items: schema };
     expect(under(schema).join()).toMatch('nested deeper than 100 levels');
   });
 });
 
-describe('definitions', () => {
-  it('are valid when they say all that is needed', () => {
+describe('CustomResourceDefinitions', () => {
+  it('are valid with all required fields', () => {
     expect(lines(errorsOf(definition(), validateDefinition))).toEqual([]);
     const scale = { specReplicasPath: '.spec.replicas', statusReplicasPath: '.status.replicas' };
     expect(lines(errorsOf(definition({ subresources: { status: {}, scale } }), validateDefinition))).toEqual([]);
   });
 
-  it('are refused in known words', () => {
+  it("are refused with Kubernetes' error messages", () => {
     const refused = (...args: Parameters<typeof definition>): string[] =>
       lines(errorsOf(definition(...args), validateDefinition));
     expect(refused({}, {}, { name: 'x' })).toEqual([
@@ -177,7 +177,7 @@ describe('definitions', () => {
     expect(refused({}, protectedGroup.spec, { ...protectedGroup.metadata, annotations })).toEqual([]);
   });
 
-  it('do not change their group, scope or kind', () => {
+  it('cannot change their group, scope or kind', () => {
     const old = definition();
     old.status.conditions = [{ type: 'Established', status: 'True' }];
     const next = copyJson(old);
@@ -195,7 +195,7 @@ describe('definitions', () => {
     ]);
   });
 
-  it('get names that nobody else has', () => {
+  it('are given only names without conflicts', () => {
     const first = definition();
     first.status.acceptedNames = first.spec.names;
     const second = definition({}, { names: { plural: 'nets', singular: 'net', kind: 'Net', shortNames: [] } });

@@ -55,7 +55,7 @@ const OPEN = new Set([
   'create selfsubjectreviews, authentication.k8s.io',
 ]);
 
-test('every verb on every resource and subresource needs the right to it', async () => {
+test('every verb on every resource and subresource requires authorization', async () => {
   const ways = builtinKindList().flatMap(waysTo);
   expect(ways.length).toBeGreaterThan(500);
   const wrong: string[] = [];
@@ -84,7 +84,7 @@ const PAGES: Readonly<Record<string, 'anybody' | 'any user' | 'who may'>> = {
   '/openid/v1/jwks': 'who may',
 };
 
-test('every page has a rule', async () => {
+test('every non-resource path has an authorization rule', async () => {
   const { paths } = (await api.call('GET /')).json as { paths: string[] };
   const isGroup = (path: string) => /^\/apis?\/./.test(path);
   expect(['/', ...paths.filter((path) => !isGroup(path))].sort()).toEqual(Object.keys(PAGES).sort());

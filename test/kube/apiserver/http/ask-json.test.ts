@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { makeCertificate } from '../../../../src/base/pki/certificate.js';
 import { askJson } from '../../../../src/kube/apiserver/http/proxy/ask-json.js';
 
-test('an answer that goes on and on is none in time', async () => {
+test('askJson times out on an endless response', async () => {
   const ca = makeCertificate({ commonName: 'ca', isCa: true });
   const hosts = ['127.0.0.1'];
   const { cert, key } = makeCertificate({ commonName: 'x', hosts, issuer: ca, usages: ['server'] });

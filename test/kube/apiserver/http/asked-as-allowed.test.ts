@@ -33,7 +33,7 @@ afterAll(async () => {
 
 const METHODS = { create: 'POST', update: 'PUT', patch: 'PATCH', delete: 'DELETE', get: 'GET' };
 
-test('a subresource answers the verbs that discovery tells of, and none besides', async () => {
+test('a subresource serves exactly the verbs that discovery lists', async () => {
   const { groups } = (await api.call('GET /apis')).json;
   const versions = ['/api/v1', ...groups.map((one: any) => `/apis/${one.preferredVersion.groupVersion}`)];
   const wrong: string[] = [];
@@ -57,7 +57,7 @@ test('a subresource answers the verbs that discovery tells of, and none besides'
   expect(asked).toBeGreaterThan(100);
 });
 
-test('measurements are those of the pods that were asked about', async () => {
+test('the metrics API returns only the requested pods', async () => {
   const metrics = '/apis/metrics.k8s.io/v1beta1';
   const names = async (query: string) =>
     (await api.call(`GET ${metrics}/namespaces/default/pods?${query}`)).json.items?.map(

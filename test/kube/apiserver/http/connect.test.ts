@@ -41,8 +41,8 @@ afterEach(async () => {
   await listener.stop(0);
 });
 
-describe('a client that is connected within the process', () => {
-  it('is the user that it was connected as, and sends and receives large bodies whole', async () => {
+describe('an in-process client', () => {
+  it('acts as the given user, and sends and receives large bodies intact', async () => {
     handle = async (request, response, peer) => {
       const chunks: Buffer[] = [];
       for await (const chunk of request) chunks.push(chunk as Buffer);
@@ -64,7 +64,7 @@ describe('a client that is connected within the process', () => {
     }
   });
 
-  it('is told of the end of a watch, and its own end reaches the server', async () => {
+  it('sees the end of a watch, and its own close reaches the server', async () => {
     const responses: ServerResponse[] = [];
     handle = (_request, response) => {
       responses.push(response);

@@ -6,7 +6,7 @@ function event(name: string, type: StoreEvent['type'] = 'ADDED'): StoreEvent {
   return { type, object: { apiVersion: 'v1', kind: 'X', metadata: { name } }, resourceVersion: '1' };
 }
 
-test('an event is encoded once for all who watch in one form, and again for another form, type or second', () => {
+test('an event is encoded once per format, and again for another format, type or second', () => {
   const encoded = new EncodedEvents();
   let times = 0;
   const encode = () => {
@@ -24,7 +24,7 @@ test('an event is encoded once for all who watch in one form, and again for anot
   expect(times).toBe(4);
 });
 
-test('what nobody asked for during a whole generation is forgotten', () => {
+test('an encoded event that is unused for a whole generation is evicted', () => {
   const encoded = new EncodedEvents(10);
   let times = 0;
   const ask = (one: StoreEvent) =>
@@ -47,7 +47,7 @@ test('what nobody asked for during a whole generation is forgotten', () => {
   expect(times).toBe(1);
 });
 
-test('large events are forgotten after a few of them', () => {
+test('large encoded events are evicted sooner', () => {
   const encoded = new EncodedEvents(512, 1000);
   const large = () => JSON.stringify('x'.repeat(600));
   const first = event('first');

@@ -44,7 +44,7 @@ async function abandoned(path: string, headers: Record<string, string> = {}, bod
   return exchange;
 }
 
-test('a long list', async () => {
+test('a long list fails if its client has disconnected', async () => {
   const exchange = await abandoned('/api/v1/configmaps');
   const one = {
     apiVersion: 'v1',
@@ -58,7 +58,7 @@ test('a long list', async () => {
   );
 });
 
-test('a long list for a slow client is listened to once', async () => {
+test('a long list for a slow client registers its listeners once', async () => {
   const { server, port } = await silent();
   const client = httpRequest({ port, host: '127.0.0.1' }).end();
   const [request, response] = (await once(server, 'request')) as [IncomingMessage, ServerResponse];
@@ -77,21 +77,21 @@ test('a long list for a slow client is listened to once', async () => {
   expect(response.listenerCount('close')).toBe(before);
 });
 
-test('a proxied request', async () => {
+test('a proxied request fails if its client has disconnected', async () => {
   const { port } = await silent();
   const exchange = await abandoned('/');
   const target = { secure: false, host: '127.0.0.1', port, path: '/' };
   await expect(proxyRequest(exchange, target)).rejects.toThrow('socket hang up');
 });
 
-test('a packed body', async () => {
+test('reading a gzipped body fails if its client has disconnected', async () => {
   const packed = gzipSync(Buffer.alloc(100_000, 'x'));
   const headers = { 'content-encoding': 'gzip', 'content-length': String(packed.length) };
   const { request } = await abandoned('/', headers, packed.subarray(0, 20));
   await expect(readBody(request)).rejects.toThrow('the body could not be read');
 });
 
-test('a log that is followed', async () => {
+test('a followed log ends if its client has disconnected', async () => {
   const exchange = await abandoned('/api/v1/namespaces/default/pods/p/log?follow=true');
   const status = { containerStatuses: [{ name: 'c', state: { running: {} }, lastState: {} }] };
   const pod = { metadata: { name: 'p' }, spec: { nodeName: 'n', containers: [{ name: 'c' }] }, status };

@@ -42,7 +42,7 @@ afterAll(async () => {
   await plane?.stop();
 });
 
-test('many owners that are all controllers get one error for it', async () => {
+test('many controller owner references cause a single error', async () => {
   const ownerReferences = many(200, (i) => ({ apiVersion: 'v1', kind: 'A', name: 'a', uid: `${i}`, controller: true }));
   const { json } = await send(`POST ${MAPS}`, 'json', { metadata: { name: 'a', ownerReferences } });
   expect(json.details.causes.length).toBe(1);
@@ -59,7 +59,7 @@ test.each([
       },
     },
   ],
-])('an object with thousands of invalid %s is told the first thousand errors', async (_, pod) => {
+])('an object with thousands of invalid %s gets the first thousand errors', async (_, pod) => {
   const { json } = await send(`POST ${DEFAULT}/pods`, 'json', { metadata: { name: 'a' }, ...pod });
   expect([json.code, json.details.causes.length]).toEqual([422, 1000]);
 });
@@ -71,7 +71,7 @@ test('warnings are cut to the size that kube-apiserver sends', async () => {
   expect(headers.warning!.length).toBeLessThan(5000);
 });
 
-test('errors for members below a long name do not each repeat all of it', async () => {
+test('errors for fields below a long name do not each repeat the whole name', async () => {
   const body = `{"${'x'.repeat(200_000)}":{${many(50, (i) => `"${i}":1,"${i}":1`)}}}`;
   const { status, text } = await send(`POST ${MAPS}?fieldValidation=Strict`, 'json', body);
   expect([status, text.length < 200_000]).toEqual([400, true]);
@@ -84,7 +84,7 @@ test.each([
   expect((await send(`POST ${FREE}`, type, body)).status).toBe(400);
 });
 
-test('an object with a member toString in place of a text is a bad request', async () => {
+test('an object with a field toString in place of a string is a bad request', async () => {
   const odd = { toString: 1 };
   expect((await send(`POST ${FREE}`, 'json', { apiVersion: odd, kind: 'Kfrees' })).status).toBe(400);
   expect((await send(`PATCH ${FREE}/a`, 'merge-patch+json', { kind: odd })).status).toBe(400);
@@ -92,7 +92,7 @@ test('an object with a member toString in place of a text is a bad request', asy
   expect((await send(`PATCH ${FREE}/a?fieldManager=a`, 'apply-patch+yaml', config)).status).toBe(400);
 });
 
-test('aliases in YAML are copies, merges keep own members, and binary values are decoded', async () => {
+test('YAML aliases are copied, merges keep explicit fields, and binary values are decoded', async () => {
   const { json } = await send(
     `POST ${FREE}`,
     'yaml',
@@ -133,7 +133,7 @@ test.each([600, 3300])('a JSON patch cannot nest a value %i levels deep', async 
   expect(json.message).toBe('exceeded max depth');
 });
 
-test('a JSON patch cannot name the member __proto__', async () => {
+test('a JSON patch cannot name the field __proto__', async () => {
   const patch = [{ op: 'add', path: '/spec/__proto__', value: { a: 1 } }];
   expect((await send(`PATCH ${FREE}/a`, 'json-patch+json', patch)).status).toBe(400);
 });

@@ -22,18 +22,18 @@ const REVIEWS = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
 const TABLE = 'application/json;as=Table;v=v1;g=meta.k8s.io,application/json';
 const map = (name: string, data: object = {}) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data });
 
-describe('pages', () => {
+describe('non-resource endpoints', () => {
   test.each(['/healthz', '/livez', '/readyz', '/readyz/etcd', '/readyz?exclude=etcd'])('%s is ok', async (path) => {
     expect(await api.call(`GET ${path}`)).toMatchObject({ status: 200, text: 'ok' });
   });
 
-  test('readyz?verbose names its checks; an unknown check is not there', async () => {
+  test('readyz?verbose names its checks; an unknown check is 404', async () => {
     const { text } = await api.call('GET /readyz?verbose');
     expect(text).toMatch(/^\[\+\]ping ok\n\[\+\]etcd ok\n[\s\S]*readyz check passed\n$/);
     expect((await api.call('GET /readyz/nope')).status).toBe(404);
   });
 
-  test('version, index, metrics', async () => {
+  test('/version, / and /metrics are served', async () => {
     expect((await api.call('GET /version')).json).toMatchObject({
       major: '1',
       gitVersion: expect.stringMatching(/^v1\.\d+\.\d/),
@@ -46,7 +46,7 @@ describe('pages', () => {
     expect(text).toMatch(/^apiserver_storage_objects\{resource="namespaces"\} 4$/m);
   });
 
-  test('who checks tokens is led to the keys by the name with which it reached the server', async () => {
+  test('issuer discovery points to the keys under the host name of the request', async () => {
     const issuer = 'https://kubernetes.default.svc';
     for (const [url, headers] of [
       [plane.kube.url, {}],
@@ -58,14 +58,14 @@ describe('pages', () => {
     expect((await api.call('GET /openid/v1/jwks')).json.keys).toHaveLength(1);
   });
 
-  test('metrics remember no path that anybody may think of', async () => {
+  test('metrics get no labels from arbitrary paths', async () => {
     const path = `${MAPS}/a/thought-of`;
     expect((await api.call(`GET ${path}`, { as: 'nobody' })).status).toBe(403);
     const { text } = await api.call('GET /metrics');
     expect(text).not.toContain('thought-of');
   });
 
-  test('documents of discovery carry a tag, and are not sent twice', async () => {
+  test('discovery documents have an ETag, and are not sent again if it matches', async () => {
     for (const path of ['/api', '/apis', '/apis/apps', '/apis/apps/v1', '/api/v1']) {
       const first = await api.call(`GET ${path}`);
       expect(first.status, path).toBe(200);
@@ -97,21 +97,21 @@ describe('pages', () => {
     '/apis/apps/v9',
     '/api/v1/nopes',
     '/openapi/v3/apis/nope/v1',
-  ])('%s is not there', async (path) => {
+  ])('%s is 404', async (path) => {
     const { status, json } = await api.call(`GET ${path}`);
     expect([status, json.kind, json.reason]).toEqual([404, 'Status', 'NotFound']);
     expect(json.message).toBe('the server could not find the requested resource');
   });
 });
 
-describe('answers', () => {
-  test('every answer names its audit and forbids caches', async () => {
+describe('responses', () => {
+  test('every response has an Audit-Id and forbids caching', async () => {
     const { headers } = await api.call(`GET ${MAPS}`);
     expect(headers['audit-id']).toMatch(/^[\w-]{36}$/);
     expect(headers['cache-control']).toBe('no-cache, private');
   });
 
-  test('YAML, indented JSON, HEAD', async () => {
+  test('YAML, indented JSON and HEAD are served', async () => {
     await api.call(`POST ${MAPS}`, { body: map('shown', { a: '1' }) });
     const yaml = await api.call(`GET ${MAPS}/shown`, { headers: { accept: 'application/yaml' } });
     expect(yaml.headers['content-type']).toBe('application/yaml');
@@ -137,7 +137,7 @@ describe('answers', () => {
     expect((await get('?includeObject=Nope')).status).toBe(400);
   });
 
-  test('metadata alone', async () => {
+  test('metadata-only views are served', async () => {
     await api.call(`POST ${MAPS}`, { body: map('bare', { a: '1' }) });
     const accept = 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1';
     const one = await api.call(`GET ${MAPS}/bare`, { headers: { accept } });
@@ -160,7 +160,7 @@ describe('answers', () => {
     expect((await api.call('GET /api/v1/namespaces/nowhere/configmaps')).json.items).toEqual([]);
   });
 
-  test('long answers are packed for clients that take gzip', async () => {
+  test('long responses are gzipped for clients that accept it', async () => {
     const headers = { 'accept-encoding': 'deflate, gzip' };
     const names = ['long-a', 'long-b', 'long-c'];
     for (const name of names) await api.call(`POST ${MAPS}`, { body: map(name, { a: 'é'.repeat(100_000) }) });
@@ -172,7 +172,7 @@ describe('answers', () => {
     for (const name of names) await api.call(`DELETE ${MAPS}/${name}`);
   });
 
-  test('what cannot be had is refused', async () => {
+  test('an unsupported Accept type is refused', async () => {
     const accept = 'application/cbor';
     const refused = await api.call(`GET ${MAPS}`, { headers: { accept } });
     expect(refused.json).toMatchObject({
@@ -215,8 +215,8 @@ test('Go clients get objects, lists and events in protobuf', async () => {
   expect((await get('/apis/apiextensions.k8s.io/v1/customresourcedefinitions'))[0]).toBe('application/json');
 });
 
-describe('bodies', () => {
-  test('patches with repeated members are refused by a strict validation', async () => {
+describe('request bodies', () => {
+  test('patches with duplicate fields are refused by strict validation', async () => {
     await api.call(`POST ${MAPS}`, { body: map('twice') });
     const patch = (type: string, body: string) =>
       api.call(`PATCH ${MAPS}/twice?fieldValidation=Strict`, {
@@ -229,7 +229,7 @@ describe('bodies', () => {
     expect(steps.json.message).toContain('json patch duplicate field "[0].op"');
   });
 
-  test('packed, chunked, without a Content-Type', async () => {
+  test('may be gzipped, chunked or without a Content-Type', async () => {
     const body = gzipSync(JSON.stringify(map('packed')));
     const headers = { 'content-type': 'application/json', 'content-encoding': 'gzip' };
     expect((await api.call(`POST ${MAPS}`, { body, headers })).status).toBe(201);
@@ -268,7 +268,7 @@ describe('bodies', () => {
     expect((await api.call(`DELETE ${MAPS}/goes`, { body, headers })).status).toBe(200);
   });
 
-  test('more than 3 MiB, packed or not, is too large', async () => {
+  test('more than 3 MiB, gzipped or not, is too large', async () => {
     const body = Buffer.from(JSON.stringify(map('big', { a: 'x'.repeat(3_200_000) })));
     const headers = { 'content-type': 'application/json' };
     const plain = await api.call(`POST ${MAPS}`, { body, headers });
@@ -326,7 +326,7 @@ describe('paths and methods', () => {
 });
 
 describe('bindings', () => {
-  test('by their own path: the body names the pod', async () => {
+  test('posted to /bindings name the pod in the body', async () => {
     const pod = {
       apiVersion: 'v1',
       kind: 'Pod',
@@ -347,7 +347,7 @@ describe('bindings', () => {
     expect((await bind()).json).toMatchObject({ code: 409, reason: 'Conflict' });
   });
 
-  test('are no new pods: no quota counts them', async () => {
+  test('are not counted as new pods by quotas', async () => {
     const namespace = '/api/v1/namespaces/bindings';
     await api.call('POST /api/v1/namespaces', { body: { metadata: { name: 'bindings' } } });
     await api.call(`POST ${namespace}/resourcequotas`, {
@@ -380,7 +380,7 @@ describe('server-side apply', () => {
     template: { metadata: { labels: { a: 'b' } }, spec: { containers: [{ name: 'c', image: 'i' }] } },
   };
 
-  test('refuses what the kind does not know: dropping it would take away what was applied before', async () => {
+  test('refuses unknown fields, since dropping them would remove fields applied earlier', async () => {
     expect((await apply(DEPLOYMENT, 'one', deployment(whole))).status).toBe(201);
     const { json } = await apply(DEPLOYMENT, 'one', deployment({ ...whole, replica: 4 }));
     expect([json.code, json.message]).toEqual([
@@ -389,7 +389,7 @@ describe('server-side apply', () => {
     ]);
   });
 
-  test('/scale has managers of its own, and asks those of the number', async () => {
+  test('to /scale tracks its own managers, and conflicts with the owners of replicas', async () => {
     const scale = { apiVersion: 'autoscaling/v1', kind: 'Scale', metadata: { name: 'applied' }, spec: { replicas: 5 } };
     expect((await apply(`${DEPLOYMENT}/scale`, 'two', scale)).json.message).toBe(
       'Apply failed with 1 conflict: conflict with "one": .spec.replicas',
@@ -403,7 +403,7 @@ describe('server-side apply', () => {
   });
 });
 
-test('a pod is resized by its own path, within its quota', async () => {
+test('a pod is resized through pods/resize, within its quota', async () => {
   const namespace = '/api/v1/namespaces/sized';
   await api.call('POST /api/v1/namespaces', { body: { metadata: { name: 'sized' } } });
   const quota = { metadata: { name: 'q' }, spec: { hard: { 'requests.cpu': '2' } } };
@@ -443,8 +443,8 @@ describe('logs', () => {
   });
 });
 
-describe('who', () => {
-  test('without credentials: 403 for objects, health is told', async () => {
+describe('authentication', () => {
+  test('without credentials objects are 403, and health endpoints answer', async () => {
     const { status } = await api.call('GET /healthz', { as: 'nobody' });
     expect(status).toBe(200);
     expect((await api.call(`GET ${MAPS}`, { as: 'nobody' })).json).toMatchObject({
@@ -465,13 +465,13 @@ describe('who', () => {
     });
   });
 
-  test('a token that is none: 401', async () => {
+  test('an invalid token: 401', async () => {
     const { json } = await api.call(`GET ${MAPS}`, { as: 'nobody', headers: { authorization: 'Bearer nonsense' } });
     expect(json).toMatchObject({ code: 401, reason: 'Unauthorized', message: 'Unauthorized' });
   });
 });
 
-test('a webhook that refuses with what HTTP has not is told of, and the server goes on', async () => {
+test("a webhook's denial with an invalid HTTP status is reported, and the server keeps running", async () => {
   const hook = await WebhookServer.start();
   const clientConfig = { url: hook.url(), caBundle: hook.caBundle };
   const rules = [{ operations: ['CREATE'], apiGroups: [''], apiVersions: ['v1'], resources: ['configmaps'] }];

@@ -63,7 +63,7 @@ function ask(session: ClientHttp2Session, path: string, headers: OutgoingHttpHea
   return stream;
 }
 
-test('a request and its answer are those of HTTP/1.1', async () => {
+test('HTTP/2 requests and responses behave as in HTTP/1.1', async () => {
   const seen: unknown[] = [];
   const { session } = await connected(async (request, response, { certificate }) => {
     const { method, url, headers, headersDistinct } = request;
@@ -80,7 +80,7 @@ test('a request and its answer are those of HTTP/1.1', async () => {
   expect(answer.body === body).toBe(true);
 });
 
-test('a header may have the name of a member of all objects', async () => {
+test('a header may be named like a property of Object.prototype', async () => {
   const { session } = await connected(({ headers }, response) => void response.end(String(headers.constructor)));
   expect((await answerOf(ask(session, '/', { constructor: 'x' } as OutgoingHttpHeaders))).body).toBe('x');
 });
@@ -104,7 +104,7 @@ test('an exception while a connection is read closes that connection and is repo
   expect(failures).toEqual([fault]);
 });
 
-test('hundreds of open answers share a connection with requests', async () => {
+test('hundreds of open HTTP/2 responses share a connection with new requests', async () => {
   const open: ApiResponse[] = [];
   const { session } = await connected((request, response) => {
     response.writeHead(200, {});
@@ -119,7 +119,7 @@ test('hundreds of open answers share a connection with requests', async () => {
   expect((await Promise.all(lines)).map(String)).toEqual(watches.map(() => 'event\n'));
 });
 
-test('a client that does not read one answer gets the others', async () => {
+test('an unread HTTP/2 response does not block the others', async () => {
   let held: ApiResponse | undefined;
   const { session } = await connected((request, response) => {
     if (request.url !== '/large') return void response.end('small');
@@ -135,7 +135,7 @@ test('a client that does not read one answer gets the others', async () => {
   await drained;
 });
 
-test('memory that is used again after a write does not change the answer', async () => {
+test('reusing a buffer after a write does not change the HTTP/2 response', async () => {
   const { session } = await connected((_, response) => {
     const piece = Buffer.alloc(500_000, 'a');
     response.write(piece, () => response.end(piece.fill('b')));
@@ -161,7 +161,7 @@ test('a client that cancels closes request and response', async () => {
   await expect(read).rejects.toThrow('the body could not be read');
 });
 
-test('a broken answer is no short one', async () => {
+test('an aborted HTTP/2 response is not mistaken for a complete one', async () => {
   const { session } = await connected((_, response) => {
     response.write('half');
     setImmediate(() => response.destroy());
@@ -171,7 +171,7 @@ test('a broken answer is no short one', async () => {
   expect(stream.rstCode).toBe(constants.NGHTTP2_INTERNAL_ERROR);
 });
 
-test('a proxy sends a request and its answer on', async () => {
+test('a proxy forwards an HTTP/2 request and its response', async () => {
   const backend = createServer(async (request, response) => {
     response.setHeader('x-seen', `${request.method} ${request.headers['transfer-encoding'] ?? 'no body'}`);
     response.end(await text(request));
@@ -190,7 +190,7 @@ test('a proxy sends a request and its answer on', async () => {
   backend.close();
 });
 
-test('the end of the server lets requests finish, and tells clients to leave', async () => {
+test('stopping the server lets HTTP/2 requests finish, and sends GOAWAY', async () => {
   const { session, listener } = await connected(async (_, response) => {
     response.writeHead(200, {});
     await sleep(100);

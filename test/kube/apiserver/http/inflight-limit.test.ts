@@ -45,7 +45,7 @@ test('unfinished bodies of one user keep neither other users nor the administrat
   await until(async () => (await review('bob')) === 201, 'the places are free again');
 });
 
-test('the ServiceAccounts of a namespace share the places of one user', () => {
+test("the ServiceAccounts of a namespace share one user's in-flight limit", () => {
   const limit = new InflightLimit(2);
   limit.enter(user('system:serviceaccount:a:one'));
   expect(() => limit.enter(user('system:serviceaccount:a:two'))).toThrow('Too many requests');

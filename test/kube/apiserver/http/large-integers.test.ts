@@ -56,7 +56,7 @@ afterAll(async () => {
   await plane?.stop();
 });
 
-test('a large integer is whole in an object, a list, a watch, YAML, a table and OpenAPI', async () => {
+test('a large integer stays exact in an object, a list, a watch, YAML, a table and OpenAPI', async () => {
   const whole = `"count":${BIG},"preset":${MAX}`;
   expect((await send(`POST ${COUNTERS}`, counter('read', { count: BIG }))).text).toContain(whole);
   for (const rest of ['/read', '', '?watch=1&timeoutSeconds=1']) expect(await read(COUNTERS + rest)).toContain(whole);
@@ -69,7 +69,7 @@ test('a large integer is whole in an object, a list, a watch, YAML, a table and 
     expect(await read(path)).toContain(`"default":${MAX}`);
 });
 
-test('all patches keep large integers, and tell neighbours apart', async () => {
+test('all patch types keep large integers exact, and distinguish adjacent ones', async () => {
   const line = `PATCH ${COUNTERS}/patched?fieldManager=a`;
   const yaml = `apiVersion: example.com/v1\nkind: Counter\nmetadata: {name: patched}\nspec: {count: ${BIG}, set: [${BIG}, ${BIG + 1n}]}`;
   expect((await send(line, yaml, 'application/apply-patch+yaml')).text).toContain(`"set":[${BIG},${BIG + 1n}]`);
@@ -95,7 +95,7 @@ test.each([
   [{ bounded: BIG + 3n }, `less than or equal to ${BIG}`],
   [{ bounded: BIG - 1n }, 'a multiple of 3'],
   [{ set: [BIG, BIG] }, `Duplicate value: ${BIG}`],
-])('a schema judges a large integer by its last digit: %o', async (spec, message) => {
+])('schema validation of a large integer is exact: %o', async (spec, message) => {
   expect((await send(`POST ${COUNTERS}`, counter('wrong', spec))).json.message).toContain(message);
 });
 
@@ -126,7 +126,7 @@ test('controllers copy large integers from a Deployment to its pods', async () =
     .toContain(`"tolerationSeconds":${BIG}`);
 });
 
-test('a webhook gets and patches large integers whole', async () => {
+test('a webhook receives and patches large integers exactly', async () => {
   const hook = await WebhookServer.start();
   try {
     const patch = jsonText([{ op: 'add', path: '/spec/set', value: [MAX - 1n] }]);

@@ -197,7 +197,7 @@ const REQUESTS: readonly [what: string, line: string, body: unknown, headers: ob
   ['the deletion of all ConfigMaps', `DELETE ${SPACE}/configmaps`, undefined, {}, [200]],
 ];
 
-describe.skipIf(process.platform !== 'linux')('nobody waits for', () => {
+describe.skipIf(process.platform !== 'linux')('other requests are not delayed by', () => {
   test.each(REQUESTS)('%s', async (what, line, body, headers, statuses) => {
     const sent = typeof body === 'string' || body === undefined ? body : JSON.stringify(body);
     // A compiler that has not seen the code yet, or a collection of garbage, is not the request's: the best of a few counts.

@@ -21,7 +21,7 @@ const members = Object.entries(data).map(([name, value]) => `  ${name}: ${value}
 const body = (name: string, rest = '') =>
   `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ${name}}\ndata:\n${members.join('')}${rest}`;
 
-test('large YAML is read and written while others are served', async () => {
+test('large YAML is parsed and printed without blocking other requests', async () => {
   const order: string[] = [];
   const create = api.call(`POST ${MAPS}`, { headers: YAML, body: body('large') }).then((answer) => {
     order.push('large');
@@ -36,7 +36,7 @@ test('large YAML is read and written while others are served', async () => {
   expect(parse(text).data).toEqual(data);
 });
 
-test('large YAML is refused in the words for a small one', async () => {
+test('large YAML is refused with the same messages as small YAML', async () => {
   const twice = await api.call(`POST ${MAPS}?fieldValidation=Strict`, { headers: YAML, body: body('b', '  k1: x\n') });
   expect(twice.json).toMatchObject({ code: 400, message: expect.stringContaining('key "k1" already set in map') });
   // The YAML library throws on a bad merge instead of listing an error. Others who wait for the thread are still served.

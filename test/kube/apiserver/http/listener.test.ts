@@ -32,7 +32,7 @@ async function listening(
   return { listener, port: await listener.listen() };
 }
 
-test('certificates that a client sends along lead to the authority', async () => {
+test('intermediate certificates sent by a client complete its chain', async () => {
   const root = makeCertificate({ commonName: 'root', isCa: true });
   const middle = makeCertificate({ commonName: 'middle', isCa: true, issuer: root });
   const jane = makeCertificate({ commonName: 'jane', issuer: middle });
@@ -56,7 +56,7 @@ test('certificates that a client sends along lead to the authority', async () =>
   await listener.stop(0);
 });
 
-test('its end waits for nobody who has not finished the handshake', async () => {
+test('stopping the listener does not wait for unfinished TLS handshakes', async () => {
   const { listener, port } = await listening();
   const silent = connect(port, '127.0.0.1').on('error', () => {});
   await once(silent, 'connect');
@@ -65,7 +65,7 @@ test('its end waits for nobody who has not finished the handshake', async () => 
   await closed;
 });
 
-test('a connection that cannot be accepted takes nothing down', async () => {
+test('a failed accept does not crash the server', async () => {
   const { listener, port } = await listening();
   const handles = (process as unknown as { _getActiveHandles(): unknown[] })._getActiveHandles();
   const servers = handles.filter((one): one is Server => one instanceof Server);
@@ -75,7 +75,7 @@ test('a connection that cannot be accepted takes nothing down', async () => {
   await listener.stop(0);
 });
 
-test('a connection that is not used is closed without a word', async () => {
+test('an idle connection is closed silently', async () => {
   const { listener, port } = await listening(200);
   const spare = connectTls({ port, host: '127.0.0.1', rejectUnauthorized: false });
   let told = '';

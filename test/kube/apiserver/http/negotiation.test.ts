@@ -5,7 +5,7 @@ const TABLE = 'application/json;as=Table;v=v1;g=meta.k8s.io';
 const OLD_TABLE = 'application/json;as=Table;v=v1beta1;g=meta.k8s.io';
 const PROTOBUF = 'application/vnd.kubernetes.protobuf';
 
-describe('which form an answer takes', () => {
+describe('content negotiation', () => {
   test.each([
     [undefined, 'json object'],
     ['', 'json object'],
@@ -36,12 +36,12 @@ describe('which form an answer takes', () => {
     },
   );
 
-  test('where there are no tables the next one is taken', () => {
+  test('falls back to the next type where Tables are not served', () => {
     expect(negotiate(`${TABLE},application/yaml`, false)).toMatchObject({ encoding: 'yaml', view: 'object' });
     expect(negotiateEncoding(`${TABLE},application/json`)).toMatchObject({ encoding: 'json', view: 'object' });
   });
 
-  test('aggregated discovery, before or behind the plain form', () => {
+  test('honours the order of aggregated and legacy discovery', () => {
     const aggregated = (version: string) =>
       `application/json;g=apidiscovery.k8s.io;v=${version};as=APIGroupDiscoveryList`;
     expect(discoveryVersion(`${aggregated('v2')},${aggregated('v2beta1')},application/json`)).toBe('v2');

@@ -47,7 +47,7 @@ test('an object of any kind with nothing but a name is created or refused', asyn
   }
 });
 
-test.each(['constructor', 'toString', 'valueOf'])('%s is a name like any other in maps of objects', async (name) => {
+test.each(['constructor', 'toString', 'valueOf'])('%s is an ordinary key in maps of objects', async (name) => {
   const metadata = { generateName: 'a', labels: { [name]: 'a' }, annotations: { [name]: 'a' } };
   const data = { [name]: 'a' };
   const made = await api.call(`POST ${DEFAULT}/configmaps`, { body: { metadata, data, binaryData: { b: '' } } });
@@ -63,14 +63,14 @@ test.each(['constructor', 'toString', 'valueOf'])('%s is a name like any other i
   expect(await status(`POST ${DEFAULT}/serviceaccounts/default/token`, { spec })).toBe(400);
 });
 
-test.each(['constructor', '__proto__'])('%s is a name like any other in headers', async (name) => {
+test.each(['constructor', '__proto__'])('%s is an ordinary header name', async (name) => {
   const headers = { 'impersonate-user': 'jane', [`impersonate-extra-${name}`]: 'a' };
   const { json } = await api.call('POST /apis/authentication.k8s.io/v1/selfsubjectreviews', { body: {}, headers });
   expect(Object.entries(json.status.userInfo.extra)).toEqual([[name, ['a']]]);
   expect(await status(`PATCH ${DEFAULT}/serviceaccounts/default`, {}, { 'content-type': name })).toBe(415);
 });
 
-test('the path of a scale leads into the object, not into the prototype of all objects', async () => {
+test('a scale path cannot reach Object.prototype', async () => {
   const scale = { specReplicasPath: '.spec.constructor.prototype.replicas', statusReplicasPath: '.status.replicas' };
   const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
   const version = { name: 'v1', served: true, storage: true, schema, subresources: { scale } };

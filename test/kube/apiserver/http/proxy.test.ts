@@ -71,8 +71,8 @@ async function stored(what: string, name: string, { labels, ...rest }: Record<st
   await client.close();
 }
 
-describe('proxies of objects', () => {
-  test('a service: method, path, query, body and answer go through; our credentials do not', async () => {
+describe('the proxy subresource', () => {
+  test('forwards method, path, query, body and response of a Service, but no credentials', async () => {
     const port = await listening(
       createServer((request, response) => {
         const chunks: Buffer[] = [];
@@ -108,7 +108,7 @@ describe('proxies of objects', () => {
     expect((await api.call('GET /api/v1/namespaces/default/services/http:echo:80/proxy/')).json.url).toBe('/');
   });
 
-  test('links of a page lead through the proxy', async () => {
+  test('rewrites the links of a page to go through the proxy', async () => {
     const page = '<a class=x href="/a/b">/c</a><img src=/d.png><a href="//other/e"></a><a href="f"></a><p';
     const port = await listening(
       createServer((_, response) => {
@@ -124,7 +124,7 @@ describe('proxies of objects', () => {
     );
   });
 
-  test('what a client is believed by stays here, also where a WebSocket carries its token among the subprotocols', async () => {
+  test('strips client credentials, also a token in WebSocket subprotocols', async () => {
     const heard: IncomingHttpHeaders[] = [];
     const port = await listening(
       createServer((request, response) => void response.end(String(heard.push(request.headers)))).on(
@@ -162,7 +162,7 @@ describe('proxies of objects', () => {
     }
   });
 
-  test('a service whose answer cannot be passed on: 503, and the server goes on', async () => {
+  test('returns 503 for a response that cannot be forwarded, and the server keeps running', async () => {
     const strange = createTcpServer((socket) => {
       socket.on('error', () => {}).once('data', () => socket.end('HTTP/1.1 099 x\r\ncontent-length: 0\r\n\r\n'));
     });
@@ -173,7 +173,7 @@ describe('proxies of objects', () => {
     expect(answer.json).toMatchObject({ code: 503, reason: 'ServiceUnavailable' });
   });
 
-  test('nobody there: 503; no such service: 404; no such port: 503', async () => {
+  test('returns 503 without a backend or for an unknown port, and 404 for an unknown Service', async () => {
     await service('gone', 1);
     const proxy = (name: string) => api.call(`GET /api/v1/namespaces/default/services/${name}/proxy/`);
     expect((await proxy('gone')).json).toMatchObject({ code: 503, reason: 'ServiceUnavailable' });
@@ -187,14 +187,14 @@ describe('proxies of objects', () => {
   });
 });
 
-describe('where a Service may lead', () => {
+describe('allowed targets of a Service', () => {
   const path = (name: string) => `GET /api/v1/namespaces/default/services/${name}/proxy/`;
   const make = (name: string, spec: object) =>
     api.call('POST /api/v1/namespaces/default/services', {
       body: { apiVersion: 'v1', kind: 'Service', metadata: { name }, spec },
     });
 
-  test('its proxy goes to its pods alone: no other name, no address that somebody wrote there', async () => {
+  test('its proxy reaches only its pods, not external names or addresses written by users', async () => {
     let calls = 0;
     const port = await listening(createServer((_, response) => void response.end(String(calls++))));
     const ports = [{ port }];
@@ -213,7 +213,7 @@ describe('where a Service may lead', () => {
     expect((await api.call(path('real'))).text).toBe('0');
   });
 
-  test('a group of the API is sent by it to other machines, not to this one under whatever name', async () => {
+  test('an APIService may point at other machines, but not at this one under any name', async () => {
     let calls = 0;
     const port = await listening(createServer().on('connection', () => void calls++));
     const ports = [{ port }];
@@ -247,7 +247,7 @@ describe('where a Service may lead', () => {
 });
 
 describe('aggregation', () => {
-  test('another server answers for a group: found, believed, missed when it goes', async () => {
+  test('an aggregated server is discovered, trusts the front proxy, and is marked unavailable when it stops', async () => {
     const ca = makeCertificate({ commonName: 'ext-ca', isCa: true });
     const own = makeCertificate({ commonName: 'ext', hosts: ['ext.default.svc'], issuer: ca, usages: ['server'] });
     const server = createSecureServer({ ...own, requestCert: true, rejectUnauthorized: false }, (request, response) => {
@@ -311,7 +311,7 @@ describe('aggregation', () => {
     expect((await api.call('GET /apis/ext.example.com/v1/things')).status).toBe(503);
   });
 
-  test('a service that is not there: its condition says so, and requests are 503', async () => {
+  test('an APIService without its Service has a failed condition, and requests are 503', async () => {
     const body = {
       apiVersion: 'apiregistration.k8s.io/v1',
       kind: 'APIService',

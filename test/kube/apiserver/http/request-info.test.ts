@@ -11,7 +11,7 @@ function parse(line: string) {
   return [verb, `${group}/${version}`, resource, subresource, namespace, name, rest].join(' ').trimEnd();
 }
 
-describe('what a request is about', () => {
+describe('request info parsing', () => {
   test.each([
     ['GET /api/v1/pods', 'list /v1 pods'],
     ['GET /api/v1/pods?watch=true', 'watch /v1 pods'],

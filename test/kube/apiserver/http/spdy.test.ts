@@ -92,7 +92,7 @@ async function serve(): Promise<{ client: Client; streams: SpdyStream[]; ended: 
   return { client, streams, ended };
 }
 
-test('frames are the same wherever their bytes are torn', () => {
+test('SPDY frames parse the same however their bytes are split', () => {
   const bytes = Buffer.concat([
     dataFrame(1, 0, Buffer.from('hello')),
     controlFrame(PING, 0, uint32(7)),
@@ -121,7 +121,7 @@ test('frames are the same wherever their bytes are torn', () => {
   );
 });
 
-test('what is written to a client that has gone harms nobody', async () => {
+test('writing to a disconnected SPDY client is harmless', async () => {
   const [socket, client] = await sockets();
   const streams: SpdyStream[] = [];
   const ended = new SpdyConnection(socket, (stream) => void streams.push(stream)).run();
@@ -137,14 +137,14 @@ test('what is written to a client that has gone harms nobody', async () => {
   await ended;
 });
 
-test('the dictionary is the one of the protocol', async () => {
+test('the SPDY header dictionary matches the specification', async () => {
   expect(DICTIONARY).toHaveLength(1423);
   // A zlib stream names the dictionary by its checksum.
   const block = await new Client((await sockets())[0]).block(Buffer.alloc(4));
   expect(block.subarray(2, 6).toString('hex')).toBe('e3c6a7c2');
 });
 
-test('a stream: headers, bytes both ways, each direction ended by itself', async () => {
+test('a SPDY stream carries headers and bytes both ways, and each direction closes separately', async () => {
   const { client, streams } = await serve();
   await client.open(1, { streamtype: 'data', port: '80' });
   await client.open(3, { StreamType: 'error', port: '80' }, FLAG_FIN);
@@ -169,7 +169,7 @@ test('a stream: headers, bytes both ways, each direction ended by itself', async
   expect(Buffer.concat(plain)).toEqual(Buffer.alloc(8));
 });
 
-test('a reset ends a stream, on either side; pings come back; what is unknown is passed over', async () => {
+test('a SPDY reset from either side ends a stream, pings are answered, unknown frames are skipped', async () => {
   const { client, streams } = await serve();
   await client.open(1, {});
   await client.open(3, {});
@@ -184,7 +184,7 @@ test('a reset ends a stream, on either side; pings come back; what is unknown is
   expect(client.control(RST_STREAM).map(({ body }) => body.readUInt32BE(0))).toEqual([3]);
 });
 
-test('thousands of streams: as many as may are served, others refused', async () => {
+test('SPDY streams beyond the limit are refused', async () => {
   const { client, streams } = await serve();
   for (let i = 0; i < 2500; i++) await client.open(2 * i + 1, { port: '80' });
   await until(() => client.control(RST_STREAM).length === 500, 'refusals');
@@ -195,7 +195,7 @@ test('thousands of streams: as many as may are served, others refused', async ()
   await until(() => streams.length === 2001, 'a place for another');
 });
 
-test('a stream that nobody reads holds the connection back', async () => {
+test('an unread SPDY stream applies backpressure to the connection', async () => {
   const { client, streams } = await serve();
   await client.open(1, {});
   const block = dataFrame(1, 0, Buffer.alloc(1_000_000));
@@ -210,7 +210,7 @@ test('a stream that nobody reads holds the connection back', async () => {
   await until(() => size === 40_000_000, 'all of it');
 });
 
-test('a client that goes while a stream is full takes its streams with it', async () => {
+test('a SPDY client that disconnects while a stream is full closes all its streams', async () => {
   const { client, streams, ended } = await serve();
   await client.open(1, {});
   for (let i = 0; i < 20; i++) client.socket.write(dataFrame(1, 0, Buffer.alloc(1_000_000)));
@@ -220,7 +220,7 @@ test('a client that goes while a stream is full takes its streams with it', asyn
   await ended;
 });
 
-test('who pings and does not read is not served for ever', async () => {
+test('a SPDY client that pings without reading gets backpressure', async () => {
   const { client } = await serve();
   client.socket.pause();
   const pings = Buffer.concat(Array.from({ length: 100_000 }, () => controlFrame(PING, 0, uint32(1))));
@@ -228,7 +228,7 @@ test('who pings and does not read is not served for ever', async () => {
   expect(await settled(() => client.socket.writableLength)).toBeGreaterThan(10_000_000);
 });
 
-describe('hostile input ends the connection', () => {
+describe('malformed SPDY input ends the connection', () => {
   const syn = (id: number, block: Buffer) => controlFrame(SYN_STREAM, 0, uint32(id, 0), Buffer.alloc(2), block);
   const headers = (plain: Buffer) => async (client: Client) => syn(1, await client.block(plain));
   test.each<[string, (client: Client) => Buffer | Promise<Buffer>, RegExp]>([
@@ -249,7 +249,7 @@ describe('hostile input ends the connection', () => {
   });
 });
 
-test('ports are forwarded by pairs of streams; what is no pair is reset', async () => {
+test('port-forward uses pairs of SPDY streams, and resets unpaired ones', async () => {
   const [socket, client] = await sockets();
   const dialled: number[] = [];
   const over = forwardOverSpdy(socket, async (port) => {

@@ -5,7 +5,7 @@ import { Plane } from '../../support/plane.js';
 const MAPS = '/api/v1/namespaces/default/configmaps';
 const map = (name: string) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name } });
 
-test('two of three members are gone: errors that clients try again, nothing half written, and all is well when they are back', async () => {
+test('losing two of three members gives retryable errors and no partial writes, and the API recovers', async () => {
   const plane = await Plane.start('cluster');
   const api = new ApiClient(plane);
   const { cluster } = plane.store;

@@ -78,7 +78,7 @@ describe.skipIf(missing('keel'))('the only member of the store is killed', () =>
     await cluster?.dispose();
   });
 
-  test.each(['get', 'list', 'create', 'put', 'patch', 'delete', 'watch'])('%s: a Status that says why', (name) => {
+  test.each(['get', 'list', 'create', 'put', 'patch', 'delete', 'watch'])('%s: a Status gives the reason', (name) => {
     const { status, json, headers } = answers[name]!;
     expect([503, 504]).toContain(status);
     expect(headers['content-type']).toBe('application/json');
@@ -91,26 +91,26 @@ describe.skipIf(missing('keel'))('the only member of the store is killed', () =>
     expect(headers['retry-after']).toBe(again === undefined ? undefined : String(again));
   });
 
-  test('what needs no store is answered', () => {
+  test('requests that need no store are answered', () => {
     expect(answers['list of any age']!.status).toBe(200);
     expect(answers['list of any age']!.json.items.map((one: any) => one.metadata.name)).toContain('read');
     expect([answers.version!.status, answers.readyz!.status]).toEqual([200, 500]);
     expect(answers.readyz!.text).toContain('[-]etcd failed');
   });
 
-  test('nobody waits longer than the store is asked', () => {
+  test("no request waits longer than the store's timeout", () => {
     expect(slowest).toBeGreaterThan(1000);
     expect(slowest).toBeLessThan(15_000);
   });
 
-  test('kubectl tells it', needs('kubectl'), () => {
+  test('kubectl prints the error', needs('kubectl'), () => {
     expect([kubectl!.removed.code, kubectl!.removed.stderr]).toEqual([
       1,
       'Error from server (Timeout): Timeout: context deadline exceeded\n',
     ]);
   });
 
-  test('it comes back: all is well again without a restart, and nothing is half written', async () => {
+  test('the API recovers without a restart or partial writes when the member returns', async () => {
     expect(watch.ended, 'watches are only quiet meanwhile').toBeNull();
     await cluster.restart('m1');
     await until(async () => (await api.call('GET /readyz')).status === 200, 'readiness');

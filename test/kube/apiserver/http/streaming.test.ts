@@ -113,7 +113,7 @@ async function open(path: string, subprotocols = ['v5.channel.k8s.io'], headers 
 
 const command = (...words: string[]) => words.map((word) => `command=${encodeURIComponent(word)}`).join('&');
 
-test('20 MB through a command and back; its errors apart, its status told', async () => {
+test('exec echoes 20 MB, with separate stderr and an exit status', async () => {
   const bytes = randomBytes(20 * 1024 * 1024);
   const digest = (of: Buffer) => createHash('sha256').update(of).digest('hex');
   const ended = await shell('cat; echo done >&2; exit 3', Readable.from(chunks(bytes), { objectMode: false }));
@@ -131,7 +131,7 @@ function* chunks(bytes: Buffer): Generator<Buffer> {
   for (let at = 0; at < bytes.length; at += 100_000) yield bytes.subarray(at, at + 100_000);
 }
 
-test('a terminal: one output, and its sizes', async () => {
+test('exec with a terminal has one output stream, and can be resized', async () => {
   const terminal = Object.assign(new PassThrough(), { rows: 24, columns: 80 });
   await new Exec(config).exec(namespace, 'p', 'c', ['sleep', '60'], terminal, null, new PassThrough(), true);
   await until(() => agent.sizes.includes('80x24'), 'the first size');
@@ -140,7 +140,7 @@ test('a terminal: one output, and its sizes', async () => {
   await until(() => agent.sizes.includes('80x50'), 'the next size');
 });
 
-test('older subprotocols: none, base64, and bytes that come as text', async () => {
+test('exec supports older subprotocols: none, base64, and bytes in text messages', async () => {
   const path = `p/exec?stdin=true&stdout=true&${command('sh', '-c', 'read a; echo "got $a"; exit 3')}`;
   for (const protocols of [[], ['channel.k8s.io']]) {
     const { socket, heard, closed } = await open(path, protocols);
@@ -157,7 +157,7 @@ test('older subprotocols: none, base64, and bytes that come as text', async () =
   expect(JSON.parse(text(3)).reason).toBe('NonZeroExitCode');
 });
 
-test('watches over a WebSocket: an event is a message', async () => {
+test('a watch over a WebSocket sends one message per event', async () => {
   const { socket, closed } = await open('?watch=true&fieldSelector=metadata.name=done&timeoutSeconds=1', [
     'x.example.com',
   ]);
@@ -170,7 +170,7 @@ test('watches over a WebSocket: an event is a message', async () => {
   expect(events[0]).toMatchObject({ type: 'ADDED', object: { metadata: { name: 'done' } } });
 });
 
-test('who reads slowly holds the command back, and who goes away ends it', async () => {
+test('a slow exec client applies backpressure, and a disconnect ends the command', async () => {
   await endAll();
   const { socket } = await open(`p/exec?stdout=true&${command('head', '-c', '1000000000', '/dev/zero')}`);
   socket.pause();
@@ -187,7 +187,7 @@ async function endAll(): Promise<void> {
   await until(() => agent.children.size === 0, 'commands have ended');
 }
 
-test('a command that ends while its client is leaving ends nothing else', async () => {
+test('a command that ends while its client disconnects affects nothing else', async () => {
   const { socket, heard, closed } = await open(`p/exec?stdout=true&${command('sh', '-c', 'echo go; sleep 60')}`);
   await until(() => heard.has(1), 'it runs');
   const [child] = agent.children;
@@ -204,7 +204,7 @@ test('a command that ends while its client is leaving ends nothing else', async 
   await closed;
 });
 
-test('a command that does not read holds the client back', async () => {
+test('a command that does not read applies backpressure to the client', async () => {
   const { socket, heard, closed } = await open(
     `p/exec?stdin=true&stdout=true&${command('sh', '-c', 'read a; echo go; sleep 60')}`,
   );
@@ -218,7 +218,7 @@ test('a command that does not read holds the client back', async () => {
   await until(() => agent.children.size === 0, 'the command has ended');
 });
 
-test('attach: input and output of the container, which outlives it', async () => {
+test("attach carries a container's input and output, and the container outlives the session", async () => {
   const [stdout, stdin] = [sink(), new PassThrough()];
   const socket = await new Attach(config).attach(namespace, 'p', 'c', stdout, null, stdin, false);
   await until(() => agent.console.attached === 1, 'attached');
@@ -250,7 +250,7 @@ test('port-forward over channels: bytes both ways, half-closed, refused', async 
   expect(String(heard.get(1)!.subarray(2))).toMatch(/^error forwarding port 1: .*ECONNREFUSED/);
 });
 
-test('refusals come before the upgrade, in words', async () => {
+test('stream requests are refused before the upgrade, with a message', async () => {
   const refusal = async (path: string, subprotocols?: string[], headers?: object) =>
     await open(path, subprotocols, headers).then(
       () => 'accepted',
@@ -271,7 +271,7 @@ test('refusals come before the upgrade, in words', async () => {
   );
 });
 
-test('who may only read may not enter; without an upgrade there is no answer', async () => {
+test('streams are refused for read-only users and for requests without an upgrade', async () => {
   const rbac = config.makeApiClient(RbacAuthorizationV1Api);
   const bind = async (user: string, role: string, kind: string) =>
     await rbac.createNamespacedRoleBinding({
@@ -305,7 +305,7 @@ test('who may only read may not enter; without an upgrade there is no answer', a
   }
 });
 
-test('the end of a node is told to who is connected', async () => {
+test('connected stream clients are told when their node stops', async () => {
   const sleeping = await open(`p/exec?stdout=true&${command('sleep', '60')}`);
   const forwarding = await open(`p/portforward?ports=${port}`);
   await until(() => agent.children.size === 1, 'it runs');

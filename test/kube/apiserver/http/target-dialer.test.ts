@@ -17,7 +17,7 @@ const node = (runtime: string, podCIDR?: string): Node =>
 
 const pod = (podIP: string): Pod => ({ metadata: { name: 'p' }, status: { podIP } }) as unknown as Pod;
 
-describe('where the server goes on a word in an object', () => {
+describe('targets that objects make the server dial', () => {
   test.each([
     ['127.0.0.1', 'this machine itself'],
     ['127.244.0.5', 'this machine itself'],
@@ -33,23 +33,23 @@ describe('where the server goes on a word in an object', () => {
     ['10.100.0.1', 'where nothing runs'],
     ['::ffff:10.244.3.4', 'where nothing runs'],
     ['192.168.1.5', 'the API server itself'],
-  ])('not to an endpoint at %s', (host, why) => {
+  ])('an endpoint at %s is refused', (host, why) => {
     expect(() => ways.address(host, 6443)).toThrow(why);
   });
 
-  test('to an endpoint on another machine, and to another port of an address that it has', () => {
+  test("an endpoint on another machine, or on another port of the server's address, is allowed", () => {
     expect(ways.address('192.168.1.6', 6443)).toMatchObject({ host: '192.168.1.6', port: 6443 });
     expect(ways.address('192.168.1.5', 443)).toMatchObject({ host: '192.168.1.5', port: 443 });
   });
 
-  test('to a webhook of this machine by its URL, but not to the API server or where nobody is', () => {
+  test('a local webhook URL is allowed, but not the API server, an unused pod address or a link-local one', () => {
     expect(ways.url('127.0.0.1', 9443)).toMatchObject({ host: '127.0.0.1', port: 9443 });
     expect(() => ways.url('127.0.0.1', 6443)).toThrow('the API server itself');
     expect(() => ways.url('10.244.0.1', 443)).toThrow('where nothing runs');
     expect(() => ways.url('169.254.7.7', 443)).toThrow('own link');
   });
 
-  test('to pods that are real, at their own address; never to simulated ones and those of nodes that are gone', () => {
+  test('real pods are dialed at their own address; simulated pods and those of deleted nodes are not', () => {
     expect(ways.pod(pod('10.244.0.9'), node('containerd://2'), 80)).toMatchObject({ host: '10.244.0.9', port: 80 });
     const beside = node('process://1', '127.244.1.0/24');
     expect(ways.pod(pod('127.244.1.7'), beside, 80)).toMatchObject({ host: '127.244.1.7' });

@@ -41,11 +41,11 @@ test.each<[string, () => Promise<unknown>]>([
       await client.call({ url: `https://${HOST}:${port}/`, caBundle }, 10, {}).finally(() => client.stop());
     },
   ],
-])('%s that speaks another protocol all at once has failed', async (_, ask) => {
+])('%s that switches protocols unasked counts as failed', async (_, ask) => {
   await expect(ask()).rejects.toThrow('another protocol');
 });
 
-test('a probe takes it for the status that it is', async () => {
+test('a probe treats an unrequested upgrade as its HTTP status', async () => {
   const access = { host: HOST, ports: new Map(), run: () => Promise.reject(new Error('not here')) };
   expect(await httpGet({ port, scheme: 'HTTPS' }, access, 5000)).toBe(101);
 });

@@ -60,7 +60,7 @@ function suite(kind: PlaneStore): void {
   describe('sendInitialEvents', () => {
     const INITIAL = 'watch=true&sendInitialEvents=true&resourceVersionMatch=NotOlderThan';
 
-    test('all that is there, a marked bookmark of that state, then what happens', async () => {
+    test('sends the current objects, a bookmark that marks their end, then changes', async () => {
       const leases = await space();
       let last = 0;
       for (const name of ['a', 'b', 'c']) last = await put(leases, name, 1);
@@ -81,13 +81,13 @@ function suite(kind: PlaneStore): void {
       expect(Math.max(...versions)).toBe(last);
     });
 
-    test('of nothing: the bookmark alone', async () => {
+    test('sends only the bookmark for an empty list', async () => {
       const lines = await watch(`${await space()}?${INITIAL}&allowWatchBookmarks=true`);
       await lines.count(1);
       expect(said(lines)).toEqual(['BOOKMARK']);
     });
 
-    test('goes on from the bookmark of an earlier one without a gap', async () => {
+    test("resumes from an earlier watch's bookmark without a gap", async () => {
       const leases = await space();
       await put(leases, 'a', 1);
       const first = await watch(`${leases}?${INITIAL}&allowWatchBookmarks=true`);
@@ -103,7 +103,7 @@ function suite(kind: PlaneStore): void {
       expect(said(atLeast)).toEqual(['ADDED a', 'ADDED b', 'BOOKMARK']);
     });
 
-    test('with selectors, version 0, and without bookmarks there is no mark', async () => {
+    test('works with selectors and version 0, and sends no end marker without bookmarks', async () => {
       const leases = await space();
       await put(leases, 'a', 1);
       await put(leases, 'b', 2);
@@ -122,7 +122,7 @@ function suite(kind: PlaneStore): void {
       expect(said(none)).toEqual(['ADDED c']);
     });
 
-    test('a version that is to come is waited for, and is the state at least', async () => {
+    test('waits for a future resourceVersion, and sends a state at least as new', async () => {
       const leases = await space();
       const now = await put(leases, 'a', 1);
       const wanted = now + 10;
@@ -155,7 +155,7 @@ function suite(kind: PlaneStore): void {
     });
   });
 
-  test('a bookmark before its time is over, for who wants bookmarks', async () => {
+  test('sends a bookmark before the timeout, if bookmarks are allowed', async () => {
     const leases = await space();
     const before = await put(leases, 'a', 1);
     // Not while it is watched: a write may take longer than that lasts.
@@ -170,8 +170,8 @@ function suite(kind: PlaneStore): void {
     expect(Number(wants.events[1].object.metadata.resourceVersion)).toBeGreaterThanOrEqual(last);
   });
 
-  describe('versions of a list', () => {
-    test('newest, any, at least, exactly', async () => {
+  describe('resourceVersion of a list', () => {
+    test('selects the newest, any, a not-older or the exact state', async () => {
       const leases = await space();
       const first = await put(leases, 'a', 1);
       const second = await put(leases, 'a', 2);
@@ -207,7 +207,7 @@ function suite(kind: PlaneStore): void {
       expect(json.message).toMatch(message);
     });
 
-    test('one from the future is waited for, and then not there', async () => {
+    test('is waited for if it is in the future, then reported as too large', async () => {
       const leases = await space();
       const answers = await Promise.all(
         [
@@ -228,8 +228,8 @@ function suite(kind: PlaneStore): void {
     });
   });
 
-  describe('pages', () => {
-    test('are of one state whatever is written meanwhile, and nothing is twice or missing', async () => {
+  describe('list pages', () => {
+    test('show one revision despite concurrent writes, without duplicates or gaps', async () => {
       const leases = await space();
       for (let i = 10; i < 30; i++) await put(leases, `p${i}`, 0);
       const seen: string[] = [];
@@ -257,7 +257,7 @@ function suite(kind: PlaneStore): void {
       ]);
     });
 
-    test('a token whose state is gone: 410 with one that goes on in the present', async () => {
+    test('return 410 for an expired token, with a token that continues at the current revision', async () => {
       const leases = await space();
       for (let i = 10; i < 16; i++) await put(leases, `p${i}`, 0);
       const first = (await api.call(`GET ${leases}?limit=2`)).json;
@@ -284,7 +284,7 @@ function suite(kind: PlaneStore): void {
       ]);
     });
 
-    test('with a selector they are full as long as there is something, and tell no remainder', async () => {
+    test('are filled despite a selector, and have no remainingItemCount', async () => {
       const leases = await space();
       for (let i = 10; i < 30; i++) await put(leases, `p${i}`, i % 5);
       const first = (await api.call(`GET ${leases}?limit=3&labelSelector=n%3D2`)).json;
@@ -298,11 +298,11 @@ function suite(kind: PlaneStore): void {
   });
 }
 
-describe('over a member of our own', () => suite('embedded'));
-describe('over a real etcd', needs('etcd'), () => suite('etcd'));
+describe('on an embedded member', () => suite('embedded'));
+describe('on a real etcd', needs('etcd'), () => suite('etcd'));
 
-describe('a watch from before what is remembered', () => {
-  test('by a server that came after the compaction: one ERROR event, the end, and a list mends it', async () => {
+describe('a watch from a compacted revision', () => {
+  test('on a server started after the compaction sends one ERROR event and ends; a relist recovers', async () => {
     const first = await Plane.start();
     const api = new ApiClient(first);
     const leases = '/apis/coordination.k8s.io/v1/namespaces/default/leases';

@@ -42,7 +42,7 @@ async function put(maps: string, name: string, data: object = {}, labels: object
 const said = (lines: WatchLines) =>
   lines.events.map(({ type, object }) => `${type} ${object.metadata.name ?? ''}`.trim());
 
-test('without a version: what is there, then what happens; deletions show the object as it was', async () => {
+test('a watch without a resourceVersion sends the state, then changes; deletions carry the last state', async () => {
   const maps = await space();
   await put(maps, 'a', { x: '1' });
   const lines = await watch(`${maps}?watch=true`);
@@ -59,7 +59,7 @@ test('without a version: what is there, then what happens; deletions show the ob
   expect(Number(gone.metadata.resourceVersion)).toBeGreaterThan(Number(version));
 });
 
-test('from the version of a list: nothing twice, nothing missed', async () => {
+test("a watch from a list's resourceVersion repeats and misses nothing", async () => {
   const maps = await space();
   await put(maps, 'before');
   const { json } = await api.call(`GET ${maps}`);
@@ -70,7 +70,7 @@ test('from the version of a list: nothing twice, nothing missed', async () => {
   expect(said(lines)).toEqual(['ADDED between', 'ADDED after']);
 });
 
-test('selectors: an object comes and goes as it changes', async () => {
+test('a watch with selectors adds and deletes an object as it starts and stops matching', async () => {
   const maps = await space();
   const lines = await watch(`${maps}?watch=true&labelSelector=on`);
   await put(maps, 'a');
@@ -86,7 +86,7 @@ test('selectors: an object comes and goes as it changes', async () => {
   expect(said(one)).toEqual(['ADDED b']);
 });
 
-test('sendInitialEvents: the state, a bookmark that ends it, then what happens', async () => {
+test('a watch with sendInitialEvents sends the state, an end bookmark, then changes', async () => {
   const maps = await space();
   await put(maps, 'a');
   const query = 'watch=true&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true';
@@ -107,7 +107,7 @@ test('sendInitialEvents: the state, a bookmark that ends it, then what happens',
   );
 });
 
-test('as a Table the headings come once', async () => {
+test('a watch as a Table sends the column definitions once', async () => {
   const maps = await space();
   await put(maps, 'a');
   const lines = await watch(`${maps}?watch=true`, { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' });
@@ -122,7 +122,7 @@ test('as a Table the headings come once', async () => {
   expect(tables[1].rows[0].object).toMatchObject({ kind: 'PartialObjectMetadata', metadata: { name: 'b' } });
 });
 
-test('of metadata alone, and of a bookmark in that form', async () => {
+test('a metadata-only watch sends objects and bookmarks in that form', async () => {
   const maps = await space();
   await put(maps, 'a', { x: '1' });
   const accept = 'application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io';
@@ -133,14 +133,14 @@ test('of metadata alone, and of a bookmark in that form', async () => {
   expect(lines.events[0].object.data).toBeUndefined();
 });
 
-test('timeoutSeconds ends it cleanly', async () => {
+test('timeoutSeconds ends a watch cleanly', async () => {
   const maps = await space();
   const lines = await watch(`${maps}?watch=true&timeoutSeconds=1`);
   await lines.until(({ ended }) => ended !== null);
   expect([lines.ended, lines.events]).toEqual(['clean', []]);
 });
 
-test('a version that was compacted away: one event tells it, and the watch ends', async () => {
+test('a watch from a compacted resourceVersion sends one error event and ends', async () => {
   const maps = await space();
   const old = await put(maps, 'a');
   for (let i = 0; i < 3; i++) await put(maps, 'a', { i: String(i) });
@@ -157,7 +157,7 @@ test('a version that was compacted away: one event tells it, and the watch ends'
   expect(Number(old)).toBeGreaterThan(1);
 });
 
-test('one that is read slowly gets everything in the end', async () => {
+test('a slowly read watch eventually delivers every event', async () => {
   const maps = await space();
   const big = 'x'.repeat(200_000);
   for (let i = 0; i < 20; i++) await put(maps, `m${i}`, { big });
@@ -181,7 +181,7 @@ test('one that is read slowly gets everything in the end', async () => {
   outgoing.destroy();
 });
 
-test('the end of the server ends watches cleanly', async () => {
+test('stopping the server ends watches cleanly', async () => {
   const other = await Plane.start();
   const client = new ApiClient(other);
   const lines = await client.watch('/api/v1/namespaces?watch=true');

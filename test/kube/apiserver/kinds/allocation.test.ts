@@ -80,7 +80,7 @@ function service(name: string, members: Record<string, unknown>): KubeObject {
   return object;
 }
 
-describeBackends('addresses and ports', (backendKind) => {
+describeBackends('cluster IPs and node ports', (backendKind) => {
   let backend: TestStore;
   let one: ApiServer;
   let two: ApiServer;
@@ -102,7 +102,7 @@ describeBackends('addresses and ports', (backendKind) => {
     two = new ApiServer(backend.endpoint, prefix);
   });
 
-  test('are given, recorded, and come back when the Service goes', async () => {
+  test('are allocated, recorded, and released with the Service', async () => {
     const made = await one.create('a', { 'spec.type': 'NodePort' });
     const { clusterIP, clusterIPs, ports } = made.spec;
     expect(clusterIP).toMatch(/^10\.9\.8\.([1-9]|1[0-4])$/);
@@ -113,7 +113,7 @@ describeBackends('addresses and ports', (backendKind) => {
     expect(await one.records()).toEqual([]);
   });
 
-  test('are never given twice, however many ask at once of two servers', async () => {
+  test('are never allocated twice by concurrent requests to two servers', async () => {
     const names = Array.from({ length: 18 }, (_, i) => `s${i}`);
     const results = await Promise.allSettled(names.map((name, i) => (i % 2 === 0 ? one : two).create(name)));
     const given = results.flatMap((r) => (r.status === 'fulfilled' ? [r.value.spec.clusterIP] : []));
@@ -126,7 +126,7 @@ describeBackends('addresses and ports', (backendKind) => {
     expect(await one.records()).toHaveLength(14);
   });
 
-  test('may be chosen, but only free ones of the range', async () => {
+  test('may be requested if they are free and in range', async () => {
     await one.create('a', { 'spec.type': 'NodePort', 'spec.clusterIP': '10.9.8.3', 'spec.ports.0.nodePort': 31001 });
     const taken = await refused(two.create('b', { 'spec.clusterIP': '10.9.8.3' }));
     expect(taken.message).toBe(
@@ -145,7 +145,7 @@ describeBackends('addresses and ports', (backendKind) => {
     expect(await one.records()).toEqual(['10.9.8.3 a', '31001 a']);
   });
 
-  test('are given back by a create that fails, and not taken by a dry run', async () => {
+  test('are released by a failed create, and not taken by a dry run', async () => {
     await one.create('a');
     const before = await one.records();
     await refused(two.create('a'));
@@ -174,14 +174,14 @@ describeBackends('addresses and ports', (backendKind) => {
     expect(await two.records()).toEqual([`${again.spec.clusterIP} a`]);
   });
 
-  test('headless Services and aliases need none', async () => {
+  test('are not allocated for headless and ExternalName Services', async () => {
     const headless = await one.create('a', { 'spec.clusterIP': 'None' });
     expect(headless.spec.clusterIPs).toEqual(['None']);
     await one.create('b', { 'spec.type': 'ExternalName', 'spec.externalName': 'example.com' });
     expect(await one.records()).toEqual([]);
   });
 
-  test('one port of the nodes serves both protocols of a port', async () => {
+  test('one node port serves both protocols of a port', async () => {
     const ports = [
       { name: 'dns', port: 53, protocol: 'UDP', nodePort: 31002 },
       { name: 'dns-tcp', port: 53, protocol: 'TCP' },
@@ -190,16 +190,16 @@ describeBackends('addresses and ports', (backendKind) => {
     expect(made.spec.ports.map((port: { nodePort: number }) => port.nodePort)).toEqual([31002, 31002]);
   });
 
-  test('a local balancer gets a port for its health', async () => {
+  test('a LoadBalancer with local traffic policy gets a healthCheckNodePort', async () => {
     const made = await one.create('a', { 'spec.type': 'LoadBalancer', 'spec.externalTrafficPolicy': 'Local' });
     expect(made.spec.healthCheckNodePort).toBeGreaterThanOrEqual(31000);
     expect(await one.records()).toHaveLength(3);
   });
 
-  describe('are repaired:', () => {
+  describe('repair', () => {
     const LATER = () => Date.now() + 120_000;
 
-    test('what nobody holds is freed, but not while it is young', async () => {
+    test('frees unused allocations, except recent ones', async () => {
       const made = await one.create('a', { 'spec.type': 'NodePort' });
       const registry = new TestRegistry(backend.endpoint, { prefix: `/alloc${count - 1}` });
       const { addresses, ports } = storedAllocators(registry.registry);
@@ -220,7 +220,7 @@ describeBackends('addresses and ports', (backendKind) => {
       expect(await one.records()).toHaveLength(2);
     });
 
-    test('what a Service has and nobody recorded is recorded, what two have is told', async () => {
+    test('records missing allocations, and reports duplicates', async () => {
       const made = await one.create('a');
       const registry = new TestRegistry(backend.endpoint, { prefix: `/alloc${count - 1}` });
       const { addresses } = storedAllocators(registry.registry);

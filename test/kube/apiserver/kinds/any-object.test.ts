@@ -125,7 +125,7 @@ describe.each(kinds.map((kind) => [`${kind.kind} ${apiVersionOf(kind)}`, kind] a
     );
   });
 
-  test('takes anything of its shape', () => {
+  test('does not throw on any object of its schema', () => {
     check(
       fc.property(objectOf(kind), objectOf(kind), (object, old) => {
         for (const one of [object, old]) kind.setDefaults?.(one);
@@ -164,7 +164,7 @@ describe.each(kinds.map((kind) => [`${kind.kind} ${apiVersionOf(kind)}`, kind] a
     );
   });
 
-  test('takes an object with nothing in it', () => {
+  test('does not throw on an empty object', () => {
     const object: KubeObject = { apiVersion: apiVersionOf(kind), kind: kind.kind, metadata: {} };
     kind.setDefaults?.(object);
     expect(() => kind.cells?.(object, NOW)).not.toThrow();

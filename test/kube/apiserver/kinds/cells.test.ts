@@ -485,7 +485,7 @@ test.each(ROWS.map(([kind, body, ...cells]) => [kind, body, cells] as const))('%
   expect(rowsOf(kind, body)).toEqual(cells);
 });
 
-describe('a pod', () => {
+describe('the table row of a pod', () => {
   const waiting = (reason: string) => ({ name: 'c', state: { waiting: { reason } } });
   const ended = (terminated: object, more: object = {}) => ({ name: 'c', state: { terminated }, ...more });
   const running = { name: 'c', ready: true, state: { running: {} } };
@@ -654,7 +654,7 @@ describe('a pod', () => {
     expect(summarizePod(pod, NOW)).toEqual({ ready, status: word, restarts });
   });
 
-  test('has its place in wide columns, and a row condition when it is through', () => {
+  test('has the node and IP in wide columns, and a row condition once it has completed', () => {
     const pod = stored('Pod', {
       metadata: { creationTimestamp: BORN },
       spec: { containers: [CONTAINER], nodeName: 'n1', readinessGates: [{ conditionType: 'x' }] },

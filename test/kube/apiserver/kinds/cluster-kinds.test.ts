@@ -34,7 +34,7 @@ const EVENT = {
 };
 const DRIVERS = { spec: { drivers: [{ name: 'a.b', nodeID: 'x' }] } };
 
-describe('what is added', () => {
+describe('defaults of cluster kinds', () => {
   test.each<[kind: string, body: Members, added: object]>([
     ['Service', HEADLESS, { spec: { ipFamilies: ['IPv4', 'IPv6'], ipFamilyPolicy: 'RequireDualStack' } }],
     ['Service', withMembers(SERVICE, { 'spec.clusterIP': 'None' }), { spec: { ipFamilies: ['IPv4'] } }],
@@ -59,18 +59,18 @@ describe('what is added', () => {
         status: { conditions: [{ type: 'Enforced', status: 'False', reason: 'NotSupported' }] },
       },
     ],
-  ])('to a %s %j', (kind, body, added) => {
+  ])('are added to a %s %j', (kind, body, added) => {
     expect(created(kind, body)).toMatchObject(added);
   });
 
-  test('to the address of a balancer', () => {
+  test("are added to a load balancer's address", () => {
     const status = { loadBalancer: { ingress: [{ ip: '1.2.3.4' }] } };
     expect(stored('Service', { ...SERVICE, status }).status.loadBalancer.ingress).toEqual([
       { ip: '1.2.3.4', ipMode: 'VIP' },
     ]);
   });
 
-  test('times, when a status says something new', () => {
+  test('include timestamps when a status changes', () => {
     const now = '2026-03-01T10:00:00Z';
     const prepare = (name: string, old: Members, status: object) => {
       const object = stored(name, { ...old, status });
@@ -87,18 +87,18 @@ describe('what is added', () => {
     ]);
   });
 
-  test('nothing that an alias of a name has no use for', () => {
+  test('omit fields that an ExternalName Service does not use', () => {
     const alias = created('Service', withMembers(ALIAS, { 'spec.internalTrafficPolicy': 'Cluster' }));
     expect(alias.spec).toEqual({ ...ALIAS.spec, sessionAffinity: 'None' });
   });
 
-  test('no source that only the newer member may name', () => {
+  test('drop a dataSource that only dataSourceRef may name', () => {
     const claim = created('PersistentVolumeClaim', withMembers(CLAIM, { 'spec.dataSource': { kind: 'X', name: 'a' } }));
     expect(claim.spec).not.toHaveProperty('dataSource');
   });
 });
 
-describe('what is refused', () => {
+describe('validation of cluster kinds', () => {
   test.each<[kind: string, sample: Members, members: Members, ...refused: string[]]>([
     ['Service', SERVICE, { 'spec.clusterIPs': ['10.96.0.9'] }, 'spec.clusterIPs'],
     ['Service', SERVICE, { 'spec.ipFamilyPolicy': 'RequireDualStack' }, 'spec.ipFamilyPolicy'],
@@ -179,7 +179,7 @@ describe('what is refused', () => {
       { 'spec.limited.limitResponse.type': 'Reject' },
       'spec.limited.limitResponse.queuing',
     ],
-  ])('of a %s %j with %j', (kind, sample, members, ...refused) => {
+  ])('refuses a %s %j with %j', (kind, sample, members, ...refused) => {
     expect(refusals(kind, sample)).toEqual([]);
     expect(refusals(kind, withMembers(sample, members)).map((text) => text.split(': ')[0])).toEqual(refused);
   });
@@ -190,7 +190,7 @@ describe('what is refused', () => {
     ['CSINode', DRIVERS, { 'spec.drivers.0.nodeID': 'y' }, 'spec.drivers'],
     ['events.k8s.io/v1 Event', EVENT, { reason: 'Other' }, 'reason'],
     ['StorageClass', { provisioner: 'a/b' }, { volumeBindingMode: 'WaitForFirstConsumer' }, 'volumeBindingMode'],
-  ])('when a %s %j gets %j', (kind, old, members, refused) => {
+  ])('refuses to update a %s %j with %j', (kind, old, members, refused) => {
     expect(updateRefusals(kind, old, old)).toEqual([]);
     expect(updateRefusals(kind, old, withMembers(old, members)).map((text) => text.split(': ')[0])).toEqual([refused]);
   });
@@ -205,7 +205,7 @@ describe('what is refused', () => {
     ],
     ['Namespace', {}, { phase: 'Terminating' }, 'status.Phase'],
     ['CertificateSigningRequest', REQUEST, { conditions: [{ type: 'Approved', status: 'True' }] }, 'status.conditions'],
-  ])('as the status of a %s %j: %j', (kind, sample, status, refused) => {
+  ])('refuses for a %s %j the status %j', (kind, sample, status, refused) => {
     const errors =
       kindOf(kind).validateStatusUpdate?.(stored(kind, { ...sample, status }), created(kind, sample)) ?? [];
     expect(texts(errors).map((text) => text.split(': ')[0])).toEqual([refused]);
@@ -229,7 +229,7 @@ test.each<[kind: string, body: Members, warning: string]>([
     withMembers(VOLUME, { 'spec.persistentVolumeReclaimPolicy': 'Recycle' }),
     'spec.persistentVolumeReclaimPolicy: The Recycle',
   ],
-])('a %s %j is warned of', (kind, body, warning) => {
+])('a %s %j gets a warning', (kind, body, warning) => {
   const { warnings } = kindOf(kind);
   expect(warnings?.(make(kindOf(kind), body), null)).toEqual([expect.stringContaining(warning)]);
 });

@@ -11,7 +11,7 @@ test.each([
   '@hourly',
   '@every 1h30m',
   'TZ=Europe/Berlin 0 0 * * *',
-])('%s is a schedule', (schedule) => {
+])('%s is a valid cron schedule', (schedule) => {
   expect(checkSchedule(schedule)).toEqual([]);
 });
 
@@ -29,6 +29,6 @@ test.each([
   ['*/2/3 * * * *', 'too many slashes: */2/3'],
   ['@often', 'unrecognized descriptor: @often'],
   ['@every soon', 'failed to parse duration @every soon: time: invalid duration "soon"'],
-])('%j is none', (schedule, why) => {
+])('%j is an invalid cron schedule', (schedule, why) => {
   expect(checkSchedule(schedule)).toEqual([why]);
 });

@@ -34,19 +34,19 @@ const SPEC_DEFAULTS = {
   terminationGracePeriodSeconds: 30,
 };
 
-describe('pods', () => {
-  test('get what a pod needs', () => {
+describe('defaults of pods', () => {
+  test('fill in the required fields', () => {
     const pod = created('Pod', POD);
     expect(pod.spec).toEqual({ ...SPEC_DEFAULTS, enableServiceLinks: true });
     expect(pod.status).toEqual({ phase: 'Pending', qosClass: 'BestEffort' });
   });
 
-  test('end as soon as they may if their time is below zero', () => {
+  test('turn a negative grace period into the shortest one', () => {
     const pod = created('Pod', withMembers(POD, { 'spec.terminationGracePeriodSeconds': -5 }));
     expect(pod.spec.terminationGracePeriodSeconds).toBe(1);
   });
 
-  test('on the network of the node have its ports', () => {
+  test('set host ports with hostNetwork', () => {
     const pod = created(
       'Pod',
       withMembers(POD, { 'spec.hostNetwork': true, 'spec.containers.0.ports': [{ containerPort: 80 }] }),
@@ -54,7 +54,7 @@ describe('pods', () => {
     expect(pod.spec.containers[0].ports).toEqual([{ containerPort: 80, hostPort: 80, protocol: 'TCP' }]);
   });
 
-  test('that wait for a gate say so', () => {
+  test('mark a pod with scheduling gates as gated', () => {
     const pod = created('Pod', withMembers(POD, { 'spec.schedulingGates': [{ name: 'example.com/a' }] }));
     expect(pod.status.conditions).toMatchObject([{ type: 'PodScheduled', status: 'False', reason: 'SchedulingGated' }]);
   });
@@ -66,13 +66,13 @@ describe('pods', () => {
     ['registry:5000/nginx', 'Always'],
     ['registry:5000/nginx:1', 'IfNotPresent'],
     ['nginx@sha256:abc', 'IfNotPresent'],
-  ])('pull %s: %s', (image, policy) => {
+  ])('give the image %s the pull policy %s', (image, policy) => {
     expect(
       created('Pod', withMembers(POD, { 'spec.containers.0.image': image })).spec.containers[0].imagePullPolicy,
     ).toBe(policy);
   });
 
-  test('have probes, volumes and variables completed', () => {
+  test('complete probes, volumes and variables', () => {
     const pod = created('Pod', {
       spec: {
         containers: [
@@ -107,7 +107,7 @@ describe('pods', () => {
     ]);
   });
 
-  test('ask for what they are limited to, templates do not', () => {
+  test('copy limits to requests, but not in templates', () => {
     const limits = { cpu: '1', memory: '1Gi' };
     const body = { ...POD, spec: { containers: [{ ...CONTAINER, resources: { limits } }] } };
     expect(created('Pod', body).spec.containers[0].resources).toEqual({ limits, requests: limits });
@@ -126,11 +126,11 @@ describe('pods', () => {
     ['Guaranteed', [{ limits: { cpu: '1', memory: '1Gi' }, requests: { cpu: '1000m', memory: '1024Mi' } }]],
     ['Burstable', [{ limits: { cpu: '1', memory: '1Gi' }, requests: { cpu: '1', memory: '1Gi' } }, {}]],
     ['Burstable', [{ limits: { cpu: '2', memory: '1Gi' }, requests: { cpu: '1', memory: '1Gi' } }]],
-  ])('are %s with %j', (qos, resources) => {
+  ])('give the QoS class %s for %j', (qos, resources) => {
     expect(qosClassOf({ containers: resources.map((r) => ({ resources: r })) })).toBe(qos);
   });
 
-  test('have grace only where they run', () => {
+  test('grant a grace period only to pods that run on a node', () => {
     const grace = (body: object, asked?: number) => kindOf('Pod').graceSeconds?.(stored('Pod', body), asked);
     expect(grace({ spec: {} })).toBe(0);
     expect(grace({ spec: { nodeName: 'n', terminationGracePeriodSeconds: 7 } })).toBe(7);
@@ -140,8 +140,8 @@ describe('pods', () => {
   });
 });
 
-describe('workloads', () => {
-  test('a Deployment', () => {
+describe('defaults of workloads', () => {
+  test('a Deployment gets its defaults', () => {
     expect(created('Deployment', WORKLOAD).spec).toEqual({
       ...WORKLOAD.spec,
       replicas: 1,
@@ -153,7 +153,7 @@ describe('workloads', () => {
     expect(created('Deployment', withMembers(WORKLOAD, { 'spec.replicas': 0 })).spec.replicas).toBe(0);
   });
 
-  test('a DaemonSet counts its templates', () => {
+  test('a DaemonSet counts its template generations', () => {
     const kind = kindOf('DaemonSet');
     const annotation = 'deprecated.daemonset.template.generation';
     const set = created('DaemonSet', WORKLOAD);
@@ -172,7 +172,7 @@ describe('workloads', () => {
     expect(other.metadata.annotations?.[annotation]).toBe('2');
   });
 
-  test('a StatefulSet', () => {
+  test('a StatefulSet gets its defaults', () => {
     const set = created('StatefulSet', {
       spec: { ...STATEFUL.spec, volumeClaimTemplates: [{ metadata: { name: 'd' }, spec: {} }] },
     });
@@ -219,7 +219,7 @@ describe('workloads', () => {
     expect(created('Job', withMembers(JOB, { 'spec.parallelism': 3 })).spec.completions).toBeUndefined();
   });
 
-  test('a CronJob, but not what its Jobs get themselves', () => {
+  test('a CronJob gets its defaults, but not those of its Jobs', () => {
     const { spec } = created('CronJob', CRON_JOB);
     expect(spec.jobTemplate.spec).not.toHaveProperty('completions');
     expect(spec).toMatchObject({
@@ -238,14 +238,14 @@ test('a Job has the labels of its pods, unless it has its own', () => {
   expect(created('Job', { ...JOB, metadata: { labels: { a: 'b' } } }).metadata.labels).toEqual({ a: 'b' });
 });
 
-test('a StatefulSet whose author chose to roll chooses the partition, too', () => {
+test('a StatefulSet with an explicit RollingUpdate strategy gets no default partition', () => {
   const strategy = (updateStrategy: object | undefined) =>
     created('StatefulSet', withMembers(STATEFUL, { 'spec.updateStrategy': updateStrategy })).spec.updateStrategy;
   expect(strategy(undefined)).toEqual({ type: 'RollingUpdate', rollingUpdate: { partition: 0 } });
   expect(strategy({ type: 'RollingUpdate' })).toEqual({ type: 'RollingUpdate' });
 });
 
-describe('the rest', () => {
+describe('defaults of other kinds', () => {
   test.each<[string, object, object]>([
     [
       'Namespace',
@@ -301,20 +301,20 @@ describe('the rest', () => {
     expect(created(kind, body as Record<string, any>)).toMatchObject(expected);
   });
 
-  test('a Secret takes texts in and never gives them back', () => {
+  test('a Secret accepts stringData and never returns it', () => {
     const secret = created('Secret', { stringData: { a: 'ö', b: 'x' }, data: { a: 'eA==' } });
     expect(secret.data).toEqual({ a: Buffer.from('ö').toString('base64'), b: 'eA==' });
     expect(secret).not.toHaveProperty('stringData');
     expect(secret.type).toBe('Opaque');
   });
 
-  test('a node brings its own status, others do not', () => {
+  test('a Node keeps its status on create, other kinds do not', () => {
     expect(created('Node', { status: { phase: 'Running' } }).status).toMatchObject({ phase: 'Running' });
     expect(created('Deployment', { ...WORKLOAD, status: { replicas: 5 } }).status).toEqual({});
     expect(created('ReplicaSet', { ...WORKLOAD, status: { replicas: 5 } }).status).toEqual({ replicas: 0 });
   });
 
-  test('a certificate request stays as it was asked', () => {
+  test("a CertificateSigningRequest's spec is immutable", () => {
     const old = created('CertificateSigningRequest', { spec: { signerName: 'a.b/c' } });
     const next = make(kindOf('CertificateSigningRequest'), { spec: { signerName: 'x.y/z' } });
     kindOf('CertificateSigningRequest').prepareForUpdate?.(next, old);
@@ -322,8 +322,8 @@ describe('the rest', () => {
   });
 });
 
-describe('services', () => {
-  test('get types, ports and families', () => {
+describe('defaults of Services', () => {
+  test('set types, ports and IP families', () => {
     expect(created('Service', SERVICE).spec).toEqual({
       selector: { app: 'web' },
       ports: [{ port: 80, protocol: 'TCP', targetPort: 80 }],
@@ -353,7 +353,7 @@ describe('services', () => {
     return object.spec;
   };
 
-  test('keep what they were given when they are replaced', () => {
+  test('keep allocated values on a replace', () => {
     const given = withMembers(SERVICE, {
       'spec.type': 'NodePort',
       'spec.clusterIP': '10.96.0.7',
@@ -363,7 +363,7 @@ describe('services', () => {
     expect(spec).toMatchObject({ clusterIP: '10.96.0.7', clusterIPs: ['10.96.0.7'], ports: [{ nodePort: 30001 }] });
   });
 
-  test('keep the node port of a name, and stay headless', () => {
+  test("keep a named port's node port, and a headless clusterIP", () => {
     const given = withMembers(SERVICE, { 'spec.type': 'NodePort', 'spec.ports.0.nodePort': 30001 });
     const moved = withMembers(SERVICE, { 'spec.type': 'NodePort', 'spec.ports.0.port': 8080 });
     expect(update(given, moved).ports).toMatchObject([{ port: 8080, nodePort: 30001 }]);
@@ -373,7 +373,7 @@ describe('services', () => {
     expect(update(headless, SERVICE)).toMatchObject({ clusterIP: 'None', clusterIPs: ['None'] });
   });
 
-  test('lose what only their former type had', () => {
+  test('drop only the fields of the former type', () => {
     const given = withMembers(SERVICE, {
       'spec.type': 'NodePort',
       'spec.clusterIP': '10.96.0.7',
@@ -394,11 +394,11 @@ describe('services', () => {
   });
 });
 
-describe('two versions of one storage', () => {
+describe('kinds with two versions in one storage', () => {
   const v1 = kindOf('autoscaling/v1 HorizontalPodAutoscaler');
   const v2 = kindOf('autoscaling/v2 HorizontalPodAutoscaler');
 
-  test('an autoscaler of v1 is stored as v2 and comes back', () => {
+  test('a v1 autoscaler round-trips through v2', () => {
     const object = make(v1, { spec: { ...HPA.spec, minReplicas: 1, targetCPUUtilizationPercentage: 50 } });
     const stored = v1.toStored!(object);
     expect(stored).toMatchObject({
@@ -413,7 +413,7 @@ describe('two versions of one storage', () => {
     expect(v1.fromStored!(stored)).toEqual(object);
   });
 
-  test('what v1 cannot say travels in annotations', () => {
+  test('fields that v1 lacks are kept in annotations', () => {
     const metrics = [
       { type: 'Resource', resource: { name: 'memory', target: { type: 'AverageValue', averageValue: '1Gi' } } },
       { type: 'Resource', resource: { name: 'cpu', target: { type: 'Utilization', averageUtilization: 50 } } },
@@ -427,7 +427,7 @@ describe('two versions of one storage', () => {
     expect(back.spec).toEqual({ ...object.spec, metrics: [metrics[1], metrics[0]] });
   });
 
-  test('without metrics the CPU decides', () => {
+  test('an autoscaler without metrics targets CPU', () => {
     expect(created('autoscaling/v2 HorizontalPodAutoscaler', HPA).spec).toMatchObject({
       minReplicas: 1,
       metrics: [{ resource: { name: 'cpu' } }],
@@ -435,7 +435,7 @@ describe('two versions of one storage', () => {
     expect(created('autoscaling/v1 HorizontalPodAutoscaler', HPA).spec.targetCPUUtilizationPercentage).toBe(80);
   });
 
-  test('an event has the same content under both names', () => {
+  test('an Event has the same content in both groups', () => {
     const events = kindOf('events.k8s.io/v1 Event');
     const event = make(events, {
       regarding: { kind: 'Pod', name: 'p' },

@@ -19,7 +19,7 @@ const told = (now: any, then: any): string[] =>
 const BEFORE = container(sized('1', '1Gi'));
 const less = { ...sized('1', '1Gi'), limits: { cpu: '1', memory: '1Gi' } };
 
-test('cpu and memory may change, memory limits downwards only where the container is restarted', () => {
+test('a resize may change cpu and memory, and lower memory limits only with RestartContainer', () => {
   expect(told(pod([container(sized('500m', '2Gi'))]), pod([BEFORE]))).toEqual([]);
   const resizePolicy = [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }];
   const wide = container({ ...sized('500m', '1Gi'), limits: { cpu: '2', memory: '3Gi' } }, { resizePolicy });
@@ -49,11 +49,11 @@ test.each([
     pod([container({ requests: { cpu: '2', memory: '2Gi' }, limits: { cpu: '2', memory: '2Gi' } })]),
     'spec: Invalid value: "Burstable": Pod QOS Class may not change as a result of resizing',
   ],
-])('%#: %s', (now, message) => {
+])('a resize is refused, case %#: %s', (now, message) => {
   expect(told(now, pod([BEFORE]))).toEqual([message]);
 });
 
-test('init containers that are no sidecars stay as they are', () => {
+test('a resize cannot change init containers other than sidecars', () => {
   const init = (cpu: string) => [container(sized(cpu, '1Gi'))];
   expect(told(pod([BEFORE], init('2')), pod([BEFORE], init('1')))).toEqual([
     'spec: Forbidden: resources for non-sidecar init containers are immutable',

@@ -22,7 +22,7 @@ describe('the built-in kinds', () => {
     }
   });
 
-  test.each(kinds.map((kind) => [name(kind), kind] as const))('%s is whole', (_name, kind) => {
+  test.each(kinds.map((kind) => [name(kind), kind] as const))('%s is completely defined', (_name, kind) => {
     expect(kind.singular).toBe(kind.kind.toLowerCase());
     expect(kind.plural).toMatch(/^[a-z]+$/);
     expect(kind.storageDir).toMatch(/^[a-z0-9.]+(\/[a-z]+)?$/);
@@ -39,7 +39,7 @@ describe('the built-in kinds', () => {
       expect(columns.filter((c) => c.format === 'name').map((c) => c.name)).toEqual(['Name']);
   });
 
-  test('one resource has all its versions side by side, and kinds of one folder the same scope', () => {
+  test('list the versions of a resource together, and have one scope per key prefix', () => {
     const byResource = new Map<string, number[]>();
     kinds.forEach((kind, i) => {
       const key = `${kind.group}/${kind.plural}`;
@@ -54,7 +54,7 @@ describe('the built-in kinds', () => {
   });
 });
 
-describe('the registry', () => {
+describe('the kind registry', () => {
   const custom = (version: string, group = 'example.com'): Kind => ({
     ...kinds[0]!,
     group,
@@ -72,7 +72,7 @@ describe('the registry', () => {
     expect(registry.findResource('apps', 'deployments')?.kind).toBe('Deployment');
   });
 
-  test('takes custom kinds in and lets them go, and counts', () => {
+  test('adds and removes custom kinds, and counts the changes', () => {
     const registry = builtinKinds();
     const before = registry.generation;
     const count = registry.all().length;

@@ -780,7 +780,7 @@ const UPDATES: readonly (readonly [kind: string, sample: Body, members: Body, ..
   ],
 ];
 
-describe('updates', () => {
+describe('validation of updates', () => {
   test.each(
     UPDATES.map(
       ([kind, sample, members, ...refused]) =>

@@ -41,11 +41,11 @@ test.each<[Record<string, unknown>, ...string[]]>([
     { 'metadata.name': 'a.b' },
     "metadata.name: this is used in the Pod's hostname, which can result in surprising behavior; a DNS label is recommended: [must not contain dots]",
   ],
-])('a pod with %j', (members, ...warnings) => {
+])('a pod with %j gets a warning', (members, ...warnings) => {
   expect(kindOf('Pod').warnings?.(created('Pod', withMembers(POD, members)), null)).toEqual(warnings);
 });
 
-test('of a template, when it is new and when the spec has changed', () => {
+test('a pod template gets warnings on create and when its spec changes', () => {
   const spec = { containers: [CONTAINER], terminationGracePeriodSeconds: -1 };
   const body = withMembers(WORKLOAD, { 'spec.template.spec': spec, 'metadata.generation': 2 });
   const object = created('Deployment', body);

@@ -19,7 +19,7 @@ describeStores('objects over a cluster whose members are killed', (kind) => {
     await cluster?.dispose();
   });
 
-  it('loses no write that was told, and no watch an event', async () => {
+  it('no acknowledged write and no watch event is lost', async () => {
     cluster = await Cluster.start({ kind, size: 3 });
     client = new KeelClient({ endpoints: cluster.endpoints, requestTimeoutMs: 3000 });
     const registry = openRegistry(client, { compactionIntervalMs: 2000, bookmarkIntervalMs: 500 });

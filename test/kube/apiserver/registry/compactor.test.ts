@@ -19,7 +19,7 @@ describeBackends('compaction of history', (kind) => {
     await backend?.stop();
   });
 
-  it('is done by one of several servers in a period, to where the period before ended', async () => {
+  it('runs on one server per period, up to the revision at the end of the previous period', async () => {
     const servers = Array.from({ length: 3 }, () => new Compactor(client, REAL_CLOCK, 0, nullLogger));
     const period = async () => {
       const done: number[] = [];

@@ -4,7 +4,7 @@ import { CacheEvent, EventRing } from '../../../../src/kube/apiserver/registry/e
 const at = { namespace: 'default', name: 'a' };
 const event = (revision: number, bytes: number): CacheEvent => new CacheEvent(at, revision, null, null, bytes);
 
-test('a ring keeps a burst of large events until it settles, and knows from where watches may start', () => {
+test('the event ring keeps a burst of large events until it settles, and tracks the oldest watchable revision', () => {
   const ring = new EventRing({ minEvents: 3, maxEvents: 10, maxBytes: 100 });
   for (let revision = 1; revision <= 5; revision++) ring.push(event(revision, 60));
   expect([ring.first, ring.end, ring.oldest]).toEqual([2, 5, 2]);

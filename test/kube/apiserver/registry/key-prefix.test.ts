@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { KeyPrefix } from '../../../../src/kube/apiserver/registry/key-prefix.js';
 
-it('an object that is named with its namespace is one key, however many others there are', () => {
+it('a scope with namespace and name covers exactly one key', () => {
   const secrets = new KeyPrefix('/registry', 'secrets', true);
   expect(secrets.scope('a', 's')).toEqual({ start: '/registry/secrets/a/s', end: '/registry/secrets/a/s\0' });
   expect(secrets.scope('a')).toEqual({ start: '/registry/secrets/a/', end: '/registry/secrets/a0' });

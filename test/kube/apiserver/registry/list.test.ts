@@ -12,7 +12,7 @@ function token(value: unknown): string {
   return Buffer.from(JSON.stringify(value)).toString('base64url');
 }
 
-describeBackends('lists', (kind) => {
+describeBackends('a registry list', (kind) => {
   let backend: TestStore;
   let t: TestRegistry;
   let store: ObjectStore;
@@ -40,7 +40,7 @@ describeBackends('lists', (kind) => {
     return `${error.code} ${error.message}`;
   };
 
-  it('keeps namespaces, folders and names apart', async () => {
+  it('keeps namespaces, prefixes and names apart', async () => {
     await put('d', 'a');
     await put('dd', 'b');
     await put('d', 'ab');
@@ -57,14 +57,14 @@ describeBackends('lists', (kind) => {
     expect(Number(empty.resourceVersion)).toBeGreaterThan(0);
   });
 
-  it('keeps what a long list has read', async () => {
+  it('caches the objects that a long list has read', async () => {
     await Promise.all(Array.from({ length: 100 }, (_, i) => put('long', `m${i}`)));
     expect(store.count()).toBeNull();
     expect(await read({ namespace: 'long' })).toHaveLength(100);
     expect(store.count()).toBeGreaterThanOrEqual(100);
   });
 
-  it('has what another server was told a moment ago, where it need not read all of it', async () => {
+  it("sees another server's latest write without reading all keys", async () => {
     await Promise.all(Array.from({ length: 120 }, (_, i) => put('d', `many-${i}`)));
     await store.list({ namespace: '', resourceVersion: '0' });
     const other = new TestRegistry(backend.endpoint, { prefix: t.prefix });
@@ -90,7 +90,7 @@ describeBackends('lists', (kind) => {
     }
   });
 
-  it('gives pages of one revision, whatever is written meanwhile', async () => {
+  it('returns pages of one revision despite concurrent writes', async () => {
     for (let i = 0; i < 10; i++) await put('d', `n${i}`);
     const pages: string[][] = [];
     const revisions = new Set<string>();
@@ -110,7 +110,7 @@ describeBackends('lists', (kind) => {
     expect(left).toEqual([7, 4, 1, undefined]);
   });
 
-  it('gives pages of one revision of a large folder, changed or not', async () => {
+  it('returns pages of one revision for a large prefix, changed or not', async () => {
     const all = Array.from({ length: 130 }, (_, i) => `n${100 + i}`);
     await Promise.all(all.map((name) => put('d', name)));
     expect(await read({})).toEqual(all);
@@ -130,13 +130,13 @@ describeBackends('lists', (kind) => {
     expect((await store.list({ namespace: 'd', limit: 50 })).remainingItemCount).toBe(79);
   });
 
-  it('has no next page when the limit is just enough', async () => {
+  it('has no next page when the limit equals the count', async () => {
     for (let i = 0; i < 4; i++) await put('d', `n${i}`);
     const list = await store.list({ namespace: 'd', limit: 4 });
     expect([list.items.length, list.continue, list.remainingItemCount]).toEqual([4, undefined, undefined]);
   });
 
-  it('fills pages with what a filter lets through', async () => {
+  it('fills pages with objects that pass the filter', async () => {
     for (let i = 0; i < 60; i++) await put('d', `n${String(i).padStart(2, '0')}`, { tens: String(i % 10) });
     const filter = ({ labels }: EncodedObject) => labels?.tens === '7';
     const first = await store.list({ namespace: 'd', limit: 2, filter });
@@ -166,7 +166,7 @@ describeBackends('lists', (kind) => {
     expect(await read({ resourceVersion: String(revision(b)), resourceVersionMatch: 'Exact' })).toEqual(['a', 'b']);
   });
 
-  it('lets a token expire though the cache still has that state', async () => {
+  it('expires a continue token even if the cache still has its revision', async () => {
     await Promise.all(Array.from({ length: 100 }, (_, i) => put('e', `m${i}`)));
     await read({ namespace: 'e' });
     const page = await store.list({ namespace: 'e', limit: 10 });
@@ -176,7 +176,7 @@ describeBackends('lists', (kind) => {
     expect(await text({ namespace: 'e', limit: 10, continue: page.continue as string })).toBe(`410 ${TOO_OLD}`);
   });
 
-  it('says 410 for a compacted revision, and how to go on with a page', async () => {
+  it('returns 410 for a compacted revision, with a token to continue', async () => {
     const a = await put('d', 'a');
     for (const name of ['b', 'c', 'd']) await put('d', name);
     const page = await store.list({ namespace: 'd', limit: 2 });
@@ -196,7 +196,7 @@ describeBackends('lists', (kind) => {
     expect([names(end.items), end.continue]).toEqual([['e'], undefined]);
   });
 
-  it('refuses options that make no sense together', async () => {
+  it('refuses contradictory options', async () => {
     await put('d', 'a');
     expect(await text({ resourceVersionMatch: 'Exact' })).toBe(
       '422 ListOptions.meta.k8s.io "" is invalid: resourceVersionMatch: Forbidden: resourceVersionMatch is forbidden unless resourceVersion is provided',

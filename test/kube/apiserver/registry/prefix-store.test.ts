@@ -14,7 +14,7 @@ async function refusal(promise: Promise<unknown>): Promise<ApiError> {
   return error;
 }
 
-describeBackends('objects in a folder', (kind) => {
+describeBackends('the store of a prefix', (kind) => {
   let backend: TestStore;
   let t: TestRegistry;
   let store: ObjectStore;
@@ -55,7 +55,7 @@ describeBackends('objects in a folder', (kind) => {
     expect(await store.get('d', 'a')).toEqual(before);
   });
 
-  it('updates, but not what stays the same', async () => {
+  it('updates an object, and skips a no-op write', async () => {
     const before = await store.get('d', 'a');
     const change = (o: KubeObject | null) => ({ object: { ...o!, data: { x: '2' } } });
     const after = await store.update('d', 'a', change);
@@ -70,7 +70,7 @@ describeBackends('objects in a folder', (kind) => {
     expect(await store.get('d', 'up')).toEqual(made);
   });
 
-  it('holds preconditions', async () => {
+  it('enforces preconditions', async () => {
     const now = await store.get('d', 'a');
     const remove = () => ({ remove: true }) as const;
     const uid = await refusal(store.update('d', 'a', remove, { preconditions: { uid: 'other' } }));
@@ -86,7 +86,7 @@ describeBackends('objects in a folder', (kind) => {
     expect((await refusal(store.get('d', 'a'))).code).toBe(404);
   });
 
-  it('starts from a stale copy, and believes the store', async () => {
+  it("retries from the store's state when its cached copy is stale", async () => {
     const stale = await store.create('d', 'st', map('st', { n: '1' }));
     await store.update('d', 'st', (o) => ({ object: { ...o!, data: { n: '2' } } }));
     const seen: string[] = [];
@@ -102,14 +102,14 @@ describeBackends('objects in a folder', (kind) => {
     expect((await store.get('d', 'st')).data.n).toBe('1');
   });
 
-  it('loses no update of 50 at once', async () => {
+  it('loses none of 50 concurrent updates', async () => {
     await store.create('d', 'count', map('count', { n: '0' }));
     const add = (o: KubeObject | null) => ({ object: { ...o!, data: { n: String(Number(o!.data.n) + 1) } } });
     await Promise.all(Array.from({ length: 50 }, () => store.update('d', 'count', add)));
     expect((await store.get('d', 'count')).data.n).toBe('50');
   });
 
-  it('refuses what is too large, and keeps nothing of it', async () => {
+  it('refuses an object that is too large, and stores nothing', async () => {
     for (const size of [1_600_000, 3_000_000]) {
       const error = await refusal(store.create('d', 'huge', map('huge', { x: 'x'.repeat(size) })));
       expect([error.code, error.reason]).toEqual([413, 'RequestEntityTooLarge']);
@@ -117,7 +117,7 @@ describeBackends('objects in a folder', (kind) => {
     expect((await refusal(store.get('d', 'huge'))).code).toBe(404);
   });
 
-  it('waits for a revision, and says when it is too large', async () => {
+  it('waits for a revision, and reports one that is too large', async () => {
     const { metadata } = await store.get('d', 'count');
     expect((await store.get('d', 'count', '0')).data.n).toBe('50');
     expect((await store.get('d', 'count', metadata.resourceVersion)).data.n).toBe('50');
@@ -139,7 +139,7 @@ describeBackends('objects in a folder', (kind) => {
     expect((await refusal(store.get('d', 'count', 'abc'))).code).toBe(400);
   });
 
-  it('gives objects of a TTL one lease for all of a minute', async () => {
+  it('shares one lease among objects with the same TTL for a minute', async () => {
     const events = t.registry.store({ ...MAPS, dir: 'events', ttlSeconds: 3600 });
     await Promise.all(['a', 'b', 'c'].map((name) => events.create('d', name, map(name))));
     const { kvs } = await t.client.get(`${t.prefix}/events/`, { prefix: true });
@@ -151,7 +151,7 @@ describeBackends('objects in a folder', (kind) => {
     await events.create('d', 'a', map('a'));
   });
 
-  it('makes 1,000 objects at once, and lists them in order', async () => {
+  it('creates 1,000 objects concurrently, and lists them in order', async () => {
     const many = t.maps('many');
     const names = Array.from({ length: 1000 }, (_, i) => `n${String(i).padStart(4, '0')}`);
     const made = await Promise.all(names.map((name) => many.create('d', name, map(name))));
@@ -164,8 +164,8 @@ describeBackends('objects in a folder', (kind) => {
   });
 });
 
-describe('a store that is not there', () => {
-  it('is 503 or 504, with a time to come back', async () => {
+describe('an unreachable store', () => {
+  it('gives 503 or 504 with Retry-After', async () => {
     const t = new TestRegistry('127.0.0.1:1', {}, { requestTimeoutMs: 100 });
     for (const request of [
       () => t.registry.healthy(),

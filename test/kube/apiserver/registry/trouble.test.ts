@@ -11,7 +11,7 @@ import { map, Seen, startStore, TestRegistry } from '../../support/store.js';
 
 const portOf = (endpoint: string) => Number(endpoint.slice(endpoint.lastIndexOf(':') + 1));
 
-describe('a network in trouble', () => {
+describe('the registry on a failing network', () => {
   let backend: TestStore;
   let proxy: TcpProxy;
   /** Reaches the store whatever the proxy does. */
@@ -53,7 +53,7 @@ describe('a network in trouble', () => {
     expect(seen.ended).toBeUndefined();
   });
 
-  it('makes up for a compaction that it slept through', async () => {
+  it('recovers from a compaction that happened while it was disconnected', async () => {
     for (const name of ['kept', 'changed', 'removed', 'reborn']) await store.create('d', name, map(name));
     const seen = await Seen.start(store, {});
     await seen.count(4);
@@ -90,7 +90,7 @@ describe('a network in trouble', () => {
     expect(seen.lines[9]).toBe('ADDED after');
   });
 
-  it('ends its watches when the store is another one than before', async () => {
+  it('ends its watches when the store was replaced', async () => {
     for (let i = 0; i < 5; i++) await store.create('d', `a${i}`, map(`a${i}`));
     const seen = await Seen.start(store, {});
     await seen.count(5);
@@ -129,7 +129,7 @@ describe('a network in trouble', () => {
     return seen;
   };
 
-  it('does not take the store for an older one when events are faster than its answer', async () => {
+  it('does not mistake the store for an older one when events overtake a response', async () => {
     const seen = await watching();
     const checked = new Promise<void>((resolve) => {
       onCheck(async () => {
@@ -143,7 +143,7 @@ describe('a network in trouble', () => {
     expect([seen.lines.length, seen.ended]).toEqual([2, undefined]);
   });
 
-  it('asks the store once more after a break during the question', async () => {
+  it('repeats its check of the store if the connection breaks during the check', async () => {
     const seen = await watching();
     const again = new Promise<void>((resolve) => {
       onCheck(async (times) => {
@@ -168,7 +168,7 @@ describe('a network in trouble', () => {
   const written = (name: string, after = 0) =>
     until(async () => ((await direct.get(key(name))).kvs[0]?.modRevision ?? 0) > after, `${name} is written`);
 
-  it('looks again before it tells that a create failed', async () => {
+  it('reads the object back before reporting a failed create', async () => {
     await store.create('d', 'warm', map('warm', { n: '0' }));
     proxy.spoil(null, { held: ['out'] });
     const create = store.create('d', 'a', map('a'));
@@ -178,7 +178,7 @@ describe('a network in trouble', () => {
     expect(await store.get('d', 'a')).toEqual(made);
   });
 
-  it('tells 504 when nobody knows what became of a write', async () => {
+  it('returns 504 when the result of a write is unknown', async () => {
     const warm = await store.create('d', 'warm', map('warm'));
     proxy.spoil(null, { held: ['out'] });
     const create = refused(t.impatient().create('d', 'a', map('a')));
@@ -201,7 +201,7 @@ describe('a network in trouble', () => {
     expect((await store.get('d', 'warm')).data.n).toBe('1');
   });
 
-  it('tells who made it first when a create that may have happened did not', async () => {
+  it('reports that another client created the object when an uncertain create did not apply', async () => {
     await store.create('d', 'warm', map('warm'));
     proxy.spoil(null, { held: ['in'] });
     const create = refused(store.create('d', 'a', map('a')));

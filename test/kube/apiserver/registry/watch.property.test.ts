@@ -196,7 +196,7 @@ class Run {
   }
 }
 
-describe('watches of a folder', () => {
+describe('watches of a prefix', () => {
   let backend: TestStore;
   beforeAll(async () => {
     backend = await startStore('keel');
@@ -205,7 +205,7 @@ describe('watches of a folder', () => {
     await backend?.stop();
   });
 
-  it('tell what the history says, wherever they start and however slow they are', async () => {
+  it("deliver the store's history, from any revision and at any speed", async () => {
     const property = fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
       const run = new Run(backend.endpoint);
       try {

@@ -9,7 +9,7 @@ import { refused } from '../../support/fake-cluster.js';
 import type { TestStore } from '../../support/store.js';
 import { describeBackends, map, Seen, startStore, TestRegistry } from '../../support/store.js';
 
-describeBackends('watches', (kind) => {
+describeBackends('a registry watch', (kind) => {
   let backend: TestStore;
   let t: TestRegistry;
   let store: ObjectStore;
@@ -45,7 +45,7 @@ describeBackends('watches', (kind) => {
   };
   const rv = (o: KubeObject) => o.metadata.resourceVersion!;
 
-  it('starts with the state, then tells changes; a deletion has the object and its own revision', async () => {
+  it('sends the state, then changes; a deletion has the object and its own revision', async () => {
     const a = await put('a');
     const seen = await start();
     await seen.count(1);
@@ -59,7 +59,7 @@ describeBackends('watches', (kind) => {
     expect(Number(rv(gone))).toBeGreaterThan(Number(rv(a2)));
   });
 
-  it('tells of an own write by the very object that the writer got, whose JSON is that of the store', async () => {
+  it('sends a local write as the same object that the writer got, with the stored JSON', async () => {
     const seen = await start();
     const created = await put('a', { a: 'b' });
     const changed = await set('a', '1');
@@ -73,7 +73,7 @@ describeBackends('watches', (kind) => {
     expect(changed).toEqual(stored);
   });
 
-  it('starts after a revision: no event of before, each one after', async () => {
+  it('sends exactly the events after the start revision', async () => {
     const a = await put('a');
     await put('b');
     await put('c');
@@ -86,7 +86,7 @@ describeBackends('watches', (kind) => {
     expect(zero.lines).toEqual(['ADDED a', 'ADDED b', 'ADDED c', 'ADDED d']);
   });
 
-  it('narrows to a namespace, a name, a selector', async () => {
+  it('filters by namespace, name and selector', async () => {
     const from = rv(await put('before'));
     const inE = await start({ resourceVersion: from, namespace: 'e' });
     const named = await start({ resourceVersion: from, namespace: 'd', name: 'a' });
@@ -113,7 +113,7 @@ describeBackends('watches', (kind) => {
     });
   });
 
-  it('starts with the state of now though another folder was opened since, and nothing happens any more', async () => {
+  it('starts with the current state of a quiet prefix after another prefix was opened', async () => {
     const first = await start();
     await t.client.put(`${t.prefix}-elsewhere`, '');
     const other = await Seen.start(t.maps('others'));
@@ -156,7 +156,7 @@ describeBackends('watches', (kind) => {
     expect(unmoved.lines).toEqual(['ADDED d']);
   });
 
-  it('gives bookmarks that move in a quiet folder', async () => {
+  it('advances bookmarks on a quiet prefix', async () => {
     const a = await put('a');
     const seen = await start({ resourceVersion: rv(a), bookmarks: true });
     const unasked = await start({ resourceVersion: rv(a) });
@@ -174,7 +174,7 @@ describeBackends('watches', (kind) => {
     expect(again.lines).toEqual(['ADDED b']);
   });
 
-  it('gives bookmarks by the clock', async () => {
+  it('sends bookmarks periodically', async () => {
     await t.stop();
     t = new TestRegistry(backend.endpoint, { bookmarkIntervalMs: 30 });
     store = t.maps();
@@ -187,7 +187,7 @@ describeBackends('watches', (kind) => {
     expect(new Set(seen.lines)).toEqual(new Set(['BOOKMARK']));
   });
 
-  it('says 410 for what it has forgotten, 504 for what is not yet', async () => {
+  it('returns 410 for a forgotten revision and 504 for a future one', async () => {
     const a = await put('a');
     await start({ resourceVersion: rv(a) });
     for (let i = 0; i < 60; i++) await set('a', String(i));
@@ -201,7 +201,7 @@ describeBackends('watches', (kind) => {
     expect([future.code, future.message]).toMatchObject([504, expect.stringContaining('Too large resource version')]);
   });
 
-  it('has what was written here for who takes any state, too', async () => {
+  it('includes local writes for a watch that accepts any state', async () => {
     const watch = t.client.watch.bind(t.client);
     // Events come a moment after the answers to their writes.
     vi.spyOn(t.client, 'watch').mockImplementation((...range) => {
@@ -232,7 +232,7 @@ describeBackends('watches', (kind) => {
     expect(seen.lines).toEqual(['ADDED d']);
   });
 
-  it('reads the past from the store for those who come from before the cache', async () => {
+  it('reads events older than the cache from the store', async () => {
     const a = await put('a', { colour: 'red' });
     await label('a', { colour: 'blue' });
     await remove('a');
@@ -254,7 +254,7 @@ describeBackends('watches', (kind) => {
     await restarted.stop();
   });
 
-  it('does not count the time for which the machine stood still', async () => {
+  it('does not count the time while the machine was suspended', async () => {
     const a = await put('a');
     let stands = false;
     let stood = 0;
@@ -282,7 +282,7 @@ describeBackends('watches', (kind) => {
     await still.stop();
   });
 
-  it('starts a cache in the past where somebody left off, or says 410', async () => {
+  it('starts a cache at the past revision that a watch resumes from, or returns 410', async () => {
     const a = await put('a');
     for (let i = 0; i < 5; i++) await set('a', String(i));
     const seen = await start({ resourceVersion: rv(a) });
@@ -298,7 +298,7 @@ describeBackends('watches', (kind) => {
   });
 
   describe('a slow reader', () => {
-    it('gets all of it later, in order, without holding up others', async () => {
+    it('gets all events later, in order, without delaying others', async () => {
       const a = await put('a');
       const slow = await start({ resourceVersion: rv(a) });
       const quick = await start({ resourceVersion: rv(a) });
@@ -312,7 +312,7 @@ describeBackends('watches', (kind) => {
       expect(slow.events[3]).toBe(quick.events[3]);
     });
 
-    it('is ended when the past it still needs is forgotten', async () => {
+    it('is ended when the events that it needs are dropped', async () => {
       const a = await put('a');
       const slow = await start({ resourceVersion: rv(a) });
       const quick = await start({ resourceVersion: rv(a) });
@@ -341,13 +341,13 @@ describeBackends('watches', (kind) => {
     });
   });
 
-  it('ends its watches when the folder is closed', async () => {
+  it('ends its watches when the prefix is closed', async () => {
     const seen = await start();
     await t.registry.close('configmaps');
     expect(seen.ended).toBeNull();
   });
 
-  it('starts none on a folder that is being closed', async () => {
+  it('starts no watch on a prefix that is being closed', async () => {
     await start();
     const late = start();
     await t.registry.close('configmaps');

@@ -86,7 +86,7 @@ describe('built-in kinds over a store', () => {
   const known = kinds.all().filter((kind) => SAMPLES[kind.kind] !== undefined && kind.group !== 'events.k8s.io');
 
   it.each(known.map((kind) => [`${kind.plural}.${kind.version}.${kind.group}`, kind] as const))(
-    '%s: what changes nothing is not written',
+    '%s: a no-op update is not written',
     async (id, kind) => {
       const namespace = kind.namespaced ? 'default' : '';
       const name = id.replaceAll('.', '-').replace(/-$/, '');
@@ -113,7 +113,7 @@ describe('built-in kinds over a store', () => {
     },
   );
 
-  it('an applied object has no null or zero members that a created one does not have', async () => {
+  it('an applied object has no null or zero fields that a created one lacks', async () => {
     const kind = kinds.all().find((one) => one.kind === 'Deployment')!;
     const empty = { lifecycle: null, ports: [{ containerPort: 80, hostPort: null }] };
     const pod = { containers: [{ name: 'c', image: 'nginx:1', ...empty }], hostNetwork: false, volumes: null };
@@ -144,7 +144,7 @@ describe('built-in kinds over a store', () => {
     ['certificatesigningrequests', 'approval', { a: 'b' }],
     ['namespaces', 'finalize', { a: 'b' }],
     ['pods', 'ephemeralcontainers', undefined],
-  ])('what %s/%s does to annotations', (plural, subresource, annotations) => {
+  ])('a write to %s/%s changes annotations as in Kubernetes', (plural, subresource, annotations) => {
     const kind = kinds.all().find((one) => one.plural === plural)!;
     const old = { apiVersion: 'v1', kind: kind.kind, metadata: { name: 'x' } };
     const next = strategyOf(kind, subresource).take({ ...old, metadata: { name: 'x', annotations: { a: 'b' } } }, old);

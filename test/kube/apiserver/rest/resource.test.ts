@@ -67,7 +67,7 @@ describeBackends('the generic resource', (backendKind) => {
   const patch = (type: PatchType, body: unknown, force = false): Patch => ({ type, body: body as JsonObject, force });
 
   describe('create', () => {
-    it('sets what the server sets, and ignores what it would not be told', async () => {
+    it("sets server-managed fields, and ignores the client's values for them", async () => {
       const sent = object(DEPLOYMENT, 'a', { spec: { image: 'x' }, status: { replicas: 9 } });
       Object.assign(sent.metadata, {
         uid: 'mine',
@@ -102,7 +102,7 @@ describeBackends('the generic resource', (backendKind) => {
       expect((await refused(of(CONFIG_MAP).get('d', 'a'))).code).toBe(404);
     });
 
-    it('refuses what cannot be', async () => {
+    it('refuses invalid objects', async () => {
       const configMaps = of(CONFIG_MAP);
       const text = async (sent: KubeObject) => {
         const error = await refused(configMaps.create(context(), 'd', sent));
@@ -129,7 +129,7 @@ describeBackends('the generic resource', (backendKind) => {
       expect(await text(object(CONFIG_MAP, 'a'))).toBe('409 configmaps "a" already exists');
     });
 
-    it('makes names', async () => {
+    it('generates names from generateName', async () => {
       const sent = { ...object(CONFIG_MAP, ''), metadata: { generateName: `${'n'.repeat(70)}-` } };
       const names = await Promise.all(
         Array.from({ length: 5 }, async () => (await of(CONFIG_MAP).create(context(), 'd', sent)).object.metadata.name),
@@ -138,7 +138,7 @@ describeBackends('the generic resource', (backendKind) => {
       for (const name of names) expect(name).toMatch(/^n{58}[bcdfghjklmnpqrstvwxz2456789]{5}$/);
     });
 
-    it('keeps for nobody what was added to what was sent', async () => {
+    it('assigns no manager to fields that the server added', async () => {
       plugin = (request) => {
         request.object!.metadata.finalizers = ['example.com/guard'];
       };
@@ -154,7 +154,7 @@ describeBackends('the generic resource', (backendKind) => {
       expect(made.metadata.managedFields![0]!.fieldsV1).not.toHaveProperty('f:metadata');
     });
 
-    it('names an owner once', async () => {
+    it('drops duplicate owner references', async () => {
       const owner = { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: 'u' };
       const sent = { ...object(CONFIG_MAP, 'a'), metadata: { name: 'a', ownerReferences: [owner, { ...owner }] } };
       const { object: made } = await of(CONFIG_MAP).create(context(), 'd', sent);
@@ -162,7 +162,7 @@ describeBackends('the generic resource', (backendKind) => {
       expect(warnings).toEqual([expect.stringMatching(/duplicate entries; .* duplicate UID\(s\) observed: u$/)]);
     });
 
-    it('shows plug-ins a change of scale as a Scale, and takes theirs', async () => {
+    it('shows admission plug-ins a scale change as a Scale, and applies their changes', async () => {
       await make(DEPLOYMENT, 'a', { spec: { image: 'x' } });
       plugin = ({ object: scale }) => void scale!.spec.replicas++;
       const { object: made } = await of(DEPLOYMENT).modify(context(), 'd', 'a', 'scale', (parent) => {
@@ -198,7 +198,7 @@ describeBackends('the generic resource', (backendKind) => {
   });
 
   describe('update', () => {
-    it('replaces the main part, leaves status alone, counts generations', async () => {
+    it('replaces the spec, keeps the status, and increments the generation', async () => {
       const made = await make(DEPLOYMENT, 'a', { spec: { image: 'x' } });
       const put = { ...made, spec: { image: 'y', replicas: 1 }, status: { replicas: 5 } };
       const { object: changed } = await of(DEPLOYMENT).update(context(), 'd', 'a', put, '');
@@ -211,7 +211,7 @@ describeBackends('the generic resource', (backendKind) => {
       expect(same.metadata.generation).toBe(2);
     });
 
-    it('writes nothing that changes nothing', async () => {
+    it('skips a no-op write', async () => {
       const made = await make(DEPLOYMENT, 'a', { spec: { image: 'x' } });
       const seen = await Seen.start(of(DEPLOYMENT) as never, { resourceVersion: made.metadata.resourceVersion! });
       now += 60_000;
@@ -224,7 +224,7 @@ describeBackends('the generic resource', (backendKind) => {
       seen.watch.stop();
     });
 
-    it('compares versions and identities', async () => {
+    it('checks resourceVersion and uid', async () => {
       const made = await make(CONFIG_MAP, 'a', { data: { n: '1' } });
       const put = (metadata: object) =>
         of(CONFIG_MAP).update(context(), 'd', 'a', { ...made, metadata: { name: 'a', ...metadata }, data: {} }, '');
@@ -250,7 +250,7 @@ describeBackends('the generic resource', (backendKind) => {
       );
     });
 
-    it('creates where the kind lets it', async () => {
+    it('creates the object if the kind allows create on update', async () => {
       const made = await of(LEASE).update(context(), 'd', 'l', object(LEASE, 'l', { spec: { n: 1 } }), '');
       expect([made.created, made.object.spec]).toEqual([true, { n: 1 }]);
       const again = await of(LEASE).update(context(), 'd', 'l', object(LEASE, 'l', { spec: { n: 2 } }), '');
@@ -273,14 +273,14 @@ describeBackends('the generic resource', (backendKind) => {
       expect(charged).toBe(20);
     });
 
-    it('warns', async () => {
+    it('returns warnings', async () => {
       await make(DEPLOYMENT, 'a', { spec: { image: 'old' } });
       expect(warnings).toEqual(['spec.image: old is deprecated']);
     });
   });
 
   describe('patch', () => {
-    it('puts each kind of patch on the object with its defaults', async () => {
+    it('applies each patch type to the defaulted object', async () => {
       await make(DEPLOYMENT, 'a', { spec: { image: 'x' } });
       const run = async (p: Patch) => (await of(DEPLOYMENT).patch(context(), 'd', 'a', p, '')).object.spec;
       expect(
@@ -303,7 +303,7 @@ describeBackends('the generic resource', (backendKind) => {
       expect([status.spec.image, status.status]).toEqual(['y', { replicas: 3 }]);
     });
 
-    it('refuses what a patch may not change', async () => {
+    it('refuses changes of immutable fields', async () => {
       await make(CONFIG_MAP, 'a');
       const codes = async (p: Patch, kind = CONFIG_MAP, name = 'a') =>
         (await refused(of(kind).patch(context(), 'd', name, p, ''))).code;
@@ -317,7 +317,7 @@ describeBackends('the generic resource', (backendKind) => {
       expect(await codes(patch('merge', { metadata: { labels: { 'a b': 'c' } } }))).toBe(422);
     });
 
-    it('refuses, tells or drops what the schema does not know', async () => {
+    it('refuses, warns about or drops unknown fields', async () => {
       await make(CONFIG_MAP, 'a');
       const body = patch('merge', { data: { x: '1' }, date: { y: '2' } });
       const run = (fieldValidation: WriteContext['fieldValidation']) =>
@@ -336,7 +336,7 @@ describeBackends('the generic resource', (backendKind) => {
       );
     });
 
-    it('applies: creates, changes, conflicts, leaves alone', async () => {
+    it('server-side apply creates, updates, conflicts and skips no-ops', async () => {
       const config = (data: Record<string, string>) => ({
         apiVersion: 'v1',
         kind: 'ConfigMap',
@@ -358,7 +358,7 @@ describeBackends('the generic resource', (backendKind) => {
       expect((await refused(of(CONFIG_MAP).patch(context(), 'd', 'a', patch('apply', other), ''))).code).toBe(400);
     });
 
-    it.each(['merge', 'apply'] as const)('is tried again as often as somebody else was faster: %s', async (type) => {
+    it.each(['merge', 'apply'] as const)('is retried after every conflict: %s', async (type) => {
       await make(CONFIG_MAP, 'a', { data: { n: '0' } });
       // Who asks the same server stands in line.
       const elsewhere = new TestRegistry(backend.endpoint, { prefix: t.prefix });
@@ -382,14 +382,14 @@ describeBackends('the generic resource', (backendKind) => {
   });
 
   describe('delete', () => {
-    it('removes at once what nothing holds', async () => {
+    it('removes an object without finalizers at once', async () => {
       await make(CONFIG_MAP, 'a');
       const { done, object: gone } = await of(CONFIG_MAP).delete(context(), 'd', 'a', {});
       expect([done, gone.metadata.name]).toEqual([true, 'a']);
       expect((await refused(of(CONFIG_MAP).delete(context(), 'd', 'a', {}))).code).toBe(404);
     });
 
-    it('waits for finalizers, and an update that empties them removes', async () => {
+    it('waits for finalizers, and removes the object when an update clears them', async () => {
       await make(DEPLOYMENT, 'a', { metadata: { finalizers: ['example.com/x'] }, spec: { image: 'x' } });
       const { done, object: marked } = await of(DEPLOYMENT).delete(context(), 'd', 'a', {});
       expect(done).toBe(false);
@@ -419,7 +419,7 @@ describeBackends('the generic resource', (backendKind) => {
       expect((await refused(of(DEPLOYMENT).get('d', 'a'))).code).toBe(404);
     });
 
-    it('sets the finalizers of the policy', async () => {
+    it('sets the finalizers of the propagation policy', async () => {
       for (const [policy, finalizers] of [
         ['Orphan', ['example.com/x', 'orphan']],
         ['Foreground', ['example.com/x', 'foregroundDeletion']],
@@ -435,7 +435,7 @@ describeBackends('the generic resource', (backendKind) => {
       expect((await refused(of(CONFIG_MAP).delete(context(), 'd', 'b', both))).code).toBe(422);
     });
 
-    it('gives pods their grace, which may only become shorter', async () => {
+    it('gives pods a grace period, which can only be shortened', async () => {
       await make(POD, 'free');
       expect((await of(POD).delete(context(), 'd', 'free', {})).done).toBe(true);
       await make(POD, 'p', { spec: { nodeName: 'n1' } });
@@ -470,14 +470,14 @@ describeBackends('the generic resource', (backendKind) => {
       expect((await of(CONFIG_MAP).list({ namespace: 'd' })).items).toHaveLength(15);
     });
 
-    it('keeps all on a dry run', async () => {
+    it('deletes nothing on a dry run', async () => {
       await make(CONFIG_MAP, 'a');
       await of(CONFIG_MAP).delete(context({ dryRun: true }), 'd', 'a', {});
       await of(CONFIG_MAP).get('d', 'a');
     });
   });
 
-  it('shows another version than the stored one, in reads, lists, watches and filters', async () => {
+  it('converts from the stored version in reads, lists, watches and filters', async () => {
     const seen = await Seen.start(of(WIDGET) as never, { filter: ({ object }) => object.spec.color !== undefined });
     const made = await make(WIDGET, 'w', { spec: { color: 'red' } });
     expect([made.apiVersion, made.spec]).toEqual(['example.com/v2', { color: 'red' }]);

@@ -45,7 +45,7 @@ function heard(watched: WatchedKind): string[] {
 }
 
 describe('a watched kind', () => {
-  it('holds what is there, and follows', async () => {
+  it('holds the current objects and follows changes', async () => {
     cluster.seed(map('a'), map('b', 'y'));
     const watched = new WatchedKind(maps, options).start();
     await turn();
@@ -59,7 +59,7 @@ describe('a watched kind', () => {
     expect(watched.get('x', 'a')).toMatchObject({ data: { k: 'v' } });
   });
 
-  it('shows nothing of a state that is not whole', async () => {
+  it('exposes no partial state', async () => {
     cluster.seed(map('a'));
     maps.holdWatch = true;
     const watched = new WatchedKind(maps, options).start();
@@ -72,7 +72,7 @@ describe('a watched kind', () => {
     expect(timers).toEqual([]);
   });
 
-  it('is waited for no longer than that', async () => {
+  it('is waited for only until the timeout', async () => {
     maps.holdWatch = true;
     const watched = new WatchedKind(maps, options).start();
     const waited = watched.whenSynced(50);
@@ -80,7 +80,7 @@ describe('a watched kind', () => {
     expect(await waited).toBe(false);
   });
 
-  it('begins anew when its watch ends, and tells what happened meanwhile', async () => {
+  it('relists when its watch ends, and reports the changes in between', async () => {
     cluster.seed(map('a'), map('b'), map('c'));
     const watched = new WatchedKind(maps, options).start();
     await turn();
@@ -103,7 +103,7 @@ describe('a watched kind', () => {
     expect(list).toContain('+x/e');
   });
 
-  it('hears nothing after it was stopped', async () => {
+  it('receives no events after it was stopped', async () => {
     const watched = new WatchedKind(maps, options).start();
     await turn();
     const list = heard(watched);
@@ -118,7 +118,7 @@ describe('a watched kind', () => {
 });
 
 describe('a cached reader', () => {
-  it('watches a kind from its first question on, and asks live until that has come', async () => {
+  it('starts watching a kind at the first read, and reads from the store until synced', async () => {
     cluster.seed(map('a'));
     maps.holdWatch = true;
     const cached = new CachedReader(cluster, cluster, cluster, options);
@@ -137,7 +137,7 @@ describe('a cached reader', () => {
     expect(maps.watchers).toBe(0);
   });
 
-  it('knows nothing of a kind that nobody serves', async () => {
+  it('returns nothing for a kind that is not served', async () => {
     const cached = new CachedReader(cluster, cluster, cluster, options);
     expect(await cached.get('x', 'ys', '', 'a')).toBeNull();
     expect(await cached.list('x', 'ys', '')).toEqual([]);

@@ -79,7 +79,7 @@ const TABLE: readonly (readonly [question: string, answer: string])[] = [
   ['', 'elsewhere'],
 ];
 
-test.each(TABLE)('%s -> %s', (question, answer) => {
+test.each(TABLE)('the cluster zone answers %s with %s', (question, answer) => {
   expect(ask(question)).toBe(answer);
 });
 

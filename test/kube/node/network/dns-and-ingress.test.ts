@@ -168,7 +168,7 @@ async function until(host: string, status: number): Promise<Seen> {
   }, PATIENCE);
 }
 
-describe('names', () => {
+describe('cluster DNS', () => {
   test('the Service kube-dns has the server as its endpoint', async () => {
     const found = await vi.waitFor(async () => {
       const answer = await api.call('GET /api/v1/namespaces/kube-system/services/kube-dns');

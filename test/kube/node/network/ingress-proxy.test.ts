@@ -9,7 +9,7 @@ import { IngressProxy } from '../../../../src/kube/node/network/ingress/ingress-
 const HOST = '127.0.0.1';
 
 test.each(['HTTP/1.1 099 x', 'HTTP/1.1 200 a\x01b'])(
-  'a pod that answers %j is a bad one, and no more',
+  'the Ingress proxy treats the response %j as a bad backend, and keeps running',
   async (line) => {
     const pod = createTcpServer((socket) => {
       socket.on('error', () => {}).once('data', () => socket.end(`${line}\r\ncontent-length: 0\r\n\r\n`));

@@ -95,7 +95,7 @@ test.each([
   ['[::1]:80 /status', 'status'],
   [' /status', 'status'],
   [': /', 'all'],
-])('%s -> %s', (request, service) => {
+])('the Ingress route table sends %s to %s', (request, service) => {
   const [host = '', path = ''] = request.split(' ');
   expect(table.find(hostOf(host), pathOf(path))?.service).toBe(service);
 });

@@ -28,7 +28,7 @@ const dns = new DnsServer(
 test.runIf(process.platform === 'linux').each<[string, (port: number) => Promise<unknown>]>([
   ['a Service', (port) => relay(port)],
   ['the DNS server', (port) => dns.listen([{ address: HOST, port }])],
-])('a port that somebody else has may be tried by %s for ever', async (_, listen) => {
+])('a UDP port in use can be retried by %s indefinitely', async (_, listen) => {
   const open = (): number => readdirSync('/proc/self/fd').length;
   const before = open();
   for (let i = 0; i < TRIES; i++) await expect(listen(other.address().port)).rejects.toThrow('EADDRINUSE');

@@ -83,7 +83,7 @@ describe('probes and hooks', () => {
     return outcome.ok ? 'ok' : outcome.message;
   };
 
-  test('httpGet', async () => {
+  test("an httpGet probe reports the server's response", async () => {
     const get = (path: string, more: object = {}) => look({ httpGet: { port: 'web', path, ...more } });
     expect(await get('/200')).toBe('ok');
     expect(await get('/302')).toBe('ok');
@@ -112,12 +112,12 @@ describe('probes and hooks', () => {
     expect(asked[1]).toMatch(/^\/200 kube-probe\/1\.\d+ undefined 1$/);
   });
 
-  test('tcpSocket', async () => {
+  test('a tcpSocket probe reports whether the port is open', async () => {
     expect(await look({ tcpSocket: { port: silent } })).toBe('ok');
     expect(await look({ tcpSocket: { port: closed } })).toBe(`dial tcp ${host}:${closed}: connect: connection refused`);
   });
 
-  test('exec', async () => {
+  test("an exec probe reports the command's result", async () => {
     const exec = { command: ['cat', '/x'] };
     expect(await look({ exec })).toBe('ok');
     expect(await look({ exec }, async () => ({ status: 1, output: 'cat: /x: No such file' }))).toBe(
@@ -127,7 +127,7 @@ describe('probes and hooks', () => {
     expect(await look({ exec }, () => Promise.reject(new Error('it is gone')))).toBe('it is gone');
   });
 
-  test('grpc', async () => {
+  test('a grpc probe reports the health status', async () => {
     const check = (service: string, port = health) => look({ timeoutSeconds: 2, grpc: { port, service } });
     expect(await check('')).toBe('ok');
     expect(await check('down')).toBe('service unhealthy (responded with "NOT_SERVING")');
@@ -141,7 +141,7 @@ describe('probes and hooks', () => {
     expect(await look({ timeoutSeconds: 0.2, grpc: { port: silent } })).toMatch(/^timeout: .* within 0\.2s/);
   });
 
-  test('hooks', async () => {
+  test('lifecycle hooks run', async () => {
     const hook = (handler: object, run?: (command: readonly string[]) => Promise<CommandOutcome>): Promise<string> =>
       runHook(handler, access(run), REAL_CLOCK).then(
         () => 'ok',

@@ -237,7 +237,7 @@ for (const { mode, namespaces, missing } of modes)
       expect(await world.ended('greedy')).toMatchObject({ exitCode: 137, reason: 'OOMKilled' });
     });
 
-    test('termination messages', async () => {
+    test('termination messages are reported', async () => {
       await world.pod('told', sh('echo log; echo for you >/dev/termination-log; exit 1'), once);
       const fallback = { terminationMessagePolicy: 'FallbackToLogsOnError' };
       await world.pod('logged', sh('echo first; echo last; exit 1', fallback), once);

@@ -49,7 +49,7 @@ const laptop = machine(
 );
 const at = (path: string, source = '/v/folder') => ({ path, source, readOnly: false });
 
-test("without mounts all is the machine's", () => {
+test("a container without mounts sees the machine's file system", () => {
   expect(planView([], [], laptop)).toEqual({
     folders: [],
     files: [],
@@ -71,7 +71,7 @@ test.each([
   ],
   ['behind a link', '/var/run/secrets/x', '/run/secrets/x', ['/run', '/run/secrets', '/run/secrets/x']],
   ['dots and slashes mean what they do', '//data/../d/./', '/d', ['/d']],
-])('%s', (_, path, real, folders) => {
+])('the view of a mount: %s', (_, path, real, folders) => {
   const view = planView([at(path)], [], laptop);
   expect(view.mounts).toEqual([at(real)]);
   expect(view.folders).toEqual(folders);
@@ -104,7 +104,7 @@ test('a file is mounted on a file', () => {
   expect(planView([at('/etc/hosts', '/v/text')], [], laptop)).toMatchObject({ files: [], folders: [] });
 });
 
-test('a mount point beside a new one is no link to what the machine has there', () => {
+test("a mount point next to a new one is not a link to the machine's path", () => {
   const mounts = [at('/etc/hosts', '/v/text'), at('/etc/hosts-original', '/v/text'), at('/etc/ssl')];
   const { files, folders, rest, bound } = planView(mounts, [], laptop);
   expect([files, folders]).toEqual([
