@@ -6,11 +6,11 @@ const HOUR = 3600;
 const DAY = 86400;
 const YEAR = 365 * DAY;
 
-/** Shortest time, ms, for which the texts made since `whileSame` began stay as they are. */
+/** Shortest time, ms, for which the texts made since `withValidity` began stay as they are. */
 let sameFor = Number.POSITIVE_INFINITY;
 
 /** Makes something of ages and tells for how many ms it would be made the same. */
-export function whileSame<T>(make: () => T): { readonly made: T; readonly ms: number } {
+export function withValidity<T>(make: () => T): { readonly made: T; readonly ms: number } {
   sameFor = Number.POSITIVE_INFINITY;
   return { made: make(), ms: sameFor };
 }

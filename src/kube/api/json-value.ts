@@ -1,4 +1,4 @@
-/** Helpers for JSON values. A member named `__proto__` is treated like any other. */
+/** Helpers for JSON values. A field named `__proto__` is treated like any other. */
 
 import { isNumeric, jsonText } from './encoding/whole-json.js';
 import type { JsonObject, JsonValue } from './object.js';
@@ -7,19 +7,19 @@ export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Sets a member of any name. A plain assignment to `__proto__` would change the prototype. */
-export function setMember(object: JsonObject, name: string, value: JsonValue | undefined): void {
+/** Sets a field of any name. A plain assignment to `__proto__` would change the prototype. */
+export function setOwn(object: JsonObject, name: string, value: JsonValue | undefined): void {
   if (name === '__proto__') {
     Object.defineProperty(object, name, { value, writable: true, enumerable: true, configurable: true });
   } else object[name] = value;
 }
 
-/** Reads an own member, never an inherited one. For all names from outside: `constructor` is a valid label. */
-export function getMember<T>(object: Readonly<Record<string, T>> | null | undefined, name: string): T | undefined {
+/** Reads an own field, never an inherited one. For all names from outside: `constructor` is a valid label. */
+export function getOwn<T>(object: Readonly<Record<string, T>> | null | undefined, name: string): T | undefined {
   return object != null && Object.hasOwn(object, name) ? object[name] : undefined;
 }
 
-/** Deep copy without undefined members. */
+/** Deep copy without undefined fields. */
 export function copyJson<T>(value: T): T {
   return copy(value) as T;
 }
@@ -34,13 +34,13 @@ function copy(value: unknown): unknown {
   const from = value as JsonObject;
   const to: JsonObject = {};
   for (const name in from) {
-    const member = from[name];
-    if (member !== undefined) setMember(to, name, copy(member) as JsonValue);
+    const field = from[name];
+    if (field !== undefined) setOwn(to, name, copy(field) as JsonValue);
   }
   return to;
 }
 
-/** Whether two values are equal as JSON. The order of members does not count; undefined counts as absent. */
+/** Whether two values are equal as JSON. The order of fields does not count; undefined counts as absent. */
 export function equalJson(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   // 1e18 is read as a number, and once it has been stored as a bigint.
@@ -56,10 +56,10 @@ export function equalJson(a: unknown, b: unknown): boolean {
   const right = b as JsonObject;
   let count = 0;
   for (const name in left) {
-    const member = left[name];
-    if (member === undefined) continue;
+    const field = left[name];
+    if (field === undefined) continue;
     count++;
-    if (!Object.hasOwn(right, name) || !equalJson(member, right[name])) return false;
+    if (!Object.hasOwn(right, name) || !equalJson(field, right[name])) return false;
   }
   for (const name in right) if (right[name] !== undefined) count--;
   return count === 0;
@@ -77,12 +77,12 @@ export function jsonKey(value: unknown): string {
     .join()}}`;
 }
 
-/** Prints a value like %v in Go, for errors of patches: `map[a:b c:[1 2]]`, members sorted. */
+/** Prints a value like %v in Go, for errors of patches: `map[a:b c:[1 2]]`, fields sorted. */
 export function goText(value: unknown): string {
   if (value === null || value === undefined) return '<nil>';
   if (Array.isArray(value)) return `[${value.map(goText).join(' ')}]`;
   if (typeof value !== 'object') return String(value);
   const object = value as JsonObject;
-  const members = Object.keys(object).sort();
-  return `map[${members.map((name) => `${name}:${goText(object[name])}`).join(' ')}]`;
+  const fields = Object.keys(object).sort();
+  return `map[${fields.map((name) => `${name}:${goText(object[name])}`).join(' ')}]`;
 }

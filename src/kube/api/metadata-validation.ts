@@ -66,9 +66,9 @@ function ownerErrors(owners: readonly OwnerReference[]): FieldError[] {
     if (version === '' || more.length > 1) {
       errors.push(invalid(`${field}.apiVersion`, owner.apiVersion ?? '', 'version must not be empty'));
     }
-    for (const member of ['kind', 'name', 'uid'] as const) {
-      if (!owner[member])
-        errors.push(invalid(`${field}.${member}`, owner[member] ?? '', `${member} must not be empty`));
+    for (const property of ['kind', 'name', 'uid'] as const) {
+      if (!owner[property])
+        errors.push(invalid(`${field}.${property}`, owner[property] ?? '', `${property} must not be empty`));
     }
     if (owner.kind === 'Event' && (owner.apiVersion === 'v1' || owner.apiVersion?.startsWith('events.k8s.io/'))) {
       errors.push(invalid(field, owner, `${gvkText(owner)} is disallowed from being an owner`));
@@ -111,7 +111,7 @@ function finalizerErrors(finalizers: readonly string[], strict: boolean): FieldE
   return errors;
 }
 
-/** Validates immutable metadata. Members that the client left out have been copied from `old` before. */
+/** Validates immutable metadata. Fields that the client left out have been copied from `old` before. */
 export function validateMetadataUpdate(metadata: ObjectMeta, old: ObjectMeta): FieldError[] {
   const errors: FieldError[] = [];
   if (old.deletionTimestamp !== undefined) {

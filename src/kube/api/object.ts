@@ -13,9 +13,9 @@ export type JsonObject = { [key: string]: JsonValue | undefined };
 
 /**
  * Part of an object whose shape depends on its kind. Input of clients was checked against the schema when it was
- * decoded, so code only has to check whether a member exists.
+ * decoded, so code only has to check whether a field exists.
  */
-// biome-ignore lint/suspicious/noExplicitAny: specs and statuses are read member by member, each with a default
+// biome-ignore lint/suspicious/noExplicitAny: specs and statuses are read field by field, each with a default
 export type Loose = any;
 
 export interface OwnerReference {
@@ -68,8 +68,8 @@ export interface KubeObject {
   metadata: ObjectMeta;
   spec?: Loose;
   status?: Loose;
-  /** Other members depend on the kind. */
-  [member: string]: Loose;
+  /** Other fields depend on the kind. */
+  [field: string]: Loose;
 }
 
 export interface ListMeta {

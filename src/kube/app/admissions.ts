@@ -3,7 +3,7 @@
 import { ApiError } from '../api/api-error.js';
 import type { ServiceResolver } from '../apiserver/admission/index.js';
 import { ADMISSION_PLUGINS } from '../apiserver/admission/index.js';
-import type { Reach, ServiceAddresses } from '../apiserver/http/index.js';
+import type { ServiceAddresses, TargetDialer } from '../apiserver/http/index.js';
 import type { KubeOptions } from './options.js';
 import { KubeConfigError } from './options.js';
 
@@ -18,7 +18,7 @@ export function checkPlugins({ enableAdmission = [], disableAdmission = [] }: Ku
   }
 }
 
-export function webhookServices(addresses: ServiceAddresses, reach: Reach): ServiceResolver {
+export function webhookServices(addresses: ServiceAddresses, dialer: TargetDialer): ServiceResolver {
   return {
     async resolve(namespace, name, port) {
       try {
@@ -28,6 +28,6 @@ export function webhookServices(addresses: ServiceAddresses, reach: Reach): Serv
         throw err;
       }
     },
-    url: (host, port) => reach.url(host, port),
+    url: (host, port) => dialer.url(host, port),
   };
 }

@@ -21,7 +21,7 @@ export interface ControllerJob {
 type Level = 'info' | 'warn' | 'error';
 
 /** Sent by the thread. */
-type Told =
+type ThreadMessage =
   | { readonly connection: MessagePort }
   | { readonly level: Level; readonly text: string; readonly fields: Record<string, unknown> | undefined };
 
@@ -42,7 +42,7 @@ export function startControllerThread({ program, job, serve, log }: ControllerTh
 } {
   const thread = new Worker(program, { workerData: job });
   let stopping: Promise<void> | undefined;
-  thread.on('message', (told: Told) => {
+  thread.on('message', (told: ThreadMessage) => {
     if ('connection' in told) serve(new PortSocket(told.connection));
     else log[told.level](told.text, told.fields);
   });
@@ -68,7 +68,7 @@ export function runControllerThread(): void {
   const parent = parentPort;
   if (isMainThread || parent === null) throw new Error('this file is the program of a thread of keel kube');
   const { server, selection, settings, leaderElection } = workerData as ControllerJob;
-  const tell = (told: Told, move: MessagePort[] = []): void => parent.postMessage(told, move);
+  const tell = (told: ThreadMessage, move: MessagePort[] = []): void => parent.postMessage(told, move);
   const at = (level: Level) => (text: string, fields?: Record<string, unknown>) => tell({ level, text, fields });
   const connect = (): Duplex => {
     const { port1, port2 } = new MessageChannel();

@@ -16,7 +16,7 @@ export function startNetwork(
   isShared = true,
 ): { stop(): void } {
   const nodes: LocalNode[] = [...kubelets.values()].map(({ name, facts }) => ({ name, address: facts.address }));
-  const addresses = new PodAddresses(context.informers, (ip) => youngPod(kubelets, ip));
+  const addresses = new PodAddresses(context.informers, (ip) => unreportedPod(kubelets, ip));
   const table = new ServiceTable(context.informers);
   const gate = new PolicyGate(context, addresses);
   const proxy = new ServiceProxy({
@@ -32,7 +32,7 @@ export function startNetwork(
 }
 
 /** Finds a pod whose status has not reached the server yet. */
-function youngPod(kubelets: ReadonlyMap<string, Kubelet>, ip: string): Pod | undefined {
+function unreportedPod(kubelets: ReadonlyMap<string, Kubelet>, ip: string): Pod | undefined {
   for (const kubelet of kubelets.values()) {
     for (const { pod, podIp } of kubelet.workers) {
       if (podIp === ip && pod.spec.hostNetwork !== true) return { ...pod, status: { ...pod.status, podIP: ip } };

@@ -41,40 +41,49 @@ export interface PkiOptions {
 /** @throws errors of the file system */
 export function openPki(options: PkiOptions): Pki {
   const { dir } = options;
-  if (existsSync(dir)) return completed(options);
+  if (existsSync(dir)) return loadOrCreatePki(options);
   mkdirSync(dirname(dir), { recursive: true, mode: 0o700 });
   // Several processes may start at once: the first complete folder is used by all.
   const own = mkdtempSync(`${dir}.`);
-  const made = completed({ ...options, dir: own });
+  const made = loadOrCreatePki({ ...options, dir: own });
   try {
     renameSync(own, dir);
     return made;
   } catch (err) {
     rmSync(own, { recursive: true });
     if (!existsSync(dir)) throw err;
-    return completed(options);
+    return loadOrCreatePki(options);
   }
 }
 
 /** Reads the folder, and creates what it lacks. */
-function completed(options: PkiOptions): Pki {
+function loadOrCreatePki(options: PkiOptions): Pki {
   const { now, hosts } = options;
-  const ca = kept(options, 'ca', { commonName: 'keel-ca', isCa: true, ...validity(now, 'ca') });
+  const ca = loadOrCreateCertificate(options, 'ca', { commonName: 'keel-ca', isCa: true, ...validity(now, 'ca') });
   const frontProxy = { commonName: 'keel-front-proxy-ca', isCa: true, ...validity(now, 'ca') };
-  const frontProxyCa = kept(options, 'front-proxy-ca', frontProxy);
+  const frontProxyCa = loadOrCreateCertificate(options, 'front-proxy-ca', frontProxy);
   const leaf = { issuer: ca, ...validity(now, 'leaf') };
   const client = { ...leaf, usages: ['client'] } as const;
   return {
     ca,
     frontProxyCa,
-    server: kept(options, 'apiserver', { ...leaf, commonName: 'kube-apiserver', hosts, usages: ['server'] }),
-    admin: kept(options, 'admin', { ...client, commonName: 'kubernetes-admin', organization: 'system:masters' }),
-    frontProxyClient: kept(options, 'front-proxy-client', {
+    server: loadOrCreateCertificate(options, 'apiserver', {
+      ...leaf,
+      commonName: 'kube-apiserver',
+      hosts,
+      usages: ['server'],
+    }),
+    admin: loadOrCreateCertificate(options, 'admin', {
+      ...client,
+      commonName: 'kubernetes-admin',
+      organization: 'system:masters',
+    }),
+    frontProxyClient: loadOrCreateCertificate(options, 'front-proxy-client', {
       ...client,
       issuer: frontProxyCa,
       commonName: 'front-proxy-client',
     }),
-    tokenKey: keptTokenKey(options.dir),
+    tokenKey: loadOrCreateTokenKey(options.dir),
   };
 }
 
@@ -84,12 +93,16 @@ export function validity(now: number, of: keyof typeof DAYS): { notBefore: numbe
 }
 
 /** Reads a certificate from the folder, or creates one if there is none that still fits. */
-export function kept({ dir, now }: PkiOptions, name: string, spec: CertificateSpec): KeyAndCertificate {
+export function loadOrCreateCertificate(
+  { dir, now }: PkiOptions,
+  name: string,
+  spec: CertificateSpec,
+): KeyAndCertificate {
   const certFile = join(dir, `${name}.crt`);
   const keyFile = join(dir, `${name}.key`);
   if (existsSync(certFile) && existsSync(keyFile)) {
     const found = { cert: readFileSync(certFile, 'utf8'), key: readFileSync(keyFile, 'utf8') };
-    if (isGood(found, spec, now)) return found;
+    if (isReusable(found, spec, now)) return found;
   }
   const made = makeCertificate(spec);
   writeSecret(keyFile, made.key);
@@ -101,7 +114,7 @@ export function kept({ dir, now }: PkiOptions, name: string, spec: CertificateSp
  * Whether the certificate lasts long enough, is signed by the current authority and covers all hosts. Authorities are
  * never replaced.
  */
-function isGood({ cert, key }: KeyAndCertificate, { issuer, hosts = [] }: CertificateSpec, now: number): boolean {
+function isReusable({ cert, key }: KeyAndCertificate, { issuer, hosts = [] }: CertificateSpec, now: number): boolean {
   if (issuer === undefined) return true;
   const parsed = new X509Certificate(cert);
   if (Date.parse(parsed.validTo) - now < RENEW_DAYS * DAY_MS) return false;
@@ -112,7 +125,7 @@ function isGood({ cert, key }: KeyAndCertificate, { issuer, hosts = [] }: Certif
   return hosts.every((host) => names(host) !== undefined);
 }
 
-function keptTokenKey(dir: string): string {
+function loadOrCreateTokenKey(dir: string): string {
   const file = join(dir, 'sa.key');
   if (existsSync(file)) return readFileSync(file, 'utf8');
   const key = newTokenKey();

@@ -28,7 +28,7 @@ export class PortSocket extends StreamSocket {
   #take(message: Message): void {
     if (typeof message === 'number') {
       this.#unread -= message;
-      if (this.#unread < UNREAD_MAX) this.#goOn();
+      if (this.#unread < UNREAD_MAX) this.#resumeWrite();
       return;
     }
     this.touch();
@@ -68,7 +68,7 @@ export class PortSocket extends StreamSocket {
     else this.#continue = done;
   }
 
-  #goOn(): void {
+  #resumeWrite(): void {
     const done = this.#continue;
     this.#continue = null;
     done?.();

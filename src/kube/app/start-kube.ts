@@ -20,7 +20,7 @@ import {
   WatchedRbac,
 } from '../apiserver/authz/index.js';
 import { ApiServices, DefinitionController, extensionKinds } from '../apiserver/crd/index.js';
-import { openServer, Reach, ServiceAddresses, Ways } from '../apiserver/http/index.js';
+import { openServer, ServiceAddresses, TargetDialer, TargetPolicy } from '../apiserver/http/index.js';
 import type { Kind } from '../apiserver/kinds/index.js';
 import { builtinKinds, serviceRanges, storedAllocators } from '../apiserver/kinds/index.js';
 import type { ObjectStore, Registry } from '../apiserver/registry/index.js';
@@ -171,19 +171,19 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
 
   const localAgents = new LocalAgents();
   const own = { port: 0 };
-  const ways = new Ways({
+  const policy = new TargetPolicy({
     ranges: [site.serviceCidr, site.clusterCidr],
     isOwn: (ip, port) => port === own.port && isOwnAddress(ip),
   });
   const agents = options.agents ?? localAgents;
-  const reach = new Reach(objects, agents, ways);
-  const addresses = new ServiceAddresses(objects, reach);
+  const dialer = new TargetDialer(objects, agents, policy);
+  const addresses = new ServiceAddresses(objects, dialer);
   const guards = [
     signerGuard(authorizer),
     policyParamsGuard(authorizer, kinds, objects),
     ...(roles === null ? [] : [new RbacEscalation(roles)]),
   ];
-  const services = webhookServices(addresses, reach);
+  const services = webhookServices(addresses, dialer);
   const webhooks = new WebhookClient(services);
   const disabled = options.disableAdmission ?? [];
   onClose(
@@ -192,7 +192,7 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
   const repairs = { allocators, ranges: serviceRanges(ranges), objects, now };
   return {
     ...{ kinds, resources, objects, admission, rbac, authorizer, authentication, tokenKeys, issuer },
-    ...{ agents, localAgents, own, reach, addresses, repairs, webhooks },
+    ...{ agents, localAgents, own, dialer, addresses, repairs, webhooks },
   };
 }
 

@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PkiOptions } from './pki.js';
-import { kept, validity } from './pki.js';
+import { loadOrCreateCertificate, validity } from './pki.js';
 
 /** Paths of PEM files. */
 export interface StorePki {
@@ -25,10 +25,10 @@ export interface KeyFiles {
 export function openStorePki(options: PkiOptions): StorePki {
   const { dir, now, hosts } = options;
   mkdirSync(dir, { recursive: true, mode: 0o700 });
-  const ca = kept(options, 'ca', { commonName: 'etcd-ca', isCa: true, ...validity(now, 'ca') });
+  const ca = loadOrCreateCertificate(options, 'ca', { commonName: 'etcd-ca', isCa: true, ...validity(now, 'ca') });
   const leaf = { issuer: ca, ...validity(now, 'leaf') };
-  kept(options, 'server', { ...leaf, commonName: 'keel', hosts, usages: ['server', 'client'] });
-  kept(options, 'client', { ...leaf, commonName: 'root', usages: ['client'] });
+  loadOrCreateCertificate(options, 'server', { ...leaf, commonName: 'keel', hosts, usages: ['server', 'client'] });
+  loadOrCreateCertificate(options, 'client', { ...leaf, commonName: 'root', usages: ['client'] });
   const files = (name: string): KeyFiles => ({ cert: join(dir, `${name}.crt`), key: join(dir, `${name}.key`) });
   return { ca: files('ca').cert, server: files('server'), client: files('client') };
 }

@@ -18,7 +18,7 @@ const VALID_MS = 365 * 24 * 3_600_000;
 const BACKDATE_MS = 300_000;
 
 /** Returns why a client certificate cannot have these usages, or undefined. */
-export function wrongUsage(usages: readonly string[]): string | undefined {
+export function usageProblem(usages: readonly string[]): string | undefined {
   const odd = usages.find((usage) => usage !== NEEDED && !OPTIONAL.includes(usage));
   if (odd !== undefined) return `invalid usage for client certificate: ${odd}`;
   return usages.includes(NEEDED) ? undefined : `missing required usage for client certificate: ${NEEDED}`;
@@ -37,7 +37,7 @@ export function certificateSigning(issuer?: KeyAndCertificate): StartController 
         if (!hasCondition(request, 'Approved') || hasCondition(request, 'Failed')) return;
         const { spec, status } = request;
         const now = context.clock.now();
-        const message = wrongUsage(spec.usages ?? []);
+        const message = usageProblem(spec.usages ?? []);
         const client = context.client.resource(SIGNING_REQUESTS);
         if (message !== undefined) {
           const time = timeText(now);

@@ -5,7 +5,7 @@ import type { LabelSelector } from '../api/selectors/label-selector.js';
 import { labelSelectorOf, matchesLabels } from '../api/selectors/label-selector.js';
 import type { ControllerContext, Expectations, Informer, Source } from '../kit/index.js';
 import { claim, controllerOf, keyOf } from '../kit/index.js';
-import { sameMeaning } from './semantic-equality.js';
+import { semanticallyEqual } from './semantic-equality.js';
 
 export interface ChildrenOptions<O extends KubeObject = KubeObject, C extends KubeObject = KubeObject> {
   readonly children: Informer<C>;
@@ -95,7 +95,7 @@ export class Children<O extends KubeObject = KubeObject, C extends KubeObject = 
         const key = this.#ownerKeyOf(child);
         if (key !== undefined) return add(key);
         if (controllerOf(child) !== undefined) return;
-        if (hasMoved || !sameMeaning(old.metadata.labels, child.metadata.labels)) addMatching(child);
+        if (hasMoved || !semanticallyEqual(old.metadata.labels, child.metadata.labels)) addMatching(child);
       },
       delete: removed,
     });

@@ -2,7 +2,7 @@
 
 import type { LabelSelector, Pod, PodDisruptionBudget } from '../api/api-types.js';
 import { withCondition } from '../api/conditions.js';
-import { getMember } from '../api/json-value.js';
+import { getOwn } from '../api/json-value.js';
 import type { OwnerReference } from '../api/object.js';
 import { parseApiVersion } from '../api/object.js';
 import { labelSelectorOf, matchesLabels } from '../api/selectors/label-selector.js';
@@ -141,7 +141,7 @@ async function statusOf(
       conditions: withAllowed(numbers.allowed > 0, numbers.allowed > 0 ? 'SufficientPods' : 'InsufficientPods'),
     };
   } catch (err) {
-    if (!(err instanceof NoScale)) throw err;
+    if (!(err instanceof ScaleNotFoundError)) throw err;
     // Allow no evictions while the expected number of pods is unknown.
     const { message } = err;
     const what = `Failed to calculate the number of expected pods: ${message}`;
@@ -151,7 +151,7 @@ async function statusOf(
   }
 }
 
-class NoScale extends Error {}
+class ScaleNotFoundError extends Error {}
 
 /**
  * Counts the pods that should exist: the replicas of their controllers if the budget has a percentage or
@@ -186,17 +186,19 @@ async function expectedPods(
 async function scaleOf(client: ApiClient, pod: Pod, ref: OwnerReference): Promise<{ uid: string; replicas: number }> {
   const namespace = pod.metadata.namespace ?? '';
   const { group, version } = parseApiVersion(ref.apiVersion);
-  const plural = getMember(PLURALS, ref.kind);
+  const plural = getOwn(PLURALS, ref.kind);
   const found =
     plural === undefined ? await discoverKind(client, group, ref.kind) : { gvr: { group, version, plural } };
-  if (found === undefined) throw new NoScale(`no matches for kind "${ref.kind}" in version "${ref.apiVersion}"`);
+  if (found === undefined)
+    throw new ScaleNotFoundError(`no matches for kind "${ref.kind}" in version "${ref.apiVersion}"`);
   const { gvr } = found;
   const isOther = 'subresources' in found;
   if (isOther && !found.subresources.includes('scale')) {
-    throw new NoScale(`${gvr.plural}.${gvr.group} does not implement the scale subresource`);
+    throw new ScaleNotFoundError(`${gvr.plural}.${gvr.group} does not implement the scale subresource`);
   }
   const owner = await orNull(client.resource(gvr).get(namespace, ref.name, isOther ? 'scale' : undefined));
-  if (owner?.metadata.uid !== ref.uid) throw new NoScale(`found no controllers for pod "${pod.metadata.name}"`);
+  if (owner?.metadata.uid !== ref.uid)
+    throw new ScaleNotFoundError(`found no controllers for pod "${pod.metadata.name}"`);
   const above = controllerOf(owner);
   if (ref.kind === 'ReplicaSet' && above?.kind === 'Deployment') return scaleOf(client, pod, above);
   return { uid: ref.uid, replicas: owner.spec?.replicas ?? (isOther ? 0 : 1) };

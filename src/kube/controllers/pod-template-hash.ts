@@ -1,6 +1,6 @@
 /** Short names from content: an FNV-1a hash of the canonical text, written without vowels and similar characters. */
 import type { Loose } from '../api/object.js';
-import { canonicalText, sameMeaning } from './semantic-equality.js';
+import { canonicalText, semanticallyEqual } from './semantic-equality.js';
 
 export const POD_TEMPLATE_HASH = 'pod-template-hash';
 /** No vowels, so that names do not spell words. */
@@ -36,5 +36,5 @@ function withoutHash(template: Loose): unknown {
 }
 
 export function sameTemplate(a: unknown, b: unknown): boolean {
-  return sameMeaning(withoutHash(a), withoutHash(b));
+  return semanticallyEqual(withoutHash(a), withoutHash(b));
 }

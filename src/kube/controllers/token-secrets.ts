@@ -59,7 +59,7 @@ export function tokenSecrets(ca: string): StartController {
           namespace: base64(namespace),
           token: data.token || base64(await tokenFor(secret, accountOf(secret))),
         };
-        const isWhole = Object.entries(wanted).every(([member, value]) => data[member] === value);
+        const isWhole = Object.entries(wanted).every(([field, value]) => data[field] === value);
         if (isWhole && annotations[UID] !== undefined) return;
         const metadata = { ...secret.metadata, annotations: { ...annotations, [UID]: account.metadata.uid ?? '' } };
         await orNull(client.update(namespace, { ...secret, metadata, data: { ...data, ...wanted } }));

@@ -11,7 +11,7 @@ export type { KubeClock, WorkQueue };
 
 /**
  * A resource of the API: `{ group: 'apps', version: 'v1', plural: 'deployments' }`. `Gvr<Deployment>` also knows the type
- * of its objects; those of a plain Gvr may have any members.
+ * of its objects; those of a plain Gvr may have any fields.
  */
 export interface Gvr<T extends KubeObject = KubeObject> {
   readonly group: string;

@@ -18,7 +18,7 @@ const REMEMBERED_MAX = 4096;
 /** Events waiting to be sent; further ones are dropped. */
 const QUEUE_MAX = 1000;
 
-interface Told {
+interface RecordedEvent {
   readonly name: string;
   readonly namespace: string;
   readonly first: string;
@@ -41,7 +41,7 @@ export interface RecorderOptions {
  */
 export class ApiEventRecorder implements EventRecorder {
   readonly #options: RecorderOptions;
-  readonly #told = new Map<string, Told>();
+  readonly #told = new Map<string, RecordedEvent>();
   readonly #similar = new Map<string, { messages: Set<string>; since: number }>();
   readonly #spam = new Map<string, { tokens: number; at: number }>();
   #queue: (() => Promise<void>)[] = [];

@@ -121,7 +121,7 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
 
   onChange(handler: InformerHandler<T>): () => void {
     this.#handlers.add(handler);
-    for (const object of [...this.#objects.values()]) this.#tell(() => handler.add?.(object));
+    for (const object of [...this.#objects.values()]) this.#runHandler(() => handler.add?.(object));
     return () => void this.#handlers.delete(handler);
   }
 
@@ -228,7 +228,7 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
     this.#objects.set(key, object);
     for (const index of this.#indexes.values()) enter(index, key, object);
     for (const handler of [...this.#handlers])
-      this.#tell(() => (old === undefined ? handler.add?.(object) : handler.update?.(old, object)));
+      this.#runHandler(() => (old === undefined ? handler.add?.(object) : handler.update?.(old, object)));
   }
 
   #remove(key: string, last: T, unknown: boolean): void {
@@ -236,11 +236,11 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
     if (old === undefined) return;
     for (const index of this.#indexes.values()) leave(index, key, old);
     this.#objects.delete(key);
-    for (const handler of [...this.#handlers]) this.#tell(() => handler.delete?.(last, unknown));
+    for (const handler of [...this.#handlers]) this.#runHandler(() => handler.delete?.(last, unknown));
   }
 
   /** Runs a handler. An exception is logged, so that the other handlers still run. */
-  #tell(call: () => void): void {
+  #runHandler(call: () => void): void {
     try {
       call();
     } catch (err) {
@@ -253,7 +253,7 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
     if (resyncMs === 0) return;
     this.#resync = clock.setTimeout(() => {
       for (const object of [...this.#objects.values()])
-        for (const handler of [...this.#handlers]) this.#tell(() => handler.update?.(object, object));
+        for (const handler of [...this.#handlers]) this.#runHandler(() => handler.update?.(object, object));
       if (!this.#stopping.signal.aborted) this.#armResync();
     }, resyncMs);
   }

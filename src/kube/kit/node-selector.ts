@@ -1,7 +1,7 @@
 /** Selects nodes for pods and volumes (core/v1 NodeSelector): terms are ORed, the requirements within one are ANDed. */
 
 import type { KubeObject } from '../api/object.js';
-import { meets } from '../api/selectors/label-selector.js';
+import { matchesRequirement } from '../api/selectors/label-selector.js';
 
 interface Requirement {
   readonly key: string;
@@ -23,8 +23,9 @@ export function matchesTerm({ matchExpressions = [], matchFields = [] }: NodeSel
   if (matchExpressions.length === 0 && matchFields.length === 0) return false;
   const labels = node.metadata.labels ?? {};
   return (
-    matchExpressions.every((one) => meets(one, Object.hasOwn(labels, one.key) ? labels[one.key] : undefined)) &&
-    matchFields.every((one) => one.key === 'metadata.name' && meets(one, node.metadata.name))
+    matchExpressions.every((one) =>
+      matchesRequirement(one, Object.hasOwn(labels, one.key) ? labels[one.key] : undefined),
+    ) && matchFields.every((one) => one.key === 'metadata.name' && matchesRequirement(one, node.metadata.name))
   );
 }
 

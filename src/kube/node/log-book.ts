@@ -3,7 +3,7 @@ import type { AgentLogLine } from '../apiserver/http/index.js';
 
 const LINES_MAX = 10_000;
 
-export class LogBook {
+export class LogBuffer {
   readonly #lines: AgentLogLine[] = [];
   readonly #followers = new Set<(line: AgentLogLine | null) => void>();
   #closed = false;

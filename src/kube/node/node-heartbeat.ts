@@ -11,7 +11,7 @@ import type { ApiClient, KubeClock, Logger } from '../kit/index.js';
 import { isAlreadyExists, LEASES, microTime, NODES, orNull } from '../kit/index.js';
 import { HOLDER, NodeClaim } from './node-claim.js';
 import type { NodeFacts } from './node-object.js';
-import { newNode, nodeMarks, nodeStatus } from './node-object.js';
+import { newNode, nodeLabelsAndAnnotations, nodeStatus } from './node-object.js';
 
 const LEASE_NAMESPACE = 'kube-node-lease';
 const SOON_MS = 10;
@@ -171,7 +171,7 @@ export class NodeHeartbeat {
       if (!isAlreadyExists(err)) throw err;
       return nodes.get('', facts.name);
     });
-    const { labels, annotations } = nodeMarks(facts);
+    const { labels, annotations } = nodeLabelsAndAnnotations(facts);
     const lacks = (has: Readonly<Record<string, string>> = {}, all: Readonly<Record<string, string>>): boolean =>
       Object.entries(all).some(([key, value]) => has[key] !== value);
     if (lacks(node.metadata.labels, labels) || lacks(node.metadata.annotations, annotations)) {

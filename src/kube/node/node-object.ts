@@ -28,13 +28,13 @@ export function newNode(facts: NodeFacts, status: NodeStatus): Node {
   return {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { name: facts.name, ...nodeMarks(facts) },
+    metadata: { name: facts.name, ...nodeLabelsAndAnnotations(facts) },
     spec: {},
     status,
   };
 }
 
-export function nodeMarks({ name, runtimeVersion, server }: NodeFacts) {
+export function nodeLabelsAndAnnotations({ name, runtimeVersion, server }: NodeFacts) {
   return {
     labels: {
       'kubernetes.io/hostname': name,

@@ -43,7 +43,7 @@ export interface PodWorkerOptions {
   readonly remove: (pod: Pod) => Promise<void>;
 }
 
-type Purpose = 'deadline' | 'open' | 'remove' | 'sync';
+type TimerKind = 'deadline' | 'open' | 'remove' | 'sync';
 
 export class PodWorker {
   readonly uid: string;
@@ -54,7 +54,7 @@ export class PodWorker {
   readonly #inits: readonly PodContainer[];
   readonly #mains: readonly PodContainer[];
   #ephemerals: readonly PodContainer[] = [];
-  readonly #timers = new Map<Purpose, unknown>();
+  readonly #timers = new Map<TimerKind, unknown>();
   readonly #startedAt: number;
   #podIp = '';
   #isOpen = false;
@@ -324,7 +324,7 @@ export class PodWorker {
   }
 
   /** Sets the timer for a purpose, in place of the last one. */
-  #after(purpose: Purpose, ms: number, act: () => void): void {
+  #after(purpose: TimerKind, ms: number, act: () => void): void {
     const { clock } = this.#options;
     clock.clearTimeout(this.#timers.get(purpose));
     this.#timers.set(purpose, clock.setTimeout(act, ms));

@@ -57,7 +57,7 @@ export class RuntimeError extends Error {
   }
 }
 
-export function neverPulled(image: string): RuntimeError {
+export function neverPullError(image: string): RuntimeError {
   return new RuntimeError('ErrImageNeverPull', `Container image "${image}" is not present with pull policy of Never`);
 }
 

@@ -29,7 +29,7 @@ export interface Unschedulable {
  */
 const ALL_NODES = 100;
 
-export function enoughNodes(nodes: number): number {
+export function feasibleNodesToFind(nodes: number): number {
   if (nodes <= ALL_NODES) return nodes;
   const percent = Math.max(5, 50 - Math.floor(nodes / 125));
   return Math.max(ALL_NODES, Math.floor((nodes * percent) / 100));
@@ -55,7 +55,7 @@ export function placePod(
     return { nodes: nodes.length, reason: check.reason, reasons, resolvable, requeueOn };
   }
   const fitting: NodeInfo[] = [];
-  const enough = enoughNodes(nodes.length);
+  const enough = feasibleNodesToFind(nodes.length);
   for (let i = 0; i < nodes.length && fitting.length < enough; i++) {
     const node = nodes[(start + i) % nodes.length] as NodeInfo;
     const rejection = check(node) ?? checkWithNominated(pod, cache, node);

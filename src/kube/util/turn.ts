@@ -39,7 +39,7 @@ export function isLongTurn(): boolean {
 }
 
 /** Pauses if this round of the event loop has taken long. For calls between steps whose work grows with a request. */
-export function letOthersIn(): Promise<void> {
+export function yieldIfBusy(): Promise<void> {
   if (isLongTurn()) return pause();
   startTurn();
   return NO_PAUSE;
@@ -53,7 +53,7 @@ async function pause(): Promise<void> {
 }
 
 /** Runs a computation that yields between its steps at once. */
-export function finish<T>(steps: Generator<void, T, void>): T {
+export function runSync<T>(steps: Generator<void, T, void>): T {
   for (;;) {
     const { done, value } = steps.next();
     if (done) return value;
@@ -61,10 +61,10 @@ export function finish<T>(steps: Generator<void, T, void>): T {
 }
 
 /** Runs a computation that yields between its steps, and lets others in there. */
-export async function inTurns<T>(steps: Generator<void, T, void>): Promise<T> {
+export async function runYielding<T>(steps: Generator<void, T, void>): Promise<T> {
   for (;;) {
     const { done, value } = steps.next();
     if (done) return value;
-    if (isLongTurn()) await letOthersIn();
+    if (isLongTurn()) await yieldIfBusy();
   }
 }

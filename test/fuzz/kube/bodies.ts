@@ -12,7 +12,7 @@ import type { KubeObject } from '../../../src/kube/api/object.js';
 import { trackUpdate } from '../../../src/kube/api/patch/apply/managed-fields.js';
 import type { Kind } from '../../../src/kube/apiserver/kinds/kind.js';
 import { metadataRules } from '../../../src/kube/apiserver/rest/metadata-rules.js';
-import { finish } from '../../../src/kube/util/turn.js';
+import { runSync } from '../../../src/kube/util/turn.js';
 import { encodeBody } from '../../kube/api/encoding/protobuf-encoder.js';
 import type { FuzzTarget } from '../target.js';
 import type { Draw } from './draw.js';
@@ -41,7 +41,7 @@ export function mustSurvive(value: unknown): void {
 export async function create(kind: Kind, object: KubeObject): Promise<void> {
   kind.setDefaults?.(object);
   const write = { manager: 'a', operation: 'Update', subresource: '', apiVersion: 'v1', now: NOW } as const;
-  const managedFields = finish(trackUpdate({ schema: kind.schema, old: null, object, ...write }));
+  const managedFields = runSync(trackUpdate({ schema: kind.schema, old: null, object, ...write }));
   if (kind.namespaced) object.metadata.namespace = 'default';
   kind.prepareForCreate?.(object);
   const errors = [

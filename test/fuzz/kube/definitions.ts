@@ -8,7 +8,7 @@ import { applyServerSide } from '../../../src/kube/api/patch/apply/server-side-a
 import { customKinds } from '../../../src/kube/apiserver/crd/custom-kind.js';
 import type { Definition } from '../../../src/kube/apiserver/crd/definition.js';
 import { definitionKind } from '../../../src/kube/apiserver/crd/definition-kind.js';
-import { finish } from '../../../src/kube/util/turn.js';
+import { runSync } from '../../../src/kube/util/turn.js';
 import type { FuzzTarget } from '../target.js';
 import { create, JSON_WORDS, NOW } from './bodies.js';
 import type { Draw } from './draw.js';
@@ -115,7 +115,7 @@ export const definitions: FuzzTarget = {
         const live = acceptObject({ value: thingOf(spec), duplicates: [] }, kind, 'Warn', () => {});
         await create(kind, live);
         const write = { manager: 'b', force: true, subresource: '', apiVersion: 'a.example/v1', now: NOW };
-        const { object } = finish(applyServerSide({ schema: kind.schema, live, config: thingOf(spec), ...write }));
+        const { object } = runSync(applyServerSide({ schema: kind.schema, live, config: thingOf(spec), ...write }));
         await kind.checkRules?.(object, live, [], () => {});
       }
       return true;

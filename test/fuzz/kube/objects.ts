@@ -1,7 +1,7 @@
 /** Objects of the built-in kinds: a valid one with some members changed as its schema allows, or does not. */
 
 import { jsonText } from '../../../src/kube/api/encoding/whole-json.js';
-import { copyJson, getMember, isJsonObject, setMember } from '../../../src/kube/api/json-value.js';
+import { copyJson, getOwn, isJsonObject, setOwn } from '../../../src/kube/api/json-value.js';
 import type { Loose } from '../../../src/kube/api/object.js';
 import { apiVersionOf } from '../../../src/kube/api/object.js';
 import type { Schema } from '../../../src/kube/api/schema/schema.js';
@@ -86,7 +86,7 @@ export function valueFor(draw: Draw, schema: Schema, depth: number, isTyped = tr
       const object = {};
       for (let left = depth > 0 ? 1 + draw.below(4) : 0; left > 0; left--) {
         const [name, member] = memberFor(draw, schema);
-        if (member !== undefined) setMember(object, name, valueFor(draw, member, depth - 1, isTyped));
+        if (member !== undefined) setOwn(object, name, valueFor(draw, member, depth - 1, isTyped));
       }
       return object;
     }
@@ -121,10 +121,10 @@ export function changed(draw: Draw, schema: Schema, value: Loose, isTyped: boole
     return grown(draw, [changed(draw, schema.items, value[0], isTyped), ...value.slice(1)]);
   }
   if (!isJsonObject(value) || schema.type !== 'object') return valueFor(draw, schema, 3, isTyped);
-  const present = [...(schema.properties?.() ?? [])].filter(([name]) => typeof getMember(value, name) === 'object');
+  const present = [...(schema.properties?.() ?? [])].filter(([name]) => typeof getOwn(value, name) === 'object');
   const [name, member] = present.length > 0 && !draw.oneIn(3) ? draw.pick(present) : memberFor(draw, schema);
   if (member === undefined || (isTyped && (name === 'kind' || name === 'apiVersion'))) return value;
-  return { ...value, [name]: changed(draw, member, getMember(value, name), isTyped) };
+  return { ...value, [name]: changed(draw, member, getOwn(value, name), isTyped) };
 }
 
 export function kindFor(draw: Draw): Kind {
@@ -133,7 +133,7 @@ export function kindFor(draw: Draw): Kind {
 
 export function objectFor(draw: Draw, kind: Kind, isTyped = !draw.oneIn(4)): Loose {
   const metadata = { name: draw.pick(['web', 'web', 'constructor', `n${draw.below(99)}`]), labels: { app: 'web' } };
-  const valid = copyJson(draw.pick(getMember(VALID, kind.kind) ?? [{}]));
+  const valid = copyJson(draw.pick(getOwn(VALID, kind.kind) ?? [{}]));
   let object = { apiVersion: apiVersionOf(kind), kind: kind.kind, metadata, ...valid };
   for (let left = draw.below(5); left > 0; left--) object = changed(draw, kind.schema, object, isTyped);
   return object;

@@ -9,7 +9,7 @@ import { applyServerSide, LAST_APPLIED } from '../../../src/kube/api/patch/apply
 import type { Kind } from '../../../src/kube/apiserver/kinds/kind.js';
 import { canonicalConfig, checkConfig, patched } from '../../../src/kube/apiserver/rest/patcher.js';
 import type { Patch, WriteContext } from '../../../src/kube/apiserver/rest/resource.js';
-import { finish } from '../../../src/kube/util/turn.js';
+import { runSync } from '../../../src/kube/util/turn.js';
 import type { FuzzTarget } from '../target.js';
 import { create, JSON_WORDS, mustSurvive, NOW } from './bodies.js';
 import type { Draw } from './draw.js';
@@ -89,11 +89,11 @@ function story(draw: Draw, types: readonly string[]): string {
 function applied(kind: Kind, live: KubeObject, type: Patch['type'], body: Loose, manager: string): KubeObject {
   if (type !== 'apply') {
     const context = { fieldValidation: 'Warn', warn() {} } as unknown as WriteContext;
-    return finish(patched(kind, live, { type, body, force: false } as Patch, context));
+    return runSync(patched(kind, live, { type, body, force: false } as Patch, context));
   }
   const config = canonicalConfig(kind, checkConfig(kind, body, 'default', live.metadata.name ?? ''));
   const write = { manager, force: manager.endsWith('!'), subresource: '', apiVersion: 'v1', now: NOW };
-  return finish(applyServerSide({ schema: kind.schema, live, config, ...write })).object;
+  return runSync(applyServerSide({ schema: kind.schema, live, config, ...write })).object;
 }
 
 function patchTarget(name: string, types: readonly Patch['type'][]): FuzzTarget {

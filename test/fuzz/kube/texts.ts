@@ -15,7 +15,7 @@ import { canonicalMicroTime } from '../../../src/kube/api/time-text.js';
 import { hasFormat } from '../../../src/kube/apiserver/crd/formats.js';
 import { negotiate } from '../../../src/kube/apiserver/http/negotiation.js';
 import { parseRequestInfo } from '../../../src/kube/apiserver/http/request-info.js';
-import { isCidr, liesWithin, parseIpv4Range } from '../../../src/kube/apiserver/kinds/ip.js';
+import { isCidr, isSubrange, parseIpv4Range } from '../../../src/kube/apiserver/kinds/ip.js';
 import { decodeContinue } from '../../../src/kube/apiserver/registry/continue-token.js';
 import { stepsOf } from '../../../src/kube/node/sim/sim-command.js';
 import type { FuzzTarget } from '../target.js';
@@ -138,7 +138,7 @@ const range: Syntax = {
   parse(text) {
     parseIpv4Range(text);
     return (
-      isCidr(text) && [liesWithin(text, '::/0'), liesWithin('::1/128', text), liesWithin('1.2.3.4/32', text)].length > 0
+      isCidr(text) && [isSubrange(text, '::/0'), isSubrange('::1/128', text), isSubrange('1.2.3.4/32', text)].length > 0
     );
   },
 };

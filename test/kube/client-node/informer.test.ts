@@ -44,7 +44,7 @@ const change = async (name: string, n: string, to = core): Promise<V1ConfigMap> 
 const remove = (name: string, to = core) => to.deleteNamespacedConfigMap({ name, namespace });
 
 /** An informer as its documentation has it: after an error it is started again. */
-class Informed {
+class RestartingInformer {
   readonly told: string[] = [];
   errors = 0;
   lists = 0;
@@ -81,7 +81,7 @@ class Informed {
 describe('informers', () => {
   test('list, then follow events, and their cache matches the server', async () => {
     await put('a', '1');
-    const one = new Informed();
+    const one = new RestartingInformer();
     await one.informer.start();
     await until(() => one.told.length === 1, 'the list');
     await put('b', '1');
@@ -98,7 +98,7 @@ describe('informers', () => {
     stopping.push(() => void other.stop());
     const elsewhere = configOf(other.kube).makeApiClient(CoreV1Api);
     for (const name of ['a', 'b', 'c']) await put(name, '1');
-    const one = new Informed();
+    const one = new RestartingInformer();
     await one.informer.start();
     await until(() => one.told.length === 3, 'the list');
 
@@ -124,7 +124,7 @@ describe('informers', () => {
     stopping.push(() => void other.stop());
     const elsewhere = configOf(other.kube).makeApiClient(CoreV1Api);
     for (const name of ['a', 'b', 'c']) await put(name, '1');
-    const one = new Informed();
+    const one = new RestartingInformer();
     await one.informer.start();
     await until(() => one.told.length === 3, 'the list');
     await server.kube.stop();

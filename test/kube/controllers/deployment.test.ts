@@ -26,12 +26,12 @@ function dying(context: ControllerContext, writes: number): { context: Controlle
   const guard = (resource: ResourceClient): ResourceClient =>
     new Proxy(resource, {
       get(target, name) {
-        const member = Reflect.get(target, name) as unknown;
-        if (typeof member !== 'function') return member;
+        const field = Reflect.get(target, name) as unknown;
+        if (typeof field !== 'function') return field;
         const writes = ['create', 'update', 'patch', 'delete'].includes(String(name));
         return (...args: unknown[]) => {
           if (writes) left--;
-          if (left >= 0) return member.apply(target, args);
+          if (left >= 0) return field.apply(target, args);
           die();
           return Promise.reject(new Error('this process is dead'));
         };

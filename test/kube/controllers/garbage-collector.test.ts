@@ -18,7 +18,7 @@ function map(name: string, owners: OwnerReference[] = [], namespace = 'default')
 }
 
 describe("the garbage collector's owner graph", () => {
-  class Told {
+  class RecordingGraph {
     lines: string[] = [];
     readonly graph = new OwnerGraph({
       check: (node) => void this.lines.push(`check ${node.name}`),
@@ -37,7 +37,7 @@ describe("the garbage collector's owner graph", () => {
   }
 
   test('links an owner seen before or after its dependents', () => {
-    const t = new Told();
+    const t = new RecordingGraph();
     t.put('late', ['owner']);
     expect(t.graph.get('u-owner')?.observed).toBe(false);
     expect(t.take()).toEqual(['check owner']);
@@ -50,7 +50,7 @@ describe("the garbage collector's owner graph", () => {
   });
 
   test('queues a dependent whose reference has the wrong coordinates', () => {
-    const t = new Told();
+    const t = new RecordingGraph();
     t.put('owner');
     t.put('other', ['owner'], { namespace: 'b' });
     expect(t.take()).toEqual(['invalid other', 'check other']);
@@ -60,7 +60,7 @@ describe("the garbage collector's owner graph", () => {
   });
 
   test('checks both references when two dependents give different owners for one uid', () => {
-    const t = new Told();
+    const t = new RecordingGraph();
     t.put('a', ['owner']);
     t.put('b', ['owner'], { namespace: 'b' });
     t.take();
@@ -75,7 +75,7 @@ describe("the garbage collector's owner graph", () => {
   });
 
   test('in a foreground deletion queues the dependents, then the owner once none blocks it', () => {
-    const t = new Told();
+    const t = new RecordingGraph();
     const owner = t.put('owner');
     const blocking = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid: 'u-owner', blockOwnerDeletion: true }];
     t.put('x', [], { ownerReferences: blocking });
@@ -91,7 +91,7 @@ describe("the garbage collector's owner graph", () => {
   });
 
   test('forgets owners without references', () => {
-    const t = new Told();
+    const t = new RecordingGraph();
     t.put('x', ['owner']);
     t.graph.remove('u-x');
     expect(t.graph.size).toBe(0);

@@ -25,9 +25,9 @@ const ago = (seconds: number): string => new Date(NOW - seconds * 1000).toISOStr
 const TOLERANCE = { up: 0.1, down: 0.1 };
 
 /** What a pod is like: ready for long with this load, or one of those that need care. */
-type Sort = number | 'pending' | 'silent' | 'failed' | 'going' | 'fresh' | 'never-ready' | 'was-ready' | 'warm';
+type PodState = number | 'pending' | 'silent' | 'failed' | 'going' | 'fresh' | 'never-ready' | 'was-ready' | 'warm';
 
-function podOf(sort: Sort, i: number): Pod {
+function podOf(sort: PodState, i: number): Pod {
   const isReady = typeof sort === 'number' || ['silent', 'fresh', 'warm'].includes(sort);
   const isYoung = sort === 'fresh' || sort === 'warm';
   const changed = { fresh: 20, warm: 31, 'never-ready': 995, 'was-ready': 100 }[sort as string] ?? 990;
@@ -45,7 +45,7 @@ function podOf(sort: Sort, i: number): Pod {
 }
 
 /** Loads are 100 where the sort does not tell one. */
-function samplesOf(sorts: readonly Sort[]): Map<string, Sample> {
+function samplesOf(sorts: readonly PodState[]): Map<string, Sample> {
   const samples = new Map<string, Sample>();
   sorts.forEach((sort, i) => {
     if (sort === 'silent' || sort === 'pending') return;
@@ -55,7 +55,7 @@ function samplesOf(sorts: readonly Sort[]): Map<string, Sample> {
 }
 
 describe('autoscaler replicas from pod usage', () => {
-  const load = (sorts: readonly Sort[], current = sorts.length) => ({
+  const load = (sorts: readonly PodState[], current = sorts.length) => ({
     pods: sorts.map(podOf),
     samples: samplesOf(sorts),
     isCpu: true,
@@ -65,7 +65,7 @@ describe('autoscaler replicas from pod usage', () => {
   });
 
   // Each asks for 100m, and is to use half of that.
-  test.each<[string, readonly Sort[], number, number]>([
+  test.each<[string, readonly PodState[], number, number]>([
     ['twice the target', [100, 100], 4, 100],
     ['a little more is no reason', [55, 55], 2, 55],
     ['beyond the tolerance', [56, 56], 3, 56],
@@ -265,9 +265,9 @@ describe('custom and external metrics', () => {
       { averageValue: '10750m' },
     ],
   ])('%s', async (type, source, replicas, name, current) => {
-    const member = type.toLowerCase();
-    const proposal = await propose(client, { type, [member]: source }, target);
-    expect(proposal).toMatchObject({ replicas, name, status: { type, [member]: { current } } });
+    const field = type.toLowerCase();
+    const proposal = await propose(client, { type, [field]: source }, target);
+    expect(proposal).toMatchObject({ replicas, name, status: { type, [field]: { current } } });
   });
 
   test('are reported as unavailable if no server has them', async () => {

@@ -3,7 +3,7 @@ import type { Node, Pod } from '../../../src/kube/api/api-types.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startTaintEviction } from '../../../src/kube/controllers/node-lifecycle/eviction.js';
 import { nodeLifecycle } from '../../../src/kube/controllers/node-lifecycle/index.js';
-import { staySeconds, wantedTaints } from '../../../src/kube/controllers/node-lifecycle/taints.js';
+import { tolerationSecondsOf, wantedTaints } from '../../../src/kube/controllers/node-lifecycle/taints.js';
 import { startPodGc } from '../../../src/kube/controllers/pod-gc.js';
 import { LEASES, NODES, PODS } from '../../../src/kube/kit/index.js';
 import { HandWorld } from '../../support/hand-world.js';
@@ -50,7 +50,7 @@ describe('node taints', () => {
   test('determine how long a pod may stay', () => {
     const taints = [{ key: 'a', effect: 'NoExecute', value: 'x' }];
     const stay = (tolerations: object[]) =>
-      staySeconds({ apiVersion: '', kind: '', metadata: {}, spec: { tolerations } } as Pod, taints);
+      tolerationSecondsOf({ apiVersion: '', kind: '', metadata: {}, spec: { tolerations } } as Pod, taints);
     expect(stay([])).toBe(0);
     expect(stay([{ operator: 'Exists' }])).toBe(Number.POSITIVE_INFINITY);
     expect(stay([{ key: 'a', value: 'x', tolerationSeconds: 5 }])).toBe(5);

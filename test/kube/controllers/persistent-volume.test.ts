@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../src/kube/api/api-types.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startPersistentVolumes } from '../../../src/kube/controllers/persistent-volume/index.js';
-import { bestMatch, misfit } from '../../../src/kube/controllers/persistent-volume/match.js';
+import { bestMatch, mismatchReason } from '../../../src/kube/controllers/persistent-volume/match.js';
 import { EVENTS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES } from '../../../src/kube/kit/index.js';
 import { HandWorld } from '../../support/hand-world.js';
 import { KubeWorld } from '../../support/kube-world.js';
@@ -71,8 +71,8 @@ describe('volume matching', () => {
   });
 
   test('explains why a requested volume does not fit', () => {
-    expect(misfit(volume('v', '1M'), claim('c', '1Gi'))).toBe('requested PV is too small');
-    expect(misfit(volume('v', '1Gi'), claim('c', '1Gi'))).toBeUndefined();
+    expect(mismatchReason(volume('v', '1M'), claim('c', '1Gi'))).toBe('requested PV is too small');
+    expect(mismatchReason(volume('v', '1Gi'), claim('c', '1Gi'))).toBeUndefined();
   });
 });
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { test } from 'vitest';
-import { canonicalText, sameMeaning } from '../../../src/kube/controllers/semantic-equality.js';
+import { canonicalText, semanticallyEqual } from '../../../src/kube/controllers/semantic-equality.js';
 import { check } from '../../support/fc.js';
 
 test('two values are semantically equal exactly if their canonical texts are equal', () => {
@@ -13,5 +13,5 @@ test('two values are semantically equal exactly if their canonical texts are equ
       fc.dictionary(fc.constantFrom('x', 'y'), tie('any'), { maxKeys: 2 }),
     ),
   })).any;
-  check(fc.property(value, value, (a, b) => sameMeaning(a, b) === (canonicalText(a) === canonicalText(b))));
+  check(fc.property(value, value, (a, b) => semanticallyEqual(a, b) === (canonicalText(a) === canonicalText(b))));
 });

@@ -100,7 +100,7 @@ describe.each(planeStores())('housekeeping controllers (%s)', (store) => {
       const secret = await world.get(SECRETS, 'default', 'one');
       return secret?.data?.token !== undefined && secret;
     });
-    const text = (member: string) => Buffer.from(filled.data[member], 'base64').toString();
+    const text = (field: string) => Buffer.from(filled.data[field], 'base64').toString();
     expect(text('namespace')).toBe('default');
     expect(text('ca.crt')).toMatch(/^-----BEGIN CERTIFICATE-----/);
     const { uid } = (await world.get(SERVICE_ACCOUNTS, 'default', 'robot'))!.metadata;

@@ -20,7 +20,7 @@ const isExactly =
   <T>() =>
   <U>(_value: U, ..._same: [T, U] extends [U, T] ? (0 extends 1 & U ? ['not any'] : []) : ['another type']): void => {};
 
-/** Objects of a known kind have its members. */
+/** Objects of a known kind have its fields. */
 export async function known(): Promise<void> {
   const deployment = await client.resource(DEPLOYMENTS).get('default', 'web');
   isExactly<Deployment>()(deployment);
@@ -41,7 +41,7 @@ export async function known(): Promise<void> {
   for (const gvr of [PODS, SERVICES]) informers.of(gvr).list().map(keyOf);
 }
 
-/** Programs written before objects had types: KubeObject, with any member, everywhere. */
+/** Programs written before objects had types: KubeObject, with any field, everywhere. */
 export async function loose(): Promise<void> {
   const widgets: Gvr = { group: 'example.com', version: 'v1', plural: 'widgets' };
   const widget = await client.resource(widgets).get('default', 'one');

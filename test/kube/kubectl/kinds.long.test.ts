@@ -122,7 +122,7 @@ const UNDESCRIBED = new Set(['CertificateSigningRequest', 'IPAddress', 'ServiceC
 
 /** Nothing that this test does is what it asks about. */
 function harmless(body: Record<string, any>): Record<string, unknown> {
-  return samples.withMembers(body, { 'webhooks.0.rules.0.apiGroups': ['none.example.com'] });
+  return samples.withPaths(body, { 'webhooks.0.rules.0.apiGroups': ['none.example.com'] });
 }
 
 const kinds = builtinKindList().filter(

@@ -4,15 +4,15 @@ import { startSimNodes } from '../../../src/kube/node/index.js';
 import { needs } from '../../support/tiers.js';
 import type { Kubectl } from '../support/kubectl.js';
 import { rows } from '../support/kubectl.js';
-import { container, Systems, workload } from '../support/systems.js';
+import { container, SimulatedCluster, workload } from '../support/systems.js';
 
 const LONG_MS = 300_000;
 
 describe('kubectl: slow cluster scenarios', needs('kubectl'), () => {
-  let systems: Systems;
+  let systems: SimulatedCluster;
   let k: Kubectl;
   beforeAll(async () => {
-    systems = await Systems.start();
+    systems = await SimulatedCluster.start();
     k = systems.k;
   }, 120_000);
   afterAll(() => systems?.stop());

@@ -4,13 +4,13 @@ import { KeelClient } from '../../../src/client/index.js';
 import { needs } from '../../support/tiers.js';
 import type { Kubectl } from '../support/kubectl.js';
 import { rows } from '../support/kubectl.js';
-import { container, Systems, workload } from '../support/systems.js';
+import { container, SimulatedCluster, workload } from '../support/systems.js';
 
 describe('kubectl: cluster scenarios', needs('kubectl'), () => {
-  let systems: Systems;
+  let systems: SimulatedCluster;
   let k: Kubectl;
   beforeAll(async () => {
-    systems = await Systems.start();
+    systems = await SimulatedCluster.start();
     k = systems.k;
   }, 120_000);
   afterAll(() => systems?.stop());

@@ -1,6 +1,6 @@
 import type { Pod } from '../../../src/kube/api/api-types.js';
 
-/** A pod with as few members as the test needs. */
+/** A pod with as few fields as the test needs. */
 export function podOf(containers: readonly object[], spec: object = {}, status: object = {}): Pod {
   return {
     apiVersion: 'v1',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { enoughNodes } from '../../../src/kube/scheduler/placement.js';
+import { feasibleNodesToFind } from '../../../src/kube/scheduler/placement.js';
 import { podInfo } from '../../../src/kube/scheduler/pod-info.js';
 import { choosePreemption } from '../../../src/kube/scheduler/preemption.js';
 import { SchedulingQueue } from '../../../src/kube/scheduler/queue.js';
@@ -57,7 +57,7 @@ test('the scheduler prefers nodes that have the image', () => {
 });
 
 test('the scheduler checks all of a hundred nodes, and a sample of thousands', () => {
-  expect([10, 100, 200, 1000, 5000, 10_000].map(enoughNodes)).toEqual([10, 100, 100, 420, 500, 500]);
+  expect([10, 100, 200, 1000, 5000, 10_000].map(feasibleNodesToFind)).toEqual([10, 100, 100, 420, 500, 500]);
 });
 
 const prio = (name: string, priority: number, cpu: string, more: object = {}) =>

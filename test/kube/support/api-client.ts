@@ -15,20 +15,20 @@ export interface Answer {
   readonly json: any;
 }
 
-type Asker = 'admin' | 'nobody' | 'stranger';
+type Caller = 'admin' | 'nobody' | 'stranger';
 
 export interface CallOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** An object is sent as JSON. */
   readonly body?: string | Buffer | object;
   /** Who asks: the administrator (default), nobody, or somebody with a certificate of an authority that is not ours. */
-  readonly as?: Asker;
+  readonly as?: Caller;
 }
 
 /** Plain HTTPS to a control plane: what no client library would send. */
 export class ApiClient {
   readonly #plane: Plane;
-  readonly #agents: Readonly<Record<Asker, Agent>>;
+  readonly #agents: Readonly<Record<Caller, Agent>>;
 
   constructor(plane: Plane) {
     this.#plane = plane;

@@ -56,14 +56,14 @@ export async function until(condition: () => boolean | Promise<boolean>, what: s
   }
 }
 
-/** What a figure has come to when it does not move any more. */
-export async function settled(figure: () => number): Promise<number> {
+/** Waits until a measurement stops changing, and returns it. */
+export async function settled(measure: () => number): Promise<number> {
   let before = Number.NaN;
   let still = 0;
   await until(async () => {
     await new Promise((resolve) => setTimeout(resolve, 50));
-    still = figure() === before ? still + 1 : 0;
-    before = figure();
+    still = measure() === before ? still + 1 : 0;
+    before = measure();
     return still === 3;
   }, 'it settles');
   return before;

@@ -87,7 +87,7 @@ export function map(name: string, data: Record<string, string> = {}, labels?: Re
 }
 
 /** A watch whose events are kept. */
-export class Seen {
+export class RecordedWatch {
   readonly events: StoreEvent[] = [];
   ended: Error | null | undefined;
   watch!: StoreWatch;
@@ -95,8 +95,8 @@ export class Seen {
   takes: () => boolean = () => true;
   #waiting: { until: () => boolean; resolve: () => void }[] = [];
 
-  static async start(store: ObjectStore, options: Partial<WatchOptions> = {}): Promise<Seen> {
-    const seen = new Seen();
+  static async start(store: ObjectStore, options: Partial<WatchOptions> = {}): Promise<RecordedWatch> {
+    const seen = new RecordedWatch();
     seen.watch = await store.watch(
       { namespace: '', ...options },
       {

@@ -6,7 +6,7 @@ import { rows } from './kubectl.js';
 const LATE_MS = 90_000;
 
 /** A whole cluster of simulated nodes in this process, and the real kubectl in front of it. */
-export class Systems {
+export class SimulatedCluster {
   readonly world: KubeWorld;
   readonly k: Kubectl;
 
@@ -15,9 +15,9 @@ export class Systems {
     this.k = world.kubectl();
   }
 
-  static async start(nodes = 2): Promise<Systems> {
+  static async start(nodes = 2): Promise<SimulatedCluster> {
     const world = await KubeWorld.start([], { plane: { controllers: ['*'], nodes } });
-    const systems = new Systems(world);
+    const systems = new SimulatedCluster(world);
     const ready = async () => (await systems.column('get nodes', 1)).filter((status) => status === 'Ready');
     await systems.wait('nodes', async () => (await ready()).length === nodes);
     return systems;

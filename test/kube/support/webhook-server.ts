@@ -7,7 +7,7 @@ import { makeCertificate } from '../../../src/base/pki/certificate.js';
 export interface ReviewRequest {
   uid: string;
   operation: string;
-  [member: string]: any;
+  [field: string]: any;
 }
 
 /** Answers a response without uid; a string is sent as it is, a number is an HTTP status, 'hang' never answers. */

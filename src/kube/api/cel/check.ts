@@ -1,11 +1,11 @@
 /**
  * Checks the types of an expression and makes its steps of evaluation, in one walk. Error texts are those of cel-go, and
- * so are the costs: one for each variable, member and call, ten for a list, thirty for a map.
+ * so are the costs: one for each variable, field and call, ten for a list, thirty for a map.
  */
-import { functions, opaqueTypes, takes } from './functions/index.js';
+import { acceptsArgs, functions, opaqueTypes } from './functions/index.js';
 import { noSuchKey } from './functions/operators.js';
 import type { Overload } from './functions/overload.js';
-import { failing } from './functions/overload.js';
+import { failureCost } from './functions/overload.js';
 import { looping, macroOf } from './macros.js';
 import type { Call, Collection, Expr, Fold, Name, Select } from './parse.js';
 import type { Step } from './run.js';
@@ -33,7 +33,7 @@ import {
   UINT,
 } from './types.js';
 import type { Value } from './values.js';
-import { Failure, isKey, isList, isMap, kindOf, MadeMap, NO_OVERLOAD, Optional, TypeValue } from './values.js';
+import { ComputedMap, Failure, isKey, isList, isMap, kindOf, NO_OVERLOAD, Optional, TypeValue } from './values.js';
 
 interface Checked {
   readonly type: CelType;
@@ -153,30 +153,30 @@ export class Checker {
       return isVariable ? undefined : expr.name;
     }
     const prefix = expr.op === 'select' && expr.how === 'get' ? this.#qualified(expr.of) : undefined;
-    return prefix === undefined ? undefined : `${prefix}.${(expr as Select).member}`;
+    return prefix === undefined ? undefined : `${prefix}.${(expr as Select).field}`;
   }
 
   #select(expr: Select): Checked {
-    const { at, member, how } = expr;
+    const { at, field, how } = expr;
     const named = this.#typeName(this.#qualified(expr) ?? '');
     if (named !== undefined) return named;
     const of = this.#check(expr.of);
     const outer = this.#types.apply(of.type);
     const [inner = DYN] = isOptional(outer) ? outer.params : [outer];
-    const type = this.#memberType(inner, member, at);
+    const type = this.#fieldType(inner, field, at);
     const optional = how === 'optional' || isOptional(outer);
     const step: Step = (run) => {
       const value = of.step(run);
       if (how !== 'test') run.meter.spend(1);
-      return selected(value, member, how);
+      return selected(value, field, how);
     };
     return { type: how === 'test' ? BOOL : optional ? optionalOf(type) : type, step };
   }
 
-  #memberType(type: CelType, member: string, at: number): CelType {
+  #fieldType(type: CelType, field: string, at: number): CelType {
     if (type.kind === 'map') return type.params[1]!;
     if (type.fields !== undefined) {
-      return fieldOf(type, member)?.type ?? this.#report(at, `undefined field '${member}'`);
+      return fieldOf(type, field)?.type ?? this.#report(at, `undefined field '${field}'`);
     }
     if (isOpen(type)) return DYN;
     return this.#report(at, `type '${formatType(type)}' does not support field selection`);
@@ -330,7 +330,7 @@ export class Checker {
     });
     const step: Step = (run) => {
       run.meter.spend(MAP_COST);
-      const map = new MadeMap();
+      const map = new ComputedMap();
       for (const entry of entries) {
         const key = entry.key.step(run);
         const value = present(entry.value.step(run), entry.optional);
@@ -414,16 +414,16 @@ function present(value: Value, optional: boolean): Value | undefined {
   return value instanceof Optional ? value.value : NO_OVERLOAD;
 }
 
-function selected(of: Value, member: string, how: Select['how']): Value {
+function selected(of: Value, field: string, how: Select['how']): Value {
   if (of instanceof Failure) return of;
   const within = of instanceof Optional;
   const value = within ? of.value : of;
   if (value !== undefined && !isMap(value)) return NO_OVERLOAD;
-  const found = value?.get(member);
+  const found = value?.get(field);
   if (how === 'test') return found !== undefined && !(found instanceof Failure);
   if (within || how === 'optional')
     return found === undefined ? Optional.NONE : found instanceof Failure ? found : new Optional(found);
-  return found === undefined ? noSuchKey(member) : found;
+  return found === undefined ? noSuchKey(field) : found;
 }
 
 /** @param id of its result, if it is kept */
@@ -445,9 +445,11 @@ function callStep(name: string, overloads: readonly Overload[], args: readonly C
       values.push(value);
     }
     const before = meter.cost;
-    const overload = overloads.find((one) => takes(one, values));
+    const overload = overloads.find((one) => acceptsArgs(one, values));
     const result = overload === undefined ? NO_OVERLOAD : overload.call(...values, meter);
-    meter.spend(overload === undefined || result instanceof Failure ? failing(values) : overload.cost(values, result));
+    meter.spend(
+      overload === undefined || result instanceof Failure ? failureCost(values) : overload.cost(values, result),
+    );
     if (meter.cost - before >= LONG_COST) {
       kept[id] = { result, cost: meter.cost };
       meter.breathe();
@@ -458,7 +460,7 @@ function callStep(name: string, overloads: readonly Overload[], args: readonly C
 
 /** Looks a value up among constants, which costs nothing. */
 function inConstants(step: Step, list: readonly Value[]): Step {
-  const known = new MadeMap();
+  const known = new ComputedMap();
   for (const item of list) known.add(item, true);
   return (run) => {
     const value = step(run);

@@ -1,5 +1,5 @@
 /** Types of a schema's values. Source: schemas.go in pkg/cel/common of k8s.io/apiserver. */
-import { getMember } from '../json-value.js';
+import { getOwn } from '../json-value.js';
 import type { Schema } from '../schema/schema.js';
 import type { CelField, CelType } from './types.js';
 import { BOOL, BYTES, DOUBLE, DURATION, DYN, INT, listOf, mapOf, STRING, TIMESTAMP } from './types.js';
@@ -22,10 +22,10 @@ const FORMATS: Readonly<Record<string, CelType>> = {
   'micro-time': TIMESTAMP,
   duration: DURATION,
 };
-/** Members of an object's metadata that its rules may read. */
+/** Fields of an object's metadata that its rules may read. */
 const METADATA = new Set(['name', 'generateName']);
 
-/** Name by which expressions know a member; undefined if there is none. */
+/** Name by which expressions know a field; undefined if there is none. */
 export function escapedName(name: string): string | undefined {
   if (RESERVED.has(name)) return `__${name}__`;
   return /^[A-Za-z_./-][\w./-]*$/.test(name) ? name.replace(/__|[./-]/g, (part) => ESCAPES[part]!) : undefined;
@@ -47,7 +47,7 @@ export function declaredType(schema: Schema, name: string, isRoot = false): CelT
     case 'number':
       return DOUBLE;
     case 'string':
-      return getMember(FORMATS, schema.format ?? '') ?? STRING;
+      return getOwn(FORMATS, schema.format ?? '') ?? STRING;
     case 'array': {
       const item = schema.items && declaredType(schema.items, `${name}.@idx`, schema.items.embedded);
       if (item === undefined) return undefined;
@@ -70,11 +70,11 @@ function objectType(schema: Schema, name: string, isRoot: boolean): CelType {
   const fields = (): ReadonlyMap<string, CelField> => {
     if (known !== undefined) return known;
     const found = new Map<string, CelField>();
-    for (const [member, inner] of schema.properties?.() ?? []) {
-      const escaped = escapedName(member);
-      const type = declaredType(inner, `${name}.${member}`, inner.embedded);
+    for (const [field, inner] of schema.properties?.() ?? []) {
+      const escaped = escapedName(field);
+      const type = declaredType(inner, `${name}.${field}`, inner.embedded);
       if (escaped === undefined || type === undefined) continue;
-      found.set(escaped, { name: member, type: isRoot && member === 'metadata' ? namesOnly(type) : type });
+      found.set(escaped, { name: field, type: isRoot && field === 'metadata' ? namesOnly(type) : type });
     }
     return (known = found);
   };

@@ -77,19 +77,19 @@ export function compileVariables(
   variables: readonly { readonly name: string; readonly expression: string }[],
   more: Readonly<Record<string, CelType>>,
 ): PolicyVariables {
-  const members = new Map<string, CelField>();
+  const properties = new Map<string, CelField>();
   const programs = new Map<string, Program>();
   const problems = new Map<number, string>();
-  const types = { ...more, variables: { kind: 'kubernetes.variables', params: [], fields: () => members } };
+  const types = { ...more, variables: { kind: 'kubernetes.variables', params: [], fields: () => properties } };
   for (const [i, { name, expression }] of variables.entries()) {
     try {
       const program = compileForWrite(expression, [], types);
       programs.set(name, program);
-      members.set(name, { name, type: program.type });
+      properties.set(name, { name, type: program.type });
     } catch (error) {
       if (!(error instanceof CompileError)) throw error;
       problems.set(i, error.message);
-      members.set(name, { name, type: DYN });
+      properties.set(name, { name, type: DYN });
     }
   }
   return { types, programs, problems };

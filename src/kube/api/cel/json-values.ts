@@ -1,7 +1,7 @@
 /** Makes values of JSON, by the types that its schema declares. */
 
 import { isInt64 } from '../encoding/whole-json.js';
-import { getMember } from '../json-value.js';
+import { getOwn } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
 import { parseDuration, parseTime } from './times.js';
 import type { CelType } from './types.js';
@@ -9,7 +9,7 @@ import { DYN, fieldOf } from './types.js';
 import type { CelMap, Value } from './values.js';
 import { Failure, KeyedList } from './values.js';
 
-/** Object or map of JSON. Members are converted when they are first asked for, and once. */
+/** Object or map of JSON. Fields are converted when they are first asked for, and once. */
 export class JsonMap implements CelMap {
   readonly #json: JsonObject;
   readonly #type: CelType;
@@ -39,11 +39,11 @@ export class JsonMap implements CelMap {
     const fields = this.#type.fields?.();
     const field = fieldOf(this.#type, key);
     if (fields !== undefined && field === undefined) return undefined;
-    const member = getMember(this.#json, field?.name ?? key);
-    // A member of an object that is null counts as absent.
-    return member === undefined || (member === null && fields !== undefined)
+    const property = getOwn(this.#json, field?.name ?? key);
+    // A field of an object that is null counts as absent.
+    return property === undefined || (property === null && fields !== undefined)
       ? undefined
-      : fromJson(member, field?.type ?? this.#type.params[1] ?? DYN);
+      : fromJson(property, field?.type ?? this.#type.params[1] ?? DYN);
   }
 
   keys(): readonly string[] {

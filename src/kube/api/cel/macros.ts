@@ -1,7 +1,7 @@
 /** Macros that go through a list or map. Costs of a round are those of the steps by which cel-go builds the result. */
 import type { Kept, Run, Step } from './run.js';
 import type { CelMap, Value } from './values.js';
-import { Failure, isList, isMap, MadeMap, NO_OVERLOAD } from './values.js';
+import { ComputedMap, Failure, isList, isMap, NO_OVERLOAD } from './values.js';
 
 interface Rounds {
   /** Takes the next item, whose variables are set. Returns the result if it is known now. */
@@ -30,7 +30,7 @@ export function macroOf(name: string, test: Step | undefined, made: Step | undef
     case 'transformMap':
     case 'transformMapEntry':
       return () => {
-        const map = new MadeMap();
+        const map = new ComputedMap();
         const add = (first: Value, value: Value) =>
           name === 'transformMap' ? map.add(first, value) : addEntries(map, value);
         return { round: taking(MAP_COST, test, made, slot, add), end: () => map };
@@ -43,7 +43,7 @@ export function macroOf(name: string, test: Step | undefined, made: Step | undef
   }
 }
 
-function addEntries(map: MadeMap, entry: Value): Failure | undefined {
+function addEntries(map: ComputedMap, entry: Value): Failure | undefined {
   if (!isMap(entry)) return NO_OVERLOAD;
   for (const key of entry.keys()) {
     const failure = map.add(key, entry.get(key)!);

@@ -6,45 +6,45 @@ import type { Token } from './tokens.js';
 import { tokensOf } from './tokens.js';
 import type { Value } from './values.js';
 
-interface Place {
+interface Position {
   /** Offset in the text that errors point to. */
   readonly at: number;
 }
-export interface Literal extends Place {
+export interface Literal extends Position {
   readonly op: 'literal';
   readonly value: Value;
 }
-export interface Name extends Place {
+export interface Name extends Position {
   readonly op: 'name';
   readonly name: string;
 }
-export interface Select extends Place {
+export interface Select extends Position {
   readonly op: 'select';
   readonly of: Expr;
-  readonly member: string;
+  readonly field: string;
   /** `a.?b` gives an optional value, has(a.b) tells whether there is one. */
   readonly how: 'get' | 'optional' | 'test';
 }
-export interface Call extends Place {
+export interface Call extends Position {
   readonly op: 'call';
   /** Operators have cel-go's names: `_+_`. */
   readonly name: string;
   readonly target?: Expr;
   readonly args: readonly Expr[];
 }
-export interface Item extends Place {
+export interface Item extends Position {
   readonly key?: Expr;
   readonly value: Expr;
   /** Left out if its value is an optional without one. */
   readonly optional: boolean;
 }
 /** List or map. */
-export interface Collection extends Place {
+export interface Collection extends Position {
   readonly op: 'list' | 'map';
   readonly items: readonly Item[];
 }
 /** Macro that names variables for its last arguments: `range.all(x, x > 0)`. */
-export interface Fold extends Place {
+export interface Fold extends Position {
   readonly op: 'fold';
   readonly macro: string;
   readonly range: Expr;
@@ -190,17 +190,17 @@ class Parser {
 
   #unary(): Expr {
     const { at, text } = this.#token;
-    if (!this.#is('!', '-')) return this.#member();
+    if (!this.#is('!', '-')) return this.#field();
     const following = this.#tokens[this.#next + 1];
     const { value } = following ?? {};
     if (text === '-' && (typeof value === 'bigint' || typeof value === 'number')) {
       this.#next += 2;
-      return this.#members(this.#literal(at, -value));
+      return this.#fields(this.#literal(at, -value));
     }
     let times = 0;
     for (; this.#take(text) !== undefined; times++);
-    const member = this.#member();
-    return times % 2 === 0 ? member : this.#call(at, `${text}_`, [member]);
+    const field = this.#field();
+    return times % 2 === 0 ? field : this.#call(at, `${text}_`, [field]);
   }
 
   #literal(at: number, value: Value): Literal {
@@ -208,11 +208,11 @@ class Parser {
     return this.#made({ op: 'literal', at, value });
   }
 
-  #member(): Expr {
-    return this.#members(this.#primary());
+  #field(): Expr {
+    return this.#fields(this.#primary());
   }
 
-  #members(first: Expr): Expr {
+  #fields(first: Expr): Expr {
     let of = first;
     for (;;) {
       const { at } = this.#token;
@@ -238,7 +238,7 @@ class Parser {
     this.#next++;
     const open = optional ? undefined : this.#take('(');
     if (open === undefined) {
-      return this.#made({ op: 'select', at, of, member: text, how: optional ? 'optional' : 'get' }, [of]);
+      return this.#made({ op: 'select', at, of, field: text, how: optional ? 'optional' : 'get' }, [of]);
     }
     const args = this.#args();
     const named = Object.hasOwn(MACROS, text) ? MACROS[text]![args.length] : undefined;

@@ -1,7 +1,7 @@
 import { Checker } from './check.js';
 import { parse } from './parse.js';
 import type { Run, Step } from './run.js';
-import { Meter, untilDone } from './run.js';
+import { Meter, runResumable } from './run.js';
 import { formatIssues, SyntaxIssue } from './syntax-error.js';
 import type { CelType } from './types.js';
 import type { Value } from './values.js';
@@ -55,5 +55,5 @@ export function begin({ step }: Program, global: Run['global']): () => Result {
  * @throws CostExceeded
  */
 export function evaluate(program: Program, global: Run['global']): Promise<Result> {
-  return untilDone(begin(program, global));
+  return runResumable(begin(program, global));
 }

@@ -2,7 +2,7 @@
  * Runs checked expressions, and counts what they cost. A long run lets others in, and goes on by
  * starting again: macros and costly calls keep what they have done, and the rest of an expression is quick.
  */
-import { isLongTurn, letOthersIn } from '../../util/turn.js';
+import { isLongTurn, yieldIfBusy } from '../../util/turn.js';
 import type { Value } from './values.js';
 
 /** Thrown when a run has cost more than it may. */
@@ -44,7 +44,7 @@ export class Meter {
   breathe(): void {
     if (this.cost < this.#nextLook) return;
     this.#nextLook = this.cost + LONG_COST;
-    if (isLongTurn()) throw new Pause(letOthersIn);
+    if (isLongTurn()) throw new Pause(yieldIfBusy);
   }
 }
 
@@ -67,9 +67,9 @@ export interface Kept {
 }
 
 /** @param work goes on where a Pause ended it */
-export async function untilDone<T>(work: () => T): Promise<T> {
+export async function runResumable<T>(work: () => T): Promise<T> {
   for (;;) {
-    await letOthersIn();
+    await yieldIfBusy();
     try {
       return work();
     } catch (error) {

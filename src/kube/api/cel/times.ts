@@ -39,7 +39,7 @@ export function formatSpan({ nanos }: Span): string {
 }
 
 /**
- * Date whose UTC members are what a clock in this zone shows.
+ * Date whose UTC fields are what a clock in this zone shows.
  * @param zone a name such as `Europe/Berlin`, or an offset such as `+02:00`; undefined if it is neither
  */
 export function localDate({ nanos }: Time, zone: string): Date | undefined {

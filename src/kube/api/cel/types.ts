@@ -5,9 +5,9 @@ import { SyntaxIssue } from './syntax-error.js';
 export interface CelType {
   readonly kind: string;
   readonly params: readonly CelType[];
-  /** Members of an object by their name in expressions, made when first asked for: types may contain themselves. */
+  /** Fields of an object by their name in expressions, made when first asked for: types may contain themselves. */
   readonly fields?: () => ReadonlyMap<string, CelField>;
-  /** How lists of this type are compared and added: by these members of their items, or as sets if there are none. */
+  /** How lists of this type are compared and added: by these fields of their items, or as sets if there are none. */
   readonly listKeys?: readonly string[];
 }
 
@@ -17,7 +17,7 @@ export interface CelField {
   readonly type: CelType;
 }
 
-/** Member by its escaped name, or by a reserved word as it is: `namespace` for `__namespace__`. */
+/** Field by its escaped name, or by a reserved word as it is: `namespace` for `__namespace__`. */
 export function fieldOf(type: CelType, name: string): CelField | undefined {
   const fields = type.fields?.();
   return fields?.get(name) ?? fields?.get(`__${name}__`);
@@ -48,9 +48,9 @@ export const FAULTY = typeOf('!error!');
 export const listOf = (item: CelType): CelType => typeOf('list', item);
 export const mapOf = (key: CelType, value: CelType): CelType => typeOf('map', key, value);
 export const optionalOf = (value: CelType): CelType => typeOf('optional_type', value);
-/** Object with these members. */
-export function struct(kind: string, members: Readonly<Record<string, CelType>>): CelType {
-  const fields = new Map(Object.entries(members).map(([name, type]) => [name, { name, type }]));
+/** Object with these fields. */
+export function struct(kind: string, properties: Readonly<Record<string, CelType>>): CelType {
+  const fields = new Map(Object.entries(properties).map(([name, type]) => [name, { name, type }]));
   return { kind, params: [], fields: () => fields };
 }
 export const isOptional = (type: CelType): boolean => type.kind === 'optional_type';

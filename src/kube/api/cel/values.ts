@@ -107,7 +107,7 @@ export function isKey(value: Value): boolean {
 }
 
 /** Map that an expression made. */
-export class MadeMap implements CelMap {
+export class ComputedMap implements CelMap {
   readonly #entries = new Map<Key, readonly [Value, Value]>();
   readonly #keys: Value[] = [];
 
@@ -142,7 +142,7 @@ export class KeyedList extends Array<Value> {
   static override get [Symbol.species](): ArrayConstructor {
     return Array;
   }
-  /** Members that identify an item; none for a set. */
+  /** Fields that identify an item; none for a set. */
   keys_: readonly string[] = [];
 }
 

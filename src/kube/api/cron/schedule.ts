@@ -40,7 +40,7 @@ export interface Schedule {
  */
 export function parseSchedule(text: string, zone?: string): Schedule {
   const trimmed = text.trim();
-  if (trimmed.startsWith('@every ')) return new Every(durationOf(trimmed.slice('@every '.length).trim()));
+  if (trimmed.startsWith('@every ')) return new IntervalSchedule(durationOf(trimmed.slice('@every '.length).trim()));
   const expanded = trimmed.startsWith('@') ? WORDS[trimmed] : trimmed;
   if (expanded === undefined) throw new Error(`unrecognized descriptor: ${trimmed}`);
   if (expanded === '') throw new Error('empty spec string');
@@ -53,7 +53,7 @@ function durationOf(text: string): number {
   return Math.max(1000, Number(nanos / 1_000_000_000n) * 1000);
 }
 
-class Every implements Schedule {
+class IntervalSchedule implements Schedule {
   readonly #ms: number;
 
   constructor(ms: number) {

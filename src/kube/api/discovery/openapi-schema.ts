@@ -2,7 +2,7 @@
  * Converts schemas to OpenAPI v3: structs as references, with the extensions that patches and `kubectl explain` need.
  */
 
-import { getMember } from '../json-value.js';
+import { getOwn } from '../json-value.js';
 import type { Schema } from '../schema/schema.js';
 import { groupOf, isTopLevel } from '../types/groups.js';
 import { schemaOf } from '../types/index.js';
@@ -59,7 +59,7 @@ export class Components {
     return { $ref: REF + name };
   }
 
-  /** Schema of a member, with its extensions. */
+  /** Schema of a field, with its extensions. */
   value(schema: Schema): OpenApiSchema {
     return { ...this.#bare(schema), ...marksOf(schema) };
   }
@@ -71,16 +71,16 @@ export class Components {
     return {
       ...(schema.description === undefined ? {} : { description: schema.description }),
       type: 'object',
-      ...this.members(schema),
+      ...this.fields(schema),
       ...(schema.mapType === 'atomic' ? { 'x-kubernetes-map-type': 'atomic' } : {}),
       ...(isTopLevel(ref) ? { 'x-kubernetes-group-version-kind': [gvk] } : {}),
     };
   }
 
   /** Returns `properties` and `required` of a struct. */
-  members(schema: Schema): OpenApiSchema {
+  fields(schema: Schema): OpenApiSchema {
     const properties: Record<string, OpenApiSchema> = {};
-    for (const [name, member] of schema.properties?.() ?? []) properties[name] = this.value(member);
+    for (const [name, field] of schema.properties?.() ?? []) properties[name] = this.value(field);
     return { properties, ...(schema.required === undefined ? {} : { required: schema.required }) };
   }
 
@@ -105,7 +105,7 @@ export class Components {
   }
 
   #map(schema: Schema): OpenApiSchema {
-    if (schema.properties !== undefined) return { type: 'object', ...this.members(schema) };
+    if (schema.properties !== undefined) return { type: 'object', ...this.fields(schema) };
     const { additionalProperties } = schema;
     return additionalProperties === undefined
       ? { type: 'object' }
@@ -131,7 +131,7 @@ function scalar(schema: Schema): OpenApiSchema {
   const { type, format } = schema;
   if (schema.enum !== undefined) return { type, enum: schema.enum };
   if (format === undefined || format === 'duration') return { type };
-  return { type, format: getMember(FORMATS, format) ?? format };
+  return { type, format: getOwn(FORMATS, format) ?? format };
 }
 
 function marksOf(schema: Schema): OpenApiSchema {

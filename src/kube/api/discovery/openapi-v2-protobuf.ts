@@ -1,7 +1,7 @@
 /** Encodes an OpenAPI v2 document as protobuf, which kubectl asks for. Field numbers: openapi.v2 of Google's gnostic. */
 
 import { jsonText } from '../encoding/whole-json.js';
-import { getMember } from '../json-value.js';
+import { getOwn } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
 
 /** Encodes the content of a length-delimited field. */
@@ -35,17 +35,17 @@ function encodeField([number, type]: Field, value: JsonValue): Buffer[] {
   return [varint(number * 8), varint(Math.max(0, Number(value)))];
 }
 
-/** @param extensions number of the field for members with `x-`, 0 for none */
+/** @param extensions number of the protobuf field that holds the `x-` properties, 0 for none */
 function message(fields: () => Fields, extensions = 0): Encode {
   return (value) => {
     const parts: Buffer[] = [];
-    for (const [name, member] of Object.entries(value as JsonObject)) {
+    for (const [name, property] of Object.entries(value as JsonObject)) {
       const field =
-        getMember(fields(), name) ??
+        getOwn(fields(), name) ??
         (name.startsWith('x-') && extensions > 0 ? ([extensions, named(any)] as const) : null);
-      if (field === null || member === undefined || member === false) continue;
+      if (field === null || property === undefined || property === false) continue;
       const values =
-        getMember(fields(), name) === undefined ? [[name, member]] : Array.isArray(member) ? member : [member];
+        getOwn(fields(), name) === undefined ? [[name, property]] : Array.isArray(property) ? property : [property];
       for (const one of values) parts.push(...encodeField(field, one));
     }
     return Buffer.concat(parts);
@@ -62,7 +62,7 @@ const named =
     const [name, value] = pair as [string, JsonValue];
     return Buffer.concat([...delimited(1, text(name)), ...delimited(2, encode(value))]);
   };
-/** An object whose members are pairs in a repeated field. */
+/** An object whose fields are pairs in a repeated field. */
 const pairs =
   (number: number, encode: Encode): Encode =>
   (value) =>

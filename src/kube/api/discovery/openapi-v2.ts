@@ -25,7 +25,7 @@ function schemaOf(schema: JsonObject): JsonObject {
   const { [PRESERVE]: preserves, ...marks } = Object.fromEntries(
     Object.entries(rest).filter(([name]) => /^(x-|desc)/.test(name)),
   );
-  // kubectl refuses members that a schema with properties does not name.
+  // kubectl refuses fields that a schema with properties does not name.
   if (preserves === true)
     return rest[TYPE] === undefined ? { ...marks, [PRESERVE]: true } : { type: 'object', ...marks };
   // Version 2 knows neither alternatives nor null. A number or text is a text there, and a value that may be null any.

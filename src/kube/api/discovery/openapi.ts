@@ -134,7 +134,7 @@ const TYPE_META = {
   kind: { type: 'string', description: 'The type of the object.' },
 };
 
-/** Schema in the kind's definition, with the members that every object has. */
+/** Schema in the kind's definition, with the fields that every object has. */
 function customSchema(components: Components, kind: ServedKind): OpenApiSchema {
   const { schema, group, version } = kind;
   const body: OpenApiSchema = schema.source === undefined ? components.value(schema) : { ...schema.source };

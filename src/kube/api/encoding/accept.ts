@@ -8,10 +8,10 @@ import { invalid, invalidObject } from '../field-error.js';
 import { goText, isJsonObject } from '../json-value.js';
 import type { JsonObject, JsonValue, KubeObject } from '../object.js';
 import { apiVersionOf, parseApiVersion } from '../object.js';
-import { conform, UnfitError } from '../schema/conform.js';
+import { conform, TypeMismatchError } from '../schema/conform.js';
 import type { Schema } from '../schema/schema.js';
 import type { ParsedText } from './json-text.js';
-import { longerPath, parseJsonText, TextError } from './json-text.js';
+import { appendPath, parseJsonText, TextError } from './json-text.js';
 import { decodeProtobuf } from './protobuf.js';
 import { jsonText } from './whole-json.js';
 import { parseYamlText } from './yaml-text.js';
@@ -107,7 +107,7 @@ export function acceptObject(
   try {
     return fitted(decoded, value, expected, validation, warn);
   } catch (error) {
-    if (error instanceof UnfitError) throw cannotBeHandled(named, expected, error.message);
+    if (error instanceof TypeMismatchError) throw cannotBeHandled(named, expected, error.message);
     throw error;
   }
 }
@@ -127,13 +127,13 @@ export function decodePatched(
     const { value, unknown } = conform(expected.schema, document);
     return { object: typed(expected, value as JsonObject), unknown: unknown.map(unknownText) };
   } catch (error) {
-    if (error instanceof UnfitError) throw unfitPatch(patch, error.message);
+    if (error instanceof TypeMismatchError) throw invalidPatchError(patch, error.message);
     throw error;
   }
 }
 
 /** Error 422 for a patch whose result does not fit the schema. */
-export function unfitPatch(patch: JsonValue, why: string): ApiError {
+export function invalidPatchError(patch: JsonValue, why: string): ApiError {
   return invalidObject('', '', '', [invalid('patch', jsonText(patch), why)]);
 }
 
@@ -171,13 +171,13 @@ function fitted(
     const inOrder = texts.size > 0 && unknown.length > 0;
     for (const path of unknown) texts.set(path, unknownText(path));
     errors.push(...(inOrder ? new Set(ordered(texts, value)) : texts.values()));
-    if (validation === 'Strict' && errors.length > 0) throw new UnfitError(strictText(errors));
+    if (validation === 'Strict' && errors.length > 0) throw new TypeMismatchError(strictText(errors));
     for (const error of errors) warn(error);
   }
   return typed(expected, kept as JsonObject);
 }
 
-/** Orders the members as usual: type, metadata, the rest. */
+/** Orders the fields as usual: type, metadata, the rest. */
 function typed(expected: Expected, object: JsonObject): KubeObject {
   const { apiVersion: _, kind: __, metadata, ...rest } = object;
   const bare = expected.schema.ref !== undefined && !expected.schema.properties?.().has('metadata');
@@ -189,14 +189,14 @@ function typed(expected: Expected, object: JsonObject): KubeObject {
   } as KubeObject;
 }
 
-/** Texts by path, in the order of the members in the body. */
+/** Texts by path, in the order of the fields in the body. */
 function ordered(texts: ReadonlyMap<string, string>, value: JsonValue, path = ''): string[] {
   const own = texts.get(path);
   const below = Array.isArray(value)
-    ? value.flatMap((item, i) => ordered(texts, item, longerPath(path, `[${i}]`)))
+    ? value.flatMap((item, i) => ordered(texts, item, appendPath(path, `[${i}]`)))
     : isJsonObject(value)
-      ? Object.entries(value).flatMap(([name, member]) =>
-          ordered(texts, member as JsonValue, longerPath(path, path ? `.${name}` : name)),
+      ? Object.entries(value).flatMap(([name, field]) =>
+          ordered(texts, field as JsonValue, appendPath(path, path ? `.${name}` : name)),
         )
       : [];
   return own === undefined ? below : [own, ...below];

@@ -7,22 +7,22 @@ import { closingQuote, parseWhole } from './whole-json.js';
 export const JSON_DEPTH_MAX = 500;
 /** Most lists and objects in one text: a million of them fit into 3 MB and take half a second to parse. */
 export const CONTAINERS_MAX = 200_000;
-/** Most members of one object in a text: V8 takes a microsecond for each, in one step. */
-export const MEMBERS_MAX = 50_000;
+/** Most fields of one object in a text: V8 takes a microsecond for each, in one step. */
+export const FIELDS_MAX = 50_000;
 /** Maximum of duplicates reported. */
 export const DUPLICATES_MAX = 100;
 
 /** Longest path in an error. Many errors may each repeat a name of a megabyte. */
 const PATH_CHARS_MAX = 1024;
 
-/** Member name that is always refused: a careless assignment would set the prototype. */
-export const FORBIDDEN_MEMBER = '__proto__';
+/** Field name that is always refused: a careless assignment would set the prototype. */
+export const FORBIDDEN_FIELD = '__proto__';
 
 export interface ParsedText {
   readonly value: JsonValue;
-  /** Paths of repeated members in JSON, `spec.template.spec.containers[0].name`. The last value counts. */
+  /** Paths of repeated fields in JSON, `spec.template.spec.containers[0].name`. The last value counts. */
   readonly duplicates: readonly string[];
-  /** Error text for repeated members in YAML, with their lines. */
+  /** Error text for repeated fields in YAML, with their lines. */
   readonly yamlError?: string | undefined;
 }
 
@@ -33,7 +33,7 @@ export class TextError extends Error {
 
 /** @throws TextError if the text is invalid, ApiError if it is nested too deeply */
 export function parseJsonText(text: string): ParsedText {
-  return { value: parseJson(text), duplicates: duplicateMembers(text) };
+  return { value: parseJson(text), duplicates: duplicateFields(text) };
 }
 
 /** @throws TextError if the text is invalid, ApiError 413 if it has too many parts to be parsed quickly */
@@ -54,36 +54,36 @@ export function tooManyParts(what: string): ApiError {
 function mustParseQuickly(text: string): void {
   let containers = 0;
   let quoted = false;
-  /** Members so far of each object around. */
-  const members = [0];
+  /** Fields so far of each object around. */
+  const fields = [0];
   for (let i = 0; i < text.length; i++) {
     const c = text.charCodeAt(i);
     if (c === 0x22) quoted = !quoted;
     else if (quoted) {
       if (c === 0x5c) i++;
     } else if (c === 0x5b || c === 0x7b) {
-      members.push(0);
+      fields.push(0);
       if (++containers > CONTAINERS_MAX) throw tooManyParts(`${CONTAINERS_MAX} lists and objects`);
-    } else if (c === 0x5d || c === 0x7d) members.pop();
-    else if (c === 0x3a && ++members[members.length - 1]! > MEMBERS_MAX) {
-      throw tooManyParts(`${MEMBERS_MAX} members in one object`);
+    } else if (c === 0x5d || c === 0x7d) fields.pop();
+    else if (c === 0x3a && ++fields[fields.length - 1]! > FIELDS_MAX) {
+      throw tooManyParts(`${FIELDS_MAX} members in one object`);
     }
   }
 }
 
 interface Frame {
-  /** Members seen so far; null for a list. */
+  /** Fields seen so far; null for a list. */
   readonly names: Set<string> | null;
   name: string;
   index: number;
 }
 
 /**
- * Returns the paths of repeated members.
+ * Returns the paths of repeated fields.
  * @param text valid JSON
  * @throws ApiError 400 for deep nesting, the forbidden name, and a number that would be stored as null
  */
-export function duplicateMembers(text: string): string[] {
+export function duplicateFields(text: string): string[] {
   const duplicates: string[] = [];
   const stack: Frame[] = [];
   let top: Frame | undefined;
@@ -153,19 +153,19 @@ function pathOf(stack: readonly Frame[]): string {
 
 /** @throws ApiError if the name is forbidden */
 export function checkName(name: string): void {
-  if (name === FORBIDDEN_MEMBER) throw badRequest(`the member name ${FORBIDDEN_MEMBER} is not supported`);
+  if (name === FORBIDDEN_FIELD) throw badRequest(`the member name ${FORBIDDEN_FIELD} is not supported`);
 }
 
 /** Refuses in a value that was put together what is refused in a text. @throws ApiError 400 */
 export function checkNesting(value: JsonValue | undefined, depth = 1): void {
   if (typeof value !== 'object' || value === null) return;
   if (depth > JSON_DEPTH_MAX) throw badRequest('exceeded max depth');
-  if (Object.hasOwn(value, FORBIDDEN_MEMBER)) checkName(FORBIDDEN_MEMBER);
-  for (const member of Array.isArray(value) ? value : Object.values(value)) checkNesting(member, depth + 1);
+  if (Object.hasOwn(value, FORBIDDEN_FIELD)) checkName(FORBIDDEN_FIELD);
+  for (const field of Array.isArray(value) ? value : Object.values(value)) checkNesting(field, depth + 1);
 }
 
 /** Appends a step to the path of an error, and cuts the path at its maximum. */
-export function longerPath(path: string, step: string): string {
+export function appendPath(path: string, step: string): string {
   const room = PATH_CHARS_MAX - path.length;
   return room < 0 ? path : step.length <= room ? path + step : `${path}${step.slice(0, room)}...`;
 }
@@ -174,8 +174,8 @@ export function longerPath(path: string, step: string): string {
 export function pathText(steps: readonly (string | number)[]): string {
   let path = '';
   for (const step of steps) {
-    if (typeof step === 'number') path = longerPath(path, `[${step}]`);
-    else path = longerPath(path === '' ? '' : longerPath(path, '.'), step);
+    if (typeof step === 'number') path = appendPath(path, `[${step}]`);
+    else path = appendPath(path === '' ? '' : appendPath(path, '.'), step);
   }
   return path;
 }

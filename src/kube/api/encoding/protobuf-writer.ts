@@ -134,13 +134,13 @@ function scalar(number: number, type: ScalarType, value: JsonValue): void {
   else out.varint(typeof value === 'bigint' ? value : Number(value));
 }
 
-function member(number: number, type: FieldType, value: JsonValue): void {
+function field(number: number, type: FieldType, value: JsonValue): void {
   if (type.of === 'scalar') return scalar(number, type.scalar, value);
   if (type.of === 'map') {
     for (const [name, item] of Object.entries(value as JsonObject)) {
       const start = out.open(number);
       out.text(1, name);
-      if (item !== null && item !== undefined) member(2, type.value, item);
+      if (item !== null && item !== undefined) field(2, type.value, item);
       out.close(start);
     }
     return;
@@ -156,8 +156,8 @@ function message(ref: string, object: JsonObject): void {
   for (const { name, number, type, repeated, inline } of findMessage(ref)!.fields) {
     const value = inline ? object : object[name];
     if (value === undefined || value === null) continue;
-    if (repeated) for (const item of value as JsonValue[]) member(number, type, item);
-    else member(number, type, value);
+    if (repeated) for (const item of value as JsonValue[]) field(number, type, item);
+    else field(number, type, value);
   }
 }
 
@@ -186,13 +186,13 @@ export function encodeProtobuf(object: JsonObject): Buffer {
 /** Encodes a list without its items, or with some that are encoded. @param items of `encodeItem` */
 export function encodeProtobufList(head: JsonObject, items: readonly Buffer[]): Buffer {
   const { apiVersion, kind, metadata } = head as { apiVersion: string; kind: string; metadata: JsonObject };
-  member(1, { of: 'message', ref: 'meta.v1/ListMeta' }, metadata);
+  field(1, { of: 'message', ref: 'meta.v1/ListMeta' }, metadata);
   return envelope(apiVersion, kind, Buffer.concat([out.take(), ...items]));
 }
 
 /** Encodes an item as it stands in a list. */
 export function encodeItem(ref: string, object: JsonObject): Buffer {
-  member(2, { of: 'message', ref }, object);
+  field(2, { of: 'message', ref }, object);
   return out.take();
 }
 

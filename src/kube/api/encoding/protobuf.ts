@@ -111,14 +111,14 @@ class Decoder {
         continue;
       }
       this.place.push(field.name);
-      this.#member(out, field, tag & 7, reader);
+      this.#property(out, field, tag & 7, reader);
       this.place.pop();
     }
     this.#depth--;
     return out;
   }
 
-  #member(out: JsonObject, { name, type, inline, repeated }: Field, wireType: number, reader: ProtobufReader): void {
+  #property(out: JsonObject, { name, type, inline, repeated }: Field, wireType: number, reader: ProtobufReader): void {
     if (inline && type.of === 'message') {
       expectWire(wireType, BYTES);
       this.message(out, type.ref, reader.bytes());

@@ -43,9 +43,9 @@ export function parseWhole(text: string): Loose {
   const pairs: [Loose, Loose][] = [[top, [JSON.parse(quoted)]]];
   for (const [rounded, exact] of pairs) {
     for (const name of Array.isArray(rounded) ? rounded.keys() : Object.keys(rounded)) {
-      const [member, twin] = [rounded[name], exact[name]];
-      if (typeof member === 'object' && member !== null) pairs.push([member, twin]);
-      else if (typeof member !== typeof twin) rounded[name] = ROUNDED_BOUNDS.get(twin) ?? narrowed(BigInt(twin));
+      const [field, twin] = [rounded[name], exact[name]];
+      if (typeof field === 'object' && field !== null) pairs.push([field, twin]);
+      else if (typeof field !== typeof twin) rounded[name] = ROUNDED_BOUNDS.get(twin) ?? narrowed(BigInt(twin));
     }
   }
   return top[0];
@@ -89,7 +89,7 @@ export function jsonText(value: unknown, indent?: number): string {
   return first + rest.map((piece) => piece.replace('"', '')).join('');
 }
 
-/** Members of built-in kinds with the type int64 may hold a bigint, whatever their declared type says. */
+/** Fields of built-in kinds with the type int64 may hold a bigint, whatever their declared type says. */
 export function secondsToMs(seconds: number | bigint): number {
   return Number(seconds) * 1000;
 }

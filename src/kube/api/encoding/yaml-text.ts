@@ -107,7 +107,7 @@ class Converter {
   }
 }
 
-/** Adds the members of a map, or of a list of maps, that the object does not have yet. */
+/** Adds the fields of a map, or of a list of maps, that the object does not have yet. */
 function merge(object: JsonObject, sources: JsonValue): void {
   for (const source of Array.isArray(sources) ? sources : [sources]) {
     if (!isJsonObject(source)) throw new TextError('yaml: Merge sources must be maps or map aliases');

@@ -1,4 +1,4 @@
-import { getMember, isJsonObject, jsonKey } from '../json-value.js';
+import { getOwn, isJsonObject, jsonKey } from '../json-value.js';
 import type { JsonValue } from '../object.js';
 
 /**
@@ -31,7 +31,7 @@ export class ItemIndex {
   }
 
   #idOf(item: JsonValue): string | undefined {
-    const value = this.#key === undefined ? item : isJsonObject(item) ? getMember(item, this.#key) : undefined;
+    const value = this.#key === undefined ? item : isJsonObject(item) ? getOwn(item, this.#key) : undefined;
     // No other JSON begins with a quotation mark.
     return typeof value === 'string' ? `"${value}` : value === undefined ? undefined : jsonKey(value);
   }

@@ -1,14 +1,14 @@
 /**
  * JSON Patch (RFC 6902, RFC 6901) with the deviations of the library in kubectl and the API server: negative indexes
- * count from the end, `test` of a missing member against null passes, and `replace` creates a missing member and may
+ * count from the end, `test` of a missing field against null passes, and `replace` creates a missing field and may
  * alone replace the whole document.
  */
 
-import { finish } from '../../util/turn.js';
+import { runSync } from '../../util/turn.js';
 import { ApiError, badRequest } from '../api-error.js';
 import { checkNesting } from '../encoding/json-text.js';
 import { jsonText } from '../encoding/whole-json.js';
-import { copyJson, equalJson, getMember, isJsonObject, setMember } from '../json-value.js';
+import { copyJson, equalJson, getOwn, isJsonObject, setOwn } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
 
 /** Patches with more operations are refused with 413. */
@@ -22,7 +22,7 @@ const COPIED_BYTES_MAX = 3 * 1024 * 1024;
 const SHIFTED_ITEMS_MAX = 64_000_000;
 
 /** Work done so far that can grow faster than the patch itself. */
-interface Work {
+interface PatchCost {
   copiedBytes: number;
   shiftedItems: number;
 }
@@ -30,7 +30,7 @@ interface Work {
 type Container = JsonObject | JsonValue[];
 
 /** Target of a pointer: the container and the last step in it. */
-interface Place {
+interface PointerTarget {
   readonly parent: Container;
   readonly key: string;
 }
@@ -57,7 +57,7 @@ export function* jsonPatchSteps(
     throw new ApiError(413, 'RequestEntityTooLarge', message, {});
   }
   let root: JsonValue = copyJson(document);
-  const work: Work = { copiedBytes: 0, shiftedItems: 0 };
+  const work: PatchCost = { copiedBytes: 0, shiftedItems: 0 };
   let bytesBefore = 0;
   for (const [done, operation] of operations.entries()) {
     if (done % STEP_OPERATIONS === 0 || work.copiedBytes - bytesBefore > STEP_BYTES) {
@@ -70,21 +70,21 @@ export function* jsonPatchSteps(
     root = applyOperation(root, operation, work);
   }
   if (!isJsonObject(root)) throw refused();
-  // Operations can nest a value without bound, and their pointers can name any member.
+  // Operations can nest a value without bound, and their pointers can name any field.
   checkNesting(root);
   return root;
 }
 
 /** The same at once. */
 export function applyJsonPatch(document: JsonObject, operations: readonly JsonValue[]): JsonObject {
-  return finish(jsonPatchSteps(document, operations));
+  return runSync(jsonPatchSteps(document, operations));
 }
 
 function refused(): ApiError {
   return new ApiError(422, 'Invalid', 'the server rejected our request due to an error in our request', {});
 }
 
-function applyOperation(root: JsonValue, operation: JsonObject, work: Work): JsonValue {
+function applyOperation(root: JsonValue, operation: JsonObject, work: PatchCost): JsonValue {
   const path = pointer(operation, 'path');
   switch (operation.op) {
     case 'add':
@@ -132,8 +132,8 @@ function applyOperation(root: JsonValue, operation: JsonObject, work: Work): Jso
   }
 }
 
-function pointer(operation: JsonObject, member: 'path' | 'from'): string {
-  const text = operation[member];
+function pointer(operation: JsonObject, field: 'path' | 'from'): string {
+  const text = operation[field];
   if (typeof text !== 'string') throw refused();
   return text;
 }
@@ -147,7 +147,7 @@ function wantedValue(operation: JsonObject): JsonValue {
  * Returns the container of the pointer's last step, or undefined if it does not exist. Text before the first `/` is
  * ignored.
  */
-function find(root: JsonValue, path: string): Place | undefined {
+function find(root: JsonValue, path: string): PointerTarget | undefined {
   const steps = path.split('/');
   if (steps.length < 2) return undefined;
   let at: JsonValue | undefined = root;
@@ -174,24 +174,24 @@ function indexOf(key: string, size: number): number | undefined {
   return index >= 0 && index < size ? index : undefined;
 }
 
-function read({ parent, key }: Place): JsonValue | undefined {
-  if (!Array.isArray(parent)) return getMember(parent, key);
+function read({ parent, key }: PointerTarget): JsonValue | undefined {
+  if (!Array.isArray(parent)) return getOwn(parent, key);
   const index = indexOf(key, parent.length);
   return index === undefined ? undefined : parent[index];
 }
 
 /** In a list the index must exist: call `read` first. */
-function write({ parent, key }: Place, value: JsonValue): void {
+function write({ parent, key }: PointerTarget, value: JsonValue): void {
   if (Array.isArray(parent)) parent[indexOf(key, parent.length)!] = value;
-  else setMember(parent, key, value);
+  else setOwn(parent, key, value);
 }
 
-function insert(root: JsonValue, path: string, value: JsonValue, work: Work): void {
+function insert(root: JsonValue, path: string, value: JsonValue, work: PatchCost): void {
   const place = find(root, path);
   if (place === undefined) throw refused();
   const { parent, key } = place;
   if (!Array.isArray(parent)) {
-    setMember(parent, key, value);
+    setOwn(parent, key, value);
     return;
   }
   const index = key === '-' ? parent.length : indexOf(key, parent.length + 1);
@@ -200,7 +200,7 @@ function insert(root: JsonValue, path: string, value: JsonValue, work: Work): vo
   parent.splice(index, 0, value);
 }
 
-function take(root: JsonValue, path: string, work: Work): JsonValue {
+function take(root: JsonValue, path: string, work: PatchCost): JsonValue {
   const place = find(root, path);
   const value = place === undefined ? undefined : read(place);
   if (place === undefined || value === undefined) throw refused();
@@ -213,7 +213,7 @@ function take(root: JsonValue, path: string, work: Work): JsonValue {
 }
 
 /** @throws ApiError 422 if the patch shifts too many items */
-function shift(items: number, work: Work): void {
+function shift(items: number, work: PatchCost): void {
   work.shiftedItems += items;
   if (work.shiftedItems > SHIFTED_ITEMS_MAX) throw refused();
 }

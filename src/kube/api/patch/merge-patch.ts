@@ -1,9 +1,9 @@
 /** JSON merge patch (RFC 7386). */
-import { getMember, isJsonObject, setMember } from '../json-value.js';
+import { getOwn, isJsonObject, setOwn } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
 
 /**
- * Merges a patch into the target: objects member by member, null removes, all else replaces. The arguments are not
+ * Merges a patch into the target: objects field by field, null removes, all else replaces. The arguments are not
  * changed, but the result may share parts with them.
  */
 export function applyMergePatch(target: JsonObject, patch: JsonObject): JsonObject {
@@ -15,15 +15,15 @@ export function applyMergePatch(target: JsonObject, patch: JsonObject): JsonObje
       delete result[name];
       continue;
     }
-    const current = getMember(result, name);
+    const current = getOwn(result, name);
     if (isJsonObject(wanted)) {
-      setMember(result, name, applyMergePatch(isJsonObject(current) ? current : {}, wanted));
-    } else setMember(result, name, Array.isArray(wanted) ? wanted.map(withoutNulls) : wanted);
+      setOwn(result, name, applyMergePatch(isJsonObject(current) ? current : {}, wanted));
+    } else setOwn(result, name, Array.isArray(wanted) ? wanted.map(withoutNulls) : wanted);
   }
   return result;
 }
 
-/** Like the library of Kubernetes, drops null members also from objects in a replacing list, but keeps null items. */
+/** Like the library of Kubernetes, drops null fields also from objects in a replacing list, but keeps null items. */
 function withoutNulls(value: JsonValue): JsonValue {
   if (Array.isArray(value)) return value.map(withoutNulls);
   return isJsonObject(value) ? applyMergePatch({}, value) : value;

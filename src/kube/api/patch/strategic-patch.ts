@@ -2,17 +2,17 @@
  * Strategic merge patch: a merge patch that can also merge lists, as sets or by a key. It may contain directives:
  *
  *   "$patch": "replace" | "delete"           replaces or deletes the object, or the list or item that contains it
- *   "$retainKeys": ["a", "b"]                removes all other members (unions)
+ *   "$retainKeys": ["a", "b"]                removes all other fields (unions)
  *   "$deleteFromPrimitiveList/f": [..]       removes values from the set f
  *   "$setElementOrder/f": [..]               new order of f
  *
  * Tests compare the results with kubectl's.
  */
 import { ApiError, badRequest } from '../api-error.js';
-import { equalJson, getMember, goText, isJsonObject, setMember } from '../json-value.js';
+import { equalJson, getOwn, goText, isJsonObject, setOwn } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
 import type { Schema } from '../schema/schema.js';
-import { memberOf } from '../schema/schema.js';
+import { fieldSchemaOf } from '../schema/schema.js';
 import { ItemIndex } from './item-index.js';
 
 export const PATCH_DIRECTIVE = '$patch';
@@ -24,7 +24,7 @@ const MERGES_MAX = 16;
 
 /**
  * Merges a patch into `original`. The arguments are not changed, but the result may share parts with them.
- * @param schema schema of the whole object; unknown members merge as in a JSON merge patch
+ * @param schema schema of the whole object; unknown fields merge as in a JSON merge patch
  * @throws ApiError 400 for an invalid patch, 422 for lists of lists
  */
 export function applyStrategicPatch(schema: Schema, original: JsonObject, patch: JsonObject): JsonObject {
@@ -55,24 +55,24 @@ function mergeObjects(schema: Schema | undefined, original: JsonObject, patch: J
     const wanted = patch[name];
     if (wanted === undefined) continue;
     if (wanted === null) delete result[name];
-    else mergeMember(schema === undefined ? undefined : memberOf(schema, name), result, name, wanted);
+    else mergeField(schema === undefined ? undefined : fieldSchemaOf(schema, name), result, name, wanted);
   }
   return result;
 }
 
-function mergeMember(schema: Schema | undefined, result: JsonObject, name: string, wanted: JsonValue): void {
-  const current = getMember(result, name);
+function mergeField(schema: Schema | undefined, result: JsonObject, name: string, wanted: JsonValue): void {
+  const current = getOwn(result, name);
   if (isJsonObject(current) && isJsonObject(wanted)) {
-    setMember(result, name, mergeObjects(schema, current, wanted));
+    setOwn(result, name, mergeObjects(schema, current, wanted));
   } else if (Array.isArray(current) && Array.isArray(wanted)) {
-    setMember(result, name, mergeLists(schema, current, wanted));
+    setOwn(result, name, mergeLists(schema, current, wanted));
   } else {
     const plain = withoutDirectives(wanted);
-    if (plain !== undefined) setMember(result, name, plain);
+    if (plain !== undefined) setOwn(result, name, plain);
   }
 }
 
-/** Copies the original without the members that $retainKeys omits. */
+/** Copies the original without the fields that $retainKeys omits. */
 function retained(original: JsonObject, patch: JsonObject): JsonObject {
   const list = patch[RETAIN_KEYS];
   if (list === undefined) return { ...original };
@@ -84,14 +84,14 @@ function retained(original: JsonObject, patch: JsonObject): JsonObject {
     if (!kept.has(name)) throw badRequest('invalid patch format of retainKeys');
   }
   const result: JsonObject = {};
-  for (const name of Object.keys(original)) if (kept.has(name)) setMember(result, name, original[name]);
+  for (const name of Object.keys(original)) if (kept.has(name)) setOwn(result, name, original[name]);
   return result;
 }
 
 function removeScalars(result: JsonObject, values: JsonValue | undefined, name: string): void {
   if (!Array.isArray(values)) throw badRequest('invalid patch format of primitive list');
-  const current = getMember(result, name);
-  if (Array.isArray(current)) setMember(result, name, without(current, values));
+  const current = getOwn(result, name);
+  if (Array.isArray(current)) setOwn(result, name, without(current, values));
 }
 
 function without(list: JsonValue[], values: readonly JsonValue[]): JsonValue[] {
@@ -109,14 +109,14 @@ function mergeOrdered(
 ): void {
   const order = patch[SET_ORDER + name];
   if (!Array.isArray(order)) throw badRequest('invalid patch format of setElementOrder list');
-  const list = schema === undefined ? undefined : memberOf(schema, name);
+  const list = schema === undefined ? undefined : fieldSchemaOf(schema, name);
   if (list === undefined) {
     const struct = schema?.ref?.split('/').pop() ?? 'object';
     throw badRequest(`unable to find api field in struct ${struct} for the json field "${name}"`);
   }
   const key = list.patchMergeKey;
-  const current = getMember(result, name);
-  const wanted = getMember(patch, name);
+  const current = getOwn(result, name);
+  const wanted = getOwn(patch, name);
   if (wanted !== undefined && wanted !== null && !Array.isArray(wanted)) {
     throw badRequest(`expected a list, but received a ${typeof wanted}`);
   }
@@ -129,7 +129,7 @@ function mergeOrdered(
     merged = removedScalars(patch, name, current);
   } else if (!Array.isArray(current)) merged = withoutDirectives(items) as JsonValue[];
   else merged = mergeLists(list, removedScalars(patch, name, current), items);
-  setMember(result, name, inOrder(merged, order, before, key));
+  setOwn(result, name, inOrder(merged, order, before, key));
   done.add(name);
 }
 
@@ -220,7 +220,7 @@ function specialItems(
 }
 
 function mustHaveKey(item: JsonObject, key: string): void {
-  if (!isJsonObject(item) || getMember(item, key) === undefined) {
+  if (!isJsonObject(item) || getOwn(item, key) === undefined) {
     throw badRequest(`map: ${goText(item)} does not contain declared merge key: ${key}`);
   }
 }
@@ -229,8 +229,8 @@ function mustHaveKey(item: JsonObject, key: string): void {
 export function sameItem(a: JsonValue, b: JsonValue, key: string | undefined): boolean {
   if (key === undefined) return equalJson(a, b);
   if (!isJsonObject(a) || !isJsonObject(b)) return false;
-  const value = getMember(a, key);
-  return value !== undefined && equalJson(value, getMember(b, key));
+  const value = getOwn(a, key);
+  return value !== undefined && equalJson(value, getOwn(b, key));
 }
 
 /**
@@ -279,11 +279,11 @@ function withoutDirectives(value: JsonValue): JsonValue | undefined {
   if (value[PATCH_DIRECTIVE] !== undefined) return undefined;
   const result: JsonObject = {};
   for (const name of Object.keys(value)) {
-    const member = value[name];
-    if (member === null || member === undefined) continue;
+    const field = value[name];
+    if (field === null || field === undefined) continue;
     if (name === RETAIN_KEYS || name.startsWith(DELETE_FROM_LIST) || name.startsWith(SET_ORDER)) continue;
-    const plain = withoutDirectives(member);
-    if (plain !== undefined) setMember(result, name, plain);
+    const plain = withoutDirectives(field);
+    if (plain !== undefined) setOwn(result, name, plain);
   }
   return result;
 }

@@ -1,5 +1,5 @@
 /**
- * Completes objects of built-in types with the defaults of their members, and with members that Kubernetes always
+ * Completes objects of built-in types with the defaults of their fields, and with fields that Kubernetes always
  * prints: structs (`status`, `resources`) and some zero values. Clients read them without checking whether they exist. Times that are no pointers in Go are null.
  */
 import { copyJson, isJsonObject } from '../json-value.js';
@@ -8,10 +8,10 @@ import type { Schema } from './schema.js';
 
 interface Plan {
   readonly defaults: readonly (readonly [name: string, schema: Schema])[];
-  /** Members that are always present, with their zero values. */
+  /** Fields that are always present, with their zero values. */
   readonly zeros: readonly (readonly [name: string, zero: JsonValue])[];
   readonly structs: readonly (readonly [name: string, schema: Schema])[];
-  /** Optional members that may contain structs. */
+  /** Optional fields that may contain structs. */
   readonly others: readonly (readonly [name: string, schema: Schema])[];
 }
 
@@ -25,13 +25,13 @@ export function complete(schema: Schema, object: JsonObject): void {
     if (presence === true ? object[name] == null : !object[name]) object[name] = copyJson(value as JsonValue);
   }
   for (const [name, zero] of zeros) object[name] ??= zero;
-  for (const [name, member] of structs) {
+  for (const [name, field] of structs) {
     const value = (object[name] ??= {});
-    if (isJsonObject(value)) complete(member, value);
+    if (isJsonObject(value)) complete(field, value);
   }
-  for (const [name, member] of others) {
+  for (const [name, field] of others) {
     const value = object[name];
-    if (value !== undefined && value !== null) completeWithin(member, value);
+    if (value !== undefined && value !== null) completeWithin(field, value);
   }
 }
 
@@ -62,16 +62,16 @@ const NOTHING: Plan = { defaults: [], zeros: [], structs: [], others: [] };
 /** In templates; the server sets all else. */
 const METADATA: Plan = { ...NOTHING, zeros: [['creationTimestamp', null]] };
 
-function makePlan(members: ReadonlyMap<string, Schema>): Plan {
-  const defaults = [...members].filter(([, member]) => member.default !== undefined);
+function makePlan(fields: ReadonlyMap<string, Schema>): Plan {
+  const defaults = [...fields].filter(([, field]) => field.default !== undefined);
   const zeros: [string, JsonValue][] = [];
   const structs: [string, Schema][] = [];
   const others: [string, Schema][] = [];
-  for (const [name, member] of members) {
-    const zero = member.presence === true || member.default !== undefined ? undefined : zeroOf(member);
+  for (const [name, field] of fields) {
+    const zero = field.presence === true || field.default !== undefined ? undefined : zeroOf(field);
     if (zero !== undefined) zeros.push([name, zero]);
-    else if (isStruct(member) && member.presence !== true) structs.push([name, member]);
-    else if (holdsStructs(member)) others.push([name, member]);
+    else if (isStruct(field) && field.presence !== true) structs.push([name, field]);
+    else if (holdsStructs(field)) others.push([name, field]);
   }
   return { defaults, zeros, structs, others };
 }
@@ -105,7 +105,7 @@ function holdsStructs(schema: Schema): boolean {
 }
 
 /** Whether `complete` could add anything to an object of this type, apart from its metadata. */
-export function mayBeCompleted(schema: Schema): boolean {
+export function hasDefaults(schema: Schema): boolean {
   const { defaults, zeros, structs, others } = planOf(schema);
   return defaults.length + zeros.length > 0 || [...structs, ...others].some(([name]) => name !== 'metadata');
 }

@@ -1,9 +1,9 @@
 /**
- * Fits a decoded value to its schema in one walk: drops and reports unknown members, checks types, normalises
+ * Fits a decoded value to its schema in one walk: drops and reports unknown fields, checks types, normalises
  * quantities and times, and drops empty values that mean "not set". The argument is not changed.
  *
- * Built-in structs (with a `ref`) are read as in Go, so a wrong type is an UnfitError. In custom resources only unknown
- * members are dropped; their types are checked by validation later.
+ * Built-in structs (with a `ref`) are read as in Go, so a wrong type is an TypeMismatchError. In custom resources only unknown
+ * fields are dropped; their types are checked by validation later.
  */
 import { pathText } from '../encoding/json-text.js';
 import { isInt64, isNumeric, jsonText } from '../encoding/whole-json.js';
@@ -14,11 +14,11 @@ import { canonicalMicroTime, canonicalTime } from '../time-text.js';
 import { schemaOf } from '../types/index.js';
 import { goField, goType } from './go-type-names.js';
 import type { Schema } from './schema.js';
-import { memberOf } from './schema.js';
+import { fieldSchemaOf } from './schema.js';
 
 /** Value of a wrong type. The message is that of Go's decoder. */
-export class UnfitError extends Error {
-  override readonly name = 'UnfitError';
+export class TypeMismatchError extends Error {
+  override readonly name = 'TypeMismatchError';
 }
 
 export interface ConformOptions {
@@ -28,21 +28,21 @@ export interface ConformOptions {
 
 export interface Conformed {
   readonly value: JsonValue;
-  /** Paths of unknown members, in the order of the text: `spec.replica`. */
+  /** Paths of unknown fields, in the order of the text: `spec.replica`. */
   readonly unknown: readonly string[];
 }
 
-/** Maximum of unknown members reported. All are dropped. */
+/** Maximum of unknown fields reported. All are dropped. */
 const UNKNOWN_MAX = 100;
 
-/** @throws UnfitError */
+/** @throws TypeMismatchError */
 export function conform(schema: Schema, value: JsonValue, options: ConformOptions = {}): Conformed {
   const walk = new Walk(schema, options.keepEmpty === true);
   const fitted = walk.take(schema, value, schema.ref !== undefined);
   return { value: fitted ?? {}, unknown: walk.unknown };
 }
 
-/** Removes members that the schema does not have. Otherwise only normalises quantities and times. */
+/** Removes fields that the schema does not have. Otherwise only normalises quantities and times. */
 export function prune(schema: Schema, value: JsonObject): JsonObject {
   return conform(schema, value, { keepEmpty: true }).value as JsonObject;
 }
@@ -92,12 +92,12 @@ class Walk {
       const item = value[name];
       if (item === undefined) continue;
       this.#path.push(name);
-      const member = (whole ? typeMember(name) : undefined) ?? memberOf(schema, name);
-      if (member === undefined) {
+      const property = (whole ? typeField(name) : undefined) ?? fieldSchemaOf(schema, name);
+      if (property === undefined) {
         if (schema.preserveUnknown) out[name] = item;
         else if (this.unknown.length < UNKNOWN_MAX) this.unknown.push(pathText(this.#path));
       } else {
-        const kept = struct ? this.#member(member, item, inner) : this.#element(member, item, inner);
+        const kept = struct ? this.#property(property, item, inner) : this.#element(property, item, inner);
         if (kept !== undefined) out[name] = kept;
       }
       this.#path.pop();
@@ -105,8 +105,8 @@ class Walk {
     return out;
   }
 
-  /** Fits a member of a struct. Drops it if it is empty and has no `presence`. */
-  #member(schema: Schema, value: JsonValue, typed: boolean): JsonValue | undefined {
+  /** Fits a field of a struct. Drops it if it is empty and has no `presence`. */
+  #property(schema: Schema, value: JsonValue, typed: boolean): JsonValue | undefined {
     if (value === null) return typed && !this.#keepEmpty ? undefined : null;
     const kept = this.take(schema, value, typed || schema.ref !== undefined);
     const mayGo = typed && !this.#keepEmpty && schema.presence !== true && schema.always !== true;
@@ -150,7 +150,7 @@ class Walk {
       case 'int-or-string':
         if (typeof value === 'string') return value;
         if (typeof value === 'number' && fitsInteger(INT_32, value)) return value;
-        throw new UnfitError(`json: cannot unmarshal ${jsonWord(value)} into Go value of type int32`);
+        throw new TypeMismatchError(`json: cannot unmarshal ${jsonWord(value)} into Go value of type int32`);
     }
     throw this.#mismatch(schema, value);
   }
@@ -160,22 +160,22 @@ class Walk {
     if (format === 'quantity') return quantity(value);
     if (typeof value !== 'string') {
       if (format !== 'date-time' && format !== 'micro-time') throw this.#mismatch(schema, value);
-      throw new UnfitError(`json: cannot unmarshal ${jsonWord(value)} into Go value of type string`);
+      throw new TypeMismatchError(`json: cannot unmarshal ${jsonWord(value)} into Go value of type string`);
     }
     if (format === 'date-time') return time(value, canonicalTime(value), '2006-01-02T15:04:05Z07:00');
     if (format === 'micro-time') return time(value, canonicalMicroTime(value), '2006-01-02T15:04:05.000000Z07:00');
     return format === 'byte' ? base64(value) : value;
   }
 
-  #mismatch(schema: Schema, value: JsonValue): UnfitError {
+  #mismatch(schema: Schema, value: JsonValue): TypeMismatchError {
     const word = jsonWord(value, schema.type === 'integer');
     const field = goField(this.#root, this.#path);
-    return new UnfitError(`json: cannot unmarshal ${word} into Go ${field} of type ${goType(schema)}`);
+    return new TypeMismatchError(`json: cannot unmarshal ${word} into Go ${field} of type ${goType(schema)}`);
   }
 }
 
-/** Schemas of the members that every object has. */
-function typeMember(name: string): Schema | undefined {
+/** Schemas of the fields that every object has. */
+function typeField(name: string): Schema | undefined {
   return name === 'metadata' ? schemaOf('meta.v1/ObjectMeta') : TYPE_META.get(name);
 }
 
@@ -239,7 +239,7 @@ function quantity(value: JsonValue): string {
     // Numbers are parsed from their JSON text.
     return canonicalQuantity(typeof value === 'string' ? value : jsonText(value));
   } catch (error) {
-    if (error instanceof QuantityError) throw new UnfitError(error.message);
+    if (error instanceof QuantityError) throw new TypeMismatchError(error.message);
     throw error;
   }
 }
@@ -247,7 +247,7 @@ function quantity(value: JsonValue): string {
 function time(text: string, canonical: string | undefined, layout: string): string {
   if (canonical !== undefined) return canonical;
   const quoted = JSON.stringify(text);
-  throw new UnfitError(`parsing time ${quoted} as "${layout}": cannot parse ${quoted} as "2006"`);
+  throw new TypeMismatchError(`parsing time ${quoted} as "${layout}": cannot parse ${quoted} as "2006"`);
 }
 
 function base64(text: string): string {
@@ -255,6 +255,6 @@ function base64(text: string): string {
   const bad = /[^A-Za-z0-9+/]/.exec(bare)?.index ?? bare.length;
   const padding = bare.slice(bad);
   const whole = bare.length % 4 === 0 && (padding === '' || padding === '=' || padding === '==');
-  if (!whole) throw new UnfitError(`illegal base64 data at input byte ${bad}`);
+  if (!whole) throw new TypeMismatchError(`illegal base64 data at input byte ${bad}`);
   return bare;
 }

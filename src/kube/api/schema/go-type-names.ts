@@ -1,6 +1,6 @@
 /** Go names of built-in types and fields, for decoding errors. */
 import type { Schema } from './schema.js';
-import { memberOf } from './schema.js';
+import { fieldSchemaOf } from './schema.js';
 
 const INTEGERS: Readonly<Record<string, string>> = { int32: 'int32', uint32: 'uint32', uint64: 'uint64' };
 
@@ -53,7 +53,7 @@ export function goField(root: Schema, path: readonly (string | number)[]): strin
       names.push(step);
       struct = here.ref?.slice(here.ref.indexOf('/') + 1) ?? '';
     }
-    here = here === undefined ? undefined : memberOf(here, step);
+    here = here === undefined ? undefined : fieldSchemaOf(here, step);
   }
   return names.length === 0 ? 'value' : `struct field ${struct}.${names.join('.')}`;
 }

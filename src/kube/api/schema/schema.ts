@@ -29,17 +29,17 @@ export interface Schema {
   readonly enum?: readonly string[];
   /** Null is a valid value (custom resources). */
   readonly nullable?: boolean;
-  /** Set if the member is absent. */
+  /** Set if the field is absent. */
   readonly default?: unknown;
 
-  /** Members of a struct, created at the first call since types may contain themselves. Undefined for a map. */
+  /** Fields of a struct, created at the first call since types may contain themselves. Undefined for a map. */
   readonly properties?: () => ReadonlyMap<string, Schema>;
   /** Schema of a map's values. An object with neither this nor properties accepts anything (see preserveUnknown). */
   readonly additionalProperties?: Schema;
   readonly items?: Schema;
   readonly required?: readonly string[];
 
-  /** Keeps members that are not in properties (x-kubernetes-preserve-unknown-fields). */
+  /** Keeps fields that are not in properties (x-kubernetes-preserve-unknown-fields). */
   readonly preserveUnknown?: boolean;
   /** The value is a complete object with apiVersion, kind and metadata (x-kubernetes-embedded-resource). */
   readonly embedded?: boolean;
@@ -50,12 +50,12 @@ export interface Schema {
 
   /** Merge rule of a list in server-side apply. Default atomic. */
   readonly listType?: 'atomic' | 'set' | 'map';
-  /** Members that identify an item of a `map` list. */
+  /** Fields that identify an item of a `map` list. */
   readonly listMapKeys?: readonly string[];
   /** Merge rule of a map or struct in server-side apply. Default granular. */
   readonly mapType?: 'granular' | 'atomic';
 
-  /** Strategic merge: member by which the list's items are matched. */
+  /** Strategic merge: field by which the list's items are matched. */
   readonly patchMergeKey?: string;
   /** Strategic merge: merges the list. Without a key it is a set of scalars. */
   readonly patchMerge?: boolean;
@@ -65,7 +65,7 @@ export interface Schema {
   readonly source?: Readonly<Record<string, unknown>>;
 }
 
-/** Returns a member's schema, or that of a map's values. Undefined for an unknown member. */
-export function memberOf(schema: Schema, name: string): Schema | undefined {
+/** Returns a field's schema, or that of a map's values. Undefined for an unknown field. */
+export function fieldSchemaOf(schema: Schema, name: string): Schema | undefined {
   return schema.properties?.().get(name) ?? schema.additionalProperties;
 }

@@ -6,11 +6,11 @@
  */
 
 import { isNumeric, parseWhole } from '../encoding/whole-json.js';
-import { equalJson, getMember, isJsonObject } from '../json-value.js';
+import { equalJson, getOwn, isJsonObject } from '../json-value.js';
 import type { JsonValue } from '../object.js';
 
 type Step =
-  | { readonly member: string }
+  | { readonly field: string }
   /** Negative indexes count from the end. */
   | { readonly index: number }
   | { readonly slice: readonly [number | undefined, number | undefined] }
@@ -42,14 +42,14 @@ export function parseJsonPath(text: string): JsonPath {
   if (rest !== '' && !rest.startsWith('.') && !rest.startsWith('[')) rest = `.${rest}`;
   const steps: Step[] = [];
   while (rest !== '') {
-    const [step, length] = rest.startsWith('[') ? bracket(rest) : member(rest);
+    const [step, length] = rest.startsWith('[') ? bracket(rest) : field(rest);
     if (step !== undefined) steps.push(step);
     rest = rest.slice(length);
   }
   return steps;
 }
 
-function member(rest: string): [Step | undefined, number] {
+function field(rest: string): [Step | undefined, number] {
   const match = /^\.((?:\\.|[^.[\]\\])*)/.exec(rest);
   if (match === null) throw new Error(`unrecognized character in path: ${rest}`);
   const name = match[1]!.replace(/\\(.)/g, '$1');
@@ -57,14 +57,14 @@ function member(rest: string): [Step | undefined, number] {
     if (rest === '.' || rest.startsWith('.[')) return [undefined, 1];
     throw new Error('a path has an empty step');
   }
-  return [name === '*' ? { all: true } : { member: name }, match[0].length];
+  return [name === '*' ? { all: true } : { field: name }, match[0].length];
 }
 
 function bracket(rest: string): [Step, number] {
   const filter = /^\[\?\((.*?)\)\]/s.exec(rest);
   if (filter !== null) return [parseFilter(filter[1]!.trim()), filter[0].length];
   const name = /^\[(?:'((?:\\.|[^'\\])*)'|"((?:\\.|[^"\\])*)")\]/.exec(rest);
-  if (name !== null) return [{ member: (name[1] ?? name[2]!).replace(/\\(.)/g, '$1') }, name[0].length];
+  if (name !== null) return [{ field: (name[1] ?? name[2]!).replace(/\\(.)/g, '$1') }, name[0].length];
   const index = /^\[(-?\d+)\]/.exec(rest);
   if (index !== null) return [{ index: Number(index[1]) }, index[0].length];
   const slice = /^\[(-?\d*):(-?\d*)\]/.exec(rest);
@@ -106,8 +106,8 @@ export function readJsonPath(path: JsonPath, value: unknown): JsonValue[] {
 }
 
 function take(step: Step, at: JsonValue, into: JsonValue[]): void {
-  if ('member' in step) {
-    const value = isJsonObject(at) ? getMember(at, step.member) : undefined;
+  if ('field' in step) {
+    const value = isJsonObject(at) ? getOwn(at, step.field) : undefined;
     if (value !== undefined) into.push(value);
   } else if ('all' in step) {
     if (typeof at !== 'object' || at === null) return;
@@ -142,12 +142,12 @@ function holds(step: Filter, item: JsonValue): boolean {
   }
 }
 
-/** Members of a path without indexes and filters (`.spec.replicas`), otherwise undefined. */
-export function plainMembers(path: JsonPath): string[] | undefined {
+/** Fields of a path without indexes and filters (`.spec.replicas`), otherwise undefined. */
+export function plainFields(path: JsonPath): string[] | undefined {
   const names: string[] = [];
   for (const step of path) {
-    if (!('member' in step)) return undefined;
-    names.push(step.member);
+    if (!('field' in step)) return undefined;
+    names.push(step.field);
   }
   return names;
 }

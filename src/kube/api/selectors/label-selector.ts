@@ -35,13 +35,13 @@ export function matchesLabels(
   for (const requirement of selector.requirements) {
     const { key } = requirement;
     const value = labels != null && Object.hasOwn(labels, key) ? labels[key] : undefined;
-    if (!meets(requirement, value)) return false;
+    if (!matchesRequirement(requirement, value)) return false;
   }
   return true;
 }
 
 /** Whether a value meets a requirement. Undefined stands for a missing label. */
-export function meets(
+export function matchesRequirement(
   { operator, values = [] }: { readonly operator: string; readonly values?: readonly string[] },
   value: string | undefined,
 ): boolean {
@@ -261,7 +261,7 @@ interface Token {
   readonly text: string;
 }
 /** `in` and `notin` are operators only in operator position, otherwise plain words. */
-type Place = 'value' | 'operator';
+type TokenPosition = 'value' | 'operator';
 
 const SIGNS: ReadonlySet<string> = new Set(['=', '==', '!=', '>', '<', '(', ')', ',', '!']);
 const END: Token = { type: 'end', text: '' };
@@ -275,14 +275,14 @@ class Tokens {
     this.#text = text;
   }
 
-  peek(place: Place): Token {
+  peek(place: TokenPosition): Token {
     this.#next ??= this.#scan();
     const token = this.#next;
     const word = place === 'value' && (token.type === 'in' || token.type === 'notin');
     return word ? { type: 'word', text: token.text } : token;
   }
 
-  take(place: Place): Token {
+  take(place: TokenPosition): Token {
     const token = this.peek(place);
     this.#next = undefined;
     return token;

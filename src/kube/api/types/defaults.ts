@@ -1,5 +1,5 @@
 /**
- * Defaults of members wherever their type occurs. Those that depend on other members, or hold for one kind only, are in
+ * Defaults of fields wherever their type occurs. Those that depend on other fields, or hold for one kind only, are in
  * the files of the kinds.
  */
 import type { JsonValue } from '../object.js';
@@ -49,22 +49,22 @@ admissionregistration.v1/ParamRef: parameterNotFoundAction=Deny
 
 const texts = new Map<string, string>();
 for (const line of TABLE.trim().split('\n')) {
-  const [refs = '', members = ''] = line.split(': ');
+  const [refs = '', fields = ''] = line.split(': ');
   for (const ref of refs.split(' ')) {
-    for (const member of members.split(' ')) {
-      const at = member.indexOf('=');
-      texts.set(`${ref}.${member.slice(0, at)}`, member.slice(at + 1));
+    for (const field of fields.split(' ')) {
+      const at = field.indexOf('=');
+      texts.set(`${ref}.${field.slice(0, at)}`, field.slice(at + 1));
     }
   }
 }
 
 /** @param ref `core.v1/PodSpec` */
-export function defaultOf(ref: string, member: string, { type }: Schema): JsonValue | undefined {
-  const text = texts.get(`${ref}.${member}`);
+export function defaultOf(ref: string, field: string, { type }: Schema): JsonValue | undefined {
+  const text = texts.get(`${ref}.${field}`);
   return text === undefined || type === 'string' ? text : JSON.parse(text);
 }
 
-/** Members in the table, as `core.v1/PodSpec.dnsPolicy`. */
+/** Fields in the table, as `core.v1/PodSpec.dnsPolicy`. */
 export function defaultNames(): readonly string[] {
   return [...texts.keys()];
 }

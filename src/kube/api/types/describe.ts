@@ -1,10 +1,10 @@
-/** Descriptions of types and their members, for OpenAPI and `kubectl explain`. */
+/** Descriptions of types and their fields, for OpenAPI and `kubectl explain`. */
 import { coreDescriptions } from './descriptions-core.js';
 import { metaDescriptions } from './descriptions-meta.js';
 import { podDescriptions } from './descriptions-pod.js';
 import { workloadDescriptions } from './descriptions-workload.js';
 
-/** Members with the same meaning in all objects. */
+/** Fields with the same meaning in all objects. */
 const COMMON: Readonly<Record<string, string>> = {
   apiVersion: 'Group and version of the schema that the object follows, such as apps/v1; of the core group just v1.',
   kind: 'The type of the object, in CamelCase. It cannot change.',
@@ -21,7 +21,7 @@ const COMMON: Readonly<Record<string, string>> = {
 
 let texts: ReadonlyMap<string, string> | undefined;
 
-/** Reads lines of `group.version/Type: text`, each followed by indented lines for its members: `  member: text`. */
+/** Reads lines of `group.version/Type: text`, each followed by indented lines for its fields: `  field: text`. */
 function read(tables: readonly string[]): Map<string, string> {
   const found = new Map<string, string>();
   let type = '';
@@ -42,20 +42,20 @@ function all(): ReadonlyMap<string, string> {
 
 /**
  * @param ref `core.v1/Pod`
- * @param member absent for the type itself
+ * @param field absent for the type itself
  */
-export function describe(ref: string, member?: string): string | undefined {
-  if (member === undefined) return all().get(ref);
-  return all().get(`${ref}.${member}`) ?? COMMON[member];
+export function describe(ref: string, field?: string): string | undefined {
+  if (field === undefined) return all().get(ref);
+  return all().get(`${ref}.${field}`) ?? COMMON[field];
 }
 
-/** Number of types and members with a description. */
+/** Number of types and fields with a description. */
 export function describedCount(): number {
   return all().size;
 }
 
-/** Types and members with a description. */
-export function describedNames(): readonly (readonly [ref: string, member?: string])[] {
+/** Types and fields with a description. */
+export function describedNames(): readonly (readonly [ref: string, field?: string])[] {
   return [...all().keys()].map((name) => {
     const dot = name.indexOf('.', name.indexOf('/'));
     return dot < 0 ? [name] : [name.slice(0, dot), name.slice(dot + 1)];

@@ -1,4 +1,4 @@
-/** Possible values of members of built-in types, for OpenAPI and `kubectl explain`. Validation has its own lists. */
+/** Possible values of fields of built-in types, for OpenAPI and `kubectl explain`. Validation has its own lists. */
 const TABLE = `
 Always IfNotPresent Never = core.v1/Container.imagePullPolicy core.v1/EphemeralContainerCommon.imagePullPolicy core.v1/ImageVolumeSource.pullPolicy
 FallbackToLogsOnError File = core.v1/Container.terminationMessagePolicy core.v1/EphemeralContainerCommon.terminationMessagePolicy
@@ -56,19 +56,19 @@ function all(): ReadonlyMap<string, readonly string[]> {
     TABLE.trim()
       .split('\n')
       .flatMap((line) => {
-        const [values = '', members = ''] = line.split(' = ');
-        return members.split(' ').map((member) => [member, values.split(' ')] as const);
+        const [values = '', fields = ''] = line.split(' = ');
+        return fields.split(' ').map((field) => [field, values.split(' ')] as const);
       }),
   );
   return words;
 }
 
 /** @param ref `core.v1/ServiceSpec` */
-export function enumOf(ref: string, member: string): readonly string[] | undefined {
-  return all().get(`${ref}.${member}`);
+export function enumOf(ref: string, field: string): readonly string[] | undefined {
+  return all().get(`${ref}.${field}`);
 }
 
-/** Members in the table, as `core.v1/ServiceSpec.type`. */
+/** Fields in the table, as `core.v1/ServiceSpec.type`. */
 export function enumNames(): readonly string[] {
   return [...all().keys()];
 }

@@ -50,14 +50,14 @@ function orBool(ref: string): Schema | undefined {
 function structSchema(ref: string): Schema {
   const message = findMessage(ref);
   assert(message !== undefined, () => `no type ${ref}`);
-  let members: Map<string, Schema> | undefined;
+  let schemasByName: Map<string, Schema> | undefined;
   const required = requiredOf(message);
   const description = describe(ref);
   return {
     type: 'object',
     ref,
     ...(description === undefined ? {} : { description }),
-    properties: () => (members ??= membersOf(message)),
+    properties: () => (schemasByName ??= propertiesOf(message)),
     ...(required.length === 0 ? {} : { required }),
     ...(message.atomic ? { mapType: 'atomic' as const } : {}),
   };
@@ -70,22 +70,22 @@ function requiredOf(message: Message): string[] {
   });
 }
 
-function membersOf(message: Message): Map<string, Schema> {
-  const members = new Map<string, Schema>();
+function propertiesOf(message: Message): Map<string, Schema> {
+  const schemasByName = new Map<string, Schema>();
   if (isTopLevel(message.ref)) {
     for (const name of ['apiVersion', 'kind']) {
       const description = describe(message.ref, name);
-      members.set(name, { type: 'string', ...(description === undefined ? {} : { description }) });
+      schemasByName.set(name, { type: 'string', ...(description === undefined ? {} : { description }) });
     }
   }
   for (const field of message.fields) {
     if (field.inline && field.type.of === 'message') {
-      for (const [name, member] of schemaOf(field.type.ref).properties?.() ?? []) members.set(name, member);
+      for (const [name, property] of schemaOf(field.type.ref).properties?.() ?? []) schemasByName.set(name, property);
     } else {
-      members.set(field.name, fieldSchema(message, field));
+      schemasByName.set(field.name, fieldSchema(message, field));
     }
   }
-  return members;
+  return schemasByName;
 }
 
 function fieldSchema(message: Message, field: Field): Schema {

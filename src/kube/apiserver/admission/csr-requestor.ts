@@ -19,7 +19,6 @@ export const csrRequestor = {
 
 function requestorOf(spec: Readonly<Record<string, unknown>> = {}): Record<string, unknown> {
   const who: Record<string, unknown> = {};
-  for (const member of ['username', 'uid', 'groups', 'extra'])
-    if (spec[member] !== undefined) who[member] = spec[member];
+  for (const field of ['username', 'uid', 'groups', 'extra']) if (spec[field] !== undefined) who[field] = spec[field];
   return who;
 }

@@ -26,7 +26,7 @@ export function converted(object: KubeObject, from: Kind, to: Kind): KubeObject 
 }
 
 /** Replaces the content of `object` in place, so that all holders of it see the change. */
-export function replaceMembers(object: KubeObject, other: KubeObject): void {
-  for (const member of Object.keys(object)) delete object[member];
+export function replaceFields(object: KubeObject, other: KubeObject): void {
+  for (const field of Object.keys(object)) delete object[field];
   Object.assign(object, other);
 }

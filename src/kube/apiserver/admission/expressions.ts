@@ -109,12 +109,12 @@ export async function valuesFor(
     ['oldObject', shown(oldObject)],
     ['request', fromJson(requestJson(request, kind) as JsonValue, WRITE_VARIABLES.request)],
     ['namespaceObject', fromJson(holder as JsonObject | null, WRITE_VARIABLES.namespaceObject)],
-    ['authorizer', new AuthorizerValue(user, asking(authorizer), about)],
+    ['authorizer', new AuthorizerValue(user, cachedAuthorize(authorizer), about)],
   ]);
 }
 
 /** Asks the authorizer, once for each question. Evaluations wait for the answer. */
-function asking(authorizer: Authorizes): AuthorizerValue['ask'] {
+function cachedAuthorize(authorizer: Authorizes): AuthorizerValue['ask'] {
   const answers = new Map<string, Awaited<ReturnType<Authorizes['authorize']>>>();
   return (attributes) => {
     const question = JSON.stringify(attributes);
@@ -124,7 +124,7 @@ function asking(authorizer: Authorizes): AuthorizerValue['ask'] {
   };
 }
 
-/** Members of an AdmissionReview's request, without the objects. @param seen version of the kind that is shown */
+/** Fields of an AdmissionReview's request, without the objects. @param seen version of the kind that is shown */
 export function requestJson(request: AdmissionRequest, seen: Kind): Record<string, unknown> {
   const { kind, subresource, namespace, name, operation, dryRun, options } = request;
   const { apiVersion, kind: sent = kind.kind } = request.object ?? request.oldObject ?? {};
@@ -134,7 +134,7 @@ export function requestJson(request: AdmissionRequest, seen: Kind): Record<strin
       ? { group: of.group, version: of.version, kind: of.kind }
       : { ...parseApiVersion(apiVersion ?? ''), kind: sent };
   const gvr = (of: Kind) => ({ group: of.group, version: of.version, resource: of.plural });
-  const sub = (member: string) => (subresource === '' ? {} : { [member]: subresource });
+  const sub = (field: string) => (subresource === '' ? {} : { [field]: subresource });
   return {
     kind: gvk(seen),
     resource: gvr(seen),

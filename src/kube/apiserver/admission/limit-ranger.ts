@@ -69,11 +69,11 @@ function fill(pod: KubeObject, { default: limits = {}, defaultRequest: requests 
   };
 }
 
-function fillList(resources: NonNullable<Container['resources']>, member: 'requests' | 'limits', given: Resources) {
-  const names = Object.keys(given).filter((name) => resources[member]?.[name] === undefined);
+function fillList(resources: NonNullable<Container['resources']>, field: 'requests' | 'limits', given: Resources) {
+  const names = Object.keys(given).filter((name) => resources[field]?.[name] === undefined);
   if (names.length === 0) return [];
   const more = Object.fromEntries(names.map((name) => [name, given[name]!]));
-  resources[member] = { ...resources[member], ...more };
+  resources[field] = { ...resources[field], ...more };
   return names.sort();
 }
 

@@ -6,13 +6,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { ApiError, internalError } from '../../api/api-error.js';
 import type { JsonObject, KubeObject } from '../../api/object.js';
 import { applyJsonPatch } from '../../api/patch/json-patch.js';
-import { conform, UnfitError } from '../../api/schema/conform.js';
+import { conform, TypeMismatchError } from '../../api/schema/conform.js';
 import type { Kind, Kinds } from '../kinds/kind.js';
 import type { AdmissionPlugin, AdmissionRequest } from '../rest/admission.js';
-import { converted, replaceMembers } from './equivalent.js';
+import { converted, replaceFields } from './equivalent.js';
 import type { ExpressionTools } from './expressions.js';
 import type { Webhook } from './webhook.js';
-import { concerns, isExempt, webhooksOf } from './webhook.js';
+import { isExempt, matchesRequest, webhooksOf } from './webhook.js';
 import type { WebhookReviewer } from './webhook-review.js';
 
 /**
@@ -36,7 +36,7 @@ export function mutatingWebhooks(
       const asked: Webhook[] = [];
       let changed = false;
       for (const hook of hooks) {
-        const kind = await concerns(hook, request, tools, kinds);
+        const kind = await matchesRequest(hook, request, tools, kinds);
         if (kind === null) continue;
         if (await run(hook, request, kind)) {
           changed = true;
@@ -48,7 +48,7 @@ export function mutatingWebhooks(
       if (await runAgain(request)) for (const hook of asked) stale.add(hook);
       for (const hook of asked) {
         if (hook.reinvocationPolicy !== 'IfNeeded' || !stale.has(hook)) continue;
-        const kind = await concerns(hook, request, tools, kinds);
+        const kind = await matchesRequest(hook, request, tools, kinds);
         if (kind !== null) await run(hook, request, kind);
       }
     },
@@ -62,7 +62,7 @@ export function mutatingWebhooks(
     const after = patched(kind, converted(object, request.kind, kind), patch);
     const back = converted(after, kind, request.kind);
     if (isDeepStrictEqual(object, back)) return false;
-    replaceMembers(object, back);
+    replaceFields(object, back);
     return true;
   }
 
@@ -79,7 +79,7 @@ function patched(kind: Kind, before: KubeObject, patch: readonly JsonObject[]): 
     const after = applyJsonPatch(before as unknown as JsonObject, patch);
     return (after.kind === kind.kind ? conform(kind.schema, after).value : after) as unknown as KubeObject;
   } catch (error) {
-    if (error instanceof ApiError || error instanceof UnfitError) throw internalError(error.message);
+    if (error instanceof ApiError || error instanceof TypeMismatchError) throw internalError(error.message);
     throw error;
   }
 }

@@ -200,6 +200,6 @@ function judgeClaimStatus(node: string, { operation, object, oldObject }: Admiss
 
 function withoutResize(claim: KubeObject | null): unknown {
   const { managedFields: _m, resourceVersion: _r, ...metadata } = claim?.metadata ?? {};
-  const status = Object.entries(claim?.status ?? {}).filter(([member]) => !RESIZED.includes(member));
+  const status = Object.entries(claim?.status ?? {}).filter(([field]) => !RESIZED.includes(field));
   return { ...claim, metadata, status: Object.fromEntries(status) };
 }

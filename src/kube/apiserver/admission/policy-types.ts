@@ -30,13 +30,13 @@ function warningsOf({ spec }: ValidatingAdmissionPolicy, kinds: Kinds): Expressi
     return { subject, types: { ...types, ...compileVariables(spec.variables ?? [], types).types } };
   });
   return (spec.validations ?? []).flatMap((validation, i) =>
-    (['expression', 'messageExpression'] as const).flatMap((member) => {
-      const text = validation[member];
+    (['expression', 'messageExpression'] as const).flatMap((field) => {
+      const text = validation[field];
       const wrong = checked.flatMap(({ subject, types }) => {
         const why = text ? problemOf(text, types) : undefined;
         return why === undefined ? [] : [`${subject}: ${why}\n`];
       });
-      return wrong.length === 0 ? [] : [{ fieldRef: `spec.validations[${i}].${member}`, warning: wrong.join('\n') }];
+      return wrong.length === 0 ? [] : [{ fieldRef: `spec.validations[${i}].${field}`, warning: wrong.join('\n') }];
     }),
   );
 }

@@ -19,8 +19,8 @@ export function priority(cached: ObjectReader, live: ObjectReader) {
       if (!isPod(request) || pod === null) return;
       if (operation === 'UPDATE' && oldObject !== null) {
         // Older clients omit these fields. They cannot change, so keep them.
-        for (const member of ['priority', 'preemptionPolicy']) {
-          if (oldObject.spec?.[member] !== undefined) pod.spec[member] ??= oldObject.spec[member];
+        for (const field of ['priority', 'preemptionPolicy']) {
+          if (oldObject.spec?.[field] !== undefined) pod.spec[field] ??= oldObject.spec[field];
         }
       }
       if (operation === 'CREATE') await resolve(request, pod);

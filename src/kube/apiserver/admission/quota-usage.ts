@@ -154,17 +154,15 @@ function reachesOtherNamespaces(pod: KubeObject): boolean {
 export function unspecified(pod: KubeObject, limited: Iterable<string>): string[] {
   const containers = [...containersOf(pod), ...initContainersOf(pod)];
   return [...limited].sort().flatMap((name) => {
-    const [member, resource] = memberOf(name);
-    const silent = containers.filter(
-      ({ resources }) => member !== null && resources?.[member]?.[resource] === undefined,
-    );
+    const [field, resource] = splitResourceName(name);
+    const silent = containers.filter(({ resources }) => field !== null && resources?.[field]?.[resource] === undefined);
     const names = silent.map((container) => container.name).sort();
     return names.length === 0 ? [] : [`${name} for: ${names.join(',')}`];
   });
 }
 
-function memberOf(name: string): ['requests' | 'limits' | null, string] {
+function splitResourceName(name: string): ['requests' | 'limits' | null, string] {
   if (name === 'cpu' || name === 'memory') return ['requests', name];
-  const [, member, resource] = /^(requests|limits)\.(cpu|memory)$/.exec(name) ?? [];
-  return member === undefined ? [null, ''] : [member as 'requests' | 'limits', resource!];
+  const [, field, resource] = /^(requests|limits)\.(cpu|memory)$/.exec(name) ?? [];
+  return field === undefined ? [null, ''] : [field as 'requests' | 'limits', resource!];
 }

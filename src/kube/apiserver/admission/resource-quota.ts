@@ -74,13 +74,13 @@ export class ResourceQuotaPlugin implements AdmissionPlugin {
         charged.push(quota);
       }
     } catch (error) {
-      if (!request.dryRun) for (const quota of charged) await this.#giveBack(quota, charge);
+      if (!request.dryRun) for (const quota of charged) await this.#refund(quota, charge);
       throw error;
     }
     if (request.dryRun) return;
     request.onFailure?.(() =>
       this.#inTurn(request.namespace, async () => {
-        for (const quota of charged) await this.#giveBack(quota, charge);
+        for (const quota of charged) await this.#refund(quota, charge);
       }),
     );
   }
@@ -111,7 +111,7 @@ export class ResourceQuotaPlugin implements AdmissionPlugin {
   }
 
   /** Undoes a charge. Never fails: the next recount corrects the rest. */
-  async #giveBack(cached: KubeObject, charge: Amounts): Promise<void> {
+  async #refund(cached: KubeObject, charge: Amounts): Promise<void> {
     try {
       let quota: KubeObject | null = this.#newest(cached);
       for (let attempt = 0; attempt < ATTEMPTS && quota !== null; attempt++) {

@@ -1,7 +1,7 @@
 /** Sets a pod's overhead, node selector and tolerations from its RuntimeClass. Source: Kubernetes runtime classes. */
 
 import { forbidden } from '../../api/api-error.js';
-import { copyJson, equalJson, getMember } from '../../api/json-value.js';
+import { copyJson, equalJson, getOwn } from '../../api/json-value.js';
 import type { ObjectReader } from '../kinds/kind.js';
 import type { AdmissionPlugin } from '../rest/admission.js';
 import { isPod } from './pod.js';
@@ -31,7 +31,7 @@ export function runtimeClass(cached: ObjectReader, live: ObjectReader) {
       if (overhead !== undefined) spec.overhead = copyJson(overhead);
       const { nodeSelector = {}, tolerations = [] } = found.scheduling ?? {};
       for (const [key, value] of Object.entries(nodeSelector)) {
-        const wanted = getMember<string>(spec.nodeSelector, key);
+        const wanted = getOwn<string>(spec.nodeSelector, key);
         if (wanted !== undefined && wanted !== value) {
           throw refuse(
             `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${value}; pod.spec.nodeSelector[${key}] = ${wanted}`,

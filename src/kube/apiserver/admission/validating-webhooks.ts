@@ -2,7 +2,7 @@
 import type { Kinds } from '../kinds/kind.js';
 import type { AdmissionPlugin } from '../rest/admission.js';
 import type { ExpressionTools } from './expressions.js';
-import { concerns, isExempt, webhooksOf } from './webhook.js';
+import { isExempt, matchesRequest, webhooksOf } from './webhook.js';
 import type { WebhookReviewer } from './webhook-review.js';
 
 export function validatingWebhooks(reviewer: WebhookReviewer, tools: ExpressionTools, kinds: Kinds) {
@@ -14,7 +14,7 @@ export function validatingWebhooks(reviewer: WebhookReviewer, tools: ExpressionT
       const hooks = await webhooksOf(tools.objects, 'validatingwebhookconfigurations');
       const verdicts = await Promise.allSettled(
         hooks.map(async (hook) => {
-          const kind = await concerns(hook, request, tools, kinds);
+          const kind = await matchesRequest(hook, request, tools, kinds);
           if (kind !== null) await reviewer.review(hook, request, kind);
         }),
       );

@@ -50,7 +50,7 @@ export class WebhookReviewer {
       throw badRequest(`admission webhook ${JSON.stringify(hook.name)} does not support dry run`);
     }
     try {
-      const response = await this.#ask(hook, request, kind);
+      const response = await this.#callWebhook(hook, request, kind);
       for (const warning of response.warnings ?? []) request.warn(warning.slice(0, WARNING_MAX));
       if (response.allowed !== true) throw denied(hook.name, response);
       return patchOf(response);
@@ -61,7 +61,7 @@ export class WebhookReviewer {
     }
   }
 
-  async #ask(hook: Webhook, request: AdmissionRequest, kind: Kind): Promise<ReviewResponse> {
+  async #callWebhook(hook: Webhook, request: AdmissionRequest, kind: Kind): Promise<ReviewResponse> {
     const accepted = hook.admissionReviewVersions ?? ['v1'];
     const version = accepted.find((one) => VERSIONS.includes(one));
     if (version === undefined) {

@@ -39,7 +39,7 @@ export interface Scope extends Pick<Webhook, 'namespaceSelector' | 'objectSelect
  * Returns the version of the kind that the webhook receives. Null if the webhook does not apply.
  * @throws ApiError 404 if a namespaceSelector applies and the namespace does not exist, 403 if its conditions fail
  */
-export async function concerns(
+export async function matchesRequest(
   hook: Webhook,
   request: AdmissionRequest,
   tools: ExpressionTools,

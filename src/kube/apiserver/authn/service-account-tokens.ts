@@ -84,7 +84,7 @@ export class ServiceAccountTokens {
   }
 
   async #mustStand(plural: string, namespace: string, { name, uid }: NamedUid): Promise<void> {
-    const object = await this.#look(plural, namespace, name, uid);
+    const object = await this.#readObject(plural, namespace, name, uid);
     if (object === null || object.metadata.uid !== uid) throw unauthorized();
     const { deletionTimestamp } = object.metadata;
     if (deletionTimestamp !== undefined && Date.parse(deletionTimestamp) + DELETED_GRACE_MS < this.#now()) {
@@ -93,7 +93,7 @@ export class ServiceAccountTokens {
   }
 
   /** Caches only objects with the expected uid: a missing one may be created at any moment. */
-  async #look(plural: string, namespace: string, name: string, uid: string): Promise<KubeObject | null> {
+  async #readObject(plural: string, namespace: string, name: string, uid: string): Promise<KubeObject | null> {
     const key = `${plural}/${namespace}/${name}`;
     const now = this.#now();
     const seen = this.#seen.get(key);

@@ -4,7 +4,7 @@ import { badRequest, conflict, notFound } from '../../api/api-error.js';
 import type { BoundObjectReference, Pod, TokenRequest } from '../../api/api-types.js';
 import type { FieldError } from '../../api/field-error.js';
 import { invalid, invalidObject } from '../../api/field-error.js';
-import { getMember } from '../../api/json-value.js';
+import { getOwn } from '../../api/json-value.js';
 import type { KubeObject } from '../../api/object.js';
 import { parseApiVersion } from '../../api/object.js';
 import { timeText } from '../../api/time-text.js';
@@ -97,7 +97,7 @@ async function boundTo(
 ): Promise<{ bound: BoundObject; node?: NamedUid | undefined }> {
   const { group, version } = parseApiVersion(reference.apiVersion ?? '');
   const { kind = '', name = '', uid = '' } = reference;
-  const plural = group === '' && version === 'v1' ? getMember(BINDABLE, kind) : undefined;
+  const plural = group === '' && version === 'v1' ? getOwn(BINDABLE, kind) : undefined;
   if (plural === undefined) throw badRequest(`cannot bind token to object of type ${group}/${version}, Kind=${kind}`);
   const resource = { group: '', plural };
   const object = await objects.get('', plural, plural === 'nodes' ? '' : namespace, name);

@@ -18,7 +18,7 @@ export class TooManyRulesError extends Error {
 }
 
 /** A rule that the user holds, indexed for many lookups. */
-interface Held {
+interface HeldRule {
   readonly verbs: ReadonlySet<string>;
   readonly apiGroups: ReadonlySet<string>;
   readonly resources: ReadonlySet<string>;
@@ -28,10 +28,10 @@ interface Held {
 
 /** A list of a rule. Rules grant every combination of one value of each list. */
 interface Axis {
-  readonly member: keyof PolicyRule;
+  readonly field: keyof PolicyRule;
   /** Undefined stands for any name. */
   readonly values: readonly (string | undefined)[];
-  readonly holds: (rule: Held, value: string | undefined) => boolean;
+  readonly holds: (rule: HeldRule, value: string | undefined) => boolean;
 }
 
 /**
@@ -67,13 +67,14 @@ class Search {
    * combination.
    * @param rules rules that cover all values chosen so far
    */
-  look(axes: readonly Axis[], rules: readonly Held[], chosen: readonly Axis['values'][]): void {
+  look(axes: readonly Axis[], rules: readonly HeldRule[], chosen: readonly Axis['values'][]): void {
     if (this.missing.length >= TOLD_MAX) return;
     const axis = axes[chosen.length];
-    if (rules.length === 0) return this.#tell(axes, [...chosen, ...axes.slice(chosen.length).map((one) => one.values)]);
+    if (rules.length === 0)
+      return this.#reportMissing(axes, [...chosen, ...axes.slice(chosen.length).map((one) => one.values)]);
     if (axis === undefined) return;
     this.spend(axis.values.length * rules.length);
-    const alike = new Map<string, { values: (string | undefined)[]; rules: Held[] }>();
+    const alike = new Map<string, { values: (string | undefined)[]; rules: HeldRule[] }>();
     for (const value of axis.values) {
       let key = '';
       for (let i = 0; i < rules.length; i++) if (axis.holds(rules[i]!, value)) key += `${i},`;
@@ -84,13 +85,13 @@ class Search {
     for (const group of alike.values()) this.look(axes, group.rules, [...chosen, group.values]);
   }
 
-  #tell(axes: readonly Axis[], chosen: readonly Axis['values'][], part: Partial<PolicyRule> = {}): void {
+  #reportMissing(axes: readonly Axis[], chosen: readonly Axis['values'][], part: Partial<PolicyRule> = {}): void {
     const [values, ...others] = chosen;
     if (values === undefined) return void this.missing.push(part as PolicyRule);
-    const { member } = axes[axes.length - chosen.length]!;
+    const { field } = axes[axes.length - chosen.length]!;
     for (const value of values) {
       if (this.missing.length >= TOLD_MAX) return;
-      this.#tell(axes, others, value === undefined ? part : { ...part, [member]: [value] });
+      this.#reportMissing(axes, others, value === undefined ? part : { ...part, [field]: [value] });
     }
   }
 }
@@ -99,7 +100,7 @@ function wordsOf(rule: PolicyRule): number {
   return Object.values(rule).reduce((sum: number, list?: string[]) => sum + (list?.length ?? 0), 0);
 }
 
-function heldOf({ verbs, apiGroups, resources, resourceNames, nonResourceURLs }: PolicyRule): Held {
+function heldOf({ verbs, apiGroups, resources, resourceNames, nonResourceURLs }: PolicyRule): HeldRule {
   return {
     verbs: new Set(verbs),
     apiGroups: new Set(apiGroups),
@@ -112,20 +113,20 @@ function heldOf({ verbs, apiGroups, resources, resourceNames, nonResourceURLs }:
 function resourceAxes({ verbs, apiGroups, resources, resourceNames = [] }: PolicyRule): Axis[] {
   const names = resourceNames.length === 0 ? [undefined] : resourceNames;
   return [
-    { member: 'apiGroups', values: apiGroups ?? [], holds: (rule, group) => has(rule.apiGroups, group!) },
-    { member: 'resources', values: resources ?? [], holds: (rule, resource) => hasResource(rule.resources, resource!) },
-    { member: 'resourceNames', values: names, holds: (rule, name) => hasName(rule.resourceNames, name) },
+    { field: 'apiGroups', values: apiGroups ?? [], holds: (rule, group) => has(rule.apiGroups, group!) },
+    { field: 'resources', values: resources ?? [], holds: (rule, resource) => hasResource(rule.resources, resource!) },
+    { field: 'resourceNames', values: names, holds: (rule, name) => hasName(rule.resourceNames, name) },
     verbAxis(verbs),
   ];
 }
 
 function pathAxes({ verbs, nonResourceURLs }: PolicyRule): Axis[] {
-  const holds = (rule: Held, url?: string) => rule.nonResourceURLs.some((pattern) => pathMatches(pattern, url!));
-  return [{ member: 'nonResourceURLs', values: nonResourceURLs ?? [], holds }, verbAxis(verbs)];
+  const holds = (rule: HeldRule, url?: string) => rule.nonResourceURLs.some((pattern) => pathMatches(pattern, url!));
+  return [{ field: 'nonResourceURLs', values: nonResourceURLs ?? [], holds }, verbAxis(verbs)];
 }
 
 function verbAxis(verbs: readonly string[] | undefined): Axis {
-  return { member: 'verbs', values: verbs ?? [], holds: (rule, verb) => has(rule.verbs, verb!) };
+  return { field: 'verbs', values: verbs ?? [], holds: (rule, verb) => has(rule.verbs, verb!) };
 }
 
 function has(held: ReadonlySet<string>, wanted: string): boolean {

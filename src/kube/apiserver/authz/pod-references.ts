@@ -25,14 +25,14 @@ const PLURALS: Readonly<Record<string, Reference['plural']>> = {
 };
 
 /** Finds references to Secrets and ConfigMaps anywhere in a spec. */
-export function* referencesIn(value: unknown, member = ''): Generator<Reference> {
+export function* referencesIn(value: unknown, field = ''): Generator<Reference> {
   if (typeof value !== 'object' || value === null) return;
   if (Array.isArray(value)) {
-    for (const item of value) yield* referencesIn(item, member);
+    for (const item of value) yield* referencesIn(item, field);
     return;
   }
   const { name, secretName, namespace, secretNamespace } = value as Record<string, unknown>;
-  const plural = Object.hasOwn(PLURALS, member) ? PLURALS[member] : undefined;
+  const plural = Object.hasOwn(PLURALS, field) ? PLURALS[field] : undefined;
   const named = name ?? secretName;
   if (plural !== undefined && typeof named === 'string' && named !== '') {
     yield { plural, name: named, namespace: String(namespace ?? secretNamespace ?? '') };

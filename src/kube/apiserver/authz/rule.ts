@@ -51,14 +51,14 @@ export function compact(rules: readonly PolicyRule[]): PolicyRule[] {
 
 /** Formats a rule for messages: `{APIGroups:[""], Resources:["secrets"], Verbs:["get"]}`. */
 export function ruleText(rule: PolicyRule): string {
-  const members: readonly (readonly [string, readonly string[] | undefined])[] = [
+  const fields: readonly (readonly [string, readonly string[] | undefined])[] = [
     ['APIGroups', rule.apiGroups],
     ['Resources', rule.resources],
     ['NonResourceURLs', rule.nonResourceURLs],
     ['ResourceNames', rule.resourceNames],
     ['Verbs', rule.verbs],
   ];
-  const texts = members.flatMap(([name, list]) => ((list ?? []).length === 0 ? [] : [`${name}:${goList(list!)}`]));
+  const texts = fields.flatMap(([name, list]) => ((list ?? []).length === 0 ? [] : [`${name}:${goList(list!)}`]));
   return `{${texts.join(', ')}}`;
 }
 

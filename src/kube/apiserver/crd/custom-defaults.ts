@@ -1,10 +1,10 @@
 /** Defaults custom resources by their schema, and prunes unknown fields. */
 import { tooLarge } from '../../api/api-error.js';
 import { jsonText } from '../../api/encoding/whole-json.js';
-import { copyJson, getMember, isJsonObject, setMember } from '../../api/json-value.js';
+import { copyJson, getOwn, isJsonObject, setOwn } from '../../api/json-value.js';
 import type { JsonObject, JsonValue } from '../../api/object.js';
 import type { Schema } from '../../api/schema/schema.js';
-import { memberOf } from '../../api/schema/schema.js';
+import { fieldSchemaOf } from '../../api/schema/schema.js';
 
 /** Bytes that defaults may add to an object: every item of a list gets them, and a default may be a list of items. */
 const ADDED_BYTES_MAX = 3 * 1024 * 1024;
@@ -36,22 +36,22 @@ function fill(schema: Schema, value: JsonValue | undefined, defaultOf: Defaults)
     return;
   }
   if (!isJsonObject(value)) return;
-  for (const [name, member] of schema.properties?.() ?? []) {
+  for (const [name, field] of schema.properties?.() ?? []) {
     // Built-in fields (metadata) have no defaults here.
-    if (member.ref !== undefined) continue;
-    const current = getMember(value, name);
-    if (current === undefined || (current === null && member.nullable !== true)) {
-      if (member.default !== undefined) setMember(value, name, defaultOf(member));
-      else if (current === null && member.source !== undefined) delete value[name];
+    if (field.ref !== undefined) continue;
+    const current = getOwn(value, name);
+    if (current === undefined || (current === null && field.nullable !== true)) {
+      if (field.default !== undefined) setOwn(value, name, defaultOf(field));
+      else if (current === null && field.source !== undefined) delete value[name];
     }
-    fill(member, getMember(value, name), defaultOf);
+    fill(field, getOwn(value, name), defaultOf);
   }
   if (schema.additionalProperties !== undefined) defaultEntries(schema.additionalProperties, value, defaultOf);
 }
 
 function defaultEntries(schema: Schema, value: JsonObject, defaultOf: Defaults): void {
   for (const name of Object.keys(value)) {
-    if (value[name] === null && mayReplaceNull(schema)) setMember(value, name, defaultOf(schema));
+    if (value[name] === null && mayReplaceNull(schema)) setOwn(value, name, defaultOf(schema));
     fill(schema, value[name], defaultOf);
   }
 }
@@ -79,13 +79,13 @@ function prune(schema: Schema, value: JsonValue): JsonValue {
   let result = value;
   const change = (): JsonObject => (result === value ? (result = { ...value }) : result);
   for (const name of Object.keys(value)) {
-    const member = memberOf(schema, name);
+    const field = fieldSchemaOf(schema, name);
     const current = value[name];
-    if (member === undefined) {
+    if (field === undefined) {
       if (schema.preserveUnknown !== true) delete change()[name];
     } else if (current !== undefined && current !== null) {
-      const left = prune(member, current);
-      if (left !== current) setMember(change(), name, left);
+      const left = prune(field, current);
+      if (left !== current) setOwn(change(), name, left);
     }
   }
   return result;

@@ -13,13 +13,13 @@ import type { JsonObject, JsonValue, KubeObject } from '../../api/object.js';
 import { apiVersionOf } from '../../api/object.js';
 import type { JsonPath } from '../../api/selectors/json-path.js';
 import { parseJsonPath, readJsonPath } from '../../api/selectors/json-path.js';
-import { inTurns } from '../../util/turn.js';
+import { runYielding } from '../../util/turn.js';
 import { WebhookClient } from '../admission/index.js';
 import { SCALE, STATUS } from '../kinds/define.js';
 import type { Cell, Column, Kind } from '../kinds/kind.js';
 import { ALL_VERBS } from '../kinds/kind.js';
 import { pruned, setCustomDefaults } from './custom-defaults.js';
-import type { Ruled } from './custom-rules.js';
+import type { RuleTree } from './custom-rules.js';
 import { checkRules, compileRules } from './custom-rules.js';
 import { customSchema } from './custom-schema.js';
 import { validateCustom } from './custom-validation.js';
@@ -40,7 +40,7 @@ const AGE_COLUMN: CustomResourceColumnDefinition = {
 };
 const COLUMN_TYPES: ReadonlySet<string> = new Set(['string', 'integer', 'number', 'boolean', 'date']);
 
-/** Storage folder of the definition's objects, below /registry/. */
+/** Key prefix of the definition's objects, below /registry/. */
 export function storageDirOf(definition: Definition): string {
   return `${definition.spec.group}/${definition.spec.names.plural}`;
 }
@@ -72,7 +72,7 @@ function customKind(definition: Definition, version: CustomResourceDefinitionVer
   const subresources = [...(hasStatus ? [STATUS] : []), ...(scale === undefined ? [] : [SCALE])];
   const validate = (object: KubeObject, old?: KubeObject) =>
     source === undefined ? [] : validateCustom(source, object, old);
-  let rules: Promise<Ruled | undefined> | undefined;
+  let rules: Promise<RuleTree | undefined> | undefined;
   return {
     group,
     version: version.name,
@@ -99,7 +99,7 @@ function customKind(definition: Definition, version: CustomResourceDefinitionVer
     validate,
     validateStatusUpdate: validate,
     checkRules: async (object, old, errors, warn) => {
-      rules ??= inTurns(compileRules(schema, '', []));
+      rules ??= runYielding(compileRules(schema, '', []));
       const ruled = await rules;
       return ruled === undefined ? [] : checkRules(ruled, object as JsonObject, old as JsonObject | null, errors, warn);
     },

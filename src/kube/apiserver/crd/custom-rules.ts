@@ -20,11 +20,11 @@ import {
 } from '../../api/cel/index.js';
 import type { FieldError } from '../../api/field-error.js';
 import { duplicate, forbiddenField, invalid, notSupported, required } from '../../api/field-error.js';
-import { equalJson, getMember, isJsonObject } from '../../api/json-value.js';
+import { equalJson, getOwn, isJsonObject } from '../../api/json-value.js';
 import type { JsonObject, JsonValue } from '../../api/object.js';
 import type { Schema } from '../../api/schema/schema.js';
-import { memberOf } from '../../api/schema/schema.js';
-import { parseJsonPath, plainMembers } from '../../api/selectors/json-path.js';
+import { fieldSchemaOf } from '../../api/schema/schema.js';
+import { parseJsonPath, plainFields } from '../../api/selectors/json-path.js';
 import { itemFinder } from './custom-validation.js';
 
 interface CompiledRule {
@@ -36,13 +36,13 @@ interface CompiledRule {
 }
 
 /** Rules of a value, and of the values in it. */
-export interface Ruled {
+export interface RuleTree {
   readonly schema: Schema;
   readonly type: CelType | undefined;
   readonly rules: readonly CompiledRule[];
-  readonly members: ReadonlyMap<string, Ruled>;
+  readonly fields: ReadonlyMap<string, RuleTree>;
   /** For all items of a list, or all values of a map. */
-  readonly each: Ruled | undefined;
+  readonly each: RuleTree | undefined;
 }
 
 /** Most that the rules may cost for one object. */
@@ -62,7 +62,7 @@ export function* compileRules(
   errors: FieldError[],
   isRoot = true,
   apart?: string,
-): Generator<void, Ruled | undefined, void> {
+): Generator<void, RuleTree | undefined, void> {
   if (schema.source === undefined) return undefined;
   const given = (schema.source['x-kubernetes-validations'] ?? []) as ValidationRule[];
   const type = given.length === 0 ? undefined : declaredType(schema, 'self', isRoot || schema.embedded);
@@ -77,17 +77,17 @@ export function* compileRules(
     if (made !== undefined) rules.push(made);
     yield;
   }
-  const members = new Map<string, Ruled>();
+  const fields = new Map<string, RuleTree>();
   for (const [name, inner] of schema.properties?.() ?? []) {
     const ruled = yield* compileRules(inner, `${at}.properties[${name}]`, errors, false, apart);
-    if (ruled !== undefined) members.set(name, ruled);
+    if (ruled !== undefined) fields.set(name, ruled);
   }
   const { additionalProperties: values, items, listType } = schema;
   const inItems = apart ?? (listType === 'map' ? undefined : at);
   let each = values && (yield* compileRules(values, `${at}.additionalProperties`, errors, false, apart));
   if (items !== undefined) each = yield* compileRules(items, `${at}.items`, errors, false, inItems);
-  if (rules.length === 0 && members.size === 0 && each === undefined) return undefined;
-  return { schema, type, rules, members, each };
+  if (rules.length === 0 && fields.size === 0 && each === undefined) return undefined;
+  return { schema, type, rules, fields, each };
 }
 
 function compiled(
@@ -167,20 +167,20 @@ function invalidRule(field: string, rule: ValidationRule, why: string): FieldErr
   return { type: 'FieldValueInvalid', field, message: `Invalid value: ${value}: ${why}` };
 }
 
-/** Path of a member as errors show it: `.a.b`, `.labels[x]`. Undefined if the schema has no such member. */
+/** Path of a field as errors show it: `.a.b`, `.labels[x]`. Undefined if the schema has no such field. */
 function pathIn(schema: Schema, text: string): string | undefined {
-  let members: readonly string[] | undefined;
+  let fields: readonly string[] | undefined;
   try {
-    if (text.startsWith('.')) members = plainMembers(parseJsonPath(text));
+    if (text.startsWith('.')) fields = plainFields(parseJsonPath(text));
   } catch {
     return undefined;
   }
   let [at, path]: [Schema | undefined, string] = [schema, ''];
-  for (const name of members ?? []) {
+  for (const name of fields ?? []) {
     path += at?.properties === undefined ? `[${name}]` : `.${name}`;
-    at = at && memberOf(at, name);
+    at = at && fieldSchemaOf(at, name);
   }
-  return members === undefined || at === undefined ? undefined : path;
+  return fields === undefined || at === undefined ? undefined : path;
 }
 
 /**
@@ -189,7 +189,7 @@ function pathIn(schema: Schema, text: string): string | undefined {
  * @param warn is told of broken rules whose value has not changed
  */
 export async function checkRules(
-  ruled: Ruled,
+  ruled: RuleTree,
   object: JsonObject,
   old: JsonObject | null,
   errors: readonly FieldError[],
@@ -216,7 +216,7 @@ class RuleCheck {
 
   /** @param outerSame tells whether the value around this one is as it was */
   async visit(
-    ruled: Ruled,
+    ruled: RuleTree,
     value: JsonValue | undefined,
     old: JsonValue | undefined,
     path: string,
@@ -231,18 +231,18 @@ class RuleCheck {
         await this.visit(ruled.each, value[i], oldItem(value[i]!), `${path}[${i}]`, same);
       }
     } else if (isJsonObject(value)) {
-      const oldMember = (name: string) => (isJsonObject(old) ? getMember(old, name) : undefined);
-      for (const name of ruled.each === undefined ? ruled.members.keys() : Object.keys(value)) {
+      const oldField = (name: string) => (isJsonObject(old) ? getOwn(old, name) : undefined);
+      for (const name of ruled.each === undefined ? ruled.fields.keys() : Object.keys(value)) {
         if (this.#left < 0) return;
         const inner = path === '' ? name : `${path}.${name}`;
         const at = ruled.each === undefined ? inner : `${path}[${name}]`;
-        await this.visit(ruled.each ?? ruled.members.get(name)!, getMember(value, name), oldMember(name), at, same);
+        await this.visit(ruled.each ?? ruled.fields.get(name)!, getOwn(value, name), oldField(name), at, same);
       }
     }
   }
 
   async #judge(
-    { rules, schema, type }: Ruled,
+    { rules, schema, type }: RuleTree,
     value: JsonValue,
     old: JsonValue | undefined,
     path: string,

@@ -7,11 +7,11 @@ import { schemaOf } from '../../api/types/index.js';
 
 const STRING: Schema = { type: 'string' };
 const ANYTHING: Schema = { type: 'any', preserveUnknown: true };
-const NO_MEMBERS: ReadonlyMap<string, Schema> = new Map();
+const NO_FIELDS: ReadonlyMap<string, Schema> = new Map();
 const TYPES: ReadonlySet<string> = new Set(['object', 'array', 'string', 'integer', 'number', 'boolean']);
 
 /** Fields that every object has, even if its schema does not name them. */
-function objectMembers(): [string, Schema][] {
+function objectFields(): [string, Schema][] {
   return [
     ['apiVersion', STRING],
     ['kind', STRING],
@@ -25,11 +25,11 @@ function objectMembers(): [string, Schema][] {
  */
 export function customSchema(source: JSONSchemaProps | undefined): Schema {
   const root = source === undefined ? { ...ANYTHING, type: 'object' as const } : schemaFrom(source);
-  let members: ReadonlyMap<string, Schema> | undefined;
+  let fields: ReadonlyMap<string, Schema> | undefined;
   return {
     ...root,
     type: 'object',
-    properties: () => (members ??= new Map([...(root.properties?.() ?? []), ...objectMembers()])),
+    properties: () => (fields ??= new Map([...(root.properties?.() ?? []), ...objectFields()])),
   };
 }
 
@@ -47,7 +47,7 @@ function schemaFrom(source: JSONSchemaProps): Schema {
     ...(source.required && { required: source.required }),
     ...(source['x-kubernetes-preserve-unknown-fields'] && { preserveUnknown: true }),
     ...(source['x-kubernetes-embedded-resource'] && { embedded: true }),
-    ...membersFrom(source, type),
+    ...fieldsFrom(source, type),
     ...(source.items && !Array.isArray(source.items) && { items: schemaFrom(source.items) }),
     ...(listType && { listType: listType as 'atomic' | 'map' | 'set' }),
     ...(listKeys && { listMapKeys: listKeys }),
@@ -65,18 +65,18 @@ function typeOf(source: JSONSchemaProps): SchemaType {
 }
 
 /** An object schema that names no fields allows none: all of its content is unknown. */
-function membersFrom(source: JSONSchemaProps, type: SchemaType): Partial<Schema> {
+function fieldsFrom(source: JSONSchemaProps, type: SchemaType): Partial<Schema> {
   const { properties, additionalProperties } = source;
   const embedded = source['x-kubernetes-embedded-resource'] === true;
   if (properties || embedded) {
-    let members: ReadonlyMap<string, Schema> | undefined;
+    let fields: ReadonlyMap<string, Schema> | undefined;
     const make = (): [string, Schema][] => [
-      ...Object.entries(properties ?? {}).map(([name, member]): [string, Schema] => [name, schemaFrom(member)]),
-      ...(embedded ? objectMembers() : []),
+      ...Object.entries(properties ?? {}).map(([name, field]): [string, Schema] => [name, schemaFrom(field)]),
+      ...(embedded ? objectFields() : []),
     ];
-    return { properties: () => (members ??= new Map(make())) };
+    return { properties: () => (fields ??= new Map(make())) };
   }
   if (additionalProperties === true) return { additionalProperties: ANYTHING };
   if (isJsonObject(additionalProperties)) return { additionalProperties: schemaFrom(additionalProperties) };
-  return type === 'object' ? { properties: () => NO_MEMBERS } : {};
+  return type === 'object' ? { properties: () => NO_FIELDS } : {};
 }

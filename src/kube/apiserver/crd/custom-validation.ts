@@ -7,7 +7,7 @@ import type { JSONSchemaProps } from '../../api/api-types.js';
 import { isInt64, isNumeric, jsonText } from '../../api/encoding/whole-json.js';
 import type { FieldError } from '../../api/field-error.js';
 import { invalid, tooMany, typeInvalid } from '../../api/field-error.js';
-import { equalJson, getMember, isJsonObject, jsonKey } from '../../api/json-value.js';
+import { equalJson, getOwn, isJsonObject, jsonKey } from '../../api/json-value.js';
 import { validateAnnotations, validateLabels } from '../../api/names.js';
 import type { JsonObject, JsonValue } from '../../api/object.js';
 import { matchesPattern } from '../../api/pattern.js';
@@ -128,7 +128,7 @@ export function itemFinder(
   old: JsonValue | undefined,
 ): (item: JsonValue) => JsonValue | undefined {
   if (keys.length === 0 || !Array.isArray(old)) return () => undefined;
-  const identity = (item: JsonValue) => jsonText(keys.map((key) => memberOrNothing(item, key)));
+  const identity = (item: JsonValue) => jsonText(keys.map((key) => fieldOrNothing(item, key)));
   const items = new Map(old.map((item) => [identity(item), item]));
   return (item) => items.get(identity(item));
 }
@@ -139,15 +139,15 @@ function checkUnique(schema: JSONSchemaProps, list: Field<JsonValue[]>): void {
   const seen = new Set<string>();
   for (const item of list.items()) {
     const { value } = item;
-    const identity = type === 'set' ? value : Object.fromEntries(keys.map((key) => [key, memberOrNothing(value, key)]));
+    const identity = type === 'set' ? value : Object.fromEntries(keys.map((key) => [key, fieldOrNothing(value, key)]));
     const text = jsonText(identity);
     if (seen.has(text)) item.duplicate(identity);
     seen.add(text);
   }
 }
 
-function memberOrNothing(item: JsonValue, key: string): JsonValue | undefined {
-  return isJsonObject(item) ? getMember(item, key) : undefined;
+function fieldOrNothing(item: JsonValue, key: string): JsonValue | undefined {
+  return isJsonObject(item) ? getOwn(item, key) : undefined;
 }
 
 function checkObject(schema: JSONSchemaProps, object: Field<JsonObject>, old: JsonValue | undefined): void {
@@ -156,13 +156,13 @@ function checkObject(schema: JSONSchemaProps, object: Field<JsonObject>, old: Js
   const count = Object.keys(value).length;
   if (count > maxProperties) object.run((_, path) => [tooMany(path, count, maxProperties)]);
   if (count < minProperties) refuse(object, `have at least ${minProperties} properties`, count);
-  for (const name of schema.required ?? []) if (getMember(value, name) === undefined) object.at(name).required();
+  for (const name of schema.required ?? []) if (getOwn(value, name) === undefined) object.at(name).required();
   if (schema['x-kubernetes-embedded-resource'] === true) checkEmbedded(object);
   for (const name of Object.keys(value)) {
-    const member = value[name];
+    const property = value[name];
     const inner = Object.hasOwn(properties, name) ? properties[name] : additionalProperties;
-    if (member === undefined || typeof inner !== 'object') continue;
-    check(inner, object.at(name).with(member), isJsonObject(old) ? getMember(old, name) : undefined);
+    if (property === undefined || typeof inner !== 'object') continue;
+    check(inner, object.at(name).with(property), isJsonObject(old) ? getOwn(old, name) : undefined);
   }
 }
 
@@ -183,10 +183,10 @@ function checkEmbedded(object: Field<JsonObject>): void {
     .run(validateAnnotations);
 }
 
-/** Members that are strings: types have not been checked yet. */
+/** Fields that are strings: types have not been checked yet. */
 function textsOf(value: JsonValue | undefined): Record<string, string> {
-  const members = isJsonObject(value) ? Object.entries(value) : [];
-  return Object.fromEntries(members.filter((member): member is [string, string] => typeof member[1] === 'string'));
+  const fields = isJsonObject(value) ? Object.entries(value) : [];
+  return Object.fromEntries(fields.filter((property): property is [string, string] => typeof property[1] === 'string'));
 }
 
 function checkCombined(schema: JSONSchemaProps, field: Field<JsonValue>): void {

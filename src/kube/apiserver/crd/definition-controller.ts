@@ -24,7 +24,7 @@ import { WatchedKind } from '../rest/watched-kind.js';
 import { customKinds, storageDirOf } from './custom-kind.js';
 import type { Definition, NewCondition } from './definition.js';
 import { definitionKind } from './definition-kind.js';
-import { decideNames, namesTakenBeside } from './definition-names.js';
+import { decideNames, namesTakenByOthers } from './definition-names.js';
 
 /** Interval at which a terminating definition checks for remaining objects, ms. */
 const TERMINATING_POLL_MS = 1000;
@@ -34,7 +34,7 @@ export interface DefinitionControllerOptions extends WatchedKindOptions {
   readonly resources: Resources;
   /** Registry of the served kinds. Only kinds of definitions are added and removed here. */
   readonly kinds: KindRegistry;
-  /** `registry.close`, for a storage folder that is no longer served. */
+  /** `registry.close`, for a key prefix that is no longer served. */
   readonly close?: (dir: string) => Promise<void>;
   /** Called after kinds were added, removed or changed. */
   readonly onKindsChanged?: () => void;
@@ -123,7 +123,7 @@ export class DefinitionController {
       return undefined;
     }
     if (definition.metadata.deletionTimestamp !== undefined) return this.#terminate(definition);
-    const taken = namesTakenBeside(definition, this.#others, this.definitions.list());
+    const taken = namesTakenByOthers(definition, this.#others, this.definitions.list());
     const { acceptedNames, conditions } = decideNames(definition, taken);
     const current = await this.#setStatus(definition, conditions, acceptedNames);
     if (hasCondition(current, 'Established')) this.#serve(current, false);

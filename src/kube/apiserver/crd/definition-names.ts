@@ -6,17 +6,17 @@ import type { Kind } from '../kinds/kind.js';
 import type { Definition, NewCondition } from './definition.js';
 
 /** Names in use. Names of resources and names of kinds cannot conflict with each other. */
-interface Taken {
+interface TakenNames {
   readonly resources: ReadonlySet<string>;
   readonly kinds: ReadonlySet<string>;
 }
 
 /** @param kinds served kinds that do not come from definitions @param definitions all of them */
-export function namesTakenBeside(
+export function namesTakenByOthers(
   definition: Definition,
   kinds: Iterable<Kind>,
   definitions: Iterable<Definition>,
-): Taken {
+): TakenNames {
   const { group } = definition.spec;
   const taken = [
     ...[...kinds].filter((kind) => kind.group === group),
@@ -35,7 +35,7 @@ export function namesTakenBeside(
 /** First conflict, as a condition reports it; undefined if all names are free. */
 function conflictOf(
   names: CustomResourceDefinitionNames,
-  taken: Taken,
+  taken: TakenNames,
 ): Pick<NewCondition, 'reason' | 'message'> | undefined {
   const { plural, singular = '', shortNames = [], kind, listKind = '' } = names;
   const wanted: readonly [reason: string, names: readonly string[], taken: ReadonlySet<string>][] = [
@@ -58,7 +58,7 @@ export interface NamesDecision {
 }
 
 /** Accepted names and conditions for the definition's status. An established definition stays established. */
-export function decideNames(definition: Definition, taken: Taken): NamesDecision {
+export function decideNames(definition: Definition, taken: TakenNames): NamesDecision {
   const { names } = definition.spec;
   const conflict = conflictOf(names, taken);
   const condition = (type: string, status: string, reason: string, message: string) => ({

@@ -10,8 +10,8 @@ import { hasCondition } from '../../api/conditions.js';
 import type { FieldError } from '../../api/field-error.js';
 import { equalJson } from '../../api/json-value.js';
 import { checkDns1035Label, checkDnsSubdomain } from '../../api/names.js';
-import { parseJsonPath, plainMembers } from '../../api/selectors/json-path.js';
-import { inTurns } from '../../util/turn.js';
+import { parseJsonPath, plainFields } from '../../api/selectors/json-path.js';
+import { runYielding } from '../../util/turn.js';
 import type { Field } from '../kinds/field.js';
 import { compileRules } from './custom-rules.js';
 import { customSchema } from './custom-schema.js';
@@ -144,7 +144,7 @@ export async function checkDefinitionRules({ spec }: Definition, errors: readonl
   const same = schemas.every((schema) => equalJson(schema, schemas[0]));
   for (const [i, schema] of (same ? schemas.slice(0, 1) : schemas).entries()) {
     const at = same ? 'spec.validation' : `spec.versions[${i}].schema`;
-    if (schema !== undefined) await inTurns(compileRules(customSchema(schema), `${at}.openAPIV3Schema`, found));
+    if (schema !== undefined) await runYielding(compileRules(customSchema(schema), `${at}.openAPIV3Schema`, found));
   }
   return found;
 }
@@ -153,12 +153,12 @@ function validateSelectableFields(version: VersionField): void {
   const seen = new Set<string>();
   for (const field of version.at('selectableFields').items()) {
     const path = field.at('jsonPath');
-    const members = membersOf(path.value);
+    const fields = propertiesOf(path.value);
     if (path.value === '') path.required();
-    else if (members === undefined) path.invalid('is an invalid path');
+    else if (fields === undefined) path.invalid('is an invalid path');
     else if (seen.has(path.value)) path.duplicate();
     else {
-      const schema = schemaAt(version.value.schema?.openAPIV3Schema, members);
+      const schema = schemaAt(version.value.schema?.openAPIV3Schema, fields);
       if (schema === undefined) path.invalid('is an invalid path: does not refer to a valid field');
       else if (!SELECTABLE_TYPES.includes(schema.type ?? '')) {
         path.invalid(
@@ -171,21 +171,21 @@ function validateSelectableFields(version: VersionField): void {
 }
 
 /** Schema of a nested field, by its path. */
-function schemaAt(schema: JSONSchemaProps | undefined, members: readonly string[]): JSONSchemaProps | undefined {
+function schemaAt(schema: JSONSchemaProps | undefined, fields: readonly string[]): JSONSchemaProps | undefined {
   let found = schema;
-  for (const member of members) {
+  for (const property of fields) {
     const { properties, additionalProperties }: JSONSchemaProps = found ?? {};
     if (properties === undefined) found = typeof additionalProperties === 'object' ? additionalProperties : undefined;
-    else found = Object.hasOwn(properties, member) ? properties[member] : undefined;
+    else found = Object.hasOwn(properties, property) ? properties[property] : undefined;
   }
   return found;
 }
 
-/** Members that a path like `.spec.replicas` names; undefined if it does more. */
-function membersOf(path: string): readonly string[] | undefined {
+/** Fields that a path like `.spec.replicas` names; undefined if it does more. */
+function propertiesOf(path: string): readonly string[] | undefined {
   if (!path.startsWith('.')) return undefined;
   try {
-    return plainMembers(parseJsonPath(path));
+    return plainFields(parseJsonPath(path));
   } catch {
     return undefined;
   }
@@ -206,8 +206,8 @@ function validateScale(version: VersionField): void {
       if (name !== 'labelSelectorPath') path.required();
       continue;
     }
-    const [parent, member] = membersOf(path.value) ?? [];
-    if (member !== undefined && parents.some((one) => one === parent)) continue;
+    const [parent, property] = propertiesOf(path.value) ?? [];
+    if (property !== undefined && parents.some((one) => one === parent)) continue;
     const where = parents.map((one) => `.${one}`).join(' or ');
     path.invalid(`should be a json path under ${parents.length > 1 ? 'either ' : ''}${where}`);
   }

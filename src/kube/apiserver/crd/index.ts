@@ -8,5 +8,5 @@ export type { Definition } from './definition.js';
 export { DefinitionController, type DefinitionControllerOptions } from './definition-controller.js';
 export { definitionKind } from './definition-kind.js';
 
-/** Built-in kinds that need code of this room, for `builtinKinds({ extensions })`. */
+/** Built-in kinds that need code of this module, for `builtinKinds({ extensions })`. */
 export const extensionKinds: readonly Kind[] = [definitionKind];

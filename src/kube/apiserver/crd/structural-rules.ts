@@ -48,7 +48,7 @@ function walk(schema: SchemaField, level: Level, depth: number): void {
     extra.forbidden('additionalProperties and properties are mutual exclusive');
   }
   if (level === 'root' && additionalProperties) extra.forbidden('must not be used at the root');
-  for (const [, member] of schema.at('properties').entries()) walk(member, 'field', depth + 1);
+  for (const [, property] of schema.at('properties').entries()) walk(property, 'field', depth + 1);
   if (isSchema(additionalProperties)) walk(extra.with(additionalProperties), 'field', depth + 1);
   if (Array.isArray(items)) schema.at('items').forbidden('items must be a schema object and not an array');
   else if (items) walk(schema.at('items').with(items), 'item', depth + 1);
@@ -64,7 +64,7 @@ function isSchema(value: JSONSchemaProps | boolean | undefined): value is JSONSc
   return isJsonObject(value);
 }
 
-/** Whether a member is set. The API takes false and '' as not set. */
+/** Whether a field is set. The API takes false and '' as not set. */
 function isPresent(value: unknown): boolean {
   return Boolean(value) || value === 0;
 }
@@ -151,13 +151,13 @@ function validateListKeys(schema: SchemaField): void {
   }
   if (new Set(keys).size < keys.length) field.invalid('must not contain duplicate entries');
   for (const key of keys) {
-    const member = items.at('properties').entry(key);
-    if (member.value === undefined) field.invalid('entries must all be names of item properties');
-    else if (member.value.type === 'array' || member.value.type === 'object') {
-      member.at('type').invalid("must be a scalar type if parent array's x-kubernetes-list-type is map", type);
-    } else if (!items.value.required?.includes(key) && member.value.default === undefined) {
+    const property = items.at('properties').entry(key);
+    if (property.value === undefined) field.invalid('entries must all be names of item properties');
+    else if (property.value.type === 'array' || property.value.type === 'object') {
+      property.at('type').invalid("must be a scalar type if parent array's x-kubernetes-list-type is map", type);
+    } else if (!items.value.required?.includes(key) && property.value.default === undefined) {
       const why = 'this property is in x-kubernetes-list-map-keys, so it must have a default or be a required property';
-      member.at('default').required(why);
+      property.at('default').required(why);
     }
   }
 }
@@ -207,7 +207,7 @@ function walkRestriction(schema: SchemaField, depth: number): void {
   }
   validateUnsupported(schema);
   validatePattern(schema);
-  for (const [, member] of schema.at('properties').entries()) walkRestriction(member, depth + 1);
+  for (const [, property] of schema.at('properties').entries()) walkRestriction(property, depth + 1);
   const items = itemsOf(schema);
   if (items !== undefined) walkRestriction(items, depth + 1);
   for (const inner of combined(schema)) walkRestriction(inner, depth + 1);
@@ -233,9 +233,9 @@ function validateMetadata(schema: SchemaField): void {
   }
   const metadata = properties.entry('metadata');
   if (metadata.value === undefined) return;
-  const { type = '', description: _, properties: members = {}, ...others } = metadata.value;
+  const { type = '', description: _, properties: fields = {}, ...others } = metadata.value;
   if (type !== 'object') metadata.at('type').invalid('must be object', type);
-  const isMore = Object.keys(members).some((name) => name !== 'name' && name !== 'generateName');
+  const isMore = Object.keys(fields).some((name) => name !== 'name' && name !== 'generateName');
   if (isMore || Object.values(others).some(isPresent)) {
     const why = 'must not specify anything other than name and generateName, but metadata is implicitly specified';
     metadata.forbidden(why);

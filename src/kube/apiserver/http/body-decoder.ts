@@ -1,7 +1,7 @@
 import type { DecodedBody } from '../../api/encoding/accept.js';
 import { decodeBody, mediaTypeOf } from '../../api/encoding/accept.js';
-import { duplicateMembers, parseJson, TextError } from '../../api/encoding/json-text.js';
-import { letOthersIn } from '../../util/turn.js';
+import { duplicateFields, parseJson, TextError } from '../../api/encoding/json-text.js';
+import { yieldIfBusy } from '../../util/turn.js';
 import { INLINE_YAML_MAX, readYaml } from './yaml-thread.js';
 
 /**
@@ -11,7 +11,7 @@ import { INLINE_YAML_MAX, readYaml } from './yaml-thread.js';
 export async function decodeApart(body: Buffer, contentType: string | undefined): Promise<() => DecodedBody> {
   try {
     const decoded = await decode(body, contentType);
-    await letOthersIn();
+    await yieldIfBusy();
     return () => decoded;
   } catch (err) {
     return () => {
@@ -38,6 +38,6 @@ async function decode(body: Buffer, contentType: string | undefined): Promise<De
 
 async function decodeJson(text: string): Promise<DecodedBody> {
   const value = parseJson(text);
-  await letOthersIn();
-  return { value, duplicates: duplicateMembers(text) };
+  await yieldIfBusy();
+  return { value, duplicates: duplicateFields(text) };
 }

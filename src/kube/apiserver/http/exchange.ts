@@ -63,7 +63,7 @@ export class Exchange {
 
   /** Sends the status and headers, with those common to all responses. */
   writeHead(status: number, headers: Readonly<Record<string, string>>): void {
-    const warnings = fitting([...this.#warnings]).map(warningHeader);
+    const warnings = truncateWarnings([...this.#warnings]).map(warningHeader);
     this.response.writeHead(status, {
       'Audit-Id': this.auditId,
       'Cache-Control': 'no-cache, private',
@@ -77,7 +77,7 @@ export class Exchange {
 const WARNINGS_CHARS_MAX = 4096;
 const WARNING_CHARS_MAX = 256;
 
-function fitting(warnings: string[]): string[] {
+function truncateWarnings(warnings: string[]): string[] {
   if (warnings.reduce((sum, text) => sum + text.length, 0) <= WARNINGS_CHARS_MAX) return warnings;
   const kept: string[] = [];
   for (let chars = 0; chars < WARNINGS_CHARS_MAX && kept.length < warnings.length; chars += kept.at(-1)!.length) {

@@ -21,7 +21,7 @@ import { TokenPages } from './pages/tokens.js';
 import type { ServerParts } from './parts.js';
 import { Peers } from './peers.js';
 import type { ServiceAddresses } from './proxy/service-address.js';
-import type { Reach } from './proxy/target-dialer.js';
+import type { TargetDialer } from './proxy/target-dialer.js';
 import { RemoteProber } from './remote-prober.js';
 import { ResourceMetrics } from './resource-metrics.js';
 import { bindingHandler } from './subresources/binding.js';
@@ -42,12 +42,12 @@ export { NODE_SERVER } from './peers.js';
 export { guarded, lookupBy, outsideOnly } from './proxy/address-guard.js';
 export { endToEnd, headOf, joinSockets, requestHeaders } from './proxy/hops.js';
 export { ServiceAddresses } from './proxy/service-address.js';
-export { Reach, Ways } from './proxy/target-dialer.js';
+export { TargetDialer, TargetPolicy } from './proxy/target-dialer.js';
 
 export interface ServerOptions extends ApiServerOptions, ListenerOptions {
   readonly parts: ServerParts;
   /** Connections to targets that objects name. */
-  readonly reach: Reach;
+  readonly dialer: TargetDialer;
   readonly addresses: ServiceAddresses;
   readonly tokenKeys: TokenKeysSource;
   readonly issuer: string;
@@ -128,7 +128,7 @@ export function openServer(options: ServerOptions): OpenServer {
 const NO_AGENTS: NodeAgents = { find: () => undefined, all: () => [], closing: new AbortController().signal };
 
 /** Handlers of the subresources that are more than a part of their object. */
-function subresourcesOf({ parts, ...ways }: ServerOptions, agents: NodeAgents, peers: Peers): Subresources {
+function subresourcesOf({ parts, ...targets }: ServerOptions, agents: NodeAgents, peers: Peers): Subresources {
   const all = new Subresources()
     .add('*', 'scale', scaleHandler(parts))
     .add('/pods', 'binding', bindingHandler(parts))
@@ -137,7 +137,7 @@ function subresourcesOf({ parts, ...ways }: ServerOptions, agents: NodeAgents, p
     .add('/pods', 'exec', peers.beside(runHandler(parts, agents)))
     .add('/pods', 'attach', peers.beside(runHandler(parts, agents)))
     .add('/pods', 'portforward', peers.beside(portForwardHandler(parts, agents)));
-  const proxy = proxyHandler(parts, ways, agents);
+  const proxy = proxyHandler(parts, targets, agents);
   all.add('/pods', 'proxy', proxy).add('/services', 'proxy', proxy).add('/nodes', 'proxy', peers.beside(proxy));
   for (const [name, handler] of parts.virtual) {
     const match = /^([^/]*)\/([^/]+)\/([^/]+)$/.exec(name);

@@ -1,7 +1,7 @@
 /** Connection between a client and a server of this process, for Node's HTTP client and server. */
 import type { Duplex } from 'node:stream';
 import { StreamSocket } from '../../util/stream-socket.js';
-import { isLongTurn, letOthersIn, startTurn } from '../../util/turn.js';
+import { isLongTurn, startTurn, yieldIfBusy } from '../../util/turn.js';
 
 class MemorySocket extends StreamSocket {
   #other!: MemorySocket;
@@ -27,7 +27,7 @@ class MemorySocket extends StreamSocket {
     if (chunk.length === 0) return done();
     this.#other.#taken = done;
     // Both ends' work on a large object would be one long turn.
-    if (isLongTurn()) void letOthersIn().then(() => this.#other.push(chunk));
+    if (isLongTurn()) void yieldIfBusy().then(() => this.#other.push(chunk));
     else {
       startTurn();
       this.#other.push(chunk);

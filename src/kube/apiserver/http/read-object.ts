@@ -5,10 +5,10 @@ import type { DecodedBody } from '../../api/encoding/accept.js';
 import { duplicateText, mediaTypeOf, readObject as readObjectBody } from '../../api/encoding/accept.js';
 import { TextError } from '../../api/encoding/json-text.js';
 import { forbiddenField, invalidObject, required } from '../../api/field-error.js';
-import { getMember } from '../../api/json-value.js';
+import { getOwn } from '../../api/json-value.js';
 import type { JsonObject, JsonValue, KubeObject } from '../../api/object.js';
 import { schemaOfKind } from '../../api/types/index.js';
-import { letOthersIn } from '../../util/turn.js';
+import { yieldIfBusy } from '../../util/turn.js';
 import type { Kind } from '../kinds/kind.js';
 import { patchTypesOf } from '../rest/patcher.js';
 import type { Patch, PatchType, WriteContext } from '../rest/resource.js';
@@ -29,7 +29,7 @@ export async function readObject(exchange: Exchange, kind: Kind, context: WriteC
   const body = await readBody(exchange.request);
   const decode = await decodeApart(body, exchange.request.headers['content-type']);
   const object = readObjectBody(body, decode, kind, context.fieldValidation, context.warn);
-  await letOthersIn();
+  await yieldIfBusy();
   return object;
 }
 
@@ -74,7 +74,7 @@ export async function readDeleteOptions(exchange: Exchange): Promise<JsonObject 
 /** @throws ApiError 400, 413, 415, 422 */
 export async function readPatch(exchange: Exchange, kind: Kind, context?: WriteContext): Promise<Patch> {
   const { query } = exchange.info;
-  const type = getMember(PATCH_TYPES, mediaTypeOf(exchange.request.headers['content-type'] ?? 'none'));
+  const type = getOwn(PATCH_TYPES, mediaTypeOf(exchange.request.headers['content-type'] ?? 'none'));
   const served = patchTypesOf(kind);
   if (type === undefined || (type === 'strategic' && kind.noStrategicPatch === true))
     throw unsupportedMediaType(served);
@@ -98,12 +98,12 @@ export async function readPatch(exchange: Exchange, kind: Kind, context?: WriteC
   }
   if (!isObject(value)) throw badRequest(`a patch of type ${type} is an object`);
   if (type !== 'apply') return { type, body: value, force, problems };
-  if (context !== undefined) tellDuplicates(parsed, context);
+  if (context !== undefined) reportDuplicates(parsed, context);
   return { type, body: value, force };
 }
 
-/** Reports members that appear twice. Unknown members are reported when the patch is applied. @throws ApiError 400 */
-function tellDuplicates({ duplicates, yamlError }: DecodedBody, context: WriteContext): void {
+/** Reports fields that appear twice. Unknown fields are reported when the patch is applied. @throws ApiError 400 */
+function reportDuplicates({ duplicates, yamlError }: DecodedBody, context: WriteContext): void {
   const errors = duplicates.map(duplicateText);
   if (yamlError !== undefined) errors.push(`error converting YAML to JSON: ${yamlError}`);
   if (context.fieldValidation === 'Strict' && errors.length > 0) {

@@ -78,7 +78,7 @@ export class RemoteProber implements RemoteVersions {
         const remotes = this.#options.services.remotes();
         const names = new Set(remotes.map(({ name }) => name));
         for (const name of this.#known.keys()) if (!names.has(name) && this.#known.delete(name)) this.generation++;
-        await Promise.all(remotes.map((remote) => this.#look(remote)));
+        await Promise.all(remotes.map((remote) => this.#probeService(remote)));
       } catch (err) {
         this.#options.onError?.(err);
       }
@@ -89,7 +89,7 @@ export class RemoteProber implements RemoteVersions {
     this.#timer.unref();
   }
 
-  async #look(remote: RemoteService): Promise<void> {
+  async #probeService(remote: RemoteService): Promise<void> {
     const { available, reason, message, served } = await this.#probe(remote);
     if (this.#stopped) return;
     await this.#options.services.setAvailable(remote.name, available, reason, message);

@@ -4,7 +4,7 @@ import { ApiError } from '../../api/api-error.js';
 import { encodeItem, encodeProtobufList, hasProtobuf } from '../../api/encoding/protobuf-writer.js';
 import type { JsonObject, KubeObject } from '../../api/object.js';
 import { parseIncludeObject } from '../../api/table.js';
-import { letOthersIn } from '../../util/turn.js';
+import { yieldIfBusy } from '../../util/turn.js';
 import type { Kind } from '../kinds/kind.js';
 import { jsonOf } from '../registry/encoded-object.js';
 import type { ObjectList } from '../registry/object-store.js';
@@ -39,7 +39,7 @@ export async function respondObject(
   object: KubeObject,
   options: ViewOptions,
 ): Promise<void> {
-  await letOthersIn();
+  await yieldIfBusy();
   const { view, encoding, contentType } = options.form;
   if (view === 'object' && encoding === 'json' && !exchange.pretty) {
     const json = jsonOf(object);
@@ -66,7 +66,7 @@ export async function respondList(
     for (const [i, object] of list.encoded.entries()) {
       if (i > 0) json.text(',');
       view.add(object, json);
-      await letOthersIn();
+      await yieldIfBusy();
     }
     json.text(view.tail);
     return respondPrinted(exchange, json.take().toString(), options.form);
@@ -75,7 +75,7 @@ export async function respondList(
     const items: Buffer[] = [];
     for (const { object } of list.encoded) {
       items.push(encodeItem(kind.schema.ref!, object as unknown as JsonObject));
-      await letOthersIn();
+      await yieldIfBusy();
     }
     const body = encodeProtobufList(JSON.parse(`${view.head}${view.tail}`), items);
     return respondBody(exchange, 200, body, options.form.contentType);

@@ -1,4 +1,4 @@
-import { whileSame } from '../../api/age.js';
+import { withValidity } from '../../api/age.js';
 import { jsonText } from '../../api/encoding/whole-json.js';
 import { makeTable } from '../../api/table.js';
 import type { Kind } from '../kinds/kind.js';
@@ -17,7 +17,7 @@ const rows = new WeakMap<EncodedObject, Row>();
 export function rowStart(kind: Kind, object: EncodedObject, now: number): string {
   const known = rows.get(object);
   if (known !== undefined && known.kind === kind && now < known.until) return known.text;
-  const { made, ms } = whileSame(() => makeTable(kind, [object.object], {}, 'None', now, false).rows[0]);
+  const { made, ms } = withValidity(() => makeTable(kind, [object.object], {}, 'None', now, false).rows[0]);
   const text = jsonText(made).slice(0, -1);
   rows.set(object, { kind, text, until: now + ms });
   return text;

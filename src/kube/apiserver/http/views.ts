@@ -5,7 +5,7 @@ import { apiVersionOf } from '../../api/object.js';
 import type { IncludeObject } from '../../api/table.js';
 import { makeTable, metadataOnly } from '../../api/table.js';
 import type { Kind } from '../kinds/kind.js';
-import type { EncodedObject, ListPlace } from '../registry/index.js';
+import type { EncodedObject, ListPosition } from '../registry/index.js';
 import type { JsonBuffer } from './json-buffer.js';
 import type { Negotiated } from './negotiation.js';
 import { rowStart } from './table-rows.js';
@@ -42,7 +42,7 @@ export interface ListView {
   add(object: EncodedObject, to: JsonBuffer): void;
 }
 
-export function listView(kind: Kind, metadata: ListPlace, { form, includeObject, now }: ViewOptions): ListView {
+export function listView(kind: Kind, metadata: ListPosition, { form, includeObject, now }: ViewOptions): ListView {
   switch (form.view) {
     case 'object': {
       const head = { kind: kind.listKind ?? `${kind.kind}List`, apiVersion: apiVersionOf(kind), metadata };
@@ -69,6 +69,6 @@ export function listView(kind: Kind, metadata: ListPlace, { form, includeObject,
   }
 }
 
-function opened(head: object, member: string): string {
-  return `${JSON.stringify(head).slice(0, -1)},"${member}":[`;
+function opened(head: object, field: string): string {
+  return `${JSON.stringify(head).slice(0, -1)},"${field}":[`;
 }

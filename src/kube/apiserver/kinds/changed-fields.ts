@@ -1,14 +1,14 @@
 /**
- * Lists the members that an update changed, for refusals: a client that sends a whole object cannot see which one is
+ * Lists the fields that an update changed, for refusals: a client that sends a whole object cannot see which one is
  * immutable.
  */
 import { quoted } from '../../api/field-error.js';
-import { equalJson, getMember, isJsonObject } from '../../api/json-value.js';
+import { equalJson, getOwn, isJsonObject } from '../../api/json-value.js';
 
 const MOST = 10;
 
-/** Puts each member on a line of its own: `spec.containers[0].command: null -> ["x"]`. */
-export function changedMembers(field: string, then: unknown, now: unknown): string {
+/** Puts each field on a line of its own: `spec.containers[0].command: null -> ["x"]`. */
+export function changedFields(field: string, then: unknown, now: unknown): string {
   const lines = [...changes(field, then, now)];
   const shown = lines.length > MOST ? [...lines.slice(0, MOST), `... and ${lines.length - MOST} more`] : lines;
   return shown.map((line) => `\n  ${line}`).join('');
@@ -20,6 +20,6 @@ function* changes(field: string, then: unknown, now: unknown): Generator<string>
     for (const [i, item] of then.entries()) yield* changes(`${field}[${i}]`, item, now[i]);
   } else if (isJsonObject(then) && isJsonObject(now)) {
     const names = new Set([...Object.keys(then), ...Object.keys(now)]);
-    for (const name of names) yield* changes(`${field}.${name}`, getMember(then, name), getMember(now, name));
+    for (const name of names) yield* changes(`${field}.${name}`, getOwn(then, name), getOwn(now, name));
   } else yield `${field}: ${quoted(then)} -> ${quoted(now)}`;
 }

@@ -77,8 +77,8 @@ export function labelsText(labels: Readonly<Record<string, string>> | undefined)
 export function containerColumns<T extends KubeObject>(
   template: (object: T) => PodTemplateSpec | undefined,
 ): CellColumn<T>[] {
-  const join = (member: 'name' | 'image') => (object: T) =>
-    (template(object)?.spec.containers ?? []).map((container) => container[member] ?? '').join(',');
+  const join = (field: 'name' | 'image') => (object: T) =>
+    (template(object)?.spec.containers ?? []).map((container) => container[field] ?? '').join(',');
   return [
     text('Containers', 'Names of the containers of a pod.', join('name')),
     text('Images', 'Images of the containers of a pod.', join('image')),
@@ -88,7 +88,7 @@ export function containerColumns<T extends KubeObject>(
 interface Templated extends KubeObject {
   spec: { readonly template?: PodTemplateSpec };
 }
-interface Selecting extends KubeObject {
+interface WithSelector extends KubeObject {
   spec: { readonly selector?: LabelSelector };
 }
 export const WORKLOAD_COLUMNS = containerColumns<Templated>(({ spec }) => spec.template).map(wide);
@@ -96,7 +96,7 @@ export const WORKLOAD_COLUMNS = containerColumns<Templated>(({ spec }) => spec.t
 export function selectorColumn<T extends KubeObject>(cell: (object: T) => string): CellColumn<T> {
   return wide(text('Selector', 'Which pods belong to it.', cell));
 }
-export const SELECTOR = selectorColumn<Selecting>(({ spec }) => labelSelectorCell(spec.selector));
+export const SELECTOR = selectorColumn<WithSelector>(({ spec }) => labelSelectorCell(spec.selector));
 
 /** Joins the first `most` texts and counts the rest. `<none>` for an empty list. */
 export function cutList(texts: readonly string[], most: number, none = NONE): string {

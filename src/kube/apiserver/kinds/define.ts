@@ -1,14 +1,14 @@
 /** Makes a Kind of what its file says, so that the file only has what is special. */
 
 import type { JsonObject, KubeObject } from '../../api/object.js';
-import { complete, mayBeCompleted } from '../../api/schema/complete.js';
+import { complete, hasDefaults } from '../../api/schema/complete.js';
 import { schemaOf } from '../../api/types/index.js';
 import type { CellColumn } from './columns.js';
 import type { Field } from './field.js';
 import { errorsOf } from './field.js';
 import type { Kind, Subresource, Verb } from './kind.js';
 
-/** Members that follow from others unless given. */
+/** Fields that follow from others unless given. */
 type Derived =
   | 'group'
   | 'version'
@@ -23,7 +23,7 @@ type Validation = 'validate' | 'validateCreate' | 'validateUpdate' | 'validateSt
 
 /**
  * A kind of objects of type T. The group is the core one and the version v1 unless given, and objects are in
- * namespaces. All functions get objects with the members that the type always has.
+ * namespaces. All functions get objects with the fields that the type always has.
  */
 export interface KindDefinition<T extends KubeObject>
   extends Omit<Kind<T>, Derived | Validation | 'columns'>,
@@ -33,7 +33,7 @@ export interface KindDefinition<T extends KubeObject>
   validate?(object: Field<T>): void;
   /** Additional validation of new objects. */
   validateCreate?(object: Field<T>): void;
-  /** Additional validation of updates: immutable members. */
+  /** Additional validation of updates: immutable fields. */
   validateUpdate?(object: Field<T>, old: T): void;
   validateStatusUpdate?(object: Field<T>, old: T): void;
   /** Additional validation for paths that write a part of the object (`ephemeralcontainers`, `approval`). */
@@ -81,7 +81,7 @@ export function defineKind<T extends KubeObject>(given: KindDefinition<T>): Kind
     validateStatusUpdate: (object, old) => errorsOf(object, (field) => given.validateStatusUpdate?.(field, old)),
     validatePartUpdate: (object, old, part) =>
       errorsOf(object, (field) => given.validatePartUpdate?.(field, old, part)),
-    ...(mayBeCompleted(schema) && {
+    ...(hasDefaults(schema) && {
       setDefaults(object) {
         complete(schema, object as JsonObject);
         setDefaults?.(object);

@@ -1,5 +1,5 @@
 /**
- * A value under validation. What is wrong with it is reported at its path, in the words of Kubernetes. Its members and
+ * A value under validation. What is wrong with it is reported at its path, in the words of Kubernetes. Its fields and
  * items share its list of errors.
  */
 
@@ -17,7 +17,7 @@ import {
   tooLong,
   tooMany,
 } from '../../api/field-error.js';
-import { equalJson, getMember } from '../../api/json-value.js';
+import { equalJson, getOwn } from '../../api/json-value.js';
 
 export const IMMUTABLE = 'field is immutable';
 export const NOT_NEGATIVE = 'must be greater than or equal to 0';
@@ -26,8 +26,10 @@ const INT32_MAX = 2147483647;
 /** Lists what is wrong with a text. */
 export type TextCheck = (text: string) => readonly string[];
 type Text = Field<string | null | undefined>;
-/** Type of a member, which is absent where its holder is. */
-type Member<T, K extends keyof NonNullable<T>> = NonNullable<T>[K] | (T extends null | undefined ? undefined : never);
+/** Type of a field, which is absent where its holder is. */
+type FieldValue<T, K extends keyof NonNullable<T>> =
+  | NonNullable<T>[K]
+  | (T extends null | undefined ? undefined : never);
 
 interface Errors {
   length: number;
@@ -62,8 +64,8 @@ export class Field<T = unknown> {
     return this.#errors.length;
   }
 
-  at<K extends keyof NonNullable<T> & string>(name: K): Field<Member<T, K>> {
-    return new Field(this.value?.[name] as Member<T, K>, this.#errors, this, name);
+  at<K extends keyof NonNullable<T> & string>(name: K): Field<FieldValue<T, K>> {
+    return new Field(this.value?.[name] as FieldValue<T, K>, this.#errors, this, name);
   }
 
   items<I>(this: Field<readonly I[] | null | undefined>): Field<I>[] {
@@ -72,7 +74,7 @@ export class Field<T = unknown> {
 
   /** Value in a map. */
   entry<V>(this: Field<Readonly<Record<string, V>> | null | undefined>, name: string): Field<V | undefined> {
-    return new Field(getMember(this.value, name), this.#errors, this, `[${name}]`);
+    return new Field(getOwn(this.value, name), this.#errors, this, `[${name}]`);
   }
 
   entries<V>(this: Field<Readonly<Record<string, V>> | null | undefined>): [name: string, value: Field<V>][] {
@@ -174,11 +176,11 @@ export class Field<T = unknown> {
     this.invalid(`must be between ${least} and ${most}, inclusive`);
   }
 
-  /** Refuses negative values of these members. */
+  /** Refuses negative values of these fields. */
   notNegative(...names: (keyof NonNullable<T> & string)[]): void {
     for (const name of names) {
-      const member = this.at(name);
-      if (isNumeric(member.value) && member.value < 0) member.invalid(NOT_NEGATIVE);
+      const property = this.at(name);
+      if (isNumeric(property.value) && property.value < 0) property.invalid(NOT_NEGATIVE);
     }
   }
 

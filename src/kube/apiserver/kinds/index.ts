@@ -33,7 +33,7 @@ export interface KindOptions {
   readonly allocators?: ServiceAllocators;
   /** Random number, 0 <= n < 1, to choose addresses and ports. Default Math.random. */
   readonly random?: () => number;
-  /** Replacements for built-in kinds with hooks that this room cannot import (`extensionKinds` of kube/crd). */
+  /** Replacements for built-in kinds with hooks that this module cannot import (`extensionKinds` of kube/crd). */
   readonly extensions?: readonly Kind[];
 }
 

@@ -49,7 +49,7 @@ export function isCidr(text: string): boolean {
 }
 
 /** Whether a range is a proper part of another one. Both must be valid. */
-export function liesWithin(inner: string, outer: string): boolean {
+export function isSubrange(inner: string, outer: string): boolean {
   const [address = '', bits] = inner.split('/');
   const [network = '', most] = outer.split('/');
   if (Number(bits) <= Number(most) || isIPv6(address) !== isIPv6(network)) return false;

@@ -65,7 +65,7 @@ export interface Kind<T extends KubeObject = KubeObject> extends ServedKind {
   readonly verbs?: readonly Verb[];
 
   /**
-   * Folder below /registry/, without leading and trailing slash: `pods`, `services/specs`. Kinds may share one, and
+   * Key prefix below /registry/, without leading and trailing slash: `pods`, `services/specs`. Kinds may share one, and
    * then share objects.
    */
   readonly storageDir: string;
@@ -99,7 +99,7 @@ export interface Kind<T extends KubeObject = KubeObject> extends ServedKind {
 
   /** Sets defaults. Must be idempotent: also runs on objects from the store. */
   setDefaults?(object: T): void;
-  /** Runs on create, after defaults. Drops or sets members that clients may not choose (status, phase). */
+  /** Runs on create, after defaults. Drops or sets fields that clients may not choose (status, phase). */
   prepareForCreate?(object: T): void;
   /** Runs on updates of the main path. `object` already has the old status if hasStatus. */
   prepareForUpdate?(object: T, old: T): void;
@@ -109,7 +109,7 @@ export interface Kind<T extends KubeObject = KubeObject> extends ServedKind {
   validate?(object: T, old?: T): FieldError[];
   /** Additional validation of new objects. */
   validateCreate?(object: T): FieldError[];
-  /** Additional validation of updates: immutable members. */
+  /** Additional validation of updates: immutable fields. */
   validateUpdate?(object: T, old: T): FieldError[];
   validateStatusUpdate?(object: T, old: T): FieldError[];
   /** Additional validation for paths that write a part of the object (`ephemeralcontainers`, `approval`). */

@@ -2,9 +2,9 @@
 
 /** Refuses absolute paths and `..`. */
 export function checkLocalPath(path: string): string[] {
-  return [...(path.startsWith('/') ? ['must be a relative path'] : []), ...checkNoWayUp(path)];
+  return [...(path.startsWith('/') ? ['must be a relative path'] : []), ...checkNoBacksteps(path)];
 }
 
-export function checkNoWayUp(path: string): string[] {
+export function checkNoBacksteps(path: string): string[] {
   return path.split('/').includes('..') ? ["must not contain '..'"] : [];
 }

@@ -1,6 +1,6 @@
 /** The subresource /scale: an object of its own that stands for a part of its parent. Source: autoscaling/v1 Scale. */
 import { badRequest } from '../../api/api-error.js';
-import { getMember, setMember } from '../../api/json-value.js';
+import { getOwn, setOwn } from '../../api/json-value.js';
 import type { JsonObject, KubeObject } from '../../api/object.js';
 import type { Kind } from './kind.js';
 
@@ -30,7 +30,7 @@ export function scaleOf(kind: Kind, parent: KubeObject): KubeObject {
 
 function at(object: KubeObject, path: string): unknown {
   let value: unknown = object;
-  for (const part of path.split('.')) value = getMember(value as JsonObject | undefined | null, part);
+  for (const part of path.split('.')) value = getOwn(value as JsonObject | undefined | null, part);
   return value;
 }
 
@@ -39,9 +39,9 @@ export function setReplicas({ scale }: Kind, parent: KubeObject, replicas: numbe
   const last = parts.pop() as string;
   let inside: JsonObject = parent;
   for (const part of parts) {
-    const next = (getMember(inside, part) ?? {}) as JsonObject;
-    setMember(inside, part, next);
+    const next = (getOwn(inside, part) ?? {}) as JsonObject;
+    setOwn(inside, part, next);
     inside = next;
   }
-  setMember(inside, last, replicas);
+  setOwn(inside, last, replicas);
 }

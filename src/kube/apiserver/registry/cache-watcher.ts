@@ -7,7 +7,7 @@ import { tooOldResourceVersion } from './store-error.js';
 /** Events that a watcher delivers in one turn of the event loop, before others get theirs. */
 const TURN_EVENTS = 200;
 
-/** Filter of one watch on a folder's events. */
+/** Filter of one watch on a prefix's events. */
 export interface WatcherSpec {
   readonly namespace: string;
   readonly name: string | undefined;
@@ -33,7 +33,7 @@ export interface WatcherHost {
 }
 
 /**
- * API watch of a folder. It has no queue, only a position in the ring, which moves when its sink accepts events. A sink
+ * API watch of a prefix. It has no queue, only a position in the ring, which moves when its sink accepts events. A sink
  * that is slower than the ring forgets is ended with 410, like a watch that starts too late.
  */
 export class CacheWatcher implements StoreWatch {
@@ -87,7 +87,7 @@ export class CacheWatcher implements StoreWatch {
   bookmark(): void {
     if (!this.spec.bookmarks || this.#over || this.#paused || this.#pumping || this.#initial !== null) return;
     if (this.#next < this.#host.ring.end) return;
-    this.#give(this.#host.bookmark(this.#host.revision, false));
+    this.#send(this.#host.bookmark(this.#host.revision, false));
   }
 
   /** Ends the watch if its next event has left the ring, also while its sink is paused. */
@@ -103,7 +103,7 @@ export class CacheWatcher implements StoreWatch {
     try {
       this.#deliver();
     } catch (err) {
-      // The caller feeds all other watches of the folder too.
+      // The caller feeds all other watches of the prefix too.
       this.end(err as Error);
     }
     this.#pumping = false;
@@ -119,25 +119,25 @@ export class CacheWatcher implements StoreWatch {
         });
         break;
       }
-      if (this.#initial !== null) this.#giveInitial(this.#initial);
+      if (this.#initial !== null) this.#sendInitial(this.#initial);
       else if (this.#next < this.#host.ring.first) this.checkPlace();
-      else if (this.#next < this.#host.ring.end) this.#giveEvent(this.#host.ring.at(this.#next++));
+      else if (this.#next < this.#host.ring.end) this.#sendEvent(this.#host.ring.at(this.#next++));
       else break;
     }
   }
 
-  #giveInitial(initial: InitialState): void {
+  #sendInitial(initial: InitialState): void {
     const object = initial.objects[this.#initialGiven++];
     if (object !== undefined) {
-      this.#give(new ChangeEvent('ADDED', object));
+      this.#send(new ChangeEvent('ADDED', object));
       return;
     }
     this.#initial = null;
     this.#revision = initial.revision;
-    if (initial.mark) this.#give(this.#host.bookmark(initial.revision, true));
+    if (initial.mark) this.#send(this.#host.bookmark(initial.revision, true));
   }
 
-  #giveEvent(event: CacheEvent): void {
+  #sendEvent(event: CacheEvent): void {
     const { namespace, name, filter } = this.spec;
     if (namespace !== '' && event.namespace !== namespace) return;
     if (name !== undefined && event.objectName !== name) return;
@@ -145,10 +145,10 @@ export class CacheWatcher implements StoreWatch {
     const after = event.object !== null && (filter === undefined || filter(event.object));
     if (!before && !after) return;
     this.#revision = event.revision;
-    this.#give(!after ? event.deleted : before ? event.modified : event.added);
+    this.#send(!after ? event.deleted : before ? event.modified : event.added);
   }
 
-  #give(event: StoreEvent): void {
+  #send(event: StoreEvent): void {
     if (!this.#sink.event(event)) this.#paused = true;
   }
 

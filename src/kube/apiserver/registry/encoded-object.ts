@@ -4,7 +4,7 @@ import type { FieldReaders, FieldValues } from '../../api/selectors/field-select
 import { fieldValues } from '../../api/selectors/field-selector.js';
 import { encodeStored, isComplete, markComplete } from './codec.js';
 
-/** Start of the stored form of all objects of one type, up to the first member of metadata. */
+/** Start of the stored form of all objects of one type, up to the first field of metadata. */
 interface Head {
   readonly apiVersion: string;
   readonly kind: string;

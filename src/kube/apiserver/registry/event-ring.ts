@@ -54,7 +54,7 @@ export interface RingLimits {
 }
 
 /**
- * Recent events of a folder, numbered without gaps. A watcher is a position in it, so a slow one needs no memory of its
+ * Recent events of a prefix, numbered without gaps. A watcher is a position in it, so a slow one needs no memory of its
  * own.
  */
 export class EventRing {

@@ -5,7 +5,7 @@ export { EncodedObject } from './encoded-object.js';
 export type {
   EventType,
   ListOptions,
-  ListPlace,
+  ListPosition,
   ObjectFilter,
   ObjectStore,
   Preconditions,

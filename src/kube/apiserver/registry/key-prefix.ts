@@ -11,13 +11,13 @@ function scopeOf(prefix: string): Scope {
 }
 
 /**
- * Keys of one storage folder: `<prefix>/<dir>[/<namespace>]/<name>`. Its prefix ends in a slash, or `pods` would
+ * Keys of one resource: `<prefix>/<dir>[/<namespace>]/<name>`. The prefix ends in a slash, or `pods` would
  * include `podtemplates`.
  */
 export class KeyPrefix {
   /** `/registry/pods/` */
   readonly prefix: string;
-  /** All keys of the folder. */
+  /** All keys of the prefix. */
   readonly all: Scope;
   readonly namespaced: boolean;
 
@@ -41,7 +41,7 @@ export class KeyPrefix {
     return name === undefined ? scopeOf(key) : { start: key, end: `${key}\0` };
   }
 
-  /** Namespace and name in a key of this folder. Null if the key is not an object's. */
+  /** Namespace and name in a key of this prefix. Null if the key is not an object's. */
   parse(key: string): { namespace: string; name: string } | null {
     const rest = key.slice(this.prefix.length);
     if (!this.namespaced) return rest === '' ? null : { namespace: '', name: rest };

@@ -6,7 +6,7 @@ import type { Scope } from './key-prefix.js';
 import type { ObjectReader } from './object-reader.js';
 import type { ListOptions, ObjectFilter } from './object-store.js';
 import { ObjectList } from './object-store.js';
-import type { Found } from './prefix-cache.js';
+import type { ScanResult } from './prefix-cache.js';
 import { after } from './range-reader.js';
 import type { ReadPoint } from './read-point.js';
 import { isCompacted, storeError } from './store-error.js';
@@ -24,7 +24,12 @@ const TOKEN_TOO_OLD =
   'Continuing with the provided token results in an inconsistent list.';
 
 /** Makes the answer of a list of what was found at a revision. */
-export function listOf(scope: Scope, found: Found, revision: number, filter: ObjectFilter | undefined): ObjectList {
+export function listOf(
+  scope: Scope,
+  found: ScanResult,
+  revision: number,
+  filter: ObjectFilter | undefined,
+): ObjectList {
   const resourceVersion = String(revision);
   if (found.lastKey === null) return new ObjectList(found.items, { resourceVersion });
   const start = `${found.lastKey.slice(scope.start.length)}\0`;
@@ -36,7 +41,7 @@ export function listOf(scope: Scope, found: Found, revision: number, filter: Obj
   });
 }
 
-/** Lists of one folder from the store, page by page. */
+/** Lists of one prefix from the store, page by page. */
 export class ListPages {
   readonly #client: KeelClient;
   readonly #reader: ObjectReader;
@@ -87,7 +92,7 @@ export class ListPages {
     scope: Scope,
     start: string,
     how: { revision: number; notBefore: number; limit: number; filter: ObjectFilter | undefined },
-  ): Promise<Found & { readonly revision: number }> {
+  ): Promise<ScanResult & { readonly revision: number }> {
     const { limit, filter } = how;
     const items: EncodedObject[] = [];
     let revision = how.revision;

@@ -8,7 +8,7 @@ import type { WatchCache } from './watch-cache.js';
 
 const POLL_MS = 50;
 
-/** Reads of one folder from the store itself. */
+/** Reads of one prefix from the store itself. */
 export class ObjectReader {
   readonly #client: KeelClient;
   readonly #cache: WatchCache;

@@ -1,5 +1,5 @@
 /**
- * Typed store for the objects of one folder (`/registry/<dir>/`) over the etcd v3 API. Handles keys, revisions and
+ * Typed store for the objects of one prefix (`/registry/<dir>/`) over the etcd v3 API. Handles keys, revisions and
  * JSON; metadata rules, admission and HTTP are in rest/ and server/.
  */
 import type { KubeObject } from '../../api/object.js';
@@ -31,7 +31,7 @@ export interface ListOptions {
 }
 
 /** How far a list goes. */
-export interface ListPlace {
+export interface ListPosition {
   readonly resourceVersion: string;
   readonly continue?: string;
   readonly remainingItemCount?: number;
@@ -39,10 +39,10 @@ export interface ListPlace {
 
 export class ObjectList<T extends KubeObject = KubeObject> {
   readonly encoded: readonly EncodedObject[];
-  readonly place: ListPlace;
+  readonly place: ListPosition;
   #items: readonly T[] | undefined;
 
-  constructor(encoded: readonly EncodedObject[], place: ListPlace) {
+  constructor(encoded: readonly EncodedObject[], place: ListPosition) {
     this.encoded = encoded;
     this.place = place;
   }
@@ -174,7 +174,7 @@ export interface ObjectStore {
   count(): number | null;
 }
 
-/** Settings of a store. Kinds that share a folder share a store's cache. */
+/** Settings of a store. Kinds that share a prefix share a store's cache. */
 export interface StoreSpec {
   /** `pods`, `services/specs` */
   readonly dir: string;
@@ -191,11 +191,11 @@ export interface StoreSpec {
 
 export interface Registry {
   /**
-   * Store of a folder. Kinds that share the folder share its watch cache, which starts with the first watch or cached
+   * Store of a prefix. Kinds that share the prefix share its watch cache, which starts with the first watch or cached
    * list.
    */
   store(spec: StoreSpec): ObjectStore;
-  /** Ends the watches of a folder and drops its cache, after a custom resource was removed. */
+  /** Ends the watches of a prefix and drops its cache, after a custom resource was removed. */
   close(dir: string): Promise<void>;
   /** Resolves if the store answers. @throws ApiError 503 or 504 with the reason */
   healthy(): Promise<void>;

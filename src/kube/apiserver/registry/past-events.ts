@@ -14,7 +14,7 @@ export interface PastLimits {
 
 export interface PastOptions {
   readonly client: KeelClient;
-  readonly folder: KeyPrefix;
+  readonly keyPrefix: KeyPrefix;
   readonly clock: KubeClock;
   readonly limits: PastLimits;
   /** Decodes a row; null if it cannot be read. */
@@ -25,14 +25,14 @@ export interface PastOptions {
 const PROGRESS_EVERY_MS = 50;
 
 /**
- * Reads a folder's events between two revisions from the store's history, for a watch that starts before the ring, as
+ * Reads a prefix's events between two revisions from the store's history, for a watch that starts before the ring, as
  * after a restart. Null if they are compacted or too many.
  */
 export function readPast(options: PastOptions, after: number, until: number): Promise<CacheEvent[] | null> {
-  return new Promise((resolve) => new Reading(options, after, until, resolve));
+  return new Promise((resolve) => new HistoryRead(options, after, until, resolve));
 }
 
-class Reading {
+class HistoryRead {
   readonly #options: PastOptions;
   readonly #until: number;
   readonly #resolve: (events: CacheEvent[] | null) => void;
@@ -48,9 +48,9 @@ class Reading {
     this.#options = options;
     this.#until = until;
     this.#resolve = resolve;
-    const { client, folder, clock, limits } = options;
-    const rangeEnd = folder.all.end;
-    this.#watch = client.watch(folder.prefix, { rangeEnd, startRevision: after + 1, prevKv: true });
+    const { client, keyPrefix, clock, limits } = options;
+    const rangeEnd = keyPrefix.all.end;
+    this.#watch = client.watch(keyPrefix.prefix, { rangeEnd, startRevision: after + 1, prevKv: true });
     this.#watch.on('batch', (batch) => this.#take(batch));
     this.#watch.on('error', () => this.#end(null));
     this.#watch.once('created', () => this.#watch.requestProgress());
@@ -77,9 +77,9 @@ class Reading {
 
   /** @returns false if history has a gap or exceeds the limits */
   #add({ type, kv, prevKv }: WatchEvent): boolean {
-    const { folder, entry, limits } = this.#options;
+    const { keyPrefix, entry, limits } = this.#options;
     const key = kv.key.toString('utf8');
-    const at = folder.parse(key);
+    const at = keyPrefix.parse(key);
     if (at === null) return true;
     const isNew = type === 'put' && kv.createRevision === kv.modRevision;
     if (!isNew && prevKv === null) return false;

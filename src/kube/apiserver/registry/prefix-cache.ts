@@ -14,7 +14,7 @@ export interface CacheEntry {
 }
 
 /** Result of looking through a range of keys. */
-export interface Found {
+export interface ScanResult {
   readonly items: EncodedObject[];
   /** Last key examined, or null at the end of the range. */
   readonly lastKey: string | null;
@@ -22,7 +22,7 @@ export interface Found {
   readonly remaining: number;
 }
 
-/** Objects of a folder, ordered by key. */
+/** Objects of a prefix, ordered by key. */
 export class PrefixCache {
   readonly #entries = new Map<string, CacheEntry>();
   /** In the order of their keys. */
@@ -63,7 +63,7 @@ export class PrefixCache {
    * Objects from `start` up to `end`, exclusive.
    * @param limit most objects; 0 for all
    */
-  find(start: string, end: string, filter?: ObjectFilter, limit = 0): Found {
+  find(start: string, end: string, filter?: ObjectFilter, limit = 0): ScanResult {
     const items: EncodedObject[] = [];
     const last = this.#position(end);
     let i = this.#position(start);

@@ -3,7 +3,7 @@ import { Compare, KeelError, Op } from '../../../client/index.js';
 import { ApiError, alreadyExists, conflict, notFound } from '../../api/api-error.js';
 import type { KubeObject } from '../../api/object.js';
 import type { KubeClock } from '../../util/clock.js';
-import { joinTurn, letOthersIn } from '../../util/turn.js';
+import { joinTurn, yieldIfBusy } from '../../util/turn.js';
 import { encodeStored, sameStored, withResourceVersion } from './codec.js';
 import type { KeyPrefix, Scope } from './key-prefix.js';
 import { KeyQueue } from './key-queue.js';
@@ -35,7 +35,7 @@ const ATTEMPTS_EAGER = 2;
 const QUEUE_WAIT_MS = 2000;
 
 /** Current state of an object, as an update sees it. */
-interface Current {
+interface CurrentState {
   /** Null if the object does not exist. Must not be changed. */
   readonly object: KubeObject | null;
   readonly revision: number;
@@ -49,7 +49,7 @@ type Written = { readonly object: KubeObject } | { readonly row: KeyValue | null
 export interface PrefixStoreParts {
   readonly client: KeelClient;
   readonly spec: StoreSpec;
-  readonly folder: KeyPrefix;
+  readonly keyPrefix: KeyPrefix;
   readonly cache: WatchCache;
   readonly leases: TtlLeases;
   readonly clock: KubeClock;
@@ -59,11 +59,11 @@ export interface PrefixStoreParts {
   readonly freshnessWaitMs: number;
 }
 
-/** The ObjectStore of one folder. */
+/** The ObjectStore of one prefix. */
 export class PrefixStore implements ObjectStore {
   readonly #client: KeelClient;
   readonly #spec: StoreSpec;
-  readonly #folder: KeyPrefix;
+  readonly #keyPrefix: KeyPrefix;
   readonly #cache: WatchCache;
   readonly #leases: TtlLeases;
   readonly #freshnessWaitMs: number;
@@ -74,7 +74,7 @@ export class PrefixStore implements ObjectStore {
   constructor(parts: PrefixStoreParts) {
     this.#client = parts.client;
     this.#spec = parts.spec;
-    this.#folder = parts.folder;
+    this.#keyPrefix = parts.keyPrefix;
     this.#cache = parts.cache;
     this.#leases = parts.leases;
     this.#freshnessWaitMs = parts.freshnessWaitMs;
@@ -93,20 +93,20 @@ export class PrefixStore implements ObjectStore {
     object: KubeObject,
     options: { dryRun?: boolean } = {},
   ): Promise<KubeObject> {
-    const key = this.#folder.key(namespace, name);
+    const key = this.#keyPrefix.key(namespace, name);
     if (options.dryRun) {
       const { kv } = await asApiError(this.#reader.row(key));
       if (kv !== null) throw alreadyExists(this.#spec, name);
       return object;
     }
-    await letOthersIn();
+    await yieldIfBusy();
     const value = encodeStored(object);
-    await letOthersIn();
+    await yieldIfBusy();
     let written: Written;
     try {
       written = await this.#write(key, 0, value, object);
     } catch (err) {
-      const found = await this.#lookAgain(err, key);
+      const found = await this.#readBack(err, key);
       const theirs = found === null ? null : this.#reader.decode(found).object;
       if (found === null || theirs === null) throw uncertain(err);
       if (theirs.metadata.uid === undefined || theirs.metadata.uid !== object.metadata.uid) {
@@ -119,7 +119,7 @@ export class PrefixStore implements ObjectStore {
   }
 
   async get(namespace: string, name: string, resourceVersion?: string): Promise<KubeObject> {
-    const key = this.#folder.key(namespace, name);
+    const key = this.#keyPrefix.key(namespace, name);
     const point = readPoint(resourceVersion);
     const least = point.from === 'at-least' ? point.revision : 0;
     if (point.from === 'any') await this.#cache.catchUp();
@@ -139,7 +139,7 @@ export class PrefixStore implements ObjectStore {
     tryUpdate: (current: KubeObject | null) => Updated | Promise<Updated>,
     options: UpdateOptions = {},
   ): Promise<KubeObject> {
-    const key = this.#folder.key(namespace, name);
+    const key = this.#keyPrefix.key(namespace, name);
     let leave = this.#queue.busy(key) ? await this.#queue.enter(key) : null;
     try {
       let current = this.#firstLook(key, options) ?? (await this.#read(key));
@@ -218,30 +218,30 @@ export class PrefixStore implements ObjectStore {
   #select(options: ListOptions): { scope: Scope; filter: ObjectFilter | undefined } {
     const { name, filter } = options;
     // A continue token is relative to the whole namespace, not to one name.
-    const scope = this.#folder.scope(options.namespace, options.continue ? undefined : name);
+    const scope = this.#keyPrefix.scope(options.namespace, options.continue ? undefined : name);
     if (name === undefined) return { scope, filter };
     const named: ObjectFilter = (object) => object.name === name && (filter === undefined || filter(object));
     return { scope, filter: named };
   }
 
-  #firstLook(key: string, options: UpdateOptions): Current | null {
+  #firstLook(key: string, options: UpdateOptions): CurrentState | null {
     const object = options.cached ?? (this.#cache.live ? this.#cache.get(key) : undefined);
     if (object === undefined) return null;
     return { object, revision: Number(object.metadata.resourceVersion), fresh: false };
   }
 
-  async #read(key: string): Promise<Current> {
+  async #read(key: string): Promise<CurrentState> {
     const { kv } = await asApiError(this.#reader.row(key));
     return this.#currentOf(kv);
   }
 
-  #currentOf(kv: KeyValue | null): Current {
+  #currentOf(kv: KeyValue | null): CurrentState {
     return { object: kv === null ? null : this.#reader.decode(kv).object, revision: kv?.modRevision ?? 0, fresh: true };
   }
 
   async #attempt(
     name: string,
-    current: Current,
+    current: CurrentState,
     tryUpdate: (current: KubeObject | null) => Updated | Promise<Updated>,
     options: UpdateOptions,
   ): Promise<Updated> {
@@ -267,28 +267,28 @@ export class PrefixStore implements ObjectStore {
   async #settle(
     key: string,
     name: string,
-    current: Current,
+    current: CurrentState,
     updated: Updated,
     options: UpdateOptions,
-  ): Promise<{ object: KubeObject } | { current: Current }> {
+  ): Promise<{ object: KubeObject } | { current: CurrentState }> {
     if ('remove' in updated) return this.#remove(key, name, current, options);
     const { object } = current;
     const next = 'object' in updated ? updated.object : null;
-    await letOthersIn();
+    await yieldIfBusy();
     if (next === null || (object !== null && sameStored(next, object))) {
       if (object === null) throw notFound(this.#spec, name);
       return current.fresh ? { object } : this.#stillThere(key, current);
     }
     if (options.dryRun) return { object: object === null ? next : withResourceVersion(next, current.revision) };
-    await letOthersIn();
+    await yieldIfBusy();
     const value = encodeStored(next);
-    await letOthersIn();
+    await yieldIfBusy();
     const written = await this.#orUncertain(this.#write(key, current.revision, value, next));
     return 'row' in written ? { current: this.#currentOf(written.row) } : written;
   }
 
   /** Confirms with the store that an object which needs no write is current. */
-  async #stillThere(key: string, current: Current): Promise<{ object: KubeObject } | { current: Current }> {
+  async #stillThere(key: string, current: CurrentState): Promise<{ object: KubeObject } | { current: CurrentState }> {
     const now = await this.#read(key);
     return now.revision === current.revision && now.object !== null ? { object: now.object } : { current: now };
   }
@@ -296,9 +296,9 @@ export class PrefixStore implements ObjectStore {
   async #remove(
     key: string,
     name: string,
-    current: Current,
+    current: CurrentState,
     options: UpdateOptions,
-  ): Promise<{ object: KubeObject } | { current: Current }> {
+  ): Promise<{ object: KubeObject } | { current: CurrentState }> {
     const { object, revision } = current;
     if (object === null) throw notFound(this.#spec, name);
     if (options.dryRun) return { object };
@@ -365,7 +365,7 @@ export class PrefixStore implements ObjectStore {
    * Reads the row after a failed create that may have happened.
    * @throws ApiError of the failure, if the create did not happen or the row cannot be read
    */
-  async #lookAgain(err: unknown, key: string): Promise<KeyValue | null> {
+  async #readBack(err: unknown, key: string): Promise<KeyValue | null> {
     if (!(err instanceof KeelError) || !err.mayHaveHappened) throw storeError(err);
     try {
       return (await this.#client.get(key, { timeoutMs: this.#freshnessWaitMs })).kvs[0] ?? null;

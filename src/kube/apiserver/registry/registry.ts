@@ -21,7 +21,7 @@ export interface RegistryOptions {
   readonly bookmarkIntervalMs?: number;
   /** Longest wait for a revision that the store has not reached, in ms. Default 3000. */
   readonly freshnessWaitMs?: number;
-  /** Limits of the recent events kept for each folder. */
+  /** Limits of the recent events kept for each prefix. */
   readonly ring?: Partial<RingLimits>;
   readonly logger?: Logger;
   /** For tests. */
@@ -32,9 +32,9 @@ export interface RegistryOptions {
 const RING: RingLimits = { minEvents: 100, maxEvents: 16_384, maxBytes: 16 * 1024 * 1024 };
 const HEALTH_TIMEOUT_MS = 2000;
 
-/** Open folder with the stores of its kinds, which share its objects under different apiVersions and kinds. */
-interface Opened {
-  readonly folder: KeyPrefix;
+/** Open prefix with the stores of its kinds, which share its objects under different apiVersions and kinds. */
+interface OpenPrefix {
+  readonly keyPrefix: KeyPrefix;
   readonly cache: WatchCache;
   readonly stores: Map<string, ObjectStore>;
 }
@@ -42,12 +42,12 @@ interface Opened {
 /** Prefix of all keys. */
 export const DEFAULT_PREFIX = '/registry';
 
-/** Opens the folders of a store. The caller still owns the client and closes it. */
+/** Opens the prefixes of a store. The caller still owns the client and closes it. */
 export function openRegistry(client: KeelClient, options: RegistryOptions = {}): Registry {
-  return new FolderRegistry(client, options);
+  return new PrefixRegistry(client, options);
 }
 
-class FolderRegistry implements Registry {
+class PrefixRegistry implements Registry {
   readonly #client: KeelClient;
   readonly #options: RegistryOptions;
   readonly #prefix: string;
@@ -55,7 +55,7 @@ class FolderRegistry implements Registry {
   readonly #log: Logger;
   readonly #leases: TtlLeases;
   readonly #compactor: Compactor;
-  readonly #open = new Map<string, Opened>();
+  readonly #open = new Map<string, OpenPrefix>();
 
   constructor(client: KeelClient, options: RegistryOptions) {
     this.#client = client;
@@ -71,7 +71,7 @@ class FolderRegistry implements Registry {
   store(spec: StoreSpec): ObjectStore {
     let opened = this.#open.get(spec.dir);
     if (opened === undefined) {
-      opened = this.#openFolder(spec);
+      opened = this.#openPrefix(spec);
       this.#open.set(spec.dir, opened);
     }
     const called = `${spec.group}/${spec.plural}`;
@@ -98,16 +98,16 @@ class FolderRegistry implements Registry {
     for (const dir of [...this.#open.keys()]) await this.close(dir);
   }
 
-  #openFolder(spec: StoreSpec): Opened {
-    const folder = new KeyPrefix(this.#prefix, spec.dir, spec.namespaced);
+  #openPrefix(spec: StoreSpec): OpenPrefix {
+    const keyPrefix = new KeyPrefix(this.#prefix, spec.dir, spec.namespaced);
     const ring = { ...RING, ...this.#options.ring };
     const bookmarkIntervalMs = this.#options.bookmarkIntervalMs ?? 60_000;
-    const cache = new WatchCache(this.#client, folder, spec, this.#clock, { ring, bookmarkIntervalMs }, this.#log);
-    return { folder, cache, stores: new Map() };
+    const cache = new WatchCache(this.#client, keyPrefix, spec, this.#clock, { ring, bookmarkIntervalMs }, this.#log);
+    return { keyPrefix, cache, stores: new Map() };
   }
 
-  #openStore(spec: StoreSpec, { folder, cache }: Opened): ObjectStore {
-    const parts = { client: this.#client, spec, folder, cache, leases: this.#leases, clock: this.#clock };
+  #openStore(spec: StoreSpec, { keyPrefix, cache }: OpenPrefix): ObjectStore {
+    const parts = { client: this.#client, spec, keyPrefix, cache, leases: this.#leases, clock: this.#clock };
     return new PrefixStore({ ...parts, freshnessWaitMs: this.#options.freshnessWaitMs ?? 3000 });
   }
 }

@@ -6,7 +6,7 @@ const SHARED_FOR_MS = 60_000;
 /** Keys per lease: revoking more takes long. */
 const KEYS_MAX = 1000;
 
-interface Shared {
+interface SharedLease {
   readonly id: Promise<LeaseId>;
   readonly until: number;
   keys: number;
@@ -16,7 +16,7 @@ interface Shared {
 export class TtlLeases {
   readonly #client: KeelClient;
   readonly #clock: KubeClock;
-  readonly #byTtl = new Map<number, Shared>();
+  readonly #byTtl = new Map<number, SharedLease>();
 
   constructor(client: KeelClient, clock: KubeClock) {
     this.#client = client;

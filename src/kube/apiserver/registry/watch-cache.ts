@@ -5,7 +5,7 @@ import { serviceUnavailable } from '../../api/api-error.js';
 import type { KubeObject } from '../../api/object.js';
 import type { KubeClock } from '../../util/clock.js';
 import { sleep } from '../../util/clock.js';
-import { isLongTurn, letOthersIn, startTurn } from '../../util/turn.js';
+import { isLongTurn, startTurn, yieldIfBusy } from '../../util/turn.js';
 import type { WatcherHost, WatcherSpec } from './cache-watcher.js';
 import { CacheWatcher } from './cache-watcher.js';
 import { decodeStored } from './codec.js';
@@ -17,7 +17,7 @@ import type { ObjectFilter, StoreEvent, StoreSpec, WatchSink } from './object-st
 import type { OwnWrite } from './own-writes.js';
 import { OwnWrites } from './own-writes.js';
 import { readPast } from './past-events.js';
-import type { CacheEntry, Found } from './prefix-cache.js';
+import type { CacheEntry, ScanResult } from './prefix-cache.js';
 import { PrefixCache } from './prefix-cache.js';
 import type { Rows } from './range-reader.js';
 import { readAll } from './range-reader.js';
@@ -29,10 +29,10 @@ export interface WatchCacheOptions {
   readonly bookmarkIntervalMs: number;
 }
 
-/** Objects of a folder: the apiVersion and kind that bookmarks carry, and the defaults. */
+/** Objects of a prefix: the apiVersion and kind that bookmarks carry, and the defaults. */
 export type CachedKind = Pick<StoreSpec, 'apiVersion' | 'kind' | 'setDefaults'>;
 
-/** Pause before a folder is read again after a failure. */
+/** Pause before a prefix is read again after a failure. */
 const RETRY_MIN_MS = 50;
 const RETRY_MAX_MS = 5000;
 /** Interval of progress requests on a quiet watch while a reader waits. */
@@ -49,8 +49,8 @@ const PAST_WAIT_MS = 2000;
 const EVENT_BYTES = 200;
 
 /**
- * Objects and recent events of one folder, kept current by one watch of the store. Serves all API watches of the
- * folder.
+ * Objects and recent events of one prefix, kept current by one watch of the store. Serves all API watches of the
+ * prefix.
  *
  *   off --start--> reading --list done--> live --watch lost (compacted)--> live, read again; differences become events
  *                     ^                      |
@@ -60,7 +60,7 @@ const EVENT_BYTES = 200;
 export class WatchCache implements WatcherHost {
   readonly ring: EventRing;
   readonly #client: KeelClient;
-  readonly #folder: KeyPrefix;
+  readonly #keyPrefix: KeyPrefix;
   readonly #kind: CachedKind;
   readonly #clock: KubeClock;
   readonly #options: WatchCacheOptions;
@@ -89,18 +89,18 @@ export class WatchCache implements WatcherHost {
 
   constructor(
     client: KeelClient,
-    folder: KeyPrefix,
+    keyPrefix: KeyPrefix,
     kind: CachedKind,
     clock: KubeClock,
     options: WatchCacheOptions,
     log: Logger,
   ) {
     this.#client = client;
-    this.#folder = folder;
+    this.#keyPrefix = keyPrefix;
     this.#kind = kind;
     this.#clock = clock;
     this.#options = options;
-    this.#log = log.with({ caller: 'kube/apiserver/registry/watch-cache.ts', folder: folder.prefix });
+    this.#log = log.with({ caller: 'kube/apiserver/registry/watch-cache.ts', folder: keyPrefix.prefix });
     this.ring = new EventRing(options.ring);
   }
 
@@ -118,7 +118,7 @@ export class WatchCache implements WatcherHost {
   }
 
   /**
-   * Reads the folder and starts its watch. Concurrent calls share the attempt.
+   * Reads the prefix and starts its watch. Concurrent calls share the attempt.
    * @param from revision at which the cache begins, for a watch from there; the newest if it is compacted, or 0
    * @throws KeelError if the first read fails; the next call tries again
    */
@@ -162,7 +162,7 @@ export class WatchCache implements WatcherHost {
   }
 
   /** Objects in the order of their keys, from `start` up to the end of the scope. */
-  find({ end }: Scope, start: string, filter?: ObjectFilter, limit?: number): Found {
+  find({ end }: Scope, start: string, filter?: ObjectFilter, limit?: number): ScanResult {
     return this.#objects.find(start, end, filter, limit);
   }
 
@@ -213,7 +213,7 @@ export class WatchCache implements WatcherHost {
   }
 
   /**
-   * Brings the cache up to the quorum's revision, if that is quick. Small folders are not tried: reading them costs
+   * Brings the cache up to the quorum's revision, if that is quick. Small prefixes are not tried: reading them costs
    * less.
    * @returns false if the caller must read the store
    * @throws KeelError if there is no quorum
@@ -221,7 +221,7 @@ export class WatchCache implements WatcherHost {
   async isNewest(): Promise<boolean> {
     if (!this.#isTrusted || this.size < FEW_OBJECTS) return false;
     const known = this.#revision;
-    const { header } = await this.#client.get(this.#folder.prefix);
+    const { header } = await this.#client.get(this.#keyPrefix.prefix);
     if (this.#wentBack(header, known)) return false;
     return (await this.reach(header.revision, PROGRESS_EVERY_MS)) && this.#isTrusted;
   }
@@ -235,7 +235,7 @@ export class WatchCache implements WatcherHost {
   watchFromNow(spec: WatcherSpec, sink: WatchSink, mark: boolean): CacheWatcher {
     const watcher = new CacheWatcher(this, spec, sink, this.ring.end, this.#revision);
     const { namespace, name, filter } = spec;
-    const scope = this.#folder.scope(namespace, name);
+    const scope = this.#keyPrefix.scope(namespace, name);
     const isWanted: ObjectFilter = (object) =>
       (name === undefined || object.name === name) && (filter === undefined || filter(object));
     const { items: objects } = this.find(scope, scope.start, isWanted);
@@ -263,7 +263,7 @@ export class WatchCache implements WatcherHost {
     this.#watchers.delete(watcher);
   }
 
-  /** @throws ApiError 503 if the folder was closed meanwhile, since nothing would end the watch */
+  /** @throws ApiError 503 if the prefix was closed meanwhile, since nothing would end the watch */
   #add(watcher: CacheWatcher): CacheWatcher {
     if (this.closed) throw serviceUnavailable();
     this.#watchers.add(watcher);
@@ -284,7 +284,7 @@ export class WatchCache implements WatcherHost {
     const limits = { maxEvents: maxEvents / 2, maxBytes: maxBytes / 2, waitMs: PAST_WAIT_MS };
     const entry = (kv: KeyValue) => this.#entry(kv);
     const reading = readPast(
-      { client: this.#client, folder: this.#folder, clock: this.#clock, limits, entry },
+      { client: this.#client, keyPrefix: this.#keyPrefix, clock: this.#clock, limits, entry },
       revision,
       oldest,
     );
@@ -320,12 +320,12 @@ export class WatchCache implements WatcherHost {
   async #readFrom(from: number): Promise<Rows> {
     if (from > 0) {
       try {
-        return await readAll(this.#client, this.#folder.all, from);
+        return await readAll(this.#client, this.#keyPrefix.all, from);
       } catch (err) {
         if (!isCompacted(err) && !isFuture(err)) throw err;
       }
     }
-    return readAll(this.#client, this.#folder.all, 0);
+    return readAll(this.#client, this.#keyPrefix.all, 0);
   }
 
   #fill(rows: Rows): void {
@@ -347,7 +347,7 @@ export class WatchCache implements WatcherHost {
 
   #entry(kv: KeyValue): CacheEntry | null {
     const key = kv.key.toString('utf8');
-    const at = this.#folder.parse(key);
+    const at = this.#keyPrefix.parse(key);
     if (at === null) return null;
     try {
       const { modRevision: revision, createRevision } = kv;
@@ -370,8 +370,8 @@ export class WatchCache implements WatcherHost {
     this.#state = 'live';
     // Writes whose events the last watch did not report.
     this.#own.clear();
-    const watch = this.#client.watch(this.#folder.prefix, {
-      rangeEnd: this.#folder.all.end,
+    const watch = this.#client.watch(this.#keyPrefix.prefix, {
+      rangeEnd: this.#keyPrefix.all.end,
       // Not revision + 1: a member reports no progress on a stream until each of its watches has reached its start.
       startRevision: this.#revision,
       progressNotify: true,
@@ -405,7 +405,7 @@ export class WatchCache implements WatcherHost {
     // More events may follow up to the header's revision. Only a batch without events confirms that revision.
     this.#advance(last === undefined ? batch.header.revision : last.kv.modRevision);
     if (last === undefined) return;
-    if (isLongTurn()) void letOthersIn().then(() => this.#pump());
+    if (isLongTurn()) void yieldIfBusy().then(() => this.#pump());
     else this.#pump();
   }
 
@@ -473,7 +473,7 @@ export class WatchCache implements WatcherHost {
     for (let attempt = 0; this.#watch === watch && !this.closed; attempt++) {
       const known = this.#revision;
       try {
-        return { header: (await this.#client.get(this.#folder.prefix)).header, known };
+        return { header: (await this.#client.get(this.#keyPrefix.prefix)).header, known };
       } catch {
         await this.#backOff(attempt);
       }
@@ -497,7 +497,7 @@ export class WatchCache implements WatcherHost {
   async #readUntilDone(forget: boolean): Promise<void> {
     for (let attempt = 0; !this.closed; attempt++) {
       try {
-        const rows = await readAll(this.#client, this.#folder.all, 0);
+        const rows = await readAll(this.#client, this.#keyPrefix.all, 0);
         if (this.closed) return;
         if (!forget && this.#wentBack(rows, this.#revision)) {
           this.#forget();
@@ -574,7 +574,7 @@ export class WatchCache implements WatcherHost {
   async #bookmarks(): Promise<void> {
     const wanting = [...this.#watchers].filter((watcher) => watcher.spec.bookmarks);
     if (wanting.length === 0 || !this.live) return;
-    // The revision of a quiet folder advances only on request.
+    // The revision of a quiet prefix advances only on request.
     await this.reach(this.#revision + 1, PROGRESS_WAIT_MS);
     for (const watcher of wanting) watcher.bookmark();
   }

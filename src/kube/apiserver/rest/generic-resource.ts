@@ -5,7 +5,7 @@ import type { JsonObject, KubeObject, ManagedFieldsEntry } from '../../api/objec
 import { apiVersionOf } from '../../api/object.js';
 import { applyServerSide } from '../../api/patch/apply/server-side-apply.js';
 import { timeText } from '../../api/time-text.js';
-import { inTurns, letOthersIn } from '../../util/turn.js';
+import { runYielding, yieldIfBusy } from '../../util/turn.js';
 import type {
   ListOptions,
   ObjectFilter,
@@ -19,7 +19,7 @@ import { ObjectList } from '../registry/index.js';
 import { checkDeleteOptions, isDeletionComplete, stepDeletion } from './deletion.js';
 import { checkSentIdentity, checkSentName, generatedName, startMetadata, takeNamespace } from './metadata-rules.js';
 import type { ObjectView } from './object-view.js';
-import { canonicalConfig, checkConfig, checkPatch, patched, uidOfNothing } from './patcher.js';
+import { canonicalConfig, checkConfig, checkPatch, patched, uidWithoutObjectError } from './patcher.js';
 import type { DeleteOptions, DeleteResult, Patch, Resource, WriteContext, WriteResult } from './resource.js';
 import { UndoList } from './undo-list.js';
 import { strategyOf } from './update-strategy.js';
@@ -34,7 +34,7 @@ const UPSERTS_MAX = 5;
 const DELETIONS = 10;
 
 /** New state of an object, before defaults and admission. */
-interface Sent {
+interface SubmittedObject {
   readonly object: KubeObject;
   /** Result of an apply; otherwise the write is tracked. */
   readonly managedFields?: readonly ManagedFieldsEntry[];
@@ -69,7 +69,7 @@ export class GenericResource implements Resource {
 
   async create(context: WriteContext, namespace: string, object: KubeObject): Promise<WriteResult> {
     const copy = copyJson(object);
-    await letOthersIn();
+    await yieldIfBusy();
     return this.#create(context, namespace, copy);
   }
 
@@ -102,7 +102,7 @@ export class GenericResource implements Resource {
     checkSentName(object, name);
     const sent = { ...object, metadata: { ...object.metadata } };
     takeNamespace(this.kind, sent, namespace);
-    const make = (old: KubeObject): Sent => {
+    const make = (old: KubeObject): SubmittedObject => {
       checkSentIdentity(this.kind, sent.metadata, old);
       return { object: copyJson(sent) };
     };
@@ -124,9 +124,9 @@ export class GenericResource implements Resource {
     checkPatch(this.kind, patch, context);
     const target = { context, namespace, name, subresource };
     if (patch.type === 'apply') return this.#apply(target, patch);
-    const make = async (old: KubeObject): Promise<Sent> => {
-      const result = await inTurns(patched(this.kind, old, patch, context));
-      await letOthersIn();
+    const make = async (old: KubeObject): Promise<SubmittedObject> => {
+      const result = await runYielding(patched(this.kind, old, patch, context));
+      await yieldIfBusy();
       const object = copyJson(result);
       checkSentName(object, name);
       takeNamespace(this.kind, object, namespace);
@@ -220,7 +220,7 @@ export class GenericResource implements Resource {
     const write: WriteCase = { context, namespace, name, subresource: '', undos, managedFields };
     const stored = await this.#orUndo(undos, this.#insert(write, object, drawn));
     undos.keep();
-    await letOthersIn();
+    await yieldIfBusy();
     return { object: this.#view.of(stored), created: true };
   }
 
@@ -247,7 +247,10 @@ export class GenericResource implements Resource {
   }
 
   /** Updates an object, again after each conflict. */
-  async #write(target: Target, make: (old: KubeObject) => Sent | Promise<Sent>): Promise<WriteResult> {
+  async #write(
+    target: Target,
+    make: (old: KubeObject) => SubmittedObject | Promise<SubmittedObject>,
+  ): Promise<WriteResult> {
     const { context, namespace, name, subresource } = target;
     const strategy = strategyOf(this.kind, subresource);
     const undos = new UndoList();
@@ -257,7 +260,7 @@ export class GenericResource implements Resource {
       await undos.run();
       const old = this.#view.of(stored!);
       const { object: sent, managedFields, unchanged } = await make(old);
-      await letOthersIn();
+      await yieldIfBusy();
       if (unchanged) {
         last = { old, object: old, removed: false };
         return { unchanged: true };
@@ -269,7 +272,7 @@ export class GenericResource implements Resource {
     };
     const stored = await this.#orUndo(undos, this.#store.update(namespace, name, step, { dryRun: context.dryRun }));
     await this.#written(undos, stored, last, context.dryRun);
-    await letOthersIn();
+    await yieldIfBusy();
     // An object removed with its last finalizer is returned as it was sent, without that finalizer.
     return { object: last.removed ? last.object : this.#view.of(stored), created: false };
   }
@@ -288,7 +291,7 @@ export class GenericResource implements Resource {
     const config = canonicalConfig(kind, checkConfig(kind, patch.body as JsonObject, namespace, name));
     const metadata = config.metadata as JsonObject;
     const run = async (live: KubeObject | null) => {
-      const result = await inTurns(
+      const result = await runYielding(
         applyServerSide({
           schema: kind.schema,
           live,
@@ -320,7 +323,8 @@ export class GenericResource implements Resource {
       });
     if (subresource !== '') return over();
     return this.#upsert(over, async () => {
-      if (typeof metadata.uid === 'string' && metadata.uid !== '') throw uidOfNothing(kind, name, metadata.uid);
+      if (typeof metadata.uid === 'string' && metadata.uid !== '')
+        throw uidWithoutObjectError(kind, name, metadata.uid);
       const { object, managedFields } = await run(null);
       delete object.metadata.resourceVersion;
       return this.#create(context, namespace, object, managedFields);

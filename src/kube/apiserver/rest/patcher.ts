@@ -2,7 +2,7 @@
 
 import type { ApiError } from '../../api/api-error.js';
 import { badRequest, conflict, unsupportedMediaType } from '../../api/api-error.js';
-import { decodePatched, strictText, unfitPatch } from '../../api/encoding/accept.js';
+import { decodePatched, invalidPatchError, strictText } from '../../api/encoding/accept.js';
 import { jsonText } from '../../api/encoding/whole-json.js';
 import { forbiddenField, invalidObject, required } from '../../api/field-error.js';
 import { goText } from '../../api/json-value.js';
@@ -12,7 +12,7 @@ import { untyped } from '../../api/patch/apply/server-side-apply.js';
 import { applyJsonPatch, jsonPatchSteps } from '../../api/patch/json-patch.js';
 import { applyMergePatch } from '../../api/patch/merge-patch.js';
 import { applyStrategicPatch } from '../../api/patch/strategic-patch.js';
-import { conform, UnfitError } from '../../api/schema/conform.js';
+import { conform, TypeMismatchError } from '../../api/schema/conform.js';
 import type { Schema } from '../../api/schema/schema.js';
 import type { Kind } from '../kinds/kind.js';
 import type { Patch, PatchType, WriteContext } from './resource.js';
@@ -64,7 +64,7 @@ export function* patched(
   const { object, unknown } = decodePatched(kind, document, patch.body as JsonValue);
   const problems = [...(patch.problems ?? []), ...unknown];
   if (problems.length > 0 && context.fieldValidation === 'Strict') {
-    throw unfitPatch(patch.body as JsonValue, strictText(problems));
+    throw invalidPatchError(patch.body as JsonValue, strictText(problems));
   }
   if (context.fieldValidation === 'Warn') for (const text of problems) context.warn(text);
   return object;
@@ -116,12 +116,12 @@ export function canonicalConfig(kind: Kind, config: JsonObject): JsonObject {
     const fields = unknown.map((path) => `.${path}: field not declared in schema`);
     throw refusal(fields.length === 1 ? fields[0]! : `errors:\n${fields.map((f) => `  ${f}`).join('\n')}`);
   } catch (error) {
-    throw error instanceof UnfitError ? refusal(error.message) : error;
+    throw error instanceof TypeMismatchError ? refusal(error.message) : error;
   }
 }
 
 /** Error of an apply that names a uid while the object does not exist. */
-export function uidOfNothing(kind: Kind, name: string, uid: string): ApiError {
+export function uidWithoutObjectError(kind: Kind, name: string, uid: string): ApiError {
   return conflict(
     kind,
     name,

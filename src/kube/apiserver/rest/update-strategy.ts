@@ -15,21 +15,21 @@ export interface UpdateStrategy {
   readonly countsGeneration: boolean;
 }
 
-/** Sets a member, or deletes it if the value is undefined. */
-function setMember(object: Record<string, unknown>, name: string, value: unknown): void {
+/** Sets a field, or deletes it if the value is undefined. */
+function setOwn(object: Record<string, unknown>, name: string, value: unknown): void {
   if (value === undefined) delete object[name];
   else object[name] = value;
 }
 
-/** Copies the old object with some members of the sent metadata, and lets `put` replace parts of it. */
+/** Copies the old object with some fields of the sent metadata, and lets `put` replace parts of it. */
 function oldWith(
   old: KubeObject,
   sent: KubeObject,
-  members: readonly (keyof KubeObject['metadata'])[],
+  fields: readonly (keyof KubeObject['metadata'])[],
   put: (next: KubeObject) => void,
 ): KubeObject {
   const next = copyJson(old);
-  for (const name of members) setMember(next.metadata as Record<string, unknown>, name, sent.metadata[name]);
+  for (const name of fields) setOwn(next.metadata as Record<string, unknown>, name, sent.metadata[name]);
   put(next);
   return next;
 }
@@ -41,7 +41,7 @@ const LABELS_TOO = ['managedFields', 'labels', 'annotations'] as const;
 function mainStrategy(kind: Kind): UpdateStrategy {
   return {
     take(sent, old) {
-      if (kind.hasStatus) setMember(sent, 'status', copyJson(old.status));
+      if (kind.hasStatus) setOwn(sent, 'status', copyJson(old.status));
       return sent;
     },
     prepare: (object, old) => kind.prepareForUpdate?.(object, old),
@@ -52,27 +52,27 @@ function mainStrategy(kind: Kind): UpdateStrategy {
 
 function statusStrategy(kind: Kind): UpdateStrategy {
   // /status also changes labels and annotations, except for custom resources.
-  const members = kind.noStrategicPatch === true ? FIELDS_ONLY : LABELS_TOO;
+  const fields = kind.noStrategicPatch === true ? FIELDS_ONLY : LABELS_TOO;
   return {
-    take: (sent, old) => oldWith(old, sent, members, (next) => setMember(next, 'status', sent.status)),
+    take: (sent, old) => oldWith(old, sent, fields, (next) => setOwn(next, 'status', sent.status)),
     prepare: (object, old, now) => kind.prepareForStatusUpdate?.(object, old, now),
     validate: (object, old) => kind.validateStatusUpdate?.(object, old) ?? [],
     countsGeneration: false,
   };
 }
 
-/** Replaces some members of `spec` or `status`, and, except for pods, labels and annotations. */
+/** Replaces some fields of `spec` or `status`, and, except for pods, labels and annotations. */
 function partStrategy(
   kind: Kind,
   subresource: string,
   part: 'spec' | 'status',
-  members: readonly string[],
+  fields: readonly string[],
 ): UpdateStrategy {
   return {
     take: (sent, old) =>
       oldWith(old, sent, kind.plural === 'pods' ? FIELDS_ONLY : LABELS_TOO, (next) => {
         const target = (next[part] ??= {});
-        for (const member of members) setMember(target, member, sent[part]?.[member]);
+        for (const field of fields) setOwn(target, field, sent[part]?.[field]);
       }),
     prepare: (object, old, now) => part === 'status' && kind.prepareForStatusUpdate?.(object, old, now),
     validate: (object, old) => [
@@ -93,7 +93,7 @@ function wholeStrategy(kind: Kind): UpdateStrategy {
   };
 }
 
-/** Members that a subresource may replace, by plural and subresource. */
+/** Fields that a subresource may replace, by plural and subresource. */
 const PARTS: Readonly<Record<string, readonly ['spec' | 'status', readonly string[]]>> = {
   'namespaces/finalize': ['spec', ['finalizers']],
   'pods/ephemeralcontainers': ['spec', ['ephemeralContainers']],

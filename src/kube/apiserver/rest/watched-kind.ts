@@ -147,7 +147,7 @@ export class WatchedKind<T extends KubeObject = KubeObject> {
       return;
     }
     const old = put(this.#objects, object, gone);
-    this.#tell(gone ? null : object, old);
+    this.#notify(gone ? null : object, old);
   }
 
   /** Replaces the whole state and reports the differences. */
@@ -157,18 +157,18 @@ export class WatchedKind<T extends KubeObject = KubeObject> {
     this.#incoming = undefined;
     this.#synced = true;
     for (const [namespace, objects] of before) {
-      for (const [name, old] of objects) if (next.get(namespace)?.has(name) !== true) this.#tell(null, old);
+      for (const [name, old] of objects) if (next.get(namespace)?.has(name) !== true) this.#notify(null, old);
     }
     for (const [namespace, objects] of next) {
       for (const [name, object] of objects) {
         const old = before.get(namespace)?.get(name) ?? null;
-        if (old?.metadata.resourceVersion !== object.metadata.resourceVersion) this.#tell(object, old);
+        if (old?.metadata.resourceVersion !== object.metadata.resourceVersion) this.#notify(object, old);
       }
     }
     for (const wake of this.#waiting.splice(0)) wake();
   }
 
-  #tell(object: T | null, old: T | null): void {
+  #notify(object: T | null, old: T | null): void {
     for (const listener of this.#listeners) listener(object, old);
   }
 }
@@ -177,13 +177,13 @@ export class WatchedKind<T extends KubeObject = KubeObject> {
 function put<T extends KubeObject>(objects: Map<string, Map<string, T>>, object: T, gone: boolean): T | null {
   const namespace = object.metadata.namespace ?? '';
   const name = object.metadata.name ?? '';
-  let folder = objects.get(namespace);
-  const old = folder?.get(name) ?? null;
+  let keyPrefix = objects.get(namespace);
+  const old = keyPrefix?.get(name) ?? null;
   if (gone) {
-    if (folder?.delete(name) && folder.size === 0) objects.delete(namespace);
+    if (keyPrefix?.delete(name) && keyPrefix.size === 0) objects.delete(namespace);
     return old;
   }
-  if (folder === undefined) objects.set(namespace, (folder = new Map()));
-  folder.set(name, object);
+  if (keyPrefix === undefined) objects.set(namespace, (keyPrefix = new Map()));
+  keyPrefix.set(name, object);
   return old;
 }

@@ -4,9 +4,9 @@ import { equalJson } from '../../api/json-value.js';
 import { validateMetadata, validateMetadataUpdate } from '../../api/metadata-validation.js';
 import type { KubeObject, ManagedFieldsEntry } from '../../api/object.js';
 import { apiVersionOf } from '../../api/object.js';
-import { equalButTimes, trackUpdate } from '../../api/patch/apply/managed-fields.js';
+import { equalIgnoringTimes, trackUpdate } from '../../api/patch/apply/managed-fields.js';
 import { timeText } from '../../api/time-text.js';
-import { inTurns, letOthersIn } from '../../util/turn.js';
+import { runYielding, yieldIfBusy } from '../../util/turn.js';
 import type { Kind, ObjectReader } from '../kinds/kind.js';
 import { scaleOf, setReplicas } from '../kinds/scale.js';
 import type { Admission, AdmissionOperation, AdmissionRequest } from './admission.js';
@@ -85,9 +85,9 @@ export async function runCreate(tools: WriteTools, write: WriteCase, object: Kub
   const { context, undos } = write;
   kind.setDefaults?.(object);
   nameOwnersOnce(object, context);
-  await letOthersIn();
+  await yieldIfBusy();
   const managers = write.managedFields ?? (await track(tools, write, object, null));
-  await letOthersIn();
+  await yieldIfBusy();
   setManagers(object, managers);
   kind.prepareForCreate?.(object);
   const identity = { ...object.metadata };
@@ -100,7 +100,7 @@ export async function runCreate(tools: WriteTools, write: WriteCase, object: Kub
   }
   kind.setDefaults?.(object);
   undos.add(await kind.hooks?.beforeCreate?.(object, objects, context.dryRun));
-  await letOthersIn();
+  await yieldIfBusy();
   await refuse(kind, object, null, context, [
     ...validateMetadata(object.metadata, metadataRules(kind)),
     ...(kind.validate?.(object) ?? []),
@@ -131,9 +131,9 @@ export async function runUpdate(
   carryMetadata(object, old);
   kind.setDefaults?.(object);
   nameOwnersOnce(object, context);
-  await letOthersIn();
+  await yieldIfBusy();
   const managers = write.managedFields ?? (await track(tools, write, object, old));
-  await letOthersIn();
+  await yieldIfBusy();
   setManagers(object, managers);
   strategy.prepare(object, old, timeText(tools.now()));
   const request = admissionRequest(tools, 'UPDATE', write, object, old);
@@ -142,7 +142,7 @@ export async function runUpdate(
   carryMetadata(object, old);
   kind.setDefaults?.(object);
   undos.add(await kind.hooks?.beforeUpdate?.(object, old, objects, context.dryRun));
-  await letOthersIn();
+  await yieldIfBusy();
   if (kind.hasGeneration && strategy.countsGeneration && isNewGeneration(kind, object, old)) {
     object.metadata.generation = (old.metadata.generation ?? 0) + 1;
   }
@@ -152,7 +152,7 @@ export async function runUpdate(
     ...strategy.validate(object, old),
   ]);
   setManagers(object, managers);
-  await letOthersIn();
+  await yieldIfBusy();
   if (sameButTimes(object, old)) object.metadata.managedFields = old.metadata.managedFields!;
   await admission.validate(request);
   warnOf(kind, object, old, context);
@@ -167,7 +167,7 @@ function track(
   old: KubeObject | null,
 ): Promise<ManagedFieldsEntry[]> {
   const { kind, now } = tools;
-  return inTurns(
+  return runYielding(
     trackUpdate({
       schema: kind.schema,
       old,
@@ -186,7 +186,7 @@ function track(
 function sameButTimes(object: KubeObject, old: KubeObject): boolean {
   const { managedFields = [], ...metadata } = object.metadata;
   const { managedFields: before = [], ...oldMetadata } = old.metadata;
-  if (managedFields.length === 0 || !equalButTimes(managedFields, before)) return false;
+  if (managedFields.length === 0 || !equalIgnoringTimes(managedFields, before)) return false;
   return equalJson(metadata, oldMetadata) && equalJson({ ...object, metadata: null }, { ...old, metadata: null });
 }
 

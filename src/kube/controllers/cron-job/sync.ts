@@ -72,11 +72,15 @@ export class CronJobSync {
           this.#parts.client.resource(CRON_JOBS).get(this.#namespace, this.#cron.metadata.name ?? ''),
         );
         if (fresh?.status.active?.some((ref) => ref.uid === uid)) continue;
-        this.#tell('UnexpectedJob', `Saw a job that the controller did not create or forgot: ${name}`, 'Warning');
+        this.#recordEvent(
+          'UnexpectedJob',
+          `Saw a job that the controller did not create or forgot: ${name}`,
+          'Warning',
+        );
       } else if (isListed && isOver) {
         this.#active = this.#active.filter((ref) => ref.uid !== uid);
         const how = isComplete ? 'Complete' : 'Failed';
-        this.#tell('SawCompletedJob', `Saw completed job: ${name}, condition: ${how}`);
+        this.#recordEvent('SawCompletedJob', `Saw completed job: ${name}, condition: ${how}`);
       }
       const ended = job.status.completionTime ?? conditionOf(job, 'Complete')?.lastTransitionTime;
       const { lastSuccessfulTime = '' } = this.status;
@@ -87,7 +91,7 @@ export class CronJobSync {
       const job = await orNull(this.#jobs.get(this.#namespace, ref.name ?? ''));
       if (job?.metadata.uid === ref.uid) continue;
       this.#active = this.#active.filter((other) => other !== ref);
-      this.#tell('MissingJob', `Active job went missing: ${ref.name}`);
+      this.#recordEvent('MissingJob', `Active job went missing: ${ref.name}`);
     }
   }
 
@@ -110,7 +114,7 @@ export class CronJobSync {
     const query = { propagationPolicy: 'Background' as const, preconditions: { uid } };
     const gone = await orNull(this.#jobs.delete(this.#namespace, name, query));
     this.#active = this.#active.filter((ref) => ref.uid !== uid);
-    if (gone !== null) this.#tell('SuccessfulDelete', `Deleted job ${name}`);
+    if (gone !== null) this.#recordEvent('SuccessfulDelete', `Deleted job ${name}`);
   }
 
   async #schedule(): Promise<number | undefined> {
@@ -121,7 +125,7 @@ export class CronJobSync {
       times = parseSchedule(spec.schedule, spec.timeZone ?? undefined);
     } catch (err) {
       const what = `unparseable schedule: ${JSON.stringify(spec.schedule)} : ${(err as Error).message}`;
-      this.#tell('UnparseableSchedule', what, 'Warning');
+      this.#recordEvent('UnparseableSchedule', what, 'Warning');
       return undefined;
     }
     const now = this.#parts.clock.now();
@@ -143,15 +147,19 @@ export class CronJobSync {
     if (due === undefined) return undefined;
     if (isMoreThan(times, since, now, MISSED_MAX)) {
       const what = 'too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew';
-      this.#tell('TooManyMissedTimes', what, 'Warning');
+      this.#recordEvent('TooManyMissedTimes', what, 'Warning');
     }
     if (due + deadlineMs < now) {
-      this.#tell('MissSchedule', `Missed scheduled time to start a job: ${new Date(due).toUTCString()}`, 'Warning');
+      this.#recordEvent(
+        'MissSchedule',
+        `Missed scheduled time to start a job: ${new Date(due).toUTCString()}`,
+        'Warning',
+      );
       return undefined;
     }
     if (spec.concurrencyPolicy === 'Forbid' && this.#active.length > 0) {
       const what = 'Not starting job because prior execution is running and concurrency policy is Forbid';
-      this.#tell('JobAlreadyActive', what);
+      this.#recordEvent('JobAlreadyActive', what);
       return undefined;
     }
     return due;
@@ -189,7 +197,7 @@ export class CronJobSync {
     };
     try {
       const made = await this.#jobs.create(this.#namespace, job);
-      this.#tell('SuccessfulCreate', `Created job ${name}`);
+      this.#recordEvent('SuccessfulCreate', `Created job ${name}`);
       return made;
     } catch (err) {
       if (isNamespaceTerminating(err)) return null;
@@ -197,12 +205,12 @@ export class CronJobSync {
         const there = await this.#jobs.get(this.#namespace, name);
         if (isControlledBy(there, this.#cron)) return there;
       }
-      this.#tell('FailedCreate', `Error creating job: ${(err as Error).message}`, 'Warning');
+      this.#recordEvent('FailedCreate', `Error creating job: ${(err as Error).message}`, 'Warning');
       throw err;
     }
   }
 
-  #tell(reason: string, message: string, type: 'Normal' | 'Warning' = 'Normal'): void {
+  #recordEvent(reason: string, message: string, type: 'Normal' | 'Warning' = 'Normal'): void {
     this.#parts.events.event(this.#cron, type, reason, message);
   }
 }

@@ -7,7 +7,7 @@ import { Children } from '../children.js';
 import { PodControl } from '../pod-control.js';
 import { isTerminating, nextAvailable } from '../pods.js';
 import { hashOf, REVISION_HASH, RevisionHistory } from '../revisions/history.js';
-import { sameMeaning } from '../semantic-equality.js';
+import { semanticallyEqual } from '../semantic-equality.js';
 import { writeStatus } from '../write-status.js';
 import { daemonPod, nodeOf } from './eligible.js';
 import type { Plan, PlanInput } from './plan.js';
@@ -125,5 +125,5 @@ class DaemonSets {
 }
 
 function isAlike(a: Node, b: Node): boolean {
-  return sameMeaning(a.metadata.labels, b.metadata.labels) && sameMeaning(a.spec.taints, b.spec.taints);
+  return semanticallyEqual(a.metadata.labels, b.metadata.labels) && semanticallyEqual(a.spec.taints, b.spec.taints);
 }

@@ -6,13 +6,13 @@ import { availableOf, maxUnavailable, replicasOf, totalOf } from './numbers.js';
 
 type CountedStatus = ReturnType<typeof countedStatus>;
 
-type News = readonly [status: string, reason: string, message: string];
+type ConditionUpdate = readonly [status: string, reason: string, message: string];
 
 /** Sets a condition. It stays unchanged if status and reason are the same. */
 export function setCondition(
   conditions: readonly DeploymentCondition[],
   type: string,
-  news: News,
+  news: ConditionUpdate,
   now: number,
 ): DeploymentCondition[] {
   const known = conditions.find((condition) => condition.type === type);
@@ -23,7 +23,7 @@ export function setCondition(
 function renewCondition(
   conditions: readonly DeploymentCondition[],
   type: string,
-  [status, reason, message]: News,
+  [status, reason, message]: ConditionUpdate,
   now: number,
 ): DeploymentCondition[] {
   const known = conditions.filter((condition) => condition.type === type);

@@ -4,7 +4,7 @@ import type { EventRecorder, KubeClock, ResourceClient } from '../../kit/index.j
 import { ApiStatusError, controllerOf, isAlreadyExists, isNamespaceTerminating, orNull } from '../../kit/index.js';
 import { sameTemplate } from '../pod-template-hash.js';
 import { isFinished } from '../pods.js';
-import { sameMeaning, sameStatus } from '../semantic-equality.js';
+import { sameStatus, semanticallyEqual } from '../semantic-equality.js';
 import { countedStatus, hasDeadline, isComplete, rolloutStatus, setCondition } from './conditions.js';
 import { availableOf, DESIRED_REPLICAS, isRolling, numberIn, REVISION, replicasOf } from './numbers.js';
 import { shares } from './proportions.js';
@@ -44,7 +44,7 @@ export class Rollout {
   /** @returns the Deployment as last written */
   async run(): Promise<Deployment> {
     const { spec, metadata } = this.#deployment;
-    if (metadata.deletionTimestamp !== undefined) await this.#tellCounts();
+    if (metadata.deletionTimestamp !== undefined) await this.#updateCounts();
     else {
       await this.#notePause();
       if (spec?.paused === true || isScaled(this.#deployment, this.#sets)) await this.#resize();
@@ -73,7 +73,7 @@ export class Rollout {
       for (const [set, wanted] of sizes) await this.#scale(set, wanted);
       if (sizes.size === 0 && isComplete(this.#deployment, this.#deployment.status)) await this.#forget();
     }
-    await this.#tellRollout();
+    await this.#updateRolloutStatus();
   }
 
   async #recreate(): Promise<void> {
@@ -90,7 +90,7 @@ export class Rollout {
       await this.#scale(newSet, replicasOf(this.#deployment));
       if (isComplete(this.#deployment, this.#deployment.status)) await this.#forget();
     }
-    await this.#tellRollout();
+    await this.#updateRolloutStatus();
   }
 
   /** Adjusts the sets of a scaled or paused Deployment, without advancing the rollout. */
@@ -108,7 +108,7 @@ export class Rollout {
       for (const [set, size] of shares(this.#deployment, active)) await this.#scale(set, size);
     }
     if (this.#deployment.spec.paused === true) await this.#forget();
-    await this.#tellCounts();
+    await this.#updateCounts();
   }
 
   /** Records a pause in the condition Progressing. The deadline stops with it, and starts anew afterwards. */
@@ -119,7 +119,7 @@ export class Rollout {
     const noted = progressing?.reason === 'DeploymentPaused';
     const paused = this.#deployment.spec.paused === true;
     if (paused === noted) return;
-    await this.#tellProgress(
+    await this.#updateProgress(
       paused
         ? ['Unknown', 'DeploymentPaused', 'Deployment is paused']
         : ['Unknown', 'DeploymentResumed', 'Deployment is resumed'],
@@ -135,7 +135,7 @@ export class Rollout {
     const minReadySeconds = this.#deployment.spec.minReadySeconds ?? 0;
     let set = found;
     if (
-      !sameMeaning(annotations, found.metadata.annotations ?? {}) ||
+      !semanticallyEqual(annotations, found.metadata.annotations ?? {}) ||
       minReadySeconds !== (found.spec.minReadySeconds ?? 0)
     ) {
       const changed = {
@@ -146,11 +146,11 @@ export class Rollout {
       set = await this.#writeSet(found, changed);
     }
     const known = conditionOf(this.#deployment, 'Progressing') !== undefined;
-    const news: Told | null =
+    const news: EventText | null =
       known || !hasDeadline(this.#deployment)
         ? null
         : ['True', 'FoundNewReplicaSet', `Found new replica set "${set.metadata.name}"`];
-    await this.#tellProgress(news, set.metadata.annotations?.[REVISION]);
+    await this.#updateProgress(news, set.metadata.annotations?.[REVISION]);
     return set;
   }
 
@@ -176,7 +176,7 @@ export class Rollout {
       if (isNamespaceTerminating(err)) return undefined;
       if (!isAlreadyExists(err)) {
         const message = `Failed to create new replica set "${draft.metadata.name}": ${(err as Error).message}`;
-        if (hasDeadline(this.#deployment)) await this.#tellProgress(['False', 'ReplicaSetCreateError', message]);
+        if (hasDeadline(this.#deployment)) await this.#updateProgress(['False', 'ReplicaSetCreateError', message]);
         recorder.event(this.#deployment, 'Warning', 'ReplicaSetCreateError', message);
         throw err;
       }
@@ -185,7 +185,7 @@ export class Rollout {
       if (!mine) {
         // Another set has this name: the next attempt uses another hash.
         const status = { ...this.#deployment.status, collisionCount: (collisions ?? 0) + 1 };
-        await this.#tell(status);
+        await this.#writeStatus(status);
         throw new ApiStatusError(409, 'Conflict', (err as Error).message);
       }
     }
@@ -196,8 +196,8 @@ export class Rollout {
       recorder.event(this.#deployment, 'Normal', 'ScalingReplicaSet', message);
     }
     const told = !mine && hasDeadline(this.#deployment);
-    const news: Told | null = told ? ['True', 'NewReplicaSetCreated', `Created new replica set "${name}"`] : null;
-    await this.#tellProgress(news, made.metadata.annotations?.[REVISION]);
+    const news: EventText | null = told ? ['True', 'NewReplicaSetCreated', `Created new replica set "${name}"`] : null;
+    await this.#updateProgress(news, made.metadata.annotations?.[REVISION]);
     return made;
   }
 
@@ -207,7 +207,7 @@ export class Rollout {
     const wanted = sizeAnnotations(this.#deployment);
     const annotations = { ...set.metadata.annotations, ...wanted };
     // Leave empty sets unchanged.
-    if (size === before && (size === 0 || sameMeaning(annotations, set.metadata.annotations ?? {}))) return false;
+    if (size === before && (size === 0 || semanticallyEqual(annotations, set.metadata.annotations ?? {}))) return false;
     await this.#writeSet(set, {
       ...set,
       metadata: { ...set.metadata, annotations },
@@ -235,11 +235,14 @@ export class Rollout {
   }
 
   /** Updates the condition Progressing and the revision annotation during a sync. */
-  async #tellProgress(news: Told | null, revision = this.#deployment.metadata.annotations?.[REVISION]): Promise<void> {
+  async #updateProgress(
+    news: EventText | null,
+    revision = this.#deployment.metadata.annotations?.[REVISION],
+  ): Promise<void> {
     const { metadata, status } = this.#deployment;
     const conditions = status.conditions ?? [];
     const told = news === null ? conditions : setCondition(conditions, 'Progressing', news, this.#parts.clock.now());
-    if (sameMeaning(told, conditions) && revision === metadata.annotations?.[REVISION]) return;
+    if (semanticallyEqual(told, conditions) && revision === metadata.annotations?.[REVISION]) return;
     const annotations =
       revision === undefined ? metadata.annotations : { ...metadata.annotations, [REVISION]: revision };
     const object = { ...this.#deployment, metadata: { ...metadata, ...(annotations && { annotations }) } };
@@ -251,15 +254,15 @@ export class Rollout {
     );
   }
 
-  async #tellCounts(): Promise<void> {
-    await this.#tell(countedStatus(this.#deployment, this.#newSet, this.#oldSets, this.#parts.clock.now()));
+  async #updateCounts(): Promise<void> {
+    await this.#writeStatus(countedStatus(this.#deployment, this.#newSet, this.#oldSets, this.#parts.clock.now()));
   }
 
-  async #tellRollout(): Promise<void> {
-    await this.#tell(rolloutStatus(this.#deployment, this.#newSet, this.#oldSets, this.#parts.clock.now()));
+  async #updateRolloutStatus(): Promise<void> {
+    await this.#writeStatus(rolloutStatus(this.#deployment, this.#newSet, this.#oldSets, this.#parts.clock.now()));
   }
 
-  async #tell(status: DeploymentStatus): Promise<void> {
+  async #writeStatus(status: DeploymentStatus): Promise<void> {
     const { metadata, status: known } = this.#deployment;
     if (sameStatus(known, status)) return;
     // Conflicts are not retried here: the decision may not suit the changed object.
@@ -268,7 +271,7 @@ export class Rollout {
   }
 }
 
-type Told = readonly [string, string, string];
+type EventText = readonly [string, string, string];
 
 function latest(sets: readonly ReplicaSet[]): ReplicaSet | undefined {
   return [...sets].sort(

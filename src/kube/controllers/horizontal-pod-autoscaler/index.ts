@@ -6,7 +6,7 @@ import { matchesLabels } from '../../api/selectors/selectors.js';
 import type { StartController } from '../../kit/index.js';
 import { AUTOSCALERS, keyOf, on, PODS, reads, runController, splitKey } from '../../kit/index.js';
 import { isTerminating } from '../pods.js';
-import { sameMeaning } from '../semantic-equality.js';
+import { semanticallyEqual } from '../semantic-equality.js';
 import { writeStatus } from '../write-status.js';
 import { Written } from '../written-objects.js';
 import { History } from './pace.js';
@@ -47,7 +47,9 @@ export const startAutoscalers: StartController = (context) => {
       written,
       reads(pods),
       // Changes of the status are our own: reacting to them would never end.
-      on(autoscalers, (now, { old }) => (old !== undefined && sameMeaning(old.spec, now.spec) ? [] : [keyOf(now)])),
+      on(autoscalers, (now, { old }) =>
+        old !== undefined && semanticallyEqual(old.spec, now.spec) ? [] : [keyOf(now)],
+      ),
     ],
     workers: 5,
     async sync(key) {

@@ -2,7 +2,7 @@
 
 import { parseDurationMs } from '../../../base/go/duration.js';
 import type { MetricIdentifier } from '../../api/api-types.js';
-import { getMember } from '../../api/json-value.js';
+import { getOwn } from '../../api/json-value.js';
 import type { Loose } from '../../api/object.js';
 import { parseApiVersion, qualifiedResource } from '../../api/object.js';
 import { parseQuantity, quantityMillis } from '../../api/quantity.js';
@@ -47,8 +47,8 @@ export async function resourceSamples(
     if (container !== undefined && counted.length === 0) {
       throw new Error(`container ${container} not present in metrics for pod ${namespace}/${metadata.name}`);
     }
-    if (counted.length === 0 || counted.some((one) => getMember(one.usage, resource) === undefined)) continue;
-    const value = counted.reduce((sum, one) => sum + millisOf(getMember(one.usage, resource)), 0);
+    if (counted.length === 0 || counted.some((one) => getOwn(one.usage, resource) === undefined)) continue;
+    const value = counted.reduce((sum, one) => sum + millisOf(getOwn(one.usage, resource)), 0);
     samples.set(metadata.name ?? '', {
       value,
       at: Date.parse(timestamp),

@@ -34,21 +34,21 @@ export class History {
 }
 
 /** Reason and message of a condition. */
-export interface Word {
+export interface ConditionText {
   readonly reason: string;
   readonly message: string;
 }
 
-export interface Paced {
+export interface LimitedReplicas {
   readonly replicas: number;
   /** For the condition AbleToScale. */
-  readonly able: Word;
+  readonly able: ConditionText;
   /** For the condition ScalingLimited. */
-  readonly limit: Word;
+  readonly limit: ConditionText;
   readonly isLimited: boolean;
 }
 
-export interface Wish {
+export interface Recommendation {
   readonly current: number;
   /** Replicas that the metrics ask for. */
   readonly desired: number;
@@ -59,35 +59,40 @@ export interface Wish {
   readonly now: number;
 }
 
-const READY: Word = { reason: 'ReadyForNewScale', message: 'recommended size matches current size' };
-const WITHIN: Word = {
+const READY: ConditionText = { reason: 'ReadyForNewScale', message: 'recommended size matches current size' };
+const WITHIN: ConditionText = {
   reason: 'DesiredWithinRange',
   message: 'the desired count is within the acceptable range',
 };
-const TOO_MANY: Word = {
+const TOO_MANY: ConditionText = {
   reason: 'TooManyReplicas',
   message: 'the desired replica count is more than the maximum replica count',
 };
-const TOO_FEW: Word = {
+const TOO_FEW: ConditionText = {
   reason: 'TooFewReplicas',
   message: 'the desired replica count is less than the minimum replica count',
 };
-const TOO_FAST_UP: Word = {
+const TOO_FAST_UP: ConditionText = {
   reason: 'ScaleUpLimit',
   message: 'the desired replica count is increasing faster than the maximum scale rate',
 };
-const TOO_FAST_DOWN: Word = {
+const TOO_FAST_DOWN: ConditionText = {
   reason: 'ScaleDownLimit',
   message: 'the desired replica count is decreasing faster than the maximum scale rate',
 };
 
 /** Records the recommendation, and returns the size that is allowed now. */
-export function pace(history: History, wish: Wish): Paced {
+export function pace(history: History, wish: Recommendation): LimitedReplicas {
   const { current, desired, min, max, now } = wish;
   const steady = stabilized(history, wish);
   history.recommend(desired, now);
   const able = steady === desired ? READY : heldBack(desired >= current);
-  const limited = (replicas: number, limit: Word): Paced => ({ replicas, able, limit, isLimited: true });
+  const limited = (replicas: number, limit: ConditionText): LimitedReplicas => ({
+    replicas,
+    able,
+    limit,
+    isLimited: true,
+  });
   // The limits bound only new changes: the current size is always allowed.
   const most = Math.max(current, upLimit(history, wish));
   const least = Math.min(current, downLimit(history, wish));
@@ -97,7 +102,7 @@ export function pace(history: History, wish: Wish): Paced {
 }
 
 /** Applies the stabilization windows: scales up to the lowest, and down to the highest, recent recommendation. */
-function stabilized(history: History, { current, desired, behavior, now }: Wish): number {
+function stabilized(history: History, { current, desired, behavior, now }: Recommendation): number {
   const within = (seconds: number): number[] =>
     history.recommendations.filter((one) => one.at > now - seconds * 1000).map((one) => one.replicas);
   const up = Math.min(desired, ...within(behavior?.scaleUp?.stabilizationWindowSeconds ?? 0));
@@ -106,7 +111,7 @@ function stabilized(history: History, { current, desired, behavior, now }: Wish)
   return behavior === undefined ? down : Math.min(Math.max(current, up), down);
 }
 
-function heldBack(isUp: boolean): Word {
+function heldBack(isUp: boolean): ConditionText {
   const [reason, were, applied] = isUp
     ? ['ScaleUpStabilized', 'lower', 'lowest']
     : ['ScaleDownStabilized', 'higher', 'highest'];
@@ -114,12 +119,12 @@ function heldBack(isUp: boolean): Word {
   return { reason: reason as string, message };
 }
 
-function upLimit(history: History, wish: Wish): number {
+function upLimit(history: History, wish: Recommendation): number {
   const rules = wish.behavior?.scaleUp;
   return rules === undefined ? Math.max(JUMP_FACTOR * wish.current, JUMP_MIN) : farthest(rules, history, wish, 1);
 }
 
-function downLimit(history: History, wish: Wish): number {
+function downLimit(history: History, wish: Recommendation): number {
   const rules = wish.behavior?.scaleDown;
   return rules === undefined ? 0 : farthest(rules, history, wish, -1);
 }
@@ -128,7 +133,7 @@ function downLimit(history: History, wish: Wish): number {
  * Returns how far the policies allow to scale, each counted from the size at the start of its period: the farthest of
  * them or, with selectPolicy Min, the nearest. @param way 1 up, -1 down
  */
-function farthest(rules: HPAScalingRules, history: History, { current, now }: Wish, way: 1 | -1): number {
+function farthest(rules: HPAScalingRules, history: History, { current, now }: Recommendation, way: 1 | -1): number {
   const { selectPolicy, policies = [] } = rules;
   if (selectPolicy === 'Disabled' || policies.length === 0) return current;
   const reached = policies.map(({ type, value, periodSeconds }) => {

@@ -45,7 +45,7 @@ export class MetricFailure extends Error {
 }
 
 type MetricType = readonly [
-  member: keyof Omit<api.MetricSpec, 'type'>,
+  field: keyof Omit<api.MetricSpec, 'type'>,
   subject: (source: Loose) => string,
   ask: (client: ApiClient, source: Loose, target: Target) => Promise<Proposal<object>>,
 ];
@@ -65,11 +65,11 @@ export async function propose(client: ApiClient, metric: api.MetricSpec, target:
   if (type === undefined) {
     throw new MetricFailure('InvalidMetricSourceType', 'this', `unknown metric source type "${metric.type}"`);
   }
-  const [member, subject, ask] = type;
-  const source = metric[member];
+  const [field, subject, ask] = type;
+  const source = metric[field];
   try {
     const proposal = await ask(client, source, target);
-    return { ...proposal, status: { type: metric.type, [member]: proposal.status } };
+    return { ...proposal, status: { type: metric.type, [field]: proposal.status } };
   } catch (err) {
     throw new MetricFailure(`FailedGet${metric.type}Metric`, subject(source), (err as Error).message);
   }

@@ -5,7 +5,7 @@
  */
 import type { Pod } from '../../api/api-types.js';
 import { conditionOf } from '../../api/conditions.js';
-import { getMember } from '../../api/json-value.js';
+import { getOwn } from '../../api/json-value.js';
 import { parseQuantity, quantityMillis } from '../../api/quantity.js';
 import { isTerminating, podPhase } from '../pods.js';
 
@@ -37,7 +37,7 @@ export interface Count {
 }
 
 /** Thrown if the metrics are not sufficient. The message is for conditions and events. */
-export class NoCount extends Error {}
+export class InsufficientMetricsError extends Error {}
 
 /** Compares the load with its target. */
 export interface Gauge {
@@ -74,7 +74,7 @@ export function utilizationGauge(requests: ReadonlyMap<string, number>, target: 
     read(values) {
       const used = sum(values.values());
       const requested = sum([...values.keys()].map(requestOf));
-      if (requested === 0) throw new NoCount('no metrics returned matched known pods');
+      if (requested === 0) throw new InsufficientMetricsError('no metrics returned matched known pods');
       const utilization = Math.trunc((used * 100) / requested);
       return { ratio: utilization / target, utilization, average: Math.trunc(used / values.size) };
     },
@@ -83,7 +83,7 @@ export function utilizationGauge(requests: ReadonlyMap<string, number>, target: 
 }
 
 /**
- * Returns the requests of each pod, in thousandths. @param container absent: all containers @throws NoCount if a
+ * Returns the requests of each pod, in thousandths. @param container absent: all containers @throws InsufficientMetricsError if a
  * request is missing
  */
 export function requestsOf(pods: readonly Pod[], resource: string, container: string | undefined): Map<string, number> {
@@ -92,12 +92,15 @@ export function requestsOf(pods: readonly Pod[], resource: string, container: st
     const sidecars = (spec?.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
     const all = [...(spec?.containers ?? []), ...sidecars];
     const counted = container === undefined ? all : all.filter((one) => one.name === container);
-    if (counted.length === 0) throw new NoCount(`container ${container} not found in Pod ${metadata.name}`);
+    if (counted.length === 0)
+      throw new InsufficientMetricsError(`container ${container} not found in Pod ${metadata.name}`);
     let total = 0;
     for (const { name, resources } of counted) {
-      const request = getMember(resources?.requests, resource);
+      const request = getOwn(resources?.requests, resource);
       if (request === undefined) {
-        throw new NoCount(`missing request for ${resource} in container ${name} of Pod ${metadata.name}`);
+        throw new InsufficientMetricsError(
+          `missing request for ${resource} in container ${name} of Pod ${metadata.name}`,
+        );
       }
       total += Number(quantityMillis(parseQuantity(request)));
     }
@@ -121,14 +124,14 @@ function groupsOf(pods: readonly Pod[], samples: ReadonlyMap<string, Sample>, is
     if (isTerminating(pod) || podPhase(pod) === 'Failed') continue;
     if (podPhase(pod) === 'Pending') groups.unready.push(name);
     else if (sample === undefined) groups.silent.push(name);
-    else if (isCpu && !tellsLoad(pod, sample, now)) groups.unready.push(name);
+    else if (isCpu && !isCpuSampleUsable(pod, sample, now)) groups.unready.push(name);
     else groups.ready.set(name, sample.value);
   }
   return groups;
 }
 
 /** Whether a pod's CPU usage reflects its work, not its start. */
-function tellsLoad(pod: Pod, sample: Sample, now: number): boolean {
+function isCpuSampleUsable(pod: Pod, sample: Sample, now: number): boolean {
   const condition = conditionOf(pod, 'Ready');
   const started = Date.parse(pod.status.startTime ?? '');
   if (condition === undefined || Number.isNaN(started)) return false;
@@ -152,11 +155,13 @@ export function isWithin(ratio: number, { up, down }: Tolerance): boolean {
   return ratio >= 1 - down && ratio <= 1 + up;
 }
 
-/** @throws NoCount */
+/** @throws InsufficientMetricsError */
 export function countReplicas({ pods, samples, isCpu, current, tolerance, now }: Load, gauge: Gauge): Count {
-  if (pods.length === 0) throw new NoCount('no pods returned by selector while calculating replica count');
+  if (pods.length === 0)
+    throw new InsufficientMetricsError('no pods returned by selector while calculating replica count');
   const { ready: values, unready, silent } = groupsOf(pods, samples, isCpu, now);
-  if (values.size === 0) throw new NoCount('did not receive metrics for targeted pods (pods might be unready)');
+  if (values.size === 0)
+    throw new InsufficientMetricsError('did not receive metrics for targeted pods (pods might be unready)');
   const { ratio, ...told } = gauge.read(values);
   const raisesUnready = unready.length > 0 && ratio > 1;
   if (!raisesUnready && silent.length === 0) {

@@ -34,7 +34,7 @@ export interface SyncParts {
 }
 
 /** Size that the metrics ask for. */
-interface Wanted {
+interface DesiredReplicas {
   readonly replicas: number;
   /** Name of the metric that asks for the most replicas. */
   readonly metric: string;
@@ -68,11 +68,11 @@ class AutoscalerSync {
       const { message } = err as Error;
       this.#warn('FailedGetScale', message);
       const told = `the HPA controller was unable to get the target's current scale: ${message}`;
-      this.#say('AbleToScale', false, 'FailedGetScale', told);
+      this.#setCondition('AbleToScale', false, 'FailedGetScale', told);
       const { desiredReplicas = 0, ...rest } = this.#object.status ?? {};
       return { ...rest, desiredReplicas, conditions: this.#conditions };
     }
-    this.#say(
+    this.#setCondition(
       'AbleToScale',
       true,
       'SucceededGetScale',
@@ -83,7 +83,7 @@ class AutoscalerSync {
     if (history.recommendations.length === 0) history.recommend(current, now);
     if (current === 0 && min !== 0) {
       const message = 'scaling is disabled since the replica count of the target is zero';
-      this.#say('ScalingActive', false, 'ScalingDisabled', message);
+      this.#setCondition('ScalingActive', false, 'ScalingDisabled', message);
       return this.#status(current, 0);
     }
     if (current > max) return this.#rescale(scale, max, 'Current number of replicas above Spec.MaxReplicas');
@@ -91,8 +91,8 @@ class AutoscalerSync {
     const wanted = await this.#wanted(scale);
     if (wanted === undefined) return this.#status(current, this.#object.status?.desiredReplicas ?? 0);
     const paced = pace(history, { current, desired: wanted.replicas, min, max, behavior, now });
-    this.#say('AbleToScale', true, paced.able.reason, paced.able.message);
-    this.#say('ScalingLimited', paced.isLimited, paced.limit.reason, paced.limit.message);
+    this.#setCondition('AbleToScale', true, paced.able.reason, paced.able.message);
+    this.#setCondition('ScalingLimited', paced.isLimited, paced.limit.reason, paced.limit.message);
     if (paced.replicas === current) return this.#status(current, current);
     const reason = wanted.replicas > current ? `${wanted.metric} above target` : 'All metrics below target';
     return this.#rescale(scale, paced.replicas, reason);
@@ -102,7 +102,7 @@ class AutoscalerSync {
    * Returns the largest size that a metric asks for. Undefined if too little is known; conditions and events then say
    * so.
    */
-  async #wanted(scale: Scale): Promise<Wanted | undefined> {
+  async #wanted(scale: Scale): Promise<DesiredReplicas | undefined> {
     const target = this.#target(scale);
     if (target === undefined) return undefined;
     const metrics = this.#object.spec.metrics ?? [];
@@ -127,12 +127,12 @@ class AutoscalerSync {
       const count = `${failures.length} invalid out of ${metrics.length}`;
       this.#warn('FailedComputeMetricsReplicas', `invalid metrics (${count}), first error is: ${first.inContext}`);
       const message = `the HPA was unable to compute the replica count: ${first.message}`;
-      this.#say('ScalingActive', false, first.reason, message);
+      this.#setCondition('ScalingActive', false, first.reason, message);
       return undefined;
     }
     if (most === undefined) return undefined;
     const message = `the HPA was able to successfully calculate a replica count from ${most.name}`;
-    this.#say('ScalingActive', true, 'ValidMetricFound', message);
+    this.#setCondition('ScalingActive', true, 'ValidMetricFound', message);
     return { replicas: most.replicas, metric: most.name };
   }
 
@@ -141,7 +141,7 @@ class AutoscalerSync {
     const text: string = scale.status?.selector ?? '';
     const refuse = (reason: string, message: string, event = reason): undefined => {
       this.#warn(event, message);
-      this.#say('ScalingActive', false, reason, message);
+      this.#setCondition('ScalingActive', false, reason, message);
     };
     if (text === '')
       return refuse('InvalidSelector', "the HPA target's scale is missing a selector", 'SelectorRequired');
@@ -184,11 +184,11 @@ class AutoscalerSync {
       const { message } = err as Error;
       this.#warn('FailedRescale', `${what}; error: ${message}`);
       const told = `the HPA controller was unable to update the target scale: ${message}`;
-      this.#say('AbleToScale', false, 'FailedUpdateScale', told);
+      this.#setCondition('AbleToScale', false, 'FailedUpdateScale', told);
       return this.#status(current, this.#object.status?.desiredReplicas ?? 0);
     }
     const told = `the HPA controller was able to update the target scale to ${replicas}`;
-    this.#say('AbleToScale', true, 'SucceededRescale', told);
+    this.#setCondition('AbleToScale', true, 'SucceededRescale', told);
     events.event(this.#object, 'Normal', 'SuccessfulRescale', what);
     history.change(replicas - current, now);
     return { ...this.#status(current, replicas), lastScaleTime: timeText(now) };
@@ -205,7 +205,7 @@ class AutoscalerSync {
     };
   }
 
-  #say(type: string, isTrue: boolean, reason: string, message: string): void {
+  #setCondition(type: string, isTrue: boolean, reason: string, message: string): void {
     const condition = { type, status: isTrue ? 'True' : 'False', reason, message };
     this.#conditions = withCondition(this.#conditions, condition, this.#parts.now);
   }

@@ -50,7 +50,7 @@ export function missingIndexes(job: Job, sum: Tally, busy: readonly Pod[], count
  * Returns the pods that an Indexed Job does not need: duplicates of an index, and pods whose index is done, failed or
  * invalid.
  */
-export function superfluous(job: Job, sum: Tally, active: readonly Pod[]): Pod[] {
+export function excessPods(job: Job, sum: Tally, active: readonly Pod[]): Pod[] {
   const seen = new Set<number>();
   return [...active].sort(byAge).filter((pod) => {
     const index = indexOf(pod);
@@ -62,7 +62,7 @@ export function superfluous(job: Job, sum: Tally, active: readonly Pod[]): Pod[]
 }
 
 /** Sorts pods by progress, the least first, for deletion. */
-export function worstFirst(pods: readonly Pod[]): Pod[] {
+export function leastProgressFirst(pods: readonly Pod[]): Pod[] {
   const rank = (pod: Pod) =>
     (pod.spec.nodeName ? 4 : 0) + (podPhase(pod) === 'Running' ? 2 : 0) + (isReady(pod) ? 1 : 0);
   return [...pods].sort((a, b) => rank(a) - rank(b) || -byAge(a, b));

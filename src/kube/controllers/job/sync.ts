@@ -10,7 +10,7 @@ import { sameStatus } from '../semantic-equality.js';
 import { Written } from '../written-objects.js';
 import type { Outcome } from './decide.js';
 import { backoffIn, deadlineIn, decide, wantedActive } from './decide.js';
-import { missingIndexes, newPod, superfluous, worstFirst } from './job-pods.js';
+import { excessPods, leastProgressFirst, missingIndexes, newPod } from './job-pods.js';
 import type { Tally } from './tally.js';
 import { isIndexed, isTracked, recentFailures, TRACKING, tally } from './tally.js';
 
@@ -68,7 +68,7 @@ export class JobSync {
       const { namespace = '' } = job.metadata;
       const written = await this.#context.client.resource(JOBS).update(namespace, changed, 'status');
       this.#jobs.put(written);
-      this.#tell(job, written);
+      this.#recordEvents(job, written);
     }
     await Promise.all(sum.release.map((pod) => this.release(pod)));
     const deadline = deadlineIn(changed, now);
@@ -110,9 +110,9 @@ export class JobSync {
     };
     if (job.spec.suspend === true) return remove(active);
     const wanted = wantedActive(job, sum, active.length);
-    const surplus = isIndexed(job) ? superfluous(job, sum, active) : [];
+    const surplus = isIndexed(job) ? excessPods(job, sum, active) : [];
     const rest = active.filter((pod) => !surplus.includes(pod));
-    surplus.push(...worstFirst(rest).slice(0, Math.max(0, rest.length - wanted)));
+    surplus.push(...leastProgressFirst(rest).slice(0, Math.max(0, rest.length - wanted)));
     if (surplus.length > 0) return remove(surplus.slice(0, BURST));
     // With podReplacementPolicy Failed, a terminating pod is replaced only when it has ended.
     const going = pods.filter((pod) => isTerminating(pod) && !isFinished(pod));
@@ -194,7 +194,7 @@ export class JobSync {
     return status;
   }
 
-  #tell(old: Job, job: Job): void {
+  #recordEvents(old: Job, job: Job): void {
     const turned = (type: string, status = 'True') =>
       conditionOf(job, type)?.status === status && conditionOf(old, type)?.status !== status;
     if (turned('Complete')) this.#recorder.event(job, 'Normal', 'Completed', 'Job completed');

@@ -10,7 +10,7 @@ import type { StartController } from '../../kit/index.js';
 import { keyOf, lookUp, NODES, on, orNull, PODS, runController, splitKey } from '../../kit/index.js';
 import { isTerminating } from '../pods.js';
 import { indexByNode, ON_NODE } from './index.js';
-import { staySeconds } from './taints.js';
+import { tolerationSecondsOf } from './taints.js';
 
 export const startTaintEviction: StartController = (context) => {
   const { clock, client } = context;
@@ -28,7 +28,7 @@ export const startTaintEviction: StartController = (context) => {
     if (pod === undefined || isTerminating(pod) || !pod.spec.nodeName) return undefined;
     const { uid = '' } = pod.metadata;
     const taints = taintsOf(nodes.get('', pod.spec.nodeName));
-    const stay = staySeconds(pod, taints);
+    const stay = tolerationSecondsOf(pod, taints);
     if (taints.length === 0 || stay === Number.POSITIVE_INFINITY) {
       if (since.delete(uid)) events.event(pod, 'Normal', 'TaintManagerEviction', `Cancelling deletion of Pod ${key}`);
       return undefined;

@@ -63,8 +63,8 @@ class NodeLifecycle {
         on(this.#nodes, (node, { old, isDeleted }) => {
           if (old !== undefined) return equalJson(factsOf(old), factsOf(node)) ? [] : ['nodes'];
           const { name } = node.metadata;
-          if (isDeleted) this.#tell(node, 'RemovingNode', `Removing Node ${name} from Controller`);
-          else this.#tell(node, 'RegisteredNode', `Registered Node ${name} in Controller`);
+          if (isDeleted) this.#recordEvent(node, 'RemovingNode', `Removing Node ${name} from Controller`);
+          else this.#recordEvent(node, 'RegisteredNode', `Registered Node ${name} in Controller`);
           return ['nodes'];
         }),
         reads(this.#leases),
@@ -74,7 +74,7 @@ class NodeLifecycle {
     });
   }
 
-  #tell(node: Node, reason: string, what: string): void {
+  #recordEvent(node: Node, reason: string, what: string): void {
     this.#events.event(node, 'Normal', reason, `Node ${node.metadata.name} event: ${what}`);
   }
 
@@ -88,7 +88,7 @@ class NodeLifecycle {
     const evict = nodes.some((node) => conditionOf(node, 'Ready')?.status === 'True');
     for (const node of nodes) {
       changes.push(await this.#quietly(node, () => this.#taint(node, evict)));
-      changes.push(await this.#quietly(node, () => this.#tellPods(node)));
+      changes.push(await this.#quietly(node, () => this.#markPodsNotReady(node)));
     }
     const names = new Set(before.map(({ metadata }) => metadata.name));
     for (const name of this.#signs.keys()) if (!names.has(name)) this.#signs.delete(name);
@@ -150,7 +150,7 @@ class NodeLifecycle {
   }
 
   /** Marks the pods of a node that is not ready as not ready, so that Services send them no traffic. */
-  async #tellPods(node: Node): Promise<void> {
+  async #markPodsNotReady(node: Node): Promise<void> {
     const { clock, client } = this.#context;
     const { name = '' } = node.metadata;
     const ready = conditionOf(node, 'Ready');

@@ -50,7 +50,7 @@ function isOurs(key: string, effect: string): boolean {
 }
 
 /** Returns how many seconds a pod tolerates the taints: Infinity if for ever, 0 if not at all. */
-export function staySeconds(pod: Pod, taints: readonly Taint[]): number {
+export function tolerationSecondsOf(pod: Pod, taints: readonly Taint[]): number {
   const tolerations = pod.spec.tolerations ?? [];
   let least = Number.POSITIVE_INFINITY;
   for (const taint of taints) {

@@ -12,7 +12,16 @@ import {
   STORAGE_CLASSES,
 } from '../../kit/index.js';
 import { writeStatus } from '../write-status.js';
-import { bestMatch, capacityOf, classOf, isFor, misfit, namesNoClass, requestOf, sizeOf } from './match.js';
+import {
+  bestMatch,
+  capacityOf,
+  classOf,
+  isFor,
+  lacksStorageClass,
+  mismatchReason,
+  requestOf,
+  sizeOf,
+} from './match.js';
 import { BOUND_BY, claimReference, isOurs, volumeFor } from './provision.js';
 
 const BIND_COMPLETED = 'pv.kubernetes.io/bind-completed';
@@ -40,12 +49,12 @@ export class ClaimBinder {
     const volume = this.#volume(wanted);
     if (volume === undefined) return this.#pend(claim);
     if (volume.spec.claimRef && !isFor(volume, claim)) {
-      this.#tell(claim, 'FailedBinding', `volume "${wanted}" already bound to a different claim.`);
+      this.#recordEvent(claim, 'FailedBinding', `volume "${wanted}" already bound to a different claim.`);
       return this.#pend(claim);
     }
-    const wrong = misfit(volume, claim);
+    const wrong = mismatchReason(volume, claim);
     if (wrong !== undefined) {
-      this.#tell(claim, 'VolumeMismatch', `Cannot bind to requested volume "${wanted}": ${wrong}`);
+      this.#recordEvent(claim, 'VolumeMismatch', `Cannot bind to requested volume "${wanted}": ${wrong}`);
       return this.#pend(claim);
     }
     return this.#bind(claim, volume);
@@ -55,7 +64,12 @@ export class ClaimBinder {
     return this.#context.informers.of(PERSISTENT_VOLUMES).get('', name);
   }
 
-  #tell(claim: PersistentVolumeClaim, reason: string, message: string, type: 'Normal' | 'Warning' = 'Warning'): void {
+  #recordEvent(
+    claim: PersistentVolumeClaim,
+    reason: string,
+    message: string,
+    type: 'Normal' | 'Warning' = 'Warning',
+  ): void {
     this.#events.event(claim, type, reason, message);
   }
 
@@ -79,21 +93,21 @@ export class ClaimBinder {
     const node = nodeName === undefined ? undefined : informers.of(NODES).get('', nodeName);
     const match = bestMatch(claim, candidates, node);
     if (match !== undefined) return this.#bind(claim, match);
-    if (namesNoClass(claim) && (await this.#giveDefault(claim))) return;
+    if (lacksStorageClass(claim) && (await this.#assignDefaultClass(claim))) return;
     if (isLater) {
       const what = 'waiting for first consumer to be created before binding';
-      this.#tell(claim, 'WaitForFirstConsumer', what, 'Normal');
+      this.#recordEvent(claim, 'WaitForFirstConsumer', what, 'Normal');
     } else if (className === '') {
       const what = 'no persistent volumes available for this claim and no storage class is set';
-      this.#tell(claim, 'FailedBinding', what, 'Normal');
+      this.#recordEvent(claim, 'FailedBinding', what, 'Normal');
     } else if (storageClass === undefined) {
-      this.#tell(claim, 'ProvisioningFailed', `storageclass.storage.k8s.io "${className}" not found`);
+      this.#recordEvent(claim, 'ProvisioningFailed', `storageclass.storage.k8s.io "${className}" not found`);
     } else return this.#provision(claim, storageClass);
     return this.#pend(claim);
   }
 
   /** Sets the default class if there was none when the claim was created. The update triggers another sync. */
-  async #giveDefault(claim: PersistentVolumeClaim): Promise<boolean> {
+  async #assignDefaultClass(claim: PersistentVolumeClaim): Promise<boolean> {
     const { client, informers } = this.#context;
     const marked = defaultAmong(informers.of(STORAGE_CLASSES).list(), DEFAULT_STORAGE_CLASS);
     if (marked === undefined) return false;
@@ -121,7 +135,7 @@ export class ClaimBinder {
         `Waiting for a volume to be created either by the external provisioner '${provisioner}' or manually by the ` +
         'system administrator. If volume creation is delayed, please verify that the provisioner is running and ' +
         'correctly registered.';
-      this.#tell(claim, 'ExternalProvisioning', what, 'Normal');
+      this.#recordEvent(claim, 'ExternalProvisioning', what, 'Normal');
       return this.#pend(claim);
     }
     // Our copy may lag. If the claim was bound and its volume is gone, a new empty volume would hide the loss of data.
@@ -131,7 +145,7 @@ export class ClaimBinder {
     try {
       const made = await client.resource(PERSISTENT_VOLUMES).create('', wanted);
       const what = `Successfully provisioned volume ${made.metadata.name}`;
-      this.#tell(claim, 'ProvisioningSucceeded', what, 'Normal');
+      this.#recordEvent(claim, 'ProvisioningSucceeded', what, 'Normal');
       await this.#bind(claim, made);
     } catch (err) {
       // An earlier attempt created it; the watch triggers another sync.
@@ -197,7 +211,7 @@ export class ClaimBinder {
   }
 
   async #lose(claim: PersistentVolumeClaim, message: string, reason = 'ClaimLost'): Promise<void> {
-    if (claim.status.phase !== 'Lost') this.#tell(claim, reason, message);
+    if (claim.status.phase !== 'Lost') this.#recordEvent(claim, reason, message);
     const { capacity: _, accessModes: __, ...rest } = claim.status;
     await this.#setStatus(claim, { ...rest, phase: 'Lost' });
   }

@@ -14,7 +14,7 @@ import {
   splitKey,
 } from '../../kit/index.js';
 import { ClaimBinder } from './claims.js';
-import { classOf, namesNoClass } from './match.js';
+import { classOf, lacksStorageClass } from './match.js';
 import { VolumeReclaimer } from './volumes.js';
 
 const NAME = 'persistentvolume-binder-controller';
@@ -56,7 +56,7 @@ export const startPersistentVolumes: StartController = (context) => {
         return isNew || (isFree && !isDeleted) ? [...keys, ...unbound()] : keys;
       }),
       on(classes, ({ metadata }, { isDeleted }) =>
-        isDeleted ? [] : unbound((claim) => classOf(claim) === metadata.name || namesNoClass(claim)),
+        isDeleted ? [] : unbound((claim) => classOf(claim) === metadata.name || lacksStorageClass(claim)),
       ),
       reads(context.informers.of(NODES)),
     ],

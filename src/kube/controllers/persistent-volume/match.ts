@@ -11,7 +11,7 @@ export function classOf(object: PersistentVolume | PersistentVolumeClaim): strin
 }
 
 /** Whether the claim leaves the class to the cluster. An empty name means no class. */
-export function namesNoClass({ metadata, spec }: PersistentVolumeClaim): boolean {
+export function lacksStorageClass({ metadata, spec }: PersistentVolumeClaim): boolean {
   return metadata.annotations?.[OLD_CLASS] === undefined && (spec?.storageClassName ?? null) === null;
 }
 
@@ -26,7 +26,7 @@ export function isFor(volume: PersistentVolume, claim: PersistentVolumeClaim): b
 }
 
 /** Returns why a volume does not suit the claim, or undefined if it does. */
-export function misfit(volume: PersistentVolume, claim: PersistentVolumeClaim): string | undefined {
+export function mismatchReason(volume: PersistentVolume, claim: PersistentVolumeClaim): string | undefined {
   if (!isLarge(volume, claim)) return 'requested PV is too small';
   if (classOf(volume) !== classOf(claim)) return 'storageClassName does not match';
   if (modeOf(volume) !== modeOf(claim)) return 'incompatible volumeMode';
@@ -46,11 +46,11 @@ export function bestMatch(
   for (const volume of volumes) {
     if (volume.metadata.deletionTimestamp !== undefined) continue;
     if (isFor(volume, claim)) {
-      if (misfit(volume, claim) === undefined) return volume;
+      if (mismatchReason(volume, claim) === undefined) return volume;
       continue;
     }
     if (volume.spec.claimRef || volume.status.phase !== 'Available') continue;
-    if (misfit(volume, claim) !== undefined || !isReachable(volume, node)) continue;
+    if (mismatchReason(volume, claim) !== undefined || !isReachable(volume, node)) continue;
     const { selector } = claim.spec;
     if (selector && !matchesLabels(labelSelectorOf(selector), volume.metadata.labels)) continue;
     if (best === undefined || compareQuantities(capacityOf(volume), capacityOf(best)) < 0) best = volume;

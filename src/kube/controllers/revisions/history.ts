@@ -8,7 +8,7 @@ import { CONTROLLER_REVISIONS, controllerOf, controllerRef, isAlreadyExists, orN
 import { Children } from '../children.js';
 import { contentHash } from '../pod-template-hash.js';
 import { byAge } from '../pods.js';
-import { sameMeaning, sorted } from '../semantic-equality.js';
+import { semanticallyEqual, sorted } from '../semantic-equality.js';
 
 /** Label of a pod with the hash of its revision. */
 export const REVISION_HASH = 'controller-revision-hash';
@@ -49,7 +49,7 @@ export class RevisionHistory {
     if (owner.metadata.deletionTimestamp !== undefined && last !== undefined) {
       return { update: last, all: known, collisions };
     }
-    const equal = known.filter((revision) => sameMeaning(revision.data, data)).at(-1);
+    const equal = known.filter((revision) => semanticallyEqual(revision.data, data)).at(-1);
     if (equal !== undefined && equal === last) return { update: equal, all: known, collisions };
     const number = narrowed(BigInt(last?.revision ?? 0) + 1n) as number;
     if (equal !== undefined) {
@@ -66,7 +66,7 @@ export class RevisionHistory {
         const other = await this.#client.get(namespace, draft.metadata.name ?? '');
         // An orphan is of this set while it is being deleted, or of an earlier one of its name.
         const isFree = (controllerOf(other)?.uid ?? owner.metadata.uid) === owner.metadata.uid;
-        if (isFree && sameMeaning(other.data, data)) return { update: other, all: [...known, other], collisions };
+        if (isFree && semanticallyEqual(other.data, data)) return { update: other, all: [...known, other], collisions };
         collisions = (collisions ?? 0) + 1;
       }
     }

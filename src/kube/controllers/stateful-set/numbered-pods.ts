@@ -38,7 +38,7 @@ export class NumberedPods {
       this.#failed(set, 'FailedCreate', `create Pod ${name} in StatefulSet ${set.metadata.name} failed error`, err);
       throw err;
     }
-    this.#told(set, 'SuccessfulCreate', `create Pod ${name} in StatefulSet ${set.metadata.name} successful`);
+    this.#recordEvent(set, 'SuccessfulCreate', `create Pod ${name} in StatefulSet ${set.metadata.name} successful`);
   }
 
   async delete(set: StatefulSet, pod: Pod): Promise<void> {
@@ -51,7 +51,7 @@ export class NumberedPods {
       this.#failed(set, 'FailedDelete', `delete Pod ${name} in StatefulSet ${set.metadata.name} failed error`, err);
       throw err;
     }
-    this.#told(set, 'SuccessfulDelete', `delete Pod ${name} in StatefulSet ${set.metadata.name} successful`);
+    this.#recordEvent(set, 'SuccessfulDelete', `delete Pod ${name} in StatefulSet ${set.metadata.name} successful`);
   }
 
   /** Restores missing labels and claims, and sets the owners of claims by the retention policy. */
@@ -100,7 +100,7 @@ export class NumberedPods {
         this.#failed(set, 'FailedCreate', `create Claim ${name} for ${where} failed error`, err);
         throw err;
       }
-      this.#told(set, 'SuccessfulCreate', `create Claim ${name} ${where} success`);
+      this.#recordEvent(set, 'SuccessfulCreate', `create Claim ${name} ${where} success`);
     }
   }
 
@@ -120,7 +120,7 @@ export class NumberedPods {
     }
   }
 
-  #told(set: StatefulSet, reason: string, message: string): void {
+  #recordEvent(set: StatefulSet, reason: string, message: string): void {
     this.#recorder.event(set, 'Normal', reason, message);
   }
 

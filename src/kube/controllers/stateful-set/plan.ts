@@ -46,10 +46,10 @@ export function plan(input: PlanInput): Step[] {
     .filter(([ordinal]) => ordinal < start || ordinal >= start + count)
     .sort(([a], [b]) => b - a)
     .map(([, pod]) => pod);
-  const well = (pod: Pod) => isRunningAndReady(pod) && !isTerminating(pod);
-  const available = (pod: Pod) => well(pod) && isAvailable(pod, set.spec.minReadySeconds, now);
-  const firstUnwell = [...kept.filter((pod) => pod !== undefined), ...[...condemned].reverse()].find(
-    (pod) => !well(pod),
+  const isHealthy = (pod: Pod) => isRunningAndReady(pod) && !isTerminating(pod);
+  const available = (pod: Pod) => isHealthy(pod) && isAvailable(pod, set.spec.minReadySeconds, now);
+  const firstUnhealthy = [...kept.filter((pod) => pod !== undefined), ...[...condemned].reverse()].find(
+    (pod) => !isHealthy(pod),
   );
 
   for (const [i, pod] of kept.entries()) {
@@ -78,7 +78,7 @@ export function plan(input: PlanInput): Step[] {
       continue;
     }
     // An unavailable pod blocks the deletion of others, but the first unhealthy one may be deleted itself.
-    if (monotonic && !available(pod) && pod !== firstUnwell) return steps;
+    if (monotonic && !available(pod) && pod !== firstUnhealthy) return steps;
     steps.push({ do: 'delete', pod });
     if (monotonic) return steps;
   }

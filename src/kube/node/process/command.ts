@@ -7,11 +7,11 @@ import { join, relative } from 'node:path';
 import { TOOLS_PATH } from './machine.js';
 import { quote } from './shell.js';
 import type { User } from './user.js';
-import { userWords } from './user.js';
+import { setprivArgs } from './user.js';
 import { MACHINE } from './view.js';
 import { ROOT_FD } from './view-script.js';
 
-export interface Surroundings extends User {
+export interface CommandContext extends User {
   /** Created if missing. */
   readonly workingDir: string;
   readonly env: Readonly<Record<string, string>>;
@@ -28,7 +28,7 @@ export function toolsDir(dir: string): string {
 }
 
 /** Environment of the tools. */
-export function toolsEnv(env: Surroundings['env'], hasView: boolean): Record<string, string> {
+export function toolsEnv(env: CommandContext['env'], hasView: boolean): Record<string, string> {
   const lines = Object.entries(env).map(([name, value]) => `${name}=${value}`);
   // A pod may have mounted something else over the tools that run in its view.
   const path = hasView ? `${TOOLS_PATH.replace(/(^|:)/g, `$1${MACHINE}`)}:${TOOLS_PATH}` : TOOLS_PATH;
@@ -44,7 +44,7 @@ export function toolsEnv(env: Surroundings['env'], hasView: boolean): Record<str
  * @param dir folder of the run; without a view the tools must start in `toolsDir(dir)`
  * @param isFirst for the container's own process, which reports to descriptor 3 as the launch script describes
  */
-export function commandWords(setting: Surroundings, dir: string, hasView: boolean, isFirst: boolean): string[] {
+export function commandArgs(setting: CommandContext, dir: string, hasView: boolean, isFirst: boolean): string[] {
   const { workingDir, env } = setting;
   const report = isFirst ? '>&3' : '>&2';
   // Another user may have no way through the folders above the run's.
@@ -77,17 +77,17 @@ export function commandWords(setting: Surroundings, dir: string, hasView: boolea
     '[ -z "$keel_odd" ] || eval "exec \\"\\$keel_env\\" -- $keel_odd \\"\\$@\\""',
     'exec "$@"',
   ];
-  return [...(hasView ? viewWords(setting) : userWords(setting)), 'sh', '-c', script.join('\n'), 'sh'];
+  return [...(hasView ? viewWords(setting) : setprivArgs(setting)), 'sh', '-c', script.join('\n'), 'sh'];
 }
 
 /** Prefix that runs a command in the view at ROOT_FD, as the user. */
 function viewWords({ uid, ...rest }: User): string[] {
   const enter = ['unshare', `--root=/proc/self/fd/${ROOT_FD}`, ...(uid === undefined ? [] : [`--setuid=${uid}`]), '--'];
-  if (rest.capabilities === undefined) return [...userWords(rest), ...enter];
+  if (rest.capabilities === undefined) return [...setprivArgs(rest), ...enter];
   // Root keeps inheritable capabilities beyond its bounding set. Other users get nothing from them.
   const needed = (sign: string): string[] => {
     const names = ['sys_chroot', ...(uid === undefined ? [] : ['setuid'])];
     return ['setpriv', `--inh-caps=${names.map((name) => sign + name).join(',')}`, '--'];
   };
-  return [...needed('+'), ...userWords(rest), ...enter, ...needed('-')];
+  return [...needed('+'), ...setprivArgs(rest), ...enter, ...needed('-')];
 }

@@ -14,7 +14,7 @@ import type { Launch } from './launch-script.js';
 import { launchScript, TERMINAL_SCRIPT } from './launch-script.js';
 import { LogFile, lastOf } from './log-file.js';
 import type { Namespaces } from './machine.js';
-import { beganAt, isAlive, markedBy } from './processes.js';
+import { isAlive, pidsWithEnv, startTimeOf } from './processes.js';
 import type { User } from './user.js';
 import { ROOT_FD } from './view-script.js';
 
@@ -130,7 +130,7 @@ export class ContainerRun implements RunningContainer {
       const record = {
         ...settings,
         pid,
-        began: beganAt(pid),
+        began: startTimeOf(pid),
         group,
         startedAt: now(),
         hasView,
@@ -163,7 +163,7 @@ export class ContainerRun implements RunningContainer {
     if (record === null || !existsSync(join(dir, 'log'))) return null;
     const run = new ContainerRun(dir, record, now);
     // After a reboot the ids may belong to other processes.
-    run.#isLost = beganAt(record.pid) !== record.began;
+    run.#isLost = startTimeOf(record.pid) !== record.began;
     if (record.stdin) run.stdin = reopenInput(dir);
     run.#check();
     return run;
@@ -227,7 +227,7 @@ export class ContainerRun implements RunningContainer {
     if (this.record.hasView) return;
     // Without /proc only their process group is known.
     if (process.platform !== 'linux' && !this.#isLost) signal(-this.record.group, 'SIGKILL');
-    for (const pid of markedBy(`${CONTAINER_MARK}=${this.id}`)) signal(pid, 'SIGKILL');
+    for (const pid of pidsWithEnv(`${CONTAINER_MARK}=${this.id}`)) signal(pid, 'SIGKILL');
   }
 
   #message(exitCode: number): string {

@@ -3,7 +3,7 @@
  */
 
 import type { Container, Pod, ResourceFieldSelector } from '../../api/api-types.js';
-import { getMember } from '../../api/json-value.js';
+import { getOwn } from '../../api/json-value.js';
 import { parseQuantity } from '../../api/quantity.js';
 import type { ControllerContext } from '../../kit/index.js';
 import { NODES, orNull } from '../../kit/index.js';
@@ -30,8 +30,8 @@ const FIELDS: Readonly<Record<string, (pod: Pod, addresses: PodAddresses) => str
 /** @throws Error for an unsupported path */
 export function fieldValue(pod: Pod, path: string, addresses: PodAddresses): string {
   const [, map, key = ''] = /^metadata\.(labels|annotations)\['(.*)'\]$/.exec(path) ?? [];
-  if (map !== undefined) return getMember(pod.metadata[map as 'labels' | 'annotations'], key) ?? '';
-  const read = getMember(FIELDS, path);
+  if (map !== undefined) return getOwn(pod.metadata[map as 'labels' | 'annotations'], key) ?? '';
+  const read = getOwn(FIELDS, path);
   if (read === undefined) throw new Error(`unsupported fieldPath: ${path}`);
   return read(pod, addresses) ?? '';
 }

@@ -3,7 +3,7 @@
  * its settings are changed to point there.
  */
 import { lstat, rm, symlink } from 'node:fs/promises';
-import { outerOf, placeInside } from './mount-points.js';
+import { enclosingMount, placeInside } from './mount-points.js';
 import type { Mount } from './view.js';
 import { inOrder } from './view.js';
 
@@ -12,7 +12,7 @@ export const ROOT_VARIABLE = 'KEEL_CONTAINER_ROOT';
 export async function layMounts(root: string, mounts: readonly Mount[]): Promise<void> {
   const laid: Mount[] = [{ path: '', source: root, readOnly: false }];
   for (const mount of inOrder(mounts)) {
-    await placeInside(outerOf(mount.path, laid)!, mount.path, async (place) => {
+    await placeInside(enclosingMount(mount.path, laid)!, mount.path, async (place) => {
       // A mount inside another one may exist from an earlier run.
       const before = await lstat(place).catch(() => null);
       if (before?.isSymbolicLink() === true) await rm(place);
@@ -23,7 +23,7 @@ export async function layMounts(root: string, mounts: readonly Mount[]): Promise
 }
 
 /** Changes paths of mounts at the start of words to their place below `root`. */
-export function pointed(text: string, root: string, paths: readonly string[]): string {
+export function rewriteMountPaths(text: string, root: string, paths: readonly string[]): string {
   const known = paths.filter((path) => path !== '/').sort((a, b) => b.length - a.length);
   if (known.length === 0) return text;
   const escaped = known.map((path) => path.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));

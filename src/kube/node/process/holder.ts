@@ -1,10 +1,10 @@
 /** Processes that only keep namespaces alive. Like containers, they go on when this process is killed. */
 import { spawn } from 'node:child_process';
 import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
-import { enterShared, TOOLS_PATH } from './machine.js';
-import { beganAt, isAlive } from './processes.js';
+import { nsenterArgs, TOOLS_PATH } from './machine.js';
+import { isAlive, startTimeOf } from './processes.js';
 
-interface Recorded {
+interface HolderRecord {
   readonly pid: number;
   readonly began: string;
 }
@@ -13,7 +13,7 @@ export class Holder {
   readonly pid: number;
   readonly #began: string;
 
-  private constructor({ pid, began }: Recorded) {
+  private constructor({ pid, began }: HolderRecord) {
     this.pid = pid;
     this.#began = began;
   }
@@ -34,7 +34,7 @@ export class Holder {
     // `sleep infinity` is not known everywhere.
     const body = `set -e\n${script}\necho ok >&2\nexec sleep 2147483647 2>/dev/null`;
     const pid = await runScript(['unshare', ...kinds, 'sh', '-c', body]);
-    const record = { pid, began: beganAt(pid) };
+    const record = { pid, began: startTimeOf(pid) };
     writeFileSync(file, JSON.stringify(record), { mode: 0o600 });
     return new Holder(record);
   }
@@ -42,7 +42,7 @@ export class Holder {
   /** @returns null if the file names none that is alive */
   static find(file: string): Holder | null {
     try {
-      const record = JSON.parse(readFileSync(file, 'utf8')) as Recorded;
+      const record = JSON.parse(readFileSync(file, 'utf8')) as HolderRecord;
       return isAlive(record.pid, record.began) ? new Holder(record) : null;
     } catch {
       return null;
@@ -60,7 +60,7 @@ export class Holder {
 
   /** Runs a script in the namespaces. @throws Error with its messages */
   async run(script: string): Promise<void> {
-    await runScript([...enterShared(this.pid), 'sh', '-c', `set -e\n${script}\necho ok >&2`]);
+    await runScript([...nsenterArgs(this.pid), 'sh', '-c', `set -e\n${script}\necho ok >&2`]);
   }
 
   /** Ends it, and with the last process in them its namespaces. */

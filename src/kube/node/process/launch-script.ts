@@ -3,11 +3,11 @@
  * file, where a restarted kubelet finds it. It keeps the node's rights and root folder. Descriptor 3 gets its process
  * id outside of the namespace, then errors, or `ok` once the container runs.
  */
-import type { Surroundings } from './command.js';
-import { commandWords } from './command.js';
+import type { CommandContext } from './command.js';
+import { commandArgs } from './command.js';
 import { quote, quoteAll } from './shell.js';
 
-export interface Launch extends Surroundings {
+export interface Launch extends CommandContext {
   /** Folder of this run, with the log, the exit status and our own files. */
   readonly dir: string;
   /** Commands that create the view; null if the container sees the machine as it is. */
@@ -37,7 +37,7 @@ export function launchScript(launch: Launch): string {
     'set +e',
     // A trap lets the shell survive the signal. The program that it starts has no trap.
     'trap : HUP INT QUIT TERM USR1 USR2 ALRM PIPE',
-    `(exec ${quoteAll([...terminal, ...commandWords(launch, dir, view !== null, true)])} "$@")`,
+    `(exec ${quoteAll([...terminal, ...commandArgs(launch, dir, view !== null, true)])} "$@")`,
     `echo $? >${quote(`${dir}/exit.new`)}`,
     `mv ${quote(`${dir}/exit.new`)} ${quote(`${dir}/exit`)}`,
   );

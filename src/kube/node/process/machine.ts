@@ -85,12 +85,12 @@ export function findNamespaces(): Namespaces | null {
   return {
     // Later mounts of the machine appear in the pod as well.
     shared: isRoot ? ['--mount', '--propagation', 'slave'] : null,
-    create: (holder) => [...(holder === null ? [] : enterShared(holder)), ...own],
+    create: (holder) => [...(holder === null ? [] : nsenterArgs(holder)), ...own],
     enter: (pid) => ['nsenter', '--target', String(pid), ...into, '--root=/', '--wd=/'],
   };
 }
 
 /** Prefix that runs a command in the namespaces which the containers of a pod share. */
-export function enterShared(holder: number): readonly string[] {
+export function nsenterArgs(holder: number): readonly string[] {
   return ['nsenter', '--target', String(holder), '--mount', '--net', '--ipc'];
 }

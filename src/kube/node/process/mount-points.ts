@@ -2,11 +2,11 @@
 import type { BigIntStats } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path/posix';
-import { identityOf, pinned, pinnedBelow, unlessThere } from './pinned.js';
+import { identityOf, ignoreExists, pinned, pinnedBelow } from './pinned.js';
 import type { Mount } from './view.js';
 
 /** Innermost mount around a path. @param mounts sorted by path */
-export function outerOf(path: string, mounts: readonly Mount[]): Mount | undefined {
+export function enclosingMount(path: string, mounts: readonly Mount[]): Mount | undefined {
   return mounts.findLast((outer) => path.startsWith(`${outer.path}/`));
 }
 
@@ -24,5 +24,5 @@ export async function placeInside(outer: Mount, path: string, make: (place: stri
 
 /** Creates a file or folder unless the name exists, be it as a link. */
 export async function createEmpty(place: string, isFile: boolean): Promise<void> {
-  await (isFile ? writeFile(place, '', { flag: 'wx' }) : mkdir(place)).catch(unlessThere);
+  await (isFile ? writeFile(place, '', { flag: 'wx' }) : mkdir(place)).catch(ignoreExists);
 }

@@ -7,10 +7,10 @@ import { lstat, mkdir, open } from 'node:fs/promises';
 const O_PATH = 0o10000000;
 
 /** @param path leads to the file for as long as the call lasts */
-type Use<T> = (path: string, stats: BigIntStats) => Promise<T>;
+type PinnedCallback<T> = (path: string, stats: BigIntStats) => Promise<T>;
 
 /** Holds on to a file, whatever is renamed meanwhile (on Linux). A link at the end of the path is not followed. */
-export async function pinned<T>(path: string, use: Use<T>): Promise<T> {
+export async function pinned<T>(path: string, use: PinnedCallback<T>): Promise<T> {
   if (process.platform !== 'linux') return use(path, await lstat(path, { bigint: true }));
   const handle = await open(path, O_PATH | constants.O_NOFOLLOW);
   try {
@@ -25,12 +25,16 @@ export async function pinned<T>(path: string, use: Use<T>): Promise<T> {
  * @param folder its own path must be out of the reach of pods, or be pinned
  * @returns undefined, without a call of `use`, if one of the names is a link
  */
-export function pinnedBelow<T>(folder: string, names: readonly string[], use: Use<T>): Promise<T | undefined> {
+export function pinnedBelow<T>(
+  folder: string,
+  names: readonly string[],
+  use: PinnedCallback<T>,
+): Promise<T | undefined> {
   const descend = (path: string, [name, ...rest]: readonly string[]): Promise<T | undefined> =>
     pinned(path, async (here, stats) => {
       if (stats.isSymbolicLink()) return undefined;
       if (name === undefined) return use(here, stats);
-      await mkdir(`${here}/${name}`).catch(unlessThere);
+      await mkdir(`${here}/${name}`).catch(ignoreExists);
       return descend(`${here}/${name}`, rest);
     });
   return descend(`${folder}/.`, names);
@@ -41,6 +45,6 @@ export function identityOf({ dev, ino }: BigIntStats): string {
   return `${dev}:${ino}`;
 }
 
-export function unlessThere(err: NodeJS.ErrnoException): void {
+export function ignoreExists(err: NodeJS.ErrnoException): void {
   if (err.code !== 'EEXIST') throw err;
 }

@@ -20,7 +20,7 @@ import type {
   Runtime,
   StartRequest,
 } from '../runtime.js';
-import { neverPulled, RuntimeError } from '../runtime.js';
+import { neverPullError, RuntimeError } from '../runtime.js';
 import type { ContainerAccess } from './container-access.js';
 import { namedPorts } from './container-access.js';
 import { ContainerRun, recordOf } from './container-run.js';
@@ -337,7 +337,7 @@ export class ProcessRuntime implements Runtime {
       throw new RuntimeError('ErrImagePull', (err as Error).message);
     }
     if (found !== null) return found;
-    if (imagePullPolicy === 'Never') throw neverPulled(image);
+    if (imagePullPolicy === 'Never') throw neverPullError(image);
     throw new RuntimeError('ErrImagePull', `${image}: not found: ${images.advice(image)}`);
   }
 

@@ -41,7 +41,7 @@ export function processFacts(pid: number): ProcessFacts | null {
 }
 
 /** Start time as text, which differs for two processes with one id; '' if there is no such process. */
-export function beganAt(pid: number): string {
+export function startTimeOf(pid: number): string {
   const facts = processFacts(pid);
   if (facts !== null || process.platform === 'linux') return facts?.began ?? '';
   return spawnSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8' }).stdout?.trim() ?? '';
@@ -85,7 +85,7 @@ export function familyOf(pid: number, all: readonly ProcessFacts[]): ProcessFact
 }
 
 /** Processes that were started with this line in their environment, as far as we may read it; none without /proc. */
-export function markedBy(line: string): number[] {
+export function pidsWithEnv(line: string): number[] {
   return allProcesses()
     .map(({ pid }) => pid)
     .filter((pid) => {

@@ -10,7 +10,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { AgentCommand, AgentSession } from '../../apiserver/http/index.js';
-import { commandWords, toolsDir, toolsEnv } from './command.js';
+import { commandArgs, toolsDir, toolsEnv } from './command.js';
 import type { CommandOutcome } from './container-access.js';
 import type { ContainerRun } from './container-run.js';
 import { TERMINAL_SCRIPT } from './launch-script.js';
@@ -32,7 +32,7 @@ export function execIn(run: ContainerRun, namespaces: Namespaces | null, command
       ...(hasView ? (namespaces?.enter(pid) ?? []) : []),
       // Start the terminal inside, so that a shell sees the other processes on it.
       ...(terminal?.words ?? []),
-      ...commandWords({ ...run.record, env }, run.dir, hasView, false),
+      ...commandArgs({ ...run.record, env }, run.dir, hasView, false),
       ...command.command,
     ];
     child = spawn(program, args, {

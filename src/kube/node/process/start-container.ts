@@ -11,12 +11,12 @@ import { CONTAINER_MARK, toolsDir } from './command.js';
 import { hostsFile, imageMounts, ownFolders, programMount, volumeMounts, withImageEnv } from './container-plan.js';
 import { ContainerRun } from './container-run.js';
 import { environmentOf, expandAll, hostnameOf } from './environment.js';
-import { layMounts, pointed, ROOT_VARIABLE } from './folder-view.js';
+import { layMounts, ROOT_VARIABLE, rewriteMountPaths } from './folder-view.js';
 import type { Image } from './images.js';
 import { commandOf } from './images.js';
 import type { Namespaces } from './machine.js';
 import { MACHINE_FILES } from './machine.js';
-import { createEmpty, outerOf, placeInside } from './mount-points.js';
+import { createEmpty, enclosingMount, placeInside } from './mount-points.js';
 import { withPodNet } from './network/pod-net.js';
 import { userOf } from './user.js';
 import type { Mount } from './view.js';
@@ -49,7 +49,7 @@ export interface ContainerPlace {
 }
 
 /** Command of a container, and the surroundings in which it runs. */
-interface Setting {
+interface CommandSetup {
   readonly command: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly workingDir: string;
@@ -126,10 +126,10 @@ export async function startContainer(
 }
 
 async function inView(
-  raw: Omit<Setting, 'view'>,
+  raw: Omit<CommandSetup, 'view'>,
   mounts: readonly Mount[],
   { root, isReadOnly, holder }: { root: string; isReadOnly: boolean; holder: number | null },
-): Promise<Setting> {
+): Promise<CommandSetup> {
   const workingDir = clean(raw.workingDir);
   const view = planView(mounts, [workingDir], MACHINE_FILES);
   // Volumes in memory exist only in the holder's namespace.
@@ -137,7 +137,7 @@ async function inView(
     holder === null ? one : { ...one, source: `/proc/${holder}/root${one.source}` },
   );
   for (const { path, source } of [...seen, { path: workingDir, source: '/' }]) {
-    const outer = outerOf(path, seen);
+    const outer = enclosingMount(path, seen);
     if (outer !== undefined)
       await placeInside(outer, path, (place) => createEmpty(place, MACHINE_FILES.kind(source) === 'file'));
   }
@@ -145,11 +145,11 @@ async function inView(
 }
 
 async function inFolder(
-  { command, env, workingDir }: Omit<Setting, 'view'>,
+  { command, env, workingDir }: Omit<CommandSetup, 'view'>,
   mounts: readonly Mount[],
   root: string,
   id: string,
-): Promise<Setting> {
+): Promise<CommandSetup> {
   if (/\s/.test(root)) {
     // Paths in commands are changed as text, and shells would split them at spaces.
     const message = `--data-dir needs a path without spaces on this machine: mounts lie below it, at ${root}`;
@@ -157,7 +157,7 @@ async function inFolder(
   }
   await layMounts(root, mounts);
   const paths = mounts.map(({ path }) => path);
-  const here = (text: string): string => pointed(text, root, paths);
+  const here = (text: string): string => rewriteMountPaths(text, root, paths);
   const isThere = here(workingDir) === workingDir && MACHINE_FILES.kind(workingDir) === 'folder';
   return {
     command: command.map(here),

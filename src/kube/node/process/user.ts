@@ -75,7 +75,7 @@ function limitsOf({ securityContext = {} }: Container): User {
 }
 
 /** Prefix of a command that runs it as the user. */
-export function userWords({ uid, gid, groups, capabilities, isConfined }: User): string[] {
+export function setprivArgs({ uid, gid, groups, capabilities, isConfined }: User): string[] {
   const isOther = uid !== undefined || gid !== undefined;
   const options = [
     ...(groups !== undefined ? [`--groups=${groups.join(',')}`] : isOther ? ['--clear-groups'] : []),

@@ -1,5 +1,5 @@
 import type { KubeClock } from '../../kit/index.js';
-import { LogBook } from '../log-book.js';
+import { LogBuffer } from '../log-book.js';
 import type { Exit, RunningContainer } from '../runtime.js';
 import type { SimRules } from './rules.js';
 import { playSteps } from './sim-command.js';
@@ -11,7 +11,7 @@ export class SimContainer implements RunningContainer {
   readonly id: string;
   readonly startedAt: number;
   readonly exited: Promise<Exit>;
-  readonly log = new LogBook();
+  readonly log = new LogBuffer();
   /** Current rules: annotations may change during the run. */
   readonly rules: () => SimRules;
   readonly #clock: KubeClock;

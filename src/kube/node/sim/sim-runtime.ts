@@ -4,7 +4,7 @@ import { secondsToMs } from '../../api/encoding/whole-json.js';
 import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession } from '../../apiserver/http/index.js';
 import type { KubeClock } from '../../kit/index.js';
 import { sleep } from '../../kit/index.js';
-import type { LogBook } from '../log-book.js';
+import type { LogBuffer } from '../log-book.js';
 import type { PodIps } from '../pod-ips.js';
 import type {
   ContainerUsage,
@@ -15,7 +15,7 @@ import type {
   Runtime,
   StartRequest,
 } from '../runtime.js';
-import { neverPulled, RuntimeError } from '../runtime.js';
+import { neverPullError, RuntimeError } from '../runtime.js';
 import type { SimRules } from './rules.js';
 import { rulesOf, setsReadiness } from './rules.js';
 import { SimContainer } from './sim-container.js';
@@ -23,7 +23,7 @@ import { attachSimulated, runSimulated } from './sim-session.js';
 
 interface SimPod {
   pod: Pod;
-  readonly containers: Map<string, { readonly current: SimContainer; readonly previous: LogBook | undefined }>;
+  readonly containers: Map<string, { readonly current: SimContainer; readonly previous: LogBuffer | undefined }>;
 }
 
 /** Readiness by the pod's annotations, for a container that has no probe. */
@@ -62,7 +62,7 @@ export class SimRuntime implements Runtime {
     if (rules.pullError === null && present && container.imagePullPolicy !== 'Always') {
       return { imageId: imageId(image), sizeBytes: 0, present: true };
     }
-    if (container.imagePullPolicy === 'Never' && !present) throw neverPulled(image);
+    if (container.imagePullPolicy === 'Never' && !present) throw neverPullError(image);
     if (rules.pullDelayMs > 0) await sleep(this.#clock, rules.pullDelayMs);
     if (rules.pullError !== null) throw new RuntimeError('ErrImagePull', rules.pullError);
     this.#images.add(image);

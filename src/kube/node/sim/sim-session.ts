@@ -2,7 +2,7 @@
 import { PassThrough } from 'node:stream';
 import type { AgentCommand, AgentSession } from '../../apiserver/http/index.js';
 import type { KubeClock } from '../../kit/index.js';
-import type { LogBook } from '../log-book.js';
+import type { LogBuffer } from '../log-book.js';
 import { playSteps, stepsOf } from './sim-command.js';
 
 /** Exit code of a shell for an unknown command. */
@@ -32,7 +32,7 @@ export function runSimulated(clock: KubeClock, { command, stdin, tty }: AgentCom
 
 /** Attaches to the container's output from now on. @param exitStatus of the container */
 export function attachSimulated(
-  book: LogBook,
+  book: LogBuffer,
   exitStatus: Promise<number>,
   { stdin, tty }: AgentCommand,
 ): AgentSession {

@@ -1,4 +1,4 @@
-import { getMember } from '../../api/json-value.js';
+import { getOwn } from '../../api/json-value.js';
 import { matchesLabels } from '../../api/selectors/selectors.js';
 import { NAMESPACES } from '../../kit/index.js';
 import type { Snapshot } from '../cache.js';
@@ -85,7 +85,7 @@ export const interPodPreference: ScorePlugin = {
 
 /** Topology domain of a node, as `label=value`. */
 function domainOf({ labels }: NodeInfo, topologyKey: string): string | null {
-  const value = getMember(labels, topologyKey);
+  const value = getOwn(labels, topologyKey);
   return value === undefined ? null : `${topologyKey}=${value}`;
 }
 

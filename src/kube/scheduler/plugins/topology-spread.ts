@@ -1,4 +1,4 @@
-import { getMember } from '../../api/json-value.js';
+import { getOwn } from '../../api/json-value.js';
 import type { LabelSelector } from '../../api/selectors/selectors.js';
 import { labelSelectorOf, labelSelectorOfMap, matchesLabels } from '../../api/selectors/selectors.js';
 import { isTolerated, SERVICES, tolerationsOf, wantsNode } from '../../kit/index.js';
@@ -36,7 +36,7 @@ export const topologySpread: FilterPlugin = {
     );
     return (node) => {
       for (const [i, constraint] of constraints.entries()) {
-        const value = getMember(node.labels, constraint.topologyKey);
+        const value = getOwn(node.labels, constraint.topologyKey);
         if (value === undefined) return MISSING;
         const self = matchesLabels(constraint.selector, pod.labels) ? 1 : 0;
         const found = counts[i]?.get(value) ?? 0;
@@ -61,7 +61,7 @@ export const topologyPreference: ScorePlugin = {
       // The more domains, the more each pod counts.
       const weight = Math.log(counts.size + 2);
       nodes.forEach((node, i) => {
-        const value = getMember(node.labels, constraint.topologyKey);
+        const value = getOwn(node.labels, constraint.topologyKey);
         const found = value === undefined ? Number.POSITIVE_INFINITY : (counts.get(value) ?? 0);
         sums[i] = (sums[i] as number) + found * weight + (constraint.maxSkew - 1);
       });
@@ -93,7 +93,7 @@ function constraintsOf(pod: PodInfo, when: string): Constraint[] {
 
 /** Adds the pod's own values of the matchLabelKeys labels to the selector. */
 function withKeys(selector: LabelSelector, keys: readonly string[] | undefined, pod: PodInfo): LabelSelector {
-  const more = (keys ?? []).filter((key) => getMember(pod.labels, key) !== undefined);
+  const more = (keys ?? []).filter((key) => getOwn(pod.labels, key) !== undefined);
   if (more.length === 0) return selector;
   const requirements = more.map((key) => ({ key, operator: 'In' as const, values: [pod.labels[key] as string] }));
   return { ...selector, requirements: [...selector.requirements, ...requirements] };
@@ -109,9 +109,7 @@ function usual(pod: PodInfo, snapshot: Snapshot): Constraint[] {
     { topologyKey: 'kubernetes.io/hostname', maxSkew: 3, ...common },
     { topologyKey: 'topology.kubernetes.io/zone', maxSkew: 5, ...common },
   ];
-  return all.filter(({ topologyKey }) =>
-    snapshot.nodes.some((node) => getMember(node.labels, topologyKey) !== undefined),
-  );
+  return all.filter(({ topologyKey }) => snapshot.nodes.some((node) => getOwn(node.labels, topologyKey) !== undefined));
 }
 
 /**
@@ -127,8 +125,8 @@ function countPods(
   const counts = new Map<string, number>();
   const tolerations = tolerationsOf(pod.pod);
   for (const node of nodes) {
-    const value = getMember(node.labels, constraint.topologyKey);
-    if (value === undefined || all.some((one) => getMember(node.labels, one.topologyKey) === undefined)) continue;
+    const value = getOwn(node.labels, constraint.topologyKey);
+    if (value === undefined || all.some((one) => getOwn(node.labels, one.topologyKey) === undefined)) continue;
     if (constraint.honoursAffinity && !wantsNode(pod.pod, node.node)) continue;
     if (constraint.honoursTaints) {
       const barred = node.taints.some((t) => t.effect !== 'PreferNoSchedule' && !isTolerated(tolerations, t));

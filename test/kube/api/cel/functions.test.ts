@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { functions, takes } from '../../../../src/kube/api/cel/functions/index.js';
+import { acceptsArgs, functions } from '../../../../src/kube/api/cel/functions/index.js';
 import type { Value } from '../../../../src/kube/api/cel/index.js';
 import { CostExceeded, fromJson, Optional } from '../../../../src/kube/api/cel/index.js';
 import { Meter } from '../../../../src/kube/api/cel/run.js';
-import { kindOf, MadeMap, Span, Time, TypeValue, Uint } from '../../../../src/kube/api/cel/values.js';
+import { ComputedMap, kindOf, Span, Time, TypeValue, Uint } from '../../../../src/kube/api/cel/values.js';
 import { check } from '../../../support/fc.js';
 
 const texts = fc.oneof(
@@ -41,7 +41,7 @@ const values: fc.Arbitrary<Value> = fc.oneof(
   scalars.map((value) => new Optional(value)),
   fc.constant(Optional.NONE),
   scalars.map((value) => {
-    const map = new MadeMap();
+    const map = new ComputedMap();
     map.add('a', value);
     return map;
   }),
@@ -56,7 +56,7 @@ test('no CEL function throws, whatever its arguments', () => {
   check(
     fc.property(fc.constantFrom(...all), fc.array(values, { minLength: 3, maxLength: 3 }), (overload, given) => {
       const args = overload.params.map(({ kind }, i) => made.get(kind) ?? given[i]!);
-      if (!takes(overload, args)) return;
+      if (!acceptsArgs(overload, args)) return;
       const meter = new Meter(1_000_000);
       try {
         const result = overload.call(...args, meter);

@@ -158,9 +158,9 @@ describe('a request body is refused', () => {
     expect(why(`{"kind":"Deployment","x":[${'[],'.repeat(200_000)}0]}`)).toContain(
       'more than 200000 lists and objects',
     );
-    const members = (count: number) => Array.from({ length: count }, (_, i) => `"${i}":0`).join();
-    expect(why(`{"kind":"Deployment",${members(50_000)}}`)).toContain('more than 50000 members in one object');
-    expect(why(`{"kind":"Deployment","x":[{${members(40_000)}},{${members(40_000)}}]}`)).toContain('unknown field "x"');
+    const fields = (count: number) => Array.from({ length: count }, (_, i) => `"${i}":0`).join();
+    expect(why(`{"kind":"Deployment",${fields(50_000)}}`)).toContain('more than 50000 members in one object');
+    expect(why(`{"kind":"Deployment","x":[{${fields(40_000)}},{${fields(40_000)}}]}`)).toContain('unknown field "x"');
     expect(why(`{"kind":"Deployment","x":"${'[{\\"'.repeat(200_000)}"}`)).toContain('unknown field "x"');
   });
 

@@ -305,7 +305,7 @@ function messageOf(ref: string, depth: number): fc.Arbitrary<JsonObject> {
     }
   };
   collect(ref);
-  // Few members each, and made only when they are chosen: types branch into thousands.
+  // Few fields each, and made only when they are chosen: types branch into thousands.
   return fc
     .subarray([...fields.keys()], { maxLength: Math.min(4, fields.size) })
     .chain((kept) => fc.record(Object.fromEntries(kept.map((key) => [key, fieldOf(fields.get(key) as Field, depth)]))))

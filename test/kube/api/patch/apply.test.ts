@@ -370,17 +370,17 @@ describe('managedFields of updates', () => {
 
 /** Stories played by upstream's structured-merge-diff 4.7 and recorded, with the schema they were played in. */
 describe("server-side apply matches Kubernetes' library", () => {
-  const struct = (members: Record<string, Schema>, more: Partial<Schema> = {}): Schema => {
-    const map = new Map(Object.entries(members));
+  const struct = (content: Record<string, Schema>, more: Partial<Schema> = {}): Schema => {
+    const map = new Map(Object.entries(content));
     return { type: 'object', properties: () => map, ...more };
   };
   const string: Schema = { type: 'string' };
   const number: Schema = { type: 'number' };
   const labels: Schema = { type: 'object', additionalProperties: string };
-  const innerMembers = new Map<string, Schema>();
-  const inner: Schema = { type: 'object', properties: () => innerMembers };
+  const innerFields = new Map<string, Schema>();
+  const inner: Schema = { type: 'object', properties: () => innerFields };
   for (const [name, schema] of Object.entries({ x: number, y: string, deep: inner, labels }))
-    innerMembers.set(name, schema);
+    innerFields.set(name, schema);
   const port = struct({ port: number, protocol: { type: 'string', default: 'TCP' }, note: string });
   const ports: Schema = { type: 'array', items: port, listType: 'map', listMapKeys: ['port', 'protocol'] };
   const item = struct({ name: string, image: string, deep: inner, ports });
@@ -433,8 +433,8 @@ describe("server-side apply matches Kubernetes' library", () => {
           const causes = refusal(play).details!.causes!;
           expect(causes.map((c) => `${/"(.*)"/.exec(c.message!)![1]} ${c.field}`).sort()).toEqual(conflicts);
         }
-        const { metadata: _, ...members } = live;
-        expect(members).toEqual(after);
+        const { metadata: _, ...content } = live;
+        expect(content).toEqual(after);
         expect(owners(live)).toEqual(
           Object.fromEntries(Object.entries(managers).map(([name, fields]) => [name, pathsOf(fields)])),
         );

@@ -260,7 +260,7 @@ export const PATCH_CASES: readonly PatchCase[] = [
   ),
   strategic('a scalar over a list', two, { spec: { containers: 'x' } }),
   strategic('a list over a scalar', two, { spec: { containers: [{ name: 'c', image: ['x'] }] } }),
-  strategic('an unknown member', two, { spec: { bogus: { a: [1, null, { b: null }] } } }),
+  strategic('an unknown field', two, { spec: { bogus: { a: [1, null, { b: null }] } } }),
   strategic(
     'conditions by type',
     { ...two, status: { conditions: [{ type: 'Ready', status: 'False' }] } },
@@ -299,8 +299,8 @@ export const PATCH_CASES: readonly PatchCase[] = [
   { ...json('copy what is not there', [{ op: 'copy', from: '/spec/x', path: '/spec/y' }], ''), differs: true },
   json('test that holds', [{ op: 'test', path: '/spec/containers/1/name', value: 'd' }]),
   json('test that fails', [{ op: 'test', path: '/spec/containers/1/name', value: 'c' }], ''),
-  json('test of a missing member against null', [{ op: 'test', path: '/spec/x', value: null }]),
-  json('test below a missing member', [{ op: 'test', path: '/spec/x/y', value: null }], ''),
+  json('test of a missing field against null', [{ op: 'test', path: '/spec/x', value: null }]),
+  json('test below a missing field', [{ op: 'test', path: '/spec/x/y', value: null }], ''),
   json('escapes', [
     { op: 'add', path: '/metadata/annotations', value: {} },
     { op: 'add', path: '/metadata/annotations/a~1b~0c', value: 'x' },

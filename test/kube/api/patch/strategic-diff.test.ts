@@ -11,8 +11,8 @@ const pods = schemaOf('core.v1/Pod');
 const deployments = schemaOf('apps.v1/Deployment');
 
 const word = fc.constantFrom('p', 'q', 'r');
-const some = (members: Record<string, fc.Arbitrary<any>>, always: string[] = []): fc.Arbitrary<any> =>
-  fc.record(members, { requiredKeys: always });
+const some = (fields: Record<string, fc.Arbitrary<any>>, always: string[] = []): fc.Arbitrary<any> =>
+  fc.record(fields, { requiredKeys: always });
 const keyed = (arb: fc.Arbitrary<any>, key: string): fc.Arbitrary<any[]> =>
   fc.uniqueArray(arb, { selector: (item: any) => item[key], maxLength: 4 });
 const container = some(

@@ -4,7 +4,7 @@
  * applies them.
  */
 import { badRequest } from '../../../../src/kube/api/api-error.js';
-import { equalJson, getMember, goText, isJsonObject, setMember } from '../../../../src/kube/api/json-value.js';
+import { equalJson, getOwn, goText, isJsonObject, setOwn } from '../../../../src/kube/api/json-value.js';
 import type { JsonObject, JsonValue } from '../../../../src/kube/api/object.js';
 import {
   DELETE_FROM_LIST,
@@ -14,15 +14,15 @@ import {
   sameItem,
 } from '../../../../src/kube/api/patch/strategic-patch.js';
 import type { Schema } from '../../../../src/kube/api/schema/schema.js';
-import { memberOf } from '../../../../src/kube/api/schema/schema.js';
+import { fieldSchemaOf } from '../../../../src/kube/api/schema/schema.js';
 
-/** Returns a patch that turns `original` into `modified`. Null members count as absent. */
+/** Returns a patch that turns `original` into `modified`. Null fields count as absent. */
 export function createTwoWayPatch(schema: Schema, original: JsonObject, modified: JsonObject): JsonObject {
   return diffObjects(schema, original, original, modified);
 }
 
 /**
- * Returns a patch for `live` that adds all of `modified` and removes what only `lastApplied` had. Other members of
+ * Returns a patch for `live` that adds all of `modified` and removes what only `lastApplied` had. Other fields of
  * `live` are kept.
  */
 export function createThreeWayPatch(
@@ -43,23 +43,23 @@ function diffObjects(schema: Schema | undefined, last: JsonObject, live: JsonObj
   for (const name of Object.keys(modified)) {
     const wanted = modified[name];
     if (wanted === undefined || wanted === null) continue;
-    const member = schema === undefined ? undefined : memberOf(schema, name);
-    const current = getMember(live, name) ?? undefined;
-    const before = getMember(last, name) ?? undefined;
+    const field = schema === undefined ? undefined : fieldSchemaOf(schema, name);
+    const current = getOwn(live, name) ?? undefined;
+    const before = getOwn(last, name) ?? undefined;
     if (isJsonObject(wanted) && isJsonObject(current)) {
-      const inner = diffObjects(member, isJsonObject(before) ? before : {}, current, wanted);
+      const inner = diffObjects(field, isJsonObject(before) ? before : {}, current, wanted);
       if (Object.keys(inner).length === 0) continue;
-      if (member?.retainKeys === true) inner[RETAIN_KEYS] = presentKeys(wanted);
-      setMember(patch, name, inner);
-    } else if (Array.isArray(wanted) && Array.isArray(current) && isMerged(member)) {
-      diffLists(member as Schema, name, Array.isArray(before) ? before : [], current, wanted, patch);
+      if (field?.retainKeys === true) inner[RETAIN_KEYS] = presentKeys(wanted);
+      setOwn(patch, name, inner);
+    } else if (Array.isArray(wanted) && Array.isArray(current) && isMerged(field)) {
+      diffLists(field as Schema, name, Array.isArray(before) ? before : [], current, wanted, patch);
     } else if (current === undefined || !equalJson(current, wanted)) {
       // Without an existing value the patch sets a plain value, which has no nulls.
-      setMember(patch, name, withoutNulls(wanted));
+      setOwn(patch, name, withoutNulls(wanted));
     }
   }
   for (const name of Object.keys(last)) {
-    if (isPresent(last, name) && !isPresent(modified, name)) setMember(patch, name, null);
+    if (isPresent(last, name) && !isPresent(modified, name)) setOwn(patch, name, null);
   }
   return patch;
 }
@@ -69,7 +69,7 @@ function isMerged(schema: Schema | undefined): boolean {
 }
 
 function isPresent(object: JsonObject, name: string): boolean {
-  const value = getMember(object, name);
+  const value = getOwn(object, name);
   return value !== undefined && value !== null;
 }
 
@@ -84,8 +84,8 @@ function withoutNulls(value: JsonValue): JsonValue {
   if (!isJsonObject(value)) return value;
   const result: JsonObject = {};
   for (const name of Object.keys(value)) {
-    const member = value[name];
-    if (member !== undefined && member !== null) setMember(result, name, withoutNulls(member));
+    const field = value[name];
+    if (field !== undefined && field !== null) setOwn(result, name, withoutNulls(field));
   }
   return result;
 }
@@ -122,7 +122,7 @@ function diffLists(
     if (key === undefined) gone.push(item);
     else items.push({ [PATCH_DIRECTIVE]: 'delete', [key]: (item as JsonObject)[key] });
   }
-  if (items.length > 0) setMember(patch, name, items);
+  if (items.length > 0) setOwn(patch, name, items);
   if (gone.length > 0) patch[DELETE_FROM_LIST + name] = gone;
   if (items.length > 0 || gone.length > 0 || !isInOrder(live, wanted, key)) {
     patch[SET_ORDER + name] =

@@ -1,6 +1,6 @@
-/** Members that an object always has, and defaults. Source: answers of a kube-apiserver 1.33. */
+/** Fields that an object always has, and defaults. Source: answers of a kube-apiserver 1.33. */
 import { expect, test } from 'vitest';
-import { complete, mayBeCompleted } from '../../../../src/kube/api/schema/complete.js';
+import { complete, hasDefaults } from '../../../../src/kube/api/schema/complete.js';
 import { schemaOf } from '../../../../src/kube/api/types/index.js';
 
 /** Times that are no pointers in Go are null. */
@@ -38,6 +38,6 @@ test.each([
 });
 
 test('kinds with only metadata and maps need no completion', () => {
-  expect(mayBeCompleted(schemaOf('core.v1/ConfigMap'))).toBe(false);
-  expect(mayBeCompleted(schemaOf('core.v1/Pod'))).toBe(true);
+  expect(hasDefaults(schemaOf('core.v1/ConfigMap'))).toBe(false);
+  expect(hasDefaults(schemaOf('core.v1/Pod'))).toBe(true);
 });

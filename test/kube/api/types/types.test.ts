@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Schema } from '../../../../src/kube/api/schema/schema.js';
-import { memberOf } from '../../../../src/kube/api/schema/schema.js';
+import { fieldSchemaOf } from '../../../../src/kube/api/schema/schema.js';
 import { defaultNames } from '../../../../src/kube/api/types/defaults.js';
 import { describedCount, describedNames } from '../../../../src/kube/api/types/describe.js';
 import { enumNames } from '../../../../src/kube/api/types/enums.js';
@@ -14,7 +14,7 @@ import { REPO_ROOT } from '../../../support/binaries.js';
 /** The schema at a path; `[]` steps into a list. */
 function at(schema: Schema, path: string): Schema {
   return path.split('.').reduce((here, step) => {
-    const next = step === '[]' ? here.items : memberOf(here, step);
+    const next = step === '[]' ? here.items : fieldSchemaOf(here, step);
     if (next === undefined) throw new Error(`nothing at ${step} of ${path}`);
     return next;
   }, schema);
@@ -25,7 +25,7 @@ describe('the type tables', () => {
     const refs = allRefs();
     expect(refs.length).toBeGreaterThan(450);
     for (const ref of refs)
-      for (const [, member] of schemaOf(ref).properties?.() ?? []) expect(member.type).toBeTruthy();
+      for (const [, property] of schemaOf(ref).properties?.() ?? []) expect(property.type).toBeTruthy();
   });
 
   test('give each field of a message a number and a name of its own', () => {
@@ -101,7 +101,7 @@ describe('a schema', () => {
   test('includes the fields of inlined messages', () => {
     const volume = schemaOf('core.v1/Volume');
     expect(at(volume, 'emptyDir.sizeLimit').format).toBe('quantity');
-    expect(memberOf(volume, 'volumeSource')).toBeUndefined();
+    expect(fieldSchemaOf(volume, 'volumeSource')).toBeUndefined();
     expect(at(schemaOf('core.v1/Probe'), 'httpGet.port').type).toBe('int-or-string');
     expect(schemaOf('core.v1/EphemeralContainer').required).toEqual(['name']);
     expect(schemaOf('core.v1/ConfigMapKeySelector').required).toEqual(['key']);
@@ -121,9 +121,9 @@ describe('a schema', () => {
   });
 
   test('has no description for a field that the tables lack', () => {
-    for (const [ref, member] of describedNames()) {
-      const members = schemaOf(ref).properties?.();
-      expect(member === undefined || members?.has(member), `${ref}.${member}`).toBe(true);
+    for (const [ref, property] of describedNames()) {
+      const schemas = schemaOf(ref).properties?.();
+      expect(property === undefined || schemas?.has(property), `${ref}.${property}`).toBe(true);
     }
   });
 

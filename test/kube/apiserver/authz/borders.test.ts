@@ -79,7 +79,7 @@ const role = (name: string, verbs: string[]) => ({
   rules: [{ apiGroups: ['*'], resources: ['*'], verbs }],
 });
 const roleRef = { apiGroup: RBAC, kind: 'ClusterRole', name: 'cluster-admin' };
-interface Try {
+interface Attempt {
   readonly user: string;
   readonly line: string;
   readonly body?: object;
@@ -88,10 +88,10 @@ interface Try {
 
 const ROLES = `/apis/${RBAC}/v1/namespaces/dev/roles`;
 const BINDINGS = `/apis/${RBAC}/v1/namespaces/dev/rolebindings`;
-const asked = (headers: Record<string, string>): Try => ({ user: 'alice', line: `GET ${SECRETS}`, headers });
-const alice = (line: string, body?: object): Try => ({ user: 'alice', line, ...(body && { body }) });
-const adam = (line: string, body: object): Try => ({ user: 'adam', line, body });
-const TRIES: Readonly<Record<string, Try>> = {
+const asked = (headers: Record<string, string>): Attempt => ({ user: 'alice', line: `GET ${SECRETS}`, headers });
+const alice = (line: string, body?: object): Attempt => ({ user: 'alice', line, ...(body && { body }) });
+const adam = (line: string, body: object): Attempt => ({ user: 'adam', line, body });
+const TRIES: Readonly<Record<string, Attempt>> = {
   'acts as an account elsewhere': asked({ 'impersonate-user': 'system:serviceaccount:other:default' }),
   'adds a group to an account': asked({ 'impersonate-user': account, 'impersonate-group': 'system:masters' }),
   'acts as what only looks like an account': asked({ 'impersonate-user': `${account}/x` }),

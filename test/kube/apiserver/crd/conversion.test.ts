@@ -8,7 +8,7 @@ import { openResources } from '../../../../src/kube/apiserver/rest/open-resource
 import type { Resource, WriteContext } from '../../../../src/kube/apiserver/rest/resource.js';
 import { ALICE, refused } from '../../support/fake-cluster.js';
 import type { TestStore } from '../../support/store.js';
-import { Seen, startStore, TestRegistry } from '../../support/store.js';
+import { RecordedWatch, startStore, TestRegistry } from '../../support/store.js';
 import { kinds as others } from '../rest/kinds.js';
 import { definition } from './sample.js';
 
@@ -106,7 +106,7 @@ test('custom resources stay readable after the storage version changes', async (
 test('a watch converts its events in order, and its filter sees the version of the kind', async () => {
   const { v1, beta } = open();
   const filter = ({ object }: EncodedObject) => object.spec.text === '1';
-  const seen = await Seen.start(beta as never, { namespace: 'd2', filter });
+  const seen = await RecordedWatch.start(beta as never, { namespace: 'd2', filter });
   seen.watch.resume();
   const { object } = await v1.create(context, 'd2', widget('v1', 'a', { size: 1 }));
   const { object: other } = await v1.create(context, 'd2', widget('v1', 'b', { size: 2 }));

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { invalidObject } from '../../../../src/kube/api/field-error.js';
 import { copyJson } from '../../../../src/kube/api/json-value.js';
 import { applyServerSide } from '../../../../src/kube/api/patch/apply/server-side-apply.js';
-import { memberOf } from '../../../../src/kube/api/schema/schema.js';
+import { fieldSchemaOf } from '../../../../src/kube/api/schema/schema.js';
 import { makeTable } from '../../../../src/kube/api/table.js';
 import { pruned, setCustomDefaults } from '../../../../src/kube/apiserver/crd/custom-defaults.js';
 import { customKinds } from '../../../../src/kube/apiserver/crd/custom-kind.js';
@@ -27,14 +27,14 @@ const rule = (spec: object): any => ({ type: 'object', properties: { spec } });
 describe('the schema of a custom resource', () => {
   it('has the standard metadata, and list and map types', () => {
     expect(schema.type).toBe('object');
-    expect(memberOf(schema, 'metadata')?.ref).toBe('meta.v1/ObjectMeta');
-    const spec = memberOf(schema, 'spec')!;
+    expect(fieldSchemaOf(schema, 'metadata')?.ref).toBe('meta.v1/ObjectMeta');
+    const spec = fieldSchemaOf(schema, 'spec')!;
     expect(spec.required).toEqual(['cidr']);
-    expect(memberOf(spec, 'ports')).toMatchObject({ type: 'array', listType: 'map', listMapKeys: ['name'] });
-    expect(memberOf(spec, 'target')).toMatchObject({ type: 'int-or-string' });
-    expect(memberOf(spec, 'free')).toMatchObject({ preserveUnknown: true });
-    expect(memberOf(memberOf(spec, 'labels')!, 'any')).toMatchObject({ type: 'string' });
-    expect(memberOf(spec, 'what')).toBeUndefined();
+    expect(fieldSchemaOf(spec, 'ports')).toMatchObject({ type: 'array', listType: 'map', listMapKeys: ['name'] });
+    expect(fieldSchemaOf(spec, 'target')).toMatchObject({ type: 'int-or-string' });
+    expect(fieldSchemaOf(spec, 'free')).toMatchObject({ preserveUnknown: true });
+    expect(fieldSchemaOf(fieldSchemaOf(spec, 'labels')!, 'any')).toMatchObject({ type: 'string' });
+    expect(fieldSchemaOf(spec, 'what')).toBeUndefined();
   });
 
   it('fills in defaults, once', () => {

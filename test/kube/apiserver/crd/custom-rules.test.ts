@@ -5,7 +5,7 @@ import { checkRules, compileRules } from '../../../../src/kube/apiserver/crd/cus
 import { customSchema } from '../../../../src/kube/apiserver/crd/custom-schema.js';
 import { validateCustom } from '../../../../src/kube/apiserver/crd/custom-validation.js';
 import { definitionKind } from '../../../../src/kube/apiserver/crd/definition-kind.js';
-import { finish } from '../../../../src/kube/util/turn.js';
+import { runSync } from '../../../../src/kube/util/turn.js';
 import { definition } from './sample.js';
 
 const I = { type: 'integer' };
@@ -26,7 +26,7 @@ const widget = (spec: object, more: object = {}): any => ({ kind: 'Widget', meta
 /** Errors of an object, as kube-apiserver 1.33 words them; warnings begin with `warning:`. */
 async function judged(schema: any, spec: object, old?: object, root: string[] = []): Promise<string[]> {
   const errors: any[] = [];
-  const rules = finish(compileRules(customSchema(struct({ spec: schema }, ...root)), 'schema', errors))!;
+  const rules = runSync(compileRules(customSchema(struct({ spec: schema }, ...root)), 'schema', errors))!;
   expect(errors).toEqual([]);
   const warnings: string[] = [];
   const before = old === undefined ? null : widget(old, { status: 'other' });
@@ -122,7 +122,7 @@ test('a value that has not changed may break new rules, with a warning', async (
 });
 
 test('CEL rules are skipped for an object with type errors', async () => {
-  const rules = finish(compileRules(customSchema(struct({}, 'false')), 'schema', []))!;
+  const rules = runSync(compileRules(customSchema(struct({}, 'false')), 'schema', []))!;
   const found = await checkRules(rules, widget({}), null, [typeInvalid('spec', 1, 'wrong')], () => undefined);
   expect(found).toMatchObject([
     { field: '<nil>', message: expect.stringContaining('some validation rules were not checked') },
@@ -160,7 +160,7 @@ describe('a definition with invalid CEL rules is refused', () => {
     ['no rule', { rule: ' ' }, `${at}.rule: Required value: rule is not specified`],
     ['another type', { rule: 'self.a' }, `${at}.rule: ${print('self.a')}: cel expression must evaluate to a bool`],
     [
-      'an unknown member',
+      'an unknown field',
       { rule: 'self.b > 1' },
       `${at}.rule: ${print('self.b > 1')}: compilation failed: ERROR: <input>:1:5: undefined field 'b'`,
     ],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { copyJson } from '../../../../src/kube/api/json-value.js';
 import type { Definition } from '../../../../src/kube/apiserver/crd/definition.js';
-import { decideNames, namesTakenBeside } from '../../../../src/kube/apiserver/crd/definition-names.js';
+import { decideNames, namesTakenByOthers } from '../../../../src/kube/apiserver/crd/definition-names.js';
 import {
   validateDefinition,
   validateDefinitionUpdate,
@@ -13,7 +13,7 @@ import { definition } from './sample.js';
 const lines = (errors: readonly { field: string; message: string }[]): string[] =>
   errors.map((e) => `${e.field}: ${e.message}`);
 const structural = (schema: any): string[] => lines(errorsOf(schema, (field) => validateStructural(field.as('s'))));
-const under = (member: any): string[] => structural({ type: 'object', properties: { a: member } });
+const under = (property: any): string[] => structural({ type: 'object', properties: { a: property } });
 
 describe('structural schemas', () => {
   it('must follow the structural rules', () => {
@@ -199,7 +199,7 @@ describe('CustomResourceDefinitions', () => {
     const first = definition();
     first.status.acceptedNames = first.spec.names;
     const second = definition({}, { names: { plural: 'nets', singular: 'net', kind: 'Net', shortNames: [] } });
-    const taken = namesTakenBeside(second, [], [first, second]);
+    const taken = namesTakenByOthers(second, [], [first, second]);
     expect(decideNames(second, taken)).toEqual({
       acceptedNames: { plural: '', kind: '' },
       conditions: [
@@ -207,7 +207,7 @@ describe('CustomResourceDefinitions', () => {
         { type: 'Established', status: 'False', reason: 'NotAccepted', message: 'not all names are accepted' },
       ],
     });
-    expect(decideNames(first, namesTakenBeside(first, [], [first, second])).conditions.map((c) => c.status)).toEqual([
+    expect(decideNames(first, namesTakenByOthers(first, [], [first, second])).conditions.map((c) => c.status)).toEqual([
       'True',
       'True',
     ]);

@@ -23,13 +23,13 @@ afterAll(async () => {
 const OF_COLLECTION = { GET: 'list', POST: 'create', DELETE: 'deletecollection' };
 const OF_OBJECT = { GET: 'get', POST: 'create', PUT: 'update', PATCH: 'patch', DELETE: 'delete' };
 
-interface Way {
+interface Route {
   readonly line: string;
   /** `list pods`, `get pods/log`, with the group behind a comma. */
   readonly right: string;
 }
 
-function waysTo({ group, version, plural, namespaced, subresources = [], hasStatus }: Kind): Way[] {
+function waysTo({ group, version, plural, namespaced, subresources = [], hasStatus }: Kind): Route[] {
   const root = group === '' ? `/api/${version}` : `/apis/${group}/${version}`;
   const where = namespaced ? '/namespaces/default' : '';
   const below = new Set(['', ...(hasStatus ? ['status'] : []), ...subresources.map(({ name }) => name)]);
@@ -59,7 +59,7 @@ test('every verb on every resource and subresource requires authorization', asyn
   const ways = builtinKindList().flatMap(waysTo);
   expect(ways.length).toBeGreaterThan(500);
   const wrong: string[] = [];
-  const ask = async ({ line, right }: Way): Promise<void> => {
+  const ask = async ({ line, right }: Route): Promise<void> => {
     const { status, text } = await api.call(line, { headers: WALTER });
     const [, verb, what, group] = /cannot (\w+) resource \\"([^"\\]+)\\" in API group \\"([^"\\]*)\\"/.exec(text) ?? [];
     const guard = status === 403 ? `${verb} ${what}, ${group}` : '';

@@ -7,7 +7,7 @@ import { Plane } from '../../support/plane.js';
 import { ProcessAgent } from '../../support/process-agent.js';
 
 /** Tells of two pods, and knows what they said. */
-class TellingAgent extends ProcessAgent {
+class UsageAgent extends ProcessAgent {
   override all(): readonly NodeAgent[] {
     return [this];
   }
@@ -23,7 +23,7 @@ class TellingAgent extends ProcessAgent {
 let plane: Plane;
 let api: ApiClient;
 beforeAll(async () => {
-  plane = await Plane.start('embedded', { agents: new TellingAgent() });
+  plane = await Plane.start('embedded', { agents: new UsageAgent() });
   api = new ApiClient(plane);
 });
 afterAll(async () => {

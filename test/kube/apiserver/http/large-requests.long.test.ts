@@ -51,7 +51,7 @@ afterAll(async () => {
 });
 
 const many = <T>(count: number, make: (i: number) => T): T[] => Array.from({ length: count }, (_, i) => make(i));
-const members = (count: number) => Object.fromEntries(many(count, (i) => [`k${i}`, 'x']));
+const fields = (count: number) => Object.fromEntries(many(count, (i) => [`k${i}`, 'x']));
 const map = (name: string, data: object = {}, metadata: object = {}) => ({
   apiVersion: 'v1',
   kind: 'ConfigMap',
@@ -81,9 +81,9 @@ const patchOf = (count: number) => ({
 /** Each with the statuses that may answer it; the variables of 14,000 fill what a store takes of one object. */
 const REQUESTS: readonly [what: string, line: string, body: unknown, headers: object, statuses: readonly number[]][] = [
   ['a ConfigMap of one long value', `POST ${SPACE}/configmaps`, map('long', { a: 'x'.repeat(1_000_000) }), {}, [201]],
-  ['a ConfigMap of many members', `POST ${SPACE}/configmaps`, map('wide', members(25_000)), {}, [201]],
-  ['its replacement', `PUT ${SPACE}/configmaps/wide`, map('wide', members(25_000)), {}, [200]],
-  ['an object that is too large for the store', `POST ${SPACE}/configmaps`, map('big', members(60_000)), {}, [413]],
+  ['a ConfigMap of many fields', `POST ${SPACE}/configmaps`, map('wide', fields(25_000)), {}, [201]],
+  ['its replacement', `PUT ${SPACE}/configmaps/wide`, map('wide', fields(25_000)), {}, [200]],
+  ['an object that is too large for the store', `POST ${SPACE}/configmaps`, map('big', fields(60_000)), {}, [413]],
   [
     'thousands of owners',
     `POST ${SPACE}/configmaps`,
@@ -141,9 +141,9 @@ const REQUESTS: readonly [what: string, line: string, body: unknown, headers: ob
   ],
   ['3 MB of empty lists', `POST ${SPACE}/configmaps`, `{"x":[${'[],'.repeat(1_000_000)}0]}`, type('json'), [413]],
   [
-    'thousands of unknown members, each with a warning',
+    'thousands of unknown fields, each with a warning',
     `POST ${SPACE}/configmaps?fieldValidation=Warn&dryRun=All`,
-    { ...map('odd'), ...members(49_000) },
+    { ...map('odd'), ...fields(49_000) },
     {},
     [201],
   ],

@@ -17,9 +17,9 @@ afterAll(async () => {
 const MAPS = '/api/v1/namespaces/default/configmaps';
 const YAML = { 'content-type': 'application/yaml' };
 const data = Object.fromEntries(Array.from({ length: 1500 }, (_, i) => [`k${i}`, `value ${i}`]));
-const members = Object.entries(data).map(([name, value]) => `  ${name}: ${value}\n`);
+const fields = Object.entries(data).map(([name, value]) => `  ${name}: ${value}\n`);
 const body = (name: string, rest = '') =>
-  `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ${name}}\ndata:\n${members.join('')}${rest}`;
+  `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ${name}}\ndata:\n${fields.join('')}${rest}`;
 
 test('large YAML is parsed and printed without blocking other requests', async () => {
   const order: string[] = [];

@@ -13,7 +13,7 @@ import type { Resource, WriteContext } from '../../../../src/kube/apiserver/rest
 import { ALICE, refused } from '../../support/fake-cluster.js';
 import type { TestStore } from '../../support/store.js';
 import { describeBackends, startStore, TestRegistry } from '../../support/store.js';
-import { kindOf, make, SERVICE, withMembers } from './samples.js';
+import { kindOf, make, SERVICE, withPaths } from './samples.js';
 
 /** Fourteen addresses and three ports: soon full. */
 const SMALL = { serviceCidr: '10.9.8.0/28', nodePorts: { first: 31000, last: 31002 } };
@@ -33,12 +33,12 @@ class ApiServer {
     this.services = resources.of(this.#kinds.find('', 'v1', 'services')!);
   }
 
-  create(name: string, members: Record<string, unknown> = {}, dryRun = false): Promise<KubeObject> {
-    return this.services.create({ ...CONTEXT, dryRun }, 'd', service(name, members)).then((result) => result.object);
+  create(name: string, fields: Record<string, unknown> = {}, dryRun = false): Promise<KubeObject> {
+    return this.services.create({ ...CONTEXT, dryRun }, 'd', service(name, fields)).then((result) => result.object);
   }
 
-  update(name: string, members: Record<string, unknown>): Promise<KubeObject> {
-    return this.services.update(CONTEXT, 'd', name, service(name, members), '').then((result) => result.object);
+  update(name: string, fields: Record<string, unknown>): Promise<KubeObject> {
+    return this.services.update(CONTEXT, 'd', name, service(name, fields), '').then((result) => result.object);
   }
 
   delete(name: string): Promise<unknown> {
@@ -74,8 +74,8 @@ const CONTEXT: WriteContext = {
   warn: () => {},
 };
 
-function service(name: string, members: Record<string, unknown>): KubeObject {
-  const object = make(kindOf('Service'), withMembers(SERVICE, members));
+function service(name: string, fields: Record<string, unknown>): KubeObject {
+  const object = make(kindOf('Service'), withPaths(SERVICE, fields));
   object.metadata = { name, namespace: 'd' };
   return object;
 }

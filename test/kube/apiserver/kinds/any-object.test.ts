@@ -77,15 +77,17 @@ function structOf(schema: Schema, depth: number): fc.Arbitrary<unknown> {
     const keys = fc.constantFrom('app', 'cpu', 'memory', 'a b', 'example.com/gpu', 'storage');
     return fc.dictionary(keys, anyOf(schema.additionalProperties, depth - 1), { maxKeys: 2 });
   }
-  const members = [...schema.properties()];
-  // A few members at a time: whole structs of this size would drown what they have to say.
+  const fields = [...schema.properties()];
+  // A few fields at a time: whole structs of this size would drown what they have to say.
   return fc
-    .subarray(members, { maxLength: Math.min(members.length, 6) })
-    .chain((some) => fc.record(Object.fromEntries(some.map(([name, member]) => [name, anyOf(member, depth - 1)]))));
+    .subarray(fields, { maxLength: Math.min(fields.length, 6) })
+    .chain((some) =>
+      fc.record(Object.fromEntries(some.map(([name, fieldName]) => [name, anyOf(fieldName, depth - 1)]))),
+    );
 }
 
 function objectOf(kind: Kind): fc.Arbitrary<KubeObject> {
-  const members = [...(kind.schema.properties?.() ?? [])].filter(
+  const fields = [...(kind.schema.properties?.() ?? [])].filter(
     ([name]) => !['apiVersion', 'kind', 'metadata'].includes(name),
   );
   const metadata = {
@@ -98,7 +100,7 @@ function objectOf(kind: Kind): fc.Arbitrary<KubeObject> {
   return fc
     .tuple(
       labels,
-      fc.record(Object.fromEntries(members.map(([name, schema]) => [name, anyOf(schema, DEPTH)])), {
+      fc.record(Object.fromEntries(fields.map(([name, schema]) => [name, anyOf(schema, DEPTH)])), {
         requiredKeys: [],
       }),
     )

@@ -20,7 +20,7 @@ import {
   VOLUME,
   WEBHOOKS,
   WORKLOAD,
-  withMembers,
+  withPaths,
 } from './samples.js';
 
 const NOW = Date.parse('2026-07-01T12:00:00Z');
@@ -180,7 +180,7 @@ const ROWS: readonly Row[] = [
   ['ServiceAccount', { secrets: [{ name: 'a' }] }, 'web', '1', AGE],
   [
     'Service',
-    withMembers(SERVICE, { 'spec.clusterIP': '10.96.0.9' }),
+    withPaths(SERVICE, { 'spec.clusterIP': '10.96.0.9' }),
     'web',
     'ClusterIP',
     '10.96.0.9',
@@ -191,7 +191,7 @@ const ROWS: readonly Row[] = [
   ],
   [
     'Service',
-    withMembers(SERVICE, {
+    withPaths(SERVICE, {
       'spec.clusterIP': '10.96.0.9',
       'spec.type': 'LoadBalancer',
       'spec.ports.0.nodePort': 30001,

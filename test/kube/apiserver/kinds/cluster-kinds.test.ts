@@ -16,10 +16,10 @@ import {
   updateRefusals,
   VOLUME,
   WEBHOOKS,
-  withMembers,
+  withPaths,
 } from './samples.js';
 
-type Members = Record<string, unknown>;
+type Fields = Record<string, unknown>;
 
 const HEADLESS = { spec: { clusterIP: 'None' } };
 const ALIAS = { spec: { type: 'ExternalName', externalName: 'example.com' } };
@@ -35,19 +35,19 @@ const EVENT = {
 const DRIVERS = { spec: { drivers: [{ name: 'a.b', nodeID: 'x' }] } };
 
 describe('defaults of cluster kinds', () => {
-  test.each<[kind: string, body: Members, added: object]>([
+  test.each<[kind: string, body: Fields, added: object]>([
     ['Service', HEADLESS, { spec: { ipFamilies: ['IPv4', 'IPv6'], ipFamilyPolicy: 'RequireDualStack' } }],
-    ['Service', withMembers(SERVICE, { 'spec.clusterIP': 'None' }), { spec: { ipFamilies: ['IPv4'] } }],
+    ['Service', withPaths(SERVICE, { 'spec.clusterIP': 'None' }), { spec: { ipFamilies: ['IPv4'] } }],
     [
       'Service',
-      withMembers(SERVICE, { 'spec.externalIPs': ['1.2.3.4'] }),
+      withPaths(SERVICE, { 'spec.externalIPs': ['1.2.3.4'] }),
       { spec: { externalTrafficPolicy: 'Cluster' } },
     ],
     ['Node', { spec: { podCIDR: '10.1.0.0/24' } }, { spec: { podCIDRs: ['10.1.0.0/24'] } }],
     ['Node', { status: { capacity: { cpu: '4' } } }, { status: { allocatable: { cpu: '4' } } }],
     [
       'PersistentVolumeClaim',
-      withMembers(CLAIM, { 'spec.dataSource': { kind: 'PersistentVolumeClaim', name: 'a' } }),
+      withPaths(CLAIM, { 'spec.dataSource': { kind: 'PersistentVolumeClaim', name: 'a' } }),
       { spec: { dataSourceRef: { kind: 'PersistentVolumeClaim', name: 'a' } } },
     ],
     ['FlowSchema', FLOW, { spec: { matchingPrecedence: 1000 } }],
@@ -72,7 +72,7 @@ describe('defaults of cluster kinds', () => {
 
   test('include timestamps when a status changes', () => {
     const now = '2026-03-01T10:00:00Z';
-    const prepare = (name: string, old: Members, status: object) => {
+    const prepare = (name: string, old: Fields, status: object) => {
       const object = stored(name, { ...old, status });
       kindOf(name).prepareForStatusUpdate?.(object, stored(name, old), now);
       return object.status;
@@ -88,18 +88,18 @@ describe('defaults of cluster kinds', () => {
   });
 
   test('omit fields that an ExternalName Service does not use', () => {
-    const alias = created('Service', withMembers(ALIAS, { 'spec.internalTrafficPolicy': 'Cluster' }));
+    const alias = created('Service', withPaths(ALIAS, { 'spec.internalTrafficPolicy': 'Cluster' }));
     expect(alias.spec).toEqual({ ...ALIAS.spec, sessionAffinity: 'None' });
   });
 
   test('drop a dataSource that only dataSourceRef may name', () => {
-    const claim = created('PersistentVolumeClaim', withMembers(CLAIM, { 'spec.dataSource': { kind: 'X', name: 'a' } }));
+    const claim = created('PersistentVolumeClaim', withPaths(CLAIM, { 'spec.dataSource': { kind: 'X', name: 'a' } }));
     expect(claim.spec).not.toHaveProperty('dataSource');
   });
 });
 
 describe('validation of cluster kinds', () => {
-  test.each<[kind: string, sample: Members, members: Members, ...refused: string[]]>([
+  test.each<[kind: string, sample: Fields, fields: Fields, ...refused: string[]]>([
     ['Service', SERVICE, { 'spec.clusterIPs': ['10.96.0.9'] }, 'spec.clusterIPs'],
     ['Service', SERVICE, { 'spec.ipFamilyPolicy': 'RequireDualStack' }, 'spec.ipFamilyPolicy'],
     ['Service', SERVICE, { 'spec.ipFamilies': ['IPv6'] }, 'spec.ipFamilies[0]'],
@@ -179,23 +179,23 @@ describe('validation of cluster kinds', () => {
       { 'spec.limited.limitResponse.type': 'Reject' },
       'spec.limited.limitResponse.queuing',
     ],
-  ])('refuses a %s %j with %j', (kind, sample, members, ...refused) => {
+  ])('refuses a %s %j with %j', (kind, sample, fields, ...refused) => {
     expect(refusals(kind, sample)).toEqual([]);
-    expect(refusals(kind, withMembers(sample, members)).map((text) => text.split(': ')[0])).toEqual(refused);
+    expect(refusals(kind, withPaths(sample, fields)).map((text) => text.split(': ')[0])).toEqual(refused);
   });
 
-  const balanced = withMembers(SERVICE, { 'spec.type': 'LoadBalancer', 'spec.loadBalancerClass': 'a/b' });
-  test.each<[kind: string, old: Members, members: Members, refused: string]>([
+  const balanced = withPaths(SERVICE, { 'spec.type': 'LoadBalancer', 'spec.loadBalancerClass': 'a/b' });
+  test.each<[kind: string, old: Fields, fields: Fields, refused: string]>([
     ['Service', balanced, { 'spec.loadBalancerClass': undefined }, 'spec.loadBalancerClass'],
     ['CSINode', DRIVERS, { 'spec.drivers.0.nodeID': 'y' }, 'spec.drivers'],
     ['events.k8s.io/v1 Event', EVENT, { reason: 'Other' }, 'reason'],
     ['StorageClass', { provisioner: 'a/b' }, { volumeBindingMode: 'WaitForFirstConsumer' }, 'volumeBindingMode'],
-  ])('refuses to update a %s %j with %j', (kind, old, members, refused) => {
+  ])('refuses to update a %s %j with %j', (kind, old, fields, refused) => {
     expect(updateRefusals(kind, old, old)).toEqual([]);
-    expect(updateRefusals(kind, old, withMembers(old, members)).map((text) => text.split(': ')[0])).toEqual([refused]);
+    expect(updateRefusals(kind, old, withPaths(old, fields)).map((text) => text.split(': ')[0])).toEqual([refused]);
   });
 
-  test.each<[kind: string, sample: Members, status: object, refused: string]>([
+  test.each<[kind: string, sample: Fields, status: object, refused: string]>([
     ['Service', SERVICE, { loadBalancer: { ingress: [{ ip: '1.2.3.4' }] } }, 'status.loadBalancer.ingress'],
     [
       'Ingress',
@@ -212,21 +212,21 @@ describe('validation of cluster kinds', () => {
   });
 });
 
-test.each<[kind: string, body: Members, warning: string]>([
-  ['Service', withMembers(SERVICE, { 'spec.externalName': 'a.b' }), 'spec.externalName is ignored'],
+test.each<[kind: string, body: Fields, warning: string]>([
+  ['Service', withPaths(SERVICE, { 'spec.externalName': 'a.b' }), 'spec.externalName is ignored'],
   [
     'Ingress',
-    withMembers(INGRESS, { metadata: { annotations: { 'kubernetes.io/ingress.class': 'a' } } }),
+    withPaths(INGRESS, { metadata: { annotations: { 'kubernetes.io/ingress.class': 'a' } } }),
     'annotation "kubernetes.io/ingress.class" is deprecated',
   ],
   [
     'PersistentVolumeClaim',
-    withMembers(CLAIM, { 'spec.resources.requests.storage': '1500m' }),
+    withPaths(CLAIM, { 'spec.resources.requests.storage': '1500m' }),
     'spec.resources.requests[storage]: fractional byte value "1500m"',
   ],
   [
     'PersistentVolume',
-    withMembers(VOLUME, { 'spec.persistentVolumeReclaimPolicy': 'Recycle' }),
+    withPaths(VOLUME, { 'spec.persistentVolumeReclaimPolicy': 'Recycle' }),
     'spec.persistentVolumeReclaimPolicy: The Recycle',
   ],
 ])('a %s %j gets a warning', (kind, body, warning) => {

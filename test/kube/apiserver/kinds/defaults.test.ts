@@ -15,7 +15,7 @@ import {
   stored,
   VOLUME,
   WORKLOAD,
-  withMembers,
+  withPaths,
 } from './samples.js';
 
 const CONTAINER_DEFAULTS = {
@@ -42,20 +42,20 @@ describe('defaults of pods', () => {
   });
 
   test('turn a negative grace period into the shortest one', () => {
-    const pod = created('Pod', withMembers(POD, { 'spec.terminationGracePeriodSeconds': -5 }));
+    const pod = created('Pod', withPaths(POD, { 'spec.terminationGracePeriodSeconds': -5 }));
     expect(pod.spec.terminationGracePeriodSeconds).toBe(1);
   });
 
   test('set host ports with hostNetwork', () => {
     const pod = created(
       'Pod',
-      withMembers(POD, { 'spec.hostNetwork': true, 'spec.containers.0.ports': [{ containerPort: 80 }] }),
+      withPaths(POD, { 'spec.hostNetwork': true, 'spec.containers.0.ports': [{ containerPort: 80 }] }),
     );
     expect(pod.spec.containers[0].ports).toEqual([{ containerPort: 80, hostPort: 80, protocol: 'TCP' }]);
   });
 
   test('mark a pod with scheduling gates as gated', () => {
-    const pod = created('Pod', withMembers(POD, { 'spec.schedulingGates': [{ name: 'example.com/a' }] }));
+    const pod = created('Pod', withPaths(POD, { 'spec.schedulingGates': [{ name: 'example.com/a' }] }));
     expect(pod.status.conditions).toMatchObject([{ type: 'PodScheduled', status: 'False', reason: 'SchedulingGated' }]);
   });
 
@@ -68,7 +68,7 @@ describe('defaults of pods', () => {
     ['nginx@sha256:abc', 'IfNotPresent'],
   ])('give the image %s the pull policy %s', (image, policy) => {
     expect(
-      created('Pod', withMembers(POD, { 'spec.containers.0.image': image })).spec.containers[0].imagePullPolicy,
+      created('Pod', withPaths(POD, { 'spec.containers.0.image': image })).spec.containers[0].imagePullPolicy,
     ).toBe(policy);
   });
 
@@ -150,7 +150,7 @@ describe('defaults of workloads', () => {
       progressDeadlineSeconds: 600,
       template: { metadata: { ...WORKLOAD.spec.template.metadata, creationTimestamp: null }, spec: SPEC_DEFAULTS },
     });
-    expect(created('Deployment', withMembers(WORKLOAD, { 'spec.replicas': 0 })).spec.replicas).toBe(0);
+    expect(created('Deployment', withPaths(WORKLOAD, { 'spec.replicas': 0 })).spec.replicas).toBe(0);
   });
 
   test('a DaemonSet counts its template generations', () => {
@@ -166,7 +166,7 @@ describe('defaults of workloads', () => {
     kind.setDefaults?.(same);
     kind.prepareForUpdate?.(same, set);
     expect(same.metadata.annotations?.[annotation]).toBe('1');
-    const other = make(kind, withMembers(WORKLOAD, { 'spec.template.spec.containers.0.image': 'x:2' }));
+    const other = make(kind, withPaths(WORKLOAD, { 'spec.template.spec.containers.0.image': 'x:2' }));
     kind.setDefaults?.(other);
     kind.prepareForUpdate?.(other, set);
     expect(other.metadata.annotations?.[annotation]).toBe('2');
@@ -216,7 +216,7 @@ describe('defaults of workloads', () => {
       'controller-uid': 'u-1',
       'job-name': 'web',
     });
-    expect(created('Job', withMembers(JOB, { 'spec.parallelism': 3 })).spec.completions).toBeUndefined();
+    expect(created('Job', withPaths(JOB, { 'spec.parallelism': 3 })).spec.completions).toBeUndefined();
   });
 
   test('a CronJob gets its defaults, but not those of its Jobs', () => {
@@ -240,7 +240,7 @@ test('a Job has the labels of its pods, unless it has its own', () => {
 
 test('a StatefulSet with an explicit RollingUpdate strategy gets no default partition', () => {
   const strategy = (updateStrategy: object | undefined) =>
-    created('StatefulSet', withMembers(STATEFUL, { 'spec.updateStrategy': updateStrategy })).spec.updateStrategy;
+    created('StatefulSet', withPaths(STATEFUL, { 'spec.updateStrategy': updateStrategy })).spec.updateStrategy;
   expect(strategy(undefined)).toEqual({ type: 'RollingUpdate', rollingUpdate: { partition: 0 } });
   expect(strategy({ type: 'RollingUpdate' })).toEqual({ type: 'RollingUpdate' });
 });
@@ -334,8 +334,7 @@ describe('defaults of Services', () => {
       ipFamilyPolicy: 'SingleStack',
     });
     expect(
-      created('Service', withMembers(SERVICE, { 'spec.type': 'LoadBalancer', 'spec.sessionAffinity': 'ClientIP' }))
-        .spec,
+      created('Service', withPaths(SERVICE, { 'spec.type': 'LoadBalancer', 'spec.sessionAffinity': 'ClientIP' })).spec,
     ).toMatchObject({
       externalTrafficPolicy: 'Cluster',
       allocateLoadBalancerNodePorts: true,
@@ -354,40 +353,40 @@ describe('defaults of Services', () => {
   };
 
   test('keep allocated values on a replace', () => {
-    const given = withMembers(SERVICE, {
+    const given = withPaths(SERVICE, {
       'spec.type': 'NodePort',
       'spec.clusterIP': '10.96.0.7',
       'spec.ports.0.nodePort': 30001,
     });
-    const spec = update(given, withMembers(SERVICE, { 'spec.type': 'NodePort' }));
+    const spec = update(given, withPaths(SERVICE, { 'spec.type': 'NodePort' }));
     expect(spec).toMatchObject({ clusterIP: '10.96.0.7', clusterIPs: ['10.96.0.7'], ports: [{ nodePort: 30001 }] });
   });
 
   test("keep a named port's node port, and a headless clusterIP", () => {
-    const given = withMembers(SERVICE, { 'spec.type': 'NodePort', 'spec.ports.0.nodePort': 30001 });
-    const moved = withMembers(SERVICE, { 'spec.type': 'NodePort', 'spec.ports.0.port': 8080 });
+    const given = withPaths(SERVICE, { 'spec.type': 'NodePort', 'spec.ports.0.nodePort': 30001 });
+    const moved = withPaths(SERVICE, { 'spec.type': 'NodePort', 'spec.ports.0.port': 8080 });
     expect(update(given, moved).ports).toMatchObject([{ port: 8080, nodePort: 30001 }]);
-    const renamed = withMembers(SERVICE, { 'spec.type': 'NodePort', 'spec.ports.0.name': 'web' });
+    const renamed = withPaths(SERVICE, { 'spec.type': 'NodePort', 'spec.ports.0.name': 'web' });
     expect(update(given, renamed).ports[0]).not.toHaveProperty('nodePort');
-    const headless = withMembers(SERVICE, { 'spec.clusterIP': 'None', 'spec.clusterIPs': ['None'] });
+    const headless = withPaths(SERVICE, { 'spec.clusterIP': 'None', 'spec.clusterIPs': ['None'] });
     expect(update(headless, SERVICE)).toMatchObject({ clusterIP: 'None', clusterIPs: ['None'] });
   });
 
   test('drop only the fields of the former type', () => {
-    const given = withMembers(SERVICE, {
+    const given = withPaths(SERVICE, {
       'spec.type': 'NodePort',
       'spec.clusterIP': '10.96.0.7',
       'spec.ports.0.nodePort': 30001,
     });
     const plain = update(
       given,
-      withMembers(given, { 'spec.type': 'ClusterIP', 'spec.externalTrafficPolicy': 'Cluster' }),
+      withPaths(given, { 'spec.type': 'ClusterIP', 'spec.externalTrafficPolicy': 'Cluster' }),
     );
     expect(plain.ports[0]).not.toHaveProperty('nodePort');
     expect(plain).not.toHaveProperty('externalTrafficPolicy');
     const alias = update(
       given,
-      withMembers(given, { 'spec.type': 'ExternalName', 'spec.externalName': 'x', 'spec.clusterIPs': ['10.96.0.7'] }),
+      withPaths(given, { 'spec.type': 'ExternalName', 'spec.externalName': 'x', 'spec.clusterIPs': ['10.96.0.7'] }),
     );
     expect(alias).not.toHaveProperty('clusterIP');
     expect(alias).not.toHaveProperty('clusterIPs');

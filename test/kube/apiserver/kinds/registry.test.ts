@@ -46,10 +46,10 @@ describe('the built-in kinds', () => {
       byResource.set(key, [...(byResource.get(key) ?? []), i]);
     });
     for (const [key, at] of byResource) expect(at.at(-1)! - at[0]!, key).toBe(at.length - 1);
-    const byFolder = new Map<string, boolean>();
+    const byPrefix = new Map<string, boolean>();
     for (const kind of kinds) {
-      expect(byFolder.get(kind.storageDir) ?? kind.namespaced, kind.storageDir).toBe(kind.namespaced);
-      byFolder.set(kind.storageDir, kind.namespaced);
+      expect(byPrefix.get(kind.storageDir) ?? kind.namespaced, kind.storageDir).toBe(kind.namespaced);
+      byPrefix.set(kind.storageDir, kind.namespaced);
     }
   });
 });

@@ -71,10 +71,10 @@ export function updateRefusals(name: string, old: Record<string, any>, next: Rec
   return texts([...(kind.validate?.(object) ?? []), ...(kind.validateUpdate?.(object, before) ?? [])]);
 }
 
-/** A deep copy with members set by dotted path; undefined removes. Numbers are indexes. */
-export function withMembers(body: Record<string, any>, members: Record<string, unknown>): Record<string, any> {
+/** A deep copy with fields set by dotted path; undefined removes. Numbers are indexes. */
+export function withPaths(body: Record<string, any>, fields: Record<string, unknown>): Record<string, any> {
   const copy = structuredClone(body);
-  for (const [path, value] of Object.entries(members)) {
+  for (const [path, value] of Object.entries(fields)) {
     const steps = path.split('.');
     const last = steps.pop() as string;
     let target: any = copy;

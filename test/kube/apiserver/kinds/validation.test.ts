@@ -18,12 +18,12 @@ import {
   VOLUME,
   WEBHOOKS,
   WORKLOAD,
-  withMembers,
+  withPaths,
 } from './samples.js';
 
 type Body = Record<string, any>;
-/** Members set in the sample, and all that is refused then. */
-type Case = readonly [members: Body, ...refused: string[]];
+/** Fields set in the sample, and all that is refused then. */
+type Case = readonly [fields: Body, ...refused: string[]];
 
 const LABEL_RULE =
   "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and must start and end with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?')";
@@ -119,9 +119,9 @@ const CASES: Record<string, readonly [Body, readonly Case[]]> = {
       ],
       [
         { [`${C}.resources`]: { limits: { gpu: '1' }, requests: { gpu: '1' } } },
-        ...['limits', 'requests'].flatMap((member) => [
-          `${c}.resources.${member}[gpu]: Invalid value: "gpu": must be a standard resource type or fully qualified`,
-          `${c}.resources.${member}[gpu]: Invalid value: "gpu": must be a standard resource for containers`,
+        ...['limits', 'requests'].flatMap((field) => [
+          `${c}.resources.${field}[gpu]: Invalid value: "gpu": must be a standard resource type or fully qualified`,
+          `${c}.resources.${field}[gpu]: Invalid value: "gpu": must be a standard resource for containers`,
         ]),
       ],
       [{ [`${C}.livenessProbe`]: {} }, `${c}.livenessProbe: Required value: must specify a handler type`],
@@ -682,10 +682,10 @@ const CASES: Record<string, readonly [Body, readonly Case[]]> = {
 };
 
 describe.each(Object.entries(CASES))('%s', (kind, [sample, cases]) => {
-  test.each(cases.map(([members, ...refused]) => [JSON.stringify(members).slice(0, 90), members, refused] as const))(
+  test.each(cases.map(([fields, ...refused]) => [JSON.stringify(fields).slice(0, 90), fields, refused] as const))(
     'with %s',
-    (_name, members, refused) => {
-      expect(refusals(kind, withMembers(sample, members))).toEqual(refused);
+    (_name, fields, refused) => {
+      expect(refusals(kind, withPaths(sample, fields))).toEqual(refused);
     },
   );
 });
@@ -693,7 +693,7 @@ describe.each(Object.entries(CASES))('%s', (kind, [sample, cases]) => {
 const POD_ONLY =
   'spec: Forbidden: pod updates may not change fields other than `spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)';
 
-const UPDATES: readonly (readonly [kind: string, sample: Body, members: Body, ...refused: string[]])[] = [
+const UPDATES: readonly (readonly [kind: string, sample: Body, fields: Body, ...refused: string[]])[] = [
   ['Pod', POD, {}],
   ['Pod', POD, { [`${C}.image`]: 'nginx:2' }],
   ['Pod', POD, { 'spec.tolerations': [{ key: 'a', operator: 'Exists' }] }],
@@ -735,17 +735,17 @@ const UPDATES: readonly (readonly [kind: string, sample: Body, members: Body, ..
   ],
   [
     'Service',
-    withMembers(SERVICE, { 'spec.clusterIP': '10.96.0.7' }),
+    withPaths(SERVICE, { 'spec.clusterIP': '10.96.0.7' }),
     { 'spec.clusterIP': '10.96.0.8' },
     'spec.clusterIPs[0]: Invalid value: ["10.96.0.8"]: may not change once set',
   ],
   [
     'Service',
-    withMembers(SERVICE, { 'spec.clusterIP': '10.96.0.7', 'spec.clusterIPs': ['10.96.0.7'] }),
+    withPaths(SERVICE, { 'spec.clusterIP': '10.96.0.7', 'spec.clusterIPs': ['10.96.0.7'] }),
     { 'spec.clusterIP': 'None' },
     'spec.clusterIPs[0]: Invalid value: ["None"]: may not change once set',
   ],
-  ['Service', withMembers(SERVICE, { 'spec.clusterIP': '10.96.0.7' }), { 'spec.clusterIP': undefined }],
+  ['Service', withPaths(SERVICE, { 'spec.clusterIP': '10.96.0.7' }), { 'spec.clusterIP': undefined }],
   [
     'PersistentVolumeClaim',
     CLAIM,
@@ -783,10 +783,10 @@ const UPDATES: readonly (readonly [kind: string, sample: Body, members: Body, ..
 describe('validation of updates', () => {
   test.each(
     UPDATES.map(
-      ([kind, sample, members, ...refused]) =>
-        [kind, JSON.stringify(members).slice(0, 80), sample, members, refused] as const,
+      ([kind, sample, fields, ...refused]) =>
+        [kind, JSON.stringify(fields).slice(0, 80), sample, fields, refused] as const,
     ),
-  )('%s with %s', (kind, _name, sample, members, refused) => {
-    expect(updateRefusals(kind, sample, withMembers(sample, members))).toEqual(refused);
+  )('%s with %s', (kind, _name, sample, fields, refused) => {
+    expect(updateRefusals(kind, sample, withPaths(sample, fields))).toEqual(refused);
   });
 });

@@ -1,6 +1,6 @@
 /** What clients are warned of. Source: headers of a kube-apiserver 1.33. */
 import { expect, test } from 'vitest';
-import { CONTAINER, created, kindOf, POD, WORKLOAD, withMembers } from './samples.js';
+import { CONTAINER, created, kindOf, POD, WORKLOAD, withPaths } from './samples.js';
 
 const C = 'spec.containers.0';
 const c = 'spec.containers[0]';
@@ -41,13 +41,13 @@ test.each<[Record<string, unknown>, ...string[]]>([
     { 'metadata.name': 'a.b' },
     "metadata.name: this is used in the Pod's hostname, which can result in surprising behavior; a DNS label is recommended: [must not contain dots]",
   ],
-])('a pod with %j gets a warning', (members, ...warnings) => {
-  expect(kindOf('Pod').warnings?.(created('Pod', withMembers(POD, members)), null)).toEqual(warnings);
+])('a pod with %j gets a warning', (fields, ...warnings) => {
+  expect(kindOf('Pod').warnings?.(created('Pod', withPaths(POD, fields)), null)).toEqual(warnings);
 });
 
 test('a pod template gets warnings on create and when its spec changes', () => {
   const spec = { containers: [CONTAINER], terminationGracePeriodSeconds: -1 };
-  const body = withMembers(WORKLOAD, { 'spec.template.spec': spec, 'metadata.generation': 2 });
+  const body = withPaths(WORKLOAD, { 'spec.template.spec': spec, 'metadata.generation': 2 });
   const object = created('Deployment', body);
   const warning =
     'spec.template.spec.terminationGracePeriodSeconds: must be >= 0; negative values are invalid and will be treated as 1';

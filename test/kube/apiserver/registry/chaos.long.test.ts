@@ -6,7 +6,7 @@ import type { KubeObject } from '../../../../src/kube/api/object.js';
 import { openRegistry } from '../../../../src/kube/apiserver/registry/index.js';
 import { Cluster } from '../../../support/cluster.js';
 import { describeStores } from '../../../support/stores.js';
-import { MAPS, map, Seen } from '../../support/store.js';
+import { MAPS, map, RecordedWatch } from '../../support/store.js';
 
 const SECONDS = Number(process.env.KEEL_KUBE_CHAOS_SECONDS ?? 20);
 
@@ -26,8 +26,9 @@ describeStores('objects over a cluster whose members are killed', (kind) => {
     const store = registry.store(MAPS);
     const counters = ['a', 'b', 'c', 'd'];
     for (const name of counters) await store.create('d', name, map(name, { n: '0' }));
-    const watches: Seen[] = [];
-    for (let i = 0; i < 20; i++) watches.push(await Seen.start(store, { sendInitialEvents: true, bookmarks: true }));
+    const watches: RecordedWatch[] = [];
+    for (let i = 0; i < 20; i++)
+      watches.push(await RecordedWatch.start(store, { sendInitialEvents: true, bookmarks: true }));
 
     const until = Date.now() + SECONDS * 1000;
     const told = new Map(counters.map((name) => [name, 0]));

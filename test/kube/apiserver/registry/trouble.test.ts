@@ -7,7 +7,7 @@ import { TcpProxy } from '../../../../src/testing/tcp-proxy.js';
 import { refused } from '../../support/fake-cluster.js';
 import { until } from '../../support/server.js';
 import type { TestStore } from '../../support/store.js';
-import { map, Seen, startStore, TestRegistry } from '../../support/store.js';
+import { map, RecordedWatch, startStore, TestRegistry } from '../../support/store.js';
 
 const portOf = (endpoint: string) => Number(endpoint.slice(endpoint.lastIndexOf(':') + 1));
 
@@ -39,7 +39,7 @@ describe('the registry on a failing network', () => {
 
   it('loses and repeats no event over broken connections', async () => {
     const first = await store.create('d', 'a', map('a'));
-    const seen = await Seen.start(store, { resourceVersion: rv(first) });
+    const seen = await RecordedWatch.start(store, { resourceVersion: rv(first) });
     const written: string[] = [];
     for (let i = 0; i < 40; i++) {
       const { header } = await write('a', String(i));
@@ -55,7 +55,7 @@ describe('the registry on a failing network', () => {
 
   it('recovers from a compaction that happened while it was disconnected', async () => {
     for (const name of ['kept', 'changed', 'removed', 'reborn']) await store.create('d', name, map(name));
-    const seen = await Seen.start(store, {});
+    const seen = await RecordedWatch.start(store, {});
     await seen.count(4);
     const { revision } = (await direct.get('x')).header;
     proxy.spoil(null, { cut: true });
@@ -81,7 +81,7 @@ describe('the registry on a failing network', () => {
     expect(Number(seen.events[4]!.resourceVersion)).toBeLessThan(created.header.revision);
     expect(Number(seen.events[6]!.resourceVersion)).toBeLessThan(reborn.header.revision);
     // Whoever stands in the hole cannot know what happened there.
-    const late = await refused(Seen.start(store, { resourceVersion: String(revision) }));
+    const late = await refused(RecordedWatch.start(store, { resourceVersion: String(revision) }));
     expect(late.code).toBe(410);
     const listed = await store.list({ namespace: 'd', resourceVersion: '0' });
     expect(listed.items.map((o) => o.metadata.name)).toEqual(['changed', 'kept', 'new', 'reborn']);
@@ -92,7 +92,7 @@ describe('the registry on a failing network', () => {
 
   it('ends its watches when the store was replaced', async () => {
     for (let i = 0; i < 5; i++) await store.create('d', `a${i}`, map(`a${i}`));
-    const seen = await Seen.start(store, {});
+    const seen = await RecordedWatch.start(store, {});
     await seen.count(5);
     const other = await startStore('keel');
     const theirs = new KeelClient({ endpoints: other.endpoint });
@@ -101,7 +101,7 @@ describe('the registry on a failing network', () => {
     t.client.setEndpoints([other.endpoint]);
     await seen.until(() => seen.ended !== undefined);
     expect(seen.ended).toMatchObject({ code: 410 });
-    const again = await Seen.start(store, { resourceVersion: '0' });
+    const again = await RecordedWatch.start(store, { resourceVersion: '0' });
     await again.count(1);
     expect(again.lines).toEqual(['ADDED b']);
     await theirs.put(key('c'), encodeStored(map('c')));
@@ -122,8 +122,8 @@ describe('the registry on a failing network', () => {
     });
   };
   /** A watch that has begun: its first event has come. */
-  const watching = async (): Promise<Seen> => {
-    const seen = await Seen.start(store, { resourceVersion: rv(await store.create('d', 'a', map('a'))) });
+  const watching = async (): Promise<RecordedWatch> => {
+    const seen = await RecordedWatch.start(store, { resourceVersion: rv(await store.create('d', 'a', map('a'))) });
     await write('a', '0');
     await seen.count(1);
     return seen;

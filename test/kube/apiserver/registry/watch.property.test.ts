@@ -5,7 +5,7 @@ import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { ObjectStore } from '../../../../src/kube/apiserver/registry/index.js';
 import { checkAsync } from '../../../support/fc.js';
 import type { TestStore } from '../../support/store.js';
-import { map, Seen, startStore, TestRegistry } from '../../support/store.js';
+import { map, RecordedWatch, startStore, TestRegistry } from '../../support/store.js';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 const COLOURS = ['red', 'blue'];
@@ -88,7 +88,8 @@ function expected(
 
 class Run {
   readonly history: Change[] = [];
-  readonly watches: { seen: Seen; after: number; stateFirst: boolean; wanted: (o: KubeObject) => boolean }[] = [];
+  readonly watches: { seen: RecordedWatch; after: number; stateFirst: boolean; wanted: (o: KubeObject) => boolean }[] =
+    [];
   store: ObjectStore;
   readonly t: TestRegistry;
   readonly #endpoint: string;
@@ -166,7 +167,10 @@ class Run {
     const resourceVersion = fresh ? {} : { resourceVersion: String(at) };
     const after = fresh ? this.revision : at!;
     try {
-      const seen = await Seen.start(this.store, { filter: ({ object }) => wanted(object), ...resourceVersion });
+      const seen = await RecordedWatch.start(this.store, {
+        filter: ({ object }) => wanted(object),
+        ...resourceVersion,
+      });
       let turn = 0;
       seen.takes = () => slow === 0 || turn++ % (slow + 1) !== 0;
       this.watches.push({ seen, after, stateFirst: fresh, wanted });

@@ -7,13 +7,13 @@ import type { KubeClock } from '../../../../src/kube/util/clock.js';
 import { REAL_CLOCK } from '../../../../src/kube/util/clock.js';
 import { refused } from '../../support/fake-cluster.js';
 import type { TestStore } from '../../support/store.js';
-import { describeBackends, map, Seen, startStore, TestRegistry } from '../../support/store.js';
+import { describeBackends, map, RecordedWatch, startStore, TestRegistry } from '../../support/store.js';
 
 describeBackends('a registry watch', (kind) => {
   let backend: TestStore;
   let t: TestRegistry;
   let store: ObjectStore;
-  const open: Seen[] = [];
+  const open: RecordedWatch[] = [];
 
   beforeAll(async () => {
     backend = await startStore(kind);
@@ -38,8 +38,8 @@ describeBackends('a registry watch', (kind) => {
   const label = (name: string, labels: Record<string, string>) =>
     store.update('d', name, (o) => ({ object: { ...o!, metadata: { ...o!.metadata, labels } } }));
   const remove = (name: string) => store.update('d', name, () => ({ remove: true }));
-  const start = async (...args: Parameters<typeof Seen.start> extends [unknown, ...infer R] ? R : never) => {
-    const seen = await Seen.start(store, ...args);
+  const start = async (...args: Parameters<typeof RecordedWatch.start> extends [unknown, ...infer R] ? R : never) => {
+    const seen = await RecordedWatch.start(store, ...args);
     open.push(seen);
     return seen;
   };
@@ -116,11 +116,11 @@ describeBackends('a registry watch', (kind) => {
   it('starts with the current state of a quiet prefix after another prefix was opened', async () => {
     const first = await start();
     await t.client.put(`${t.prefix}-elsewhere`, '');
-    const other = await Seen.start(t.maps('others'));
+    const other = await RecordedWatch.start(t.maps('others'));
     open.push(other);
     await put('a');
     await t.client.put(`${t.prefix}-elsewhere`, '');
-    open.push(await Seen.start(t.maps('more')));
+    open.push(await RecordedWatch.start(t.maps('more')));
     const second = await start();
     await Promise.all([first.count(1), second.count(1)]);
     expect([first.lines, second.lines]).toEqual([['ADDED a'], ['ADDED a']]);
@@ -181,7 +181,7 @@ describeBackends('a registry watch', (kind) => {
     const a = await put('a');
     const seen = await start({ resourceVersion: rv(a), bookmarks: true });
     await t.client.put('elsewhere', 'x');
-    // Those of before that write are of a folder that has not moved.
+    // Those of before that write are of a prefix that has not moved.
     await seen.until(() => seen.events.some((e) => Number(e.resourceVersion) > Number(rv(a))));
     await seen.count(2);
     expect(new Set(seen.lines)).toEqual(new Set(['BOOKMARK']));
@@ -197,7 +197,7 @@ describeBackends('a registry watch', (kind) => {
     expect([old.code, old.reason]).toEqual([410, 'Expired']);
     expect(old.message).toMatch(new RegExp(`^too old resource version: ${rv(a)} \\(\\d+\\)$`));
     const resourceVersion = String(Number(rv(newest)) + 1000);
-    const future = await refused(Seen.start(t.impatient(), { resourceVersion }));
+    const future = await refused(RecordedWatch.start(t.impatient(), { resourceVersion }));
     expect([future.code, future.message]).toMatchObject([504, expect.stringContaining('Too large resource version')]);
   });
 
@@ -240,7 +240,7 @@ describeBackends('a registry watch', (kind) => {
     const newest = await put('b');
     const restarted = new TestRegistry(backend.endpoint, { prefix: t.prefix, bookmarkIntervalMs: 0 });
     const begin = (resourceVersion: string) =>
-      Seen.start(restarted.maps(), { resourceVersion, filter: ({ labels }) => labels?.colour === 'red' });
+      RecordedWatch.start(restarted.maps(), { resourceVersion, filter: ({ labels }) => labels?.colour === 'red' });
     const late = await begin(rv(newest));
     const [one, two, three] = await Promise.all([begin(rv(a)), begin(String(Number(rv(a)) + 1)), begin(rv(a))]);
     await put('c', { colour: 'red' });
@@ -271,12 +271,12 @@ describeBackends('a registry watch', (kind) => {
     };
     const still = new TestRegistry(backend.endpoint, { prefix: t.prefix, bookmarkIntervalMs: 0, clock });
     await put('b');
-    await Seen.start(still.maps());
+    await RecordedWatch.start(still.maps());
     await t.client.put('elsewhere', '');
     stands = true;
-    const now = await Seen.start(still.maps());
+    const now = await RecordedWatch.start(still.maps());
     stands = true;
-    const past = await Seen.start(still.maps(), { resourceVersion: rv(a) });
+    const past = await RecordedWatch.start(still.maps(), { resourceVersion: rv(a) });
     await Promise.all([now.count(2), past.count(1)]);
     expect([now.lines, past.lines, stands]).toEqual([['ADDED a', 'ADDED b'], ['ADDED b'], false]);
     await still.stop();
@@ -359,10 +359,10 @@ describeBackends('a registry watch', (kind) => {
     t = new TestRegistry(backend.endpoint, { bookmarkIntervalMs: 20 });
     store = t.maps();
     const first = await put('n0');
-    const watchers: Seen[] = [];
+    const watchers: RecordedWatch[] = [];
     for (let i = 0; i < 200; i++) watchers.push(await start({ resourceVersion: rv(first), bookmarks: i % 2 === 0 }));
     const written: string[] = [];
-    const all = (w: Seen) => w.until(() => w.events.at(-1)?.resourceVersion === written.at(-1));
+    const all = (w: RecordedWatch) => w.until(() => w.events.at(-1)?.resourceVersion === written.at(-1));
     for (let i = 0; i < 60; i++) {
       written.push(rv(await set('n0', String(i))));
       if (i % 20 === 10) {

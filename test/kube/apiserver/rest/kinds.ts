@@ -8,13 +8,13 @@ const STRING: Schema = { type: 'string' };
 const STRINGS: Schema = { type: 'object', additionalProperties: STRING };
 const METADATA: Schema = schemaOf('meta.v1/ObjectMeta');
 
-function schema(members: Record<string, Schema>): Schema {
+function schema(fields: Record<string, Schema>): Schema {
   const properties = new Map<string, Schema>([
     ['apiVersion', STRING],
     ['kind', STRING],
     ['metadata', METADATA],
   ]);
-  for (const [name, member] of Object.entries(members)) properties.set(name, member);
+  for (const [name, field] of Object.entries(fields)) properties.set(name, field);
   return { type: 'object', properties: () => properties };
 }
 

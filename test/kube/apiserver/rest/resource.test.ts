@@ -13,7 +13,7 @@ import type {
 } from '../../../../src/kube/apiserver/rest/resource.js';
 import { ALICE, refused } from '../../support/fake-cluster.js';
 import type { TestStore } from '../../support/store.js';
-import { describeBackends, Seen, startStore, TestRegistry } from '../../support/store.js';
+import { describeBackends, RecordedWatch, startStore, TestRegistry } from '../../support/store.js';
 import { CONFIG_MAP, DEPLOYMENT, kinds, LEASE, NAMESPACE, object, POD, WIDGET } from './kinds.js';
 
 const NOW = Date.parse('2026-03-01T10:00:00.750Z');
@@ -213,7 +213,9 @@ describeBackends('the generic resource', (backendKind) => {
 
     it('skips a no-op write', async () => {
       const made = await make(DEPLOYMENT, 'a', { spec: { image: 'x' } });
-      const seen = await Seen.start(of(DEPLOYMENT) as never, { resourceVersion: made.metadata.resourceVersion! });
+      const seen = await RecordedWatch.start(of(DEPLOYMENT) as never, {
+        resourceVersion: made.metadata.resourceVersion!,
+      });
       now += 60_000;
       const again = { ...object(DEPLOYMENT, 'a'), spec: { image: 'x' } };
       expect((await of(DEPLOYMENT).update(context(), 'd', 'a', again, '')).object).toEqual(made);
@@ -478,7 +480,9 @@ describeBackends('the generic resource', (backendKind) => {
   });
 
   it('converts from the stored version in reads, lists, watches and filters', async () => {
-    const seen = await Seen.start(of(WIDGET) as never, { filter: ({ object }) => object.spec.color !== undefined });
+    const seen = await RecordedWatch.start(of(WIDGET) as never, {
+      filter: ({ object }) => object.spec.color !== undefined,
+    });
     const made = await make(WIDGET, 'w', { spec: { color: 'red' } });
     expect([made.apiVersion, made.spec]).toEqual(['example.com/v2', { color: 'red' }]);
     const { kvs } = await t.client.get(`${t.prefix}/example.com/widgets/d/w`);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ContainerRun } from '../../../../src/kube/node/process/container-run.js';
-import { isAlive, markedBy } from '../../../../src/kube/node/process/processes.js';
+import { isAlive, pidsWithEnv } from '../../../../src/kube/node/process/processes.js';
 import { execIn, outcomeOf } from '../../../../src/kube/node/process/session.js';
 import { withFewDescriptors } from '../../../support/few-descriptors.js';
 
@@ -17,7 +17,7 @@ describe.runIf(process.platform === 'linux')('one run of a container', () => {
     dir = mkdtempSync(join(tmpdir(), 'keel-run-'));
   });
   afterEach(() => {
-    for (const pid of markedBy(mark())) process.kill(pid, 'SIGKILL');
+    for (const pid of pidsWithEnv(mark())) process.kill(pid, 'SIGKILL');
     rmSync(dir, { recursive: true, force: true });
   });
 
@@ -58,7 +58,7 @@ describe.runIf(process.platform === 'linux')('one run of a container', () => {
     // As on a full disk: its program runs by then.
     mkdirSync(join(dir, 'run.json'));
     await expect(start('sleep', '60')).rejects.toThrow('failed to start the container: EISDIR');
-    await expect.poll(() => markedBy(mark()), { timeout: 10_000 }).toEqual([]);
+    await expect.poll(() => pidsWithEnv(mark()), { timeout: 10_000 }).toEqual([]);
   });
 
   test('can be stopped after its folder was deleted', async () => {

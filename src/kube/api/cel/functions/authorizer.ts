@@ -13,7 +13,7 @@ export interface Answer {
   readonly error?: string;
 }
 /** @throws what ends the evaluation until the answer is known */
-export type Ask = (attributes: Attributes) => Answer;
+export type Authorize = (attributes: Attributes) => Answer;
 
 const PLACE = 'kubernetes.authorization.';
 /** Two checks an expression are affordable. */
@@ -22,12 +22,12 @@ const CHECK_COST = 350_000;
 export class AuthorizerValue extends Opaque implements CelMap {
   override readonly kind = `${PLACE}Authorizer`;
   readonly user: UserInfo;
-  readonly ask: Ask;
+  readonly ask: Authorize;
   readonly size = 1;
   readonly #resource: Partial<Attributes>;
 
   /** @param resource that the request is about */
-  constructor(user: UserInfo, ask: Ask, resource: Partial<Attributes> = {}) {
+  constructor(user: UserInfo, ask: Authorize, resource: Partial<Attributes> = {}) {
     super();
     this.user = user;
     this.ask = ask;
@@ -80,7 +80,7 @@ function check({ of, about }: Check, verb: string): Value {
 
 /** Selectors narrow what a check is about; an answer without them holds for less. */
 const unchanged = (resource: Check): Value => resource;
-const member = (name: string) => (resource: Check, value: string) =>
+const field = (name: string) => (resource: Check, value: string) =>
   new Check('ResourceCheck', resource.of, { ...resource.about, [name]: value });
 const named = (text: string): string => text.replace(/\b(?=[A-Z]\w+(Check|orizer|ision)\b)/g, PLACE);
 
@@ -99,7 +99,7 @@ export const authorizer: readonly Overload[][] = [
       : new Check('ResourceCheck', of, { ...about, resource }),
   ),
   ...['subresource', 'namespace', 'name'].map((name) =>
-    fn(named(`(ResourceCheck).${name}(string) ResourceCheck`), member(name)),
+    fn(named(`(ResourceCheck).${name}(string) ResourceCheck`), field(name)),
   ),
   ...['fieldSelector', 'labelSelector'].map((name) =>
     fn(named(`(ResourceCheck).${name}(string) ResourceCheck`), unchanged),

@@ -25,7 +25,7 @@ export const opaqueTypes: ReadonlySet<string> = new Set(
 );
 
 /** Whether these values have the types of the parameters, which is not known before for what is dynamic. */
-export function takes({ params }: Overload, args: readonly Value[]): boolean {
+export function acceptsArgs({ params }: Overload, args: readonly Value[]): boolean {
   return params.every((param, i) => fits(param, args[i]!));
 }
 

@@ -1,7 +1,7 @@
 /** IP addresses, ranges and URLs. */
 import { BlockList, isIP, SocketAddress } from 'node:net';
 import type { Value } from '../values.js';
-import { Failure, lengthOf, MadeMap, Opaque, traversal } from '../values.js';
+import { ComputedMap, Failure, lengthOf, Opaque, traversal } from '../values.js';
 import type { Cost, Overload } from './overload.js';
 import { fn } from './overload.js';
 
@@ -149,7 +149,7 @@ function parseUrl(text: string): Url | Failure {
 }
 
 function queryOf({ url }: Url): Value {
-  const query = new MadeMap();
+  const query = new ComputedMap();
   for (const [name, value] of url.searchParams) {
     if (query.get(name) === undefined) query.add(name, []);
     (query.get(name) as Value[]).push(value);

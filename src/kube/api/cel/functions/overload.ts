@@ -33,7 +33,7 @@ function reading(args: readonly Value[]): number {
 }
 
 /** Cost of a call that failed, which may have read its texts and looked at the type of every item. */
-export function failing(args: readonly Value[]): number {
+export function failureCost(args: readonly Value[]): number {
   return args.reduce((sum: number, arg) => sum + (isList(arg) ? arg.length / 20 : 0), reading(args));
 }
 

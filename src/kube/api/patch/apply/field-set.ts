@@ -7,9 +7,9 @@
  * never in the set, so an empty root is the empty set. Nodes are immutable and shared between sets.
  */
 
-import { longerPath } from '../../encoding/json-text.js';
+import { appendPath } from '../../encoding/json-text.js';
 import { jsonText, parseWhole } from '../../encoding/whole-json.js';
-import { getMember } from '../../json-value.js';
+import { getOwn } from '../../json-value.js';
 import type { JsonValue } from '../../object.js';
 import type { Schema } from '../../schema/schema.js';
 
@@ -162,8 +162,8 @@ export function pathsOf(root: FieldSet): string[] {
 function walkPaths(node: FieldSet, at: string, paths: string[]): void {
   const elements = Object.keys(node).filter((element) => element !== SELF);
   elements.sort();
-  for (const element of elements) if (isMember(node[element]!)) paths.push(longerPath(at, elementText(element)));
-  for (const element of elements) walkPaths(node[element]!, longerPath(at, elementText(element)), paths);
+  for (const element of elements) if (isMember(node[element]!)) paths.push(appendPath(at, elementText(element)));
+  for (const element of elements) walkPaths(node[element]!, appendPath(at, elementText(element)), paths);
 }
 
 /** Step of a path: `.image`, `[name="c"]`. */
@@ -212,7 +212,7 @@ export function itemElement(list: Schema, item: JsonValue): string | undefined {
   if (typeof item !== 'object' || item === null || Array.isArray(item)) return undefined;
   let text = '';
   for (const { key, text: name } of keysOf(list)) {
-    const value = getMember(item, key) ?? keyDefault(list, key);
+    const value = getOwn(item, key) ?? keyDefault(list, key);
     if (value === undefined || value === null) continue;
     if (typeof value === 'object') return undefined;
     text += `${text === '' ? '' : ','}${name}:${jsonText(value)}`;

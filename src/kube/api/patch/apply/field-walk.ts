@@ -3,7 +3,7 @@ import { badRequest } from '../../api-error.js';
 import { equalJson } from '../../json-value.js';
 import type { JsonObject, JsonValue } from '../../object.js';
 import type { Schema } from '../../schema/schema.js';
-import { memberOf } from '../../schema/schema.js';
+import { fieldSchemaOf } from '../../schema/schema.js';
 import type { FieldSet, FieldSetDraft } from './field-set.js';
 import { elementText, isEmptySet, itemElement, LEAF, SELF } from './field-set.js';
 
@@ -51,12 +51,13 @@ function appliedNode(schema: Schema | undefined, value: JsonValue, path: Path, s
   if (shape === 'map') {
     const named = schema?.properties?.();
     for (const name of Object.keys(value as JsonObject)) {
-      const member = (value as JsonObject)[name];
-      if (member === undefined) continue;
+      const field = (value as JsonObject)[name];
+      if (field === undefined) continue;
       const item = named?.has(name) !== true;
-      const child = appliedNode(schema && memberOf(schema, name), member, () => `${path()}.${name}`, item);
+      const child = appliedNode(schema && fieldSchemaOf(schema, name), field, () => `${path()}.${name}`, item);
       // An empty list of items has nothing to own. All other empty values are leaves.
-      if (isEmptySet(child) && !item && Array.isArray(member) && isOpenList(schema && memberOf(schema, name))) continue;
+      if (isEmptySet(child) && !item && Array.isArray(field) && isOpenList(schema && fieldSchemaOf(schema, name)))
+        continue;
       // A leaf if the struct has no owned children.
       node[`f:${name}`] = child;
     }
@@ -98,11 +99,11 @@ export interface Comparison {
 export function compareFields(schema: Schema, before: JsonObject, after: JsonObject): Comparison {
   const changed: FieldSetDraft = {};
   const removed: FieldSetDraft = {};
-  compareMembers(schema, before, after, changed, removed);
+  compareProperties(schema, before, after, changed, removed);
   return { changed, removed };
 }
 
-function compareMembers(
+function compareProperties(
   schema: Schema | undefined,
   before: JsonObject,
   after: JsonObject,
@@ -115,13 +116,13 @@ function compareMembers(
     if (value === undefined) continue;
     const own = Object.hasOwn(before, name) ? before[name] : undefined;
     const old = own === undefined ? emptyOf(named?.get(name)) : own;
-    if (old !== value) compare(schema && memberOf(schema, name), `f:${name}`, old, value, changed, removed);
+    if (old !== value) compare(schema && fieldSchemaOf(schema, name), `f:${name}`, old, value, changed, removed);
   }
   for (const name in before) {
     const old = before[name];
     if (old === undefined || (Object.hasOwn(after, name) && after[name] !== undefined)) continue;
     const empty = emptyOf(named?.get(name));
-    compare(schema && memberOf(schema, name), `f:${name}`, old, empty, changed, removed);
+    compare(schema && fieldSchemaOf(schema, name), `f:${name}`, old, empty, changed, removed);
   }
 }
 
@@ -165,7 +166,7 @@ function compare(
     } else if (schema?.additionalProperties?.type !== 'string' || !equalJson(before, after)) {
       const more: FieldSetDraft = {};
       const less: FieldSetDraft = {};
-      compareMembers(schema, before as JsonObject, after as JsonObject, more, less);
+      compareProperties(schema, before as JsonObject, after as JsonObject, more, less);
       if (!isEmptySet(more)) changed[element] = more;
       if (!isEmptySet(less)) removed[element] = less;
     }
@@ -177,7 +178,7 @@ function haveSamePlaces(old: readonly string[], now: readonly string[]): boolean
   return old.length === now.length && old.every((element, i) => element === now[i]) && new Set(now).size === now.length;
 }
 
-const NO_MEMBERS: JsonObject = {};
+const NO_FIELDS: JsonObject = {};
 const NO_ITEMS: JsonValue[] = [];
 
 /** Built-in structs and times, and lists that are always printed, count as empty rather than absent. */
@@ -187,7 +188,7 @@ function emptyOf(schema: Schema | undefined): JsonValue | undefined {
   // A nullable one is of a custom resource, where null is a value.
   if (schema.format === 'date-time' || schema.format === 'micro-time')
     return schema.nullable === true ? undefined : null;
-  return schema.ref !== undefined && schema.type === 'object' ? NO_MEMBERS : undefined;
+  return schema.ref !== undefined && schema.type === 'object' ? NO_FIELDS : undefined;
 }
 
 /** Items with the same key are compared together, as one field. */
@@ -236,9 +237,9 @@ function wholeOf(schema: Schema | undefined, value: JsonValue): FieldSet {
   } else if (shapeOf(schema, value) === 'leaf') return LEAF;
   else {
     for (const name in value as JsonObject) {
-      const member = (value as JsonObject)[name];
-      if (member === undefined) continue;
-      node[`f:${name}`] = wholeOf(schema && memberOf(schema, name), member);
+      const field = (value as JsonObject)[name];
+      if (field === undefined) continue;
+      node[`f:${name}`] = wholeOf(schema && fieldSchemaOf(schema, name), field);
       isLeaf = false;
     }
   }
@@ -260,7 +261,7 @@ const META_NEVER: ReadonlySet<string> = new Set([
   'f:deletionGracePeriodSeconds',
 ]);
 
-/** Copies the fields that a manager can own. @param ignored members of the object to leave out, such as `status` */
+/** Copies the fields that a manager can own. @param ignored fields of the object to leave out, such as `status` */
 export function ownable(set: FieldSet, ignored: readonly string[]): FieldSet {
   // Without `delete`, which would make the result slow for all that read it.
   const kept: FieldSetDraft = {};
@@ -271,8 +272,8 @@ export function ownable(set: FieldSet, ignored: readonly string[]): FieldSet {
       continue;
     }
     const metadata: FieldSetDraft = {};
-    for (const member in set[name]) {
-      if (!META_NEVER.has(member)) metadata[member] = set[name]![member]!;
+    for (const field in set[name]) {
+      if (!META_NEVER.has(field)) metadata[field] = set[name]![field]!;
     }
     if (!isEmptySet(metadata)) kept[name] = metadata;
   }

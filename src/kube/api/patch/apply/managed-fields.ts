@@ -35,11 +35,11 @@ export interface TrackedUpdate {
   readonly apiVersion: string;
   /** RFC 3339, whole seconds. */
   readonly now: string;
-  /** Members of the object that this path cannot write. Default `status` for the main path, `spec` for /status. */
+  /** Fields of the object that this path cannot write. Default `status` for the main path, `spec` for /status. */
   readonly ignored?: readonly string[];
 }
 
-export function ignoredMembers(subresource: string): readonly string[] {
+export function ignoredFields(subresource: string): readonly string[] {
   if (subresource === '') return ['status'];
   return subresource === 'status' ? ['spec'] : [];
 }
@@ -135,7 +135,7 @@ export function* trackUpdate(update: TrackedUpdate): Generator<void, ManagedFiel
   yield;
   const comparison = compareFields(schema, (old ?? {}) as JsonObject, object as JsonObject);
   yield;
-  const ignored = update.ignored ?? ignoredMembers(subresource);
+  const ignored = update.ignored ?? ignoredFields(subresource);
   const tracked = recordChange(entries, update, comparison, ignored, now);
   return sortedEntries(foldOldest(tracked));
 }
@@ -215,7 +215,7 @@ export function sortedEntries(entries: ManagedFieldsEntry[]): ManagedFieldsEntry
 }
 
 /** Whether two lists differ in nothing but times. */
-export function equalButTimes(a: readonly ManagedFieldsEntry[], b: readonly ManagedFieldsEntry[]): boolean {
+export function equalIgnoringTimes(a: readonly ManagedFieldsEntry[], b: readonly ManagedFieldsEntry[]): boolean {
   if (a.length !== b.length) return false;
   const untimed = ({ time: _, ...rest }: ManagedFieldsEntry): unknown => rest;
   const text = (list: readonly ManagedFieldsEntry[]): ManagedFieldsEntry[] =>

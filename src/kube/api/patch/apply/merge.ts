@@ -1,8 +1,8 @@
 /** Values in server-side apply: merges a configuration into the live object, and removes what it no longer contains. */
-import { getMember, setMember } from '../../json-value.js';
+import { getOwn, setOwn } from '../../json-value.js';
 import type { JsonObject, JsonValue } from '../../object.js';
 import type { Schema } from '../../schema/schema.js';
-import { memberOf } from '../../schema/schema.js';
+import { fieldSchemaOf } from '../../schema/schema.js';
 import type { FieldSet } from './field-set.js';
 import { isMember, itemElement, keyDefault, SELF } from './field-set.js';
 import { elementsOf, shapeOf } from './field-walk.js';
@@ -18,13 +18,13 @@ export function mergeConfig(schema: Schema | undefined, live: JsonObject, config
   for (const name of Object.keys(config)) {
     const wanted = config[name];
     if (wanted === undefined) continue;
-    const current = getMember(live, name);
+    const current = getOwn(live, name);
     if (wanted === null) {
-      if (current !== undefined && !isFilled(schema && memberOf(schema, name), current)) delete change()[name];
+      if (current !== undefined && !isFilled(schema && fieldSchemaOf(schema, name), current)) delete change()[name];
       continue;
     }
-    const merged = mergeValue(schema && memberOf(schema, name), current, wanted);
-    if (merged !== current) setMember(change(), name, merged);
+    const merged = mergeValue(schema && fieldSchemaOf(schema, name), current, wanted);
+    if (merged !== current) setOwn(change(), name, merged);
   }
   return result;
 }
@@ -105,11 +105,11 @@ export function prune(
   const shape = shapeOf(schema, value);
   if (shape === 'leaf') return value;
   return shape === 'map'
-    ? pruneMembers(schema, value as JsonObject, gone, owned)
+    ? pruneFields(schema, value as JsonObject, gone, owned)
     : pruneItems(schema as Schema, value as JsonValue[], gone, owned);
 }
 
-function pruneMembers(
+function pruneFields(
   schema: Schema | undefined,
   value: JsonObject,
   gone: FieldSet,
@@ -120,10 +120,10 @@ function pruneMembers(
   let removed = false;
   for (const element in gone) {
     const name = element.slice(2);
-    const current = element === SELF || !element.startsWith('f:') ? undefined : getMember(value, name);
+    const current = element === SELF || !element.startsWith('f:') ? undefined : getOwn(value, name);
     if (current === undefined) continue;
     const left = pruneOne(
-      schema && memberOf(schema, name),
+      schema && fieldSchemaOf(schema, name),
       current,
       gone[element]!,
       owned?.[element],
@@ -132,7 +132,7 @@ function pruneMembers(
     if (left === undefined) {
       delete result[name];
       removed = true;
-    } else setMember(result, name, left);
+    } else setOwn(result, name, left);
   }
   return removed && Object.keys(result).length === 0 ? undefined : result;
 }
@@ -154,7 +154,7 @@ function pruneItems(
 }
 
 /**
- * Removes a struct's member with its last owned field, but an item of a list or map as soon as nobody owns the item
+ * Removes a struct's field with its last owned child, but an item of a list or map as soon as nobody owns the item
  * itself, even if others own fields in it: half a container would be useless.
  */
 function pruneOne(
@@ -171,8 +171,8 @@ function pruneOne(
   // An item kept for its other owners keeps its keys too, except those with a default.
   const item = { ...(left as JsonObject) };
   for (const key of list.listMapKeys) {
-    const keyValue = getMember(value as JsonObject, key);
-    if (keyValue !== undefined && keyDefault(list, key) === undefined) setMember(item, key, keyValue);
+    const keyValue = getOwn(value as JsonObject, key);
+    if (keyValue !== undefined && keyDefault(list, key) === undefined) setOwn(item, key, keyValue);
   }
   return item;
 }

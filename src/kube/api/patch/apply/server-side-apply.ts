@@ -1,6 +1,6 @@
 /** Server-side apply: a manager sends all fields that it wants to own, and leaves the rest of the object to others. */
 import { ApiError, badRequest } from '../../api-error.js';
-import { longerPath, parseJsonText, TextError } from '../../encoding/json-text.js';
+import { appendPath, parseJsonText, TextError } from '../../encoding/json-text.js';
 import { jsonText } from '../../encoding/whole-json.js';
 import { ERRORS_MAX } from '../../field-error.js';
 import { copyJson, goText, isJsonObject } from '../../json-value.js';
@@ -12,10 +12,10 @@ import { appliedFields, compareFields, ownable } from './field-walk.js';
 import type { Manager } from './managed-fields.js';
 import {
   BEFORE_FIRST_APPLY,
-  equalButTimes,
+  equalIgnoringTimes,
   fieldsOf,
   foldOldest,
-  ignoredMembers,
+  ignoredFields,
   isEntryOf,
   makeEntry,
   recordChange,
@@ -39,7 +39,7 @@ export interface ApplyRequest {
   readonly apiVersion: string;
   /** RFC 3339, whole seconds. */
   readonly now: string;
-  /** Members of the object that this path cannot write. Default `status` for the main path, `spec` for /status. */
+  /** Fields of the object that this path cannot write. Default `status` for the main path, `spec` for /status. */
   readonly ignored?: readonly string[];
 }
 
@@ -74,7 +74,7 @@ export function* applyServerSide(request: ApplyRequest): Generator<void, ApplyRe
   }
   const wanted = { ...config, ...(sentMeta === undefined ? {} : { metadata: withoutServerMeta(sentMeta) }) };
   const liveObject = (live ?? {}) as JsonObject;
-  const ignored = request.ignored ?? ignoredMembers(request.subresource);
+  const ignored = request.ignored ?? ignoredFields(request.subresource);
   const entries = entriesBefore(request, liveObject, ignored);
   const fields = ownable(fieldsStated(request, wanted), ignored);
   yield;
@@ -114,7 +114,7 @@ export function* applyServerSide(request: ApplyRequest): Generator<void, ApplyRe
   if (!isEmptySet(fields)) kept.push(makeEntry(who, fields, same ? mine?.time : request.now));
   let managedFields = sortedEntries(foldOldest(kept));
   const before = live?.metadata.managedFields ?? [];
-  const unchanged = live !== null && same && equalButTimes(managedFields, before);
+  const unchanged = live !== null && same && equalIgnoringTimes(managedFields, before);
   if (unchanged) managedFields = [...before];
   yield;
 
@@ -218,19 +218,19 @@ function conflictError(conflicts: readonly Conflict[]): ApiError {
 }
 
 function managerText({ manager, operation, apiVersion, subresource }: ManagedFieldsEntry): string {
-  let text = JSON.stringify(longerPath('', manager ?? ''));
+  let text = JSON.stringify(appendPath('', manager ?? ''));
   if (subresource !== undefined && subresource !== '')
-    text += ` with subresource ${JSON.stringify(longerPath('', subresource))}`;
-  return operation === 'Update' ? `${text} using ${longerPath('', apiVersion ?? '')}` : text;
+    text += ` with subresource ${JSON.stringify(appendPath('', subresource))}`;
+  return operation === 'Update' ? `${text} using ${appendPath('', apiVersion ?? '')}` : text;
 }
 
-function membersSorted(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(membersSorted);
+function fieldsSorted(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(fieldsSorted);
   if (!isJsonObject(value)) return value;
   return Object.fromEntries(
     Object.keys(value)
       .sort()
-      .map((name) => [name, membersSorted(value[name])]),
+      .map((name) => [name, fieldsSorted(value[name])]),
   );
 }
 
@@ -241,7 +241,7 @@ function keepAnnotationInStep(request: ApplyRequest, object: KubeObject): void {
   const applied = copyJson(request.config) as KubeObject;
   if (applied.metadata?.annotations !== undefined) delete applied.metadata.annotations[LAST_APPLIED];
   delete applied.metadata?.managedFields;
-  const text = `${jsonText(membersSorted(applied))}\n`;
+  const text = `${jsonText(fieldsSorted(applied))}\n`;
   object.metadata.annotations = {
     ...annotations,
     [LAST_APPLIED]: Buffer.byteLength(text) > ANNOTATION_BYTES_MAX ? '' : text,

@@ -66,7 +66,7 @@ export function podSecurity(cached: ObjectReader, live: ObjectReader) {
     if (now.level === 'privileged' || (!stricter && now.version === before.version)) return;
     const lines = linesAbout(await cached.list('', 'pods', name), now);
     if (lines.length === 0) return;
-    request.warn(`existing pods in namespace "${name}" violate the new PodSecurity enforce level "${words(now)}"`);
+    request.warn(`existing pods in namespace "${name}" violate the new PodSecurity enforce level "${policyText(now)}"`);
     for (const line of lines) request.warn(line);
   }
 }
@@ -75,7 +75,7 @@ function templateOf(object: KubeObject): PodTemplateSpec | undefined {
   return object.template ?? object.spec?.template ?? object.spec?.jobTemplate?.spec?.template;
 }
 
-function words({ level, version }: Policy): string {
+function policyText({ level, version }: Policy): string {
   return `${level}:${version}`;
 }
 
@@ -84,7 +84,7 @@ function violationText(policy: Policy, { metadata, spec }: PodTemplateSpec): str
   const violations = violationsOf(policy.level, spec, metadata?.annotations).map(
     ({ title, detail }) => `${title} (${detail})`,
   );
-  return violations.length === 0 ? undefined : `PodSecurity "${words(policy)}": ${violations.join(', ')}`;
+  return violations.length === 0 ? undefined : `PodSecurity "${policyText(policy)}": ${violations.join(', ')}`;
 }
 
 function warnOf(request: AdmissionRequest, policy: Policy, pod: PodTemplateSpec): void {

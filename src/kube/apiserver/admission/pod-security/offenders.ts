@@ -23,7 +23,7 @@ export function quotedList(names: Iterable<string>): string {
 }
 
 /** Formats a list with its noun: `container "a"`, `containers "a", "b"`. */
-export function counted(noun: string, names: readonly string[]): string {
+export function quotedWithNoun(noun: string, names: readonly string[]): string {
   return `${noun}${names.length === 1 ? '' : 's'} ${quotedList(names)}`;
 }
 
@@ -39,7 +39,7 @@ export function offenders(spec: PodSpec, offends: (context: Context) => boolean)
   const pod = offends(spec.securityContext ?? {});
   const containers = allContainers(spec).filter((container) => offends(container.securityContext ?? {}));
   const names = containers.map(({ name }) => name);
-  const words = [...(pod ? ['pod'] : []), ...(names.length === 0 ? [] : [counted('container', names)])];
+  const words = [...(pod ? ['pod'] : []), ...(names.length === 0 ? [] : [quotedWithNoun('container', names)])];
   return {
     who: words.length === 0 ? undefined : words.join(' and '),
     contexts: [...(pod ? [spec] : []), ...containers].map(({ securityContext }) => securityContext ?? {}),

@@ -1,7 +1,7 @@
 /** Rules of the levels `baseline` and `restricted`. Source: Kubernetes Pod Security Standards. */
 import type { PodSpec, Volume } from '../../../api/api-types.js';
 import type { Context } from './offenders.js';
-import { allContainers, counted, offenders, quotedList } from './offenders.js';
+import { allContainers, offenders, quotedList, quotedWithNoun } from './offenders.js';
 
 export type Level = 'privileged' | 'baseline' | 'restricted';
 export const LEVELS: readonly Level[] = ['privileged', 'baseline', 'restricted'];
@@ -13,7 +13,7 @@ export interface Violation {
   readonly detail: string;
 }
 
-type Contained = ReturnType<typeof allContainers>[number];
+type PodContainer = ReturnType<typeof allContainers>[number];
 type Annotations = Readonly<Record<string, string>>;
 
 interface Rule {
@@ -46,16 +46,16 @@ const VOLUMES = new Set(
 const isWindows = (spec: PodSpec): boolean => spec.os?.name === 'windows';
 
 /** Names the containers that offend, followed by `must`. */
-function containersThat(spec: PodSpec, offend: (container: Contained) => boolean, must: string): string | undefined {
+function containersThat(spec: PodSpec, offend: (container: PodContainer) => boolean, must: string): string | undefined {
   const names = allContainers(spec)
     .filter(offend)
     .map(({ name }) => name);
-  return names.length === 0 ? undefined : `${counted('container', names)} ${must}`;
+  return names.length === 0 ? undefined : `${quotedWithNoun('container', names)} ${must}`;
 }
 
 /** Finds added capabilities that are not allowed. */
 function addedCapabilities(spec: PodSpec, allowed: { has(name: string): boolean }): string | undefined {
-  const foreign = ({ securityContext }: Contained): string[] =>
+  const foreign = ({ securityContext }: PodContainer): string[] =>
     securityContext?.capabilities?.add?.filter((name) => !allowed.has(name)) ?? [];
   const names = new Set(allContainers(spec).flatMap(foreign));
   const must = `must not include ${quotedList([...names].sort())} in securityContext.capabilities.add`;
@@ -63,13 +63,13 @@ function addedCapabilities(spec: PodSpec, allowed: { has(name: string): boolean 
 }
 
 function hostPorts(spec: PodSpec): string | undefined {
-  const ports = (container: Contained): number[] => container.ports?.flatMap((port) => port.hostPort || []) ?? [];
+  const ports = (container: PodContainer): number[] => container.ports?.flatMap((port) => port.hostPort || []) ?? [];
   const users = allContainers(spec).filter((container) => ports(container).length > 0);
   if (users.length === 0) return undefined;
   const all = [...new Set(users.flatMap(ports))].sort((a, b) => a - b);
   const verb = users.length === 1 ? 'uses' : 'use';
   const names = users.map(({ name }) => name);
-  return `${counted('container', names)} ${verb} hostPort${all.length === 1 ? '' : 's'} ${all.join(', ')}`;
+  return `${quotedWithNoun('container', names)} ${verb} hostPort${all.length === 1 ? '' : 's'} ${all.join(', ')}`;
 }
 
 function selinux(spec: PodSpec): string | undefined {
@@ -81,7 +81,7 @@ function selinux(spec: PodSpec): string | undefined {
   const options = contexts.map(({ seLinuxOptions = {} }) => seLinuxOptions);
   const types = [...new Set(options.map(({ type = '' }) => type).filter(isForeign))].sort();
   const faults = [
-    ...(types.length === 0 ? [] : [counted('type', types)]),
+    ...(types.length === 0 ? [] : [quotedWithNoun('type', types)]),
     ...(['user', 'role'] as const)
       .filter((part) => options.some((one) => !!one[part]))
       .map((part) => `${part} may not be set`),
@@ -125,17 +125,17 @@ function unlessSet(spec: PodSpec, isSet: (context: Context) => boolean, must: st
 
 function hostPaths(spec: PodSpec): string | undefined {
   const names = spec.volumes?.filter(({ hostPath }) => hostPath !== undefined).map(({ name }) => name) ?? [];
-  return names.length === 0 ? undefined : counted('volume', names);
+  return names.length === 0 ? undefined : quotedWithNoun('volume', names);
 }
 
 function volumeTypes(spec: PodSpec): string | undefined {
   const typeOf = (volume: Volume): string | undefined =>
-    Object.keys(volume).find((member) => member !== 'name' && !VOLUMES.has(member));
+    Object.keys(volume).find((field) => field !== 'name' && !VOLUMES.has(field));
   const volumes = spec.volumes?.filter((volume) => typeOf(volume) !== undefined) ?? [];
   if (volumes.length === 0) return undefined;
   const types = [...new Set(volumes.map((volume) => typeOf(volume)!))].sort();
   const names = volumes.map(({ name }) => name);
-  return `${counted('volume', names)} ${names.length === 1 ? 'uses' : 'use'} ${counted('restricted volume type', types)}`;
+  return `${quotedWithNoun('volume', names)} ${names.length === 1 ? 'uses' : 'use'} ${quotedWithNoun('restricted volume type', types)}`;
 }
 
 /** Rules in the order in which violations are reported. */
@@ -152,8 +152,8 @@ const BASELINE: readonly Rule[] = [
   {
     title: 'host namespaces',
     check: (spec) => {
-      const shared = (['hostNetwork', 'hostPID', 'hostIPC'] as const).filter((member) => spec[member] === true);
-      return shared.length === 0 ? undefined : shared.map((member) => `${member}=true`).join(', ');
+      const shared = (['hostNetwork', 'hostPID', 'hostIPC'] as const).filter((field) => spec[field] === true);
+      return shared.length === 0 ? undefined : shared.map((field) => `${field}=true`).join(', ');
     },
   },
   { title: 'hostPath volumes', baselineOnly: true, check: hostPaths },
@@ -210,7 +210,7 @@ const RESTRICTED: readonly Rule[] = [
     title: 'unrestricted capabilities',
     check: (spec) => {
       if (isWindows(spec)) return undefined;
-      const keeps = ({ securityContext }: Contained) => !securityContext?.capabilities?.drop?.includes('ALL');
+      const keeps = ({ securityContext }: PodContainer) => !securityContext?.capabilities?.drop?.includes('ALL');
       const faults = [
         containersThat(spec, keeps, 'must set securityContext.capabilities.drop=["ALL"]'),
         addedCapabilities(spec, new Set(['NET_BIND_SERVICE'])),

@@ -18,7 +18,7 @@ export class ServerMetrics {
   readonly #longRunning: Gauge;
   readonly #storeSeconds: Histogram;
 
-  /** @param count cached objects of a kind, or null if its folder has no cache */
+  /** @param count cached objects of a kind, or null if its prefix has no cache */
   constructor(kinds: Kinds, count: (kind: Kind) => number | null) {
     const registers = [this.registry];
     const labelNames = ['verb', 'group', 'version', 'resource', 'subresource', 'scope'];

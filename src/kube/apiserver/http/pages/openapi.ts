@@ -7,7 +7,7 @@ import { addToV2 } from '../../../api/discovery/openapi-v2.js';
 import { encodeV2 } from '../../../api/discovery/openapi-v2-protobuf.js';
 import { parseWhole } from '../../../api/encoding/whole-json.js';
 import type { JsonObject } from '../../../api/object.js';
-import { letOthersIn } from '../../../util/turn.js';
+import { yieldIfBusy } from '../../../util/turn.js';
 import type { Kinds } from '../../kinds/kind.js';
 import type { Exchange } from '../exchange.js';
 import { JSON_TYPE } from '../negotiation.js';
@@ -72,7 +72,7 @@ export class OpenApiPages {
     const whole = { swagger: '2.0', info, paths: {}, definitions: {} };
     for (const { body } of this.#documents.documents()) {
       addToV2(whole, parseWhole(body.toString()) as JsonObject);
-      await letOthersIn();
+      await yieldIfBusy();
     }
     return type === JSON_TYPE ? jsonDocument(whole) : documentOf(encodeV2(whole));
   }

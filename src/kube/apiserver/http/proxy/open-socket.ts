@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 
 /** Address of another server, and how to connect to it. */
-export interface Place {
+export interface DialTarget {
   readonly secure: boolean;
   readonly host: string;
   readonly port: number;
@@ -23,7 +23,7 @@ export interface Place {
  * @returns a connection ready for HTTP
  * @throws Error on failure, or after `ms`
  */
-export function openSocket(place: Place, ms: number): Promise<Duplex> {
+export function openSocket(place: DialTarget, ms: number): Promise<Duplex> {
   return new Promise((resolve, reject) => {
     const { secure, host, port, tls, dial } = place;
     let socket: Duplex | undefined;

@@ -6,10 +6,10 @@ import { ApiError } from '../../../api/api-error.js';
 import type { Exchange } from '../exchange.js';
 import { endToEnd, headOf, joinSockets, requestHeaders } from './hops.js';
 import { LinkPrefixer } from './link-prefixer.js';
-import type { Place } from './open-socket.js';
+import type { DialTarget } from './open-socket.js';
 import { openSocket } from './open-socket.js';
 
-export interface ProxyTarget extends Place {
+export interface ProxyTarget extends DialTarget {
   /** Path and query, with a leading slash. */
   readonly path: string;
   readonly headers?: OutgoingHttpHeaders;

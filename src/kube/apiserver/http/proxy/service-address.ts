@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { ApiError, notFound } from '../../../api/api-error.js';
 import type { EndpointSlice, Endpoints, ObjectReference, Pod, Service, ServicePort } from '../../../api/api-types.js';
 import type { ObjectReader } from '../../kinds/kind.js';
-import type { Reach } from './target-dialer.js';
+import type { TargetDialer } from './target-dialer.js';
 
 export interface Address {
   readonly host: string;
@@ -25,11 +25,11 @@ const SERVICES = { group: '', plural: 'services' };
 
 export class ServiceAddresses {
   readonly #objects: ObjectReader;
-  readonly #reach: Reach;
+  readonly #dialer: TargetDialer;
 
-  constructor(objects: ObjectReader, reach: Reach) {
+  constructor(objects: ObjectReader, dialer: TargetDialer) {
     this.#objects = objects;
-    this.#reach = reach;
+    this.#dialer = dialer;
   }
 
   /**
@@ -75,11 +75,11 @@ export class ServiceAddresses {
     const pod = (await this.#objects.get('', 'pods', namespace, named.name)) as Pod | null;
     const { podIP, podIPs = [] } = pod?.status ?? {};
     if (pod === null || (podIP !== ip && !podIPs.some((one) => one.ip === ip))) return undefined;
-    return { host: ip, port, dial: () => this.#reach.pod(pod, port) };
+    return { host: ip, port, dial: () => this.#dialer.pod(pod, port) };
   }
 
   #outside(host: string, port: number): Omit<Address, 'secure'> {
-    return { host, port, dial: () => this.#reach.address(host, port) };
+    return { host, port, dial: () => this.#dialer.address(host, port) };
   }
 
   /** Ready endpoints, starting at a random one. */

@@ -11,7 +11,7 @@ import type { NodeAgents } from '../node-agents.js';
 import type { AddressRule } from './address-guard.js';
 import { guarded, isLoopbackAddress, isWithin, outsideOnly, rangesOf } from './address-guard.js';
 
-export interface WayOptions {
+export interface TargetPolicyOptions {
   /** Address ranges of Services and pods, CIDR. */
   readonly ranges: readonly string[];
   /** Whether this is the server's own address and port. */
@@ -21,12 +21,12 @@ export interface WayOptions {
 /**
  * Decides where the server may connect, without connecting. All methods throw an Error with the reason for a refusal.
  */
-export class Ways {
-  readonly #isOwn: WayOptions['isOwn'];
+export class TargetPolicy {
+  readonly #isOwn: TargetPolicyOptions['isOwn'];
   /** Addresses with nothing of this cluster behind them: packets would leave the machine. */
   readonly #madeUp: ReturnType<typeof rangesOf>;
 
-  constructor({ ranges, isOwn }: WayOptions) {
+  constructor({ ranges, isOwn }: TargetPolicyOptions) {
     this.#isOwn = isOwn;
     this.#madeUp = rangesOf(...ranges.filter((cidr) => !isLoopbackAddress(cidr.split('/')[0] ?? '')));
   }
@@ -74,15 +74,15 @@ export class Ways {
 }
 
 /** Opens connections. All methods throw an Error if nothing answers or the target is not allowed. */
-export class Reach {
+export class TargetDialer {
   readonly #objects: ObjectReader;
   readonly #agents: NodeAgents;
-  readonly #ways: Ways;
+  readonly #policy: TargetPolicy;
 
-  constructor(objects: ObjectReader, agents: NodeAgents, ways: Ways) {
+  constructor(objects: ObjectReader, agents: NodeAgents, policy: TargetPolicy) {
     this.#objects = objects;
     this.#agents = agents;
-    this.#ways = ways;
+    this.#policy = policy;
   }
 
   async pod(pod: Pod, port: number): Promise<Duplex> {
@@ -90,19 +90,19 @@ export class Reach {
     const agent = this.#agents.find(name);
     if (agent !== undefined) return agent.dial(pod, port);
     const node = (await this.#objects.get('', 'nodes', '', name)) as Node | null;
-    return connected(this.#ways.pod(pod, node, port));
+    return connected(this.#policy.pod(pod, node, port));
   }
 
   async node(node: Node, host: string, port: number): Promise<Duplex> {
-    return connected(this.#ways.node(node, host, port));
+    return connected(this.#policy.node(node, host, port));
   }
 
   async address(host: string, port: number): Promise<Duplex> {
-    return connected(this.#ways.address(host, port));
+    return connected(this.#policy.address(host, port));
   }
 
   async url(host: string, port: number): Promise<Duplex> {
-    return connected(this.#ways.url(host, port));
+    return connected(this.#policy.url(host, port));
   }
 }
 

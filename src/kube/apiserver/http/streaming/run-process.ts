@@ -94,7 +94,7 @@ async function pump(from: Readable | null, to: Duplex | undefined): Promise<void
 /** Maximum text of a size. Longer input is discarded. */
 const SIZE_CHARS_MAX = 1024;
 
-/** Parses a stream of terminal sizes. Case is ignored in member names, as in Go. */
+/** Parses a stream of terminal sizes. Case is ignored in field names, as in Go. */
 export function sizes(onSize: (columns: number, rows: number) => void): (bytes: Buffer) => void {
   let text = '';
   return (bytes) => {

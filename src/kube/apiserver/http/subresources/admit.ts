@@ -12,8 +12,8 @@ export async function admitConnection(parts: ServerParts, exchange: Exchange, ki
   const { query, rest, subresource } = exchange.info;
   const { exchanges = kind } = kind.subresources?.find(({ name }) => name === subresource) ?? {};
   const options: Record<string, unknown> = { apiVersion: 'v1', kind: exchanges.kind };
-  const members = schemaOf(`core.v1/${exchanges.kind}`).properties?.() ?? [];
-  for (const [name, { type, items }] of members) {
+  const fields = schemaOf(`core.v1/${exchanges.kind}`).properties?.() ?? [];
+  for (const [name, { type, items }] of fields) {
     const texts = name === 'path' ? [rest] : query.getAll(name);
     const values = texts.map((text) =>
       type === 'boolean' ? isTrue(text) : items?.type === 'integer' ? Number(text) : text,

@@ -30,7 +30,7 @@ export function agentOf(agents: NodeAgents, pod: Pod, subresource: string): Node
  * `create` is required, as in Kubernetes since 1.35.
  * @throws ApiError 403, 404, or 400 for a finished pod
  */
-export async function podToEnter(parts: ServerParts, exchange: Exchange, kind: Kind): Promise<Pod> {
+export async function podForStream(parts: ServerParts, exchange: Exchange, kind: Kind): Promise<Pod> {
   const { info, user } = exchange;
   if (info.verb !== 'create') await mustBeAllowed(parts.authorizer, { ...info, verb: 'create', user });
   await admitConnection(parts, exchange, kind);

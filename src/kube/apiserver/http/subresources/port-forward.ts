@@ -12,7 +12,7 @@ import { forwardOverChannels, forwardOverSpdy, portOf } from '../streaming/forwa
 import { acceptSpdy, asksForSpdy } from '../streaming/spdy/accept.js';
 import { streamProtocolOf } from '../streaming/stream-protocol.js';
 import { acceptWebSocket } from '../streaming/web-socket.js';
-import { agentOf, mustUpgrade, podToEnter } from './pod-agent.js';
+import { agentOf, mustUpgrade, podForStream } from './pod-agent.js';
 import type { SubresourceHandler } from './subresource.js';
 
 /** Plain SPDY, and SPDY tunnelled through a WebSocket. */
@@ -28,7 +28,7 @@ const REASON_CHARS_MAX = 100;
 export function portForwardHandler(parts: ServerParts, agents: NodeAgents): SubresourceHandler {
   return async (exchange, kind) => {
     const { info } = exchange;
-    const pod = await podToEnter(parts, exchange, kind);
+    const pod = await podForStream(parts, exchange, kind);
     const agent = agentOf(agents, pod, info.subresource);
     mustUpgrade(exchange);
     const dial: Dial = (port) => agent.dial(pod, port);

@@ -9,7 +9,7 @@ import type { ServerParts } from '../parts.js';
 import type { ProxyTarget } from '../proxy/reverse-proxy.js';
 import { proxyRequest } from '../proxy/reverse-proxy.js';
 import type { Address, ServiceAddresses } from '../proxy/service-address.js';
-import type { Reach } from '../proxy/target-dialer.js';
+import type { TargetDialer } from '../proxy/target-dialer.js';
 import { admitConnection } from './admit.js';
 import { NodePages } from './node-pages.js';
 import type { SubresourceHandler } from './subresource.js';
@@ -21,12 +21,12 @@ interface Named {
   readonly port: string;
 }
 
-export interface Ways {
-  readonly reach: Reach;
+export interface ProxyTargets {
+  readonly dialer: TargetDialer;
   readonly addresses: ServiceAddresses;
 }
 
-export function proxyHandler(parts: ServerParts, ways: Ways, agents: NodeAgents): SubresourceHandler {
+export function proxyHandler(parts: ServerParts, targets: ProxyTargets, agents: NodeAgents): SubresourceHandler {
   const pages = new NodePages(parts.now);
   return async (exchange, kind) => {
     const { info } = exchange;
@@ -42,7 +42,7 @@ export function proxyHandler(parts: ServerParts, ways: Ways, agents: NodeAgents)
       // Relative links of the page need the slash.
       return void response.writeHead(301, { location: `${path}/${search}`, 'Audit-Id': exchange.auditId }).end();
     }
-    const address = await addressOf(parts, ways, kind, exchange, named);
+    const address = await addressOf(parts, targets, kind, exchange, named);
     const rest = info.rest === '' ? '/' : info.rest;
     const target: ProxyTarget = {
       ...address,
@@ -71,7 +71,7 @@ function parseName(text: string): Named {
 
 async function addressOf(
   parts: ServerParts,
-  { reach, addresses }: Ways,
+  { dialer, addresses }: ProxyTargets,
   kind: Kind,
   exchange: Exchange,
   { name, port }: Named,
@@ -84,14 +84,14 @@ async function addressOf(
     const host = (known.find((one) => one.type === 'InternalIP') ?? known[0])?.address;
     const number = port === '' ? daemonEndpoints.kubeletEndpoint.Port : Number(port);
     if (host === undefined || !isPort(number)) throw unreachable(`no address of node ${JSON.stringify(name)} is known`);
-    return { host, port: number, secure: port === '', dial: () => reach.node(node, host, number) };
+    return { host, port: number, secure: port === '', dial: () => dialer.node(node, host, number) };
   }
   const pod = object as Pod;
   const { podIP: host = '' } = pod.status;
   if (host === '') throw badRequest(`pod ${JSON.stringify(name)} has no address yet`);
   const number = port === '' ? firstPort(pod.spec.containers) : portOf(pod.spec.containers, port);
   if (!isPort(number)) throw badRequest(`no port ${JSON.stringify(port)} of pod ${JSON.stringify(name)}`);
-  return { host, port: number, secure: false, dial: () => reach.pod(pod, number) };
+  return { host, port: number, secure: false, dial: () => dialer.pod(pod, number) };
 }
 
 function firstPort(containers: readonly Container[] = []): number {

@@ -6,7 +6,7 @@ import { isTrue } from '../request-info.js';
 import type { StreamName } from '../streaming/client-streams.js';
 import { openStreams } from '../streaming/client-streams.js';
 import { runProcess } from '../streaming/run-process.js';
-import { agentOf, mustUpgrade, podToEnter } from './pod-agent.js';
+import { agentOf, mustUpgrade, podForStream } from './pod-agent.js';
 import { containerOf } from './pod-container.js';
 import type { SubresourceHandler } from './subresource.js';
 
@@ -14,7 +14,7 @@ import type { SubresourceHandler } from './subresource.js';
 export function runHandler(parts: ServerParts, agents: NodeAgents): SubresourceHandler {
   return async (exchange, kind) => {
     const { info } = exchange;
-    const pod = await podToEnter(parts, exchange, kind);
+    const pod = await podForStream(parts, exchange, kind);
     const container = containerOf(pod, info.query.get('container'));
     const agent = agentOf(agents, pod, info.subresource);
     const wanted = wantedOf(info.query);

@@ -22,8 +22,8 @@ const CONDITIONS_MAX = 64;
 const TIMEOUT_SECONDS_MAX = 30;
 const REVIEW_VERSIONS = ['v1', 'v1beta1'];
 const SIDE_EFFECTS = ['None', 'NoneOnDryRun'];
-/** Members, and their names in errors. */
-const RULE_MEMBERS = [
+/** Fields, and their names in errors. */
+const RULE_FIELDS = [
   ['operations', 'operations'],
   ['apiGroups', 'API groups'],
   ['apiVersions', 'API versions'],
@@ -145,8 +145,8 @@ function validateReviewVersions(versions: Field<string[]>): void {
 }
 
 export function validateRule(rule: Field<RuleWithOperations>): void {
-  for (const [member, name] of RULE_MEMBERS) {
-    const values = rule.at(member);
+  for (const [property, name] of RULE_FIELDS) {
+    const values = rule.at(property);
     values.notEmpty();
     if (values.value && values.value.length > 1 && values.value.includes('*')) {
       values.invalid(`if '*' is present, must not specify other ${name}`);

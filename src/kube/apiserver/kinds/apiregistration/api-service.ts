@@ -30,8 +30,8 @@ function validate(object: Field<APIService>): void {
   }
   spec.at('group').optional(checkDnsSubdomain);
   spec.at('version').matches(checkDns1035Label);
-  for (const [member, most] of PRIORITIES) {
-    const priority = spec.at(member);
+  for (const [property, most] of PRIORITIES) {
+    const priority = spec.at(property);
     if (priority.value <= 0 || priority.value > most) priority.invalid(`must be positive and less than ${most}`);
   }
   const skip = spec.at('insecureSkipTLSVerify');

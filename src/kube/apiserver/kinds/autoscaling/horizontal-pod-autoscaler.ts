@@ -12,7 +12,7 @@ import { defineKind } from '../define.js';
 import { errorsOf } from '../field.js';
 import { cpuTarget, hpaToV1, hpaToV2, METRICS } from './hpa-conversion.js';
 import type { MetricType } from './hpa-validation.js';
-import { METRIC_MEMBERS, validateHpaSpec } from './hpa-validation.js';
+import { METRIC_FIELDS, validateHpaSpec } from './hpa-validation.js';
 
 const CPU_PERCENT = 80;
 const SHOWN_METRICS = 2;
@@ -33,9 +33,9 @@ function setRulesDefaults(behavior: HorizontalPodAutoscalerBehavior): void {
 
 /** `cpu: 12%/50%` */
 function metricText(metric: MetricSpec, status: MetricStatus | undefined): string {
-  const member = METRIC_MEMBERS[metric.type as MetricType];
-  const target: Partial<MetricTarget> = metric[member]?.target ?? {};
-  const now: MetricValueStatus = status?.[member]?.current ?? {};
+  const field = METRIC_FIELDS[metric.type as MetricType];
+  const target: Partial<MetricTarget> = metric[field]?.target ?? {};
+  const now: MetricValueStatus = status?.[field]?.current ?? {};
   const resource = metric.resource ?? metric.containerResource;
   const name = resource === undefined ? '' : `${resource.name}: `;
   if (target.averageUtilization !== undefined) {

@@ -1,5 +1,5 @@
 /**
- * Conversion of HorizontalPodAutoscalers. autoscaling/v1 has only a CPU target; they are stored as v2. Members that v1
+ * Conversion of HorizontalPodAutoscalers. autoscaling/v1 has only a CPU target; they are stored as v2. Fields that v1
  * lacks are kept in annotations, so that the conversion loses nothing.
  */
 import type {

@@ -25,8 +25,8 @@ export function validateHpaSpec(spec: Field<HorizontalPodAutoscalerSpec>): void 
   }
   validateReference(spec.at('scaleTargetRef'));
   for (const metric of spec.at('metrics').items()) validateMetric(metric);
-  for (const member of ['scaleUp', 'scaleDown'] as const) {
-    const rules = spec.at('behavior').at(member);
+  for (const field of ['scaleUp', 'scaleDown'] as const) {
+    const rules = spec.at('behavior').at(field);
     if (rules.value) validateRules(rules.with(rules.value));
   }
 }
@@ -36,25 +36,25 @@ function validateReference(reference: Field<{ kind: string; name: string } | und
   reference.at('name').mandatory(checkPathSegment);
 }
 
-/** Member of each metric type. */
-export const METRIC_MEMBERS = {
+/** Field of each metric type. */
+export const METRIC_FIELDS = {
   ContainerResource: 'containerResource',
   External: 'external',
   Object: 'object',
   Pods: 'pods',
   Resource: 'resource',
 } as const;
-export type MetricType = keyof typeof METRIC_MEMBERS;
+export type MetricType = keyof typeof METRIC_FIELDS;
 
 function validateMetric(metric: Field<MetricSpec>): void {
   if (!metric.value.type) return metric.at('type').required('must specify a metric source type');
-  metric.at('type').oneOf(Object.keys(METRIC_MEMBERS));
-  if (!Object.hasOwn(METRIC_MEMBERS, metric.value.type)) return;
+  metric.at('type').oneOf(Object.keys(METRIC_FIELDS));
+  if (!Object.hasOwn(METRIC_FIELDS, metric.value.type)) return;
   const type = metric.value.type as MetricType;
-  const own = METRIC_MEMBERS[type];
-  for (const member of Object.values(METRIC_MEMBERS)) {
-    if (member === own || !metric.value[member]) continue;
-    metric.at(member).forbidden('must populate the given metric source only');
+  const own = METRIC_FIELDS[type];
+  for (const field of Object.values(METRIC_FIELDS)) {
+    if (field === own || !metric.value[field]) continue;
+    metric.at(field).forbidden('must populate the given metric source only');
   }
   const source = metric.at(own);
   if (!source.value) return source.required('must populate information for the given metric source');
@@ -64,7 +64,7 @@ function validateMetric(metric: Field<MetricSpec>): void {
     resource.at('name').mandatory(checkContainerResourceName, NO_RESOURCE);
     resource.at('container').mandatory(checkDnsLabel, 'must specify a container');
   } else {
-    const named: Field<{ metric: MetricIdentifier } | undefined> = metric.at(METRIC_MEMBERS[type]);
+    const named: Field<{ metric: MetricIdentifier } | undefined> = metric.at(METRIC_FIELDS[type]);
     named.at('metric').at('name').mandatory(checkPathSegment, 'must specify a metric name');
   }
   if (type === 'Object') validateReference(metric.at('object').at('describedObject'));
@@ -83,8 +83,8 @@ function validateTarget(target: Field<MetricTarget>, metric: MetricType): void {
   if (averageUtilization !== undefined && averageUtilization < 1) {
     target.at('averageUtilization').invalid('must be greater than 0');
   }
-  for (const member of ['value', 'averageValue'] as const) {
-    const amount = target.at(member);
+  for (const field of ['value', 'averageValue'] as const) {
+    const amount = target.at(field);
     if (amount.value !== undefined && nanosOf(amount.value) <= 0n) amount.invalid('must be positive');
   }
   const average = target.at('averageValue');

@@ -61,8 +61,8 @@ function validateIndexes(spec: Field<JobSpec>): void {
   const { completionMode, completions = 0, parallelism = 0, backoffLimitPerIndex, maxFailedIndexes } = spec.value;
   spec.at('completionMode').oneOf(['NonIndexed', 'Indexed']);
   if (completionMode === 'NonIndexed') {
-    for (const member of ['backoffLimitPerIndex', 'maxFailedIndexes', 'successPolicy'] as const) {
-      if (spec.value[member] !== undefined) spec.at(member).invalid('requires indexed completion mode');
+    for (const property of ['backoffLimitPerIndex', 'maxFailedIndexes', 'successPolicy'] as const) {
+      if (spec.value[property] !== undefined) spec.at(property).invalid('requires indexed completion mode');
     }
   }
   if (completionMode !== 'Indexed') return;

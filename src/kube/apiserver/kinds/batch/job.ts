@@ -103,7 +103,7 @@ export const jobKind = defineKind<Job>({
       const why = inTandem ? 'can only be modified in tandem with spec.parallelism' : IMMUTABLE;
       spec.at('completions').unchanged(old.spec.completions, why);
     }
-    for (const member of LASTING) spec.at(member).unchanged(old.spec[member]);
+    for (const property of LASTING) spec.at(property).unchanged(old.spec[property]);
     if (templateChanged(job.value, old)) spec.at('template').invalid(IMMUTABLE);
   },
   validateStatusUpdate(job, old) {

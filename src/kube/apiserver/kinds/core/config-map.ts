@@ -1,5 +1,5 @@
 import type { ConfigMap, Secret } from '../../../api/api-types.js';
-import { equalJson, getMember } from '../../../api/json-value.js';
+import { equalJson, getOwn } from '../../../api/json-value.js';
 import { AGE, NAME, text } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
@@ -18,7 +18,7 @@ export const configMapKind = defineKind<ConfigMap>({
     let bytes = 0;
     for (const [key, text] of object.at('data').entries()) {
       text.with(key).matches(checkConfigKey);
-      if (getMember(binaryData, key) !== undefined) text.invalid('duplicate of key present in binaryData', key);
+      if (getOwn(binaryData, key) !== undefined) text.invalid('duplicate of key present in binaryData', key);
       bytes += Buffer.byteLength(text.value);
     }
     for (const [key, data] of object.at('binaryData').entries()) {
@@ -39,12 +39,12 @@ export const configMapKind = defineKind<ConfigMap>({
 export function validateFrozen<T extends ConfigMap | Secret>(
   object: Field<T>,
   old: T,
-  members: readonly (keyof T & string)[],
+  fields: readonly (keyof T & string)[],
 ): void {
   if (!old.immutable) return;
   const why = 'field is immutable when `immutable` is set';
   if (!object.value.immutable) object.as('immutable').forbidden(why);
-  for (const member of members) {
-    if (!equalJson(object.value[member] ?? {}, old[member] ?? {})) object.as(member).forbidden(why);
+  for (const field of fields) {
+    if (!equalJson(object.value[field] ?? {}, old[field] ?? {})) object.as(field).forbidden(why);
   }
 }

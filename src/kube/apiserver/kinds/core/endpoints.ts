@@ -15,8 +15,8 @@ function validateSubset(subset: Field<EndpointSubset>, checkAddress: TextCheck):
   if (addresses.length === 0 && notReadyAddresses.length === 0) {
     subset.required('must specify `addresses` or `notReadyAddresses`');
   }
-  for (const member of ['addresses', 'notReadyAddresses'] as const) {
-    for (const address of subset.at(member).items()) {
+  for (const field of ['addresses', 'notReadyAddresses'] as const) {
+    for (const address of subset.at(field).items()) {
       address.at('ip').matches(checkAddress);
       address.at('hostname').optional(checkDnsLabel);
       address.at('nodeName').optional(checkDnsSubdomain);

@@ -12,7 +12,7 @@ import type { FieldReader } from '../kind.js';
 
 const TTL_SECONDS = 3600;
 
-/** Members with different names in core and in events.k8s.io. */
+/** Fields with different names in core and in events.k8s.io. */
 const RENAMED = [
   ['involvedObject', 'regarding'],
   ['message', 'note'],
@@ -62,13 +62,13 @@ function validateAny(event: Field<Event>, component: string): void {
   if (!eventTime) return;
   event.as(component).with(reportingComponent).mandatory(checkQualifiedName);
   for (const [name, most] of Object.entries(LENGTHS) as [keyof typeof LENGTHS, number][]) {
-    const member = event.at(name);
-    if (!member.value && name !== 'message') member.required();
-    if ((member.value ?? '').length > most) member.invalid(`can have at most ${most} characters`, '');
+    const field = event.at(name);
+    if (!field.value && name !== 'message') field.required();
+    if ((field.value ?? '').length > most) field.invalid(`can have at most ${most} characters`, '');
   }
 }
 
-/** events.k8s.io requires more members, and forbids the deprecated ones of the core version. */
+/** events.k8s.io requires more fields, and forbids the deprecated ones of the core version. */
 function validateNew(event: Field<Event>): void {
   const { series, type = '', source } = event.value;
   if (series) {
@@ -156,7 +156,7 @@ export const newEventKind = defineKind<EventsEvent>({
   validateUpdate(event, old) {
     const before = eventToCore(old);
     validateAsCore(event, (core) => {
-      for (const member of LASTING) core.at(member).unchanged(before[member]);
+      for (const field of LASTING) core.at(field).unchanged(before[field]);
     });
   },
   fieldSelectors: {

@@ -1,5 +1,5 @@
 import type { LimitRange, LimitRangeItem } from '../../../api/api-types.js';
-import { getMember } from '../../../api/json-value.js';
+import { getOwn } from '../../../api/json-value.js';
 import { checkQualifiedName } from '../../../api/names.js';
 import { CREATED_AT, NAME } from '../columns.js';
 import { defineKind } from '../define.js';
@@ -11,8 +11,8 @@ import { checkContainerResourceName, checkResourceName } from '../resource-names
  * Sets the missing defaults of a container's limits from `max`, and of its requests from the limits, then from `min`.
  */
 function setItemDefaults(item: LimitRangeItem): void {
-  const fill = (member: 'default' | 'defaultRequest', amounts: Readonly<Record<string, string>> = {}) => {
-    if (Object.keys(amounts).length > 0) item[member] = { ...amounts, ...item[member] };
+  const fill = (field: 'default' | 'defaultRequest', amounts: Readonly<Record<string, string>> = {}) => {
+    if (Object.keys(amounts).length > 0) item[field] = { ...amounts, ...item[field] };
   };
   if (item.type !== 'Container') return;
   fill('default', item.max);
@@ -21,7 +21,7 @@ function setItemDefaults(item: LimitRangeItem): void {
 }
 
 /**
- * Pairs of which the first may not be larger: members, their names in the error, and the member whose field and value
+ * Pairs of which the first may not be larger: fields, their names in the error, and the one whose path and value
  * it reports.
  */
 const ORDER = [
@@ -32,12 +32,12 @@ const ORDER = [
   ['min', 'default', 'min value', 'default value', 'default', 'min'],
   ['default', 'max', 'default value', 'max value', 'default', 'max'],
 ] as const;
-const MEMBERS = ['max', 'min', 'default', 'defaultRequest', 'maxLimitRequestRatio'] as const;
+const FIELDS = ['max', 'min', 'default', 'defaultRequest', 'maxLimitRequestRatio'] as const;
 
 function validateOrder(item: Field<LimitRangeItem>, name: string): void {
   const { value } = item;
   for (const [lower, higher, less, more, at, told] of ORDER) {
-    const [a, b] = [getMember(value[lower], name), getMember(value[higher], name)];
+    const [a, b] = [getOwn(value[lower], name), getOwn(value[higher], name)];
     if (a === undefined || b === undefined || compareQuantities(a, b) <= 0) continue;
     item.at(at).entry(name).invalid(`${less} ${a} is greater than ${more} ${b}`, value[told]?.[name]);
   }
@@ -46,9 +46,9 @@ function validateOrder(item: Field<LimitRangeItem>, name: string): void {
 function validateRatio({ min, max }: LimitRangeItem, name: string, ratio: Field<string | undefined>): void {
   if (ratio.value === undefined) return;
   if (compareQuantities(ratio.value, '1') < 0) return ratio.invalid(`ratio ${ratio.value} is less than 1`);
-  const least = Number(nanosOf(getMember(min, name)));
-  if (least === 0 || getMember(max, name) === undefined) return;
-  const most = Number(nanosOf(getMember(max, name))) / least;
+  const least = Number(nanosOf(getOwn(min, name)));
+  if (least === 0 || getOwn(max, name) === undefined) return;
+  const most = Number(nanosOf(getOwn(max, name))) / least;
   if (Number(nanosOf(ratio.value)) / 1e9 <= most) return;
   ratio.invalid(`ratio ${ratio.value} is greater than max/min = ${most.toFixed(6)}`);
 }
@@ -65,15 +65,15 @@ function validateItem(item: Field<LimitRangeItem>): void {
   const names = new Set<string>();
   item.at('type').matches(checkType);
   const checkName = type === 'Pod' || type === 'Container' ? checkContainerResourceName : checkResourceName;
-  for (const member of MEMBERS) {
-    for (const [name, amount] of item.at(member).entries()) {
+  for (const field of FIELDS) {
+    for (const [name, amount] of item.at(field).entries()) {
       names.add(name);
       amount.with(name).matches(checkName);
     }
   }
-  for (const member of ['default', 'defaultRequest'] as const) {
-    if (type !== 'Pod' || item.at(member).entries().length === 0) continue;
-    item.at(member).forbidden("may not be specified when `type` is 'Pod'");
+  for (const field of ['default', 'defaultRequest'] as const) {
+    if (type !== 'Pod' || item.at(field).entries().length === 0) continue;
+    item.at(field).forbidden("may not be specified when `type` is 'Pod'");
   }
   if (type === 'PersistentVolumeClaim' && !min?.storage && !max?.storage) {
     const why = 'either minimum or maximum storage value is required, but neither was provided';

@@ -43,8 +43,8 @@ function validateTaints(taints: Field<Taint[] | undefined>): void {
 }
 
 function validateAmounts(node: Field<Node>): void {
-  for (const member of ['capacity', 'allocatable'] as const) {
-    const field = node.at('status').at(member);
+  for (const property of ['capacity', 'allocatable'] as const) {
+    const field = node.at('status').at(property);
     // Kubernetes reports these without brackets.
     for (const [name, amount] of field.entries()) validateAmount(name, amount.as(`${field.path}.${name}`));
   }
@@ -84,7 +84,7 @@ export const nodeKind = defineKind<Node>({
   validateUpdate(node, { spec: then }) {
     const spec = node.at('spec');
     const now = spec.value;
-    const onceOnly = (member: string) => `node updates may not change ${member} except from "" to valid`;
+    const onceOnly = (property: string) => `node updates may not change ${property} except from "" to valid`;
     if (then.podCIDRs?.length && !equalJson(now.podCIDRs, then.podCIDRs)) {
       spec.at('podCIDRs').forbidden(onceOnly('podCIDR'));
     }

@@ -7,7 +7,7 @@ import type {
 import { copyJson, equalJson } from '../../../api/json-value.js';
 import { checkDnsSubdomain } from '../../../api/names.js';
 import { validateLabelSelector } from '../../../api/selectors/label-selector.js';
-import { changedMembers } from '../changed-fields.js';
+import { changedFields } from '../changed-fields.js';
 import { AGE, NAME, text, UNSET, wide } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
@@ -83,7 +83,7 @@ function validateChange(
     if (then.volumeAttributesClassName === undefined) delete bare.volumeAttributesClassName;
     else bare.volumeAttributesClassName = then.volumeAttributesClassName;
   }
-  const changed = changedMembers('spec', then, bare);
+  const changed = changedFields('spec', then, bare);
   if (changed !== '') spec.forbidden(`${IMMUTABLE}${changed}`);
   else if (mayGrow && compareQuantities(request, before) < 0) {
     spec.as('spec.resources.requests.storage').forbidden('field can not be less than status.capacity');
@@ -99,12 +99,12 @@ export const persistentVolumeClaimKind = defineKind<PersistentVolumeClaim>({
   validate: (object) => validateSpec(object.at('spec')),
   validateUpdate: (object, { spec, status }) => validateChange(object.at('spec'), spec, status.phase === 'Bound'),
   warnings({ metadata, spec: { resources } }) {
-    const fractions = (['requests', 'limits'] as const).filter((member) => !isWhole(resources[member]?.storage));
+    const fractions = (['requests', 'limits'] as const).filter((property) => !isWhole(resources[property]?.storage));
     return [
       ...(metadata.annotations?.[CLASS_ANNOTATION] === undefined ? [] : [CLASS_WARNING]),
-      ...fractions.map((member) => {
-        const amount = JSON.stringify(resources[member]?.storage);
-        return `spec.resources.${member}[storage]: fractional byte value ${amount} is invalid, must be an integer`;
+      ...fractions.map((property) => {
+        const amount = JSON.stringify(resources[property]?.storage);
+        return `spec.resources.${property}[storage]: fractional byte value ${amount} is invalid, must be an integer`;
       }),
     ];
   },

@@ -5,14 +5,14 @@ import { AGE, NAME, text, UNSET, wide } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { IMMUTABLE } from '../field.js';
-import { checkNoWayUp } from '../local-path.js';
+import { checkNoBacksteps } from '../local-path.js';
 import { nanosOf } from '../quantities.js';
 import { OLD_VOLUMES } from './pod/pod-warnings.js';
 import { validateNodeSelector } from './pod/scheduling-validation.js';
 import { COMMON_SOURCES, validateSources } from './pod/volume-validation.js';
 import { accessModesText, POSITIVE, VOLUME_MODES, validateAccessModes } from './volume-claim-rules.js';
 
-/** Members of the spec that are no volume source. */
+/** Fields of the spec that are no volume source. */
 const PLAIN = new Set([
   'capacity',
   'accessModes',
@@ -29,7 +29,7 @@ const RECYCLE_WARNING =
   'spec.persistentVolumeReclaimPolicy: The Recycle reclaim policy is deprecated. Instead, the recommended approach is to use dynamic provisioning.';
 /** Volume sources in a spec. A valid one has exactly one. */
 export function persistentVolumeSources(spec: PersistentVolumeSpec): [string, unknown][] {
-  return Object.entries(spec).filter(([member, value]) => !PLAIN.has(member) && value);
+  return Object.entries(spec).filter(([property, value]) => !PLAIN.has(property) && value);
 }
 
 function validateCapacity(capacity: Field<Record<string, string> | undefined>): void {
@@ -49,7 +49,10 @@ function validateSpec(spec: Field<PersistentVolumeSpec>): void {
   spec.at('volumeMode').oneOf(VOLUME_MODES);
   const sources = persistentVolumeSources(spec.value).map(([name]) => name);
   if (sources.length === 0) spec.required('must specify a volume type');
-  validateSources(spec, sources, { ...COMMON_SOURCES, local: (source) => source.at('path').mandatory(checkNoWayUp) });
+  validateSources(spec, sources, {
+    ...COMMON_SOURCES,
+    local: (source) => source.at('path').mandatory(checkNoBacksteps),
+  });
   if (csi) spec.at('csi').at('volumeHandle').mandatory();
   if (hostPath?.path === '/' && policy.value === 'Recycle') {
     policy.forbidden("may not be 'recycle' for a hostPath mount of '/'");
@@ -95,8 +98,8 @@ export const persistentVolumeKind = defineKind<PersistentVolume>({
   warnings: ({ spec }) => [
     ...(spec.persistentVolumeReclaimPolicy === 'Recycle' ? [RECYCLE_WARNING] : []),
     ...['cephfs', 'glusterfs', 'rbd']
-      .filter((member) => member in spec)
-      .map((member) => `spec.${member}: ${OLD_VOLUMES[member]}`),
+      .filter((property) => property in spec)
+      .map((property) => `spec.${property}: ${OLD_VOLUMES[property]}`),
   ],
   columns: [
     NAME,

@@ -1,5 +1,5 @@
 import type { ResourceQuota, ResourceQuotaSpec } from '../../../api/api-types.js';
-import { equalJson, getMember } from '../../../api/json-value.js';
+import { equalJson, getOwn } from '../../../api/json-value.js';
 import { AGE, NAME, text } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
@@ -56,7 +56,7 @@ function usageText({ status: { hard = {}, used = {} } }: ResourceQuota, ofLimits
   return Object.keys(hard)
     .filter((name) => name.startsWith('limits.') === ofLimits)
     .sort()
-    .map((name) => `${name}: ${getMember(used, name) ?? '0'}/${hard[name]}`)
+    .map((name) => `${name}: ${getOwn(used, name) ?? '0'}/${hard[name]}`)
     .join(', ');
 }
 

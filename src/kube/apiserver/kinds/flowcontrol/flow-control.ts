@@ -18,7 +18,7 @@ const QUEUES_MAX = 10_000_000;
 const common = { group: 'flowcontrol.apiserver.k8s.io', namespaced: false, hasGeneration: true } as const;
 
 /** Tells in the status of a new object that requests are not limited by it. */
-function tellEffect(object: KubeObject & { status: { conditions?: FlowSchemaCondition[] } }): void {
+function markNotEnforced(object: KubeObject & { status: { conditions?: FlowSchemaCondition[] } }): void {
   const lastTransitionTime = object.metadata.creationTimestamp as string;
   const message = 'all requests share the limits --max-requests-inflight and --max-mutating-requests-inflight';
   object.status.conditions = [
@@ -36,20 +36,20 @@ function validateRules(rules: Field<FlowSchemaSpec['rules']>): void {
     for (const subject of rule.at('subjects').items()) {
       const { kind } = subject.value;
       subject.at('kind').oneOf(['Group', 'ServiceAccount', 'User']);
-      for (const member of ['group', 'serviceAccount', 'user'] as const) {
-        const isMeant = member === kind.charAt(0).toLowerCase() + kind.slice(1);
-        if (!isMeant && subject.value[member] !== undefined) {
-          subject.at(member).forbidden(`${member} is forbidden when subject kind is '${kind}'`);
+      for (const field of ['group', 'serviceAccount', 'user'] as const) {
+        const isMeant = field === kind.charAt(0).toLowerCase() + kind.slice(1);
+        if (!isMeant && subject.value[field] !== undefined) {
+          subject.at(field).forbidden(`${field} is forbidden when subject kind is '${kind}'`);
         }
-        if (isMeant) subject.at(member).at('name').mandatory();
+        if (isMeant) subject.at(field).at('name').mandatory();
       }
     }
     for (const each of rule.at('resourceRules').items()) {
-      for (const member of ['verbs', 'apiGroups', 'resources'] as const) each.at(member).notEmpty();
+      for (const field of ['verbs', 'apiGroups', 'resources'] as const) each.at(field).notEmpty();
       if (!each.value.clusterScope) each.at('namespaces').notEmpty();
     }
     for (const each of rule.at('nonResourceRules').items()) {
-      for (const member of ['verbs', 'nonResourceURLs'] as const) each.at(member).notEmpty();
+      for (const field of ['verbs', 'nonResourceURLs'] as const) each.at(field).notEmpty();
     }
   }
 }
@@ -60,7 +60,7 @@ export const flowSchemaKind = defineKind<FlowSchema>({
   setDefaults({ spec }) {
     spec.matchingPrecedence ||= 1000;
   },
-  prepareForCreate: tellEffect,
+  prepareForCreate: markNotEnforced,
   validate(object) {
     const spec = object.at('spec');
     const { matchingPrecedence, distinguisherMethod } = spec.value;
@@ -99,7 +99,7 @@ export const priorityLevelKind = defineKind<PriorityLevelConfiguration>({
     queuing.queues ||= 64;
     queuing.queueLengthLimit ||= 50;
   },
-  prepareForCreate: tellEffect,
+  prepareForCreate: markNotEnforced,
   validate(object) {
     const spec = object.at('spec');
     const { type, limited, exempt } = spec.value;
@@ -136,11 +136,11 @@ export const priorityLevelKind = defineKind<PriorityLevelConfiguration>({
       'Its part of all requests.',
       ({ spec: { limited } }) => `${limited?.nominalConcurrencyShares ?? '<none>'}`,
     ),
-    ...(['queues', 'handSize', 'queueLengthLimit'] as const).map((member) =>
+    ...(['queues', 'handSize', 'queueLengthLimit'] as const).map((field) =>
       text<PriorityLevelConfiguration>(
-        member.charAt(0).toUpperCase() + member.slice(1),
+        field.charAt(0).toUpperCase() + field.slice(1),
         'Of its queues.',
-        ({ spec: { limited } }) => `${limited?.limitResponse.queuing?.[member] ?? '<none>'}`,
+        ({ spec: { limited } }) => `${limited?.limitResponse.queuing?.[field] ?? '<none>'}`,
       ),
     ),
     AGE,

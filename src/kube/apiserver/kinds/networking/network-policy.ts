@@ -4,7 +4,7 @@ import { AGE, NAME, text } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { validateIntOrName, validatePort as validatePortNumber } from '../field-rules.js';
-import { checkCidr, isCidr, liesWithin } from '../ip.js';
+import { checkCidr, isCidr, isSubrange } from '../ip.js';
 
 function validatePort(port: Field<NetworkPolicyPort>): void {
   port.at('protocol').oneOf(['TCP', 'UDP', 'SCTP']);
@@ -35,7 +35,7 @@ function validateBlock(block: Field<IPBlock>): void {
   block.at('cidr').mandatory(checkCidr);
   for (const range of block.at('except').items()) {
     range.matches(checkCidr);
-    if (!isCidr(range.value) || !isCidr(cidr) || liesWithin(range.value, cidr)) continue;
+    if (!isCidr(range.value) || !isCidr(cidr) || isSubrange(range.value, cidr)) continue;
     range.invalid('must be a strict subset of `cidr`');
   }
 }

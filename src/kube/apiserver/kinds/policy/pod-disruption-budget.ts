@@ -17,9 +17,9 @@ export const podDisruptionBudgetKind = defineKind<PodDisruptionBudget>({
     if (minAvailable !== undefined && maxUnavailable !== undefined) {
       spec.invalid('minAvailable and maxUnavailable cannot be both set', '');
     }
-    for (const member of ['minAvailable', 'maxUnavailable'] as const) {
-      validateIntOrPercent(spec.at(member));
-      validateHundredAtMost(spec.at(member));
+    for (const field of ['minAvailable', 'maxUnavailable'] as const) {
+      validateIntOrPercent(spec.at(field));
+      validateHundredAtMost(spec.at(field));
     }
     spec.at('unhealthyPodEvictionPolicy').oneOf(['AlwaysAllow', 'IfHealthyBudget']);
     spec.at('selector').run(validateLabelSelector);

@@ -39,9 +39,9 @@ export const storageClassKind = defineKind<StorageClass>({
   },
   validateUpdate(object, old) {
     object.at('volumeBindingMode').unchanged(old.volumeBindingMode);
-    for (const member of ['parameters', 'provisioner', 'reclaimPolicy'] as const) {
-      if (equalJson(object.value[member], old[member])) continue;
-      object.at(member).forbidden(`updates to ${member} are forbidden.`);
+    for (const field of ['parameters', 'provisioner', 'reclaimPolicy'] as const) {
+      if (equalJson(object.value[field], old[field])) continue;
+      object.at(field).forbidden(`updates to ${field} are forbidden.`);
     }
   },
   columns: [

@@ -8,7 +8,7 @@ const NAME = 'kube-dns';
 const KEY = `${NAMESPACE}/${NAME}`;
 const METRICS_PORT = 9153;
 
-export interface DnsPlaces {
+export interface DnsAddresses {
   readonly dns: Listening;
   readonly metrics: Listening;
 }
@@ -20,7 +20,7 @@ export interface DnsPlaces {
 export function publishKubeDns(
   { client, informers, queue: newQueue, log }: ControllerContext,
   clusterIP: string,
-  places: DnsPlaces,
+  places: DnsAddresses,
 ): { stop(): Promise<void> } {
   const queue = newQueue('kube-dns');
   const services = client.resource(SERVICES);
@@ -71,7 +71,7 @@ function serviceObject(clusterIP: string) {
   };
 }
 
-function sliceObject({ dns, metrics }: DnsPlaces) {
+function sliceObject({ dns, metrics }: DnsAddresses) {
   return {
     apiVersion: 'discovery.k8s.io/v1',
     kind: 'EndpointSlice',

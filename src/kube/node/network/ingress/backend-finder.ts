@@ -7,7 +7,7 @@ import { splitKey } from '../../../kit/index.js';
 import type { ServiceTable } from '../service-table.js';
 import type { Target } from './route-table.js';
 
-export interface Place {
+export interface BackendAddress {
   readonly host: string;
   readonly port: number;
   /** The Service's port has the appProtocol https. */
@@ -17,13 +17,13 @@ export interface Place {
 }
 
 /** Backends for a request, empty if none is ready; or the problem of the rule. */
-export type Found = readonly Place[] | { readonly reason: string; readonly message: string };
+export type BackendResult = readonly BackendAddress[] | { readonly reason: string; readonly message: string };
 
 export class BackendFinder {
   readonly #table: ServiceTable;
   readonly #pods: Informer<Pod>;
   /** Results by `namespace/name` and port, until the Service changes. */
-  readonly #found = new Map<string, Map<string | number, Found>>();
+  readonly #found = new Map<string, Map<string | number, BackendResult>>();
   readonly #end: () => void;
 
   constructor(table: ServiceTable, pods: Informer<Pod>) {
@@ -32,7 +32,7 @@ export class BackendFinder {
     this.#end = table.onChange((key) => void this.#found.delete(key));
   }
 
-  find({ namespace, service, port }: Target): Found {
+  find({ namespace, service, port }: Target): BackendResult {
     const key = `${namespace}/${service}`;
     let ports = this.#found.get(key);
     if (ports === undefined) {
@@ -54,7 +54,7 @@ export class BackendFinder {
    * Prevents Services and endpoints from exposing other listeners of this machine: a local address must belong to its
    * pod. Host names are checked when they are dialled.
    */
-  #mayReach({ host, pod }: Place): boolean {
+  #mayReach({ host, pod }: BackendAddress): boolean {
     if (isIP(host) === 0 || outsideOnly(host) === undefined) return true;
     if (pod === undefined) return false;
     const { namespace, name } = splitKey(pod);
@@ -65,7 +65,7 @@ export class BackendFinder {
     this.#end();
   }
 
-  #resolve(key: string, wanted: string | number): Found {
+  #resolve(key: string, wanted: string | number): BackendResult {
     const service = this.#table.service(key);
     if (service === undefined) return { reason: 'ServiceNotFound', message: `Service "${key}" not found` };
     const { type, externalName, ports = [] } = service.spec;

@@ -5,7 +5,7 @@ import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream';
 import { endToEnd, headOf, joinSockets, lookupBy, outsideOnly, requestHeaders } from '../../../apiserver/http/index.js';
-import type { Found, Place } from './backend-finder.js';
+import type { BackendAddress, BackendResult } from './backend-finder.js';
 
 export interface Incoming {
   readonly request: IncomingMessage;
@@ -30,14 +30,14 @@ const SAFE = ['GET', 'HEAD', 'OPTIONS'];
 type Outcome = 'done' | 'refused' | 'stale';
 
 export class IngressProxy {
-  readonly #find: (request: IncomingMessage) => Found | undefined;
+  readonly #find: (request: IncomingMessage) => BackendResult | undefined;
   readonly #plain = new Agent({ keepAlive: true, timeout: IDLE_MS });
   /** Certificates are not verified: pods have self-signed ones, and the API tells their addresses. */
   readonly #secure = new HttpsAgent({ keepAlive: true, timeout: IDLE_MS, rejectUnauthorized: false });
   #turn = 0;
 
   /** @param find returns undefined if no rule matches */
-  constructor(find: (request: IncomingMessage) => Found | undefined) {
+  constructor(find: (request: IncomingMessage) => BackendResult | undefined) {
     this.#find = find;
   }
 
@@ -52,7 +52,7 @@ export class IngressProxy {
     const first = this.#turn++;
     for (let i = 0; i < found.length; i++) {
       if (response.destroyed) return;
-      const place = found[(first + i) % found.length] as Place;
+      const place = found[(first + i) % found.length] as BackendAddress;
       let outcome = await this.#attempt(incoming, place);
       while (outcome === 'stale') outcome = await this.#attempt(incoming, place);
       if (outcome === 'done') return;
@@ -65,7 +65,7 @@ export class IngressProxy {
     this.#secure.destroy();
   }
 
-  #attempt(incoming: Incoming, { host, port, secure }: Place): Promise<Outcome> {
+  #attempt(incoming: Incoming, { host, port, secure }: BackendAddress): Promise<Outcome> {
     const { method, url: path } = incoming.request;
     const agent = incoming.upgrade !== undefined ? false : secure ? this.#secure : this.#plain;
     const options = { host, port, lookup, method, path, headers: headersFor(incoming), agent };

@@ -6,7 +6,7 @@ import type { Ingress, IngressClass, Pod, Secret } from '../../../api/api-types.
 import type { ControllerContext, Informer } from '../../../kit/index.js';
 import { INGRESS_CLASSES, INGRESSES, PODS, SECRETS } from '../../../kit/index.js';
 import { ServiceTable } from '../service-table.js';
-import type { Found } from './backend-finder.js';
+import type { BackendResult } from './backend-finder.js';
 import { BackendFinder } from './backend-finder.js';
 import { Certificates, secretsOf } from './certificates.js';
 import { isOurs } from './ingress-class.js';
@@ -57,7 +57,7 @@ export class IngressRules {
   }
 
   /** @returns undefined if no rule matches */
-  find({ headers, url = '/' }: IncomingMessage): Found | undefined {
+  find({ headers, url = '/' }: IncomingMessage): BackendResult | undefined {
     const target = this.#table().find(hostOf(headers.host ?? ''), pathOf(url));
     return target && this.#finder.find(target);
   }

@@ -17,7 +17,7 @@ export interface Target {
 }
 
 /** Rule without effect, and the reason. */
-export interface Clash {
+export interface RuleConflict {
   readonly ingress: Ingress;
   readonly message: string;
 }
@@ -30,13 +30,13 @@ interface HostRoutes {
 }
 
 export class RouteTable {
-  readonly clashes: readonly Clash[];
+  readonly clashes: readonly RuleConflict[];
   readonly #hosts = new Map<string, HostRoutes>();
   #fallback: Target | undefined;
 
   /** @param ingresses of our class; of two rules for the same path the older Ingress's wins */
   constructor(ingresses: readonly Ingress[]) {
-    const clashes: Clash[] = [];
+    const clashes: RuleConflict[] = [];
     for (const ingress of [...ingresses].sort(oldestFirst)) {
       const { namespace = '' } = ingress.metadata;
       const fallback = targetOf(namespace, ingress.spec.defaultBackend);

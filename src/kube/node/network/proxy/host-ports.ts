@@ -9,13 +9,13 @@ import type { Backend } from '../service-table.js';
 import type { LocalNode } from './frontends.js';
 import { HOST } from './frontends.js';
 import { Listener } from './listener.js';
-import type { Opened, Route } from './route.js';
+import type { OpenListener, Route } from './route.js';
 
 export interface HostPortsOptions {
   readonly context: ControllerContext;
   readonly gate: Pick<PolicyGate, 'allows'>;
   readonly nodes: readonly LocalNode[];
-  readonly listen: (protocol: string, ip: string, port: number, route: Route) => Promise<Opened>;
+  readonly listen: (protocol: string, ip: string, port: number, route: Route) => Promise<OpenListener>;
 }
 
 /** @returns a function that ends it */

@@ -2,7 +2,7 @@ import type { KubeClock } from '../../../kit/index.js';
 import { reachedAt } from '../../low-ports.js';
 import { holderOf } from '../../sockets.js';
 import type { Frontend } from './frontends.js';
-import type { Opened } from './route.js';
+import type { OpenListener } from './route.js';
 
 const RETRY_MS = 2000;
 /** Errors that a retry cannot fix: an address of another machine, or an unsupported protocol. */
@@ -13,7 +13,7 @@ export interface ListenerOptions {
   /** Ports below this one are moved. Default: the lowest port that this process may listen on. */
   readonly lowestPort?: number;
   /** @throws the system's error */
-  open(ip: string, port: number): Promise<Opened>;
+  open(ip: string, port: number): Promise<OpenListener>;
   /** Whether the Service has this port at the same address for something else. */
   isTaken(port: number): boolean;
   /**
@@ -27,7 +27,7 @@ export interface ListenerOptions {
 export class Listener {
   readonly #frontend: Frontend;
   readonly #options: ListenerOptions;
-  #opened: Opened | null = null;
+  #opened: OpenListener | null = null;
   #timer: unknown = null;
   #failure = '';
   #closed = false;

@@ -12,7 +12,7 @@ export interface Route {
 export type Source = (client: string, target: string) => string | undefined;
 
 /** Listener for connections or datagrams. */
-export interface Opened {
+export interface OpenListener {
   /** Stops accepting. The port is free when this returns. */
   close(): void;
 }

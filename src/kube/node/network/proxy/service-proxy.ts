@@ -7,7 +7,7 @@ import type { Frontend, LocalNode } from './frontends.js';
 import { frontendKey, frontendsOf } from './frontends.js';
 import { serveHostPorts } from './host-ports.js';
 import { Listener, problemOf } from './listener.js';
-import type { Opened, Route, Source } from './route.js';
+import type { OpenListener, Route, Source } from './route.js';
 import type { Chooser } from './service-port.js';
 import { ServicePort } from './service-port.js';
 import { TcpRelay } from './tcp-relay.js';
@@ -107,7 +107,7 @@ export class ServiceProxy {
     return service === undefined ? [] : frontendsOf(service, nodes);
   }
 
-  async #listen(protocol: string, ip: string, port: number, route: Route): Promise<Opened> {
+  async #listen(protocol: string, ip: string, port: number, route: Route): Promise<OpenListener> {
     if (protocol === 'TCP') return this.#tcp.listen(ip, port, route);
     const { context, source } = this.#options;
     if (protocol === 'UDP') return new UdpRelay(context.clock, route, source).listen(ip, port);

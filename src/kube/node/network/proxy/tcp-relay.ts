@@ -3,7 +3,7 @@ import { connect, createServer } from 'node:net';
 import type { KubeClock } from '../../../kit/index.js';
 import { ownAddress } from '../pod-addresses.js';
 import type { Backend } from '../service-table.js';
-import type { Opened, Route, Source } from './route.js';
+import type { OpenListener, Route, Source } from './route.js';
 import { splice } from './splice.js';
 
 /** Timeout of connecting to an endpoint, before the next one is tried. */
@@ -30,7 +30,7 @@ export class TcpRelay {
   }
 
   /** @throws the system's error, such as EADDRINUSE */
-  async listen(ip: string, port: number, route: Route): Promise<Opened> {
+  async listen(ip: string, port: number, route: Route): Promise<OpenListener> {
     const server: Server = createServer({ ...SOCKET, pauseOnConnect: true }, (client) => {
       this.#hold(client);
       void this.#serve(client, route);

@@ -3,7 +3,7 @@ import { createSocket } from 'node:dgram';
 import type { KubeClock } from '../../../kit/index.js';
 import { ownAddress } from '../pod-addresses.js';
 import type { Backend } from '../service-table.js';
-import type { Opened, Route, Source } from './route.js';
+import type { OpenListener, Route, Source } from './route.js';
 
 /** Time without datagrams in either direction after which a client counts as gone. */
 const IDLE_MS = 60_000;
@@ -18,7 +18,7 @@ interface Session {
 }
 
 /** Forwards datagrams between the clients of one port and endpoints. A client keeps its endpoint as long as that exists. */
-export class UdpRelay implements Opened {
+export class UdpRelay implements OpenListener {
   readonly #clock: KubeClock;
   readonly #source: Source;
   readonly #route: Route;
@@ -33,7 +33,7 @@ export class UdpRelay implements Opened {
   }
 
   /** @throws the system's error, such as EADDRINUSE */
-  async listen(ip: string, port: number): Promise<Opened> {
+  async listen(ip: string, port: number): Promise<OpenListener> {
     try {
       await new Promise<void>((resolve, reject) => {
         this.#front.once('error', reject);

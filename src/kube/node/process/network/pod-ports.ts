@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { socketsAt, socketsOf } from '../../sockets.js';
 import { CONTAINER_MARK } from '../command.js';
 import type { ContainerRun } from '../container-run.js';
-import { allProcesses, familyOf, markedBy } from '../processes.js';
+import { allProcesses, familyOf, pidsWithEnv } from '../processes.js';
 import { dial } from './dial.js';
 
 const LOCALHOST = '127.0.0.1';
@@ -32,7 +32,7 @@ export class PodPorts {
     const processes = allProcesses();
     const pids = runs.flatMap(({ id, record }) => [
       ...familyOf(record.pid, processes).map(({ pid }) => pid),
-      ...markedBy(`${CONTAINER_MARK}=${id}`),
+      ...pidsWithEnv(`${CONTAINER_MARK}=${id}`),
     ]);
     this.#known = new Set((await Promise.all([...new Set(pids)].map(socketsOf))).flat());
     return isKnown();

@@ -45,12 +45,12 @@ function validateLife(container: AnyContainer, role: ContainerRole): void {
   if (policy.value && role === 'init') policy.oneOf(['Always']);
   if (policy.value && role === 'container') policy.forbidden('may not be set for non-init containers');
   for (const name of ['lifecycle', ...PROBES] as const) {
-    const member = container.at(name);
-    if (member.value === undefined) continue;
+    const field = container.at(name);
+    if (field.value === undefined) continue;
     if (role === 'init' && policy.value !== 'Always') {
-      member.forbidden('may not be set for init containers without restartPolicy=Always');
-    } else if (name === 'lifecycle') validateLifecycle(member.with(container.value.lifecycle!));
-    else validateProbe(member.with(container.value[name]!), name);
+      field.forbidden('may not be set for init containers without restartPolicy=Always');
+    } else if (name === 'lifecycle') validateLifecycle(field.with(container.value.lifecycle!));
+    else validateProbe(field.with(container.value[name]!), name);
   }
 }
 

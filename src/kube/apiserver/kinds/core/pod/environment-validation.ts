@@ -66,7 +66,7 @@ const ONE_ONLY = 'may not have more than one field specified at a time';
 /** @param whole list of all sources, for which Kubernetes reports some errors */
 function validateSourceOfMany(source: Field<EnvFromSource>, whole: Field): void {
   source.at('prefix').optional(checkVariableName);
-  const [given, other] = (['configMapRef', 'secretRef'] as const).filter((member) => source.value[member]);
+  const [given, other] = (['configMapRef', 'secretRef'] as const).filter((field) => source.value[field]);
   if (other !== undefined) whole.invalid(ONE_ONLY, '');
   else if (given === undefined) whole.invalid('must specify one of: `configMapRef` or `secretRef`', '');
   else source.at(given).at('name').mandatory(checkDnsSubdomain);
@@ -81,10 +81,10 @@ function validateSource(variable: Field<EnvVar>): void {
   else if (given.length > 1) source.invalid(ONE_ONLY, '');
   if (source.value?.fieldRef) validateFieldRef(source.at('fieldRef'), FIELD_PATHS);
   if (source.value?.resourceFieldRef) validateResourceRef(source.at('resourceFieldRef'));
-  for (const member of ['configMapKeyRef', 'secretKeyRef'] as const) {
-    if (!source.value?.[member]) continue;
-    source.at(member).at('name').matches(checkDnsSubdomain);
-    source.at(member).at('key').mandatory(checkConfigKey);
+  for (const field of ['configMapKeyRef', 'secretKeyRef'] as const) {
+    if (!source.value?.[field]) continue;
+    source.at(field).at('name').matches(checkDnsSubdomain);
+    source.at(field).at('key').mandatory(checkConfigKey);
   }
 }
 

@@ -1,6 +1,6 @@
-/** Defaults of pods and pod templates that depend on other members. They only set absent ones, so they are idempotent. */
+/** Defaults of pods and pod templates that depend on other fields. They only set absent ones, so they are idempotent. */
 import type { PodSpec, PodTemplateSpec, Volume } from '../../../../api/api-types.js';
-import { getMember } from '../../../../api/json-value.js';
+import { getOwn } from '../../../../api/json-value.js';
 
 /** Sets the defaults of a controller's `spec.template`. */
 export function setTemplateDefaults(template: PodTemplateSpec | undefined): void {
@@ -19,7 +19,7 @@ function setPodSpecDefaults(spec: PodSpec): void {
   for (const volume of spec.volumes ?? []) if (volumeSources(volume).length === 0) volume.emptyDir = {};
 }
 
-/** Defaults of pods only. Templates keep these members absent, so that later defaults apply to their pods. */
+/** Defaults of pods only. Templates keep these fields absent, so that later defaults apply to their pods. */
 export function setPodDefaults(spec: PodSpec): void {
   setPodSpecDefaults(spec);
   spec.enableServiceLinks ??= true;
@@ -28,7 +28,7 @@ export function setPodDefaults(spec: PodSpec): void {
   for (const { resources, ports = [] } of [...initContainers, ...containers]) {
     for (const [name, quantity] of Object.entries(resources.limits ?? {})) {
       resources.requests ??= {};
-      resources.requests[name] = getMember(resources.requests, name) ?? quantity;
+      resources.requests[name] = getOwn(resources.requests, name) ?? quantity;
     }
     if (spec.hostNetwork) for (const port of ports) port.hostPort ||= port.containerPort;
   }
@@ -42,7 +42,7 @@ function isLatest(image: string): boolean {
   return colon < 0 ? digest === undefined : last.slice(colon + 1) === 'latest';
 }
 
-/** Names of a volume's sources: all its members except `name`. */
+/** Names of a volume's sources: all its fields except `name`. */
 export function volumeSources(volume: Volume): string[] {
-  return Object.entries(volume).flatMap(([member, value]) => (member !== 'name' && value ? [member] : []));
+  return Object.entries(volume).flatMap(([field, value]) => (field !== 'name' && value ? [field] : []));
 }

@@ -5,17 +5,17 @@ import type { Field } from '../../field.js';
 import { nanosOf } from '../../quantities.js';
 import { qosClassOf } from './qos-class.js';
 
-const MEMBERS = ['containers', 'initContainers'] as const;
+const FIELDS = ['containers', 'initContainers'] as const;
 const RESIZABLE = ['cpu', 'memory'];
 
 export function validatePodResize(spec: Field<PodSpec>, then: PodSpec): void {
-  const resized = MEMBERS.find((member) => (spec.value[member]?.length ?? 0) !== (then[member]?.length ?? 0));
+  const resized = FIELDS.find((field) => (spec.value[field]?.length ?? 0) !== (then[field]?.length ?? 0));
   if (resized !== undefined) return spec.at(resized).forbidden('containers may not be added or removed on resize');
-  for (const member of MEMBERS) {
-    for (const [i, container] of spec.at(member).items().entries()) {
-      const before = then[member]![i]!;
+  for (const field of FIELDS) {
+    for (const [i, container] of spec.at(field).items().entries()) {
+      const before = then[field]![i]!;
       if (equalJson(container.value, before)) continue;
-      if (member === 'initContainers' && container.value.restartPolicy !== 'Always') {
+      if (field === 'initContainers' && container.value.restartPolicy !== 'Always') {
         spec.forbidden('resources for non-sidecar init containers are immutable');
       } else validateContainer(container, before, spec);
     }

@@ -1,7 +1,7 @@
 /** Validation of pod updates, which may change very little. */
 import type { EphemeralContainer, PodSpec, Toleration } from '../../../../api/api-types.js';
 import { copyJson, equalJson } from '../../../../api/json-value.js';
-import { changedMembers } from '../../changed-fields.js';
+import { changedFields } from '../../changed-fields.js';
 import type { Field } from '../../field.js';
 
 const ONLY =
@@ -10,9 +10,9 @@ const ONLY =
 export function validatePodUpdate(spec: Field<PodSpec>, then: PodSpec): void {
   const now = spec.value;
   const { errorCount } = spec;
-  for (const member of ['containers', 'initContainers'] as const) {
-    if ((now[member]?.length ?? 0) === (then[member]?.length ?? 0)) continue;
-    return spec.at(member).forbidden('pod updates may not add or remove containers');
+  for (const field of ['containers', 'initContainers'] as const) {
+    if ((now[field]?.length ?? 0) === (then[field]?.length ?? 0)) continue;
+    return spec.at(field).forbidden('pod updates may not add or remove containers');
   }
   validateDeadline(spec.at('activeDeadlineSeconds'), then.activeDeadlineSeconds);
   const gates = new Set(then.schedulingGates?.map((gate) => gate.name));
@@ -25,16 +25,16 @@ export function validatePodUpdate(spec: Field<PodSpec>, then: PodSpec): void {
     spec.at('tolerations').forbidden('existing toleration can not be modified except its tolerationSeconds');
   }
   if (spec.errorCount > errorCount) return;
-  const changed = changedMembers('spec', then, withoutMutable(now, then));
+  const changed = changedFields('spec', then, withoutMutable(now, then));
   if (changed !== '') spec.forbidden(`${ONLY}${changed}`);
 }
 
 /** New spec with all allowed changes reverted. */
 function withoutMutable(now: PodSpec, then: PodSpec): PodSpec {
   const spec = copyJson(now);
-  for (const member of ['containers', 'initContainers'] as const) {
-    spec[member]?.forEach((container, i) => {
-      putBack(container, then[member]![i]!, 'image');
+  for (const field of ['containers', 'initContainers'] as const) {
+    spec[field]?.forEach((container, i) => {
+      putBack(container, then[field]![i]!, 'image');
     });
   }
   putBack(spec, then, 'activeDeadlineSeconds', 'tolerations', 'schedulingGates');
@@ -46,10 +46,10 @@ function withoutMutable(now: PodSpec, then: PodSpec): PodSpec {
   return spec;
 }
 
-function putBack<T extends object>(now: T, then: T, ...members: (keyof T)[]): void {
-  for (const member of members) {
-    if (then[member] === undefined) delete now[member];
-    else now[member] = then[member];
+function putBack<T extends object>(now: T, then: T, ...fields: (keyof T)[]): void {
+  for (const field of fields) {
+    if (then[field] === undefined) delete now[field];
+    else now[field] = then[field];
   }
 }
 

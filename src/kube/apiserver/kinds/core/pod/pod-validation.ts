@@ -61,8 +61,8 @@ const ROLES = [
 function validateContainers(spec: Field<PodSpec>, volumes: Volumes): void {
   const names = new Set();
   spec.at('containers').notEmpty();
-  for (const [member, role] of ROLES) {
-    for (const container of spec.at(member).items()) {
+  for (const [field, role] of ROLES) {
+    for (const container of spec.at(field).items()) {
       validateContainer(container, role, volumes);
       if (container.value.name) container.at('name').once(names);
     }
@@ -76,16 +76,16 @@ function validateContainers(spec: Field<PodSpec>, volumes: Volumes): void {
 
 /** Host ports must be unique. With hostNetwork they must equal the container's port. */
 function validateHostPorts(spec: Field<PodSpec>): void {
-  for (const member of ['containers', 'initContainers'] as const) {
+  for (const field of ['containers', 'initContainers'] as const) {
     const taken = new Set();
-    const containers = spec.at(member).items();
+    const containers = spec.at(field).items();
     for (const port of containers.flatMap((container) => container.at('ports').items())) {
       const { hostPort, containerPort, protocol, hostIP = '' } = port.value;
       if (!hostPort) continue;
       if (spec.value.hostNetwork && hostPort !== containerPort) {
         port.at('containerPort').invalid('must match `hostPort` when `hostNetwork` is true');
       }
-      if (member === 'containers') port.at('hostPort').once(taken, `${protocol}/${hostIP}/${hostPort}`);
+      if (field === 'containers') port.at('hostPort').once(taken, `${protocol}/${hostIP}/${hostPort}`);
     }
   }
 }
@@ -116,7 +116,7 @@ function validateDns(spec: Field<PodSpec>): void {
   }
 }
 
-/** Refuses members of new pods that only an update or a subresource may set. */
+/** Refuses fields of new pods that only an update or a subresource may set. */
 export function validateNewPodSpec(spec: Field<PodSpec>): void {
   const { ephemeralContainers, nodeName, schedulingGates } = spec.value;
   if (ephemeralContainers?.length) spec.at('ephemeralContainers').forbidden('cannot be set on create');

@@ -111,9 +111,9 @@ function warnOfPlace(spec: Field<PodSpec>, warn: Warn): void {
     warnOfLabel(key.value, key, `${key.value} is `, warn);
     selects(constraint.at('labelSelector'));
   }
-  for (const member of ['podAffinity', 'podAntiAffinity'] as const) {
-    for (const term of affinity.at(member).at(HARD).items()) selects(term.at('labelSelector'));
-    for (const term of affinity.at(member).at(SOFT).items()) selects(term.at('podAffinityTerm').at('labelSelector'));
+  for (const property of ['podAffinity', 'podAntiAffinity'] as const) {
+    for (const term of affinity.at(property).at(HARD).items()) selects(term.at('labelSelector'));
+    for (const term of affinity.at(property).at(SOFT).items()) selects(term.at('podAffinityTerm').at('labelSelector'));
   }
 }
 
@@ -127,7 +127,7 @@ function warnOfVolume(volume: Field<Volume>, warn: Warn): void {
   warnOfFractions(claim.at('resources').at('requests'), warn);
 }
 
-/** Repeated values of a member in a list. */
+/** Repeated values of a field in a list. */
 function warnOfRepeated<K extends string>(
   items: readonly Field<{ [name in K]?: string }>[],
   name: K,

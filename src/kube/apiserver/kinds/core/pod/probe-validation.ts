@@ -19,8 +19,8 @@ export function validateProbe(probe: Field<Probe>, name: ProbeName): void {
 }
 
 export function validateLifecycle(lifecycle: Field<Lifecycle>): void {
-  for (const member of ['postStart', 'preStop'] as const) {
-    const handler = lifecycle.at(member);
+  for (const field of ['postStart', 'preStop'] as const) {
+    const handler = lifecycle.at(field);
     if (handler.value) validateHandler(handler);
   }
 }

@@ -1,6 +1,6 @@
 /** Validates a container's requests and limits. */
 import type { ContainerResizePolicy, ResourceRequirements } from '../../../../api/api-types.js';
-import { getMember } from '../../../../api/json-value.js';
+import { getOwn } from '../../../../api/json-value.js';
 import type { Field } from '../../field.js';
 import { compareQuantities, isWhole, validateNotNegative } from '../../quantities.js';
 import { checkContainerResourceName, isExtended, isHugePages } from '../../resource-names.js';
@@ -36,8 +36,8 @@ export function validateAmount(name: string, quantity: Field<string>): void {
 /** Validates a container's resources: requests may not exceed limits. */
 export function validateResources(resources: Field<ResourceRequirements>): void {
   const names: string[] = [];
-  for (const member of ['limits', 'requests'] as const) {
-    for (const [name, quantity] of resources.at(member).entries()) {
+  for (const property of ['limits', 'requests'] as const) {
+    for (const [name, quantity] of resources.at(property).entries()) {
       quantity.with(name).matches(checkContainerResourceName);
       validateAmount(name, quantity);
       names.push(name);
@@ -45,7 +45,7 @@ export function validateResources(resources: Field<ResourceRequirements>): void 
   }
   const { limits = {}, requests = {} } = resources.value;
   for (const [name, request] of Object.entries(requests)) {
-    const limit = getMember(limits, name);
+    const limit = getOwn(limits, name);
     const field = resources.at('requests');
     if (limit === undefined) {
       if (isExtended(name)) resources.at('limits').forbidden('Limit must be set for non overcommitable resources');

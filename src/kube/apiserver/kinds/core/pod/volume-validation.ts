@@ -11,7 +11,7 @@ import type {
 } from '../../../../api/api-types.js';
 import { checkDnsLabel, checkDnsSubdomain } from '../../../../api/names.js';
 import type { Field } from '../../field.js';
-import { checkLocalPath, checkNoWayUp } from '../../local-path.js';
+import { checkLocalPath, checkNoBacksteps } from '../../local-path.js';
 import { nanosOf } from '../../quantities.js';
 import type { Volumes } from './container-validation.js';
 import { validateResourceRef, validateVolumeFieldRef } from './environment-validation.js';
@@ -45,10 +45,10 @@ export function validateVolumes(volumes: Field<Volume[] | undefined>): Volumes {
   return good;
 }
 
-/** Checks of the members of T. */
+/** Checks of the fields of T. */
 type Checks<T> = { readonly [K in keyof T]?: (source: Field<NonNullable<T[K]>>) => void };
 
-/** Validates the only source of a volume. @param names members that are sources */
+/** Validates the only source of a volume. @param names fields that are sources */
 export function validateSources<T>(holder: Field<T>, names: readonly string[], checks: Checks<T>): void {
   names.forEach((name, i) => {
     const source = holder.at(name as keyof NonNullable<T> & string);
@@ -58,7 +58,7 @@ export function validateSources<T>(holder: Field<T>, names: readonly string[], c
   });
 }
 
-/** Requires members of a source that has no other rules. */
+/** Requires fields of a source that has no other rules. */
 function needs<K extends string>(...names: readonly K[]): (source: Field<Readonly<Record<K, string>>>) => void {
   return (source) => {
     for (const name of names) (source as Field<Readonly<Record<string, string>>>).at(name).mandatory();
@@ -80,7 +80,7 @@ export const COMMON_SOURCES = {
   gcePersistentDisk: needs('pdName'),
   glusterfs: needs('endpoints', 'path'),
   hostPath(source: Field<HostPathVolumeSource>) {
-    source.at('path').mandatory(checkNoWayUp);
+    source.at('path').mandatory(checkNoBacksteps);
     source.at('type').oneOf(HOST_PATH_TYPES);
   },
   iscsi: needs('targetPortal', 'iqn'),

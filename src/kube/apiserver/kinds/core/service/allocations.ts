@@ -91,7 +91,7 @@ export interface ServiceAllocators {
   readonly ports: Allocator;
 }
 
-/** Addresses are stored as IPAddress objects, which the API serves; ports in a folder of their own. */
+/** Addresses are stored as IPAddress objects, which the API serves; ports in a prefix of their own. */
 export function storedAllocators(registry: Registry, now: () => number = Date.now): ServiceAllocators {
   const group = 'networking.k8s.io';
   const allocator = (dir: string, kind: string, plural: string) => {

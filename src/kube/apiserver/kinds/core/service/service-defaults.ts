@@ -1,4 +1,4 @@
-/** Generated members of new Services, and those that an update keeps. */
+/** Generated fields of new Services, and those that an update keeps. */
 import type { Service, ServiceSpec } from '../../../../api/api-types.js';
 import { equalJson } from '../../../../api/json-value.js';
 
@@ -53,7 +53,7 @@ export function setServiceDefaults({ spec, status }: Service): void {
   for (const entry of status.loadBalancer.ingress ?? []) if (entry.ip) entry.ipMode ??= 'VIP';
 }
 
-/** Sets members of a new Service that the client left out. */
+/** Sets fields of a new Service that the client left out. */
 export function complete({ spec }: Service): void {
   if (isExternalName(spec)) delete spec.internalTrafficPolicy;
   if (spec.clusterIP && !spec.clusterIPs?.length) spec.clusterIPs = [spec.clusterIP];
@@ -71,7 +71,7 @@ function setFamilies(spec: ServiceSpec, otherwise: string): void {
 }
 
 /**
- * Keeps generated members that a replacing client left out. Members that only the former type had are removed unless
+ * Keeps generated fields that a replacing client left out. Fields that only the former type had are removed unless
  * they were changed.
  */
 export function carryOver({ spec, status }: Service, { spec: was }: Service): void {
@@ -110,8 +110,8 @@ function carryPorts({ ports = [] }: ServiceSpec, was: ServiceSpec): void {
 }
 
 function dropFormer(spec: ServiceSpec, was: ServiceSpec): void {
-  const drop = (...members: (keyof ServiceSpec)[]) => {
-    for (const member of members) if (equalJson(spec[member], was[member])) delete spec[member];
+  const drop = (...fields: (keyof ServiceSpec)[]) => {
+    for (const field of fields) if (equalJson(spec[field], was[field])) delete spec[field];
   };
   if (isExternalName(spec) && !isExternalName(was)) {
     drop('clusterIP', 'clusterIPs', 'ipFamilies', 'ipFamilyPolicy', 'internalTrafficPolicy');

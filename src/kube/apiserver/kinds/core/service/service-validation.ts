@@ -75,8 +75,8 @@ function validateAffinity(spec: Field<ServiceSpec>): void {
 function validateAddresses(spec: Field<ServiceSpec>): void {
   const { clusterIP, clusterIPs: addresses = [], type } = spec.value;
   if (isExternalName(spec.value)) {
-    for (const member of ['clusterIPs', 'ipFamilies', 'ipFamilyPolicy'] as const) {
-      if (spec.value[member]?.length) spec.at(member).forbidden('may not be set for ExternalName services');
+    for (const property of ['clusterIPs', 'ipFamilies', 'ipFamilyPolicy'] as const) {
+      if (spec.value[property]?.length) spec.at(property).forbidden('may not be set for ExternalName services');
     }
     return;
   }
