@@ -23,7 +23,13 @@ describe("the chaos suite's checks", () => {
     ['both at once', [at(0, true), at(9, false)], [at(6, true)], [], 1],
     ['the first was killed', [at(0, true)], [at(6, true)], [fault('killed', 'a', 3, 4)], 0],
     ['the first was paused', [at(0, true), at(9, false)], [at(6, true)], [fault('paused', 'a', 1, 8)], 0],
-    ['it went on long after its pause', [at(0, true), at(20, false)], [at(6, true)], [fault('paused', 'a', 1, 8)], 1],
+    [
+      'the first kept leading long after its pause',
+      [at(0, true), at(20, false)],
+      [at(6, true)],
+      [fault('paused', 'a', 1, 8)],
+      1,
+    ],
   ])('leaders: %s', (_, a, b, faults, found) => {
     const reigns = [...reignsOf('a', a.join('\n'), faults), ...reignsOf('b', b.join('\n'), faults)];
     expect(rivals(reigns)).toHaveLength(found);

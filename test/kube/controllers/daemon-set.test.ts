@@ -57,7 +57,7 @@ describe('DaemonSet planning', () => {
       true,
     ],
     [
-      'ills of the node itself',
+      'taints of node conditions',
       {},
       node('a', {}, [
         taint('node.kubernetes.io/unschedulable', 'NoSchedule'),
@@ -69,7 +69,7 @@ describe('DaemonSet planning', () => {
     ],
     ['no network', {}, node('a', {}, [taint('node.kubernetes.io/network-unavailable', 'NoSchedule')]), false, true],
     [
-      'no network, of the host',
+      'no network, with hostNetwork',
       { hostNetwork: true },
       node('a', {}, [taint('node.kubernetes.io/network-unavailable', 'NoSchedule')]),
       true,

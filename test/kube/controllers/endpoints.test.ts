@@ -57,7 +57,7 @@ describe('Endpoints subsets', () => {
       [pod('b', '2'), pod('a', '1'), pod('c', '3', { ready: false })],
       ['1,2 !3 :8080'],
     ],
-    ['no address yet, or over', service(http), [pod('a', ''), pod('b', '2', { phase: 'Failed' })], []],
+    ['pods without an address, or terminated', service(http), [pod('a', ''), pod('b', '2', { phase: 'Failed' })], []],
     ['going', service(http), [pod('a', '1', { meta: { deletionTimestamp: 'now' } })], []],
     [
       'all are published',
@@ -77,7 +77,7 @@ describe('Endpoints subsets', () => {
       [pod('a', '1'), pod('b', '2', { spec: { containers: [{ ports: [{ name: 'http', containerPort: 9 }] }] } })],
       ['1 :8080', '2 :9'],
     ],
-    ['a name that nobody has', service([{ port: 80, targetPort: 'no' }]), [pod('a', '1')], []],
+    ['a port name that no pod has', service([{ port: 80, targetPort: 'no' }]), [pod('a', '1')], []],
     ['headless without ports', service([], { clusterIP: 'None' }), [pod('a', '1')], ['1']],
   ])('%s', (_, of, pods, expected) => {
     expect(told(subsetsOf(of, pods))).toEqual(expected);

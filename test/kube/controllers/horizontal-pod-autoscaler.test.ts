@@ -67,18 +67,18 @@ describe('autoscaler replicas from pod usage', () => {
   // Each asks for 100m, and is to use half of that.
   test.each<[string, readonly PodState[], number, number]>([
     ['twice the target', [100, 100], 4, 100],
-    ['a little more is no reason', [55, 55], 2, 55],
+    ['usage within the tolerance', [55, 55], 2, 55],
     ['beyond the tolerance', [56, 56], 3, 56],
-    ['half of it', [25, 25, 25, 25], 2, 25],
-    ['nothing at all', [0, 0], 0, 0],
+    ['half the target', [25, 25, 25, 25], 2, 25],
+    ['no usage', [0, 0], 0, 0],
     ['pending pods take a part of the load', [100, 100, 'pending', 'pending'], 4, 100],
-    ['pending pods do not hinder less', [20, 20, 'pending'], 1, 20],
-    ['a silent pod uses nothing when more are wanted', [100, 100, 'silent'], 4, 100],
-    ['and all it asked for when fewer are', [10, 10, 'silent'], 3, 10],
-    ['a silent pod does not turn a change around', [40, 'silent'], 2, 40],
-    ['those that go or failed are left out', [100, 'going', 'failed'], 2, 100],
+    ['pending pods do not prevent a scale-down', [20, 20, 'pending'], 1, 20],
+    ['a pod without metrics counts as idle in a scale-up', [100, 100, 'silent'], 4, 100],
+    ['a pod without metrics counts its full request in a scale-down', [10, 10, 'silent'], 3, 10],
+    ['a pod without metrics does not reverse the direction', [40, 'silent'], 2, 40],
+    ['terminating and failed pods are left out', [100, 'going', 'failed'], 2, 100],
     ['a pod that has just become ready', [100, 'fresh'], 2, 100],
-    ['one whose reading is of its work', [100, 'warm'], 4, 100],
+    ['a pod whose sample is past its start-up', [100, 'warm'], 4, 100],
     ['unready since its start', [100, 'never-ready'], 2, 100],
     ['unready, but was ready once', [100, 'was-ready'], 4, 100],
   ])('%s', (_, sorts, replicas, utilization) => {
@@ -175,7 +175,7 @@ describe('autoscaler scaling behavior', () => {
       ],
     ],
     [
-      'up only when it lasts',
+      'up only after the stabilization window',
       { scaleUp: { stabilizationWindowSeconds: 60, policies: [policy('Pods', 9, 15)] } },
       2,
       [

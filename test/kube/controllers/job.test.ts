@@ -109,7 +109,7 @@ describe('Job calculations', () => {
     ],
     ['suspended', { activeDeadlineSeconds: 5, suspend: true }, { startTime: '1970-01-01T00:00:00Z' }, [0, 0], 1, null],
     [
-      'what was said stays said',
+      'a condition that is set stays set',
       { completions: 1 },
       { conditions: [{ type: 'FailureTarget', status: 'True', reason: 'Why' }] },
       [1, 0],

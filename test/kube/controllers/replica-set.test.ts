@@ -40,14 +40,14 @@ describe('ReplicaSet deletion order', () => {
     }) as unknown as Pod;
 
   test.each<[string, Traits, Traits]>([
-    ['one without a node', { node: '', phase: 'Running', ready: 9 }, { phase: 'Pending' }],
-    ['a pending one', { phase: 'Pending' }, { phase: 'Unknown' }],
-    ['an unknown one', { phase: 'Unknown' }, { phase: 'Running' }],
-    ['one that is not ready', { cost: '100' }, { ready: 10 }],
-    ['a cheap one', { ready: 999, cost: '-5' }, { ready: 1, cost: '3' }],
-    ['one ready for a short time', { ready: 3 }, { ready: 1000 }],
-    ['one that restarted', { ready: 50, restarts: 3 }, { ready: 51, restarts: 1 }],
-    ['a young one', { ready: 50, age: 60 }, { ready: 50, age: 3000 }],
+    ['a pod without a node', { node: '', phase: 'Running', ready: 9 }, { phase: 'Pending' }],
+    ['a pending pod', { phase: 'Pending' }, { phase: 'Unknown' }],
+    ['a pod in phase Unknown', { phase: 'Unknown' }, { phase: 'Running' }],
+    ['a pod that is not ready', { cost: '100' }, { ready: 10 }],
+    ['a pod with a low deletion cost', { ready: 999, cost: '-5' }, { ready: 1, cost: '3' }],
+    ['a pod that became ready recently', { ready: 3 }, { ready: 1000 }],
+    ['a pod that restarted', { ready: 50, restarts: 3 }, { ready: 51, restarts: 1 }],
+    ['a younger pod', { ready: 50, age: 60 }, { ready: 50, age: 3000 }],
   ])('%s', (_, first, second) => {
     const [a, b] = [pod(first), pod(second)];
     expect(deletionOrder(new Map(), NOW)(a, b)).toBeLessThan(0);

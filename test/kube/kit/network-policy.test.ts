@@ -78,16 +78,16 @@ type Case = [rule: string, specs: Specs, tried: string, outcome: string];
 const CASES: Case[] = [
   ['no policy: open', {}, 'web > api:8080', 'yes'],
   ['no policy: open from outside', {}, 'internet > api:8080', 'yes'],
-  ['default deny of what comes in', { deny: DENY_IN }, 'web > db:5432', 'no: Ingress shop/deny'],
+  ['default deny of Ingress', { deny: DENY_IN }, 'web > db:5432', 'no: Ingress shop/deny'],
   ['default deny holds for addresses', { deny: DENY_IN }, 'internet > db:5432', 'no: Ingress shop/deny'],
   ['default deny of Ingress leaves Egress open', { deny: DENY_IN }, 'web > internet:443', 'yes'],
   ['default deny of Ingress does not reach other namespaces', { deny: DENY_IN }, 'web > monitor:80', 'yes'],
-  ['default deny of what goes out', { deny: DENY_OUT }, 'web > monitor:80', 'no: Egress shop/deny'],
+  ['default deny of Egress', { deny: DENY_OUT }, 'web > monitor:80', 'no: Egress shop/deny'],
   ['default deny of Egress leaves Ingress open', { deny: DENY_OUT }, 'monitor > api:80', 'yes'],
   ['a pod reaches itself', { a: DENY_IN, b: DENY_OUT }, 'web > web:80', 'yes'],
   ['a pod that is not selected is open', { one: { podSelector: labels({ app: 'db' }) } }, 'web > api:80', 'yes'],
   [
-    'a pod that is selected is not',
+    'a selected pod is isolated',
     { one: { podSelector: labels({ app: 'db' }) } },
     'web > db:80',
     'no: Ingress shop/one',
@@ -99,7 +99,7 @@ const CASES: Case[] = [
     'no: Ingress shop/one',
   ],
   [
-    'and leave others',
+    'expressions leave other pods open',
     { one: { podSelector: { matchExpressions: [{ key: 'tier', operator: 'NotIn', values: ['back'] }] } } },
     'monitor > db:80',
     'yes',
@@ -133,7 +133,7 @@ const CASES: Case[] = [
   ],
 
   [
-    'a rule that says nothing allows all',
+    'an empty rule allows all',
     { deny: DENY_IN, all: { podSelector: {}, ingress: [{}] } },
     'internet > db:1',
     'yes: shop/all',
@@ -160,7 +160,12 @@ const CASES: Case[] = [
     'no: Ingress shop/p',
   ],
   ['an empty podSelector: all of the namespace', { p: from([{ podSelector: {} }]) }, 'api > db:80', 'yes: shop/p'],
-  ['an empty podSelector: nobody else', { p: from([{ podSelector: {} }]) }, 'monitor > db:80', 'no: Ingress shop/p'],
+  [
+    'an empty podSelector: no other namespace',
+    { p: from([{ podSelector: {} }]) },
+    'monitor > db:80',
+    'no: Ingress shop/p',
+  ],
   ['an empty podSelector: no addresses', { p: from([{ podSelector: {} }]) }, 'internet > db:80', 'no: Ingress shop/p'],
   [
     'namespaceSelector: all pods there',
@@ -226,13 +231,13 @@ const CASES: Case[] = [
   ],
 
   [
-    'ipBlock: an address in it',
+    'ipBlock: an address in the range',
     { p: from([{ ipBlock: { cidr: '93.184.0.0/16' } }]) },
     'internet > db:80',
     'yes: shop/p',
   ],
   [
-    'ipBlock: an address beside it',
+    'ipBlock: an address outside the range',
     { p: from([{ ipBlock: { cidr: '93.185.0.0/16' } }]) },
     'internet > db:80',
     'no: Ingress shop/p',
@@ -244,7 +249,7 @@ const CASES: Case[] = [
     'no: Ingress shop/p',
   ],
   [
-    'ipBlock: beside what is excepted',
+    'ipBlock: outside the exception',
     { p: from([{ ipBlock: { cidr: '0.0.0.0/0', except: ['10.0.0.0/8'] } }]) },
     'internet > db:80',
     'yes: shop/p',
@@ -300,7 +305,7 @@ const CASES: Case[] = [
   ],
   ['endPort: the first', { p: onPorts({ port: 8000, endPort: 8010 }) }, 'web > db:8000', 'yes: shop/p'],
   ['endPort: the last', { p: onPorts({ port: 8000, endPort: 8010 }) }, 'web > db:8010', 'yes: shop/p'],
-  ['endPort: behind it', { p: onPorts({ port: 8000, endPort: 8010 }) }, 'web > db:8011', 'no: Ingress shop/p'],
+  ['endPort: past the range', { p: onPorts({ port: 8000, endPort: 8010 }) }, 'web > db:8011', 'no: Ingress shop/p'],
   ['a named port', { p: onPorts({ port: 'sql' }) }, 'web > db:5432', 'yes: shop/p'],
   ['a named port: another number', { p: onPorts({ port: 'sql' }) }, 'web > db:80', 'no: Ingress shop/p'],
   ['a named port that the pod does not have', { p: onPorts({ port: 'http' }) }, 'web > db:5432', 'no: Ingress shop/p'],
@@ -385,30 +390,40 @@ const CASES: Case[] = [
     'no: Ingress shop/deny shop/a',
   ],
   [
-    'policies of other namespaces have no say',
+    'policies of other namespaces do not apply',
     { 'office/all': { podSelector: {}, ingress: [{}] }, deny: DENY_IN },
     'web > db:80',
     'no: Ingress shop/deny',
   ],
 
   ['a node reaches its pods: probes', { deny: DENY_IN }, 'node1 > web:80', 'yes'],
-  ['another node does not', { deny: DENY_IN }, 'node2 > web:80', 'no: Ingress shop/deny'],
+  ['a node does not reach pods of other nodes', { deny: DENY_IN }, 'node2 > web:80', 'no: Ingress shop/deny'],
   ['a pod reaches its node', { deny: DENY_OUT }, 'web > node1:10250', 'yes'],
   ['a pod on the network of the same node is the node', { deny: DENY_IN }, 'host1 > web:80', 'yes'],
   [
-    'one on another node is that address',
+    'a hostNetwork pod on another node counts as its address',
     { p: from([{ ipBlock: { cidr: '192.168.0.2/32' } }]) },
     'host2 > web:80',
     'yes: shop/p',
   ],
-  ['and no pod to selectors', { p: from([{ namespaceSelector: {} }]) }, 'host2 > web:80', 'no: Ingress shop/p'],
+  [
+    'a hostNetwork pod matches no podSelector',
+    { p: from([{ namespaceSelector: {} }]) },
+    'host2 > web:80',
+    'no: Ingress shop/p',
+  ],
   [
     'policies do not hold for pods on the network of a node',
     { 'watch/a': DENY_IN, 'watch/b': DENY_OUT },
     'web > host2:80',
     'yes',
   ],
-  ['nor when they call', { 'watch/a': DENY_IN, 'watch/b': DENY_OUT }, 'host2 > web:80', 'yes'],
+  [
+    'egress policies do not apply to hostNetwork pods',
+    { 'watch/a': DENY_IN, 'watch/b': DENY_OUT },
+    'host2 > web:80',
+    'yes',
+  ],
 
   ['DNS is egress like any other', { deny: DENY_OUT }, 'web > dns:53/UDP', 'no: Egress shop/deny'],
   [
@@ -424,12 +439,12 @@ const CASES: Case[] = [
     'yes: shop/dns',
   ],
   [
-    'and nothing beside it',
+    'allowing DNS allows nothing else',
     { deny: DENY_OUT, dns: to([{ namespaceSelector: {} }], [{ port: 53, protocol: 'UDP' }]) },
     'web > dns:53',
     'no: Egress shop/deny shop/dns',
   ],
-  ['a peer that says nothing is nobody', { p: from([{}]) }, 'web > db:80', 'no: Ingress shop/p'],
+  ['an empty peer matches nothing', { p: from([{}]) }, 'web > db:80', 'no: Ingress shop/p'],
 ];
 
 function objectsOf(specs: Specs): KubeObject[] {

@@ -164,7 +164,7 @@ describe('a protobuf body', () => {
     ['field number 0', wrap('v1', 'Pod', Buffer.from([2, 0])), 'Pod: illegal tag'],
     ['a group', wrap('v1', 'Pod', Buffer.from([0x3b])), 'Pod: wire type 3'],
     ['a number without end', wrap('v1', 'Pod', Buffer.alloc(12, 0xff)), 'Pod: a number of more than 64 bits'],
-    ['raw JSON that is none', wrap('apps/v1', 'ControllerRevision', bytesField(2, bytesField(1, '{'))), '.data: '],
+    ['invalid raw JSON', wrap('apps/v1', 'ControllerRevision', bytesField(2, bytesField(1, '{'))), '.data: '],
     [
       'a map key that sets a prototype',
       wrap('v1', 'ConfigMap', bytesField(2, bytesField(1, '__proto__'))),

@@ -110,13 +110,13 @@ describe('LimitRange bounds', () => {
       'cpu max limit to request ratio per Container is 2, but provided ratio is 2.500000',
     ],
     [
-      'a ratio to nothing',
+      'a ratio without a request',
       { maxLimitRequestRatio: { cpu: '2' } },
       { limits: { cpu: '1' } },
       'cpu max limit to request ratio per Container is 2, but no request is specified or request is 0',
     ],
     [
-      'a ratio of nothing',
+      'a ratio without a limit',
       { maxLimitRequestRatio: { cpu: '2' } },
       { requests: { cpu: '1' } },
       'cpu max limit to request ratio per Container is 2, but no limit is specified or limit is 0',

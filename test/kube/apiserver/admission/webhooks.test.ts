@@ -127,7 +127,7 @@ describe('a webhook call', () => {
 
 describe("a webhook's denial", () => {
   it.each<[string, Record<string, unknown>, number, string, string]>([
-    ['with words', { status: { message: 'no sidecar' } }, 400, '', 'denied the request: no sidecar'],
+    ['with a message', { status: { message: 'no sidecar' } }, 400, '', 'denied the request: no sidecar'],
     [
       'with a code',
       { status: { code: 422, message: 'bad', reason: 'Invalid' } },
@@ -136,7 +136,7 @@ describe("a webhook's denial", () => {
       'denied the request: bad',
     ],
     ['with a reason', { status: { reason: 'Conflict', code: 409 } }, 409, 'Conflict', 'denied the request: Conflict'],
-    ['without a word', {}, 400, '', 'denied the request without explanation'],
+    ['without a message', {}, 400, '', 'denied the request without explanation'],
     ['with the code of a success', { status: { code: 200 } }, 400, '', 'denied the request without explanation'],
   ])('%s', async (_name, response, code, reason, words) => {
     register('Validating', 'v', hook('envoy.example.com'));
@@ -192,7 +192,7 @@ describe('a failed webhook call', () => {
       'expected webhook response of admission.k8s.io/v1, Kind=AdmissionReview, got 5/, Kind=',
     ],
     ['no response', '{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview"}', 'webhook response is missing'],
-    ['warnings without words', { allowed: true, warnings: [5] }, 'response.warnings is no list of strings'],
+    ['warnings that are not strings', { allowed: true, warnings: [5] }, 'response.warnings is no list of strings'],
     ['another uid', { uid: 'x', allowed: true }, 'expected response.uid="'],
     [
       'a patch of no type',
@@ -271,24 +271,24 @@ describe('webhook matching', () => {
     ['another group', rule({ apiGroups: ['apps'] }), {}, false],
     ['another version', rule({ apiVersions: ['v1beta1'] }), {}, false],
     ['the resource', rule({ resources: ['pods'] }), {}, true],
-    ['the resource, not its parts', rule({ resources: ['pods', '*'] }), { subresource: 'status' }, false],
-    ['a part', rule({ resources: ['pods/status'] }), { subresource: 'status' }, true],
-    ['all parts', rule({ resources: ['pods/*'] }), { subresource: 'status' }, true],
-    ['a part of anything', rule({ resources: ['*/status'] }), { subresource: 'status' }, true],
+    ['the resource, not its subresources', rule({ resources: ['pods', '*'] }), { subresource: 'status' }, false],
+    ['a subresource', rule({ resources: ['pods/status'] }), { subresource: 'status' }, true],
+    ['all subresources', rule({ resources: ['pods/*'] }), { subresource: 'status' }, true],
+    ['a subresource of any resource', rule({ resources: ['*/status'] }), { subresource: 'status' }, true],
     ['everything', rule({ resources: ['*/*'] }), { subresource: 'status' }, true],
     ['scope Namespaced', rule({ scope: 'Namespaced' }), {}, true],
     ['scope Cluster', rule({ scope: 'Cluster' }), {}, false],
     ['labels of the object', { objectSelector: { matchLabels: { a: 'b' } } }, { object: pod({ a: 'b' }) }, true],
-    ['labels that it has not', { objectSelector: { matchLabels: { a: 'b' } } }, {}, false],
+    ['labels that the object lacks', { objectSelector: { matchLabels: { a: 'b' } } }, {}, false],
     [
-      'labels that it had',
+      'labels of the old object',
       { objectSelector: { matchLabels: { a: 'b' } } },
       { operation: 'UPDATE', oldObject: pod({ a: 'b' }) },
       true,
     ],
     ['labels of the namespace', { namespaceSelector: { matchLabels: { env: 'prod' } } }, {}, true],
     [
-      'labels that the namespace has not',
+      'labels that the namespace lacks',
       { namespaceSelector: { matchExpressions: [{ key: 'env', operator: 'NotIn', values: ['prod'] }] } },
       {},
       false,

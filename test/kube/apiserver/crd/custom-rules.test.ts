@@ -153,7 +153,7 @@ describe('a definition with invalid CEL rules is refused', () => {
     `Invalid value: apiextensions.ValidationRule{Rule:${JSON.stringify(rule)}, Message:"", MessageExpression:"", Reason:(*apiextensions.FieldValueErrorReason)(nil), FieldPath:"", OptionalOldSelf:(*bool)(nil)}`;
   test.each<[string, any, string]>([
     [
-      'text that is none',
+      'a syntax error',
       { rule: 'self.a <=' },
       `${at}.rule: ${print('self.a <=')}: compilation failed: ERROR: <input>:1:10: `,
     ],

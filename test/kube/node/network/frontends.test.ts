@@ -74,7 +74,7 @@ describe('the external address of a Service', () => {
   test.each<[string, object, object, ReturnType<typeof balancerStatus>]>([
     ['is its cluster IP', balanced, {}, [{ ip: '127.96.0.9' }]],
     ['is given once', balanced, has('127.96.0.9'), undefined],
-    ['is left to others who gave one', balanced, has('10.0.0.1'), undefined],
+    ['is kept if another controller set it', balanced, has('10.0.0.1'), undefined],
     ['is left to the class that it names', { ...balanced, loadBalancerClass: 'x.y/z' }, {}, undefined],
     ['is given on simulated nodes, too', { ...balanced, clusterIP: '10.96.0.9' }, {}, [{ ip: '10.96.0.9' }]],
     ['waits for the cluster IP', { type: 'LoadBalancer' }, {}, undefined],
@@ -119,11 +119,11 @@ describe('the backends of a client', () => {
   test.each<[string, Endpoint[], Frontend['scope'], string, string]>([
     ['everybody', three, 'cluster', '127.0.0.1', 'a b c'],
     ['those on the node of the pod that calls', three, 'client', '127.244.0.5', 'a'],
-    ['nobody on the node of the pod that calls', three, 'client', '127.244.9.5', ''],
+    ['none, if the calling pod has none on its node', three, 'client', '127.244.9.5', ''],
     ['those on this machine, for the machine', three, 'client', '127.0.0.1', 'a b'],
     ['those on the node that is called', three, ['n2'], '127.0.0.1', 'b'],
     [
-      'on its way out, as the node has nobody else',
+      'a terminating one, if the node has no other',
       [endpoint('a', 'n1', { ready: false }), endpoint('b', 'n2')],
       ['n1'],
       '127.0.0.1',

@@ -31,7 +31,7 @@ describe('resolv.conf of a pod with', () => {
     options: [{ name: 'ndots', value: '1' }, { name: 'rotate' }],
   };
   test.each([
-    ['no word about it', {}, CLUSTER],
+    ['no dnsPolicy', {}, CLUSTER],
     ['ClusterFirst', { dnsPolicy: 'ClusterFirst' }, CLUSTER],
     [
       'ClusterFirst on the network of the machine',
@@ -42,7 +42,7 @@ describe('resolv.conf of a pod with', () => {
     ['Default', { dnsPolicy: 'Default' }, resolvConfText(machine)],
     ['None', { dnsPolicy: 'None', dnsConfig }, 'search my.example\nnameserver 192.0.2.1\noptions ndots:1 rotate\n'],
     [
-      'more of its own',
+      'a dnsConfig',
       { dnsConfig },
       CLUSTER.replace('\nnameserver', ' my.example\nnameserver').replace(
         'options ndots:5',

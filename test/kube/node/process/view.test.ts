@@ -60,17 +60,17 @@ test("a container without mounts sees the machine's file system", () => {
 });
 
 test.each([
-  ['a folder that is there is only covered', '/usr/share/doc', '/usr/share/doc', []],
-  ['one that is not is made in a root of its own', '/data/a', '/data/a', ['/data', '/data/a']],
-  ['in a folder of the machine, that is made anew', '/etc/config', '/etc/config', ['/etc', '/etc/config']],
+  ['an existing folder is only covered', '/usr/share/doc', '/usr/share/doc', []],
+  ['a missing folder is created in a private root', '/data/a', '/data/a', ['/data', '/data/a']],
+  ['the parent of a missing folder is recreated', '/etc/config', '/etc/config', ['/etc', '/etc/config']],
   [
-    'so are the folders around it',
+    'all ancestors of a missing folder are recreated',
     '/usr/share/x/y',
     '/usr/share/x/y',
     ['/usr', '/usr/share', '/usr/share/x', '/usr/share/x/y'],
   ],
   ['behind a link', '/var/run/secrets/x', '/run/secrets/x', ['/run', '/run/secrets', '/run/secrets/x']],
-  ['dots and slashes mean what they do', '//data/../d/./', '/d', ['/d']],
+  ['dots and slashes are normalized', '//data/../d/./', '/d', ['/d']],
 ])('the view of a mount: %s', (_, path, real, folders) => {
   const view = planView([at(path)], [], laptop);
   expect(view.mounts).toEqual([at(real)]);
