@@ -13,13 +13,13 @@ export async function alone(folder, work, onWait) {
   for (let waited = 0; !take(folder, lock); waited += ASK_MS) {
     const holder = holderOf(lock);
     if (holder !== undefined && !isAlive(holder)) {
-      giveBack(folder, lock); // it was killed
+      releaseLock(folder, lock); // it was killed
       continue;
     }
     if (holder !== undefined && waited % TELL_MS === 0) onWait(holder, lock);
     await new Promise((resolve) => setTimeout(resolve, ASK_MS));
   }
-  const leave = () => giveBack(folder, lock);
+  const leave = () => releaseLock(folder, lock);
   // A caller that runs a child process has its own listener, and exits when the child has ended.
   const end = (signal) => process.listenerCount(signal) > 1 || process.exit(128 + constants.signals[signal]);
   for (const signal of SIGNALS) process.on(signal, end);
@@ -50,7 +50,7 @@ function take(folder, lock) {
 }
 
 /** Releases the lock atomically, so that no process finds it half removed. */
-function giveBack(folder, lock) {
+function releaseLock(folder, lock) {
   const own = join(folder, `dist.lock.${process.pid}`);
   try {
     renameSync(lock, own);

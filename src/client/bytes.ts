@@ -1,4 +1,4 @@
-import { unfit } from './encode.js';
+import { wrongType } from './encode.js';
 import { KeelError } from './errors.js';
 
 /** A key or value: text stands for its UTF-8 bytes. */
@@ -16,7 +16,7 @@ export function toKey(bytes: Bytes): string {
   if (typeof bytes === 'string') {
     return ASCII.test(bytes) ? bytes : Buffer.from(bytes, 'utf8').toString('latin1');
   }
-  if (!ArrayBuffer.isView(bytes)) throw unfit('a key', BYTES, bytes);
+  if (!ArrayBuffer.isView(bytes)) throw wrongType('a key', BYTES, bytes);
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
 }
 
@@ -28,7 +28,7 @@ export function fromKey(key: string): Buffer {
 export function toBuffer(bytes: Bytes): Buffer {
   if (typeof bytes === 'string') return Buffer.from(bytes, 'utf8');
   if (Buffer.isBuffer(bytes)) return bytes;
-  if (!ArrayBuffer.isView(bytes)) throw unfit('a value', BYTES, bytes);
+  if (!ArrayBuffer.isView(bytes)) throw wrongType('a value', BYTES, bytes);
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 

@@ -4,7 +4,7 @@ import { Turns } from './concurrency/turns.js';
 import type { ClientCore } from './core/client-core.js';
 import type { Repeat, Status } from './core/status.js';
 import { GrpcCode } from './core/status.js';
-import { encode, unfit } from './encode.js';
+import { encode, wrongType } from './encode.js';
 import { KeelError } from './errors.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf } from './option-names.js';
 
@@ -85,7 +85,7 @@ export class Caller {
   ): Promise<T> {
     const { signal, timeoutMs = this.timeoutMs, requireLeader = false } = options;
     if (typeof timeoutMs !== 'number' || Number.isNaN(timeoutMs)) {
-      return Promise.reject(unfit('timeoutMs', 'a number', timeoutMs));
+      return Promise.reject(wrongType('timeoutMs', 'a number', timeoutMs));
     }
     if (signal?.aborted) return Promise.reject(KeelError.canceled(signal.reason));
     const origin = new Error();

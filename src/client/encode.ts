@@ -13,7 +13,7 @@ export function checked<M extends object>(codec: AnyCodec, message: M): M {
     const value = values[field.name];
     if (value === undefined && !(field.name in values)) continue;
     if (!field.repeated) check(field, value);
-    else if (!Array.isArray(value)) throw unfit(field.name, 'an array', value);
+    else if (!Array.isArray(value)) throw wrongType(field.name, 'an array', value);
     else for (const item of value) check(field, item);
   }
   return message;
@@ -24,34 +24,34 @@ function check({ name, kind, enums, message }: NamedField, value: unknown): void
     case 'key':
     case 'text':
     case 'string':
-      if (typeof value !== 'string') throw unfit(name, 'text', value);
+      if (typeof value !== 'string') throw wrongType(name, 'text', value);
       return;
     case 'bytes':
-      if (!(value instanceof Uint8Array)) throw unfit(name, 'bytes', value);
+      if (!(value instanceof Uint8Array)) throw wrongType(name, 'bytes', value);
       return;
     case 'bool':
-      if (typeof value !== 'boolean') throw unfit(name, 'true or false', value);
+      if (typeof value !== 'boolean') throw wrongType(name, 'true or false', value);
       return;
     case 'id':
     case 'uid':
-      if (typeof value !== 'bigint') throw unfit(name, 'a bigint, such as 5n', value);
+      if (typeof value !== 'bigint') throw wrongType(name, 'a bigint, such as 5n', value);
       return;
     case 'enum':
       if (typeof value !== 'number' || value < 0) {
-        throw unfit(name, `one of ${Object.keys(enums ?? {}).join(', ')}`, value);
+        throw wrongType(name, `one of ${Object.keys(enums ?? {}).join(', ')}`, value);
       }
       return;
     case 'message':
-      if (typeof value !== 'object') throw unfit(name, 'an object', value);
+      if (typeof value !== 'object') throw wrongType(name, 'an object', value);
       if (value !== null && message !== null) checked(message(), value);
       return;
     default:
-      if (!Number.isSafeInteger(value)) throw unfit(name, 'a whole number', value);
+      if (!Number.isSafeInteger(value)) throw wrongType(name, 'a whole number', value);
   }
 }
 
 /** Leaves out strings and objects, which may hold secrets. */
-export function unfit(name: string, wanted: string, value: unknown): KeelError {
+export function wrongType(name: string, wanted: string, value: unknown): KeelError {
   const got =
     typeof value === 'string' ? 'a string' : typeof value === 'object' && value !== null ? 'an object' : value;
   return new KeelError('ERR_INVALID_ARGUMENT', `${name} must be ${wanted}, not ${String(got)}`);

@@ -52,7 +52,7 @@ export function json<Out, In>(schema: StandardSchema<In, Out> | undefined): Form
     },
     encode(key, value) {
       try {
-        return Buffer.from(JSON.stringify(value, keepMeaning) ?? refuse(`a value of type ${typeof value}`));
+        return Buffer.from(JSON.stringify(value, refuseLossyJson) ?? refuse(`a value of type ${typeof value}`));
       } catch (err) {
         throw invalid(key, `cannot be written as JSON: ${(err as Error).message}`, err);
       }
@@ -92,7 +92,7 @@ function parse(key: Bytes, text: string): unknown {
 }
 
 /** Refuses what JSON.stringify would silently turn into `null` or `{}`. */
-function keepMeaning(_name: string, value: unknown): unknown {
+function refuseLossyJson(_name: string, value: unknown): unknown {
   if (typeof value === 'number' && !Number.isFinite(value)) refuse(String(value));
   if (value instanceof Map || value instanceof Set || value instanceof Promise) refuse(`a ${value.constructor.name}`);
   return value;

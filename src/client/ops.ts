@@ -16,7 +16,7 @@ import {
 } from '../base/wire/index.js';
 import type { Bytes, KeyRange } from './bytes.js';
 import { resolveRange, toBuffer, toKey } from './bytes.js';
-import { checked, unfit } from './encode.js';
+import { checked, wrongType } from './encode.js';
 import { optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
 
 export type LeaseId = bigint;
@@ -254,7 +254,7 @@ export function deleteRequest(key: Bytes, options: DeleteOptions): wire.DeleteRa
 /** @throws KeelError */
 export function txnRequest(txn: TxnSpec): TxnRequest {
   if (typeof txn !== 'object' || txn === null || Array.isArray(txn))
-    throw unfit('a transaction', '{ compare, success, failure }', txn);
+    throw wrongType('a transaction', '{ compare, success, failure }', txn);
   if (typeof (txn as Txn).if !== 'function') checkTxn(txn);
   const request = makeTxnRequest();
   request.compare = parts('compare', 'Compare', txn.compare);
@@ -264,10 +264,10 @@ export function txnRequest(txn: TxnSpec): TxnRequest {
 }
 
 function parts<T>(name: string, maker: 'Compare' | 'Op', given: readonly T[] = []): T[] {
-  if (!Array.isArray(given)) throw unfit(name, 'an array', given);
+  if (!Array.isArray(given)) throw wrongType(name, 'an array', given);
   for (const part of given) {
     const isOne = part instanceof Object && (maker === 'Op' ? 'request' : 'targetUnion') in part;
-    if (!isOne) throw unfit(`each part of ${name}`, `made by ${maker}`, part);
+    if (!isOne) throw wrongType(`each part of ${name}`, `made by ${maker}`, part);
   }
   return [...given];
 }

@@ -1,6 +1,6 @@
 import type { OptionNames, OptionRules } from '../base/util/option-check.js';
 import { optionCheck } from '../base/util/option-check.js';
-import { unfit } from './encode.js';
+import { wrongType } from './encode.js';
 import { KeelError } from './errors.js';
 
 export const CALL_NAMES = { timeoutMs: true, signal: true, requireLeader: true } as const;
@@ -34,7 +34,7 @@ export function optionsOf<T>(
   const check = optionCheck<T>(subject, names, { aliases, error: InvalidOption });
   return (options) => {
     if (options === undefined || options === null) return;
-    if (typeof options !== 'object') throw unfit(`${subject}: the options`, 'an object', options);
+    if (typeof options !== 'object') throw wrongType(`${subject}: the options`, 'an object', options);
     if (options instanceof AbortSignal) throw new InvalidOption(`${subject}: pass the signal as { signal }`);
     check(options);
   };

@@ -112,25 +112,25 @@ export function parseClusterConfig(
   return { file, dataDir, members };
 }
 
-type Bad = (where: string, why: string) => ClusterConfigError;
+type MakeError = (where: string, why: string) => ClusterConfigError;
 
-function objectAt(value: unknown, at: string, bad: Bad): Record<string, unknown> {
+function objectAt(value: unknown, at: string, bad: MakeError): Record<string, unknown> {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Record<string, unknown>;
   throw bad(at, 'must be an object');
 }
 
-function onlyKeys(object: Record<string, unknown>, keys: readonly string[], prefix: string, bad: Bad): void {
+function onlyKeys(object: Record<string, unknown>, keys: readonly string[], prefix: string, bad: MakeError): void {
   for (const key of Object.keys(object)) {
     if (!keys.includes(key)) throw bad(`${prefix}${key}`, `is unknown; use ${keys.join(', ')}`);
   }
 }
 
-function stringAt(value: unknown, at: string, bad: Bad): string {
+function stringAt(value: unknown, at: string, bad: MakeError): string {
   if (typeof value === 'string' && value !== '') return value;
   throw bad(at, value === undefined ? 'is missing' : 'must be a non-empty string');
 }
 
-function urlsAt(value: unknown, at: string, bad: Bad): string[] {
+function urlsAt(value: unknown, at: string, bad: MakeError): string[] {
   const urls = stringAt(value, at, bad)
     .split(',')
     .map((url) => url.trim().replace(/\/$/, ''));
@@ -142,7 +142,7 @@ function urlsAt(value: unknown, at: string, bad: Bad): string[] {
   return urls;
 }
 
-function flagsAt(value: unknown, at: string, known: ReadonlySet<string>, bad: Bad): Record<string, string> {
+function flagsAt(value: unknown, at: string, known: ReadonlySet<string>, bad: MakeError): Record<string, string> {
   const flags: Record<string, string> = {};
   for (const [name, setting] of Object.entries(objectAt(value, at, bad))) {
     const where = `${at}.${name}`;

@@ -34,7 +34,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     net: drawNet(root.split('net')),
     disk: { syncUsMax: root.split('disk').pick([1_000, 3_000, 10_000]) },
     store: { writeBufferBytes: root.split('store').pick([4, 16, 64]) * 1024 },
-    config: { ...drawConfig(root.split('config')), ...drawCare(root.split('care')) },
+    config: { ...drawConfig(root.split('config')), ...drawMaintenance(root.split('care')) },
     mixedConfig: root.split('mixed config').chance(1, 6),
     deadUrl: root.split('dead url').chance(1, 12) ? root.split('dead how').pick(['refused', 'silent']) : 'none',
     tuning: { ...drawTuning(root.split('tuning')), ...drawComparison(root.split('comparison')) },
@@ -122,7 +122,7 @@ function drawConfig(rng: Rng) {
 }
 
 /** Draws the settings of quota, corruption checks, compaction and lease checkpoints. */
-function drawCare(rng: Rng) {
+function drawMaintenance(rng: Rng) {
   return {
     quotaBackendBytes: rng.pick([0, 0, 0, 30_000, 60_000, 150_000]),
     corruptCheckMs: rng.pick([0, 700, 3000]),

@@ -95,7 +95,7 @@ export class Engine {
 }
 
 /** A run of a process. Its events end with it. While it is paused they are held back, to run late and all at once. */
-export class Life {
+export class Incarnation {
   readonly #engine: Engine;
   readonly #onError: (err: Error) => void;
   #alive = true;

@@ -1,6 +1,6 @@
 import type { Conn, IoError } from '../base/util/env.js';
 import { RingBuffer } from '../base/util/ring-buffer.js';
-import type { Engine, Life } from './engine.js';
+import type { Engine, Incarnation } from './engine.js';
 import type { Line, Sender } from './net-line.js';
 
 /** Network as its connections see it. */
@@ -36,7 +36,7 @@ export class SimConn implements Conn, Sender {
   readonly host: string;
   readonly #net: Routes;
   readonly #engine: Engine;
-  readonly #life: Life;
+  readonly #life: Incarnation;
   /** Arrival time of the last chunk. Later chunks must not overtake it or arrive at the same time. */
   #lastAt = 0;
   readonly #unsent = new RingBuffer<Buffer>();
@@ -52,7 +52,7 @@ export class SimConn implements Conn, Sender {
   /** Chunks that arrived while the owner does not read; null while it does. */
   #paused: Buffer[] | null = null;
 
-  constructor(net: Routes, engine: Engine, host: string, life: Life, remote: string) {
+  constructor(net: Routes, engine: Engine, host: string, life: Incarnation, remote: string) {
     this.#net = net;
     this.#engine = engine;
     this.host = host;

@@ -1,6 +1,6 @@
 import type { Conn, Net, NetListener } from '../base/util/env.js';
 import type { Rng } from '../base/util/rng.js';
-import type { Engine, Life } from './engine.js';
+import type { Engine, Incarnation } from './engine.js';
 import type { Routes } from './net-conn.js';
 import { netError, SimConn } from './net-conn.js';
 import type { LineShape } from './net-line.js';
@@ -30,7 +30,7 @@ const REDIAL_US = 200_000;
 
 interface Host {
   readonly name: string;
-  life: Life | null;
+  life: Incarnation | null;
   readonly listeners: Map<string, (conn: Conn) => void>;
   readonly conns: Set<SimConn>;
 }
@@ -66,7 +66,7 @@ export class SimNet implements Routes {
   }
 
   /** Returns the network for one run of the process on host `name`. */
-  attach(name: string, life: Life): Net {
+  attach(name: string, life: Incarnation): Net {
     const host = this.#host(name);
     host.life = life;
     return {
@@ -260,7 +260,7 @@ export class SimNet implements Routes {
 
   #listen(
     host: Host,
-    life: Life,
+    life: Incarnation,
     address: string,
     onConn: (conn: Conn) => void,
     cb: (err: Error | null, listener: NetListener | null) => void,
@@ -283,7 +283,7 @@ export class SimNet implements Routes {
     });
   }
 
-  #dial(host: Host, life: Life, address: string): Conn {
+  #dial(host: Host, life: Incarnation, address: string): Conn {
     const near = new SimConn(this, this.#engine, host.name, life, address);
     host.conns.add(near);
     near.onGone = () => host.conns.delete(near);

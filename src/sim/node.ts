@@ -10,7 +10,7 @@ import type { CrashMode } from './disk.js';
 import { SimDisk } from './disk.js';
 import type { SimDiskOptions } from './disk-faults.js';
 import type { Engine, SimTimer } from './engine.js';
-import { Life } from './engine.js';
+import { Incarnation } from './engine.js';
 import type { SimNet } from './net.js';
 import type { SimLevelOptions } from './store.js';
 import { SimLevel } from './store.js';
@@ -49,7 +49,7 @@ export class SimNode {
   #options: NodeOptions;
   #opened = false;
   readonly #logger: Logger;
-  #life: Life | null = null;
+  #life: Incarnation | null = null;
   #lives = 0;
   /** Member of the running process, once it has opened its folder. */
   member: Member | null = null;
@@ -171,7 +171,7 @@ export class SimNode {
   start(): void {
     if (this.up || this.gone) return;
     this.failure = null;
-    const life = new Life(this.#engine, (err) => this.#died(life, err));
+    const life = new Incarnation(this.#engine, (err) => this.#died(life, err));
     this.#life = life;
     this.busy();
     const env = this.#env(life);
@@ -185,7 +185,7 @@ export class SimNode {
 
   /** Creates its folder from a snapshot, as `keelutl snapshot restore` does on a new machine. */
   restore(reader: BboltReader, done: () => void): void {
-    const life = new Life(this.#engine, (err) => this.#died(life, err));
+    const life = new Incarnation(this.#engine, (err) => this.#died(life, err));
     this.#life = life;
     const options = { ...this.#options.config, bumpRevision: 0 };
     life.run(() =>
@@ -209,7 +209,7 @@ export class SimNode {
     if (this.ready) this.#life?.run(() => this.#openClientPort?.());
   }
 
-  #serve(life: Life, member: Member, env: Env): void {
+  #serve(life: Incarnation, member: Member, env: Env): void {
     this.member = member;
     this.#opened = true;
     this.watcher?.opened(this, member);
@@ -233,7 +233,7 @@ export class SimNode {
     });
   }
 
-  #env(life: Life): Env {
+  #env(life: Incarnation): Env {
     const engine = this.#engine;
     this.#lives++;
     return {
@@ -256,14 +256,14 @@ export class SimNode {
     };
   }
 
-  #died(life: Life, err: Error): void {
+  #died(life: Incarnation, err: Error): void {
     if (!life.alive || this.#life !== life) return;
     this.failure = err;
     this.#end(life, 'process');
     this.onFailure?.(err);
   }
 
-  #end(life: Life, mode: CrashMode): void {
+  #end(life: Incarnation, mode: CrashMode): void {
     life.end();
     this.#stalledUntil = 0;
     this.#life = null;

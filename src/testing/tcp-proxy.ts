@@ -109,39 +109,39 @@ class Connection {
   who: string | undefined;
   readonly #sockets: readonly [dialer: Socket, target: Socket];
   readonly #owner: ConnectionOwner;
-  readonly #lanes: readonly [Lane, Lane];
+  readonly #pipes: readonly [Pipe, Pipe];
   #first = Buffer.alloc(0);
   #over = false;
 
   constructor(dialer: Socket, target: Socket, owner: ConnectionOwner) {
     this.#sockets = [dialer, target];
     this.#owner = owner;
-    this.#lanes = [new Lane(dialer, target), new Lane(target, dialer)];
+    this.#pipes = [new Pipe(dialer, target), new Pipe(target, dialer)];
     dialer.on('data', (chunk: Buffer) => {
       if (this.who === undefined && owner.identify) this.#meet(owner.identify, chunk);
-      this.#lanes[0].push(chunk);
+      this.#pipes[0].push(chunk);
     });
-    target.on('data', (chunk: Buffer) => this.#lanes[1].push(chunk));
+    target.on('data', (chunk: Buffer) => this.#pipes[1].push(chunk));
     for (const socket of this.#sockets) {
       socket.on('error', () => this.break());
       socket.on('close', () => this.break());
     }
-    dialer.on('end', () => this.#lanes[0].end());
-    target.on('end', () => this.#lanes[1].end());
+    dialer.on('end', () => this.#pipes[0].end());
+    target.on('end', () => this.#pipes[1].end());
   }
 
   update(): void {
     const { cut, held, delayMs, jitterMs } = this.#owner.trouble(this.who);
     if (cut) return this.break();
     for (const [i, way] of (['in', 'out'] as const).entries()) {
-      this.#lanes[i]!.set({ held: held.includes(way), delayMs, jitterMs });
+      this.#pipes[i]!.set({ held: held.includes(way), delayMs, jitterMs });
     }
   }
 
   break(): void {
     if (this.#over) return;
     this.#over = true;
-    for (const lane of this.#lanes) lane.stop();
+    for (const pipe of this.#pipes) pipe.stop();
     // Not resetAndDestroy: it waits for what is pending, and Node 20 was seen to spin at its end after some of them.
     for (const socket of this.#sockets) socket.destroy();
     this.#owner.closed();
@@ -157,7 +157,7 @@ class Connection {
 }
 
 /** A direction of a connection: chunks, and the moment from which each may leave. */
-class Lane {
+class Pipe {
   readonly #from: Socket;
   readonly #to: Socket;
   #waiting: { chunk: Buffer | null; at: number }[] = [];

@@ -28,7 +28,7 @@ import { Authority } from '../support/certificates.js';
 import { Honest } from './support/honest.js';
 import { pause } from './support/raw-h2.js';
 import { report } from './support/report.js';
-import type { Vitals } from './support/victim.js';
+import type { ResourceUsage } from './support/victim.js';
 import { Victim } from './support/victim.js';
 
 // Clients with false credentials, or with requests beyond their permissions.
@@ -44,7 +44,7 @@ let relaxed: Victim;
 let caller: AuthCaller;
 let byEtcdsRule: AuthCaller;
 let honest: Honest;
-let before: Vitals;
+let before: ResourceUsage;
 let revokedNow: string;
 let certs: Record<'good' | 'honest' | 'revoked' | 'expired' | 'early' | 'foreign' | 'otherName', CertFiles>;
 let keys: { privateKey: string; publicKey: string };
@@ -94,7 +94,7 @@ beforeAll(async () => {
   // The client authenticates by certificate, which no auth change invalidates.
   honest = await Honest.start(victim.endpoint, credentialsOf(certs.honest));
   await pause(300);
-  before = await victim.vitals();
+  before = await victim.resourceUsage();
   honest.latencies();
 });
 afterAll(async () => {

@@ -21,7 +21,7 @@ import { encode } from '../support/etcd-proto.js';
 import { Honest } from './support/honest.js';
 import { pause, RawH2, times } from './support/raw-h2.js';
 import { report } from './support/report.js';
-import type { Vitals } from './support/victim.js';
+import type { ResourceUsage } from './support/victim.js';
 import { Victim } from './support/victim.js';
 
 // Floods over HTTP/2. A well-behaved client works throughout, and afterwards the member holds no more than before.
@@ -32,13 +32,13 @@ const MEDIAN_MS = 1000;
 
 let victim: Victim;
 let honest: Honest;
-let before: Vitals;
+let before: ResourceUsage;
 
 beforeAll(async () => {
   victim = await Victim.start();
   honest = await Honest.start(victim.endpoint);
   await pause(1000);
-  before = await victim.vitals();
+  before = await victim.resourceUsage();
   honest.latencies();
 });
 afterAll(async () => {

@@ -7,7 +7,7 @@ import { perm, READ } from '../store/auth/support/story.js';
 import { Honest } from './support/honest.js';
 import { pause, RawH2 } from './support/raw-h2.js';
 import { report } from './support/report.js';
-import type { Vitals } from './support/victim.js';
+import type { ResourceUsage } from './support/victim.js';
 import { Victim } from './support/victim.js';
 
 // HTTP/1.1 and JSON: who wants to be taken for another, or for two.
@@ -15,7 +15,7 @@ import { Victim } from './support/victim.js';
 let victim: Victim;
 let caller: AuthCaller;
 let honest: Honest;
-let before: Vitals;
+let before: ResourceUsage;
 
 beforeAll(async () => {
   victim = await Victim.start({ flags: ['--max-request-bytes=200000'] });
@@ -38,7 +38,7 @@ beforeAll(async () => {
   for (const key of ['a', 'secret']) await ok(caller.call(KV.Put, { key, value: Buffer.from('hidden') }, 'root'));
   honest = await Honest.start(victim.endpoint, undefined, caller.tokenOf('root'));
   await pause(300);
-  before = await victim.vitals();
+  before = await victim.resourceUsage();
   honest.latencies();
 });
 afterAll(async () => {

@@ -7,7 +7,7 @@ import { fill } from './support/fill.js';
 import { Honest } from './support/honest.js';
 import { pause, RawH2 } from './support/raw-h2.js';
 import { report } from './support/report.js';
-import type { Vitals } from './support/victim.js';
+import type { ResourceUsage } from './support/victim.js';
 import { Victim } from './support/victim.js';
 
 // Clients that ask for much and take nothing: answers and events must not pile up.
@@ -37,13 +37,13 @@ function watchAll(id: number, startRevision: number): Buffer {
   ]);
 }
 
-const kept = (vitals: Vitals): number => vitals.heapBytes + vitals.externalBytes;
+const kept = (resourceUsage: ResourceUsage): number => resourceUsage.heapBytes + resourceUsage.externalBytes;
 
 /** @param keys of 430 bytes each */
 export function hogSuite(keys: number): void {
   let victim: Victim;
   let honest: Honest;
-  let before: Vitals;
+  let before: ResourceUsage;
   let attacking: RawH2[] = [];
 
   beforeAll(async () => {
@@ -57,7 +57,7 @@ export function hogSuite(keys: number): void {
     await reader.until(() => reader.bytes > keys * VALUE_BYTES, 20_000);
     reader.destroy();
     await pause(1000);
-    before = await victim.vitals();
+    before = await victim.resourceUsage();
     honest.latencies();
   }, 60_000);
   // Clean up after a failed test too, or its connections would disturb the next one.
@@ -88,7 +88,7 @@ export function hogSuite(keys: number): void {
     for (const attacker of attackers)
       for (let id = 1; id < 100; id += 2) attacker.write(everything(id, { sort_target: 3 }));
     await pause(4000);
-    const during = await victim.vitals(false);
+    const during = await victim.resourceUsage(false);
     // The bound is for 600 answers of many MiB each.
     expect(kept(during) - kept(before)).toBeLessThan(900 * MIB);
     await finish('ranges that nobody reads', attackers, 6000);
@@ -101,7 +101,7 @@ export function hogSuite(keys: number): void {
     await expect
       .poll(() => attackers.filter((one) => one.log.of(T.RST_STREAM).length > 0).length, { timeout: 60_000 })
       .toBeGreaterThan(1);
-    const during = await victim.vitals(false);
+    const during = await victim.resourceUsage(false);
     expect(kept(during) - kept(before)).toBeLessThan(900 * MIB);
     await finish('too many that read nothing', attackers, 6000);
   }, 90_000);
@@ -111,7 +111,7 @@ export function hogSuite(keys: number): void {
     for (const attacker of attackers) for (let id = 1; id < 40; id += 2) attacker.write(watchAll(id, 1));
     await pause(3000);
     await fill(victim.endpoint, 2000, VALUE_BYTES);
-    const during = await victim.vitals(false);
+    const during = await victim.resourceUsage(false);
     expect(during.watchers - before.watchers).toBe(200);
     // 200 watchers are behind by all of it, and keep a response or two.
     expect(kept(during) - kept(before)).toBeLessThan(300 * MIB);
@@ -139,7 +139,7 @@ export function hogSuite(keys: number): void {
       return socket;
     });
     await pause(4000);
-    const during = await victim.vitals(false);
+    const during = await victim.resourceUsage(false);
     expect(kept(during) - kept(before)).toBeLessThan(900 * MIB);
     for (const socket of sockets) socket.destroy();
     await finish('JSON that nobody reads', [], 6000);

@@ -17,7 +17,7 @@ import { Authority } from '../support/certificates.js';
 import { Honest } from './support/honest.js';
 import { pause } from './support/raw-h2.js';
 import { report } from './support/report.js';
-import type { Vitals } from './support/victim.js';
+import type { ResourceUsage } from './support/victim.js';
 import { Victim } from './support/victim.js';
 
 // Clients that never finish a request. They run concurrently, since each waits for a timeout.
@@ -26,7 +26,7 @@ let victim: Victim;
 let secure: Victim;
 let ca: Authority;
 let honest: Honest;
-let before: Vitals;
+let before: ResourceUsage;
 
 interface Slow {
   readonly name: string;
@@ -128,7 +128,7 @@ export function slowSuite(isLong: boolean): void {
     ]);
     honest = await Honest.start(victim.endpoint);
     await pause(500);
-    before = await victim.vitals();
+    before = await victim.resourceUsage();
     honest.latencies();
   }, 60_000);
   afterAll(async () => {
@@ -167,7 +167,7 @@ export function slowSuite(isLong: boolean): void {
       }
     }
     await pause(1500);
-    const during = await victim.vitals();
+    const during = await victim.resourceUsage();
     expect(during.heapBytes + during.externalBytes - before.heapBytes - before.externalBytes).toBeGreaterThan(20 << 20);
     const seen = honest.latencies();
     for (const socket of sockets) socket.destroy();

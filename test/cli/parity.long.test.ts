@@ -10,7 +10,7 @@ import { needs } from '../support/tiers.js';
 const MINUTES = 120_000;
 
 /**
- * Figures, and the line that counts up, which has as many steps as there was time for. The real etcdctl may be done
+ * Numbers, and the line that counts up, which has as many steps as there was time for. The real etcdctl may be done
  * before that line is, which then never ends.
  */
 function form({ code, out, err }: CtlResult): CtlResult {

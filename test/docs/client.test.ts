@@ -9,12 +9,12 @@ import { afterAll, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember } from '../../src/index.js';
 import { nullLogger, startMember } from '../../src/index.js';
-import { REPO_ROOT, sayIfMissing } from '../support/binaries.js';
+import { REPO_ROOT, reportIfMissing } from '../support/binaries.js';
 import { Authority } from '../support/certificates.js';
 import { blocksOf } from '../support/docs.js';
 
 const run = promisify(execFile);
-const lacking = sayIfMissing('the programs of docs/store/client.md', 'keel');
+const lacking = reportIfMissing('the programs of docs/store/client.md', 'keel');
 const dir = mkdtempSync(join(tmpdir(), 'keel-client-page-'));
 const running: RunningMember[] = [];
 afterAll(async () => {

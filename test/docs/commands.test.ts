@@ -4,11 +4,11 @@
  * and an empty folder, with ports of our own for those of the page. Those that take long are in commands.long.test.ts.
  */
 import { describe, expect, test } from 'vitest';
-import { sayIfMissing } from '../support/binaries.js';
+import { reportIfMissing } from '../support/binaries.js';
 import { blocksOf, LONG_PAGES, pages, stepsOf } from '../support/docs.js';
 import { run } from '../support/docs-shell.js';
 
-const lacking = sayIfMissing('the commands of the pages', 'keel');
+const lacking = reportIfMissing('the commands of the pages', 'keel');
 
 test.each(pages())('%s marks the kind of each code block', (page) => {
   for (const { line, language } of blocksOf(page)) expect(language, `${page}:${line}`).not.toBe('');

@@ -12,7 +12,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { crc32c } from '../../src/base/util/crc32c.js';
 import { KeelClient } from '../../src/client/index.js';
 import { KEEL_FORMAT } from '../../src/store/storage/backend/keel-file.js';
-import { REPO_ROOT, sayIfMissing } from '../support/binaries.js';
+import { REPO_ROOT, reportIfMissing } from '../support/binaries.js';
 import { packFolder, unpackFolder } from '../support/data-folder.js';
 import { MemberProcess } from '../support/member-process.js';
 import { freePorts } from '../support/ports.js';
@@ -20,7 +20,7 @@ import { freePorts } from '../support/ports.js';
 const FOLDER = join(REPO_ROOT, 'test', 'testdata', 'data-folder');
 const ENDS = ['stopped', 'killed'] as const;
 const ROOT = { name: 'root', password: 'of the fixture' };
-const lacking = sayIfMissing('the data folders of earlier builds', 'keel');
+const lacking = reportIfMissing('the data folders of earlier builds', 'keel');
 const fixture = (version: number, end: string) => join(FOLDER, `v${version}-${end}.json`);
 /** Every format that a build has ever written. */
 const VERSIONS = Array.from({ length: KEEL_FORMAT }, (_, i) => i + 1);
@@ -46,7 +46,7 @@ if (process.env.KEEL_TEST_REWRITE === '1') {
     if (existsSync(path)) return;
     await start();
     await live(client!);
-    const answers = await look(client!);
+    const answers = await visibleContent(client!);
     if (end === 'stopped') await member!.stop();
     else await member!.kill9();
     mkdirSync(FOLDER, { recursive: true });
@@ -60,7 +60,7 @@ test.skipIf(lacking).each(VERSIONS.flatMap((version) => ENDS.map((end) => [versi
     const { answers, files } = JSON.parse(readFileSync(fixture(version, end), 'utf8'));
     unpackFolder(JSON.stringify(files), join(dir, 'data'));
     await start(ROOT);
-    expect(await look(client!)).toEqual(answers);
+    expect(await visibleContent(client!)).toEqual(answers);
     // The member accepts new writes, and can reopen its own folder.
     const { header } = await client!.put('after', 'it goes on');
     expect(header.revision).toBe(answers.revision + 1);
@@ -68,7 +68,7 @@ test.skipIf(lacking).each(VERSIONS.flatMap((version) => ENDS.map((end) => [versi
     await member!.stop();
     await start(ROOT);
     expect((await client!.get('after')).kvs[0]?.value.toString()).toBe('it goes on');
-    const after = await look(client!);
+    const after = await visibleContent(client!);
     expect(after.keys.filter((k) => k.key !== 'after')).toEqual(answers.keys);
   },
 );
@@ -140,7 +140,7 @@ function portOf(): string {
 }
 
 /** The store's content as a client sees it. */
-async function look(given: KeelClient) {
+async function visibleContent(given: KeelClient) {
   const c = client ?? given;
   const { header, kvs } = await c.get('\0', { fromKey: true });
   const at = Math.max(header.revision - 2, 2);

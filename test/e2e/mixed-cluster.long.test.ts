@@ -1,7 +1,7 @@
 // @module-tag extended
 import { describe, expect, test } from 'vitest';
 import { runCycles } from '../support/cycles/cycles.js';
-import { runAway } from '../support/mixed/away.js';
+import { runCatchUp } from '../support/mixed/away.js';
 import { CORRUPTION_CHECKS, runMove } from '../support/mixed/move.js';
 import { defaultSeed } from '../support/slow.js';
 import { needs } from '../support/tiers.js';
@@ -32,7 +32,7 @@ describe('clusters of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 18
   });
 
   test('a member that was down catches up from a leader of the other implementation', async () => {
-    const reports = await runAway(2000);
+    const reports = await runCatchUp(2000);
     expect(reports.map(({ isBySnapshot, hashes }) => [isBySnapshot, hashes.length])).toEqual([
       [true, 1],
       [true, 1],

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { REPO_ROOT, sayIfMissing } from '../support/binaries.js';
+import { REPO_ROOT, reportIfMissing } from '../support/binaries.js';
 
 const run = promisify(execFile);
-const lacking = sayIfMissing('the package', 'keel');
+const lacking = reportIfMissing('the package', 'keel');
 const dir = mkdtempSync(join(tmpdir(), 'keel-package-'));
 const modules = join(dir, 'node_modules');
 const keel = join(modules, 'keel');

@@ -111,7 +111,7 @@ test.each(outsiders)('a member %s is refused by its peers', async (what, tlsOf, 
     bench.log.some(({ msg, fields }) => msg === 'cannot connect to a remote peer' && fields['remote-peer-id'] === id),
   );
   expect(
-    [a, b].map(({ member }) => member.figures().peers.find((one) => one.id === x.member.memberId)?.active),
+    [a, b].map(({ member }) => member.metrics().peers.find((one) => one.id === x.member.memberId)?.active),
   ).toEqual([false, false]);
   const isReady = x.ready.then(
     () => true,

@@ -6,7 +6,7 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KeelClient, KeelError } from '../../src/client/index.js';
-import { kindUnderTest, sayIfMissing } from '../support/binaries.js';
+import { kindUnderTest, reportIfMissing } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 
 const kind = kindUnderTest();
@@ -19,7 +19,7 @@ let cluster: Cluster;
 let client: KeelClient;
 
 beforeAll(async () => {
-  if (sayIfMissing('the rolling restart', kind)) return;
+  if (reportIfMissing('the rolling restart', kind)) return;
   cluster = await Cluster.create({ kind, electionMs: 1000 });
   if (OLD) for (const { process } of cluster.members) process.spec.program = OLD;
   await cluster.restart(...cluster.names);
@@ -31,7 +31,7 @@ afterAll(async () => {
   await cluster?.dispose();
 });
 
-test.skipIf(sayIfMissing('the rolling restart', kind))(
+test.skipIf(reportIfMissing('the rolling restart', kind))(
   `${kind}: a rolling restart under load`,
   async () => {
     let stopped = false;

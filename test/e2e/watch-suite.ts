@@ -30,7 +30,7 @@ const KEYS = Array.from({ length: 40 }, (_, i) => `k${String(i).padStart(2, '0')
 const WRITERS = 4;
 const PROGRESS = encodeWatchRequest(makeWatchRequest(WatchKind.PROGRESS, WatchProgressRequest.make({})));
 
-interface Told {
+interface ReceivedEvent {
   readonly type: number;
   readonly key: string;
   readonly value: string;
@@ -51,7 +51,7 @@ interface Spec {
 /** A watcher and the events that it received, by revision, across members and streams. */
 class Watcher {
   readonly spec: Spec;
-  readonly told = new Map<number, Told[]>();
+  readonly told = new Map<number, ReceivedEvent[]>();
   /** Lowest revision that may still arrive. */
   next: number;
   readonly #from: number;
@@ -92,20 +92,20 @@ class Watcher {
     this.next = revision;
   }
 
-  wants({ type, key }: Told): boolean {
+  wants({ type, key }: ReceivedEvent): boolean {
     const { key: from, end, noPut, noDelete } = this.spec;
     return (end === '' ? key === from : key >= from && key < end) && !(type === 0 ? noPut : noDelete);
   }
 
   /** Checks completeness, atomicity and prev_kv against the events of a watcher of all keys. */
-  check(log: ReadonlyMap<number, readonly Told[]>): string[] {
+  check(log: ReadonlyMap<number, readonly ReceivedEvent[]>): string[] {
     const faults = [...this.faults];
     const skipped = (revision: number): boolean => this.gaps.some(([from, to]) => revision >= from && revision <= to);
     for (const [revision, all] of log) {
       if (revision < this.#from || skipped(revision)) continue;
       const wanted = all.filter((event) => this.wants(event));
       const got = this.told.get(revision) ?? [];
-      const plain = (events: readonly Told[], withPrev: boolean): string =>
+      const plain = (events: readonly ReceivedEvent[], withPrev: boolean): string =>
         JSON.stringify(events.map(({ type, key, value, prev }) => [type, key, value, withPrev ? prev : null]));
       // The state before may be compacted when a slow watcher gets there.
       const hasPrev = this.spec.prevKv && got.every((event, i) => event.prev !== null || wanted[i]?.prev === null);
@@ -309,7 +309,7 @@ class Writer {
 }
 
 /** Kills a member, leaves it down while the others' logs go on past it, and starts it again: it gets a snapshot. */
-async function disturb(cluster: Cluster, until: number, downMs: number): Promise<number> {
+async function killAndRestartMember(cluster: Cluster, until: number, downMs: number): Promise<number> {
   let kills = 0;
   for (let n = 0; Date.now() < until; n++) {
     await sleep(500);
@@ -368,7 +368,7 @@ export function watchTest(seconds: number): void {
         const kept = seconds < 30 ? 40 : 300;
         const writer = new Writer(cluster, rng, kept, all);
         const running = [...streams.map((stream) => stream.run()), writer.run()];
-        const kills = await disturb(cluster, Date.now() + seconds * 1000, Math.min(4000, seconds * 250));
+        const kills = await killAndRestartMember(cluster, Date.now() + seconds * 1000, Math.min(4000, seconds * 250));
         writer.stopped = true;
         await running.at(-1);
         // Write once more, so that the watchers have an event to wait for.

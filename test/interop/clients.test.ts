@@ -5,14 +5,14 @@ import { cacheFolder, isAtHand, PROGRAMS } from '../suites/clients/programs.js';
 import { failuresOf, runClients } from '../suites/clients/run.js';
 import { table } from '../suites/clients/table.js';
 import { parseCall, Tally } from '../suites/clients/tally.js';
-import { sayIfMissing } from '../support/binaries.js';
+import { reportIfMissing } from '../support/binaries.js';
 
 const cache = cacheFolder();
 const atHand = PROGRAMS.filter((program) => isAtHand(program, cache));
 const others = PROGRAMS.filter((program) => !atHand.includes(program)).map(({ name, library }) => `${name} ${library}`);
 if (others.length > 0) console.warn(`SKIPPED clients that npm run test:clients installs: ${others.join(', ')}`);
 
-test.skipIf(sayIfMissing('programs with real clients', 'keel'))(
+test.skipIf(reportIfMissing('programs with real clients', 'keel'))(
   `no call fails at full speed over TCP and TLS with ${atHand.map(({ library }) => library).join(', ')}`,
   async () => {
     const runs = await runClients(atHand, cache, 'keel', { full: 3, steady: 0, kill: 0 }, 1);

@@ -2,14 +2,14 @@
 import type { IKeyValue, Lease, Watcher } from 'etcd3';
 import { Etcd3, EtcdLeaseInvalidError, EtcdLockFailedError } from 'etcd3';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { kindUnderTest, sayIfMissing } from '../support/binaries.js';
+import { kindUnderTest, reportIfMissing } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
 
 // The npm package `etcd3` is an independent client: whatever works with a real etcd must work with Keel.
 const kind = kindUnderTest();
 
-describe.skipIf(sayIfMissing('the npm package etcd3', kind))(`npm package etcd3 against ${kind}`, () => {
+describe.skipIf(reportIfMissing('the npm package etcd3', kind))(`npm package etcd3 against ${kind}`, () => {
   let cluster: Cluster;
   let client: Etcd3;
 

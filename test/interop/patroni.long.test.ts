@@ -19,7 +19,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { kindUnderTest, onPath, sayIfMissing } from '../support/binaries.js';
+import { kindUnderTest, onPath, reportIfMissing } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import { freePorts } from '../support/ports.js';
 
@@ -228,7 +228,7 @@ function postgresFolder(): string | undefined {
 
 function sayWhatIsMissing(): boolean {
   const what = "Patroni's leader race";
-  if (sayIfMissing(what, kind)) return true;
+  if (reportIfMissing(what, kind)) return true;
   const reason =
     patroni === undefined
       ? 'no patroni on PATH (Debian: patroni)'

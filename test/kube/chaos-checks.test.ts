@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { KubeObject } from '../../src/kube/api/object.js';
 import { doubled } from '../support/kube-chaos/doubled.js';
 import type { Fault } from '../support/kube-chaos/faults.js';
-import { reignsOf, rivals } from '../support/kube-chaos/leaders.js';
+import { leadershipsOf, overlappingLeaders } from '../support/kube-chaos/leaders.js';
 import type { State } from '../support/kube-chaos/state.js';
 import { unsettled } from '../support/kube-chaos/unsettled.js';
 
@@ -31,8 +31,8 @@ describe("the chaos suite's checks", () => {
       1,
     ],
   ])('leaders: %s', (_, a, b, faults, found) => {
-    const reigns = [...reignsOf('a', a.join('\n'), faults), ...reignsOf('b', b.join('\n'), faults)];
-    expect(rivals(reigns)).toHaveLength(found);
+    const reigns = [...leadershipsOf('a', a.join('\n'), faults), ...leadershipsOf('b', b.join('\n'), faults)];
+    expect(overlappingLeaders(reigns)).toHaveLength(found);
   });
 
   const object = (kind: string, name: string, more: object): KubeObject => ({

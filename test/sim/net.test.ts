@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Conn } from '../../src/base/util/env.js';
 import { Rng } from '../../src/base/util/rng.js';
-import { Engine, Life } from '../../src/sim/engine.js';
+import { Engine, Incarnation } from '../../src/sim/engine.js';
 import { SimNet } from '../../src/sim/net.js';
 
 const THIN = { bytesPerSecond: 100_000, delayUs: 50_000, queueUs: 100_000 };
@@ -10,7 +10,7 @@ const THIN = { bytesPerSecond: 100_000, delayUs: 50_000, queueUs: 100_000 };
 function twoHosts() {
   const engine = new Engine();
   const net = new SimNet(engine, new Rng(1), { slowOneIn: 0 });
-  const life = new Life(engine, (err) => expect.fail(err.message));
+  const life = new Incarnation(engine, (err) => expect.fail(err.message));
   const a = net.attach('a', life);
   const accepted: { conn: Conn; chunks: Buffer[]; closed: string | null }[] = [];
   const accept = (conn: Conn): void => {

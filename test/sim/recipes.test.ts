@@ -11,7 +11,7 @@ import type { Compare, LiveMap } from '../../src/client/index.js';
 import { KeelClient, KeelError, Mutex, Op, Session } from '../../src/client/index.js';
 import { SimCluster } from '../../src/sim/cluster.js';
 import { drawOptions } from '../../src/sim/draw-options.js';
-import { Life } from '../../src/sim/engine.js';
+import { Incarnation } from '../../src/sim/engine.js';
 import { drawFaults } from '../../src/sim/faults/draw.js';
 import { FaultInjector } from '../../src/sim/faults/injector.js';
 import { SimDialer } from '../../src/sim/rpc/dialer.js';
@@ -44,7 +44,7 @@ class World {
   /** Makes a client on a machine of its own, whose lines break, stall and are cut while the load lasts. */
   client(name: string): KeelClient {
     const { engine, net, nodes } = this.cluster;
-    const life = new Life(engine, (err) => this.violations.push(`${name} threw ${err.stack}`));
+    const life = new Incarnation(engine, (err) => this.violations.push(`${name} threw ${err.stack}`));
     const run = life.run.bind(life);
     life.run = (fn) => {
       this.#hasClientRun = true;
@@ -52,7 +52,7 @@ class World {
     };
     const timers: Env['timers'] = {
       set: (delayMs, fn) => life.schedule(delayMs * 1000, fn),
-      clear: (handle) => engine.cancel(handle as ReturnType<Life['schedule']>),
+      clear: (handle) => engine.cancel(handle as ReturnType<Incarnation['schedule']>),
       defer: (fn) => life.schedule(0, fn),
     };
     const clock = { now: () => engine.now / 1000, wall: () => engine.now / 1000 };

@@ -64,8 +64,8 @@ async function runTarget(target: FuzzTarget, { seconds, seed, guided, replay }: 
   const lastInputFile = join(FOLDER, `${name}.running-${process.pid}`);
   const report = await runJob({ name, seconds, seed, guided, replay, lastInputFile }, target);
   const { cpuSeconds, inputs, accepted, findings } = report;
-  const figures = inputs > 0 ? [cpuSeconds.toFixed(0), inputs, `${Math.round((100 * accepted) / inputs)}%`] : '---';
-  printRow(name, ((performance.now() - began) / 1000).toFixed(0), ...figures, findings.length);
+  const cells = inputs > 0 ? [cpuSeconds.toFixed(0), inputs, `${Math.round((100 * accepted) / inputs)}%`] : '---';
+  printRow(name, ((performance.now() - began) / 1000).toFixed(0), ...cells, findings.length);
   for (const { problem, input } of findings) {
     const file = join(FOLDER, `${name}.${createHash('sha256').update(input).digest('hex').slice(0, 12)}`);
     writeFileSync(file, input);

@@ -85,7 +85,7 @@ async function main(): Promise<number> {
           const rounds = await runTrial({ fault: name, kind, dir, tools: top, joinMegabytes: size });
           row[kind].push(...rounds);
           if (kind === 'etcd' && rounds.some(({ pauseMs, levelMs = 0 }) => !Number.isFinite(pauseMs + levelMs))) {
-            failures.push(`${name}: etcd did not recover either, so its figures are no measure`);
+            failures.push(`${name}: etcd did not recover either, so its metrics are no measure`);
           }
           const times = rounds.map(({ pauseMs, levelMs }) => `${Math.round(pauseMs)}/${Math.round(levelMs ?? 0)}`);
           process.stderr.write(`${name}, ${kind}: pause/level ${times.join(' ')} ms\n`);

@@ -2,7 +2,7 @@
 import type { StoreKind } from '../support/binaries.js';
 import { etcdctlBinary, missing } from '../support/binaries.js';
 import { runCycles } from '../support/cycles/cycles.js';
-import { runAway } from '../support/mixed/away.js';
+import { runCatchUp } from '../support/mixed/away.js';
 import { CORRUPTION_CHECKS, runMove } from '../support/mixed/move.js';
 import { suiteArgs } from './suite-args.js';
 
@@ -59,7 +59,7 @@ async function main(): Promise<number> {
       for (const kinds of clusters) failures += await kills(kinds, 60 * Number(values.minutes), seed);
     },
     away: async () => {
-      const reports = await runAway(Number(values.entries), say);
+      const reports = await runCatchUp(Number(values.entries), say);
       failures += reports.filter(({ isBySnapshot, hashes }) => !isBySnapshot || hashes.length !== 1).length;
     },
   };

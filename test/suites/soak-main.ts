@@ -50,8 +50,8 @@ async function main(): Promise<number> {
 
 function ending({ operations, failed, seconds, settledMs, trends, problems, kept }: SoakReport): string {
   const rows = trends.map(({ member, resource, least, most, growth, verdict }) => {
-    const figures = [least, most, growth].map((figure) => figure.toFixed(1));
-    return `| ${[member, resource, ...figures, verdict].join(' | ')} |`;
+    const cells = [least, most, growth].map((value) => value.toFixed(1));
+    return `| ${[member, resource, ...cells, verdict].join(' | ')} |`;
   });
   return [
     `\n${operations} calls in ${seconds.toFixed(0)} s, ${failed} failed. After the first ${settledMs / 1000} s:\n`,

@@ -99,7 +99,7 @@ export function missing(kind: StoreKind): string | undefined {
 }
 
 /** Prints what was skipped and why, once per file. */
-export function sayIfMissing(what: string, kind: StoreKind): boolean {
+export function reportIfMissing(what: string, kind: StoreKind): boolean {
   const reason = missing(kind);
   if (reason) console.warn(`SKIPPED ${what}: ${reason}`);
   return reason !== undefined;

@@ -74,7 +74,7 @@ export class MemberProcess {
     this.#logStart = statSync(logFile).size;
     const server = kind === 'keel' ? [process.execPath, ...nodeArgs, keel, command] : [requireEtcd()];
     const [program, ...args] = [...(this.spec.wrapper ?? []), ...server, ...flags];
-    const child = spawn(...leashed(program!, args), {
+    const child = spawn(...withParentDeathSignal(program!, args), {
       stdio: ['ignore', log, log],
       env: { ...cleanEnv(), ...this.spec.env },
     });
@@ -150,7 +150,7 @@ export class MemberProcess {
 const SETPRIV = onPath('setpriv');
 
 /** On Linux, makes the kernel end a member whose test process was killed by SIGKILL. */
-function leashed(program: string, args: string[]): [string, string[]] {
+function withParentDeathSignal(program: string, args: string[]): [string, string[]] {
   return SETPRIV ? [SETPRIV, ['--pdeathsig', 'KILL', program, ...args]] : [program, args];
 }
 

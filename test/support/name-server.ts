@@ -4,7 +4,7 @@ import { isIPv4 } from 'node:net';
 import type { Answer } from 'dns-packet';
 import { decode, encode } from 'dns-packet';
 import { Names } from '../../src/base/util/name-lookup.js';
-import type { NameSettings } from '../../src/base/util/resolver-settings.js';
+import type { ResolverSettings } from '../../src/base/util/resolver-settings.js';
 import { parseNameSettings } from '../../src/base/util/resolver-settings.js';
 
 const NAME_ERROR = 3;
@@ -33,7 +33,7 @@ export class NameServer {
   }
 
   /** Settings of a machine that has these files, and asks this server. */
-  settings({ hosts = '', resolver = 'options timeout:30', nsswitch = '' } = {}): NameSettings {
+  settings({ hosts = '', resolver = 'options timeout:30', nsswitch = '' } = {}): ResolverSettings {
     return { ...parseNameSettings(hosts, resolver, nsswitch), servers: [`127.0.0.1:${this.#socket.address().port}`] };
   }
 

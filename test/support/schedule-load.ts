@@ -24,7 +24,7 @@ export interface ScheduleLoad {
   readonly run: boolean;
 }
 
-export interface ScheduleFigures {
+export interface ScheduleMetrics {
   /** From the first pod's creation to the last one's binding, ms. */
   readonly placedMs: number;
   /** Time until the last pod is Running; null without kubelets. */
@@ -40,7 +40,7 @@ const CREATORS = 8;
 let runs = 0;
 
 /** Runs server, scheduler, nodes and the creator of the pods in this process, on the store at the given endpoints. */
-export async function scheduleLoad(load: ScheduleLoad): Promise<ScheduleFigures> {
+export async function scheduleLoad(load: ScheduleLoad): Promise<ScheduleMetrics> {
   const dir = mkdtempSync(join(tmpdir(), 'keel-schedule-'));
   const kube = await startKube({
     endpoints: load.endpoints,

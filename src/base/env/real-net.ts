@@ -5,7 +5,7 @@ import { isEveryAddress, remoteOf } from '../util/addresses.js';
 import type { Conn, IoError, Net, NetListener } from '../util/env.js';
 import { Names } from '../util/name-lookup.js';
 import type { TlsDialer, TlsServer } from './tls/index.js';
-import { wordsOf } from './tls/index.js';
+import { tlsErrorText } from './tls/index.js';
 
 /** High-water mark: unsent bytes of a connection above which `write` returns false. */
 const PENDING_BYTES_MAX = 1 << 20;
@@ -220,7 +220,7 @@ class TcpConn implements Conn {
       this.#err = err as Error as IoError;
       // For a name with several addresses, each has its own error.
       if (err instanceof AggregateError) err.message = err.errors.map((one: Error) => one.message).join('; ');
-      if (!isOpen && opened === 'secureConnect') this.#err.message = wordsOf(this.#err);
+      if (!isOpen && opened === 'secureConnect') this.#err.message = tlsErrorText(this.#err);
       this.#over();
     });
     // Peers do not half-close. Node emits 'close' some turns later, and writes until then would be lost silently.

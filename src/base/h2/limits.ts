@@ -40,7 +40,7 @@ export interface Limits {
   /** Shortest interval of a client's pings, with and without an open call. A shorter one is a strike. */
   readonly pingMinMs: number;
   readonly pingMinIdleMs: number;
-  /** Control frames beyond those that calls pay for (CALL_PAYS): burst, and rate per second. */
+  /** Control frames beyond those that calls pay for (CONTROL_FRAMES_PER_CALL): burst, and rate per second. */
   readonly idleFramesMax: number;
   readonly idleFramesPerSecond: number;
   /** Calls that a client may cancel early, beyond those that it lets finish: burst, and rate per second. */
@@ -84,7 +84,7 @@ export const LIMITS: Limits = {
  * Control frames that a request pays for, and also each piece of an answer. gRPC's C library, which sends the most,
  * needs five: two updates of the stream's window, two of the connection's, and a ping.
  */
-export const CALL_PAYS = 8;
+export const CONTROL_FRAMES_PER_CALL = 8;
 /** Smallest piece of an answer that pays, unless it is the last: a window that opens byte by byte earns nothing. */
 export const PIECE_BYTES = 1 << 10;
 /** Age from which a call may be cancelled at no charge. */

@@ -10,7 +10,7 @@ import { Requests } from './requests.js';
 import type { Sender } from './sender.js';
 import { SETTING_BYTES, SETTINGS_ACK, SETTINGS_MAX } from './settings.js';
 import type { Stream } from './stream.js';
-import { Past } from './stream-history.js';
+import { PastState } from './stream-history.js';
 
 /** Streams whose windows change at the cost of one control frame. */
 const STREAMS_A_FRAME = 64;
@@ -338,7 +338,8 @@ export class Receiver implements FrameSink {
     if (this.#isIdle(id)) return this.#error('DATA on an idle stream');
     const past = connection.history.of(id);
     // Late frames are allowed on a stream that we reset, not on one that the client ended.
-    if (past !== Past.RESET && past !== Past.FORGOTTEN) connection.fail(Code.STREAM_CLOSED, 'DATA on a closed stream');
+    if (past !== PastState.RESET && past !== PastState.FORGOTTEN)
+      connection.fail(Code.STREAM_CLOSED, 'DATA on a closed stream');
     else if (bytes < LATE_BYTES_MIN) connection.idleFrame('late DATA');
   }
 }

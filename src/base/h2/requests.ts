@@ -13,12 +13,12 @@ import { HeadCache } from './head-cache.js';
 import { HpackDecoder } from './hpack/decoder.js';
 import type { Field } from './hpack/field.js';
 import { HttpExchange } from './http-exchange.js';
-import { CALL_PAYS, STREAMS_MAX } from './limits.js';
+import { CONTROL_FRAMES_PER_CALL, STREAMS_MAX } from './limits.js';
 import { areTrailers, RequestHead, readRequest } from './request-head.js';
 import { HEADER_TABLE_BYTES } from './settings.js';
 import type { Stream } from './stream.js';
 import type { StreamHistory } from './stream-history.js';
-import { Past } from './stream-history.js';
+import { PastState } from './stream-history.js';
 
 /** Connection as its header blocks see it. */
 export interface RequestsOwner extends UnaryStreamOwner {
@@ -83,9 +83,9 @@ export class Requests {
     const connection = this.#connection;
     if ((id & 1) === 0) return connection.fail(Code.PROTOCOL_ERROR, 'a client opens odd streams');
     const past = connection.history.of(id);
-    if (past === Past.RESET || past === Past.FORGOTTEN) return connection.idleFrame('late HEADERS');
+    if (past === PastState.RESET || past === PastState.FORGOTTEN) return connection.idleFrame('late HEADERS');
     // A skipped id cannot be opened any more (section 5.1.1).
-    if (past === Past.SKIPPED) connection.fail(Code.PROTOCOL_ERROR, 'a stream id that does not grow');
+    if (past === PastState.SKIPPED) connection.fail(Code.PROTOCOL_ERROR, 'a stream id that does not grow');
     else connection.fail(Code.STREAM_CLOSED, 'HEADERS on a closed stream');
   }
 
@@ -105,7 +105,7 @@ export class Requests {
     }
     // A GOAWAY already named the last stream (section 6.8).
     history.open(id);
-    connection.idleFrames.give(CALL_PAYS);
+    connection.idleFrames.give(CONTROL_FRAMES_PER_CALL);
     if (connection.refusesStreams) return history.reset(id);
     if (bytes > limits.headerListBytesMax) {
       return this.#answer(id, endStream, new RequestHead(), Texts.headersTooLarge, 431);

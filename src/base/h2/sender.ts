@@ -5,7 +5,7 @@ import type { ErrorCode } from './error-code.js';
 import { ErrorCode as Code } from './error-code.js';
 import { Flag, FRAME_BYTES_DEFAULT, FRAME_HEAD_BYTES, FrameType, putFrameHead, WINDOW_DEFAULT } from './frame.js';
 import type { HpackEncoder } from './hpack/encoder.js';
-import { CALL_PAYS, PIECE_BYTES } from './limits.js';
+import { CONTROL_FRAMES_PER_CALL, PIECE_BYTES } from './limits.js';
 import type { PingRule } from './ping-rule.js';
 import type { PeerSettings } from './settings.js';
 import type { Slab } from './slab.js';
@@ -252,7 +252,7 @@ export class Sender {
     if (!stream.isPaced) this.#connection.pendingBytes -= length;
     this.isLastLarge = isLarge;
     if (stream.pendingBytes === 0) stream.answered = true;
-    if (stream.pendingBytes === 0 || length >= PIECE_BYTES) this.#connection.idleFrames.give(CALL_PAYS);
+    if (stream.pendingBytes === 0 || length >= PIECE_BYTES) this.#connection.idleFrames.give(CONTROL_FRAMES_PER_CALL);
     return ends;
   }
 

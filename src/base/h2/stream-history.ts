@@ -1,7 +1,7 @@
 /** Number of remembered streams: a power of two. */
 const KEPT = 512;
 
-export const Past = {
+export const PastState = {
   /** The id was skipped. */
   SKIPPED: 0,
   /** The stream is open, or was closed regularly. */
@@ -24,19 +24,19 @@ export class StreamHistory {
   /** @param id odd, above lastId */
   open(id: number): void {
     for (let skipped = Math.max(this.lastId + 2, id - KEPT * 2) | 1; skipped < id; skipped += 2) {
-      this.#past[slotOf(skipped)] = Past.SKIPPED;
+      this.#past[slotOf(skipped)] = PastState.SKIPPED;
     }
-    this.#past[slotOf(id)] = Past.OPENED;
+    this.#past[slotOf(id)] = PastState.OPENED;
     this.lastId = id;
   }
 
   reset(id: number): void {
-    if (this.#isKept(id)) this.#past[slotOf(id)] = Past.RESET;
+    if (this.#isKept(id)) this.#past[slotOf(id)] = PastState.RESET;
   }
 
   /** @param id at most lastId */
   of(id: number): number {
-    return this.#isKept(id) ? this.#past[slotOf(id)]! : Past.FORGOTTEN;
+    return this.#isKept(id) ? this.#past[slotOf(id)]! : PastState.FORGOTTEN;
   }
 
   #isKept(id: number): boolean {

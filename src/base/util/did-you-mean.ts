@@ -1,5 +1,5 @@
 /** Names that a mistyped one may stand for: two letters away at most, or longer by an ending. */
-export function meantBy(word: string, names: Iterable<string>): string[] {
+export function similarNames(word: string, names: Iterable<string>): string[] {
   const typed = word.toLowerCase();
   const isNear = (name: string): boolean => distance(typed, name) <= 2 || name.startsWith(typed);
   return [...names].filter((name) => isNear(name.toLowerCase())).sort();
@@ -7,7 +7,7 @@ export function meantBy(word: string, names: Iterable<string>): string[] {
 
 /** The likeliest of them; of a short word fewer letters may be wrong. */
 export function nearest(word: string, names: Iterable<string>): string[] {
-  const near = meantBy(word, names);
+  const near = similarNames(word, names);
   const far = (name: string): number => Math.min(3, distance(word.toLowerCase(), name.toLowerCase()));
   const least = Math.min(...near.map(far));
   return near.filter((name) => far(name) === least && (least === 3 || least <= word.length / 3));

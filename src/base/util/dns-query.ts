@@ -5,7 +5,7 @@ import { promises as dns } from 'node:dns';
 import { isIP } from 'node:net';
 import type { RecordType } from './dns-message.js';
 import { decodeAnswer, encodeQuery } from './dns-message.js';
-import type { NameSettings } from './resolver-settings.js';
+import type { ResolverSettings } from './resolver-settings.js';
 
 /**
  * Asks the name servers for the records of a full name: the next one after each timeout or failure, while late answers of
@@ -16,7 +16,7 @@ import type { NameSettings } from './resolver-settings.js';
 export async function queryDns(
   name: string,
   type: RecordType,
-  { servers, attempts, timeoutMs, usesTcp }: NameSettings,
+  { servers, attempts, timeoutMs, usesTcp }: ResolverSettings,
   signal: AbortSignal,
 ): Promise<string[]> {
   const query = encodeQuery(randomInt(0x10000), name, type);

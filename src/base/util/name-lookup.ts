@@ -5,8 +5,8 @@ import type { LookupFunction } from 'node:net';
 import { isIP } from 'node:net';
 import { addressBytes, canonicalHost } from './addresses.js';
 import { queryDns } from './dns-query.js';
-import type { NameSettings } from './resolver-settings.js';
-import { machineNameSettings, plainName } from './resolver-settings.js';
+import type { ResolverSettings } from './resolver-settings.js';
+import { plainName, systemResolverSettings } from './resolver-settings.js';
 import { usesTrick } from './tricks.js';
 
 /** Look-ups that libuv runs at once, in half of its four threads. Further ones would wait behind them. */
@@ -22,12 +22,12 @@ const TIMED_OUT = 'i/o timeout';
  * the C library alone knows. Nothing is cached.
  */
 export class Names {
-  readonly #settings: () => NameSettings;
+  readonly #settings: () => ResolverSettings;
   /** Look-ups in progress, which all callers of a name share. */
   readonly #pending = new Map<string, Promise<string[]>>();
   readonly #closing = new AbortController();
 
-  constructor(settings: () => NameSettings = machineNameSettings) {
+  constructor(settings: () => ResolverSettings = systemResolverSettings) {
     this.#settings = settings;
     setMaxListeners(0, this.#closing.signal);
   }
@@ -75,7 +75,7 @@ export class Names {
   }
 
   async #find(host: string): Promise<string[]> {
-    if (mustAskNode()) return inSystem(host);
+    if (mustAskNode()) return lookUpInSystem(host);
     const settings = this.#settings();
     const { signal } = this.#closing;
     const name = plainName(host);
@@ -100,7 +100,7 @@ export class Names {
 
     let found: readonly string[] = [];
     if (settings.prefersSystem) {
-      found = listed.length > 0 ? listed : await (mayAskSystem() ? inSystem(host).catch(failed) : inDns());
+      found = listed.length > 0 ? listed : await (mayAskSystem() ? lookUpInSystem(host).catch(failed) : inDns());
     } else {
       for (const source of settings.sources) {
         if (found.length > 0) break;
@@ -109,7 +109,7 @@ export class Names {
         else if (source === (settings.sources.includes('dns') ? 'dns' : 'resolve')) found = await inDns();
       }
       const hasModules = settings.sources.some((source) => source !== 'files' && source !== 'dns');
-      if (found.length === 0 && hasModules && mayAskSystem()) found = await inSystem(host).catch(failed);
+      if (found.length === 0 && hasModules && mayAskSystem()) found = await lookUpInSystem(host).catch(failed);
     }
     if (found.length > 0) return [...new Set(found)].sort((a, b) => isIP(a) - isIP(b));
     const code = reason === NO_SUCH_HOST ? 'ENOTFOUND' : 'EAI_AGAIN';
@@ -123,7 +123,7 @@ function reverseName(address: string): string {
 }
 
 /** @returns the full names to ask for, in order */
-function candidates(host: string, { search, ndots }: NameSettings): string[] {
+function candidates(host: string, { search, ndots }: ResolverSettings): string[] {
   const searched = host.endsWith('.') ? [] : search.map((domain) => `${host}.${domain}`);
   const names = host.split('.').length > ndots ? [plainName(host), ...searched] : [...searched, plainName(host)];
   return names.filter((name) => name.length < 254 && name.split('.').every((label) => /^[\w-]{1,63}$/.test(label)));
@@ -140,7 +140,7 @@ function isReplaced(lookup: object): boolean {
   return !String(lookup).includes('validateOneOf(');
 }
 
-async function inSystem(host: string): Promise<string[]> {
+async function lookUpInSystem(host: string): Promise<string[]> {
   systemLookups++;
   try {
     const found = await (isReplaced(dns.promises.lookup)

@@ -31,7 +31,7 @@ export function optionCheck<T>(
 ): (options: T | undefined) => void {
   const warned = new Set<string>();
   const unknown = (options: unknown, path: string): void => {
-    const meant = meantPaths(path, pathsOf(names as Names), aliases);
+    const meant = similarPaths(path, pathsOf(names as Names), aliases);
     const text = `${subject}: unknown option "${path}"`;
     if (meant.length > 0 && !meant.some((one) => valueAt(options, one) !== undefined)) {
       throw new Refusal(`${text}. Did you mean ${meant.join(' or ')}?`);
@@ -52,7 +52,7 @@ export function optionCheck<T>(
 }
 
 /** Returns the likeliest meanings of an unknown path; those in its own object go first. */
-function meantPaths(path: string, paths: readonly string[], aliases: Readonly<Record<string, string>>): string[] {
+function similarPaths(path: string, paths: readonly string[], aliases: Readonly<Record<string, string>>): string[] {
   // Many flags of etcd once began with --experimental-.
   const word = plain(lastOf(path)).replace(/^experimental(?=.)/, '');
   const same = paths.find((one) => plain(one) === plain(path));

@@ -32,7 +32,7 @@ export class PageFile {
       'Cache-Control': 'no-cache',
       ETag: tag,
       Vary: 'Accept-Encoding',
-      ...safety(callable),
+      ...securityHeaders(callable),
     };
     if (header('if-none-match') === tag) return { status: 304, headers, body: '' };
     if (!/\bgzip\b/.test(header('accept-encoding') ?? '')) return { status: 200, headers, body: plain };
@@ -61,7 +61,7 @@ function sourceOf(origin: string): string[] {
 }
 
 /** Headers that let a page run its own files only, be framed by nobody, and call only these origins. */
-function safety(callable: readonly string[]): Record<string, string> {
+function securityHeaders(callable: readonly string[]): Record<string, string> {
   const policy = [
     "default-src 'none'",
     "script-src 'self'",

@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { canonicalHost } from './addresses.js';
 
 /** How this machine looks names up: hosts(5), resolv.conf(5) and nsswitch.conf(5). */
-export interface NameSettings {
+export interface ResolverSettings {
   /** Addresses by name, in lower case. */
   readonly hosts: ReadonlyMap<string, readonly string[]>;
   /** In the order of nsswitch.conf: `files`, `dns`, and modules that only the C library can ask. */
@@ -25,10 +25,10 @@ export interface NameSettings {
 const HOSTS = process.platform === 'win32' ? `${process.env.SystemRoot}\\System32\\drivers\\etc\\hosts` : '/etc/hosts';
 const FILES = [HOSTS, '/etc/resolv.conf', '/etc/nsswitch.conf'];
 
-let last: { state: string; settings: NameSettings } | null = null;
+let last: { state: string; settings: ResolverSettings } | null = null;
 
 /** Reads the machine's files again only after one has changed: a hosts file can have megabytes. */
-export function machineNameSettings(): NameSettings {
+export function systemResolverSettings(): ResolverSettings {
   const state = FILES.map((path) => orEmpty(() => stateOf(path))).join();
   if (last?.state !== state) {
     const [hosts = '', resolver = '', nsswitch = ''] = FILES.map((path) => orEmpty(() => readFileSync(path, 'utf8')));
@@ -45,7 +45,7 @@ export function machineNameSettings(): NameSettings {
   return { ...last.settings, prefersSystem: true, servers: new Resolver().getServers() };
 }
 
-export function parseNameSettings(hostsText: string, resolverText: string, nsswitchText: string): NameSettings {
+export function parseNameSettings(hostsText: string, resolverText: string, nsswitchText: string): ResolverSettings {
   const hosts = new Map<string, string[]>();
   for (const [address = '', ...names] of linesOf(hostsText)) {
     if (isIP(address) === 0) continue;

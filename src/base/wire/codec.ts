@@ -35,10 +35,10 @@ export type Kind =
 
 export type EnumTable = Readonly<Record<string, number>>;
 
-/** Properties that hold the state of a oneof: the number of the member that is set (0: none), and its value. */
+/** Properties that hold the state of a oneof: the number of the field that is set (0: none), and its value. */
 export interface Oneof {
   readonly tag: string;
-  /** Property for the value of any member; null: each member has its own. */
+  /** Property for the value of any field; null: each field has its own. */
   readonly value: string | null;
   /** Name in the .proto file. */
   readonly proto: string;
@@ -145,9 +145,9 @@ export const packed = (one: Field<number>): Field<number[]> =>
   ({ ...one, repeated: true, packed: true }) as unknown as Field<number[]>;
 export const always = <V>(one: Field<V>): Field<V> => ({ ...one, always: true });
 
-/** Defines the members of a oneof. @param proto its name in the .proto file */
-export function oneof(proto: string, tag: string, value: string | null, members: Shape): Shape {
-  return Object.fromEntries(Object.entries(members).map(([k, f]) => [k, { ...f, oneof: { tag, value, proto } }]));
+/** Defines the fields of a oneof. @param proto its name in the .proto file */
+export function oneof(proto: string, tag: string, value: string | null, fields: Shape): Shape {
+  return Object.fromEntries(Object.entries(fields).map(([k, f]) => [k, { ...f, oneof: { tag, value, proto } }]));
 }
 
 /** Defines a message by its field table. */

@@ -5,10 +5,10 @@ import type { Writer } from './writer.js';
 
 export const CompareResult = { EQUAL: 0, GREATER: 1, LESS: 2, NOT_EQUAL: 3 } as const;
 export const CompareTarget = { VERSION: 0, CREATE: 1, MOD: 2, VALUE: 3, LEASE: 4 } as const;
-/** Field number of the member of target_union that is set. It may differ from `target`. */
+/** Number of the field of target_union that is set. It may differ from `target`. */
 export const TargetUnion = { NONE: 0, VERSION: 4, CREATE_REVISION: 5, MOD_REVISION: 6, VALUE: 7, LEASE: 8 } as const;
 
-/** etcdserverpb.Compare. Unset members of the union are zero. */
+/** etcdserverpb.Compare. Unset fields of the union are zero. */
 export interface Compare {
   result: number;
   target: number;
@@ -70,23 +70,23 @@ export function readCompare(r: Reader): Compare {
         m.key = r.latin1();
         break;
       case 32:
-        setMember(m, TargetUnion.VERSION);
+        setUnionField(m, TargetUnion.VERSION);
         m.version = r.int();
         break;
       case 40:
-        setMember(m, TargetUnion.CREATE_REVISION);
+        setUnionField(m, TargetUnion.CREATE_REVISION);
         m.createRevision = r.int();
         break;
       case 48:
-        setMember(m, TargetUnion.MOD_REVISION);
+        setUnionField(m, TargetUnion.MOD_REVISION);
         m.modRevision = r.int();
         break;
       case 58:
-        setMember(m, TargetUnion.VALUE);
+        setUnionField(m, TargetUnion.VALUE);
         m.value = r.bytes();
         break;
       case 64:
-        setMember(m, TargetUnion.LEASE);
+        setUnionField(m, TargetUnion.LEASE);
         m.lease = r.id();
         break;
       case 514:
@@ -99,8 +99,8 @@ export function readCompare(r: Reader): Compare {
   return m;
 }
 
-/** Sets a member of the union. The last one on the wire wins. */
-function setMember(m: Compare, member: number): void {
+/** Sets a field of the union. The last one on the wire wins. */
+function setUnionField(m: Compare, field: number): void {
   if (m.targetUnion !== 0) {
     m.version = 0;
     m.createRevision = 0;
@@ -108,7 +108,7 @@ function setMember(m: Compare, member: number): void {
     m.value = EMPTY;
     m.lease = 0n;
   }
-  m.targetUnion = member;
+  m.targetUnion = field;
 }
 
 export function writeCompare(w: Writer, m: Compare): void {

@@ -26,7 +26,7 @@ import { ResponseHeader, readHeaderField, writeHeaderField } from './response-he
 import type { Writer } from './writer.js';
 import { scratch } from './writer.js';
 
-/** Field number of the member of a RequestOp or ResponseOp that is set. */
+/** Number of the field of a RequestOp or ResponseOp that is set. */
 export const OpKind = { NONE: 0, RANGE: 1, PUT: 2, DELETE_RANGE: 3, TXN: 4 } as const;
 
 /** etcdserverpb.RequestOp. */

@@ -43,7 +43,7 @@ export type WatchCancelRequest = MessageType<typeof WatchCancelRequest>;
 export const WatchProgressRequest = define('etcdserverpb.WatchProgressRequest', {});
 export type WatchProgressRequest = MessageType<typeof WatchProgressRequest>;
 
-/** Field number of the member of a WatchRequest that is set. */
+/** Number of the field of a WatchRequest that is set. */
 export const WatchKind = { NONE: 0, CREATE: 1, CANCEL: 2, PROGRESS: 3 } as const;
 
 /** etcdserverpb.WatchRequest. */

@@ -1,4 +1,4 @@
-import { meantBy } from '../../base/util/did-you-mean.js';
+import { similarNames } from '../../base/util/did-you-mean.js';
 import type { Context } from './context.js';
 import type { FlagSpec } from './flags.js';
 import { takesNext } from './flags.js';
@@ -95,7 +95,7 @@ export function match(commands: readonly Command[], word: string): Command | und
 
 /** @returns commands that begin with the word, or differ from it by at most two letters */
 export function suggestions(commands: readonly Command[], word: string): string[] {
-  return meantBy(
+  return similarNames(
     word,
     commands.map(({ name }) => name),
   );

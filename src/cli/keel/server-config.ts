@@ -25,7 +25,7 @@ export interface ServerConfig {
 export function serverConfig(parsed: Parsed): ServerConfig {
   const get = <T>(name: string): T => byEitherName(parsed, name) as T;
   mustHaveOneBootstrap(parsed);
-  mustBeBuilt(parsed);
+  refuseUnsupportedFlags(parsed);
   mustUseOneName(parsed);
   const log = logConfig(get);
   mustHaveGoodUrls(parsed);
@@ -94,7 +94,7 @@ function startOptions(get: <T>(name: string) => T): StartOptions {
 function mustHaveGoodUrls({ values, given, file }: Parsed): void {
   const get = (name: string): readonly string[] => values.get(name) as readonly string[];
   const listened = ['listen-peer-urls', 'listen-client-urls', 'listen-client-http-urls', 'listen-metrics-urls'];
-  for (const url of listened.flatMap(get)) mustListenable(url);
+  for (const url of listened.flatMap(get)) mustBeBindable(url);
   for (const name of ['initial-advertise-peer-urls', 'advertise-client-urls']) mustBeReachable(name, get(name));
   if (file === undefined && given.has('listen-client-urls') && !given.has('advertise-client-urls')) {
     throw new FlagError('--advertise-client-urls is required when --listen-client-urls is set explicitly');
@@ -120,7 +120,7 @@ function mustHaveOneBootstrap({ values, given }: Parsed): void {
 }
 
 /** Refuses flags of features that are not built, unless they repeat the default. */
-function mustBeBuilt({ values, given }: Parsed): void {
+function refuseUnsupportedFlags({ values, given }: Parsed): void {
   for (const flag of serverFlags) {
     if (flag.unbuilt === undefined || !given.has(flag.name)) continue;
     if (!isDefault(flag, values.get(flag.name))) throw new FlagError(`--${flag.name}: ${flag.unbuilt}`);
@@ -139,7 +139,7 @@ function auth(ttlS: number, cost: number): Pick<MemberConfig, 'authTokenTtlMs' |
 }
 
 /** Checks that a listener binds an address, not a name that could resolve to any. */
-function mustListenable(url: string): void {
+function mustBeBindable(url: string): void {
   const host = /^https?:\/\/(\[[^\]]*\]|[^:/]*):/.exec(url)?.[1];
   if (host === undefined || host === 'localhost' || host === '' || /^[\d.]+$/.test(host) || host.startsWith('['))
     return;

@@ -1,5 +1,5 @@
 import type { RealEnv } from '../../base/env/real-env.js';
-import type { RestingRows } from '../../store/mvcc/index.js';
+import type { OfflineRows } from '../../store/mvcc/index.js';
 import { hashRows } from '../../store/mvcc/index.js';
 import { BboltReader, FileRows } from '../../store/storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
@@ -55,7 +55,7 @@ async function hashOfFile(env: RealEnv, path: string, revision: number): Promise
   }
 }
 
-async function hashOf(rows: RestingRows, revision: number): Promise<Hash> {
+async function hashOf(rows: OfflineRows, revision: number): Promise<Hash> {
   const result = await done<Hash | string>((cb) => hashRows(rows, revision, cb));
   if (result === 'compacted') throw new Fail(Exit.ERROR, 'mvcc: required revision has been compacted');
   if (result === 'future') throw new Fail(Exit.ERROR, 'mvcc: required revision is a future revision');

@@ -25,7 +25,7 @@ export async function runRestore(context: Context, args: string[]): Promise<void
     const options = await restoreOptions(env, context, bump);
     const { dataDir } = options;
     mustBeEmpty(env, dataDir);
-    mustNoWalDir(flags.string('wal-dir'), dataDir);
+    refuseSeparateWalDir(flags.string('wal-dir'), dataDir);
     const where = {
       path,
       'wal-dir': join(dataDir, 'member', 'wal'),
@@ -124,7 +124,7 @@ function mustAgree(name: string, members: readonly InitialMember[], advertised: 
   throw new Fail(Exit.ERROR, complaint);
 }
 
-function mustNoWalDir(walDir: string, dataDir: string): void {
+function refuseSeparateWalDir(walDir: string, dataDir: string): void {
   if (walDir === '' || walDir === join(dataDir, 'member', 'wal')) return;
   if (existsSync(walDir)) throw new Fail(Exit.ERROR, `wal-dir ${JSON.stringify(walDir)} exists`);
   throw new Fail(Exit.BAD_FEATURE, '--wal-dir is not supported: keel keeps its log in <data-dir>/member/wal');

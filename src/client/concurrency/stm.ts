@@ -2,7 +2,7 @@ import type { BasicClient } from '../basic-client.js';
 import type { Bytes } from '../bytes.js';
 import { fromKey, toKey } from '../bytes.js';
 import type { CallOptions } from '../caller.js';
-import { unfit } from '../encode.js';
+import { wrongType } from '../encode.js';
 import { KeelError } from '../errors.js';
 import type { Format } from '../formats.js';
 import type { LeaseId } from '../ops.js';
@@ -50,7 +50,7 @@ export async function stm<Out, In, R>(
 ): Promise<R> {
   checkStm(options);
   const { isolation = 'serializable-snapshot', ...call } = options;
-  if (!ISOLATIONS.includes(isolation)) throw unfit('isolation', `one of ${ISOLATIONS.join(', ')}`, isolation);
+  if (!ISOLATIONS.includes(isolation)) throw wrongType('isolation', `one of ${ISOLATIONS.join(', ')}`, isolation);
   for (let conflicts = 0; ; conflicts++) {
     const attempt = new Attempt(client, format, isolation, call);
     try {

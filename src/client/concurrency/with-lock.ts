@@ -1,6 +1,6 @@
 import type { BasicClient } from '../basic-client.js';
 import type { Bytes } from '../bytes.js';
-import { unfit } from '../encode.js';
+import { wrongType } from '../encode.js';
 import type { Compare } from '../ops.js';
 import { optionsOf } from '../option-names.js';
 import { grant, RenewedLease, sessionExpired } from '../renewed-lease.js';
@@ -43,7 +43,7 @@ export async function withLock<R>(
   work: (lock: HeldLock) => R | Promise<R>,
   options: LockOptions = {},
 ): Promise<R> {
-  if (typeof work !== 'function') throw unfit('the work under a lock', 'a function', work);
+  if (typeof work !== 'function') throw wrongType('the work under a lock', 'a function', work);
   checkOptions(options);
   const { ttl = TTL_DEFAULT, signal } = options;
   const prefix = queuePrefix(name);

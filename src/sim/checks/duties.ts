@@ -4,7 +4,7 @@ import { AS_ROOT } from '../caller.js';
 import { send } from '../workload/requests.js';
 
 /** A request that a member must answer while a quorum works. None changes a key. */
-export interface Duty {
+export interface RequiredCall {
   /** End of the sentence "m1 has not ...". */
   readonly text: string;
   /** Round trips that it needs within the request timeout, if the member and the leader are both far away. */
@@ -19,7 +19,7 @@ function orRefused(done: Completion<unknown>, ...codes: string[]): Completion<un
   return { ok: (value) => done.ok(value), fail: (err) => (codes.includes(err.code) ? done.ok(null) : done.fail(err)) };
 }
 
-export const DUTIES: readonly Duty[] = [
+export const REQUIRED_CALLS: readonly RequiredCall[] = [
   {
     text: 'committed a write',
     roundTrips: 2,

@@ -12,7 +12,7 @@ import type { SimOptions } from '../options.js';
 import { kvOf } from '../workload/requests.js';
 import type { SimClient } from '../workload/sim-client.js';
 import type { Oracle } from './oracle.js';
-import { leftBehind } from './resources.js';
+import { leakedResources } from './resources.js';
 import type { Settle } from './settle.js';
 
 export interface FinalInput {
@@ -78,9 +78,9 @@ function checkResources({ cluster, options, oracle }: FinalInput): void {
   const wrong = (): string | null => {
     const held = cluster.nodes.flatMap((node) => {
       const { name, member } = node;
-      return member === null ? [] : [{ name, ...node.held(), ...member.figures() }];
+      return member === null ? [] : [{ name, ...node.held(), ...member.metrics() }];
     });
-    return leftBehind(held, limits);
+    return leakedResources(held, limits);
   };
   // A client that has moved to another member may still be closing its old stream, and a member's own proposal that was lost
   // with its leader ends at the request timeout.

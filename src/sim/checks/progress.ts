@@ -4,8 +4,8 @@ import type { SimCluster } from '../cluster.js';
 import type { FaultInjector } from '../faults/injector.js';
 import type { SimNode } from '../node.js';
 import { Conditions } from './conditions.js';
-import type { Duty } from './duties.js';
-import { DUTIES } from './duties.js';
+import type { RequiredCall } from './duties.js';
+import { REQUIRED_CALLS } from './duties.js';
 import type { Oracle } from './oracle.js';
 
 const LOOK_MS = 100;
@@ -19,7 +19,7 @@ export type Verdict = 'shown' | 'no quorum' | 'overloaded' | 'unsteady' | 'not c
 
 /**
  * I17: progress while faults last. After the load the faults stay as they are, and only so many end that a quorum can
- * talk and write. Clients go on. Each member that can talk to the others must then get level and do its `DUTIES`.
+ * talk and write. Clients go on. Each member that can talk to the others must then get level and do its `REQUIRED_CALLS`.
  */
 export class Progress {
   readonly #cluster: SimCluster;
@@ -78,7 +78,7 @@ export class Progress {
     const round = { isOver: false };
     for (const node of members) {
       if (node.member?.isLearner !== false) continue;
-      for (const duty of DUTIES) if (bounds.allows(duty)) this.#demand(node, duty, owed, round);
+      for (const duty of REQUIRED_CALLS) if (bounds.allows(duty)) this.#demand(node, duty, owed, round);
     }
     /** Applied index of the cluster at each look. */
     const applied: number[] = [];
@@ -105,7 +105,7 @@ export class Progress {
   }
 
   /** Asks a member again and again, until it succeeds or the round is over. */
-  #demand(node: SimNode, duty: Duty, owed: Set<string>, round: { readonly isOver: boolean }): void {
+  #demand(node: SimNode, duty: RequiredCall, owed: Set<string>, round: { readonly isOver: boolean }): void {
     const text = `${node.name} has not ${duty.text}`;
     const again = (): void => void this.#cluster.engine.schedule(LOOK_MS * 1000, ask);
     const ask = (): void => {
@@ -169,7 +169,7 @@ class Bounds {
   }
 
   /** Whether the line is short enough for a request to end within its timeout. */
-  allows(duty: Duty): boolean {
+  allows(duty: RequiredCall): boolean {
     return (duty.roundTrips + 1) * this.#roundTripMs <= this.#timeoutMinMs;
   }
 

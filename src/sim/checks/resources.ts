@@ -24,7 +24,7 @@ export interface Limits {
  * here.
  * @returns the first exceeded limit, for a report
  */
-export function leftBehind(members: readonly Held[], limits: Limits): string | null {
+export function leakedResources(members: readonly Held[], limits: Limits): string | null {
   const text = (what: 'watchStreams' | 'watchers'): string =>
     members.map((member) => `${member[what]} at ${member.name}`).join(', ');
   const sum = (what: 'watchStreams' | 'watchers'): number => members.reduce((n, member) => n + member[what], 0);

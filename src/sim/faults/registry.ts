@@ -10,7 +10,7 @@ import { thinQuorum, thinRot } from './thin-quorum.js';
 import { freeze, snapshotCut, vanish } from './vanish.js';
 
 /**
- * All kinds of faults. To add one, write a FaultSpec in this room and list it here: drawing, shrinking, the coverage
+ * All kinds of faults. To add one, write a FaultSpec in this module and list it here: drawing, shrinking, the coverage
  * table and `--set faultKinds=` follow.
  */
 export const FAULTS: readonly FaultSpec[] = [

@@ -10,7 +10,7 @@ const ROWS: readonly { readonly name: string; readonly overrides: Overrides }[] 
   { name: 'faults', overrides: { ...LOAD, profile: 'swarm' } },
 ];
 
-interface Figures {
+interface Metrics {
   simulatedS: number;
   loadS: number;
   operations: number;
@@ -33,7 +33,7 @@ export function measureSpeed(seeds: number, from: number, print: (line: string) 
   print(line(['', 'simulated s', 'operations/s', 'events/s', 'CPU s', 's', 'per CPU s', 'per s']));
   const all = [];
   for (const { name, overrides } of ROWS) {
-    const figures = measure(() => {
+    const metrics = measure(() => {
       const sum = { simulatedS: 0, loadS: 0, operations: 0, events: 0 };
       for (let seed = from; seed < from + seeds; seed++) {
         const options = drawOptions(seed, overrides);
@@ -50,14 +50,14 @@ export function measureSpeed(seeds: number, from: number, print: (line: string) 
       }
       return sum;
     });
-    all.push(figures);
-    print(row(name, figures));
+    all.push(metrics);
+    print(row(name, metrics));
   }
   print(row('both', all.reduce(add)));
   return failures;
 }
 
-function measure(work: () => Omit<Figures, 'cpuS' | 'wallS'>): Figures {
+function measure(work: () => Omit<Metrics, 'cpuS' | 'wallS'>): Metrics {
   const start = performance.now();
   const before = process.cpuUsage();
   const sum = work();
@@ -65,7 +65,7 @@ function measure(work: () => Omit<Figures, 'cpuS' | 'wallS'>): Figures {
   return { ...sum, cpuS: (user + system) / 1e6, wallS: (performance.now() - start) / 1000 };
 }
 
-function add(a: Figures, b: Figures): Figures {
+function add(a: Metrics, b: Metrics): Metrics {
   return {
     simulatedS: a.simulatedS + b.simulatedS,
     loadS: a.loadS + b.loadS,
@@ -76,7 +76,7 @@ function add(a: Figures, b: Figures): Figures {
   };
 }
 
-function row(name: string, f: Figures): string {
+function row(name: string, f: Metrics): string {
   return line([
     name,
     f.simulatedS.toFixed(0),
@@ -89,6 +89,6 @@ function row(name: string, f: Figures): string {
   ]);
 }
 
-function line([name = '', ...figures]: readonly string[]): string {
-  return name.padEnd(10) + figures.map((figure) => figure.padStart(13)).join('');
+function line([name = '', ...cells]: readonly string[]): string {
+  return name.padEnd(10) + cells.map((cell) => cell.padStart(13)).join('');
 }

@@ -1,7 +1,7 @@
 import type { Env } from '../../base/util/env.js';
 import type { Rng } from '../../base/util/rng.js';
 import { ClientCore } from '../../client/core/client-core.js';
-import { Life } from '../engine.js';
+import { Incarnation } from '../engine.js';
 import type { SimNode } from '../node.js';
 import { SimDialer } from '../rpc/dialer.js';
 import { serveClients } from '../rpc/service.js';
@@ -25,12 +25,12 @@ export class CoreHost {
     this.#work = work;
     this.name = name;
     this.#rng = rng;
-    const life = new Life(engine, (err) => {
+    const life = new Incarnation(engine, (err) => {
       throw err;
     });
     const timers: Env['timers'] = {
       set: (delayMs, fn) => life.schedule(delayMs * 1000, fn),
-      clear: (handle) => engine.cancel(handle as ReturnType<Life['schedule']>),
+      clear: (handle) => engine.cancel(handle as ReturnType<Incarnation['schedule']>),
       defer: (fn) => life.schedule(0, fn),
     };
     const clock: Env['clock'] = { now: () => engine.now / 1000, wall: () => Math.floor(engine.now / 1000) };

@@ -4,7 +4,7 @@ import type { Completion, Member } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { CompareOp, InnerOp, Kv, Response, SimpleOp, TxnOp } from '../checkers/index.js';
 import type { SimNode } from '../node.js';
-import { dropPast, send, withoutPast } from './requests.js';
+import { dropOldReads, send, withoutOldReads } from './requests.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';
 
@@ -49,7 +49,7 @@ export class KvClient {
 
   #run(op: SimpleOp | TxnOp): void {
     const { history, port } = this.#work;
-    const record = history.begin(this.#id, this.#node.name, op.kind === 'txn' ? withoutPast(op) : op);
+    const record = history.begin(this.#id, this.#node.name, op.kind === 'txn' ? withoutOldReads(op) : op);
     this.busy = true;
     const over = (failed: boolean): void => {
       this.busy = false;
@@ -69,7 +69,7 @@ export class KvClient {
     port.call<Response>(node, this.#rng.pick([1500, 5000, 12_000]), ask, {
       ok: (response) => {
         if (written !== null) for (const listener of this.#work.writeListeners) listener(written);
-        history.ok(record, op.kind === 'txn' ? dropPast(op, response) : response);
+        history.ok(record, op.kind === 'txn' ? dropOldReads(op, response) : response);
         this.#learn(response);
         over(false);
       },

@@ -239,12 +239,12 @@ function partOf(part: ResponsePart): InnerResponse {
 }
 
 /** Removes reads at an old revision from a transaction, since the checkers only know the current state. */
-export function withoutPast(op: TxnOp): TxnOp {
+export function withoutOldReads(op: TxnOp): TxnOp {
   return { ...op, success: op.success.filter(isPresent), failure: op.failure.filter(isPresent) };
 }
 
 /** Removes the same reads from the response. */
-export function dropPast(op: TxnOp, response: Response): Response {
+export function dropOldReads(op: TxnOp, response: Response): Response {
   if (response.kind !== 'txn') return response;
   const branch = response.succeeded ? op.success : op.failure;
   return { ...response, responses: response.responses.filter((_, i) => isPresent(branch[i] as InnerOp)) };

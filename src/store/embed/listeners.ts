@@ -18,10 +18,10 @@ export type TlsOptions = Partial<Omit<TlsSettings, 'selfSigned'>> & {
 };
 
 /** Protocols of a client port. `metrics` is HTTP without the API. */
-export type Serves = 'all' | 'grpc' | 'http' | 'metrics';
+export type PortProtocols = 'all' | 'grpc' | 'http' | 'metrics';
 
 export interface OpenPort {
-  readonly serves: Serves;
+  readonly serves: PortProtocols;
   readonly secure: boolean;
   /** URL with the port that was bound. */
   readonly url: string;
@@ -30,7 +30,7 @@ export interface OpenPort {
 
 /** URLs to listen on, and the flag that set them. */
 export interface PortGroup {
-  readonly serves: Serves;
+  readonly serves: PortProtocols;
   readonly flag: string;
   readonly urls: readonly string[];
 }
@@ -38,7 +38,7 @@ export interface PortGroup {
 const CALLER = 'keel/listeners.ts';
 
 /** ALPN names by preference. */
-const PROTOCOLS: Readonly<Record<Serves, readonly string[]>> = {
+const PROTOCOLS: Readonly<Record<PortProtocols, readonly string[]>> = {
   all: ['h2', 'http/1.1'],
   grpc: ['h2'],
   http: ['http/1.1'],
@@ -135,7 +135,7 @@ function settingsOf(
   return selfSigned(tls, { dir: join(dataDir, 'fixtures', side), hosts, years: autoYears ?? 1, log });
 }
 
-function clientTls(tls: TlsSettings, serves: Serves, url: string, log: Logger): TlsServer {
+function clientTls(tls: TlsSettings, serves: PortProtocols, url: string, log: Logger): TlsServer {
   if (tls.certFile === '' && tls.keyFile === '') {
     throw new TlsError(
       serves === 'metrics'

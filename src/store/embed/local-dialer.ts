@@ -11,7 +11,7 @@ import type {
   TransportCallOptions,
   UnaryDone,
 } from '../../client/index.js';
-import type { Router, Status, StreamRoute, Tally, UnaryRoute } from '../rpc/index.js';
+import type { CallMetrics, Router, Status, StreamRoute, UnaryRoute } from '../rpc/index.js';
 import { Code, StreamCall, UnaryCall } from '../rpc/index.js';
 
 /** Bytes that a stream may queue for its client before the member has to wait. */
@@ -56,7 +56,7 @@ export class LocalDialer implements Dialer, Connection {
     const refusal = this.#refusal(path, request.length);
     if (refusal !== null || route?.kind !== 'unary') return this.#refuse((status) => done(status, null), refusal);
     const deadline = options.timeoutMs > 0 ? this.#env.clock.now() + options.timeoutMs : 0;
-    const call = new LocalUnary(this.#router.tally(route), request, deadline, options.metadata, done, this.#open);
+    const call = new LocalUnary(this.#router.callMetrics(route), request, deadline, options.metadata, done, this.#open);
     this.#env.timers.defer(() => call.start(this.#router, route));
     return call;
   }
@@ -68,7 +68,7 @@ export class LocalDialer implements Dialer, Connection {
       const { cancel } = this.#refuse((status) => handlers.end(status), refusal);
       return { send() {}, finish() {}, cancel, pause() {}, resume() {} };
     }
-    const call = new LocalStream(this.#router.tally(route), options.metadata, handlers);
+    const call = new LocalStream(this.#router.callMetrics(route), options.metadata, handlers);
     this.#env.timers.defer(() => call.start(this.#router, route));
     return call.client;
   }
@@ -118,14 +118,14 @@ class LocalUnary extends UnaryCall implements TransportCall {
   readonly #metadata: Metadata | null;
   readonly #done: UnaryDone;
   readonly #open: Set<LocalUnary>;
-  readonly #tally: Tally;
+  readonly #callMetrics: CallMetrics;
   /** Time at which the member received the call; -1: not yet. */
   #startedAt = -1;
   #over = false;
   #cancelled = false;
 
   constructor(
-    tally: Tally,
+    callMetrics: CallMetrics,
     request: Buffer,
     deadline: number,
     metadata: Metadata | null,
@@ -134,7 +134,7 @@ class LocalUnary extends UnaryCall implements TransportCall {
   ) {
     super();
     this.#open = open.add(this);
-    this.#tally = tally;
+    this.#callMetrics = callMetrics;
     this.request = request;
     this.deadline = deadline;
     this.#metadata = metadata;
@@ -143,8 +143,8 @@ class LocalUnary extends UnaryCall implements TransportCall {
 
   start(router: Router, route: UnaryRoute): void {
     if (this.#over) return;
-    this.#startedAt = this.#tally.start();
-    this.#tally.take(this.request);
+    this.#startedAt = this.#callMetrics.start();
+    this.#callMetrics.take(this.request);
     router.unary(route, this);
   }
 
@@ -162,7 +162,7 @@ class LocalUnary extends UnaryCall implements TransportCall {
 
   reply(response: Buffer): void {
     if (this.#over) return;
-    this.#tally.give(response.length);
+    this.#callMetrics.give(response.length);
     this.#end(OK, response);
   }
 
@@ -180,7 +180,7 @@ class LocalUnary extends UnaryCall implements TransportCall {
     if (this.#over) return;
     this.#over = true;
     this.#open.delete(this);
-    if (this.#startedAt >= 0) this.#tally.endUnary(status.code, this.#startedAt, this, response?.length ?? 0);
+    if (this.#startedAt >= 0) this.#callMetrics.endUnary(status.code, this.#startedAt, this, response?.length ?? 0);
     queueMicrotask(() => {
       if (!this.#cancelled) this.#done(status, response);
     });
@@ -193,7 +193,7 @@ class LocalStream extends StreamCall {
   readonly client: Stream;
   readonly #metadata: Metadata | null;
   readonly #handlers: StreamHandlers;
-  readonly #tally: Tally;
+  readonly #callMetrics: CallMetrics;
   #startedAt = -1;
   readonly #requests = new RingBuffer<Buffer>(4);
   /** The client has ended its side. */
@@ -211,9 +211,9 @@ class LocalStream extends StreamCall {
   /** The client gets no more events. */
   #silent = false;
 
-  constructor(tally: Tally, metadata: Metadata | null, handlers: StreamHandlers) {
+  constructor(callMetrics: CallMetrics, metadata: Metadata | null, handlers: StreamHandlers) {
     super();
-    this.#tally = tally;
+    this.#callMetrics = callMetrics;
     this.#metadata = metadata;
     this.#handlers = handlers;
     this.client = {
@@ -242,7 +242,7 @@ class LocalStream extends StreamCall {
 
   start(router: Router, route: StreamRoute): void {
     if (this.#status !== null) return;
-    this.#startedAt = this.#tally.start();
+    this.#startedAt = this.#callMetrics.start();
     router.stream(route, this);
   }
 
@@ -261,7 +261,7 @@ class LocalStream extends StreamCall {
 
   send(message: Buffer): boolean {
     if (this.#status !== null) return true;
-    this.#tally.give(message.length);
+    this.#callMetrics.give(message.length);
     this.#answers.push(message);
     this.#answerBytes += message.length;
     this.#full ||= this.#answerBytes > AHEAD_BYTES_MAX;
@@ -272,7 +272,7 @@ class LocalStream extends StreamCall {
   end(status: Status): void {
     if (this.#status !== null) return;
     this.#status = status.code === Code.OK ? OK : toClient(status);
-    if (this.#startedAt >= 0) this.#tally.end(status.code, this.#startedAt);
+    if (this.#startedAt >= 0) this.#callMetrics.end(status.code, this.#startedAt);
     this.#flushSoon();
     this.over();
   }
@@ -288,7 +288,7 @@ class LocalStream extends StreamCall {
     if (message === undefined && !this.#finished) return;
     this.#wanted = false;
     if (message === undefined) return this.handlers.onHalfClose();
-    this.#tally.take(message);
+    this.#callMetrics.take(message);
     this.handlers.onMessage(message);
   }
 

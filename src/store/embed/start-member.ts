@@ -16,7 +16,7 @@ import { openClientPorts, reservePeerPorts } from './listeners.js';
 import { LocalDialer } from './local-dialer.js';
 import { checkedOptions } from './start-check.js';
 import type { StartOptions } from './start-options.js';
-import { moved, withMoved } from './start-options.js';
+import { moved, withLegacyOptions } from './start-options.js';
 
 /** Member that runs in this process. */
 export interface RunningMember {
@@ -54,7 +54,7 @@ const DRAIN_MS = 3000;
  * the folder is unchanged, except for a certificate of --auto-tls.
  */
 export async function startMember(given: StartOptions = {}): Promise<RunningMember> {
-  const options = withMoved(checkedOptions(given));
+  const options = withLegacyOptions(checkedOptions(given));
   const env = new RealEnv({
     inlineSync: options.inlineSync ?? false,
     ...(options.logger === undefined ? {} : { log: options.logger }),

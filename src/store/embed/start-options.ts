@@ -91,7 +91,7 @@ export function memberDefaults(name?: string): MemberConfig {
 }
 
 /** Returns the options with the moved ones of `config`. An option that is given by itself wins. */
-export function withMoved(options: StartOptions): StartOptions {
+export function withLegacyOptions(options: StartOptions): StartOptions {
   const names = Object.keys(moved) as (keyof typeof moved)[];
   const inConfig = names.filter((name) => options[name] === undefined && options.config?.[name] !== undefined);
   return { ...options, ...Object.fromEntries(inConfig.map((name) => [name, options.config?.[name]])) };

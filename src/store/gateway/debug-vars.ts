@@ -35,7 +35,7 @@ function memory(): Record<string, number> {
 
 function raftStatus(member: MemberApi): Record<string, unknown> {
   const { leader, raftTerm, raftAppliedIndex, isLearner } = member.status();
-  const { isLeader, committedIndex } = member.figures();
+  const { isLeader, committedIndex } = member.metrics();
   return {
     id: hex(member.memberId),
     term: raftTerm,

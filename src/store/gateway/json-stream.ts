@@ -1,4 +1,4 @@
-import type { Status, StreamRoute, Tally } from '../rpc/index.js';
+import type { CallMetrics, Status, StreamRoute } from '../rpc/index.js';
 import { Code, StreamCall } from '../rpc/index.js';
 import { BodyTimer } from './body-timer.js';
 import { hangUp, refuse } from './gateway-context.js';
@@ -19,7 +19,7 @@ import { metadataOf } from './metadata.js';
 export class JsonStream extends StreamCall implements ExchangeListener {
   readonly #call: JsonCall;
   readonly #route: StreamRoute;
-  readonly #tally: Tally;
+  readonly #callMetrics: CallMetrics;
   readonly #splitter = new JsonSplitter();
   #startedAt = 0;
   /** The request of an rpc that takes a single one. */
@@ -41,7 +41,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     super();
     this.#call = call;
     this.#route = route;
-    this.#tally = call.context.router.tally(route);
+    this.#callMetrics = call.context.router.callMetrics(route);
   }
 
   /** Starts a call whose body is a stream of requests. */
@@ -62,7 +62,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   #begin(): void {
     const { context, deadline } = this.#call;
     context.open.add(this);
-    this.#startedAt = this.#tally.start();
+    this.#startedAt = this.#callMetrics.start();
     if (deadline !== 0) {
       const left = Math.max(0, deadline - context.clock.now());
       this.#deadlineTimer = context.timers.set(left, () => this.end(DEADLINE));
@@ -95,7 +95,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
 
   send(message: Buffer): boolean {
     if (this.#ended) return true;
-    this.#tally.give(message.length);
+    this.#callMetrics.give(message.length);
     if (!this.#route.rpc.serverStreaming) {
       this.#answer = message;
       return true;
@@ -168,7 +168,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
         this.#halfClosed = true;
         this.handlers.onHalfClose();
       } else {
-        this.#tally.take(message);
+        this.#callMetrics.take(message);
         this.handlers.onMessage(message);
       }
     }
@@ -233,7 +233,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     this.#hold(0);
     if (this.#deadlineTimer !== null) context.timers.clear(this.#deadlineTimer);
     context.open.delete(this);
-    this.#tally.end(code, this.#startedAt);
+    this.#callMetrics.end(code, this.#startedAt);
     return true;
   }
 }

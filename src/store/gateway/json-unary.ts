@@ -1,4 +1,4 @@
-import type { Outline, PartListener, PartSink, Status, Tally, UnaryRoute } from '../rpc/index.js';
+import type { CallMetrics, PartListener, PartSink, ResponseOutline, Status, UnaryRoute } from '../rpc/index.js';
 import { Code, UnaryCall } from '../rpc/index.js';
 import { refuse } from './gateway-context.js';
 import type { ExchangeListener } from './http.js';
@@ -16,7 +16,7 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
   readonly request: Buffer;
   readonly #call: JsonCall;
   readonly #route: UnaryRoute;
-  readonly #tally: Tally;
+  readonly #callMetrics: CallMetrics;
   #startedAt = 0;
   #timer: unknown = null;
   #over = false;
@@ -28,14 +28,14 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
     this.#call = call;
     this.#route = route;
     this.request = request;
-    this.#tally = call.context.router.tally(route);
+    this.#callMetrics = call.context.router.callMetrics(route);
   }
 
   start(): this {
     const { context, deadline } = this.#call;
     context.open.add(this);
-    this.#startedAt = this.#tally.start();
-    this.#tally.take(this.request);
+    this.#startedAt = this.#callMetrics.start();
+    this.#callMetrics.take(this.request);
     if (deadline !== 0) {
       const left = deadline - context.clock.now();
       if (left <= 0) {
@@ -75,16 +75,16 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
     // Encoded first: if that throws, the call can still be refused.
     const body = toJson(codec, codec.decode(response));
     this.#end(Code.OK, response.length);
-    this.#tally.give(response.length);
+    this.#callMetrics.give(response.length);
     this.#call.context.open.delete(this);
     exchange.respond(200, { ...cors, ...FROM_GRPC, 'Content-Length': String(Buffer.byteLength(body)) });
     exchange.end(body);
   }
 
   /** Sends a large answer without a Content-Length. A stop waits until it is complete. */
-  override replyInParts(outline: Outline, bytes: number, listener: PartListener): PartSink {
+  override replyInParts(outline: ResponseOutline, bytes: number, listener: PartListener): PartSink {
     this.#end(Code.OK, bytes);
-    this.#tally.give(bytes);
+    this.#callMetrics.give(bytes);
     const { exchange, cors } = this.#call;
     const { response: codec } = this.#route.rpc;
     exchange.respond(200, { ...cors, ...FROM_GRPC });
@@ -119,7 +119,7 @@ export class JsonUnary extends UnaryCall implements ExchangeListener {
     this.#over = true;
     const { context } = this.#call;
     if (this.#timer !== null) context.timers.clear(this.#timer);
-    this.#tally.endUnary(code, this.#startedAt, this, bytes);
+    this.#callMetrics.endUnary(code, this.#startedAt, this, bytes);
     return true;
   }
 }

@@ -12,7 +12,7 @@ export function* pageHandlers(member: MemberApi): Generator<[string, HttpHandler
   for (const [path, name] of Object.entries(FILES)) {
     const file = new PageFile(name);
     const handler = onlyGet((request, respond) => {
-      if (!mayLook(member, request)) return respond(httpError(403, ONLY_HERE));
+      if (!mayOpenPage(member, request)) return respond(httpError(403, ONLY_HERE));
       respond(file.answer(originsOf(member), (header) => request.header(header)));
     });
     yield [`${PAGE}${path}`, handler];
@@ -24,7 +24,7 @@ const ONLY_HERE =
   '(ssh -L). With "auth enable" it opens everywhere, and asks for a name and a password.';
 
 /** Whether the client has, or will be asked for, more than access to the network. */
-function mayLook(member: MemberApi, { remote, certificateName }: HttpRequest): boolean {
+function mayOpenPage(member: MemberApi, { remote, certificateName }: HttpRequest): boolean {
   return member.guard.enabled || certificateName !== '' || /^(?:127\.|\[::1\]|\[::ffff:127\.|$)/.test(remote);
 }
 

@@ -2,7 +2,7 @@ export { type CheckRefusal, checkDeleteRange, checkPut, checkRange } from './che
 export { checkTxn, isTxnReadonly, isTxnSerializable } from './check-txn.js';
 export { FINISHED_COMPACT } from './compactor.js';
 export type { CheckpointWalk } from './keys/checkpoint.js';
-export { hashRows, type RestingRows } from './offline.js';
+export { hashRows, type OfflineRows } from './offline.js';
 export { encodeRevision, isVoidDeletion, mainOf } from './revision.js';
 export { type MvccStore, openMvcc, type StoreTraffic } from './store.js';
 export type * from './types.js';

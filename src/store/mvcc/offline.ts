@@ -4,7 +4,7 @@ import { loadKeyspace } from './load.js';
 import type { HashKvResult, ReadRefusal } from './types.js';
 
 /** Backend methods needed to read the rows of a store at rest. */
-export type RestingRows = Pick<Backend, 'getMany' | 'scan'>;
+export type OfflineRows = Pick<Backend, 'getMany' | 'scan'>;
 
 const SLICE_ROWS = 1000;
 
@@ -13,7 +13,7 @@ const SLICE_ROWS = 1000;
  * @param revision <= 0: the newest
  */
 export function hashRows(
-  rows: RestingRows,
+  rows: OfflineRows,
   revision: number,
   cb: (err: BackendError | null, result: HashKvResult | ReadRefusal | null) => void,
 ): void {

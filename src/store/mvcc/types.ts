@@ -8,10 +8,10 @@ export type ReadRefusal = 'compacted' | 'future';
 export type WriteRefusal = ReadRefusal | 'lease-not-found' | 'key-not-found';
 
 /** Reason why a large read was given up: its caller left, or the answer would not fit into a message. */
-export type Unread = 'abandoned' | 'too-large';
+export type ReadAbortReason = 'abandoned' | 'too-large';
 
 /** Gets an error or a result; with neither, the content was replaced: read again. */
-export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal | Unread | null) => void;
+export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal | ReadAbortReason | null) => void;
 
 /** Caller that waits for a read. */
 export interface Caller {

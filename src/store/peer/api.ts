@@ -37,7 +37,7 @@ export interface PeerHub {
   /** etcd version that the peer announced at its last connection; null before the first. */
   versionOf(id: bigint): string | null;
   /** Traffic with each peer since it was added. */
-  figures(): PeerFigures[];
+  metrics(): PeerMetrics[];
   close(cb: () => void): void;
 }
 
@@ -51,7 +51,7 @@ export interface Database {
   readonly source: SnapshotSource;
 }
 
-export interface PeerFigures {
+export interface PeerMetrics {
   readonly id: bigint;
   /** Whether our connection to the peer is open. */
   readonly active: boolean;

@@ -6,10 +6,10 @@ import type { Message } from '../raft/index.js';
 import type {
   Database,
   PeerAddress,
-  PeerFigures,
   PeerHandlers,
   PeerHub,
   PeerIdentity,
+  PeerMetrics,
   PeerReply,
   SnapshotSource,
 } from './api.js';
@@ -29,7 +29,7 @@ import { Inbound } from './inbound.js';
 import type { LinkTimes } from './link.js';
 import { Link, linkTimes } from './link.js';
 import type { LinkEvents, PeerLink } from './peer-link.js';
-import { LinkFigures } from './peer-link.js';
+import { LinkMetrics } from './peer-link.js';
 import { peerError } from './pending-requests.js';
 import { sendSnapshotStream } from './snapshot-stream.js';
 
@@ -99,18 +99,18 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
   }
 
   /** Dials with frames. An etcd member or a proxy answers in HTTP, and the link is replaced (onOtherProtocol). */
-  #link(peer: PeerAddress, figures = new LinkFigures()): PeerLink {
-    const parts = { env: this.#env, log: this.#log, identity: this.identity, figures };
+  #link(peer: PeerAddress, metrics = new LinkMetrics()): PeerLink {
+    const parts = { env: this.#env, log: this.#log, identity: this.identity, metrics };
     return new Link(peer, parts, this, this.#times);
   }
 
-  #etcdLink(peer: PeerAddress, figures = new LinkFigures()): EtcdLink {
+  #etcdLink(peer: PeerAddress, metrics = new LinkMetrics()): EtcdLink {
     const parts = {
       env: this.#env,
       log: this.#log,
       identity: this.identity,
       codec: this.codec,
-      figures,
+      metrics,
       times: this.#times,
       onReceived: (received: Received) => this.onEtcdMessage(received),
     };
@@ -163,8 +163,8 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
 
   sendDatabase(message: Message, { meta, v2Store, bytes, source }: Database, cb: (err: Error | null) => void): void {
     const post = { message: framed(this.codec.encodeSnapshot(message, meta, v2Store)), bytes, source };
-    this.#transfer(message.to, source, cb, ({ addresses, figures }, done) =>
-      postSnapshot(this.#env, this.identity, addresses, post, figures.traffic, done),
+    this.#transfer(message.to, source, cb, ({ addresses, metrics }, done) =>
+      postSnapshot(this.#env, this.identity, addresses, post, metrics.traffic, done),
     );
   }
 
@@ -195,16 +195,16 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
     }
   }
 
-  figures(): PeerFigures[] {
+  metrics(): PeerMetrics[] {
     return [...this.#links.values()].map((link) => ({
       id: link.id,
       active: link.activeSince >= 0,
-      sentBytes: link.figures.traffic.sentBytes,
+      sentBytes: link.metrics.traffic.sentBytes,
       // Both directions have their own connection: count what arrived on either.
-      receivedBytes: link.figures.traffic.receivedBytes + (this.#received.get(link.id) ?? 0),
-      sentFailures: link.figures.sentFailures,
-      disconnects: link.figures.disconnects,
-      roundTrips: link.figures.roundTrips,
+      receivedBytes: link.metrics.traffic.receivedBytes + (this.#received.get(link.id) ?? 0),
+      sentFailures: link.metrics.sentFailures,
+      disconnects: link.metrics.disconnects,
+      roundTrips: link.metrics.roundTrips,
     }));
   }
 
@@ -343,10 +343,10 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
   // --- LinkEvents ---
 
   onOtherProtocol(link: PeerLink): void {
-    const { id, urls, figures } = link;
+    const { id, urls, metrics } = link;
     if (this.#closed || this.#links.get(id) !== link) return;
     const peer = { id, urls };
-    this.#links.set(id, link instanceof EtcdLink ? this.#link(peer, figures) : this.#etcdLink(peer, figures));
+    this.#links.set(id, link instanceof EtcdLink ? this.#link(peer, metrics) : this.#etcdLink(peer, metrics));
     link.close();
   }
 

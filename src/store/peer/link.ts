@@ -9,7 +9,7 @@ import { DIAL_TIMEOUT } from './dial.js';
 import { decodeReply, encodeForward, encodeMessages } from './envelope.js';
 import { FrameType } from './frame.js';
 import type { Refuse, Welcome } from './handshake.js';
-import type { LinkEvents, LinkFigures, PeerLink } from './peer-link.js';
+import type { LinkEvents, LinkMetrics, PeerLink } from './peer-link.js';
 import { GONE, logFailure } from './peer-link.js';
 import { PendingRequests, peerError } from './pending-requests.js';
 
@@ -68,17 +68,17 @@ export class Link implements PeerLink {
   #version: string | null = null;
   /** Round trip of the last ping, ms; -1 before the first. */
   roundTripMs = -1;
-  readonly figures: LinkFigures;
+  readonly metrics: LinkMetrics;
 
   constructor(
     peer: PeerAddress,
-    parts: { readonly env: Env; readonly log: Logger; readonly identity: PeerIdentity; readonly figures: LinkFigures },
+    parts: { readonly env: Env; readonly log: Logger; readonly identity: PeerIdentity; readonly metrics: LinkMetrics },
     events: LinkEvents,
     times: LinkTimes,
   ) {
-    const { env, log, identity, figures } = parts;
+    const { env, log, identity, metrics } = parts;
     this.id = peer.id;
-    this.figures = figures;
+    this.metrics = metrics;
     this.#env = env;
     this.#log = log;
     this.#identity = identity;
@@ -136,7 +136,7 @@ export class Link implements PeerLink {
 
   #open(addresses: readonly string[], onWelcome: (welcome: Welcome) => void): Channel {
     const { silenceMs } = this.#times;
-    const options = { identity: this.#identity, to: this.id, silenceMs, traffic: this.figures.traffic };
+    const options = { identity: this.#identity, to: this.id, silenceMs, traffic: this.metrics.traffic };
     const channel: Channel = new Channel(
       this.#env,
       addresses,
@@ -164,7 +164,7 @@ export class Link implements PeerLink {
     this.#retryMs = this.#times.retryMs;
     this.#version = welcome.version;
     this.#activeSince = this.#env.clock.now();
-    this.figures.loggedError = null;
+    this.metrics.loggedError = null;
     this.#log.info('established a connection to a remote peer', { 'remote-peer-id': this.id.toString(16) });
     this.#bulk = this.#open(this.addresses.slice(0, 1), () => this.flush());
     this.#ping();
@@ -175,7 +175,7 @@ export class Link implements PeerLink {
     const wasUp = this.#activeSince >= 0;
     this.#disconnect();
     if (err?.code === SPEAKS_HTTP) return this.#events.onOtherProtocol(this);
-    if (wasUp) this.figures.disconnects++;
+    if (wasUp) this.metrics.disconnects++;
     if (wasUp || err?.code !== DIAL_TIMEOUT)
       logFailure(this.#log, this, wasUp, refused?.message ?? err?.message ?? 'closed');
     this.#pending.failAll();
@@ -207,12 +207,12 @@ export class Link implements PeerLink {
   #frame(type: number, payload: Buffer): void {
     if (type === FrameType.Pong) {
       this.roundTripMs = this.#env.clock.now() - this.#pingAt;
-      this.figures.roundTrips.observe(this.roundTripMs / 1000);
+      this.metrics.roundTrips.observe(this.roundTripMs / 1000);
     } else if (type === FrameType.Reply) this.#pending.answer(...decodeReply(payload));
   }
 
   send(message: Message): void {
-    if (this.#activeSince < 0) this.figures.sentFailures++;
+    if (this.#activeSince < 0) this.metrics.sentFailures++;
     else (message.kind === MessageKind.App ? this.#appends : this.#messages).push(message);
   }
 
@@ -225,7 +225,7 @@ export class Link implements PeerLink {
   }
 
   #write(channel: Channel, messages: readonly Message[]): void {
-    if (channel.pendingBytes > this.#times.pendingBytesMax) this.figures.sentFailures += messages.length;
+    if (channel.pendingBytes > this.#times.pendingBytesMax) this.metrics.sentFailures += messages.length;
     else channel.write(FrameType.Messages, encodeMessages(messages).chunks);
   }
 

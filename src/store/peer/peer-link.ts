@@ -9,7 +9,7 @@ import type { Traffic } from './channel.js';
 export interface PeerLink {
   readonly id: bigint;
   readonly urls: readonly string[];
-  readonly figures: LinkFigures;
+  readonly metrics: LinkMetrics;
   /** Monotonic clock time in ms when the peer was connected; -1 if it is not. */
   readonly activeSince: number;
   /** etcd version that the peer announced; null before the first connection. */
@@ -36,8 +36,8 @@ export interface LinkEvents {
 /** Errors of connections whose process is gone. */
 export const GONE: ReadonlySet<string> = new Set(['ECONNREFUSED', 'ECONNRESET', 'EPIPE']);
 
-/** Figures of a peer since it was added, whatever it speaks. */
-export class LinkFigures {
+/** Metrics of a peer since it was added, whatever it speaks. */
+export class LinkMetrics {
   readonly traffic: Traffic = { sentBytes: 0, receivedBytes: 0 };
   /** Raft messages dropped without a connection or room in it. */
   sentFailures = 0;
@@ -49,9 +49,9 @@ export class LinkFigures {
 }
 
 /** Logs why a peer is not connected, unless a retry has only repeated the error. */
-export function logFailure(log: Logger, { id, urls, figures }: PeerLink, wasUp: boolean, error: string): void {
-  if (error === figures.loggedError) return;
-  figures.loggedError = error;
+export function logFailure(log: Logger, { id, urls, metrics }: PeerLink, wasUp: boolean, error: string): void {
+  if (error === metrics.loggedError) return;
+  metrics.loggedError = error;
   const what = wasUp ? 'lost the connection to a remote peer' : 'cannot connect to a remote peer';
   log.warn(what, { 'remote-peer-id': hex(id), urls, error });
 }

@@ -12,7 +12,7 @@ import type { Message } from './message.js';
 import { MessageKind } from './message.js';
 import { flushReads, leadRead } from './read-index.js';
 import { Ready } from './ready.js';
-import { flushAppends, owesNotice, sendTimeoutNow } from './replication.js';
+import { flushAppends, hasUnsentCommit, sendTimeoutNow } from './replication.js';
 import type { RaftStatus } from './status.js';
 import { ProgressState } from './status.js';
 import { step } from './step.js';
@@ -278,8 +278,8 @@ export class Raft {
   }
 
   /** Leader: whether some member does not know the commit index yet. */
-  get owesNotice(): boolean {
-    return this.#core.role === Role.Leader && owesNotice(this.#core);
+  get hasUnsentCommit(): boolean {
+    return this.#core.role === Role.Leader && hasUnsentCommit(this.#core);
   }
 
   /** Sends the held notices, because the expected entries did not come. */

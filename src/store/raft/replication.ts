@@ -26,7 +26,7 @@ export function flushAppends(r: Core): void {
 }
 
 /** Whether some reachable member does not know the commit index yet. */
-export function owesNotice(r: Core): boolean {
+export function hasUnsentCommit(r: Core): boolean {
   const peers = r.tracker.peers;
   for (let i = 0; i < peers.length; i++) {
     const p = peers[i] as Progress;

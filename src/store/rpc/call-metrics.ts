@@ -8,7 +8,7 @@ const CODES = 17;
 const HANDLING_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 /** Counters of one rpc, for gRPC's metrics. */
-export class Tally {
+export class CallMetrics {
   readonly rpc: Rpc;
   started = 0;
   received = 0;

@@ -15,7 +15,7 @@ export interface AnswerEnv {
 }
 
 /** Response to a large read, without its rows. */
-export interface Outline {
+export interface ResponseOutline {
   /** Encoded parts before, between and after the rows of its ranges. */
   readonly frames: readonly Buffer[];
   /** Encodes it with one empty row in each range, for a transport that has an encoding of its own. */
@@ -84,7 +84,7 @@ export abstract class UnaryCall implements CallContext {
   abstract reply(response: Buffer): void;
 
   /** Begins a large response of `bytes` bytes, which ends the call with OK. The call must not be over. */
-  replyInParts({ frames }: Outline, bytes: number, listener: PartListener): PartSink {
+  replyInParts({ frames }: ResponseOutline, bytes: number, listener: PartListener): PartSink {
     const whole = Buffer.allocUnsafe(bytes);
     let at = 0;
     const add = (part: Buffer): boolean => {

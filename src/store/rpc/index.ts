@@ -1,5 +1,12 @@
-export { type Outline, type PartListener, type PartSink, StreamCall, type StreamHandlers, UnaryCall } from './call.js';
-export { ClientVersions, Tally } from './call-metrics.js';
+export {
+  type PartListener,
+  type PartSink,
+  type ResponseOutline,
+  StreamCall,
+  type StreamHandlers,
+  UnaryCall,
+} from './call.js';
+export { CallMetrics, ClientVersions } from './call-metrics.js';
 export { Code, OK, SERVER_STATUS, type Status, statusOf } from './errors.js';
 export { H2GrpcServer } from './h2/server.js';
 export { GRPC_DEFAULTS, type GrpcServerOptions } from './options.js';

@@ -173,7 +173,7 @@ export function rowOf(result: TxnResult, part: number): KeyValue | null {
 }
 
 /** Member and caller of a watch. */
-export interface Watching {
+export interface WatchContext {
   readonly member: MemberApi;
   readonly call: CallContext;
   readonly context: Pick<StreamContext, 'recheckWatches'>;
@@ -188,7 +188,7 @@ export class KeyWatch implements WatchSink {
 
   /** @param listener returns false to pause the events until `resume` */
   constructor(
-    { member, call, context }: Watching,
+    { member, call, context }: WatchContext,
     range: { key: string; rangeEnd: string },
     startRevision: number,
     listener: (part: WatchPart, watch: KeyWatch) => boolean,

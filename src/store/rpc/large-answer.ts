@@ -1,7 +1,7 @@
 import type { TimerHandle } from '../../base/util/env.js';
 import { encodeRangeRows } from '../../base/wire/index.js';
 import type { LargeRows } from '../mvcc/index.js';
-import type { AnswerEnv, Outline, PartListener, PartSink, UnaryCall } from './call.js';
+import type { AnswerEnv, PartListener, PartSink, ResponseOutline, UnaryCall } from './call.js';
 import { Code } from './errors.js';
 
 /** Interval at which the progress of an answer is judged, ms. */
@@ -32,7 +32,7 @@ export class LargeAnswer implements PartListener {
     this.#rows = rows;
   }
 
-  start(outline: Outline): void {
+  start(outline: ResponseOutline): void {
     if (this.#call.isOver) return this.onClose();
     let bytes = 0;
     for (const frame of outline.frames) bytes += frame.length;

@@ -5,7 +5,7 @@ import type { MemberApi } from '../server/index.js';
 import type { StreamCall, StreamHandlers } from './call.js';
 import { NO_MESSAGE, undecodableInStream } from './errors.js';
 import { headerOf } from './header.js';
-import type { Watching } from './keys-in-order.js';
+import type { WatchContext } from './keys-in-order.js';
 import { KeyWatch, prefixOf, Requests, unknown } from './keys-in-order.js';
 import type { StreamContext } from './route.js';
 
@@ -17,7 +17,7 @@ export class ObserveCall implements StreamHandlers {
   readonly #member: MemberApi;
   readonly #call: StreamCall;
   readonly #context: StreamContext;
-  readonly #watching: Watching;
+  readonly #watching: WatchContext;
   readonly #requests: Requests;
   #name: string | null = null;
   #watch: KeyWatch | null = null;

@@ -7,7 +7,7 @@ import type { MemberApi } from '../server/index.js';
 import { Audit } from './audit.js';
 import { authRoutes } from './auth.js';
 import type { AnswerEnv, StreamCall, UnaryCall } from './call.js';
-import { ClientVersions, Tally } from './call-metrics.js';
+import { CallMetrics, ClientVersions } from './call-metrics.js';
 import { clusterRoutes } from './cluster.js';
 import { electionRoutes } from './election.js';
 import type { Status } from './errors.js';
@@ -56,7 +56,7 @@ export class Router implements StreamContext {
   readonly #options: RouterOptions;
   readonly #routes = new Map<string, Route>();
   readonly #services = new Set<string>();
-  readonly #tallies = new Map<Route, Tally>();
+  readonly #metricsByRoute = new Map<Route, CallMetrics>();
   readonly clientVersions = { unary: new ClientVersions(), stream: new ClientVersions() };
   /** Connections closed by the transports for a client's misbehaviour. */
   readonly cutOffs = new CutOffs();
@@ -108,15 +108,15 @@ export class Router implements StreamContext {
   }
 
   /** Returns the counters of a route. */
-  tally(route: Route): Tally {
-    let tally = this.#tallies.get(route);
-    if (tally === undefined) {
+  callMetrics(route: Route): CallMetrics {
+    let callMetrics = this.#metricsByRoute.get(route);
+    if (callMetrics === undefined) {
       const { timeCalls = false, slowCalls = null } = this.#options;
       const now = timeCalls || slowCalls !== null ? this.#env.clock.now : null;
-      tally = new Tally(route.rpc, now, timeCalls, slowCalls);
-      this.#tallies.set(route, tally);
+      callMetrics = new CallMetrics(route.rpc, now, timeCalls, slowCalls);
+      this.#metricsByRoute.set(route, callMetrics);
     }
-    return tally;
+    return callMetrics;
   }
 
   /** @param path a request's :path */

@@ -1,7 +1,7 @@
 import type { Identity } from '../auth/index.js';
 import type { WatchHub } from '../mvcc/index.js';
 import type { ServerError } from './errors.js';
-import type { MemberFigures } from './metrics.js';
+import type { MemberMetrics } from './metrics.js';
 
 /**
  * API of a running member for the rpc handlers and the gateway. Requests are decoded; `raw` has the client's bytes if they
@@ -61,7 +61,7 @@ export interface MemberApi {
 
   status(): StatusInfo;
   /** Counters and gauges, for metrics. */
-  figures(): MemberFigures;
+  metrics(): MemberMetrics;
   alarm(req: AlarmRequest, ctx: CallContext, done: Completion<AlarmMember[]>): void;
   /** Answers with the cluster's version, major.minor. ENABLE is always refused. */
   downgrade(

@@ -16,7 +16,7 @@ export {
 export { refusal, ServerError, type ServerErrorCode } from './errors.js';
 export { clusterIdOf, memberIdOf } from './ids.js';
 export { openClientSnapshot } from './maintenance/client-snapshot.js';
-export type { MemberFigures } from './metrics.js';
+export type { MemberMetrics } from './metrics.js';
 export { INTERNAL_CALL } from './requests/auth-gate.js';
 export { checkPeerUrls } from './requests/peer-urls.js';
 export type { AuthAnswers } from './state/auth-apply.js';

@@ -1,9 +1,9 @@
 import type { Histogram } from '../../base/util/histogram.js';
 import type { StoreTraffic } from '../mvcc/index.js';
-import type { PeerFigures } from '../peer/index.js';
+import type { PeerMetrics } from '../peer/index.js';
 
 /** Counters and gauges of a member, for metrics. Counted since the member was opened; times are in seconds. */
-export interface MemberFigures {
+export interface MemberMetrics {
   readonly isLeader: boolean;
   /** Number of leaders seen, including the first. */
   readonly leaderChanges: number;
@@ -56,5 +56,5 @@ export interface MemberFigures {
   readonly walSync: Histogram;
   readonly walBytes: number;
   readonly backendCommit: Histogram;
-  readonly peers: readonly PeerFigures[];
+  readonly peers: readonly PeerMetrics[];
 }

@@ -66,7 +66,7 @@ export async function callMember<T>(origin: string, path: string, request: objec
   })) as T;
 }
 
-/** Figures of a member as Prometheus reads them; '' if it gives none. */
+/** Metrics of a member as Prometheus reads them; '' if it gives none. */
 export async function metricsOf(origin: string): Promise<string> {
   const response = await fetch(`${origin}/metrics`, { cache: 'no-store' }).catch(() => null);
   return response?.ok ? await response.text().catch(() => '') : '';

@@ -60,14 +60,14 @@ async function explain(exec: string, outcome: Outcome | null): Promise<JSX.Eleme
     await call(exec);
   } catch (err) {
     if (!(err instanceof KubeError)) throw err;
-    if (err.status === 403 && err.message === 'Forbidden') return await wayAroundProxy();
+    if (err.status === 403 && err.message === 'Forbidden') return await proxyWorkaround();
     if (!/upgrade/i.test(err.message)) return err.message;
   }
   return 'The connection has ended.';
 }
 
 /** `kubectl proxy` refuses shells, since any page of the browser could ask it for one. */
-async function wayAroundProxy(): Promise<JSX.Element> {
+async function proxyWorkaround(): Promise<JSX.Element> {
   const { serverAddressByClientCIDRs: [server] = [] } = await getJson<{
     readonly serverAddressByClientCIDRs?: readonly { readonly serverAddress: string }[];
   }>('/api');

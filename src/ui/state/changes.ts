@@ -68,7 +68,7 @@ export function followChanges(): void {
   });
 }
 
-/** Keys that the store may sort by their revisions. In larger folders only the changes of the watch are shown. */
+/** Keys that the store may sort by their revisions. In larger prefixes only the changes of the watch are shown. */
 const SORTED_MAX = 10_000;
 
 async function loadOlder(prefix: Bytes): Promise<void> {

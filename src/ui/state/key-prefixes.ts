@@ -3,8 +3,8 @@ import { prefixEnd } from '../api/bytes.js';
 import type { KeyPage } from '../api/kv.js';
 
 /** Keys that share a prefix up to a separator. */
-export interface Folder {
-  readonly kind: 'folder';
+export interface PrefixNode {
+  readonly kind: 'prefix';
   readonly prefix: Bytes;
   /** Length of the part of the prefix that the names of its children leave out. */
   readonly base: number;
@@ -25,19 +25,19 @@ export interface Leaf {
   readonly key: Bytes;
 }
 
-export type Node = Folder | Leaf;
+export type Node = PrefixNode | Leaf;
 
-export function newFolder(prefix: Bytes, base = prefix.length): Folder {
+export function newPrefixNode(prefix: Bytes, base = prefix.length): PrefixNode {
   const state = { isOpen: false, loading: null, error: '', count: null };
-  return { kind: 'folder', prefix, base, children: [], next: prefix, ...state };
+  return { kind: 'prefix', prefix, base, children: [], next: prefix, ...state };
 }
 
 export function placeOf(node: Node): Bytes {
-  return node.kind === 'folder' ? node.prefix : node.key;
+  return node.kind === 'prefix' ? node.prefix : node.key;
 }
 
-/** Prefix of the folder below `parent` that holds this key; null: the key lies in `parent` itself. */
-export function folderOf(parent: Folder, key: Bytes, separator: string): Bytes | null {
+/** Prefix below `parent` that holds this key; null: the key lies in `parent` itself. */
+export function childPrefixOf(parent: PrefixNode, key: Bytes, separator: string): Bytes | null {
   // A separator at the beginning belongs to the name, as in /registry.
   const at = key.indexOf(separator, parent.base + 1);
   return at < 0 ? null : key.slice(0, at + separator.length);
@@ -48,25 +48,25 @@ const KEYS = 300;
 const CHILDREN = 150;
 
 /**
- * Loads more children. The store has no folders: their keys are read in order, and after a page that ends within a folder
+ * Loads more children. The store has no tree: keys are read in order, and after a page that ends within a prefix
  * the next one begins behind it.
  */
 export async function loadChildren(
-  folder: Folder,
+  branch: PrefixNode,
   separator: string,
   list: (from: Bytes, end: Bytes, limit: number) => Promise<KeyPage>,
 ): Promise<void> {
-  const end = prefixEnd(folder.prefix);
+  const end = prefixEnd(branch.prefix);
   const found: Node[] = [];
-  let next = folder.next;
+  let next = branch.next;
   while (next !== null && found.length < CHILDREN) {
     const { keys, more } = await list(next, end, KEYS);
     for (const key of keys) {
-      const prefix = folderOf(folder, key, separator);
+      const prefix = childPrefixOf(branch, key, separator);
       const last = found.at(-1);
       if (prefix === null) found.push({ kind: 'key', key });
-      else if (last?.kind === 'folder' && last.prefix === prefix) last.count = (last.count ?? 0) + 1;
-      else found.push({ ...newFolder(prefix), count: 1 });
+      else if (last?.kind === 'prefix' && last.prefix === prefix) last.count = (last.count ?? 0) + 1;
+      else found.push({ ...newPrefixNode(prefix), count: 1 });
     }
     const last = found.at(-1);
     if (!more || last === undefined) next = null;
@@ -77,65 +77,65 @@ export async function loadChildren(
       if (next === end) next = null;
     }
   }
-  folder.children.push(...found);
-  folder.next = next;
+  branch.children.push(...found);
+  branch.next = next;
 }
 
 /** Children beyond these are dropped when others add more; they are loaded again when somebody scrolls there. */
 const CHILDREN_MAX = 5000;
 
-/** Adds a new key to the folders that are loaded. */
-export function addKey(root: Folder, key: Bytes, separator: string): void {
-  for (let folder = root; ; ) {
-    if (folder.count !== null) folder.count++;
-    if (folder.next !== null && key >= folder.next) return;
-    const prefix = folderOf(folder, key, separator);
-    const at = indexOf(folder, prefix ?? key);
-    const there = folder.children[at];
+/** Adds a new key to the prefixes that are loaded. */
+export function addKey(root: PrefixNode, key: Bytes, separator: string): void {
+  for (let branch = root; ; ) {
+    if (branch.count !== null) branch.count++;
+    if (branch.next !== null && key >= branch.next) return;
+    const prefix = childPrefixOf(branch, key, separator);
+    const at = indexOf(branch, prefix ?? key);
+    const there = branch.children[at];
     if (there !== undefined && placeOf(there) === (prefix ?? key)) {
       if (there.kind === 'key') return;
-      folder = there;
+      branch = there;
       continue;
     }
-    const node: Node = prefix === null ? { kind: 'key', key } : { ...newFolder(prefix), count: 1 };
-    folder.children.splice(at, 0, node);
-    if (folder.children.length > CHILDREN_MAX) {
-      const dropped = folder.children.pop();
-      if (dropped !== undefined) folder.next = placeOf(dropped);
+    const node: Node = prefix === null ? { kind: 'key', key } : { ...newPrefixNode(prefix), count: 1 };
+    branch.children.splice(at, 0, node);
+    if (branch.children.length > CHILDREN_MAX) {
+      const dropped = branch.children.pop();
+      if (dropped !== undefined) branch.next = placeOf(dropped);
     }
     return;
   }
 }
 
-export function removeKey(root: Folder, key: Bytes, separator: string): void {
-  for (let folder = root; ; ) {
-    if (folder.count !== null) folder.count = Math.max(0, folder.count - 1);
-    const prefix = folderOf(folder, key, separator);
-    const at = indexOf(folder, prefix ?? key);
-    const there = folder.children[at];
+export function removeKey(root: PrefixNode, key: Bytes, separator: string): void {
+  for (let branch = root; ; ) {
+    if (branch.count !== null) branch.count = Math.max(0, branch.count - 1);
+    const prefix = childPrefixOf(branch, key, separator);
+    const at = indexOf(branch, prefix ?? key);
+    const there = branch.children[at];
     if (there === undefined || placeOf(there) !== (prefix ?? key)) return;
     if (there.kind === 'key' || there.count === 1) {
-      folder.children.splice(at, 1);
+      branch.children.splice(at, 1);
       return;
     }
-    folder = there;
+    branch = there;
   }
 }
 
-/** Loaded folder in which a key or another folder lies, below the first one. */
-export function childFolder(parent: Folder, place: Bytes, separator: string): Folder | null {
-  const prefix = folderOf(parent, place, separator);
+/** Loaded prefix in which a key or another prefix lies, below the first one. */
+export function childPrefixNode(parent: PrefixNode, place: Bytes, separator: string): PrefixNode | null {
+  const prefix = childPrefixOf(parent, place, separator);
   const child = prefix === null || prefix === place ? undefined : parent.children[indexOf(parent, prefix)];
-  return child?.kind === 'folder' && child.prefix === prefix ? child : null;
+  return child?.kind === 'prefix' && child.prefix === prefix ? child : null;
 }
 
 /** Position of a child, or that at which it would be. */
-function indexOf(folder: Folder, place: Bytes): number {
+function indexOf(branch: PrefixNode, place: Bytes): number {
   let low = 0;
-  let high = folder.children.length;
+  let high = branch.children.length;
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (placeOf(folder.children[middle] as Node) < place) low = middle + 1;
+    if (placeOf(branch.children[middle] as Node) < place) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -37,13 +37,13 @@ export function openKey(key: Bytes, isStep = false): void {
   address.go(hashOf('keys', { kind: 'key', bytes: key }), isStep);
 }
 
-export function openFolder(prefix: Bytes, isStep = false): void {
+export function openPrefix(prefix: Bytes, isStep = false): void {
   address.go(hashOf('keys', { kind: 'below', bytes: prefix }), isStep);
 }
 
-/** Goes back from a key, then from a folder, to everything. */
+/** Goes back from a key, then from a prefix, to everything. */
 export function close(): void {
-  if (view.value === 'keys') openFolder(search.value);
+  if (view.value === 'keys') openPrefix(search.value);
 }
 
 /** Percent-encodes bytes, not characters: keys need not be UTF-8. */

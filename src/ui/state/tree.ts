@@ -3,13 +3,13 @@ import type { Bytes } from '../api/bytes.js';
 import { ApiError, needsLogin } from '../api/call.js';
 import { countKeys, listKeys } from '../api/kv.js';
 import type { Change } from '../api/watch.js';
-import type { Folder, Leaf } from './key-prefixes.js';
-import { addKey, childFolder, loadChildren, newFolder, removeKey } from './key-prefixes.js';
+import type { Leaf, PrefixNode } from './key-prefixes.js';
+import { addKey, childPrefixNode, loadChildren, newPrefixNode, removeKey } from './key-prefixes.js';
 import { search, selection } from './place.js';
 
 export interface TreeRow {
-  readonly node: Folder | Leaf;
-  /** Part of the key that the folders above do not show. */
+  readonly node: PrefixNode | Leaf;
+  /** Part of the key that the prefixes above do not show. */
   readonly name: Bytes;
   readonly depth: number;
   /** Whether the row stands for the children that are not loaded yet. */
@@ -17,7 +17,7 @@ export interface TreeRow {
 }
 
 export const rows = signal<readonly TreeRow[]>([]);
-export const root = signal<Folder>(newFolder(''));
+export const root = signal<PrefixNode>(newPrefixNode(''));
 
 /** Separators by preference. A store that has none of the first in its keys is cut at the next. */
 const SEPARATORS = ['/', ':', '.'];
@@ -27,10 +27,10 @@ let separator = '/';
 export function followSearch(): void {
   effect(() => {
     const prefix = search.value;
-    const folder = newFolder(prefix, startOfName(prefix));
-    folder.isOpen = true;
-    root.value = folder;
-    if (!needsLogin.value) void load(folder);
+    const branch = newPrefixNode(prefix, startOfName(prefix));
+    branch.isOpen = true;
+    root.value = branch;
+    if (!needsLogin.value) void load(branch);
   });
 }
 
@@ -38,22 +38,22 @@ export function followSearch(): void {
 export function reloadTree(): void {
   const { prefix, base, loading } = root.value;
   if (loading !== null) return;
-  root.value = { ...newFolder(prefix, base), isOpen: true };
+  root.value = { ...newPrefixNode(prefix, base), isOpen: true };
   void load(root.value);
 }
 
-/** Opens the folders that lead to the selection, as far as they are loaded. */
+/** Opens the prefixes that lead to the selection, as far as they are loaded. */
 export function followSelection(): void {
   effect(() => {
     if (!needsLogin.value) void reveal(root.value, selection.value.bytes);
   });
 }
 
-async function reveal(from: Folder, place: Bytes): Promise<void> {
-  for (let folder: Folder | null = from; folder !== null; ) {
-    if (folder.children.length === 0) await load(folder);
-    folder = childFolder(folder, place, separator);
-    if (folder !== null && !folder.isOpen) open(folder);
+async function reveal(from: PrefixNode, place: Bytes): Promise<void> {
+  for (let branch: PrefixNode | null = from; branch !== null; ) {
+    if (branch.children.length === 0) await load(branch);
+    branch = childPrefixNode(branch, place, separator);
+    if (branch !== null && !branch.isOpen) open(branch);
   }
 }
 
@@ -63,25 +63,25 @@ function startOfName(prefix: Bytes): number {
   return at <= 0 ? 0 : at + separator.length;
 }
 
-export function load(folder: Folder): Promise<void> {
-  if (folder.next === null) return Promise.resolve();
-  folder.loading ??= loadMore(folder);
-  return folder.loading;
+export function load(branch: PrefixNode): Promise<void> {
+  if (branch.next === null) return Promise.resolve();
+  branch.loading ??= loadMore(branch);
+  return branch.loading;
 }
 
-async function loadMore(folder: Folder): Promise<void> {
-  folder.error = '';
+async function loadMore(branch: PrefixNode): Promise<void> {
+  branch.error = '';
   show();
-  const isFirst = folder === root.value && folder.children.length === 0;
+  const isFirst = branch === root.value && branch.children.length === 0;
   try {
-    if (isFirst && folder.prefix === '') await chooseSeparator();
-    await loadChildren(folder, separator, listKeys);
+    if (isFirst && branch.prefix === '') await chooseSeparator();
+    await loadChildren(branch, separator, listKeys);
   } catch (err) {
-    folder.error = err instanceof ApiError ? err.message : String(err);
+    branch.error = err instanceof ApiError ? err.message : String(err);
   }
-  folder.loading = null;
-  const [only] = folder.children;
-  if (folder.next === null && folder.children.length === 1 && only?.kind === 'folder') open(only);
+  branch.loading = null;
+  const [only] = branch.children;
+  if (branch.next === null && branch.children.length === 1 && only?.kind === 'prefix') open(only);
   show();
 }
 
@@ -90,32 +90,32 @@ async function chooseSeparator(): Promise<void> {
   separator = SEPARATORS.find((one) => keys.some((key) => key.includes(one))) ?? '/';
 }
 
-export function open(folder: Folder): void {
-  folder.isOpen = true;
-  if (folder.children.length === 0) void load(folder);
+export function open(branch: PrefixNode): void {
+  branch.isOpen = true;
+  if (branch.children.length === 0) void load(branch);
   show();
 }
 
-export function shut(folder: Folder): void {
-  folder.isOpen = false;
+export function collapse(branch: PrefixNode): void {
+  branch.isOpen = false;
   show();
 }
 
-const counting = new Set<Folder>();
+const counting = new Set<PrefixNode>();
 
-/** Asks for the size of a folder that is on the screen. */
-export function count(folder: Folder): void {
-  if (folder.count !== null || counting.has(folder) || counting.size >= COUNTS_MAX) return;
-  counting.add(folder);
-  countKeys(folder.prefix)
+/** Asks for the size of a prefix that is on the screen. */
+export function count(branch: PrefixNode): void {
+  if (branch.count !== null || counting.has(branch) || counting.size >= COUNTS_MAX) return;
+  counting.add(branch);
+  countKeys(branch.prefix)
     .then(({ keys }) => {
-      folder.count = keys;
+      branch.count = keys;
     })
     .catch(() => {
       // The row stays without a number.
     })
     .finally(() => {
-      counting.delete(folder);
+      counting.delete(branch);
       show();
     });
 }
@@ -123,10 +123,10 @@ export function count(folder: Folder): void {
 const COUNTS_MAX = 4;
 
 export function applyToTree(changes: readonly Change[]): void {
-  const folder = root.value;
+  const branch = root.value;
   for (const { type, entry } of changes) {
-    if (type === 'delete') removeKey(folder, entry.key, separator);
-    else if (entry.version === 1) addKey(folder, entry.key, separator);
+    if (type === 'delete') removeKey(branch, entry.key, separator);
+    else if (entry.version === 1) addKey(branch, entry.key, separator);
     else continue;
   }
   if (changes.some(({ type, entry }) => type === 'delete' || entry.version === 1)) show();
@@ -146,13 +146,13 @@ function show(): void {
   });
 }
 
-function collect(folder: Folder, depth: number, into: TreeRow[]): void {
-  for (const node of folder.children) {
-    const place = node.kind === 'folder' ? node.prefix : node.key;
-    into.push({ node, name: place.slice(folder.base), depth, isRest: false });
-    if (node.kind === 'folder' && node.isOpen) collect(node, depth + 1, into);
+function collect(branch: PrefixNode, depth: number, into: TreeRow[]): void {
+  for (const node of branch.children) {
+    const place = node.kind === 'prefix' ? node.prefix : node.key;
+    into.push({ node, name: place.slice(branch.base), depth, isRest: false });
+    if (node.kind === 'prefix' && node.isOpen) collect(node, depth + 1, into);
   }
   // The tree itself explains an error that leaves it empty.
-  if (depth === 0 && into.length === 0 && folder.error !== '') return;
-  if (folder.next !== null || folder.error !== '') into.push({ node: folder, name: '', depth, isRest: true });
+  if (depth === 0 && into.length === 0 && branch.error !== '') return;
+  if (branch.next !== null || branch.error !== '') into.push({ node: branch, name: '', depth, isRest: true });
 }

@@ -1,4 +1,4 @@
-import type { Look } from './screen.js';
+import type { TextStyle } from './screen.js';
 import { PLAIN } from './screen.js';
 
 /** Readable on the dark ground that a terminal has. */
@@ -9,7 +9,7 @@ const NAMED = [
 const CUBE = [0, 95, 135, 175, 215, 255];
 
 /** Look of the text after "Select Graphic Rendition" with these numbers. */
-export function lookAfter(before: Look, numbers: readonly number[]): Look {
+export function styleAfter(before: TextStyle, numbers: readonly number[]): TextStyle {
   let look = before;
   for (let i = 0; i < numbers.length; i++) {
     const number = numbers[i] as number;

@@ -1,5 +1,5 @@
 /** Output of programs written for xterm, drawn on a Screen. Source: "XTerm Control Sequences" (Moy, Gildea, Dickey). */
-import { lookAfter } from './colors.js';
+import { styleAfter } from './colors.js';
 import { PLAIN, Screen } from './screen.js';
 
 /** A control sequence, a control character, or text. Texts for the terminal itself, such as a title, match as a whole. */
@@ -137,7 +137,7 @@ export class Emulator {
       case 'T':
         return screen.scroll(-count);
       case 'm':
-        screen.look = lookAfter(screen.look, numbers);
+        screen.look = styleAfter(screen.look, numbers);
         return;
       case 'r':
         return screen.setRegion(count - 1, second === 0 ? rows - 1 : second - 1);

@@ -1,5 +1,5 @@
 /** Colours are CSS; '': those of the terminal. */
-export interface Look {
+export interface TextStyle {
   readonly color: string;
   readonly back: string;
   readonly isBold: boolean;
@@ -7,12 +7,12 @@ export interface Look {
   readonly isInverse: boolean;
 }
 
-export const PLAIN: Look = { color: '', back: '', isBold: false, isUnderlined: false, isInverse: false };
+export const PLAIN: TextStyle = { color: '', back: '', isBold: false, isUnderlined: false, isInverse: false };
 
 /** The second cell of a wide character has no text. */
 export interface Cell {
   readonly text: string;
-  readonly look: Look;
+  readonly look: TextStyle;
 }
 
 export type Line = Cell[];

@@ -39,7 +39,7 @@ export function AccessView(): JSX.Element {
           head={['Role', 'May']}
           rows={access.roles.map(({ name, permissions }) => [
             name,
-            name === 'root' ? 'everything' : permissions.map(told).join('; '),
+            name === 'root' ? 'everything' : permissions.map(describePermission).join('; '),
           ])}
         />
       )}
@@ -92,7 +92,7 @@ async function load(): Promise<Access> {
 
 const VERBS: Readonly<Record<string, string>> = { READ: 'read', WRITE: 'write', READWRITE: 'read and write' };
 
-function told({ permType = 'READ', key, range_end }: Permission): string {
+function describePermission({ permType = 'READ', key, range_end }: Permission): string {
   const first = fromBase64(key);
   const end = fromBase64(range_end);
   const verb = VERBS[permType] ?? permType;

@@ -23,7 +23,7 @@ export function History({ newest, shown, onPick }: Props): JSX.Element {
     setEnd('Loading');
     for (let found = from, i = 0; i < STEP; i++) {
       const last = found.at(-1) as Entry;
-      const before = last.version === 1 ? null : await getKey(last.key, last.modRevision - 1).catch(told);
+      const before = last.version === 1 ? null : await getKey(last.key, last.modRevision - 1).catch(errorText);
       if (!isWanted()) return;
       if (before === null || typeof before === 'string') return setEnd(before ?? 'The key was created here.');
       found = [...found, before];
@@ -73,6 +73,6 @@ export function History({ newest, shown, onPick }: Props): JSX.Element {
   );
 }
 
-function told({ message }: Error): string {
+function errorText({ message }: Error): string {
   return /compacted/.test(message) ? 'Older values were compacted.' : message;
 }

@@ -1,10 +1,11 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { fromText, shown } from '../api/bytes.js';
+import type { PrefixNode } from '../state/key-prefixes.js';
 import { placeOf } from '../state/key-prefixes.js';
-import { openFolder, openKey, search, selection } from '../state/place.js';
+import { openKey, openPrefix, search, selection } from '../state/place.js';
 import type { TreeRow } from '../state/tree.js';
-import { count, load, open, root, rows, shut } from '../state/tree.js';
+import { collapse, count, load, open, root, rows } from '../state/tree.js';
 import { unsaved } from '../state/unsaved.js';
 import { NewKey } from './new-key.js';
 import { grouped } from './number-formats.js';
@@ -48,7 +49,7 @@ function Search(): JSX.Element {
     const prefix = fromText(text);
     if (prefix === search.value) return;
     search.value = prefix;
-    if (unsaved.value === 0) openFolder(prefix, true);
+    if (unsaved.value === 0) openPrefix(prefix, true);
   };
   return (
     <div class="bar">
@@ -82,7 +83,7 @@ function Search(): JSX.Element {
   );
 }
 
-function Empty({ loading, error, prefix }: FolderNode): JSX.Element {
+function Empty({ loading, error, prefix }: PrefixNode): JSX.Element {
   if (loading !== null) return <p class="empty">Loading</p>;
   if (error !== '') {
     return (
@@ -99,21 +100,21 @@ function Empty({ loading, error, prefix }: FolderNode): JSX.Element {
 
 function Row({ row, index, isSelected }: { row: TreeRow; index: number; isSelected: boolean }): JSX.Element {
   const { node, name, depth, isRest } = row;
-  if (isRest && node.kind === 'folder') return <Rest folder={node} depth={depth} />;
-  const isFolder = node.kind === 'folder';
+  if (isRest && node.kind === 'prefix') return <Rest branch={node} depth={depth} />;
+  const isPrefix = node.kind === 'prefix';
   return (
     // biome-ignore lint/a11y/useKeyWithClickEvents: the tree has the focus, and handles all keys.
     // biome-ignore lint/a11y/useFocusableInteractive: likewise.
     <div
       id={`row-${index}`}
-      class={isFolder ? 'row folder' : 'row'}
+      class={isPrefix ? 'row prefix' : 'row'}
       role="treeitem"
       aria-level={depth + 1}
       aria-selected={isSelected}
-      aria-expanded={isFolder ? node.isOpen : undefined}
+      aria-expanded={isPrefix ? node.isOpen : undefined}
       style={{ paddingLeft: `${10 + depth * 16}px` }}
       onClick={() => {
-        if (isFolder && (isSelected || !node.isOpen)) (node.isOpen ? shut : open)(node);
+        if (isPrefix && (isSelected || !node.isOpen)) (node.isOpen ? collapse : open)(node);
         select(row);
       }}
     >
@@ -121,29 +122,27 @@ function Row({ row, index, isSelected }: { row: TreeRow; index: number; isSelect
       <span class="name" title={shown(placeOf(node))}>
         {name === '' ? '(no further name)' : shown(name)}
       </span>
-      {isFolder && <Count folder={node} />}
+      {isPrefix && <Count branch={node} />}
     </div>
   );
 }
 
-type FolderNode = Extract<TreeRow['node'], { kind: 'folder' }>;
-
-function Count({ folder }: { folder: FolderNode }): JSX.Element {
-  useEffect(() => count(folder));
-  return <span class="count">{folder.count === null ? '' : grouped(folder.count)}</span>;
+function Count({ branch }: { branch: PrefixNode }): JSX.Element {
+  useEffect(() => count(branch));
+  return <span class="count">{branch.count === null ? '' : grouped(branch.count)}</span>;
 }
 
 /** Stands for children that are not loaded, and loads them when it comes into sight. */
-function Rest({ folder, depth }: { folder: FolderNode; depth: number }): JSX.Element {
-  const { error } = folder;
+function Rest({ branch, depth }: { branch: PrefixNode; depth: number }): JSX.Element {
+  const { error } = branch;
   useEffect(() => {
-    if (error === '') void load(folder);
+    if (error === '') void load(branch);
   });
   return (
     <div class="row rest" role="none" style={{ paddingLeft: `${26 + depth * 16}px` }}>
       {error === '' ? 'Loading' : error}
       {error !== '' && (
-        <button type="button" onClick={() => void load(folder)}>
+        <button type="button" onClick={() => void load(branch)}>
           Try again
         </button>
       )}
@@ -152,7 +151,7 @@ function Rest({ folder, depth }: { folder: FolderNode; depth: number }): JSX.Ele
 }
 
 function select({ node }: TreeRow, isStep = false): void {
-  if (node.kind === 'folder') openFolder(node.prefix, isStep);
+  if (node.kind === 'prefix') openPrefix(node.prefix, isStep);
   else openKey(node.key, isStep);
 }
 
@@ -164,7 +163,7 @@ function walk(event: KeyboardEvent, at: number): void {
     const target = all[Math.max(0, Math.min(all.length - 1, to))];
     if (target !== undefined && !target.isRest) select(target, true);
   };
-  const folder = row?.node.kind === 'folder' ? row.node : null;
+  const branch = row?.node.kind === 'prefix' ? row.node : null;
   const moves: Record<string, () => void> = {
     ArrowDown: () => go(at + 1),
     ArrowUp: () => go(at - 1),
@@ -172,10 +171,10 @@ function walk(event: KeyboardEvent, at: number): void {
     PageUp: () => go(at - 20),
     Home: () => go(0),
     End: () => go(all.length - 1),
-    ArrowRight: () => (folder !== null && !folder.isOpen ? open(folder) : go(at + 1)),
+    ArrowRight: () => (branch !== null && !branch.isOpen ? open(branch) : go(at + 1)),
     ArrowLeft: () =>
-      folder?.isOpen ? shut(folder) : go(all.findLastIndex(({ depth }, i) => i < at && depth < (row?.depth ?? 0))),
-    Enter: () => folder !== null && (folder.isOpen ? shut : open)(folder),
+      branch?.isOpen ? collapse(branch) : go(all.findLastIndex(({ depth }, i) => i < at && depth < (row?.depth ?? 0))),
+    Enter: () => branch !== null && (branch.isOpen ? collapse : open)(branch),
   };
   const move = moves[event.key];
   if (move === undefined || event.ctrlKey || event.metaKey || event.altKey) return;

@@ -25,7 +25,7 @@ function Form({ onEnd }: { readonly onEnd: () => void }): JSX.Element {
   const [isChanged, setChanged] = useState(false);
   const saved = useUnsaved(isChanged);
   const { kind, bytes } = selection.value;
-  const folder = kind === 'below' ? bytes : bytes.slice(0, bytes.lastIndexOf('/') + 1);
+  const prefix = kind === 'below' ? bytes : bytes.slice(0, bytes.lastIndexOf('/') + 1);
   const create = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
@@ -47,7 +47,7 @@ function Form({ onEnd }: { readonly onEnd: () => void }): JSX.Element {
       <form onInput={() => setChanged(true)} onSubmit={(event) => void create(event)}>
         <label>
           Key
-          <input name="key" required spellcheck={false} autocomplete="off" defaultValue={toText(folder) ?? ''} />
+          <input name="key" required spellcheck={false} autocomplete="off" defaultValue={toText(prefix) ?? ''} />
         </label>
         <label>
           Value

@@ -1,12 +1,12 @@
 import type { Latencies } from './honest.js';
-import type { Vitals } from './victim.js';
+import type { ResourceUsage } from './victim.js';
 
 export interface Seen {
   readonly written: number;
   readonly goaway: string;
   readonly seen: Latencies;
-  readonly before: Vitals;
-  readonly after: Vitals;
+  readonly before: ResourceUsage;
+  readonly after: ResourceUsage;
 }
 
 const mib = (bytes: number): string => `${(bytes / (1 << 20)).toFixed(1)} MiB`;
@@ -14,7 +14,7 @@ const mib = (bytes: number): string => `${(bytes / (1 << 20)).toFixed(1)} MiB`;
 /** Prints one line for an attack, if KEEL_ATTACK_REPORT=1. */
 export function report(name: string, { written, goaway, seen, before, after }: Seen): void {
   if (process.env.KEEL_ATTACK_REPORT !== '1') return;
-  const kept = (vitals: Vitals): string => mib(vitals.heapBytes + vitals.externalBytes);
+  const kept = (resourceUsage: ResourceUsage): string => mib(resourceUsage.heapBytes + resourceUsage.externalBytes);
   console.log(
     `${name}: ${mib(written)} sent, "${goaway}"; honest ${seen.calls} calls, median ${seen.medianMs} ms, worst ${seen.worstMs} ms; ` +
       `heap ${kept(before)} before, ${kept(after)} after, rss ${mib(after.rssBytes)}`,

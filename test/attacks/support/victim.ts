@@ -13,7 +13,7 @@ export interface VictimOptions {
 }
 
 /** Resources that a member holds after a garbage collection. */
-export interface Vitals {
+export interface ResourceUsage {
   readonly heapBytes: number;
   /** Outside of V8's heap: buffers. */
   readonly externalBytes: number;
@@ -96,7 +96,7 @@ export class Victim {
   }
 
   /** @param collects whether its garbage is collected first, which takes it a moment */
-  async vitals(collects = true): Promise<Vitals> {
+  async resourceUsage(collects = true): Promise<ResourceUsage> {
     if (collects) {
       for (let i = 0; i < 2; i++) await get(`${this.metricsUrl}/debug/pprof/heap?gc=1&seconds=0.01`);
     }
@@ -115,10 +115,10 @@ export class Victim {
   }
 
   /** Waits until resource use is back near `before`, and returns it. @throws with the resources that leaked */
-  async recovered(before: Vitals, ms = 20_000, roomBytes = 32 << 20): Promise<Vitals> {
+  async recovered(before: ResourceUsage, ms = 20_000, roomBytes = 32 << 20): Promise<ResourceUsage> {
     const until = Date.now() + ms;
     for (;;) {
-      const now = await this.vitals();
+      const now = await this.resourceUsage();
       const kept = now.heapBytes + now.externalBytes - before.heapBytes - before.externalBytes;
       const left = now.files - before.files;
       // The honest client has a call under way most of the time.

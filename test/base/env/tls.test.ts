@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { checkOrigin } from '../../../src/base/env/tls/check.js';
 import { tlsVersions } from '../../../src/base/env/tls/cipher-suites.js';
-import { wordsOf } from '../../../src/base/env/tls/error-texts.js';
+import { tlsErrorText } from '../../../src/base/env/tls/error-texts.js';
 import { readAuthorities, readPair } from '../../../src/base/env/tls/files.js';
 import { revokedSerials } from '../../../src/base/env/tls/revocation.js';
 import { RevokedList } from '../../../src/base/env/tls/revoked-list.js';
@@ -180,13 +180,13 @@ describe('TLS versions and cipher suites', () => {
   });
 
   test("fail with Go's error texts instead of Node's", () => {
-    expect(wordsOf({ code: 'ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', message: '' })).toBe(
+    expect(tlsErrorText({ code: 'ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', message: '' })).toBe(
       'remote error: tls: unknown certificate authority',
     );
-    expect(wordsOf({ code: 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE', message: '' })).toBe(
+    expect(tlsErrorText({ code: 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE', message: '' })).toBe(
       'remote error: tls: bad certificate',
     );
-    expect(wordsOf(new Error('as it is'))).toBe('as it is');
+    expect(tlsErrorText(new Error('as it is'))).toBe('as it is');
   });
 });
 

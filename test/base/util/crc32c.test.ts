@@ -5,7 +5,7 @@ import { compileBlocks } from '../../../src/base/util/crc32c-blocks.js';
 import { check } from '../../support/fc.js';
 
 /** Computes the checksum bit by bit, straight from the polynomial. */
-function dumb(bytes: Uint8Array): number {
+function bitwiseCrc(bytes: Uint8Array): number {
   let crc = 0xffffffff;
   for (const byte of bytes) {
     crc ^= byte;
@@ -39,7 +39,7 @@ describe('crc32c', () => {
     check(
       fc.property(fc.uint8Array({ maxLength: 70 }), fc.nat(7), (bytes, offset) => {
         const start = Math.min(offset, bytes.length);
-        expect(update(0, bytes, start, bytes.length)).toBe(dumb(bytes.subarray(start)));
+        expect(update(0, bytes, start, bytes.length)).toBe(bitwiseCrc(bytes.subarray(start)));
       }),
     );
   });
@@ -48,8 +48,8 @@ describe('crc32c', () => {
     const bytes = Buffer.from(Array.from({ length: 120_000 }, (_, i) => (i * 2654435761) >>> 24));
     check(
       fc.property(fc.nat(300), fc.oneof(fc.nat(600), fc.integer({ min: 40_000, max: 110_000 })), (start, length) => {
-        const seed = dumb(bytes.subarray(0, start));
-        expect(update(seed, bytes, start, start + length)).toBe(dumb(bytes.subarray(0, start + length)));
+        const seed = bitwiseCrc(bytes.subarray(0, start));
+        expect(update(seed, bytes, start, start + length)).toBe(bitwiseCrc(bytes.subarray(0, start + length)));
       }),
       { runs: 40 },
     );

@@ -20,7 +20,7 @@ root.loadSync(
 );
 root.resolveAll();
 
-/** All codecs that the room exports. */
+/** All codecs that the module exports. */
 export const codecs: wire.AnyCodec[] = Object.values(wire).filter(
   (it): it is wire.AnyCodec => typeof it === 'object' && it !== null && 'fields' in it && 'known' in it,
 );

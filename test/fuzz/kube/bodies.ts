@@ -26,7 +26,7 @@ export const JSON_WORDS = [
 ];
 
 /** Checks that a value can be stored, and sent back as it is. */
-export function mustSurvive(value: unknown): void {
+export function mustRoundTrip(value: unknown): void {
   let again: unknown;
   try {
     again = parseJsonText(jsonText(value)).value;
@@ -65,7 +65,7 @@ function bodyTarget(name: string, type: string, make: (draw: Draw) => string | B
     async run(input) {
       try {
         const decoded = decodeBody(input, type);
-        mustSurvive(decoded.value);
+        mustRoundTrip(decoded.value);
         const kind = kindNamedBy(decoded.value);
         const object = acceptObject(decoded, kind, 'Warn', () => {});
         await create(kind, object);

@@ -37,8 +37,8 @@ function described(draw: Draw, depth: number): [schema: Loose, value: Loose] {
     return [{ type: 'array', items, ...how }, new Array(draw.times(300_000 / jsonText(value).length)).fill(value)];
   };
   const struct = (): [Loose, Loose] => {
-    const members = draw.some(3, () => [draw.name(), ...inner()]);
-    const part = (i: number) => Object.fromEntries(members.map((member) => [member[0], member[i]]));
+    const fields = draw.some(3, () => [draw.name(), ...inner()]);
+    const part = (i: number) => Object.fromEntries(fields.map((field) => [field[0], field[i]]));
     return [{ type: 'object', properties: part(1) }, part(2)];
   };
   const map = (): [Loose, Loose] => {

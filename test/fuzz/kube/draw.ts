@@ -69,7 +69,7 @@ export class Draw {
 
   /** Any JSON value. */
   json(depth = 3): Loose {
-    const member = () => [this.name(), this.json(depth - 1)];
+    const field = () => [this.name(), this.json(depth - 1)];
     switch (this.below(depth > 0 ? 9 : 5)) {
       case 0:
         return this.pick([null, true, false]);
@@ -85,7 +85,7 @@ export class Draw {
       case 6:
         return this.some(3, () => this.json(depth - 1));
       case 7:
-        return Object.fromEntries(this.some(3, member));
+        return Object.fromEntries(this.some(3, field));
       default: {
         let value = this.json(0);
         for (let left = this.times(490); left > 0; left--) value = { a: value };

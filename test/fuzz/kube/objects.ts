@@ -85,7 +85,7 @@ export function valueFor(draw: Draw, schema: Schema, depth: number, isTyped = tr
     default: {
       const object = {};
       for (let left = depth > 0 ? 1 + draw.below(4) : 0; left > 0; left--) {
-        const [name, member] = memberFor(draw, schema);
+        const [name, member] = fieldFor(draw, schema);
         if (member !== undefined) setOwn(object, name, valueFor(draw, member, depth - 1, isTyped));
       }
       return object;
@@ -109,9 +109,9 @@ function textFor(draw: Draw, { format, enum: choices }: Schema): string {
   return draw.oneIn(5) ? draw.text() : draw.pick(choices ?? WORDS);
 }
 
-function memberFor(draw: Draw, schema: Schema): readonly [string, Schema | undefined] {
-  const members = [...(schema.properties?.() ?? [])].filter(([name]) => name !== 'apiVersion' || draw.oneIn(5));
-  if (members.length > 0) return draw.pick(members);
+function fieldFor(draw: Draw, schema: Schema): readonly [string, Schema | undefined] {
+  const fields = [...(schema.properties?.() ?? [])].filter(([name]) => name !== 'apiVersion' || draw.oneIn(5));
+  if (fields.length > 0) return draw.pick(fields);
   return [draw.oneIn(2) ? draw.name() : draw.pick(KEYS), schema.additionalProperties];
 }
 
@@ -122,7 +122,7 @@ export function changed(draw: Draw, schema: Schema, value: Loose, isTyped: boole
   }
   if (!isJsonObject(value) || schema.type !== 'object') return valueFor(draw, schema, 3, isTyped);
   const present = [...(schema.properties?.() ?? [])].filter(([name]) => typeof getOwn(value, name) === 'object');
-  const [name, member] = present.length > 0 && !draw.oneIn(3) ? draw.pick(present) : memberFor(draw, schema);
+  const [name, member] = present.length > 0 && !draw.oneIn(3) ? draw.pick(present) : fieldFor(draw, schema);
   if (member === undefined || (isTyped && (name === 'kind' || name === 'apiVersion'))) return value;
   return { ...value, [name]: changed(draw, member, getOwn(value, name), isTyped) };
 }

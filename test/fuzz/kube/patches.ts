@@ -11,7 +11,7 @@ import { canonicalConfig, checkConfig, patched } from '../../../src/kube/apiserv
 import type { Patch, WriteContext } from '../../../src/kube/apiserver/rest/resource.js';
 import { runSync } from '../../../src/kube/util/turn.js';
 import type { FuzzTarget } from '../target.js';
-import { create, JSON_WORDS, mustSurvive, NOW } from './bodies.js';
+import { create, JSON_WORDS, mustRoundTrip, NOW } from './bodies.js';
 import type { Draw } from './draw.js';
 import { declared, drawn } from './draw.js';
 import { changed, kindFor, kindNamedBy, objectFor } from './objects.js';
@@ -50,13 +50,13 @@ export function jsonPatch(draw: Draw, object: Loose): Loose[] {
 function withDirectives(draw: Draw, value: Loose): Loose {
   if (Array.isArray(value)) return value.length > 9 ? value : value.map((item) => withDirectives(draw, item));
   if (!isJsonObject(value)) return draw.oneIn(30) ? null : value;
-  const members = Object.entries(value).flatMap(([name, member]): [string, unknown][] => {
-    const own: [string, unknown] = [name, withDirectives(draw, member)];
-    return Array.isArray(member) && draw.oneIn(3) ? [own, [draw.pick(DIRECTIVES.slice(2)) + name, member]] : [own];
+  const fields = Object.entries(value).flatMap(([name, field]): [string, unknown][] => {
+    const own: [string, unknown] = [name, withDirectives(draw, field)];
+    return Array.isArray(field) && draw.oneIn(3) ? [own, [draw.pick(DIRECTIVES.slice(2)) + name, field]] : [own];
   });
-  if (draw.oneIn(20)) members.push(['$patch', draw.pick(['replace', 'delete', 'merge', {}])]);
-  if (draw.oneIn(20)) members.push(['$retainKeys', Object.keys(value)]);
-  return Object.fromEntries(members);
+  if (draw.oneIn(20)) fields.push(['$patch', draw.pick(['replace', 'delete', 'merge', {}])]);
+  if (draw.oneIn(20)) fields.push(['$retainKeys', Object.keys(value)]);
+  return Object.fromEntries(fields);
 }
 
 export function patchFor(draw: Draw, kind: Kind, object: Loose, type: string): Loose {
@@ -112,7 +112,7 @@ function patchTarget(name: string, types: readonly Patch['type'][]): FuzzTarget 
         for (const [type, body, manager] of steps.filter(Array.isArray)) {
           if (!types.includes(type) || !(type === 'json' ? Array.isArray(body) : isJsonObject(body))) return false;
           const next = applied(kind, object, type, body, typeof manager === 'string' ? manager : 'a');
-          mustSurvive({ ...next, metadata: { ...next.metadata, managedFields: [] } });
+          mustRoundTrip({ ...next, metadata: { ...next.metadata, managedFields: [] } });
           kind.setDefaults?.(next);
           kind.validateUpdate?.(next, object);
           object = next;

@@ -10,7 +10,7 @@ import {
   PAGE_BYTES,
   PageFlag,
 } from '../../../src/store/storage/bbolt/format.js';
-import { BboltError, fileStatus, mustKnownVersion, mustReadable } from '../../../src/store/storage/bbolt/index.js';
+import { BboltError, fileStatus, mustBeKnownVersion, mustBeReadable } from '../../../src/store/storage/bbolt/index.js';
 import { TreeWriter } from '../../../src/store/storage/bbolt/tree-writer.js';
 import { readerOf } from '../../store/storage/bbolt/support.js';
 import type { FuzzTarget } from '../target.js';
@@ -88,11 +88,11 @@ export const bbolt: FuzzTarget = {
     const file = Buffer.concat(pages);
     return accepts(BboltError, () => {
       const reader = readerOf(file);
-      mustKnownVersion(fileStatus(reader).version, STORAGE_VERSION);
+      mustBeKnownVersion(fileStatus(reader).version, STORAGE_VERSION);
       let rowBytes = 0;
       for (const bucket of reader.buckets()) {
         for (const [key, value] of bucket.rows()) {
-          mustReadable(bucket.name, key, value);
+          mustBeReadable(bucket.name, key, value);
           rowBytes += key.length + value.length;
         }
       }

@@ -25,7 +25,7 @@ import { HTTP_WORDS, httpMessages, peerRequests } from './peer-http.js';
 import { PEER } from './peer-rig.js';
 
 /** A step is a part: one of these, then the number of an rpc and its request, or the bytes for a port. */
-const Way = { GRPC: 0, JSON: 1, CLIENT_PORT: 2, PEER_PORT: 3, METRICS_PORT: 4 } as const;
+const Channel = { GRPC: 0, JSON: 1, CLIENT_PORT: 2, PEER_PORT: 3, METRICS_PORT: 4 } as const;
 const STEPS_MAX = 40;
 const READ_WRITE = 2;
 
@@ -38,8 +38,8 @@ function callsTo(rpcs: readonly Rpc[]): fc.Arbitrary<Buffer> {
     .tuple(mostly(fc.noBias(fc.oneof(...requests)), deep, 100), fc.boolean())
     .map(([[rpc, fields], isJson]) =>
       isJson && rpc.gateway.length > 0
-        ? part([Way.JSON, RPCS.indexOf(rpc)], asJson(fields))
-        : part([Way.GRPC, RPCS.indexOf(rpc)], asProtobuf(fields)),
+        ? part([Channel.JSON, RPCS.indexOf(rpc)], asJson(fields))
+        : part([Channel.GRPC, RPCS.indexOf(rpc)], asProtobuf(fields)),
     );
 }
 
@@ -75,9 +75,11 @@ const pageRequests = fc
 
 /** Bytes of a stranger, who does not know the cluster's id. A member is trusted (docs/store/security.md). */
 const portBytes = fc.oneof(
-  h2Parts(RPCS.map(({ path }) => path)).map((list) => part(Way.CLIENT_PORT, PREFACE, settings(), ...list.map(frameOf))),
-  fc.tuple(anyOf([Way.CLIENT_PORT, Way.METRICS_PORT]), pageRequests).map(([way, bytes]) => part(way, bytes)),
-  fc.oneof(frameParts(PEER).map(framesOf), peerRequests(PEER)).map((bytes) => part(Way.PEER_PORT, bytes)),
+  h2Parts(RPCS.map(({ path }) => path)).map((list) =>
+    part(Channel.CLIENT_PORT, PREFACE, settings(), ...list.map(frameOf)),
+  ),
+  fc.tuple(anyOf([Channel.CLIENT_PORT, Channel.METRICS_PORT]), pageRequests).map(([way, bytes]) => part(way, bytes)),
+  fc.oneof(frameParts(PEER).map(framesOf), peerRequests(PEER)).map((bytes) => part(Channel.PEER_PORT, bytes)),
 );
 
 /** @returns whether the member served the step; false for a call that may wait, whose result depends on time */
@@ -90,16 +92,16 @@ async function take(rig: MemberRig, step: Buffer, token: string): Promise<boolea
   const mayWait = rpc.serverStreaming || rpc === Lock.Lock || rpc === Election.Campaign;
   const ms = mayWait ? PATIENCE_MS : DEADLINE_MS;
   switch (step[0]) {
-    case Way.JSON: {
+    case Channel.JSON: {
       const headers = { Host: 'localhost', ...(token !== '' && { Authorization: token }) };
       const chunks = httpMessage(`POST ${rpc.gateway[0] ?? '/'} HTTP/1.1`, headers, request);
       return (await send(clientUrls, Buffer.concat(chunks), ms)) && !mayWait;
     }
-    case Way.CLIENT_PORT:
+    case Channel.CLIENT_PORT:
       return send(clientUrls, step.subarray(1));
-    case Way.PEER_PORT:
+    case Channel.PEER_PORT:
       return send(peerUrls, step.subarray(1));
-    case Way.METRICS_PORT:
+    case Channel.METRICS_PORT:
       return send(metricsUrls, step.subarray(1));
     default: {
       const { status } = await rig.call(rpc, rpc.clientStreaming ? [request, request] : [request], token, ms);

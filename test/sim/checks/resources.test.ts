@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { leftBehind } from '../../../src/sim/checks/resources.js';
+import { leakedResources } from '../../../src/sim/checks/resources.js';
 
 describe('the check of resources at the end of a run (I16)', () => {
   const held = { name: 'm1', watchStreams: 1, watchers: 2, proposalsPending: 0, events: 4, connections: 4 };
   const limits = { streams: 2, watchers: 4, connections: 6, events: 9 };
 
   test('accepts as many resources as clients use', () => {
-    expect(leftBehind([held, { ...held, name: 'm2' }], limits)).toBeNull();
+    expect(leakedResources([held, { ...held, name: 'm2' }], limits)).toBeNull();
   });
 
   test.each([
@@ -16,6 +16,6 @@ describe('the check of resources at the end of a run (I16)', () => {
     [{ ...held, connections: 7 }, /m1 holds 7 connections, not 6/],
     [{ ...held, events: 10 }, /m1 waits for 10 timers/],
   ])('refuses the surplus %o', (member, text) => {
-    expect(leftBehind([member], limits)).toMatch(text);
+    expect(leakedResources([member], limits)).toMatch(text);
   });
 });

@@ -7,14 +7,14 @@ import { withCluster } from '../../support/cluster.js';
 import { sleep } from '../../support/member-process.js';
 import { startTestMember } from '../rpc/support/member.js';
 import { AuthCaller } from './support/caller.js';
-import { tellRules, tellTable } from './support/story.js';
+import { runPermissionTable, runRuleCalls } from './support/story.js';
 
 /**
  * Compares Keel with a real etcd, call by call: every rule of the Auth service, and all combinations of user, verb, key range
  * and nesting in transactions. Uses the real etcd where there is one, else the answers of etcd 3.5.30 recorded in
  * test/testdata/auth (KEEL_TEST_RECORD=1 records them).
  */
-const STORIES = { rules: tellRules, table: tellTable } as const;
+const STORIES = { rules: runRuleCalls, table: runPermissionTable } as const;
 const etcd = etcdBinary();
 
 /** Known difference: between etcd 3.6.14, which Keel follows, and 3.5, or of Keel on purpose. */

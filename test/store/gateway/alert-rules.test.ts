@@ -69,7 +69,7 @@ async function post(member: TestMember, path: string, body: string): Promise<num
   return response.status;
 }
 
-const leader = (): TestMember => members.find(({ keel }) => keel.member.figures().isLeader) as TestMember;
+const leader = (): TestMember => members.find(({ keel }) => keel.member.metrics().isLeader) as TestMember;
 
 async function until(what: () => Promise<boolean>): Promise<void> {
   for (const end = Date.now() + 40_000; !(await what()); ) {

@@ -42,7 +42,7 @@ import {
   opPut,
   opRange,
   opTxn,
-  resolveBack,
+  resolveRevisionOffset,
   resolveTxn,
   txn,
   watch,
@@ -170,7 +170,7 @@ async function both(
       return [DeleteRangeResponse.decode(bytes), bare(wanted)];
     }
     case 'range': {
-      const req = { ...operation.req, revision: resolveBack(operation.req.revision, current) };
+      const req = { ...operation.req, revision: resolveRevisionOffset(operation.req.revision, current) };
       const wanted = await etcd.call('KV/Range', RangeRequest, RangeResponse, req);
       const got = checkRange(req) ?? store.range(req);
       if (typeof got === 'string') return [TEXT[got], wanted];

@@ -4,7 +4,7 @@ import type { LogLine } from '../../../src/base/util/log.js';
 import { memoryLogger } from '../../../src/base/util/log.js';
 import { Rng } from '../../../src/base/util/rng.js';
 import type { SimTimer } from '../../../src/sim/engine.js';
-import { Engine, Life } from '../../../src/sim/engine.js';
+import { Engine, Incarnation } from '../../../src/sim/engine.js';
 import { SimNet } from '../../../src/sim/net.js';
 import type { PeerHandlers, SnapshotSink } from '../../../src/store/peer/index.js';
 import { NetPeerHub } from '../../../src/store/peer/index.js';
@@ -27,7 +27,7 @@ class Peer implements PeerHandlers {
 
   constructor(name: string, id: bigint, clusterId = 7n) {
     this.name = name;
-    const life = new Life(engine, (err) => {
+    const life = new Incarnation(engine, (err) => {
       throw err;
     });
     const env = {
@@ -141,13 +141,13 @@ describe('a member that is not in our member list', () => {
   test('is dropped when it disconnects, unless it was added to the list', () => {
     c.hub.setPeers([], []);
     run(200);
-    expect(a.hub.figures().map(({ id }) => id)).toEqual([2n]);
+    expect(a.hub.metrics().map(({ id }) => id)).toEqual([2n]);
     c.hub.setPeers([address('a', 1n)], []);
     run(200);
     a.hub.setPeers([address('b', 2n), address('c', 3n)], []);
     c.hub.setPeers([], []);
     run(200);
-    expect(a.hub.figures().map(({ id }) => id)).toEqual([2n, 3n]);
+    expect(a.hub.metrics().map(({ id }) => id)).toEqual([2n, 3n]);
   });
 });
 
@@ -249,16 +249,16 @@ describe('two members', () => {
   });
 
   test('count traffic, pings, failures and disconnects', () => {
-    const before = a.hub.figures();
+    const before = a.hub.metrics();
     expect(before.map(({ id, active, disconnects }) => ({ id, active, disconnects }))).toEqual([
       { id: 2n, active: true, disconnects: 0 },
     ]);
-    const received = b.hub.figures()[0]!.receivedBytes;
+    const received = b.hub.metrics()[0]!.receivedBytes;
     a.hub.forward(2n, [Buffer.alloc(1000)]);
     run(2500);
-    const after = a.hub.figures()[0]!;
+    const after = a.hub.metrics()[0]!;
     expect(after.sentBytes - before[0]!.sentBytes).toBeGreaterThanOrEqual(1000);
-    expect(b.hub.figures()[0]!.receivedBytes - received).toBeGreaterThanOrEqual(1000);
+    expect(b.hub.metrics()[0]!.receivedBytes - received).toBeGreaterThanOrEqual(1000);
     // A ping a second.
     expect(after.roundTrips.count).toBeGreaterThanOrEqual(2);
     expect(after.roundTrips.sum).toBeGreaterThan(0);
@@ -266,7 +266,7 @@ describe('two members', () => {
     a.hub.send(new Message(MessageKind.Heartbeat, 2n, 1n, 1));
     run(10);
     a.hub.send(new Message(MessageKind.Heartbeat, 2n, 1n, 1));
-    expect(a.hub.figures()[0]).toMatchObject({ active: false, disconnects: 1, sentFailures: 2 });
+    expect(a.hub.metrics()[0]).toMatchObject({ active: false, disconnects: 1, sentFailures: 2 });
   });
 
   test('close a silent connection, without evidence of a gone process', () => {
@@ -303,7 +303,7 @@ describe('a refused peer', () => {
   });
 
   test('that sends garbage does not disturb other connections', () => {
-    const life = new Life(engine, (err) => {
+    const life = new Incarnation(engine, (err) => {
       throw err;
     });
     for (const bytes of [

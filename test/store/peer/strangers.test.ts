@@ -43,7 +43,7 @@ describe('a non-member at the peer port', () => {
     const rig = new PeerRig();
     rig.connect(hello('ask')).receive(frame(FrameType.Ping));
     rig.hub.setPeers([{ id: PEER.memberId, urls: [] }], []);
-    expect(rig.hub.figures()[0]?.receivedBytes).toBe(0);
+    expect(rig.hub.metrics()[0]?.receivedBytes).toBe(0);
   });
 });
 

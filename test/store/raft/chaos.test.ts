@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { check } from '../../support/fc.js';
 import type { Action, Step } from './support/chaos.js';
-import { CALM, Chaos, FAULTS, longRun, REPAIRS } from './support/chaos.js';
+import { BASE_WEIGHTS, Chaos, FAULTS, longRun, REPAIRS } from './support/chaos.js';
 
 /** A run has some kinds of faults and not others: all at once hide one another. */
 const faults = fc.subarray(FAULTS, { minLength: 0 });
@@ -37,7 +37,9 @@ describe('raft under random faults', () => {
         }),
         { minLength: 100, maxLength: 300, size: 'max' },
       );
-    const run = faults.chain((chosen) => fc.record({ ...cluster, steps: steps([...CALM, ...REPAIRS, ...chosen]) }));
+    const run = faults.chain((chosen) =>
+      fc.record({ ...cluster, steps: steps([...BASE_WEIGHTS, ...REPAIRS, ...chosen]) }),
+    );
     check(
       fc.property(run, (r) => {
         const chaos = new Chaos(r.size, r.settings, r.seed, r.slowDisks);

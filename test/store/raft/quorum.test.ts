@@ -14,14 +14,14 @@ function majorities(n: number): number[][] {
 }
 
 /** Naive reference: the highest value that some majority has reached. */
-function dumbValue(values: readonly number[]): number {
+function naiveValue(values: readonly number[]): number {
   let best = 0;
   for (const m of majorities(values.length)) best = Math.max(best, Math.min(...m.map((i) => values[i] as number)));
   return best;
 }
 
 /** Naive reference: won if a majority granted; lost if no majority without a refusal is left. */
-function dumbVote(votes: readonly (boolean | null)[]): VoteResult {
+function naiveVote(votes: readonly (boolean | null)[]): VoteResult {
   const all = majorities(votes.length);
   if (all.some((m) => m.every((i) => votes[i] === true))) return VoteResult.Won;
   if (!all.some((m) => m.every((i) => votes[i] !== false))) return VoteResult.Lost;
@@ -44,7 +44,7 @@ describe("raft's quorum", () => {
       fc.property(fc.array(fc.nat(20), { minLength: 0, maxLength: 9 }), (values) => {
         // A scratch array is longer than what counts in it.
         const scratch = [...values, 99, 99];
-        expect(quorumValue(scratch, values.length)).toBe(dumbValue(values));
+        expect(quorumValue(scratch, values.length)).toBe(naiveValue(values));
       }),
       { runs: 500 },
     );
@@ -55,7 +55,7 @@ describe("raft's quorum", () => {
       fc.property(fc.array(fc.constantFrom(true, false, null), { minLength: 0, maxLength: 9 }), (votes) => {
         const granted = votes.filter((v) => v === true).length;
         const rejected = votes.filter((v) => v === false).length;
-        expect(voteResult(granted, rejected, votes.length)).toBe(dumbVote(votes));
+        expect(voteResult(granted, rejected, votes.length)).toBe(naiveVote(votes));
       }),
       { runs: 500 },
     );

@@ -32,8 +32,8 @@ const deletions: Record<'DeleteRange' | 'Txn' | 'LeaseRevoke', (member: Member) 
   },
   LeaseRevoke: (member) => member.leaseRevoke(LEASE, CTX, answer),
 };
-type Way = keyof typeof deletions;
-const WAYS = Object.keys(deletions) as Way[];
+type Deletion = keyof typeof deletions;
+const WAYS = Object.keys(deletions) as Deletion[];
 
 /** Keys of one lease on three members; every deletion takes more than a turn. */
 function lab(seed: number): DiskLab {
@@ -50,7 +50,7 @@ function lab(seed: number): DiskLab {
 }
 
 /** Deletes all keys, and calls `within` in the middle of it on each member. @returns those on which it was done so far */
-function deleteAll(it: DiskLab, way: Way, within: (node: SimNode, member: Member) => void): string[] {
+function deleteAll(it: DiskLab, way: Deletion, within: (node: SimNode, member: Member) => void): string[] {
   const done: string[] = [];
   for (const node of it.nodes) {
     const member = node.member as Member;

@@ -11,7 +11,7 @@ export interface Row {
 
 export interface Verdict {
   readonly problems: string[];
-  /** Figures that are worse than etcd's, but within the noise or without harm. */
+  /** Metrics that are worse than etcd's, but within the noise or without harm. */
   readonly doubts: string[];
 }
 

@@ -58,8 +58,8 @@ async function runRound(round: number): Promise<Round> {
   await timeUntil(load.nextWrite(), LIMIT_MS);
   load.resetPause();
   await sleep(CALM_MS);
-  const figures = await fault.run(scene);
-  const isStuck = figures.levelMs === Number.POSITIVE_INFINITY;
+  const metrics = await fault.run(scene);
+  const isStuck = metrics.levelMs === Number.POSITIVE_INFINITY;
   const resumedMs = await timeUntil(load.nextWrite(), isStuck ? 3000 : LIMIT_MS);
   await sleep(CALM_MS);
   const leasesLost = await load.leasesLost();
@@ -71,7 +71,7 @@ async function runRound(round: number): Promise<Round> {
     writesLost = Math.max(writesLost, await load.missingAt(member));
   }
   return {
-    ...figures,
+    ...metrics,
     pauseMs: Number.isFinite(resumedMs) ? pauseMs : resumedMs,
     renewals: load.renewals,
     failedRenewals: load.failedRenewals,

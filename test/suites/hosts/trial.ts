@@ -18,7 +18,7 @@ export interface Trial {
   readonly joinMegabytes: number;
 }
 
-/** Figures of one occurrence of a fault. A time is Infinity if the wait for it was given up. */
+/** Metrics of one occurrence of a fault. A time is Infinity if the wait for it was given up. */
 export interface Round {
   pauseMs: number;
   levelMs?: number;

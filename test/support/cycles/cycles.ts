@@ -86,7 +86,7 @@ export async function runCycles(options: CyclesOptions): Promise<CyclesReport> {
     const plan = drawRound(rng);
     const proxied = options.proxied ?? plan.proxied;
     const count = Math.min(perRound, cycles - report.cycles);
-    const life = new Life(
+    const life = new ClusterRun(
       options,
       { ...plan, proxied },
       rng,
@@ -104,7 +104,7 @@ export async function runCycles(options: CyclesOptions): Promise<CyclesReport> {
 }
 
 /** A cluster from its first start to its end. */
-class Life {
+class ClusterRun {
   readonly #options: CyclesOptions;
   readonly #plan: RoundPlan;
   readonly #rng: Rng;
@@ -171,7 +171,7 @@ class Life {
       const isLossy = lossy === 'all' || (lossy === 'half' && (round + epochs) % 2 === 0);
       if (isLossy !== wasLossy) await changeDisk(cluster, nemesis, isLossy);
       wasLossy = isLossy;
-      await introduce(cluster);
+      await registerMemberIds(cluster);
       if (end.state.revision > 1 && this.#rng.below(2) === 0) await compact(cluster, nemesis, end.state.revision);
       const epoch = new Epoch(cluster, end, { clients, seed: this.#rng.u32(), restMs: 25 });
       let checked: EpochReport;
@@ -183,7 +183,7 @@ class Life {
         }
         checked = await epoch.finish(nemesis.restarts);
         nemesis.mustRun();
-        mustBeCalm(cluster);
+        mustHaveCleanLogs(cluster);
       } catch (err) {
         await epoch.abandon();
         throw err;
@@ -225,7 +225,7 @@ async function changeDisk(cluster: Cluster, nemesis: CycleNemesis, lossy: boolea
 }
 
 /** Faults of the network are between members, which are known to it by their ids. */
-async function introduce(cluster: Cluster): Promise<void> {
+async function registerMemberIds(cluster: Cluster): Promise<void> {
   if (!cluster.net) return;
   for (const [name, { memberId }] of await cluster.statuses(2000)) cluster.net.introduce(name, memberId);
 }
@@ -237,7 +237,7 @@ async function compact(cluster: Cluster, nemesis: CycleNemesis, revision: number
 }
 
 /** Checks that no log has a line that no kill may cause. */
-function mustBeCalm(cluster: Cluster): void {
+function mustHaveCleanLogs(cluster: Cluster): void {
   for (const { name, process } of cluster.members) {
     const line = process
       .log()

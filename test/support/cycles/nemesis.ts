@@ -2,7 +2,7 @@ import type { Rng } from '../../../src/base/util/rng.js';
 import { now } from '../chaos/workload.js';
 import type { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
-import type { CyclePlan, NetFault, Whom } from './plan.js';
+import type { CyclePlan, NetFault, TargetRole } from './plan.js';
 
 /** Injects the planned faults into a cluster, and records them. */
 export class CycleNemesis {
@@ -104,7 +104,7 @@ export class CycleNemesis {
     return this.#lastLeader;
   }
 
-  #choose(whom: Whom, leader: string): string {
+  #choose(whom: TargetRole, leader: string): string {
     if (whom === 'leader') return leader;
     const names = whom === 'any' ? this.#cluster.names : this.#cluster.names.filter((name) => name !== leader);
     return names[this.#rng.below(names.length)]!;

@@ -12,20 +12,20 @@ export interface RoundPlan {
 
 /** Network fault that is active while members die. */
 export type NetFault =
-  | { kind: 'isolate'; whom: Whom }
-  | { kind: 'hold'; whom: Whom }
-  | { kind: 'one way'; whom: Whom; out: boolean }
+  | { kind: 'isolate'; whom: TargetRole }
+  | { kind: 'hold'; whom: TargetRole }
+  | { kind: 'one way'; whom: TargetRole; out: boolean }
   | { kind: 'delay'; delayMs: number; jitterMs: number }
   | { kind: 'drop' };
 
 /** A member by its role at that moment. `other` is any of the rest. */
-export type Whom = 'leader' | 'follower' | 'any';
+export type TargetRole = 'leader' | 'follower' | 'any';
 
 /** Plan of a cycle: at least one member dies by SIGKILL and comes back. */
 export interface CyclePlan {
   readonly kill: 'leader' | 'follower' | 'any' | 'two' | 'all';
   /** A member is stopped (SIGSTOP) before the kill and goes on after it. */
-  readonly pause: Whom | null;
+  readonly pause: TargetRole | null;
   readonly net: NetFault | null;
   /** ms between the fault of the network or the pause, and the kill */
   readonly leadMs: number;

@@ -99,7 +99,7 @@ export class History {
         const at = operation.at % whole.length;
         const bytes = operation.flip === 0 ? whole.subarray(0, at) : Buffer.from(whole);
         if (operation.flip !== 0) bytes[at] = bytes[at]! ^ operation.flip;
-        if (operation.rpc === 'KV/Range' && deadly(bytes)) break;
+        if (operation.rpc === 'KV/Range' && crashesEtcd(bytes)) break;
         await this.#both(operation.rpc, rpc, bytes, { ...decodable(rpc, bytes), hex: bytes.toString('hex') });
         break;
       }
@@ -140,7 +140,7 @@ export class History {
     const rpc = method(name);
     const resolved = this.#resolved(req);
     const bytes = encode(rpc.request, resolved);
-    if (name === 'KV/Txn' && ruinous(bytes)) return;
+    if (name === 'KV/Txn' && corruptsEtcd(bytes)) return;
     if (name === 'KV/Compact') await this.#settle();
     await this.#both(name, rpc, bytes, resolved);
   }
@@ -342,7 +342,7 @@ function decodable(rpc: Method, bytes: Buffer): Json {
 }
 
 /** An unknown way of sorting ends a real etcd 3.5. */
-function deadly(bytes: Buffer): boolean {
+function crashesEtcd(bytes: Buffer): boolean {
   try {
     return checkRange({ ...RangeCodec.decode(bytes), key: 'a' }) !== null;
   } catch {
@@ -354,7 +354,7 @@ function deadly(bytes: Buffer): boolean {
  * A transaction that changes a key twice and that etcd's check of duplicates lets pass: a real etcd does not survive the
  * compaction of what it leaves (test/store/mvcc/differential.test.ts has these, last in a history).
  */
-function ruinous(bytes: Buffer): boolean {
+function corruptsEtcd(bytes: Buffer): boolean {
   const req = TxnCodec.decode(bytes);
   settleTxnEnds(req);
   return checkTxn(req, 128) === null && changesTwice(req);

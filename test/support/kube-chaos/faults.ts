@@ -1,7 +1,7 @@
 import { randomFrom } from '../chaos/random.js';
 import type { MemberProcess } from '../member-process.js';
 import { sleep } from '../member-process.js';
-import type { Plant } from './plant.js';
+import type { ChaosCluster } from './chaos-cluster.js';
 
 export interface Fault {
   readonly what: 'killed' | 'paused';
@@ -20,7 +20,7 @@ const DOWN_MS_MAX = 9000;
 /** Ends, stops and starts processes by chance. The seed decides whom and for how long. */
 export class Faults {
   readonly done: Fault[] = [];
-  readonly #plant: Plant;
+  readonly #cluster: ChaosCluster;
   readonly #random: (n: number) => number;
   readonly #pace: number;
   readonly #tell: (line: string) => void;
@@ -28,8 +28,8 @@ export class Faults {
   readonly #open = new Set<Promise<void>>();
 
   /** @param pace by which all times are multiplied */
-  constructor(plant: Plant, seed: number, pace: number, tell: (line: string) => void) {
-    this.#plant = plant;
+  constructor(cluster: ChaosCluster, seed: number, pace: number, tell: (line: string) => void) {
+    this.#cluster = cluster;
     this.#random = randomFrom(seed);
     this.#pace = pace;
     this.#tell = tell;
@@ -37,8 +37,8 @@ export class Faults {
 
   /** Resolves when the time is over and all run again. */
   async run(ms: number): Promise<void> {
-    const members = this.#plant.store.members.map((member) => member.process);
-    const { kubes } = this.#plant;
+    const members = this.#cluster.store.members.map((member) => member.process);
+    const { kubes } = this.#cluster;
     for (const end = Date.now() + ms; Date.now() < end; ) {
       this.#revive();
       const dice = this.#random(100);
@@ -51,12 +51,12 @@ export class Faults {
       await sleep(Math.min(pause, Math.max(0, end - Date.now())));
     }
     await Promise.all(this.#open);
-    await this.#plant.heal();
+    await this.#cluster.heal();
   }
 
   /** Restarts a `keel kube` that exited because the store was unavailable at its start, as a supervisor would. */
   #revive(): void {
-    for (const one of this.#plant.processes) {
+    for (const one of this.#cluster.processes) {
       if (one.running || this.#busy.has(one)) continue;
       this.#tell(`${one.spec.name} had ended by itself: ${one.log().trimEnd().split('\n').at(-1)}`);
       one.start();

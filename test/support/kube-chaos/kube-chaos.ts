@@ -3,19 +3,19 @@ import { join } from 'node:path';
 import { equalJson } from '../../../src/kube/api/json-value.js';
 import { NODES, PODS, SERVICES } from '../../../src/kube/kit/index.js';
 import { sleep } from '../member-process.js';
+import type { ChaosClusterOptions } from './chaos-cluster.js';
+import { ChaosCluster } from './chaos-cluster.js';
 import { doubled } from './doubled.js';
 import { Faults } from './faults.js';
-import { serialOf } from './kept.js';
-import { reignsOf, rivals } from './leaders.js';
-import type { PlantOptions } from './plant.js';
-import { Plant } from './plant.js';
+import { leadershipsOf, overlappingLeaders } from './leaders.js';
 import type { State } from './state.js';
 import { readState } from './state.js';
 import { SteadyClient } from './steady-client.js';
+import { serialOf } from './tracked-object.js';
 import { unsettled } from './unsettled.js';
 import { Workload } from './workload.js';
 
-export interface KubeChaosOptions extends PlantOptions {
+export interface KubeChaosOptions extends ChaosClusterOptions {
   readonly seed: number;
   /** Duration of the faults. */
   readonly chaosMs: number;
@@ -62,10 +62,10 @@ export async function runKubeChaos(options: KubeChaosOptions): Promise<KubeChaos
     timeline.push(text);
     progress(text);
   };
-  const plant = await Plant.start(options);
+  const cluster = await ChaosCluster.start(options);
   const startS = (Date.now() - began) / 1000;
-  tell(`${plant.processes.length} processes run, seed ${seed}`);
-  const servers = plant.clients();
+  tell(`${cluster.processes.length} processes run, seed ${seed}`);
+  const servers = cluster.clients();
   const client = new SteadyClient(servers, 0);
   const violations = new Set<string>();
   let keep = true;
@@ -76,7 +76,7 @@ export async function runKubeChaos(options: KubeChaosOptions): Promise<KubeChaos
     await workload.start();
     const watching = new AbortController();
     const watch = watchDoubled(servers, watching.signal, violations);
-    const faults = new Faults(plant, seed, options.pace ?? 1, tell);
+    const faults = new Faults(cluster, seed, options.pace ?? 1, tell);
     await faults.run(chaosMs);
     tell('all processes run again');
     const healed = Date.now();
@@ -95,15 +95,15 @@ export async function runKubeChaos(options: KubeChaosOptions): Promise<KubeChaos
       left.length === 0 ? `all is as declared after ${healS.toFixed(1)} s` : `not whole after ${healS.toFixed(1)} s`,
     );
     for (const one of left) violations.add(one);
-    if (left.length === 0) for (const one of await restless(client)) violations.add(one);
+    if (left.length === 0) for (const one of await needlessWrites(client)) violations.add(one);
     watching.abort();
     await watch;
-    const reigns = plant.kubes.flatMap(({ spec }) =>
-      reignsOf(spec.name, readFileSync(spec.logFile, 'utf8'), faults.done),
+    const leaderships = cluster.kubes.flatMap(({ spec }) =>
+      leadershipsOf(spec.name, readFileSync(spec.logFile, 'utf8'), faults.done),
     );
-    for (const one of rivals(reigns)) violations.add(one);
+    for (const one of overlappingLeaders(leaderships)) violations.add(one);
     keep = violations.size > 0;
-    if (keep) writeFileSync(join(plant.dir, 'state.json'), JSON.stringify(state, null, 1));
+    if (keep) writeFileSync(join(cluster.dir, 'state.json'), JSON.stringify(state, null, 1));
     return {
       violations: [...violations],
       timeline,
@@ -111,14 +111,14 @@ export async function runKubeChaos(options: KubeChaosOptions): Promise<KubeChaos
       pauses: faults.done.filter(({ what }) => what === 'paused').length,
       steps: workload.steps,
       objects: workload.kept.length,
-      leaders: reigns.length,
+      leaders: leaderships.length,
       startS,
       healS,
-      kept: keep ? plant.dir : null,
+      kept: keep ? cluster.dir : null,
     };
   } finally {
     client.close();
-    await plant.stop({ keep });
+    await cluster.stop({ keep });
   }
 }
 
@@ -127,7 +127,7 @@ async function until(condition: () => Promise<boolean>, ms: number): Promise<voi
 }
 
 /** Objects that are rewritten although nothing has changed, except for heartbeats. */
-async function restless(client: SteadyClient): Promise<string[]> {
+async function needlessWrites(client: SteadyClient): Promise<string[]> {
   const versions = async () => {
     const { nodes: _, ...state } = await readState(client);
     const all = Object.values(state).flat();

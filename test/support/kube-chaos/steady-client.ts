@@ -3,7 +3,7 @@ import { ApiStatusError, HttpApiClient } from '../../../src/kube/kit/index.js';
 import { sleep } from '../member-process.js';
 
 /** The outcome of a write is unknown: its server died, was silent, or could not reach the store. */
-export class UnknownFate extends Error {}
+export class UnknownOutcome extends Error {}
 
 const CALL_MS = 5000;
 const PAUSE_MS = 150;
@@ -28,12 +28,12 @@ export class SteadyClient {
       try {
         return await this.write(gvr, call);
       } catch (err) {
-        if (!(err instanceof UnknownFate) || Date.now() > late) throw err;
+        if (!(err instanceof UnknownOutcome) || Date.now() > late) throw err;
       }
     }
   }
 
-  /** Asks once. @throws ApiStatusError for refusals, UnknownFate */
+  /** Asks once. @throws ApiStatusError for refusals, UnknownOutcome */
   async write<T>(gvr: Gvr, call: (resource: ResourceClient) => Promise<T>): Promise<T> {
     const client = this.#clients[this.#turn % this.#clients.length]!;
     try {
@@ -42,7 +42,7 @@ export class SteadyClient {
       if (err instanceof ApiStatusError && err.code < 500 && err.code !== 429) throw err;
       this.#turn++;
       await sleep(PAUSE_MS);
-      throw new UnknownFate((err as Error).message);
+      throw new UnknownOutcome((err as Error).message);
     }
   }
 }

@@ -14,9 +14,9 @@ import {
 } from '../../../src/kube/kit/index.js';
 import { randomFrom } from '../chaos/random.js';
 import { sleep } from '../member-process.js';
-import { Kept } from './kept.js';
 import { configMap, deployment, job, NAMESPACE, service, statefulSet } from './manifests.js';
-import { SteadyClient, UnknownFate } from './steady-client.js';
+import { SteadyClient, UnknownOutcome } from './steady-client.js';
+import { TrackedObject } from './tracked-object.js';
 
 export interface WorkloadOptions {
   readonly servers: readonly ApiClientOptions[];
@@ -37,7 +37,7 @@ type Random = (n: number) => number;
 /** Clients that create, scale, update, roll back and delete their own objects. */
 export class Workload {
   /** Every object that was ever created. */
-  readonly kept: Kept[] = [];
+  readonly kept: TrackedObject[] = [];
   readonly problems: string[] = [];
   /** Steps that were done. */
   steps = 0;
@@ -59,7 +59,7 @@ export class Workload {
         made = true;
       } catch (err) {
         made = isAlreadyExists(err);
-        if (!made && !(err instanceof UnknownFate)) throw err;
+        if (!made && !(err instanceof UnknownOutcome)) throw err;
       }
     }
     const { deployments, statefulSets, jobs } = this.#options;
@@ -104,8 +104,8 @@ export class Workload {
     );
   }
 
-  async #make(actor: Actor, gvr: Gvr, object: KubeObject): Promise<Kept> {
-    const kept = new Kept(actor.client, gvr, object, (text) => this.problems.push(text));
+  async #make(actor: Actor, gvr: Gvr, object: KubeObject): Promise<TrackedObject> {
+    const kept = new TrackedObject(actor.client, gvr, object, (text) => this.problems.push(text));
     this.kept.push(kept);
     await kept.create(object);
     return kept;
@@ -149,7 +149,7 @@ export class Workload {
   }
 
   /** As `kubectl rollout undo` does it: the template of an older ReplicaSet. */
-  async #rollBack({ client, random }: Actor, set: Kept): Promise<void> {
+  async #rollBack({ client, random }: Actor, set: TrackedObject): Promise<void> {
     if (set.gvr !== DEPLOYMENTS) return;
     const { items } = await client.read(REPLICA_SETS, (all) =>
       all.list(NAMESPACE, { labelSelector: `app=${set.name}` }),
@@ -168,13 +168,13 @@ export class Workload {
     try {
       await client.write(PODS, (all) => all.delete(NAMESPACE, pod.metadata.name ?? ''));
     } catch (err) {
-      if (!isNotFound(err) && !(err instanceof UnknownFate)) throw err;
+      if (!isNotFound(err) && !(err instanceof UnknownOutcome)) throw err;
     }
   }
 
   async #jobs(actor: Actor): Promise<void> {
     const { name, random, pause } = actor;
-    const running: Kept[] = [];
+    const running: TrackedObject[] = [];
     for (let round = 1; await pause(4000); round++) {
       running.push(await this.#make(actor, JOBS, job(`${name}-${round}`, 1 + random(4), 1 + random(3))));
       if (running.length <= JOBS_KEPT) continue;
@@ -185,7 +185,7 @@ export class Workload {
 
   /** Makes many small writes, which are the most likely to reveal a lost one. */
   async #notes(actor: Actor): Promise<void> {
-    const notes: Kept[] = [];
+    const notes: TrackedObject[] = [];
     for (let round = 1; await actor.pause(200); round++) {
       if (notes.length < 20) notes.push(await this.#make(actor, CONFIG_MAPS, configMap(`note-${round}`)));
       else await notes[actor.random(notes.length)]!.change((map) => void (map.data = { round: String(round) }));

@@ -1,7 +1,7 @@
 import type { StoreKind } from '../binaries.js';
 import { MixedCluster } from '../mixed-cluster.js';
 
-export interface AwayReport {
+export interface CatchUpReport {
   readonly away: StoreKind;
   readonly leader: StoreKind;
   /** Seconds from the member's start until it serves. */
@@ -12,11 +12,14 @@ export interface AwayReport {
 }
 
 /** Members of each kind miss `entries` entries, and catch up from a leader of the other kind. */
-export async function runAway(entries: number, progress: (line: string) => void = () => {}): Promise<AwayReport[]> {
+export async function runCatchUp(
+  entries: number,
+  progress: (line: string) => void = () => {},
+): Promise<CatchUpReport[]> {
   const flags = [`--snapshot-count=${Math.max(10, Math.floor(entries / 10))}`];
   if (entries < 10_000) flags.push('--experimental-snapshot-catchup-entries=10');
   const cluster = await MixedCluster.start(['etcd', 'etcd', 'keel'], { flags });
-  const reports: AwayReport[] = [];
+  const reports: CatchUpReport[] = [];
   let keep = true;
   try {
     for (const [name, leader] of [

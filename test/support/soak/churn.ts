@@ -22,8 +22,8 @@ type Request = [path: string, type: string, fields: Record<string, unknown>];
 /** Calls that are sent one after the answer to the other. */
 type Chain = Request[];
 
-const key = (folder: string, n: number) => Buffer.from(`${folder}/${n}`);
-const under = (folder: string) => ({ key: Buffer.from(`${folder}/`), range_end: Buffer.from(`${folder}0`) });
+const key = (prefix: string, n: number) => Buffer.from(`${prefix}/${n}`);
+const under = (prefix: string) => ({ key: Buffer.from(`${prefix}/`), range_end: Buffer.from(`${prefix}0`) });
 const put = (name: Buffer, lease = 0): Request => [PUT, 'PutRequest', { key: name, value: VALUE, lease }];
 
 /**

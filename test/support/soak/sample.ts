@@ -30,12 +30,12 @@ export async function sampleAll(cluster: Cluster, began: number): Promise<Sample
   return seen.map(({ member, statusMs, status }) => ({
     member: member.name,
     at: performance.now() - began,
-    ...processFigures(member),
+    ...processMetrics(member),
     statusMs,
     revision: status.revision,
     lag: furthest - status.raftAppliedIndex,
     dbBytes: status.dbSize,
-    ...diskFigures(member.dataDir),
+    ...diskMetrics(member.dataDir),
   }));
 }
 
@@ -47,7 +47,7 @@ async function look(cluster: Cluster, member: Member) {
 }
 
 /** From /proc: Linux only. */
-function processFigures({ name, process }: Member): Pick<Sample, 'residentBytes' | 'heapBytes' | 'fds' | 'threads'> {
+function processMetrics({ name, process }: Member): Pick<Sample, 'residentBytes' | 'heapBytes' | 'fds' | 'threads'> {
   const { pid } = process;
   if (pid === undefined) throw new Error(`${name} is gone`);
   const status = readFileSync(`/proc/${pid}/status`, 'latin1');
@@ -68,13 +68,13 @@ function lastHeap(log: string): number {
 }
 
 /** Blocks that the files take. A file may go between the listing and the look at it. */
-function diskFigures(folder: string): Pick<Sample, 'storeBytes' | 'logBytes'> {
-  const figures = { storeBytes: 0, logBytes: 0 };
+function diskMetrics(folder: string): Pick<Sample, 'storeBytes' | 'logBytes'> {
+  const metrics = { storeBytes: 0, logBytes: 0 };
   for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
     const blocks = statSync(join(folder, file), { throwIfNoEntry: false })?.blocks ?? 0;
-    figures[file.endsWith('.wal') ? 'logBytes' : 'storeBytes'] += 512 * blocks;
+    metrics[file.endsWith('.wal') ? 'logBytes' : 'storeBytes'] += 512 * blocks;
   }
-  return figures;
+  return metrics;
 }
 
 export interface Trend {

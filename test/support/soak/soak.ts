@@ -89,7 +89,7 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
     report.failed = load.failed;
     report.problems.push(...new Set(load.errors));
     report.seconds = (performance.now() - began) / 1000;
-    // Flat figures prove nothing if the load did not arrive.
+    // Flat metrics prove nothing if the load did not arrive.
     const reached = (load.answered - load.failed) / report.seconds;
     if (reached < 0.9 * rate) report.problems.push(`only ${reached.toFixed(0)} of ${rate} calls a second succeeded`);
     await cluster.converged();

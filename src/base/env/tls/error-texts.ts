@@ -27,7 +27,7 @@ const ALERTS: Readonly<Record<string, string>> = {
 const OPENSSL = /^error:[\dA-F]{8}:[^:]*:[^:]*:(.+)$/;
 
 /** @returns Go's text for a TLS error; the original message if unknown */
-export function wordsOf(err: { readonly code?: string | undefined; readonly message: string }): string {
+export function tlsErrorText(err: { readonly code?: string | undefined; readonly message: string }): string {
   const code = err.code ?? '';
   const known = WORDS[code];
   if (known !== undefined) return known;

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import { createSecureContext } from 'node:tls';
 import { readPem } from '../../util/text-file.js';
-import { wordsOf } from './error-texts.js';
+import { tlsErrorText } from './error-texts.js';
 import { TlsError } from './settings.js';
 
 /** @throws TlsError with Go's text */
@@ -64,7 +64,7 @@ function mustLoad(file: string, options: SecureContextOptions): void {
   try {
     createSecureContext(options);
   } catch (err) {
-    throw wrong(file, wordsOf(err as Error), err);
+    throw wrong(file, tlsErrorText(err as Error), err);
   }
 }
 
@@ -82,7 +82,7 @@ export function readAuthorities(path: string): { ca?: Buffer } {
     try {
       void new X509Certificate(certificate);
     } catch (err) {
-      throw wrong(path, wordsOf(err as Error), err);
+      throw wrong(path, tlsErrorText(err as Error), err);
     }
   }
   return { ca };

@@ -1,6 +1,6 @@
 export { tlsVersions } from './cipher-suites.js';
 export { PEER_PROTOCOLS, TlsDialer } from './dialer.js';
-export { wordsOf } from './error-texts.js';
+export { tlsErrorText } from './error-texts.js';
 export { selfSigned } from './self-signed.js';
 export { TlsServer } from './server.js';
 export { TlsError, type TlsSettings, type TlsVersions, tlsDefaults } from './settings.js';

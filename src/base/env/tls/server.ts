@@ -9,7 +9,7 @@ import { canonicalHost, remoteOf } from '../../util/addresses.js';
 import type { Logger } from '../../util/log.js';
 import { Names } from '../../util/name-lookup.js';
 import { checkAllowed, checkOrigin } from './check.js';
-import { wordsOf } from './error-texts.js';
+import { tlsErrorText } from './error-texts.js';
 import { readAuthorities, readPair } from './files.js';
 import { RevokedList } from './revoked-list.js';
 import type { TlsSettings } from './settings.js';
@@ -83,7 +83,7 @@ export class TlsServer {
     const timer = setTimeout(refuse, HANDSHAKE_MS, 'i/o timeout');
     // A client that disconnects, such as a port probe, was not refused.
     const failed = (err: NodeJS.ErrnoException): void =>
-      err.code === 'ECONNRESET' ? void socket.destroy() : refuse(wordsOf(err));
+      err.code === 'ECONNRESET' ? void socket.destroy() : refuse(tlsErrorText(err));
     // Without a tls.Server, Node reports errors of TLS itself by the second event alone.
     socket.on('error', failed).on('_tlsError', failed);
     socket.once('close', () => {

@@ -21,7 +21,7 @@ export function toJson(codec: AnyCodec, message: unknown): string {
 /** Writes a field; undefined: it is left out. */
 function written(f: JsonField, from: Loose): string | undefined {
   if (f.oneof !== null) {
-    // A member of a oneof is written whenever it is set, even if zero.
+    // A field of a oneof is written whenever it is set, even if zero.
     return from[f.oneof.tag] === f.number ? one(f, from[f.oneof.value ?? f.name]) : undefined;
   }
   const value = from[f.name];

@@ -17,60 +17,60 @@ export function memberMetrics(metrics: Metrics, member: MemberApi): void {
 
 /** Metrics that etcd does not have. */
 function keelMetrics(metrics: Metrics, member: MemberApi): void {
-  const figures = () => member.figures();
+  const current = () => member.metrics();
   metrics.gauge(
     'keel_backend_overlay_bytes',
     'What has been applied and is not in the store yet.',
-    () => figures().overlayBytes,
+    () => current().overlayBytes,
   );
-  metrics.gauge('keel_backend_rows', 'Rows of the backend, of all buckets.', () => figures().rows);
-  metrics.histograms('keel_wal_batch_entries', 'Entries of one write to the log.', () => [[ONE, figures().walBatches]]);
-  metrics.histograms('keel_apply_batch_entries', 'Entries applied in one turn.', () => [[ONE, figures().applyBatches]]);
+  metrics.gauge('keel_backend_rows', 'Rows of the backend, of all buckets.', () => current().rows);
+  metrics.histograms('keel_wal_batch_entries', 'Entries of one write to the log.', () => [[ONE, current().walBatches]]);
+  metrics.histograms('keel_apply_batch_entries', 'Entries applied in one turn.', () => [[ONE, current().applyBatches]]);
   metrics.histograms(
     'keel_apply_turn_duration_seconds',
     'How long the turns that applied something took for it.',
-    () => [[ONE, figures().applyTimes]],
+    () => [[ONE, current().applyTimes]],
   );
 }
 
 function leaseMetrics(metrics: Metrics, member: MemberApi): void {
-  const figures = () => member.figures();
+  const current = () => member.metrics();
   metrics.counter(
     'etcd_debugging_lease_granted_total',
     'The total number of granted leases.',
-    () => figures().leasesGranted,
+    () => current().leasesGranted,
   );
   metrics.counter(
     'etcd_debugging_lease_revoked_total',
     'The total number of revoked leases.',
-    () => figures().leasesRevoked,
+    () => current().leasesRevoked,
   );
   metrics.counter(
     'etcd_debugging_lease_renewed_total',
     'The number of renewed leases seen by the leader.',
-    () => figures().leasesRenewed,
+    () => current().leasesRenewed,
   );
   metrics.counter(
     'etcd_debugging_server_lease_expired_total',
     'The total number of expired leases.',
-    () => figures().leasesExpired,
+    () => current().leasesExpired,
   );
   metrics.histograms('etcd_debugging_lease_ttl_total', 'Bucketed histogram of lease TTLs.', () => [
-    [ONE, figures().leaseTtls],
+    [ONE, current().leaseTtls],
   ]);
-  metrics.gauge('keel_leases', 'Leases that there are.', () => figures().leases);
-  metrics.gauge('etcd_debugging_auth_revision', 'The current revision of auth store.', () => figures().authRevision);
+  metrics.gauge('keel_leases', 'Leases that there are.', () => current().leases);
+  metrics.gauge('etcd_debugging_auth_revision', 'The current revision of auth store.', () => current().authRevision);
 }
 
 function serverMetrics(metrics: Metrics, member: MemberApi): void {
-  const figures = () => member.figures();
+  const current = () => member.metrics();
   const yes = (value: boolean): number => (value ? 1 : 0);
   const { etcd, keel } = member.clientVersion;
   metrics.gauge('etcd_server_has_leader', 'Whether or not a leader exists. 1 is existence, 0 is not.', () =>
     yes(member.hasLeader),
   );
   metrics.gauge('etcd_server_is_leader', 'Whether or not this member is a leader. 1 if is, 0 otherwise.', () =>
-    yes(figures().isLeader),
+    yes(current().isLeader),
   );
   metrics.gauge('etcd_server_is_learner', 'Whether or not this member is a learner. 1 if is, 0 otherwise.', () =>
     yes(member.isLearner),
@@ -78,57 +78,57 @@ function serverMetrics(metrics: Metrics, member: MemberApi): void {
   metrics.counter(
     'etcd_server_leader_changes_seen_total',
     'The number of leader changes seen.',
-    () => figures().leaderChanges,
+    () => current().leaderChanges,
   );
   metrics.gauge(
     'etcd_server_proposals_committed_total',
     'The total number of consensus proposals committed.',
-    () => figures().committedIndex,
+    () => current().committedIndex,
   );
   metrics.gauge(
     'etcd_server_proposals_applied_total',
     'The total number of consensus proposals applied.',
-    () => figures().appliedIndex,
+    () => current().appliedIndex,
   );
   metrics.gauge(
     'etcd_server_proposals_pending',
     'The current number of pending proposals to commit.',
-    () => figures().proposalsPending,
+    () => current().proposalsPending,
   );
   metrics.counter(
     'etcd_server_proposals_failed_total',
     'The total number of failed proposals seen.',
-    () => figures().proposalsFailed,
+    () => current().proposalsFailed,
   );
   metrics.counter(
     'etcd_server_slow_read_indexes_total',
     'The total number of pending read indexes not in sync with leader or timed out read index requests.',
-    () => figures().readIndexesSlow,
+    () => current().readIndexesSlow,
   );
   metrics.counter(
     'etcd_server_read_indexes_failed_total',
     'The total number of failed read indexes seen.',
-    () => figures().readIndexesFailed,
+    () => current().readIndexesFailed,
   );
   metrics.counter(
     'etcd_server_slow_apply_total',
     'The total number of slow apply requests (likely overloaded from slow disk).',
-    () => figures().appliesSlow,
+    () => current().appliesSlow,
   );
   metrics.counter(
     'etcd_server_learner_promote_successes',
     'The total number of successful learner promotions while this member is leader.',
-    () => figures().learnersPromoted,
+    () => current().learnersPromoted,
   );
   metrics.counter(
     'etcd_server_heartbeat_send_failures_total',
     'The total number of leader heartbeat send failures (likely overloaded from slow disk).',
-    () => figures().heartbeatsLate,
+    () => current().heartbeatsLate,
   );
   metrics.gauge(
     'etcd_server_snapshot_apply_in_progress_total',
     '1 if the server is applying the incoming snapshot. 0 if none.',
-    () => yes(figures().snapshotInstalling),
+    () => yes(current().snapshotInstalling),
   );
   metrics.gauges(
     'etcd_debugging_server_alarms',
@@ -163,7 +163,7 @@ function serverMetrics(metrics: Metrics, member: MemberApi): void {
 }
 
 function storeMetrics(metrics: Metrics, member: MemberApi): void {
-  const figures = () => member.figures();
+  const current = () => member.metrics();
   const histogram = (name: string, help: string, of: () => Histogram) =>
     metrics.histograms(name, help, () => [[ONE, of()]]);
   metrics.gauge(
@@ -174,26 +174,26 @@ function storeMetrics(metrics: Metrics, member: MemberApi): void {
   histogram(
     'etcd_disk_wal_fsync_duration_seconds',
     'The latency distributions of fsync called by WAL.',
-    () => figures().walSync,
+    () => current().walSync,
   );
   histogram(
     'etcd_disk_backend_commit_duration_seconds',
     'The latency distributions of commit called by backend.',
-    () => figures().backendCommit,
+    () => current().backendCommit,
   );
-  metrics.gauge('etcd_disk_wal_write_bytes_total', 'Total number of bytes written in WAL.', () => figures().walBytes);
+  metrics.gauge('etcd_disk_wal_write_bytes_total', 'Total number of bytes written in WAL.', () => current().walBytes);
   metrics.gauge('etcd_debugging_mvcc_current_revision', 'The current revision of store.', () => member.revision);
   metrics.gauge(
     'etcd_debugging_mvcc_compact_revision',
     'The revision of the last compaction in store.',
-    () => figures().compactRevision,
+    () => current().compactRevision,
   );
   metrics.counter(
     'etcd_debugging_mvcc_db_compaction_keys_total',
     'Total number of db keys compacted.',
-    () => figures().compactedRows,
+    () => current().compactedRows,
   );
-  const traffic = () => figures().traffic;
+  const traffic = () => current().traffic;
   // Older dashboards use the names of etcd 3.3.
   for (const family of ['etcd_mvcc', 'etcd_debugging_mvcc']) {
     metrics.counter(`${family}_put_total`, 'Total number of puts seen by this member.', () => traffic().puts);
@@ -214,27 +214,27 @@ function storeMetrics(metrics: Metrics, member: MemberApi): void {
   metrics.counter(
     'etcd_debugging_mvcc_events_total',
     'Total number of events sent by this member.',
-    () => figures().eventsSent,
+    () => current().eventsSent,
   );
   metrics.gauge(
     'etcd_debugging_mvcc_slow_watcher_total',
     'Total number of unsynced slow watchers.',
-    () => figures().watchersSlow,
+    () => current().watchersSlow,
   );
-  metrics.gauge('etcd_debugging_mvcc_keys_total', 'Total number of keys.', () => figures().keys);
+  metrics.gauge('etcd_debugging_mvcc_keys_total', 'Total number of keys.', () => current().keys);
   metrics.gauge(
     'etcd_debugging_mvcc_watch_stream_total',
     'Total number of watch streams.',
-    () => figures().watchStreams,
+    () => current().watchStreams,
   );
-  metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Total number of watchers.', () => figures().watchers);
+  metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Total number of watchers.', () => current().watchers);
 }
 
 function peerMetrics(metrics: Metrics, member: MemberApi): void {
-  type Peer = ReturnType<MemberApi['figures']>['peers'][number];
+  type Peer = ReturnType<MemberApi['metrics']>['peers'][number];
   const local = hex(member.memberId);
   const each = (labels: (id: string) => Labels, value: (peer: Peer) => number): (() => Sample[]) => {
-    return () => member.figures().peers.map((peer) => ({ labels: labels(hex(peer.id)), value: value(peer) }));
+    return () => member.metrics().peers.map((peer) => ({ labels: labels(hex(peer.id)), value: value(peer) }));
   };
   const to = (id: string): Labels => ({ To: id });
   const both = (id: string): Labels => ({ Local: local, Remote: id });
@@ -272,6 +272,6 @@ function peerMetrics(metrics: Metrics, member: MemberApi): void {
     each(both, () => 1),
   );
   metrics.histograms('etcd_network_peer_round_trip_time_seconds', 'Round-Trip-Time histogram between peers.', () =>
-    member.figures().peers.map((peer) => [to(hex(peer.id)), peer.roundTrips] as const),
+    member.metrics().peers.map((peer) => [to(hex(peer.id)), peer.roundTrips] as const),
   );
 }

@@ -1,11 +1,11 @@
 import type { Rpc } from '../../../base/wire/index.js';
-import type { Route, Tally } from '../../rpc/index.js';
+import type { CallMetrics, Route } from '../../rpc/index.js';
 import type { Labels, Metrics, Sample } from './pulled.js';
 
 /** Source of the call counters: the router. */
 export interface RpcCounts {
   readonly routes: Iterable<Route>;
-  tally(route: Route): Tally;
+  callMetrics(route: Route): CallMetrics;
   readonly clientVersions: Readonly<Record<'unary' | 'stream', Iterable<readonly [string, number]>>>;
   /** Number of closed connections by reason. */
   readonly cutOffs: Iterable<readonly [string, number]>;
@@ -34,54 +34,57 @@ const CODES = [
 
 /** Calls by service and method, with the names of gRPC's Prometheus library. Every method is listed from the start. */
 export function rpcMetrics(metrics: Metrics, counts: RpcCounts, extensive: boolean): void {
-  const tallies = [...counts.routes]
+  const metricsByRoute = [...counts.routes]
     .filter((route) => route.kind !== 'missing')
-    .map((route) => ({ tally: counts.tally(route), labels: labelsOf(route.rpc) }));
-  const each = (value: (tally: Tally) => number): (() => Sample[]) => {
-    return () => tallies.map(({ tally, labels }) => ({ labels, value: value(tally) }));
+    .map((route) => ({ callMetrics: counts.callMetrics(route), labels: labelsOf(route.rpc) }));
+  const each = (value: (callMetrics: CallMetrics) => number): (() => Sample[]) => {
+    return () => metricsByRoute.map(({ callMetrics, labels }) => ({ labels, value: value(callMetrics) }));
   };
-  const sum = (value: (tally: Tally) => number): (() => number) => {
-    return () => tallies.reduce((total, { tally }) => total + value(tally), 0);
+  const sum = (value: (callMetrics: CallMetrics) => number): (() => number) => {
+    return () => metricsByRoute.reduce((total, { callMetrics }) => total + value(callMetrics), 0);
   };
   metrics.counters(
     'grpc_server_started_total',
     'Total number of RPCs started on the server.',
-    each((tally) => tally.started),
+    each((callMetrics) => callMetrics.started),
   );
   metrics.counters(
     'grpc_server_msg_received_total',
     'Total number of RPC stream messages received on the server.',
-    each((tally) => tally.received),
+    each((callMetrics) => callMetrics.received),
   );
   metrics.counters(
     'grpc_server_msg_sent_total',
     'Total number of gRPC stream messages sent by the server.',
-    each((tally) => tally.sent),
+    each((callMetrics) => callMetrics.sent),
   );
   metrics.counters(
     'grpc_server_handled_total',
     'Total number of RPCs completed on the server, regardless of success or failure.',
     () =>
-      tallies.flatMap(({ tally, labels }) =>
-        CODES.map((code, i) => ({ labels: { grpc_code: code, ...labels }, value: tally.handled[i] ?? 0 })),
+      metricsByRoute.flatMap(({ callMetrics, labels }) =>
+        CODES.map((code, i) => ({ labels: { grpc_code: code, ...labels }, value: callMetrics.handled[i] ?? 0 })),
       ),
   );
   if (extensive) {
     metrics.histograms(
       'grpc_server_handling_seconds',
       'Histogram of response latency (seconds) of gRPC that had been application-level handled by the server.',
-      () => tallies.flatMap(({ tally, labels }) => (tally.times === null ? [] : [[labels, tally.times] as const])),
+      () =>
+        metricsByRoute.flatMap(({ callMetrics, labels }) =>
+          callMetrics.times === null ? [] : [[labels, callMetrics.times] as const],
+        ),
     );
   }
   metrics.counter(
     'etcd_network_client_grpc_received_bytes_total',
     'The total number of bytes received from grpc clients.',
-    sum((tally) => tally.receivedBytes),
+    sum((callMetrics) => callMetrics.receivedBytes),
   );
   metrics.counter(
     'etcd_network_client_grpc_sent_bytes_total',
     'The total number of bytes sent to grpc clients.',
-    sum((tally) => tally.sentBytes),
+    sum((callMetrics) => callMetrics.sentBytes),
   );
   metrics.counters(
     'etcd_server_client_requests_total',

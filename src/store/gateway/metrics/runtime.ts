@@ -48,7 +48,7 @@ interface GcEntry {
 /** Metrics of the event loop, garbage collector and heap. They have names of their own, since etcd's are Go's. */
 export function runtimeMetrics(metrics: Metrics, member: MemberApi): void {
   metrics.gauges('keel_eventloop_lag_seconds', 'How much later than planned the event loop came round.', () => {
-    const { lateness, latenessMax } = member.figures();
+    const { lateness, latenessMax } = member.metrics();
     const late = (part: number): Sample => ({
       labels: { quantile: String(part) },
       value: Math.min(lateness.quantile(part), latenessMax),

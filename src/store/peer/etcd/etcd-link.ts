@@ -7,7 +7,7 @@ import { MessageKind } from '../../raft/index.js';
 import { addressesOf } from '../address.js';
 import type { PeerAddress, PeerIdentity, PeerReply } from '../api.js';
 import type { LinkTimes } from '../link.js';
-import type { LinkEvents, LinkFigures, PeerLink } from '../peer-link.js';
+import type { LinkEvents, LinkMetrics, PeerLink } from '../peer-link.js';
 import { GONE, logFailure } from '../peer-link.js';
 import { peerError } from '../pending-requests.js';
 import { askEtcd } from './ask-etcd.js';
@@ -34,7 +34,7 @@ export interface EtcdLinkParts {
   readonly log: Logger;
   readonly identity: PeerIdentity;
   readonly codec: RaftCodec;
-  readonly figures: LinkFigures;
+  readonly metrics: LinkMetrics;
   readonly times: Pick<LinkTimes, 'silenceMs' | 'pendingBytesMax'>;
   readonly onReceived: (received: Received) => void;
 }
@@ -45,7 +45,7 @@ export interface EtcdLinkParts {
  */
 export class EtcdLink implements PeerLink {
   readonly id: bigint;
-  readonly figures: LinkFigures;
+  readonly metrics: LinkMetrics;
   /** The peer is a Keel behind a proxy that speaks HTTP. Known together with its version. */
   isKeel = false;
   readonly #parts: EtcdLinkParts;
@@ -69,11 +69,11 @@ export class EtcdLink implements PeerLink {
   constructor(peer: PeerAddress, parts: EtcdLinkParts, events: LinkEvents) {
     this.id = peer.id;
     this.#urls = peer.urls;
-    this.figures = parts.figures;
+    this.metrics = parts.metrics;
     this.#parts = parts;
     this.#events = events;
     this.#headers = identityHeaders(parts.identity);
-    this.#client = new HttpClient(parts.env, () => this.addresses, parts.figures.traffic);
+    this.#client = new HttpClient(parts.env, () => this.addresses, parts.metrics.traffic);
     for (const type of TYPES) this.#dial(type);
   }
 
@@ -106,10 +106,10 @@ export class EtcdLink implements PeerLink {
     const { addresses } = this;
     if (this.#closed) return;
     if (addresses.length === 0) return this.#retry(type);
-    const { env, identity, codec, figures, onReceived } = this.#parts;
+    const { env, identity, codec, metrics, onReceived } = this.#parts;
     const { silenceMs } = this.#parts.times;
     const framesRefused = this.#framesRefused;
-    const peer = { id: this.id, identity, type, codec, traffic: figures.traffic, silenceMs, framesRefused };
+    const peer = { id: this.id, identity, type, codec, traffic: metrics.traffic, silenceMs, framesRefused };
     const stream = new StreamIn(env, addresses, peer, {
       onOpen: (version, isKeel) => {
         this.isKeel = isKeel;
@@ -128,7 +128,7 @@ export class EtcdLink implements PeerLink {
   }
 
   #up(): void {
-    this.figures.loggedError = null;
+    this.metrics.loggedError = null;
     this.#activeSince = this.#parts.env.clock.now();
     this.#parts.log.info('established a connection to a remote peer', {
       'remote-peer-id': hex(this.id),
@@ -146,7 +146,7 @@ export class EtcdLink implements PeerLink {
       const start = clock.now();
       const request = { method: 'GET', path: '/raft/probing', headers: this.#headers, body: null } as const;
       this.#client.call(request, PROBE_MS, (err) => {
-        if (err === null) this.figures.roundTrips.observe((clock.now() - start) / 1000);
+        if (err === null) this.metrics.roundTrips.observe((clock.now() - start) / 1000);
         if (!this.#closed) this.#probe();
       });
     });
@@ -160,7 +160,7 @@ export class EtcdLink implements PeerLink {
     this.#nextUrl++;
     const wasUp = this.#activeSince >= 0;
     this.#activeSince = -1;
-    if (wasUp) this.figures.disconnects++;
+    if (wasUp) this.metrics.disconnects++;
     else this.#framesRefused = false;
     logFailure(this.#parts.log, this, wasUp, message);
     // The member may have been replaced by one that speaks frames.
@@ -172,7 +172,7 @@ export class EtcdLink implements PeerLink {
   /** Takes a stream that the peer has dialed; the owner has accepted it. */
   attach(type: StreamType, conn: Conn): void {
     this.#out.get(type)?.close();
-    const stream = new StreamOut(this.#parts.env, conn, type, this.#parts.codec, this.figures.traffic);
+    const stream = new StreamOut(this.#parts.env, conn, type, this.#parts.codec, this.metrics.traffic);
     this.#out.set(type, stream);
     conn.onClose = () => {
       stream.close();
@@ -184,7 +184,7 @@ export class EtcdLink implements PeerLink {
     const stream = (message.kind === MessageKind.App ? this.#out.get('msgapp') : undefined) ?? this.#out.get('message');
     if (stream !== undefined && stream.pendingBytes <= this.#parts.times.pendingBytesMax) return stream.send(message);
     const bytes = stream === undefined ? this.#parts.codec.encode(message) : null;
-    if (bytes === null || !this.#post(bytes)) this.figures.sentFailures++;
+    if (bytes === null || !this.#post(bytes)) this.metrics.sentFailures++;
   }
 
   /** @returns false if the message is dropped */
@@ -192,7 +192,7 @@ export class EtcdLink implements PeerLink {
     if ((this.#activeSince < 0 && !this.#isStranger) || this.#client.openCalls >= POSTS_MAX) return false;
     const headers = { ...this.#headers, 'Content-Type': 'application/protobuf' };
     this.#client.call({ method: 'POST', path: '/raft', headers, body }, POST_TIMEOUT_MS, (err, answer) => {
-      if (err !== null) this.figures.sentFailures++;
+      if (err !== null) this.metrics.sentFailures++;
       else if (answer?.status === 403) this.#events.onRemoved(this.id);
     });
     return true;

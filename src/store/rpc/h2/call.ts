@@ -1,7 +1,7 @@
 import type { StreamCall as H2StreamCall, UnaryCall as H2UnaryCall, StreamListener } from '../../../base/h2/index.js';
-import type { Outline, PartListener, PartSink } from '../call.js';
+import type { PartListener, PartSink, ResponseOutline } from '../call.js';
 import { StreamCall, UnaryCall } from '../call.js';
-import type { Tally } from '../call-metrics.js';
+import type { CallMetrics } from '../call-metrics.js';
 import type { Status } from '../errors.js';
 import { Code } from '../errors.js';
 
@@ -9,13 +9,13 @@ export class H2Unary extends UnaryCall {
   readonly request: Buffer;
   readonly deadline: number;
   readonly #call: H2UnaryCall;
-  readonly #tally: Tally;
+  readonly #callMetrics: CallMetrics;
   readonly #startedAt: number;
 
-  constructor(call: H2UnaryCall, tally: Tally) {
+  constructor(call: H2UnaryCall, callMetrics: CallMetrics) {
     super();
-    this.#tally = tally;
-    this.#startedAt = tally.start();
+    this.#callMetrics = callMetrics;
+    this.#startedAt = callMetrics.start();
     this.request = call.request;
     this.deadline = call.deadline;
     this.#call = call;
@@ -44,14 +44,14 @@ export class H2Unary extends UnaryCall {
   }
 
   reply(response: Buffer): void {
-    this.#tally.give(response.length);
-    this.#tally.endUnary(Code.OK, this.#startedAt, this, response.length);
+    this.#callMetrics.give(response.length);
+    this.#callMetrics.endUnary(Code.OK, this.#startedAt, this, response.length);
     this.#call.reply(response);
   }
 
-  override replyInParts({ frames }: Outline, bytes: number, listener: PartListener): PartSink {
-    this.#tally.give(bytes);
-    this.#tally.endUnary(Code.OK, this.#startedAt, this, bytes);
+  override replyInParts({ frames }: ResponseOutline, bytes: number, listener: PartListener): PartSink {
+    this.#callMetrics.give(bytes);
+    this.#callMetrics.endUnary(Code.OK, this.#startedAt, this, bytes);
     const reply = this.#call.replyInParts(bytes, listener);
     return {
       get sentBytes() {
@@ -68,7 +68,7 @@ export class H2Unary extends UnaryCall {
   }
 
   refuse(status: Status): void {
-    this.#tally.endUnary(status.code, this.#startedAt, this, 0);
+    this.#callMetrics.endUnary(status.code, this.#startedAt, this, 0);
     this.#call.refuse(status);
   }
 }
@@ -77,14 +77,14 @@ export class H2Unary extends UnaryCall {
 export class H2Stream extends StreamCall implements StreamListener {
   readonly deadline: number;
   readonly #call: H2StreamCall;
-  readonly #tally: Tally;
+  readonly #callMetrics: CallMetrics;
   readonly #startedAt: number;
   #ended = false;
 
-  constructor(call: H2StreamCall, tally: Tally) {
+  constructor(call: H2StreamCall, callMetrics: CallMetrics) {
     super();
-    this.#tally = tally;
-    this.#startedAt = tally.start();
+    this.#callMetrics = callMetrics;
+    this.#startedAt = callMetrics.start();
     this.deadline = call.deadline;
     this.#call = call;
   }
@@ -107,19 +107,19 @@ export class H2Stream extends StreamCall implements StreamListener {
   }
 
   send(message: Buffer): boolean {
-    this.#tally.give(message.length);
+    this.#callMetrics.give(message.length);
     return this.#call.send(message);
   }
 
   end(status: Status): void {
-    if (!this.#ended) this.#tally.end(status.code, this.#startedAt);
+    if (!this.#ended) this.#callMetrics.end(status.code, this.#startedAt);
     this.#ended = true;
     this.#call.end(status);
   }
 
   onMessage(message: Buffer): void {
     if (this.#ended) return;
-    this.#tally.take(message);
+    this.#callMetrics.take(message);
     this.handlers.onMessage(message);
   }
 
@@ -133,7 +133,7 @@ export class H2Stream extends StreamCall implements StreamListener {
 
   onClose(): void {
     // Ended by the client or by its deadline.
-    if (!this.#ended) this.#tally.end(Code.CANCELLED, this.#startedAt);
+    if (!this.#ended) this.#callMetrics.end(Code.CANCELLED, this.#startedAt);
     this.#ended = true;
     this.over();
   }

@@ -4,7 +4,7 @@ import { NodeSocket, H2Server as Server } from '../../../base/h2/index.js';
 import type { Clock, Timers } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
 import { nullLogger } from '../../../base/util/log.js';
-import type { Tally } from '../call-metrics.js';
+import type { CallMetrics } from '../call-metrics.js';
 import type { GrpcServerOptions } from '../options.js';
 import { GRPC_DEFAULTS } from '../options.js';
 import type { StreamRoute, UnaryRoute } from '../route.js';
@@ -92,17 +92,17 @@ class UnaryHandler {
   readonly kind = 'unary';
   readonly #router: Router;
   readonly #route: UnaryRoute;
-  readonly #tally: Tally;
+  readonly #callMetrics: CallMetrics;
 
   constructor(router: Router, route: UnaryRoute) {
-    this.#tally = router.tally(route);
+    this.#callMetrics = router.callMetrics(route);
     this.#router = router;
     this.#route = route;
   }
 
   onCall(call: ConstructorParameters<typeof H2Unary>[0]): void {
-    this.#tally.take(call.request);
-    this.#router.unary(this.#route, new H2Unary(call, this.#tally));
+    this.#callMetrics.take(call.request);
+    this.#router.unary(this.#route, new H2Unary(call, this.#callMetrics));
   }
 }
 
@@ -110,16 +110,16 @@ class StreamHandler {
   readonly kind = 'stream';
   readonly #router: Router;
   readonly #route: StreamRoute;
-  readonly #tally: Tally;
+  readonly #callMetrics: CallMetrics;
 
   constructor(router: Router, route: StreamRoute) {
-    this.#tally = router.tally(route);
+    this.#callMetrics = router.callMetrics(route);
     this.#router = router;
     this.#route = route;
   }
 
   onOpen(call: ConstructorParameters<typeof H2Stream>[0]): H2Stream {
-    const stream = new H2Stream(call, this.#tally);
+    const stream = new H2Stream(call, this.#callMetrics);
     this.#router.stream(this.#route, stream);
     return stream;
   }

@@ -83,7 +83,7 @@ export function joinExisting(
           );
           return askFailed();
         }
-        // Stricter than etcd: this member has run before and its votes are lost (refuseReborn).
+        // Stricter than etcd: this member has run before and its votes are lost (refuseWipedMember).
         if (own.clientUrls.length > 0) {
           return finish(new ConfigError(`member ${own.id} has already been bootstrapped`), null);
         }
@@ -103,7 +103,12 @@ const REBORN_TIMEOUT_MS = 500;
  * Refuses, as etcd does, to start a member with an empty folder if its peers have seen it running. It has lost its votes and
  * the entries that it acknowledged, and could vote twice in a term.
  */
-export function refuseReborn(env: Env, config: MemberConfig, memberId: bigint, cb: (err: Error | null) => void): void {
+export function refuseWipedMember(
+  env: Env,
+  config: MemberConfig,
+  memberId: bigint,
+  cb: (err: Error | null) => void,
+): void {
   const urls = urlsOfOthers(config);
   let left = urls.length;
   const timeoutMs = Math.max(REBORN_TIMEOUT_MS, config.electionMs / 2);

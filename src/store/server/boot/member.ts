@@ -39,7 +39,7 @@ import type { RequestIds } from '../ids.js';
 import { openClientSnapshot } from '../maintenance/client-snapshot.js';
 import { answerHash, answerHashKv } from '../maintenance/hashes.js';
 import { memberStatus } from '../maintenance/status.js';
-import type { MemberFigures } from '../metrics.js';
+import type { MemberMetrics } from '../metrics.js';
 import type { Leadership } from '../replication/leadership.js';
 import type { MemberEvents, MemberParts } from '../replication/parts.js';
 import type { SnapshotInstaller } from '../replication/snapshots/snapshot-install.js';
@@ -59,8 +59,8 @@ import { DowngradeAction, downgradeRefusal, isDowngrading, shortVersion } from '
 import { memberFromWire } from '../state/member-record.js';
 import type { Quota } from '../state/quota.js';
 import type { Lifecycle } from './lifecycle.js';
-import type { Counting } from './read-metrics.js';
-import { memberFigures } from './read-metrics.js';
+import type { CounterSources } from './read-metrics.js';
+import { readMemberMetrics } from './read-metrics.js';
 
 /** Objects that the calls of a member use, made in assemble.ts. */
 export interface MemberServices {
@@ -76,7 +76,7 @@ export interface MemberServices {
   readonly changes: Reconfiguration;
   readonly quota: Quota;
   readonly lifecycle: Lifecycle;
-  readonly counting: Counting;
+  readonly counting: CounterSources;
 }
 
 /** Parts that the simulator watches. Read only. */
@@ -318,8 +318,13 @@ export class Member implements MemberApi, MemberEvents {
     return memberStatus(this.inside.raft, this.inside.backend, this.inside.alarms, this.#services.quota.limit);
   }
 
-  figures(): MemberFigures {
-    return memberFigures(this.inside, this.#services.counting);
+  metrics(): MemberMetrics {
+    return readMemberMetrics(this.inside, this.#services.counting);
+  }
+
+  /** @deprecated Former name of `metrics`. */
+  figures(): MemberMetrics {
+    return this.metrics();
   }
 
   alarm(req: AlarmArgs, ctx: CallContext, done: Completion<AlarmMember[]>): void {

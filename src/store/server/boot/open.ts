@@ -27,11 +27,11 @@ import { loadTables } from '../state/tables.js';
 import { makeMember } from './assemble.js';
 import { asListed, bootstrapNew } from './bootstrap.js';
 import { forceNewCluster } from './force-new-cluster.js';
-import { joinExisting, refuseReborn } from './join.js';
+import { joinExisting, refuseWipedMember } from './join.js';
 import type { Member } from './member.js';
 import { makeMemberFolder, refuseForeignFolder } from './member-folder.js';
 import type { Attempt } from './repair.js';
-import { mayReplaceLog, openRepairing, othersIn } from './repair.js';
+import { hasOtherVoters, mayReplaceLog, openRepairing } from './repair.js';
 
 type OpenCallback = (err: Error | null, member: Member | null) => void;
 
@@ -67,7 +67,7 @@ function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, attem
   openBackend(env, `${config.dataDir}/member/keel`, options, (err, backend) => {
     if (err !== null || backend === null) return cb(err, null);
     const fail = (error: Error): void => backend.close(() => cb(error, null));
-    attempt.others = othersIn(backend.confState, backend.owner?.memberId);
+    attempt.others = hasOtherVoters(backend.confState, backend.owner?.memberId);
     const open = (known: MemberConfig): void => {
       try {
         openLog(env, known, attempt, backend, (logError, opened) => {
@@ -115,7 +115,7 @@ function openLog(
   }
   if (config.initialClusterState === 'new') {
     const { memberId, clusterId } = bootstrapNew(config);
-    return refuseReborn(env, config, memberId, (reborn) => {
+    return refuseWipedMember(env, config, memberId, (reborn) => {
       if (reborn !== null) return cb(reborn, null);
       try {
         const made = createLog(env, config, backend, dir, { nodeId: memberId, clusterId });

@@ -1,4 +1,4 @@
-import type { MemberFigures } from '../metrics.js';
+import type { MemberMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { Proposals } from '../replication/proposals.js';
 import type { Pump } from '../replication/pump.js';
@@ -9,7 +9,7 @@ import type { Reconfiguration } from '../requests/reconfiguration.js';
 import type { SlowApplies } from '../state/slow-applies.js';
 
 /** Sources of the counters that are not in MemberParts. */
-export interface Counting {
+export interface CounterSources {
   readonly proposals: Proposals;
   readonly indexer: ReadIndexer;
   readonly pump: Pump;
@@ -19,7 +19,7 @@ export interface Counting {
   readonly changes: Reconfiguration;
 }
 
-export function memberFigures(parts: MemberParts, counting: Counting): MemberFigures {
+export function readMemberMetrics(parts: MemberParts, counting: CounterSources): MemberMetrics {
   const { raft, wal, backend, mvcc, hub, lessor, auth } = parts;
   const { proposals, indexer, pump, leases, ticker, slowApplies, changes } = counting;
   return {
@@ -60,6 +60,6 @@ export function memberFigures(parts: MemberParts, counting: Counting): MemberFig
     walSync: pump.walSync,
     walBytes: wal.writtenBytes,
     backendCommit: backend.commits,
-    peers: hub.figures(),
+    peers: hub.metrics(),
   };
 }

@@ -100,7 +100,7 @@ function plan(
 }
 
 /** Whether the store's configuration has voters other than `own`; null if it has no voters yet. */
-export function othersIn(confState: Buffer | undefined, own: bigint | undefined): boolean | null {
+export function hasOtherVoters(confState: Buffer | undefined, own: bigint | undefined): boolean | null {
   const { voters } = parseConfState(confState);
   return voters.length === 0 ? null : voters.some((id) => id !== own);
 }

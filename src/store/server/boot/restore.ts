@@ -7,7 +7,7 @@ import { encodeRevision } from '../../mvcc/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import { Bucket, openBackend } from '../../storage/backend/index.js';
 import type { BboltReader } from '../../storage/bbolt/index.js';
-import { bucketNumber, fileStatus, mustKnownVersion, mustReadable } from '../../storage/bbolt/index.js';
+import { bucketNumber, fileStatus, mustBeKnownVersion, mustBeReadable } from '../../storage/bbolt/index.js';
 import { fsyncIfAllowed, Wal } from '../../storage/wal/index.js';
 import type { InitialMember, MemberConfig } from '../config.js';
 import { ConfigError, memberDefaults } from '../config.js';
@@ -74,7 +74,7 @@ export function restoreMember(env: Env, options: RestoreOptions, reader: BboltRe
   } catch (err) {
     return env.timers.defer(() => cb(err as Error, null));
   }
-  const making = makingFolder(options.dataDir);
+  const making = temporaryFolder(options.dataDir);
   const member = memberFolder(options.dataDir);
   const isMounted = env.disk.isDirectory(logFolder(options.dataDir));
   const fail = (err: Error): void => {
@@ -121,14 +121,14 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
   const config: MemberConfig = { ...memberDefaults(name), ...names };
   const boot = bootstrapNew(config);
   const status = fileStatus(reader);
-  mustKnownVersion(status.version, STORAGE_VERSION);
+  mustBeKnownVersion(status.version, STORAGE_VERSION);
   const skipped: string[] = [];
   let isUsed = false;
   for (const bucket of reader.buckets()) {
     if (bucketNumber(bucket.name) === 0) skipped.push(bucket.name);
     else {
       for (const [key, value] of bucket.rows()) {
-        mustReadable(bucket.name, key, value);
+        mustBeReadable(bucket.name, key, value);
         isUsed ||= bucket.name === 'key' || bucket.name === 'members';
       }
     }
@@ -152,7 +152,7 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
 }
 
 /** Temporary name of an incomplete folder. One left by a crash is ignored, and replaced by the next restore. */
-function makingFolder(dataDir: string): string {
+function temporaryFolder(dataDir: string): string {
   return `${dataDir}/member.restoring`;
 }
 
@@ -164,7 +164,7 @@ export function mustBeEmpty({ disk }: Pick<Env, 'disk'>, dataDir: string): void 
   if (disk.size(dataDir) >= 0 && !disk.isDirectory(dataDir)) throw notEmpty(dataDir);
   const [member, log] = [memberFolder(dataDir), logFolder(dataDir)];
   const names = [dataDir, member, log].flatMap((dir) => disk.list(dir).map((name) => `${dir}/${name}`));
-  const others = names.filter((name) => !name.endsWith('/lost+found') && name !== makingFolder(dataDir));
+  const others = names.filter((name) => !name.endsWith('/lost+found') && name !== temporaryFolder(dataDir));
   if (!disk.isDirectory(log) ? others.length > 0 : others.join() !== [member, log].join()) throw notEmpty(dataDir);
 }
 
@@ -194,7 +194,7 @@ function writeRows(env: Env, making: string, plan: Plan, reader: BboltReader, cb
           return;
         }
         if (putSlice(backend, rows)) return env.timers.defer(slice);
-        putOwn(backend, plan);
+        putClusterRows(backend, plan);
       } catch (err) {
         return fail(err as Error);
       }
@@ -238,7 +238,7 @@ function* wantedRows(reader: BboltReader): Generator<readonly [Bucket, Buffer, B
 }
 
 /** Puts the new cluster's own rows: members, the bumped revision, configuration and applied index. */
-function putOwn(backend: StoredBackend, plan: Plan): void {
+function putClusterRows(backend: StoredBackend, plan: Plan): void {
   for (const member of plan.members) {
     backend.put(Bucket.members, Buffer.from(hex(member.id)), Buffer.from(member.json()), -1);
   }

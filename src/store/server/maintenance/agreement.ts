@@ -22,7 +22,7 @@ export interface AgreementParts extends DisputedState {
 }
 
 /** A disputed entry, and the peers that are not yet known to agree. */
-interface Doubt {
+interface DisputedEntry {
   readonly dispute: Dispute;
   readonly index: number;
   /** The entry is older than this member, so that a peer may have applied it as an older version. */
@@ -31,7 +31,7 @@ interface Doubt {
 }
 
 /** A further learner, which this member has accepted or refused by its own --max-learners. */
-interface Judged {
+interface LearnerVerdict {
   readonly id: bigint;
   readonly index: number;
   readonly isAccepted: boolean;
@@ -52,8 +52,8 @@ const SECOND_LEARNER: Dispute = { what: 'a second learner, allowed by --max-lear
  */
 export class Agreement {
   readonly #parts: AgreementParts;
-  readonly #doubts = new Map<Dispute, Doubt>();
-  #judged: Judged[] = [];
+  readonly #doubts = new Map<Dispute, DisputedEntry>();
+  #judged: LearnerVerdict[] = [];
   #nextAsk = 0;
   #hasEtcd = false;
 
@@ -96,7 +96,7 @@ export class Agreement {
     const { hub, membership, raft } = this.#parts;
     const isProposer = (id: bigint): boolean => (id & 0xffffn) === requestId >> 48n;
     const peers = hub
-      .figures()
+      .metrics()
       .map(({ id }) => id)
       .filter((id) => !(dispute.proposerAgrees === true && isProposer(id)));
     // The learner of an old entry shows in the list of members.
@@ -108,7 +108,7 @@ export class Agreement {
   }
 
   /** Keeps a doubt until the versions of its peers are known. After a start, entries are applied before any is connected. */
-  #settle(doubt: Doubt): Error | null {
+  #settle(doubt: DisputedEntry): Error | null {
     const { hub, membership } = this.#parts;
     const { dispute, index, isOld } = doubt;
     for (const id of doubt.peers) {
@@ -160,7 +160,7 @@ export class Agreement {
 
   #compare(peer: bigint, { members }: MembersAnswer): void {
     const { env, membership, config } = this.#parts;
-    const open: Judged[] = [];
+    const open: LearnerVerdict[] = [];
     for (const judged of this.#judged) {
       const { id, index, isAccepted } = judged;
       const isHere = membership.get(id) !== undefined;

@@ -7,11 +7,11 @@ import { refusal } from '../errors.js';
  * @param ctx null: a call of the member itself, which never ends early
  * @param now ms, monotonic
  */
-export function callIsOver(ctx: CallContext | null, now: number): boolean {
+export function isCallAbandoned(ctx: CallContext | null, now: number): boolean {
   return ctx !== null && (ctx.isOver === true || (ctx.deadline > 0 && ctx.deadline <= now));
 }
 
-/** Error for a call that callIsOver(). */
+/** Error for a call that isCallAbandoned(). */
 export function overError(ctx: CallContext | null, now: number): ServerError {
   return refusal(ctx !== null && ctx.deadline > 0 && ctx.deadline <= now ? 'ERR_DEADLINE' : 'ERR_CANCELED');
 }

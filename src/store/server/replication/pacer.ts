@@ -44,7 +44,7 @@ export class Pacer {
     this.#wake = wake;
     this.#commit = new DelayedAction(env, SAVE_MS, saveCommit);
     this.#notice = new DelayedAction(env, HOLD_MS, () => {
-      if (!raft.owesNotice) return;
+      if (!raft.hasUnsentCommit) return;
       raft.sendNotices();
       wake();
     });
@@ -86,7 +86,7 @@ export class Pacer {
 
   /** Called when all messages of this turn are sent. */
   turnEnded(now: number): void {
-    if (this.#raft.owesNotice) this.#notice.schedule(now);
+    if (this.#raft.hasUnsentCommit) this.#notice.schedule(now);
   }
 
   get #isBusy(): boolean {

@@ -3,7 +3,7 @@ import { InternalKind } from '../../../base/wire/index.js';
 import type { CallContext, Completion } from '../api.js';
 import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
-import { callIsOver, overError } from './call-over.js';
+import { isCallAbandoned, overError } from './call-over.js';
 
 /** Proposal of this member that is not applied yet. */
 export interface Pending {
@@ -135,7 +135,7 @@ export class Proposals {
       } else {
         const pending = this.#table.get(head.id);
         if (pending === undefined) continue;
-        if (callIsOver(pending.ctx, now)) {
+        if (isCallAbandoned(pending.ctx, now)) {
           this.#remove(head.id, pending);
           pending.done.fail(overError(pending.ctx, now));
           continue;
@@ -186,7 +186,7 @@ export class Proposals {
   expire(now: number, timeoutMs: number, cause: (start: number) => ServerError): void {
     for (const [id, pending] of this.#table) {
       const late = now - pending.start >= timeoutMs;
-      if (!late && !callIsOver(pending.ctx, now)) continue;
+      if (!late && !isCallAbandoned(pending.ctx, now)) continue;
       this.#remove(id, pending);
       this.failedCount++;
       if (!late) pending.done.fail(overError(pending.ctx, now));

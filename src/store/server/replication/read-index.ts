@@ -2,7 +2,7 @@ import { RingBuffer } from '../../../base/util/ring-buffer.js';
 import type { CallContext } from '../api.js';
 import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
-import { callIsOver, overError } from './call-over.js';
+import { isCallAbandoned, overError } from './call-over.js';
 
 /** Linearizable read that waits until the applied state is at least as new as the moment it was added. */
 export interface Reader {
@@ -65,7 +65,7 @@ export class ReadIndexer {
   /** Starts a round if reads wait and none has just begun; called once a turn. */
   startRound(now: number): void {
     if (this.#waiting.length === 0 || (this.#inFlight.length > 0 && now - this.#attemptedAt < GATHER_MS)) return;
-    const readers = dropOver(this.#waiting, now);
+    const readers = dropAbandoned(this.#waiting, now);
     this.#waiting = [];
     if (readers.length === 0) return;
     this.#inFlight.push({ ctx: this.#ctx + 1, startedAt: now, readers, index: 0 });
@@ -105,7 +105,7 @@ export class ReadIndexer {
   /** Retries an attempt without an answer, and fails reads older than `timeoutMs`. */
   tick(now: number, retryMs: number, timeoutMs: number): void {
     const live = (list: Waiting[]): Waiting[] => {
-      const left = dropOver(expire(list, now, timeoutMs), now);
+      const left = dropAbandoned(expire(list, now, timeoutMs), now);
       this.failedCount += list.length - left.length;
       return left;
     };
@@ -136,11 +136,11 @@ export class ReadIndexer {
 }
 
 /** Fails the reads whose call has ended early. @returns the others */
-function dropOver(list: Waiting[], now: number): Waiting[] {
+function dropAbandoned(list: Waiting[], now: number): Waiting[] {
   let stay: Waiting[] | null = null;
   for (const [n, waiting] of list.entries()) {
     const ctx = waiting.reader.ctx ?? null;
-    if (!callIsOver(ctx, now)) {
+    if (!isCallAbandoned(ctx, now)) {
       stay?.push(waiting);
       continue;
     }

@@ -46,7 +46,7 @@ export class Stalls {
       return checks % REPEAT_CHECKS === 0;
     };
     if (!publisher.isDone && isNews(raft.id, this.#awaited())) {
-      const peers = hub.figures();
+      const peers = hub.metrics();
       log.warn(`not serving clients yet; waiting for ${this.#awaited()}`, {
         leader: hex(raft.leader),
         'connected-peers': peers.filter(({ active }) => active).map(({ id }) => hex(id)),
@@ -71,7 +71,7 @@ export class Stalls {
   #awaited(): string {
     const { raft, hub } = this.#parts;
     if (raft.leader === 0n) {
-      if (!hub.figures().some(({ active }) => active)) return 'a connection to another member';
+      if (!hub.metrics().some(({ active }) => active)) return 'a connection to another member';
       if (raft.confState.voters.includes(raft.id)) return 'a quorum to elect a leader';
       return 'the leader, which must list this member and reach its peer URLs';
     }

@@ -2,7 +2,7 @@ import type { Env, TimerHandle } from '../../../base/util/env.js';
 import { exponential } from '../../../base/util/histogram.js';
 
 /** Part of a member that acts by the clock. */
-export interface Ticking {
+export interface Tickable {
   /** @param now ms, monotonic */
   tick(now: number): void;
 }
@@ -21,9 +21,9 @@ export class Ticker {
   readonly lateness = exponential(0.0001, 1.25, 60);
   latenessMax = 0;
   readonly #env: Env;
-  readonly #raft: Ticking & { readonly isLeader: boolean };
+  readonly #raft: Tickable & { readonly isLeader: boolean };
   readonly #heartbeatMs: number;
-  readonly #parts: readonly Ticking[];
+  readonly #parts: readonly Tickable[];
   #timer: TimerHandle | null = null;
   #dueAt = 0;
   #stopped = false;
@@ -32,7 +32,7 @@ export class Ticker {
   #sleep = 1;
 
   /** @param parts ticked after raft */
-  constructor(env: Env, raft: Ticking & { isLeader: boolean }, heartbeatMs: number, parts: readonly Ticking[]) {
+  constructor(env: Env, raft: Tickable & { isLeader: boolean }, heartbeatMs: number, parts: readonly Tickable[]) {
     this.#env = env;
     this.#raft = raft;
     this.#heartbeatMs = heartbeatMs;

@@ -1,6 +1,6 @@
 import type { RangeRequest, TxnRequest } from '../../../base/wire/index.js';
 import type { Identity } from '../../auth/index.js';
-import type { MvccStore, RangeResult, ReadRefusal, TxnResult, Unread } from '../../mvcc/index.js';
+import type { MvccStore, RangeResult, ReadAbortReason, ReadRefusal, TxnResult } from '../../mvcc/index.js';
 import type { CallContext, Completion } from '../api.js';
 import { refusal, ServerError } from '../errors.js';
 import type { Reader } from '../replication/read-index.js';
@@ -33,9 +33,9 @@ export class RangeRead implements Reader {
   }
 
   #read(done: Completion<RangeResult>): void {
-    const answered = (err: Error | null, result: RangeResult | ReadRefusal | Unread | null): void => {
+    const answered = (err: Error | null, result: RangeResult | ReadRefusal | ReadAbortReason | null): void => {
       if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
-      else answer(result as RangeResult | ReadRefusal | Unread, done);
+      else answer(result as RangeResult | ReadRefusal | ReadAbortReason, done);
     };
     this.#mvcc.rangeLater(this.#req, answered, this.ctx);
   }
@@ -69,9 +69,9 @@ export class TxnRead implements Reader {
   }
 
   #read(done: Completion<TxnResult>): void {
-    const answered = (err: Error | null, result: TxnResult | ReadRefusal | Unread | null): void => {
+    const answered = (err: Error | null, result: TxnResult | ReadRefusal | ReadAbortReason | null): void => {
       if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
-      else answer(result as TxnResult | ReadRefusal | Unread, done);
+      else answer(result as TxnResult | ReadRefusal | ReadAbortReason, done);
     };
     this.#mvcc.txnLater(this.#req, answered, this.ctx);
   }
@@ -81,7 +81,7 @@ export class TxnRead implements Reader {
   }
 }
 
-function answer<T extends object>(result: T | ReadRefusal | Unread, done: Completion<T>): void {
+function answer<T extends object>(result: T | ReadRefusal | ReadAbortReason, done: Completion<T>): void {
   if (result === 'compacted') done.fail(refusal('ERR_COMPACTED'));
   else if (result === 'future') done.fail(refusal('ERR_FUTURE_REV'));
   else if (result === 'abandoned') done.fail(refusal('ERR_CANCELED'));

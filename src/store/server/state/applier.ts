@@ -36,7 +36,7 @@ import { authRefusal } from './auth-errors.js';
 import type { ClusterVersion } from './cluster-version.js';
 import { storeDowngrade } from './downgrade.js';
 import type { Membership } from './membership.js';
-import type { Awaited, OwnProposals } from './own-proposals.js';
+import type { OwnProposals, PendingProposal } from './own-proposals.js';
 import type { Quota } from './quota.js';
 import { GRANT_COST, putCost, txnCost } from './quota.js';
 import type { SlowApplies } from './slow-applies.js';
@@ -81,7 +81,7 @@ export class Applier {
   /** Position of the next entry in the batch. */
   #next = 0;
   /** Entry that continues in another turn, with the completion of its proposal. */
-  #unfinished: { readonly done: Awaited['done'] | null } | null = null;
+  #unfinished: { readonly done: PendingProposal['done'] | null } | null = null;
   /** Makes the answer from the result of the unfinished entry. */
   #outcome: (result: never) => unknown = (result) => result;
 
@@ -144,7 +144,7 @@ export class Applier {
     this.#finish(this.#dispatch(request, pending, entry.index), pending?.done ?? null);
   }
 
-  #finish(outcome: unknown, done: Awaited['done'] | null): void {
+  #finish(outcome: unknown, done: PendingProposal['done'] | null): void {
     this.#unfinished = outcome === UNFINISHED ? { done } : null;
     if (outcome instanceof ServerError) {
       const { data, index } = this.#entries[this.#next] as Entry;
@@ -161,12 +161,12 @@ export class Applier {
   }
 
   /** Finds the pending proposal of this process with this id. */
-  #pendingOf(id: bigint): Awaited | undefined {
+  #pendingOf(id: bigint): PendingProposal | undefined {
     const { ids, proposals } = this.#parts;
     return ids.isOwn(id) ? proposals.applied(ids.low48(id)) : undefined;
   }
 
-  #dispatch(request: InternalRequest, pending: Awaited | undefined, index: number): unknown {
+  #dispatch(request: InternalRequest, pending: PendingProposal | undefined, index: number): unknown {
     const { mvcc, lessor, membership, auth, tokens } = this.#state;
     const { body } = request;
     if (auth.enabled) {
@@ -258,13 +258,13 @@ export class Applier {
   }
 
   /** Returns the answer of an applied write. Above the quota the write stands, but its client gets an error with the alarm. */
-  #answerWithinQuota(fits: boolean, outcome: unknown, pending: Awaited | undefined): unknown {
+  #answerWithinQuota(fits: boolean, outcome: unknown, pending: PendingProposal | undefined): unknown {
     if (fits || outcome instanceof ServerError) return outcome;
     this.#quota.exceeded(pending?.done ?? null);
     return LATER;
   }
 
-  #compact(body: Buffer, pending: Awaited | undefined): unknown {
+  #compact(body: Buffer, pending: PendingProposal | undefined): unknown {
     const { mvcc } = this.#state;
     const { revision, physical } = CompactionRequest.decode(body);
     const result = mvcc.applyCompact(revision);

@@ -1,12 +1,12 @@
 import type { Completion } from '../api.js';
 
 /** Proposal of this member whose caller waits for the outcome. */
-export interface Awaited {
+export interface PendingProposal {
   readonly done: Completion<never>;
 }
 
 /** This member's proposals, as the code that applies entries sees them. */
 export interface OwnProposals {
   /** Takes out the proposal whose entry is being applied. @param id low 48 bits of the request's id */
-  applied(id: number): Awaited | undefined;
+  applied(id: number): PendingProposal | undefined;
 }

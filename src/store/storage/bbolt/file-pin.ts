@@ -4,7 +4,7 @@ import { BUCKET_NAMES, Bucket as Buckets } from '../backend/index.js';
 import { EMPTY_BYTES, rowBytes } from '../backend/row.js';
 import { BboltError } from './errors.js';
 import type { BboltReader, FileBucket } from './reader.js';
-import { bucketNumber, mustReadable } from './schema.js';
+import { bucketNumber, mustBeReadable } from './schema.js';
 
 /** Position in the log of the state in a file. etcd's leader names it in its MsgSnap. */
 export interface FilePosition {
@@ -87,14 +87,14 @@ export class FilePin implements BackendPin {
     if (bucket !== Buckets.meta) {
       const name = BUCKET_NAMES[bucket] as string;
       for (const row of rows) {
-        mustReadable(name, row[0], row[1]);
+        mustBeReadable(name, row[0], row[1]);
         yield row;
       }
       return;
     }
     const own = new Set(['storageVersion', ...this.#own.map(([key]) => key.toString())]);
     const others = [...rows].filter(([key]) => !own.has(key.toString()));
-    for (const [key, value] of others) mustReadable('meta', key, value);
+    for (const [key, value] of others) mustBeReadable('meta', key, value);
     yield* [...others, ...this.#own].sort(([a], [b]) => a.compare(b));
   }
 

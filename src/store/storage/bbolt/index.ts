@@ -7,7 +7,7 @@ export { FileRows } from './file-rows.js';
 export { KEY_BYTES_MAX } from './format.js';
 export type { FileBucket, RandomRead } from './reader.js';
 export { BboltReader } from './reader.js';
-export { bucketNumber, mustKnownVersion, mustReadable, revisionOf } from './schema.js';
+export { bucketNumber, mustBeKnownVersion, mustBeReadable, revisionOf } from './schema.js';
 export type { FileStatus } from './status.js';
 export { fileStatus } from './status.js';
 export type { RowEdit } from './walk.js';

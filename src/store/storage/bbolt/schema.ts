@@ -30,7 +30,7 @@ function uint(key: Buffer, at: number): number {
  * Checks that a member can read a row, which would else stop it at its start.
  * @throws BboltError ERR_FORMAT
  */
-export function mustReadable(bucket: string, key: Buffer, value: Buffer): void {
+export function mustBeReadable(bucket: string, key: Buffer, value: Buffer): void {
   switch (bucket) {
     case 'key':
       revisionOf(key);
@@ -56,7 +56,7 @@ export function mustReadable(bucket: string, key: Buffer, value: Buffer): void {
  * @param version storageVersion; empty for etcd 3.5
  * @throws BboltError ERR_FORMAT
  */
-export function mustKnownVersion(version: string, ours: string): void {
+export function mustBeKnownVersion(version: string, ours: string): void {
   if (version === '') return;
   const theirs = parseVersion(version);
   const own = parseVersion(ours)!;

@@ -31,7 +31,7 @@ export interface Tail {
 }
 
 /** Content of a new log's first records and mark. */
-export interface Beginning {
+export interface InitialContent {
   readonly metadata: Metadata;
   /** Counter of the first mark; creation writes two, with this counter and the next. */
   readonly markCounter: number;
@@ -46,7 +46,7 @@ export interface Beginning {
  * Creates a log with one segment, durable on return. The folder may exist already, as a mount point or a link. The mark
  * is written before the segment gets its name, so a crash leaves no log, a mark alone, or both.
  */
-export function createFolder(disk: Disk, dir: string, beginning: Beginning): Tail {
+export function createFolder(disk: Disk, dir: string, beginning: InitialContent): Tail {
   const { metadata, from, hardState, uncertain } = beginning;
   disk.mkdirp(dir);
   removeTemporary(disk, dir);

@@ -112,7 +112,10 @@ function make<M>(codec: Codec<M>, fields: Partial<M>): M {
  * Calls that cover every rule of the Auth service: before auth is enabled, by root, by others, and after it is disabled.
  * @param settled between root's calls: etcd 3.5 refuses root now and then until the rows just written are committed
  */
-export async function tellRules(caller: AuthCaller, settled: () => Promise<void> = async () => {}): Promise<string[]> {
+export async function runRuleCalls(
+  caller: AuthCaller,
+  settled: () => Promise<void> = async () => {},
+): Promise<string[]> {
   const s = new Story(caller, settled);
   // Auth is disabled.
   await s.step(null, Auth.AuthStatus);
@@ -287,7 +290,7 @@ const RANGES: readonly (readonly [string, string])[] = [
 ];
 
 /** The table of permissions: user x verb x range x alone or within a transaction, and what leases need. */
-export async function tellTable(caller: AuthCaller): Promise<string[]> {
+export async function runPermissionTable(caller: AuthCaller): Promise<string[]> {
   const s = new Story(caller);
   const setup = new Story(caller);
   await setup.step(null, Auth.UserAdd, { name: 'root', password: 'r' });

@@ -53,11 +53,11 @@ function stepOf(block: string): Step {
   const all = block.split('\n').filter((line) => line !== '');
   const comments = all.filter((line) => line.startsWith('#'));
   const lines = all.filter((line) => !line.startsWith('#'));
-  const bar = lines.indexOf('----');
+  const separator = lines.indexOf('----');
   return {
     comments,
-    lines: bar < 0 ? lines : lines.slice(0, bar),
-    expected: bar < 0 ? '' : lines.slice(bar + 1).join('\n'),
+    lines: separator < 0 ? lines : lines.slice(0, separator),
+    expected: separator < 0 ? '' : lines.slice(separator + 1).join('\n'),
     keelOnly: comments.some((line) => line.startsWith('# keel only')),
   };
 }

@@ -11,11 +11,11 @@ import { Bucket } from '../../../../src/store/storage/backend/index.js';
 import { plainDelete, plainPut, plainRange, plainTxn, same } from './answers.js';
 import type { TestOptions, World } from './harness.js';
 import { TestStore } from './harness.js';
-import { anyDelete, anyPut, anyRange, anyTxn, anyWatch, resolveBack, resolveTxn } from './requests.js';
+import { anyDelete, anyPut, anyRange, anyTxn, anyWatch, resolveRevisionOffset, resolveTxn } from './requests.js';
 import { Twin } from './twin.js';
 import { assertThat, CheckedStream } from './watch-log.js';
 
-/** Step of a history. Revisions in it are distances from the current one (see anyBack). */
+/** Step of a history. Revisions in it are distances from the current one (see anyRevisionOffset). */
 export type Step =
   | { do: 'put'; req: PutRequest }
   | { do: 'delete'; req: DeleteRangeRequest }
@@ -108,7 +108,7 @@ export class Model {
         break;
       }
       case 'range': {
-        const req = { ...step.req, revision: resolveBack(step.req.revision, twin.rev) };
+        const req = { ...step.req, revision: resolveRevisionOffset(step.req.revision, twin.rev) };
         const wanted = twin.range(req);
         same(plainRange(subject.store.range(req)), wanted);
         subject.store.rangeLater(req, (err, result) => {
@@ -156,7 +156,10 @@ export class Model {
       }
       case 'watch': {
         const { startRevision } = step.req;
-        this.#stream(step.stream).create({ ...step.req, startRevision: resolveBack(startRevision, twin.rev) });
+        this.#stream(step.stream).create({
+          ...step.req,
+          startRevision: resolveRevisionOffset(startRevision, twin.rev),
+        });
         break;
       }
       case 'cancel': {

@@ -50,7 +50,7 @@ export const anyRangeEnd = fc.oneof(
   { weight: 2, arbitrary: fc.constant('\0') },
 );
 /** 0, or back from the current one by so much, or ahead. Made a revision when it is used. */
-export const anyBack = fc.oneof({ weight: 2, arbitrary: fc.constant(0) }, fc.integer({ min: -2, max: 12 }));
+export const anyRevisionOffset = fc.oneof({ weight: 2, arbitrary: fc.constant(0) }, fc.integer({ min: -2, max: 12 }));
 export const anyLease = fc.oneof({ weight: 4, arbitrary: fc.constant(0n) }, fc.constantFrom(1n, 2n, 3n, -5n));
 
 export const anyPut: fc.Arbitrary<PutRequest> = fc
@@ -76,12 +76,12 @@ export const anyDelete: fc.Arbitrary<DeleteRangeRequest> = fc.record({
 
 const anyFilter = fc.oneof({ weight: 8, arbitrary: fc.constant(0) }, fc.integer({ min: -1, max: 20 }));
 
-/** `revision` is what anyBack says. */
+/** `revision` is what anyRevisionOffset says. */
 export const anyRange: fc.Arbitrary<RangeRequest> = fc.record({
   key: anyKey,
   rangeEnd: anyRangeEnd,
   limit: fc.oneof({ weight: 2, arbitrary: fc.constant(0) }, fc.integer({ min: -1, max: 4 })),
-  revision: anyBack,
+  revision: anyRevisionOffset,
   sortOrder: fc.constantFrom(0, 0, 1, 2),
   sortTarget: fc.constantFrom(0, 0, 1, 2, 3, 4),
   serializable: fc.boolean(),
@@ -131,12 +131,12 @@ export const anyTxn: fc.Arbitrary<TxnRequest> = fc.letrec<{ txn: TxnRequest; op:
   ),
 })).txn;
 
-/** `startRevision` is what anyBack says. */
+/** `startRevision` is what anyRevisionOffset says. */
 export const anyWatch: fc.Arbitrary<WatchCreateRequest> = fc
   .record({
     key: anyKey,
     rangeEnd: anyRangeEnd,
-    startRevision: anyBack,
+    startRevision: anyRevisionOffset,
     prevKv: fc.boolean(),
     filters: fc.constantFrom<number[]>([], [], [], [0], [1]),
     fragment: fc.boolean(),
@@ -145,8 +145,8 @@ export const anyWatch: fc.Arbitrary<WatchCreateRequest> = fc
   })
   .map((init) => watch(init));
 
-/** Puts revisions in place of anyBack's distances. 0 stays 0; below 1 becomes what was asked for, maybe negative. */
-export function resolveBack(back: number, current: number): number {
+/** Puts revisions in place of anyRevisionOffset's distances. 0 stays 0; below 1 becomes what was asked for, maybe negative. */
+export function resolveRevisionOffset(back: number, current: number): number {
   return back === 0 ? 0 : current + 1 - back;
 }
 
@@ -154,7 +154,7 @@ export function resolveTxn(req: TxnRequest, current: number): TxnRequest {
   const ops = (list: RequestOp[]): RequestOp[] =>
     list.map((op) => {
       if (op.kind === OpKind.RANGE) {
-        return makeRequestOp(op.kind, { ...op.request, revision: resolveBack(op.request.revision, current) });
+        return makeRequestOp(op.kind, { ...op.request, revision: resolveRevisionOffset(op.request.revision, current) });
       }
       return op.kind === OpKind.TXN ? makeRequestOp(op.kind, resolveTxn(op.request, current)) : op;
     });

@@ -8,7 +8,7 @@ import type {
 import { checkTxn } from '../../../../src/store/mvcc/index.js';
 import type { TestOptions } from './harness.js';
 import { TestStore } from './harness.js';
-import { anyDelete, anyPut, anyTxn, anyWatch, resolveBack, resolveTxn } from './requests.js';
+import { anyDelete, anyPut, anyTxn, anyWatch, resolveRevisionOffset, resolveTxn } from './requests.js';
 import { Twin } from './twin.js';
 import { CheckedStream } from './watch-log.js';
 
@@ -91,7 +91,7 @@ export class SnapshotModel {
         break;
       }
       case 'watch': {
-        const startRevision = resolveBack(step.req.startRevision, follower.store.currentRev);
+        const startRevision = resolveRevisionOffset(step.req.startRevision, follower.store.currentRev);
         this.#stream.create({ ...step.req, startRevision });
         break;
       }

@@ -46,7 +46,7 @@ export const ACTIONS = [
 export type Action = (typeof ACTIONS)[number];
 
 /** Relative frequency of each action. */
-export const CALM: [Action, number][] = [
+export const BASE_WEIGHTS: [Action, number][] = [
   ['deliver', 40],
   ['deliverAll', 30],
   ['tick', 4],
@@ -360,7 +360,8 @@ export function longRun(r: LongRun, steps: number): Chaos {
   const chaos = new Chaos(r.size, r.settings, r.seed, r.slowDisks);
   const rng = new Rng(r.seed).split('steps');
   const table: Action[] = [];
-  for (const [what, weight] of [...CALM, ...REPAIRS, ...r.faults]) for (let i = 0; i < weight; i++) table.push(what);
+  for (const [what, weight] of [...BASE_WEIGHTS, ...REPAIRS, ...r.faults])
+    for (let i = 0; i < weight; i++) table.push(what);
   for (let i = 0; i < steps; i++) chaos.do({ what: rng.pick(table), a: rng.below(1000), b: rng.below(1000) });
   chaos.finish();
   return chaos;

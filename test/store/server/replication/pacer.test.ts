@@ -7,7 +7,7 @@ function setUp() {
   const raft = {
     lastIndex: 10,
     commitIndex: 10,
-    owesNotice: false,
+    hasUnsentCommit: false,
     holdNotices: (hold: boolean) => calls.push(hold ? 'hold' : 'free'),
     sendNotices: () => calls.push('notices'),
   };
@@ -96,7 +96,7 @@ describe('the commit index for followers', () => {
     pass(20, 1);
     expect(calls.at(-1)).toBe('hold');
     calls.length = 0;
-    raft.owesNotice = true;
+    raft.hasUnsentCommit = true;
     pacer.turnEnded(now());
     pass(4);
     expect(calls).toEqual([]);
@@ -107,14 +107,14 @@ describe('the commit index for followers', () => {
   it('is never sent alone while rounds follow each other, and needs one timer in 5 ms', () => {
     const { pacer, raft, calls, now, timers, pass } = setUp();
     pass(20, 1);
-    raft.owesNotice = true;
+    raft.hasUnsentCommit = true;
     for (let i = 0; i < 100; i++) {
       pass(1, 1);
       pacer.turnEnded(now());
       expect(timers()).toBeLessThanOrEqual(1);
     }
     expect(calls).not.toContain('notices');
-    raft.owesNotice = false;
+    raft.hasUnsentCommit = false;
     pass(20);
     expect(timers()).toBe(0);
     expect(calls).not.toContain('notices');

@@ -19,7 +19,7 @@ type Done = (err: Error | null) => void;
 const TERM_BYTES = 8;
 
 /** Completely received snapshot. */
-interface Arrived {
+interface ReceivedSnapshot {
   readonly header: SnapshotHeader;
   readonly rows: SnapshotImport;
 }
@@ -40,7 +40,7 @@ export class SnapshotTransfer {
   /** Term in which a snapshot was begun, for each member that one is being sent to. */
   readonly #sending = new Map<bigint, number>();
   #receiving: SnapshotImport | null = null;
-  #arrived: Arrived | null = null;
+  #arrived: ReceivedSnapshot | null = null;
   #installing = false;
   #readers: (() => void)[] = [];
 
@@ -145,7 +145,7 @@ export class SnapshotTransfer {
     return new DatabaseSink(this.#env, this.#backend.sidePath(), { ...meta, v2Store }, rows);
   };
 
-  #offer(arrived: Arrived, from: bigint, term: number): void {
+  #offer(arrived: ReceivedSnapshot, from: bigint, term: number): void {
     this.#arrived = arrived;
     const { index, term: snapshotTerm, confState } = arrived.header;
     const message = new Message(MessageKind.Snap, this.#raft.id, from, term);

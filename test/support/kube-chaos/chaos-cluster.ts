@@ -5,7 +5,7 @@ import { Cluster } from '../cluster.js';
 import { MemberProcess } from '../member-process.js';
 import { freePorts } from '../ports.js';
 
-export interface PlantOptions {
+export interface ChaosClusterOptions {
   /** Members of the store. */
   readonly members: number;
   /** Nodes of each `keel kube` with controllers. */
@@ -26,7 +26,7 @@ const TIMES = [
 const READY_MS = 60_000;
 
 /** A cluster of processes: the store's members, and several `keel kube` on them that share `pki/`. */
-export class Plant {
+export class ChaosCluster {
   readonly store: Cluster;
   readonly kubes: readonly MemberProcess[];
 
@@ -36,7 +36,7 @@ export class Plant {
   }
 
   /** All serve when it resolves. On failure nothing is left running. */
-  static async start({ members, replicas, workers, baseDir }: PlantOptions): Promise<Plant> {
+  static async start({ members, replicas, workers, baseDir }: ChaosClusterOptions): Promise<ChaosCluster> {
     const store = await Cluster.start({ kind: 'keel', size: members, ...(baseDir === undefined ? {} : { baseDir }) });
     const counts = [...replicas, ...workers];
     const ports = await freePorts(counts.length);
@@ -61,7 +61,7 @@ export class Plant {
         ],
       });
     });
-    const plant = new Plant(store, kubes);
+    const cluster = new ChaosCluster(store, kubes);
     try {
       // The first one makes the keys that all share.
       for (const one of [kubes.slice(0, 1), kubes.slice(1)]) {
@@ -69,10 +69,10 @@ export class Plant {
         await Promise.all(one.map((kube) => kube.ready(READY_MS)));
       }
     } catch (err) {
-      await plant.stop({ keep: true });
+      await cluster.stop({ keep: true });
       throw err;
     }
-    return plant;
+    return cluster;
   }
 
   get dir(): string {

@@ -2,7 +2,7 @@ import type { KubeObject } from '../../../src/kube/api/object.js';
 import type { DeleteQuery, Gvr } from '../../../src/kube/kit/index.js';
 import { isAlreadyExists, isConflict, isNotFound } from '../../../src/kube/kit/index.js';
 import type { SteadyClient } from './steady-client.js';
-import { UnknownFate } from './steady-client.js';
+import { UnknownOutcome } from './steady-client.js';
 
 export const SERIAL = 'chaos/serial';
 
@@ -10,7 +10,7 @@ export const SERIAL = 'chaos/serial';
  * An object that one client alone writes, and what it was told of it. Every write has a number of its own, so that a
  * later look shows whether one that was answered has been lost. Names are never used again.
  */
-export class Kept {
+export class TrackedObject {
   readonly gvr: Gvr;
   readonly namespace: string;
   readonly name: string;
@@ -47,7 +47,7 @@ export class Kept {
         this.last = await this.#client.write(this.gvr, (all) => all.create(this.namespace, first));
         break;
       } catch (err) {
-        if (err instanceof UnknownFate) {
+        if (err instanceof UnknownOutcome) {
           this.unsure = true;
           continue;
         }
@@ -73,7 +73,7 @@ export class Kept {
         this.#serial = next;
         return;
       } catch (err) {
-        if (!(err instanceof UnknownFate) && !isConflict(err)) throw err;
+        if (!(err instanceof UnknownOutcome) && !isConflict(err)) throw err;
       }
     }
   }
@@ -102,7 +102,7 @@ export class Kept {
         return;
       } catch (err) {
         if (isNotFound(err)) return;
-        if (!(err instanceof UnknownFate) && !isConflict(err)) throw err;
+        if (!(err instanceof UnknownOutcome) && !isConflict(err)) throw err;
       }
     }
   }
