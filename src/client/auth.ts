@@ -4,7 +4,7 @@ import { fromKey, resolveRange } from './bytes.js';
 import type { Caller, CallOptions } from './caller.js';
 import { callOptions, callPart, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
 import type { Header } from './results.js';
-import { toHeader, withJson } from './results.js';
+import { toHeader } from './results.js';
 
 const { Auth } = wire;
 
@@ -94,13 +94,11 @@ export class AuthService {
 
   async roleGet(role: string, options?: CallOptions): Promise<HeaderOnly & { readonly permissions: Permission[] }> {
     const r = await this.#caller.ask(Auth.RoleGet, { role }, 'read', options);
-    const permissions = r.perm.map((p) =>
-      withJson({
-        kind: KINDS[p.permType] ?? 'read',
-        key: fromKey(p.key),
-        rangeEnd: fromKey(p.rangeEnd),
-      }),
-    );
+    const permissions = r.perm.map((p) => ({
+      kind: KINDS[p.permType] ?? 'read',
+      key: fromKey(p.key),
+      rangeEnd: fromKey(p.rangeEnd),
+    }));
     return { header: toHeader(r.header), permissions };
   }
 
