@@ -38,7 +38,7 @@ describe.skipIf(!keelBuilt())('packed programs', () => {
 
   test('load only classic-level, msgpackr and the registry of prom-client for keel server', () => {
     const { files, packages } = loadedAtStart(join(cli, 'packed', 'keel-server.js'));
-    expect(files.length).toBeLessThan(22);
+    expect(files.length).toBeLessThan(16);
     expect(packages.sort()).toEqual(['classic-level', 'msgpackr', 'prom-client/lib/registry.js']);
   });
 
