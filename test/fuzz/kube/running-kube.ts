@@ -8,9 +8,9 @@ import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { jsonText } from '../../../src/kube/api/encoding/whole-json.js';
 import type { Loose } from '../../../src/kube/api/object.js';
+import { KEEL_PROGRAM } from '../../support/binaries.js';
 
 /** The namespace of the process is ours alone, so the ports are free. */
 export const ADDRESSES = {
@@ -23,7 +23,6 @@ export const ADDRESSES = {
 /** Token of a user who has only the roles that are bound to `tenant`. */
 export const TENANT_TOKEN = 'tenant-token';
 
-const PROGRAM = fileURLToPath(new URL('../../../../dist/cli/keel.js', import.meta.url));
 const ANSWER_MS = 30_000;
 /** Exceptions that were caught and logged. */
 const FAULT =
@@ -44,7 +43,7 @@ export class RunningKube {
     writeFileSync(tokens, `${TENANT_TOKEN},tenant,1\n`);
     const flags = [`--data-dir=${this.#dir}`, `--token-auth-file=${tokens}`, '--nodes=2'];
     const ports = ['--service-cluster-ip-range=127.96.0.0/12', '--ingress-http-port=8080', '--ingress-https-port=8443'];
-    const args = ['--max-old-space-size=1024', PROGRAM, 'kube', ...flags, ...ports];
+    const args = ['--max-old-space-size=1024', KEEL_PROGRAM, 'kube', ...flags, ...ports];
     this.#child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child.stderr!.on('data', (chunk) => (this.#log += chunk));
     process.on('exit', this.#kill);
