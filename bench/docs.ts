@@ -40,7 +40,7 @@ export function markdown({ command, reports, hops }: Run, build: string): string
     '',
     'Three members of each store, or one below an API server, share one machine with the load, with fsync, so only the ratios',
     'apply elsewhere. Each result is the median of the repetitions, in which the systems alternate. Values have 256 bytes: large',
-    'values, and machines with cores to spare, favour etcd more. [The method](../bench/README.md) has the details.',
+    'values, and machines with cores to spare, favour etcd more. [The method](../../bench/README.md) has the details.',
     '',
     '## Wins and losses',
     '',
