@@ -47,8 +47,12 @@ function fractionOf(unit: number, digits: string): bigint {
   return BigInt(Math.trunc(Number(value) * (unit / scale)));
 }
 
+/** Characters of a text that an error shows. Go shows all, but escaping them costs more than CEL pays for a call. */
+const QUOTED_MAX = 256;
+
 /** Go's time package escapes each byte that is a control character or not ASCII. */
 function quoteInError(text: string): string {
+  if (text.length > QUOTED_MAX) return `${quoteInError(text.slice(0, QUOTED_MAX))}...`;
   const escaped = (char: string): string => Buffer.from(char).toString('hex').replace(/../g, '\\x$&');
   return `"${text.replace(/["\\]/g, '\\$&').replace(/[^ -\x7f]/gu, escaped)}"`;
 }

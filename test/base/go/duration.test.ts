@@ -29,3 +29,7 @@ test.each([
   const parsed = parseDuration(text);
   expect(typeof parsed === 'string' ? parsed : `${parsed} ${formatDuration(parsed)}`).toBe(answer);
 });
+
+test('the error for a very long duration quotes only its beginning', () => {
+  expect(parseDuration('é'.repeat(100_000))).toBe(`time: invalid duration "${'\\xc3\\xa9'.repeat(256)}"...`);
+});

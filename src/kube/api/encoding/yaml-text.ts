@@ -1,15 +1,18 @@
 /** Parses request bodies in YAML: a single document with only JSON types. */
 import type { Pair, ScalarTag } from 'yaml';
-import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments, Scalar } from 'yaml';
+import { isAlias, isMap, isNode, isScalar, isSeq, Lexer, LineCounter, parseAllDocuments, Scalar } from 'yaml';
 import { ApiError, badRequest } from '../api-error.js';
 import { isJsonObject } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
 import type { ParsedText } from './json-text.js';
-import { checkName, DUPLICATES_MAX, JSON_DEPTH_MAX, parseJsonText, TextError } from './json-text.js';
+import { checkName, DUPLICATES_MAX, JSON_DEPTH_MAX, parseJsonText, TextError, tooManyParts } from './json-text.js';
 import { jsonText } from './whole-json.js';
 
 /** Characters that aliases may add to a document: as many as a body has. */
 const ALIASED_CHARS_MAX = 3 * 1024 * 1024;
+
+/** The library keeps some 500 bytes for each token. A line such as `name: value` has six. */
+const TOKENS_MAX = 1_000_000;
 
 /** File modes are octal, `0644`. `yes` and `on` are strings, as in YAML 1.2. */
 const OCTAL: ScalarTag = {
@@ -23,7 +26,11 @@ const BINARY: ScalarTag = { tag: 'tag:yaml.org,2002:binary', resolve: (text) => 
 
 /** @throws TextError if the text is invalid or has several documents, ApiError if it is beyond the limits of JSON */
 export function parseYamlText(text: string): ParsedText {
+  const { stackTraceLimit } = Error;
   try {
+    mustFitInMemory(text);
+    // The library makes an Error for each wrong token, and only the first one's message is used.
+    Error.stackTraceLimit = 0;
     const lineCounter = new LineCounter();
     const documents = parseAllDocuments(text, {
       uniqueKeys: false,
@@ -49,6 +56,20 @@ export function parseYamlText(text: string): ParsedText {
     if (error instanceof TextError || error instanceof ApiError) throw error;
     if (error instanceof RangeError) throw badRequest('exceeded max depth');
     throw new TextError(`yaml: ${(error as Error).message}`);
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
+}
+
+/** Goes through the tokens without keeping them. @throws ApiError */
+function mustFitInMemory(text: string): void {
+  let tokens = 0;
+  let depth = 0;
+  for (const token of new Lexer().lex(text)) {
+    if (token === '[' || token === '{') depth++;
+    else if (depth > 0 && (token === ']' || token === '}')) depth--;
+    if (depth > JSON_DEPTH_MAX) throw badRequest('exceeded max depth');
+    if (++tokens > TOKENS_MAX) throw tooManyParts(`${TOKENS_MAX} tokens of YAML; send it as JSON`);
   }
 }
 

@@ -117,6 +117,14 @@ test.each([
   expect(json.message).toContain(why);
 });
 
+test.each([
+  ['open brackets', `spec: ${'['.repeat(2_900_000)}`, 'exceeded max depth'],
+  ['wrong tokens', `spec: ${']'.repeat(2_900_000)}`, 'more than 1000000 tokens of YAML'],
+])('a YAML body of three megabytes of %s is refused before it takes gigabytes', async (_, text, why) => {
+  const { json } = await send(`POST ${FREE}?dryRun=All`, 'yaml', HEAD + text);
+  expect(json.message).toContain(why);
+});
+
 test('a protobuf body has no more messages than one in JSON has objects', async () => {
   const type = bytesField(1, Buffer.concat([bytesField(1, 'v1'), bytesField(2, 'Pod')]));
   const body = Buffer.concat([Buffer.from('k8s\0'), type, bytesField(2, bytesField(2, '\x12\0'.repeat(200_001)))]);
