@@ -31,8 +31,8 @@ export function macroOf(name: string, test: Step | undefined, made: Step | undef
     case 'transformMapEntry':
       return () => {
         const map = new ComputedMap();
-        const add = (first: Value, value: Value) =>
-          name === 'transformMap' ? map.add(first, value) : addEntries(map, value);
+        const add = (first: Value, value: Value, run: Run) =>
+          name === 'transformMap' ? map.add(first, value) : addEntries(map, value, run);
         return { round: taking(MAP_COST, test, made, slot, add), end: () => map };
       };
     default:
@@ -43,8 +43,10 @@ export function macroOf(name: string, test: Step | undefined, made: Step | undef
   }
 }
 
-function addEntries(map: ComputedMap, entry: Value): Failure | undefined {
+function addEntries(map: ComputedMap, entry: Value, { meter }: Run): Failure | undefined {
   if (!isMap(entry)) return NO_OVERLOAD;
+  // The round has paid for one entry.
+  meter.spend(Math.max(0, entry.size - 1));
   for (const key of entry.keys()) {
     const failure = map.add(key, entry.get(key)!);
     if (failure !== undefined) return failure;
@@ -75,7 +77,7 @@ function taking(
   test: Step | undefined,
   made: Step | undefined,
   slot: number,
-  add: (first: Value, value: Value) => Failure | undefined,
+  add: (first: Value, value: Value, run: Run) => Failure | undefined,
 ): Rounds['round'] {
   return (run) => {
     const chosen = test === undefined || test(run);
@@ -84,7 +86,7 @@ function taking(
     run.meter.spend(cost);
     const first = run.locals[slot]!;
     const value = made === undefined ? first : made(run);
-    return value instanceof Failure ? value : add(first, value);
+    return value instanceof Failure ? value : add(first, value, run);
   };
 }
 

@@ -65,6 +65,10 @@ describe('CEL work that is free in Kubernetes is charged in advance', () => {
       `self.numbers.all(x, self.numbers.all(y, [${'0,'.repeat(9000)}].filter(z, false) == []))`,
     ],
     ['calls that fail on a long text', `${MEGABYTE}.all(x, self.numbers.all(y, ip(x) == ip(x) || true))`],
+    [
+      'copies of the entries of a large map',
+      '[self.numbers.transformMap(i, v, v)].all(m, self.numbers.all(x, self.numbers.all(y, y > 30 || [1].transformMapEntry(i, v, m).size() > 0)))',
+    ],
     ['sizes of a long text', `${MEGABYTE}.all(x, self.numbers.all(y, size(x) > 0))`],
   ])('%s', async (_, expression) => {
     await expect(run(expression)).rejects.toThrow(CostExceeded);
