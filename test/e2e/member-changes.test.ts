@@ -182,3 +182,19 @@ describe.skipIf(reason)('membership changes in a cluster of one', () => {
     });
   });
 });
+
+it.skipIf(reason)('the promotion of a voter that lags is refused because it is no learner', () =>
+  withCluster({ kind: 'keel' }, async (cluster) => {
+    const leader = await cluster.leader();
+    const lagging = cluster.names.find((name) => name !== leader) as string;
+    const client = new KeelClient({ endpoints: [cluster.member(leader).endpoint] });
+    const { id } = (await client.cluster.memberList()).members.find(({ name }) => name === lagging)!;
+    await cluster.kill9(lagging);
+    for (let i = 0; i < 20; i++) await client.put('key', 'value');
+    expect(await refused(client.cluster.memberPromote(id))).toEqual([
+      9,
+      'etcdserver: can only promote a learner member',
+    ]);
+    await client.close();
+  }),
+);

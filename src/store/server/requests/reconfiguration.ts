@@ -132,6 +132,8 @@ export class Reconfiguration implements ClusterHealth {
     if (leader === undefined) return refusal('ERR_NOT_LEADER');
     const learner = progress.find((peer) => peer.id === id);
     if (learner === undefined) return refusal('ERR_MEMBER_NOT_FOUND');
+    // A voter is refused when the change is applied, with the right reason, whether it lags or not.
+    if (this.membership.get(id)?.isLearner === false) return null;
     return learner.match < READY_FRACTION * leader.match ? refusal('ERR_LEARNER_NOT_READY') : null;
   }
 
