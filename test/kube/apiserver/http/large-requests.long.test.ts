@@ -135,7 +135,7 @@ const REQUESTS: readonly [what: string, line: string, body: unknown, headers: ob
   [
     '3 MB of YAML',
     `POST ${SPACE}/configmaps`,
-    `kind: ConfigMap\nx:\n${' - a\n'.repeat(500_000)}`,
+    `kind: ConfigMap\nx:\n${' - abcdefghijklmn\n'.repeat(160_000)}`,
     type('yaml'),
     [400, 422],
   ],
