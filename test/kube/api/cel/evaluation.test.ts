@@ -94,6 +94,14 @@ test('a URL with half of a surrogate pair has a path', async () => {
   expect((await evaluate(program, () => '/\ud800')).value).toBe('/%EF%BF%BD');
 });
 
+test('sets.intersects with an empty list does not go through the other list, for which it does not pay', async () => {
+  const numbers = new Proxy([1n, 2n], {
+    get: (list, key) => (key === 'some' ? expect.unreachable() : Reflect.get(list, key)),
+  });
+  const program = compile('sets.intersects(self, [])', new Map([['self', DYN]]));
+  expect((await evaluate(program, () => numbers)).value).toBe(false);
+});
+
 test('a CEL type that doubles at each step is refused', () => {
   expect(() => run(doubled('1', '{x: x}', 20))).toThrow('a type in the expression has more than 300 parts');
 });

@@ -81,8 +81,9 @@ export const lists: readonly Overload[][] = [
     'sets.equivalent(list(A), list(A)) bool',
     (a: readonly Value[], b: readonly Value[], meter: Meter) => containsAll(a, b, meter) && containsAll(b, a, meter),
   ),
-  fn('sets.intersects(list(A), list(A)) bool', (a: readonly Value[], b: readonly Value[], meter: Meter) =>
-    a.some((item) => has(b, item, meter)),
+  fn(
+    'sets.intersects(list(A), list(A)) bool',
+    (a: readonly Value[], b: readonly Value[], meter: Meter) => b.length > 0 && a.some((item) => has(b, item, meter)),
   ),
 ];
 
