@@ -23,6 +23,9 @@ function form({ code, out, err }: CtlResult): CtlResult {
   return { code, out: text, err };
 }
 
+/** Found before a suite switches to etcd 3.7, whose etcdctl prints no progress bar to stdout. */
+const etcdctl = etcdctlBinary();
+
 describe('keelctl check beside etcdctl', needs('etcdctl'), () => {
   describeStores('keelctl check on a store', (kind) => {
     let cluster: Cluster;
@@ -33,7 +36,7 @@ describe('keelctl check beside etcdctl', needs('etcdctl'), () => {
 
     const both = async (...args: string[]): Promise<[CtlResult, CtlResult]> => {
       const run: CtlRun = { args: ['--endpoints', cluster.endpoints[0]!, ...args] };
-      const theirs = await runProgram(etcdctlBinary()!, run, MINUTES);
+      const theirs = await runProgram(etcdctl!, run, MINUTES);
       return [form(theirs), form(await runKeelctl(run))];
     };
 
