@@ -32,12 +32,15 @@ export class Caller {
   readonly prefix: string;
   /** @internal turns at locks, of the client and all its namespaces */
   readonly turns: Turns;
+  /** @internal whether errors get the stack of their call, which costs every call microseconds */
+  keepsStacks: boolean;
   readonly #closing: AbortController;
 
   constructor(core: ClientCore, timeoutMs: number, parent?: Caller, prefix = '') {
     this.core = core;
     this.timeoutMs = timeoutMs;
     this.prefix = prefix;
+    this.keepsStacks = parent?.keepsStacks ?? true;
     this.turns = parent?.turns ?? new Turns();
     this.#closing = parent === undefined ? new AbortController() : parent.#closing;
     setMaxListeners(0, this.closed);
@@ -88,7 +91,7 @@ export class Caller {
       return Promise.reject(wrongType('timeoutMs', 'a number', timeoutMs));
     }
     if (signal?.aborted) return Promise.reject(KeelError.canceled(signal.reason));
-    const origin = new Error();
+    const origin = this.keepsStacks ? new Error() : undefined;
     return new Promise((resolve, reject) => {
       const settings =
         endpoint === undefined ? { repeat, timeoutMs, requireLeader } : { repeat, timeoutMs, requireLeader, endpoint };

@@ -135,9 +135,9 @@ export class KeelError extends Error {
   }
 
   /** @internal takes the stack of `origin`, made when the program called; its own shows only the connection's events */
-  calledAt(origin: Error): this {
-    const frames = origin.stack?.indexOf('\n') ?? -1;
-    if (frames >= 0) this.stack = `${this.name}: ${this.message}${origin.stack?.slice(frames)}`;
+  calledAt(origin: Error | undefined): this {
+    const frames = origin?.stack?.indexOf('\n') ?? -1;
+    if (frames >= 0) this.stack = `${this.name}: ${this.message}${origin?.stack?.slice(frames)}`;
     return this;
   }
 

@@ -1,4 +1,12 @@
-import type { Bytes, CallOptions, DeleteOptions, GetOptions, PutOptions, TxnSpec } from '../../client/index.js';
+import type {
+  Bytes,
+  CallOptions,
+  DeleteOptions,
+  GetOptions,
+  KeelClientOptions,
+  PutOptions,
+  TxnSpec,
+} from '../../client/index.js';
 import { KeelClient } from '../../client/index.js';
 
 /** Called after each call, successful or not. */
@@ -7,6 +15,12 @@ export type CallObserver = (operation: string, seconds: number) => void;
 /** A client of the store whose calls are timed, for etcd_request_duration_seconds. */
 export class TimedClient extends KeelClient {
   observer: CallObserver = () => {};
+
+  constructor(options: KeelClientOptions) {
+    super(options);
+    // Stacks are deep here, and taking one for each call cost a create 5 to 10 % of its CPU time.
+    this.caller.keepsStacks = false;
+  }
 
   override get(key: Bytes, options?: GetOptions & CallOptions) {
     return this.#timed('get', super.get(key, options));
