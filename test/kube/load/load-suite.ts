@@ -199,7 +199,8 @@ export function loadSuite(kind: PlaneStore, { creates, watchers }: LoadSize): vo
         await sleep(60);
       }
     };
-    const compact = async () => client.compact((await client.get('x')).header.revision);
+    // A write of its own, since the writers may have made none since the last compaction.
+    const compact = async () => client.compact((await client.put('x', '')).header.revision);
     const writers = Array.from({ length: 5 }, (_, i) => write(i));
     for (let round = 0; round < 3; round++) {
       await sleep(250);
