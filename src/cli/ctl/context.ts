@@ -1,5 +1,6 @@
 import { readAuthorities, readPair } from '../../base/env/tls/files.js';
 import { TlsError } from '../../base/env/tls/settings.js';
+import { GRPC_CODE_NAMES } from '../../base/go/grpc-codes.js';
 import type { KeelClientOptions } from '../../client/index.js';
 import { KeelClient, KeelError } from '../../client/index.js';
 import { badArgs, Exit, Fail } from './fail.js';
@@ -128,26 +129,6 @@ function tlsOptions(flags: Flags, prefix: string): NonNullable<KeelClientOptions
   }
 }
 
-const GRPC_NAMES = [
-  'OK',
-  'Canceled',
-  'Unknown',
-  'InvalidArgument',
-  'DeadlineExceeded',
-  'NotFound',
-  'AlreadyExists',
-  'PermissionDenied',
-  'ResourceExhausted',
-  'FailedPrecondition',
-  'Aborted',
-  'OutOfRange',
-  'Unimplemented',
-  'Internal',
-  'Unavailable',
-  'DataLoss',
-  'Unauthenticated',
-];
-
 /** Formats an error as etcdctl does: etcd's texts as they are, all others as a gRPC status. */
 export function errorText(err: unknown): string {
   if (!(err instanceof KeelError)) return err instanceof Error ? err.message : String(err);
@@ -159,7 +140,7 @@ export function errorText(err: unknown): string {
 
 /** Formats a status as Go does. */
 export function statusText(err: KeelError): string {
-  return `rpc error: code = ${GRPC_NAMES[err.grpcCode] ?? 'Unknown'} desc = ${err.message}`;
+  return `rpc error: code = ${GRPC_CODE_NAMES[err.grpcCode] ?? 'Unknown'} desc = ${err.message}`;
 }
 
 /** Awaits a call. An error ends the command with `exitCode`. */

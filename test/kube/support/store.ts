@@ -29,7 +29,7 @@ export async function startStore(kind: StoreKind): Promise<TestStore> {
   return { endpoint: cluster.endpoints[0]!, stop: () => cluster.dispose() };
 }
 
-/** One suite for our own member and one for a real etcd. */
+/** Declares the suite twice: for a Keel member and for a real etcd. */
 export function describeBackends(name: string, body: (kind: StoreKind) => void): void {
   describe(`${name} (keel)`, () => body('keel'));
   describe(`${name} (etcd)`, needs('etcd'), () => body('etcd'));

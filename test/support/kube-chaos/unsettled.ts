@@ -5,7 +5,7 @@ import type { State } from './state.js';
 /** A record of an address that no Service has is taken back after a minute, by the look that servers take every three. */
 const LEAK_MS = 5 * 60_000;
 
-/** One line for each finding; empty if the cluster has converged. @param now ms since the epoch */
+/** Returns a line for each finding; none if the cluster has converged. @param now ms since the epoch */
 export function unsettled(state: State, now: number): string[] {
   return [
     ...state.nodes.flatMap(ofNode),

@@ -1,3 +1,4 @@
+import { GRPC_CODE_NAMES } from '../../../base/go/grpc-codes.js';
 import type { Rpc } from '../../../base/wire/index.js';
 import type { CallMetrics, Route } from '../../rpc/index.js';
 import type { Labels, Metrics, Sample } from './pulled.js';
@@ -10,27 +11,6 @@ export interface RpcCounts {
   /** Number of closed connections by reason. */
   readonly cutOffs: Iterable<readonly [string, number]>;
 }
-
-/** gRPC codes with Go's names. */
-const CODES = [
-  'OK',
-  'Canceled',
-  'Unknown',
-  'InvalidArgument',
-  'DeadlineExceeded',
-  'NotFound',
-  'AlreadyExists',
-  'PermissionDenied',
-  'ResourceExhausted',
-  'FailedPrecondition',
-  'Aborted',
-  'OutOfRange',
-  'Unimplemented',
-  'Internal',
-  'Unavailable',
-  'DataLoss',
-  'Unauthenticated',
-];
 
 /** Calls by service and method, with the names of gRPC's Prometheus library. Every method is listed from the start. */
 export function rpcMetrics(metrics: Metrics, counts: RpcCounts, extensive: boolean): void {
@@ -63,7 +43,10 @@ export function rpcMetrics(metrics: Metrics, counts: RpcCounts, extensive: boole
     'Total number of RPCs completed on the server, regardless of success or failure.',
     () =>
       metricsByRoute.flatMap(({ callMetrics, labels }) =>
-        CODES.map((code, i) => ({ labels: { grpc_code: code, ...labels }, value: callMetrics.handled[i] ?? 0 })),
+        GRPC_CODE_NAMES.map((code, i) => ({
+          labels: { grpc_code: code, ...labels },
+          value: callMetrics.handled[i] ?? 0,
+        })),
       ),
   );
   if (extensive) {

@@ -80,7 +80,7 @@ describeBackends('a registry list', (kind) => {
       await t.client.put(`${t.prefix}/configmaps/d/broken`, 'no object');
       expect(await text({})).toContain('500 ');
       await t.client.delete(`${t.prefix}/configmaps/d/broken`);
-      // What is written elsewhere moves the revision, and tells this prefix nothing.
+      // A write under another prefix advances the revision without an event for this one.
       const elsewhere = await other.registry.store({ ...MAPS, dir: 'others' }).create('d', 'o', map('o'));
       expect(Number((await store.list({ namespace: 'd' })).resourceVersion)).toBeGreaterThanOrEqual(
         revision(elsewhere),

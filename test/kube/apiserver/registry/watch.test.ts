@@ -181,7 +181,7 @@ describeBackends('a registry watch', (kind) => {
     const a = await put('a');
     const seen = await start({ resourceVersion: rv(a), bookmarks: true });
     await t.client.put('elsewhere', 'x');
-    // Those of before that write are of a prefix that has not moved.
+    // Bookmarks from before that write still have the old resourceVersion.
     await seen.until(() => seen.events.some((e) => Number(e.resourceVersion) > Number(rv(a))));
     await seen.count(2);
     expect(new Set(seen.lines)).toEqual(new Set(['BOOKMARK']));
