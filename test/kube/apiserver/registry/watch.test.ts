@@ -317,8 +317,12 @@ describeBackends('a registry watch', (kind) => {
       const slow = await start({ resourceVersion: rv(a) });
       const quick = await start({ resourceVersion: rv(a) });
       slow.takes = () => false;
-      for (let i = 0; i < 60; i++) await set('a', String(i));
-      await quick.count(60);
+      // One event at a time: a store may send more in one batch than the ring holds, which ends any watch.
+      for (let i = 1; i <= 60; i++) {
+        await set('a', String(i));
+        await quick.count(i);
+      }
+      expect(quick.ended).toBeUndefined();
       expect(slow.ended).toBeUndefined();
       slow.watch.resume();
       expect(slow.events).toHaveLength(1);
