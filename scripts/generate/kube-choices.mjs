@@ -25,6 +25,7 @@ export const PACKAGES = [
   'k8s.io/api/admissionregistration/v1',
   'k8s.io/api/node/v1',
   'k8s.io/api/flowcontrol/v1',
+  'k8s.io/api/resource/v1',
   'k8s.io/metrics/pkg/apis/metrics/v1beta1',
   'k8s.io/api/admission/v1',
   'k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1',
@@ -54,45 +55,8 @@ export const OPAQUE_TYPES = new Map([
   ]),
 ]);
 
-/**
- * Fields of later releases that Keel accepts and stores already, so that stored objects keep them: the message, the field,
- * and the field that it follows if it is not the last. Once the pinned release has one, that definition wins.
- */
-export const NEWER_FIELDS = [
-  ['meta.v1/ListMeta', '5 shardInfo ShardInfo?'],
-  ['core.v1/Container', '25 restartPolicyRules ContainerRestartRule*', 'restartPolicy'],
-  ['core.v1/EphemeralContainerCommon', '25 restartPolicyRules ContainerRestartRule*', 'restartPolicy'],
-  ['core.v1/EnvVarSource', '5 fileKeyRef FileKeySelector?'],
-  ['core.v1/NodeStatus', '14 declaredFeatures s*'],
-  ['core.v1/PodSpec', '41 hostnameOverride s?'],
-  ['core.v1/PodSpec', '43 schedulingGroup PodSchedulingGroup?'],
-  ['core.v1/PodStatus', '18 extendedResourceClaimStatus PodExtendedResourceClaimStatus?'],
-  ['core.v1/PodStatus', '19 allocatedResources {s,resource/Quantity}'],
-  ['core.v1/PodStatus', '20 resources ResourceRequirements?'],
-  ['core.v1/PodStatus', '21 nodeAllocatableResourceClaimStatuses NodeAllocatableResourceClaimStatus*'],
-  ['core.v1/ResourceHealth', '6 message s?'],
-  ['core.v1/VolumeMountStatus', '5 volumeStatus VolumeStatus?'],
-  ['core.v1/VolumeProjection', '6 podCertificate PodCertificateProjection?'],
-  ['storage.v1/CSIDriverSpec', '10 serviceAccountTokenInSecrets b?'],
-  ['storage.v1/CSIDriverSpec', '11 preventPodSchedulingIfMissing b?'],
-  ['apiextensions.v1/CustomResourceDefinitionCondition', '6 observedGeneration l'],
-  ['apiextensions.v1/CustomResourceDefinitionStatus', '4 observedGeneration l'],
-];
-
-/** Messages of later releases, likewise. */
+/** Messages of later releases. Once the pinned release has one, that definition wins. */
 export const NEWER_TYPES = `
-meta.v1/ShardInfo = 1 selector s!
-core.v1/ContainerExtendedResourceRequest = 1 containerName s!; 2 resourceName s!; 3 requestName s!
-core.v1/ContainerRestartRule = 1 action s; 2 exitCodes ContainerRestartRuleOnExitCodes?
-core.v1/ContainerRestartRuleOnExitCodes = 1 operator s; 2 values i*#set
-core.v1/FileKeySelector(atomic) = 1 volumeName s!; 2 path s!; 3 key s!; 4 optional b?
-core.v1/ImageVolumeStatus = 1 imageRef s
-core.v1/NodeAllocatableResourceClaimStatus = 1 resourceClaimName s!; 2 containers s*#set; 3 resources {s,resource/Quantity}!
-core.v1/PodCertificateProjection = 1 signerName s; 2 keyType s; 3 maxExpirationSeconds i?; 4 credentialBundlePath s; 5 keyPath s; 6 certificateChainPath s; 7 userAnnotations {s,s}
-core.v1/PodExtendedResourceClaimStatus = 1 requestMappings ContainerExtendedResourceRequest*!; 2 resourceClaimName s!
-core.v1/PodSchedulingGroup = 1 podGroupName s?
-core.v1/VolumeStatus = 1 image ImageVolumeStatus?
-storage.v1/VolumeAttributesClass = 1 metadata meta.v1/ObjectMeta; 2 driverName s!; 3 parameters {s,s}
 admissionregistration.v1/ApplyConfiguration = 1 expression s
 admissionregistration.v1/JSONPatch = 1 expression s
 admissionregistration.v1/MutatingAdmissionPolicy = 1 metadata meta.v1/ObjectMeta; 2 spec MutatingAdmissionPolicySpec
@@ -124,3 +88,24 @@ export const TYPED_AS_PRESENT = new Set([
   'flowcontrol.v1/ResourcePolicyRule.namespaces',
   'storage.v1/CSINodeDriver.topologyKeys',
 ]);
+
+/** Members of later releases, by interface. They are not served, but programs that use `keel/kube` may name them. */
+export const TYPED_ONLY = {
+  CSIDriverSpec: 'serviceAccountTokenInSecrets?: boolean; preventPodSchedulingIfMissing?: boolean',
+  CustomResourceDefinitionCondition: 'observedGeneration?: number',
+  CustomResourceDefinitionStatus: 'observedGeneration?: number',
+  ImageVolumeStatus: 'imageRef?: string',
+  ListMeta: 'shardInfo?: ShardInfo',
+  NodeAllocatableResourceClaimStatus:
+    'resourceClaimName: string; containers?: string[]; resources: Record<string, string>',
+  NodeStatus: 'declaredFeatures?: string[]',
+  PodCertificateProjection: 'userAnnotations?: Record<string, string>',
+  PodSchedulingGroup: 'podGroupName?: string',
+  PodSpec: 'schedulingGroup?: PodSchedulingGroup',
+  PodStatus:
+    'allocatedResources?: Record<string, string>; resources?: ResourceRequirements; nodeAllocatableResourceClaimStatuses?: NodeAllocatableResourceClaimStatus[]',
+  ResourceHealth: 'message?: string',
+  ShardInfo: 'selector: string',
+  VolumeMountStatus: 'volumeStatus?: VolumeStatus',
+  VolumeStatus: 'image?: ImageVolumeStatus',
+};

@@ -12,6 +12,8 @@ export interface AdmissionResponse { uid: string; allowed: boolean; status?: Sta
 export interface AdmissionReview { apiVersion: string; kind: string; request?: AdmissionRequest; response?: AdmissionResponse }
 export interface Affinity { nodeAffinity?: NodeAffinity; podAffinity?: PodAffinity; podAntiAffinity?: PodAntiAffinity }
 export interface AggregationRule { clusterRoleSelectors?: LabelSelector[] }
+export interface AllocatedDeviceStatus { driver: string; pool: string; device: string; shareID?: string; conditions?: Condition[]; data?: Loose; networkData?: NetworkDeviceData }
+export interface AllocationResult { devices: DeviceAllocationResult; nodeSelector?: NodeSelector; allocationTimestamp?: string }
 export interface ApiextensionsServiceReference { namespace: string; name: string; path?: string; port?: number }
 export interface ApiextensionsWebhookClientConfig { url?: string; service?: ApiextensionsServiceReference; caBundle?: string }
 export interface ApiregistrationServiceReference { namespace?: string; name?: string; port?: number }
@@ -28,6 +30,7 @@ export interface AzureFilePersistentVolumeSource { secretName: string; shareName
 export interface AzureFileVolumeSource { secretName: string; shareName: string; readOnly?: boolean }
 export interface Binding { apiVersion: string; kind: string; metadata: ObjectMeta; target: ObjectReference }
 export interface BoundObjectReference { kind?: string; apiVersion?: string; name?: string; uid?: string }
+export interface CELDeviceSelector { expression: string }
 export interface CSIDriver { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSIDriverSpec }
 export interface CSIDriverSpec { attachRequired?: boolean; podInfoOnMount?: boolean; volumeLifecycleModes?: string[]; storageCapacity?: boolean; fsGroupPolicy?: string; tokenRequests?: StorageTokenRequest[]; requiresRepublish?: boolean; seLinuxMount?: boolean; nodeAllocatableUpdatePeriodSeconds?: number; serviceAccountTokenInSecrets?: boolean; preventPodSchedulingIfMissing?: boolean }
 export interface CSINode { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSINodeSpec }
@@ -37,6 +40,9 @@ export interface CSIPersistentVolumeSource { driver: string; volumeHandle: strin
 export interface CSIStorageCapacity { apiVersion: string; kind: string; metadata: ObjectMeta; nodeTopology?: LabelSelector; storageClassName: string; capacity?: string; maximumVolumeSize?: string }
 export interface CSIVolumeSource { driver: string; readOnly?: boolean; fsType?: string; volumeAttributes?: Record<string, string>; nodePublishSecretRef?: LocalObjectReference }
 export interface Capabilities { add?: string[]; drop?: string[] }
+export interface CapacityRequestPolicy { default?: string; validValues?: string[]; validRange?: CapacityRequestPolicyRange }
+export interface CapacityRequestPolicyRange { min?: string; max?: string; step?: string }
+export interface CapacityRequirements { requests?: Record<string, string> }
 export interface CephFSPersistentVolumeSource { monitors: string[]; path?: string; user?: string; secretFile?: string; secretRef?: SecretReference; readOnly?: boolean }
 export interface CephFSVolumeSource { monitors: string[]; path?: string; user?: string; secretFile?: string; secretRef?: LocalObjectReference; readOnly?: boolean }
 export interface CertificateSigningRequest { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CertificateSigningRequestSpec; status: CertificateSigningRequestStatus }
@@ -78,6 +84,8 @@ export interface ControllerRevision { apiVersion: string; kind: string; metadata
 export interface ConversionRequest { uid: string; desiredAPIVersion: string; objects: Loose[] }
 export interface ConversionResponse { uid: string; convertedObjects: Loose[]; result: Status }
 export interface ConversionReview { apiVersion: string; kind: string; request?: ConversionRequest; response?: ConversionResponse }
+export interface Counter { value: string }
+export interface CounterSet { name: string; counters?: Record<string, Counter> }
 export interface CronJob { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CronJobSpec; status: CronJobStatus }
 export interface CronJobSpec { schedule: string; timeZone?: string; startingDeadlineSeconds?: number; concurrencyPolicy?: string; suspend?: boolean; jobTemplate: JobTemplateSpec; successfulJobsHistoryLimit?: number; failedJobsHistoryLimit?: number }
 export interface CronJobStatus { active?: ObjectReference[]; lastScheduleTime?: string; lastSuccessfulTime?: string }
@@ -105,6 +113,24 @@ export interface DeploymentCondition { type: string; status: string; lastUpdateT
 export interface DeploymentSpec { replicas?: number; selector: LabelSelector; template: PodTemplateSpec; strategy: DeploymentStrategy; minReadySeconds?: number; revisionHistoryLimit?: number; paused?: boolean; progressDeadlineSeconds?: number }
 export interface DeploymentStatus { observedGeneration?: number; replicas?: number; updatedReplicas?: number; readyReplicas?: number; availableReplicas?: number; unavailableReplicas?: number; terminatingReplicas?: number; conditions?: DeploymentCondition[]; collisionCount?: number }
 export interface DeploymentStrategy { type?: string; rollingUpdate?: RollingUpdateDeployment }
+export interface Device { name: string; attributes?: Record<string, DeviceAttribute>; capacity?: Record<string, DeviceCapacity>; consumesCounters?: DeviceCounterConsumption[]; nodeName?: string; nodeSelector?: NodeSelector; allNodes?: boolean; taints?: DeviceTaint[]; bindsToNode?: boolean; bindingConditions?: string[]; bindingFailureConditions?: string[]; allowMultipleAllocations?: boolean }
+export interface DeviceAllocationConfiguration { source: string; requests?: string[]; opaque?: OpaqueDeviceConfiguration }
+export interface DeviceAllocationResult { results?: DeviceRequestAllocationResult[]; config?: DeviceAllocationConfiguration[] }
+export interface DeviceAttribute { int?: number; bool?: boolean; string?: string; version?: string }
+export interface DeviceCapacity { value: string; requestPolicy?: CapacityRequestPolicy }
+export interface DeviceClaim { requests?: DeviceRequest[]; constraints?: DeviceConstraint[]; config?: DeviceClaimConfiguration[] }
+export interface DeviceClaimConfiguration { requests?: string[]; opaque?: OpaqueDeviceConfiguration }
+export interface DeviceClass { apiVersion: string; kind: string; metadata: ObjectMeta; spec: DeviceClassSpec }
+export interface DeviceClassConfiguration { opaque?: OpaqueDeviceConfiguration }
+export interface DeviceClassSpec { selectors?: DeviceSelector[]; config?: DeviceClassConfiguration[]; extendedResourceName?: string }
+export interface DeviceConstraint { requests?: string[]; matchAttribute?: string; distinctAttribute?: string }
+export interface DeviceCounterConsumption { counterSet: string; counters?: Record<string, Counter> }
+export interface DeviceRequest { name: string; exactly?: ExactDeviceRequest; firstAvailable?: DeviceSubRequest[] }
+export interface DeviceRequestAllocationResult { request: string; driver: string; pool: string; device: string; adminAccess?: boolean; tolerations?: DeviceToleration[]; bindingConditions?: string[]; bindingFailureConditions?: string[]; shareID?: string; consumedCapacity?: Record<string, string> }
+export interface DeviceSelector { cel?: CELDeviceSelector }
+export interface DeviceSubRequest { name: string; deviceClassName: string; selectors?: DeviceSelector[]; allocationMode?: string; count?: number; tolerations?: DeviceToleration[]; capacity?: CapacityRequirements }
+export interface DeviceTaint { key: string; value?: string; effect: string; timeAdded?: string }
+export interface DeviceToleration { key?: string; operator?: string; value?: string; effect?: string; tolerationSeconds?: number }
 export interface DiscoveryEndpointPort { name?: string; protocol?: string; port?: number; appProtocol?: string }
 export interface DownwardAPIProjection { items?: DownwardAPIVolumeFile[] }
 export interface DownwardAPIVolumeFile { path: string; fieldRef?: ObjectFieldSelector; resourceFieldRef?: ResourceFieldSelector; mode?: number }
@@ -129,6 +155,7 @@ export interface EventSource { component?: string; host?: string }
 export interface EventsEvent { apiVersion: string; kind: string; metadata: ObjectMeta; eventTime: string; series?: EventsEventSeries; reportingController?: string; reportingInstance?: string; action?: string; reason?: string; regarding: ObjectReference; related?: ObjectReference; note?: string; type?: string; deprecatedSource: EventSource; deprecatedFirstTimestamp?: string; deprecatedLastTimestamp?: string; deprecatedCount?: number }
 export interface EventsEventSeries { count: number; lastObservedTime: string }
 export interface Eviction { apiVersion: string; kind: string; metadata: ObjectMeta; deleteOptions?: DeleteOptions }
+export interface ExactDeviceRequest { deviceClassName: string; selectors?: DeviceSelector[]; allocationMode?: string; count?: number; adminAccess?: boolean; tolerations?: DeviceToleration[]; capacity?: CapacityRequirements }
 export interface ExecAction { command?: string[] }
 export interface ExemptPriorityLevelConfiguration { nominalConcurrencyShares?: number; lendablePercent?: number }
 export interface ExpressionWarning { fieldRef: string; warning: string }
@@ -240,6 +267,7 @@ export interface Namespace { apiVersion: string; kind: string; metadata: ObjectM
 export interface NamespaceCondition { type: string; status: string; lastTransitionTime?: string; reason?: string; message?: string }
 export interface NamespaceSpec { finalizers?: string[] }
 export interface NamespaceStatus { phase?: string; conditions?: NamespaceCondition[] }
+export interface NetworkDeviceData { interfaceName?: string; ips?: string[]; hardwareAddress?: string }
 export interface NetworkPolicy { apiVersion: string; kind: string; metadata: ObjectMeta; spec: NetworkPolicySpec }
 export interface NetworkPolicyEgressRule { ports?: NetworkPolicyPort[]; to?: NetworkPolicyPeer[] }
 export interface NetworkPolicyIngressRule { ports?: NetworkPolicyPort[]; from?: NetworkPolicyPeer[] }
@@ -272,6 +300,7 @@ export interface ObjectFieldSelector { apiVersion?: string; fieldPath: string }
 export interface ObjectMetricSource { describedObject: CrossVersionObjectReference; target: MetricTarget; metric: MetricIdentifier }
 export interface ObjectMetricStatus { metric: MetricIdentifier; current: MetricValueStatus; describedObject: CrossVersionObjectReference }
 export interface ObjectReference { kind?: string; namespace?: string; name?: string; uid?: string; apiVersion?: string; resourceVersion?: string; fieldPath?: string }
+export interface OpaqueDeviceConfiguration { driver: string; parameters: Loose }
 export interface Overhead { podFixed?: Record<string, string> }
 export interface ParamKind { apiVersion?: string; kind?: string }
 export interface ParamRef { name?: string; namespace?: string; selector?: LabelSelector; parameterNotFoundAction?: string }
@@ -348,17 +377,26 @@ export interface ReplicationControllerSpec { replicas?: number; minReadySeconds?
 export interface ReplicationControllerStatus { replicas: number; fullyLabeledReplicas?: number; readyReplicas?: number; availableReplicas?: number; observedGeneration?: number; conditions?: ReplicationControllerCondition[] }
 export interface ResourceAttributes { namespace?: string; verb?: string; group?: string; version?: string; resource?: string; subresource?: string; name?: string; fieldSelector?: FieldSelectorAttributes; labelSelector?: LabelSelectorAttributes }
 export interface ResourceClaim { name: string; request?: string }
+export interface ResourceClaimConsumerReference { apiGroup?: string; resource: string; name: string; uid: string }
+export interface ResourceClaimSpec { devices: DeviceClaim }
+export interface ResourceClaimStatus { allocation?: AllocationResult; reservedFor?: ResourceClaimConsumerReference[]; devices?: AllocatedDeviceStatus[] }
+export interface ResourceClaimTemplate { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ResourceClaimTemplateSpec }
+export interface ResourceClaimTemplateSpec { metadata: ObjectMeta; spec: ResourceClaimSpec }
 export interface ResourceFieldSelector { containerName?: string; resource: string; divisor: string }
 export interface ResourceHealth { resourceID: string; health?: string; message?: string }
 export interface ResourceMetricSource { name: string; target: MetricTarget }
 export interface ResourceMetricStatus { name: string; current: MetricValueStatus }
 export interface ResourcePolicyRule { verbs: string[]; apiGroups: string[]; resources: string[]; clusterScope?: boolean; namespaces: string[] }
+export interface ResourcePool { name: string; generation: number; resourceSliceCount: number }
 export interface ResourceQuota { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ResourceQuotaSpec; status: ResourceQuotaStatus }
 export interface ResourceQuotaSpec { hard?: Record<string, string>; scopes?: string[]; scopeSelector?: ScopeSelector }
 export interface ResourceQuotaStatus { hard?: Record<string, string>; used?: Record<string, string> }
 export interface ResourceRequirements { limits?: Record<string, string>; requests?: Record<string, string>; claims?: ResourceClaim[] }
 export interface ResourceRule { verbs: string[]; apiGroups?: string[]; resources?: string[]; resourceNames?: string[] }
+export interface ResourceSlice { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ResourceSliceSpec }
+export interface ResourceSliceSpec { driver: string; pool: ResourcePool; nodeName?: string; nodeSelector?: NodeSelector; allNodes?: boolean; devices?: Device[]; perDeviceNodeSelection?: boolean; sharedCounters?: CounterSet[] }
 export interface ResourceStatus { name: string; resources?: ResourceHealth[] }
+export interface ResourceV1ResourceClaim { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ResourceClaimSpec; status: ResourceClaimStatus }
 export interface Role { apiVersion: string; kind: string; metadata: ObjectMeta; rules?: PolicyRule[] }
 export interface RoleBinding { apiVersion: string; kind: string; metadata: ObjectMeta; subjects?: Subject[]; roleRef: RoleRef }
 export interface RoleRef { apiGroup: string; kind: string; name: string }

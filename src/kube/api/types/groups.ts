@@ -84,6 +84,7 @@ const TEMPLATES: ReadonlySet<string> = new Set([
   'core.v1/PodTemplateSpec',
   'core.v1/PersistentVolumeClaimTemplate',
   'batch.v1/JobTemplateSpec',
+  'resource.v1/ResourceClaimTemplateSpec',
 ]);
 /** Objects without metadata. */
 const BARE: ReadonlySet<string> = new Set([
