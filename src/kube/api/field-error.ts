@@ -66,6 +66,22 @@ export function typeInvalid(field: string, value: unknown, detail: string): Fiel
   return { type: 'FieldValueTypeInvalid', field, message: `Invalid value: ${quoted(value)}: ${detail}` };
 }
 
+/**
+ * Makes a test for errors that are not among those of the stored object. Each of these excuses one error, at any index
+ * of its list, since an update may move the item.
+ */
+export function notAmong(stored: readonly FieldError[]): (error: FieldError) => boolean {
+  const keyOf = ({ field, message }: FieldError) => `${field.replace(/\[\d+\]/g, '[]')}: ${message}`;
+  const counts = new Map<string, number>();
+  for (const key of stored.map(keyOf)) counts.set(key, (counts.get(key) ?? 0) + 1);
+  return (error) => {
+    const key = keyOf(error);
+    const left = counts.get(key) ?? 0;
+    counts.set(key, left - 1);
+    return left <= 0;
+  };
+}
+
 /** 422 for an object of this group and kind, with one cause per error. The list must not be empty. */
 export function invalidObject(group: string, kind: string, name: string, all: readonly FieldError[]): ApiError {
   const errors = all.slice(0, ERRORS_MAX);

@@ -29,12 +29,13 @@ export interface KindDefinition<T extends KubeObject>
   extends Omit<Kind<T>, Derived | Validation | 'columns'>,
     Partial<Pick<Kind<T>, Derived>> {
   readonly columns?: readonly CellColumn<T>[];
-  /** Validates all but the metadata, which has been checked already. */
+  /** Validates all but the metadata, which has been checked already. An update may keep the faults of the old object. */
   validate?(object: Field<T>): void;
   /** Additional validation of new objects. */
   validateCreate?(object: Field<T>): void;
   /** Additional validation of updates: immutable fields. */
   validateUpdate?(object: Field<T>, old: T): void;
+  /** Faults that the old status has too, when compared with itself, are left out. */
   validateStatusUpdate?(object: Field<T>, old: T): void;
   /** Additional validation for paths that write a part of the object (`ephemeralcontainers`, `approval`). */
   validatePartUpdate?(object: Field<T>, old: T, subresource: string): void;
@@ -75,10 +76,10 @@ export function defineKind<T extends KubeObject>(given: KindDefinition<T>): Kind
     hasGeneration: false,
     ...(columns && { cells: (object, now) => columns.map(({ cell }) => cell?.(object, now) ?? null) }),
     ...given,
-    validate: (object) => errorsOf(object, (field) => given.validate?.(field)),
+    validate: (object, old) => errorsOf(object, (field) => given.validate?.(field), old),
     validateCreate: (object) => errorsOf(object, (field) => given.validateCreate?.(field)),
     validateUpdate: (object, old) => errorsOf(object, (field) => given.validateUpdate?.(field, old)),
-    validateStatusUpdate: (object, old) => errorsOf(object, (field) => given.validateStatusUpdate?.(field, old)),
+    validateStatusUpdate: (object, old) => errorsOf(object, (field) => given.validateStatusUpdate?.(field, old), old),
     validatePartUpdate: (object, old, part) =>
       errorsOf(object, (field) => given.validatePartUpdate?.(field, old, part)),
     ...(hasDefaults(schema) && {

@@ -1,9 +1,71 @@
 /** Checks of single values, shared by the validation of many kinds. Error texts are those of Kubernetes. */
-import type { Field } from './field.js';
+import type { Field, TextCheck } from './field.js';
 import { NOT_NEGATIVE } from './field.js';
 
 const PORT_NAME_LENGTH_MAX = 15;
 export const PROTOCOLS = ['SCTP', 'TCP', 'UDP'];
+
+export type Rule<V> = (field: Field<V>) => void;
+/** Table of the rules of a struct, by field. */
+export type Rules<T> = { readonly [K in keyof T]?: Rule<T[K]> };
+type TextRule = Rule<string | undefined>;
+
+/** Makes the rule of a struct, which may be absent. @param across relates several fields */
+export function struct<T>(table: Rules<T>, across?: Rule<T>): Rule<T | undefined> {
+  const rules = Object.entries(table) as [keyof NonNullable<T> & string, Rule<unknown>][];
+  return (field) => {
+    if (field.value === undefined) return;
+    for (const [name, rule] of rules) rule(field.at(name));
+    across?.(field as Field<T>);
+  };
+}
+
+export function each<I>(rule: Rule<I>): Rule<readonly I[] | undefined> {
+  return (list) => {
+    for (const item of list.items()) rule(item);
+  };
+}
+
+export function all<V>(...rules: readonly Rule<V>[]): Rule<V> {
+  return (field) => {
+    for (const rule of rules) rule(field);
+  };
+}
+
+/** Applies a rule unless the value is absent. An empty text is a value. */
+export function ifSet<V>(rule: Rule<V>): Rule<V | undefined> {
+  return (field) => {
+    if (field.value !== undefined) rule(field as Field<V>);
+  };
+}
+
+export const mandatory =
+  (check?: TextCheck, detail?: string): TextRule =>
+  (text) =>
+    text.mandatory(check, detail);
+export const optional =
+  (check: TextCheck): TextRule =>
+  (text) =>
+    text.optional(check);
+export const matches =
+  (check: TextCheck): TextRule =>
+  (text) =>
+    text.matches(check);
+export const oneOf =
+  (...values: readonly string[]): TextRule =>
+  (text) =>
+    text.oneOf(values);
+export const mandatoryOneOf =
+  (...values: readonly string[]): TextRule =>
+  (text) =>
+    text.mandatoryOneOf(values);
+export const inRange =
+  (least: number, most?: number): Rule<number | undefined> =>
+  (number) =>
+    number.inRange(least, most);
+
+export const REQUIRED: TextRule = mandatory();
+export const NOT_EMPTY: Rule<readonly unknown[] | undefined> = (list) => list.notEmpty();
 
 /** Service names of RFC 6335, for ports of containers and Services. */
 export function checkPortName(name: string): string[] {

@@ -12,6 +12,7 @@ import {
   fieldNotFound,
   forbiddenField,
   invalid,
+  notAmong,
   notSupported,
   required,
   tooLong,
@@ -86,6 +87,16 @@ export class Field<T = unknown> {
     return new Field(value, this.#errors, this.#holder, this.#step);
   }
 
+  /** This value where Kubernetes reports it under another name. */
+  named(name: string): Field<T> {
+    return new Field(this.value, this.#errors, this.#holder, name);
+  }
+
+  /** A value where Kubernetes reports it below this one, under a name that the type lacks. */
+  below<V>(name: string, value: V): Field<V> {
+    return new Field(value, this.#errors, this, name);
+  }
+
   /** This value where Kubernetes reports it under another path. */
   as(path: string): Field<T> {
     return new Field(this.value, this.#errors, undefined, path);
@@ -104,6 +115,11 @@ export class Field<T = unknown> {
     this.#errors.push(invalid(this.path, value, detail));
   }
 
+  /** Like `invalid`, where the value would not help. */
+  invalidAsIs(detail: string): void {
+    this.#errors.push({ type: 'FieldValueInvalid', field: this.path, message: `Invalid value: ${detail}` });
+  }
+
   forbidden(detail: string): void {
     this.#errors.push(forbiddenField(this.path, detail));
   }
@@ -112,8 +128,9 @@ export class Field<T = unknown> {
     this.#errors.push(notSupported(this.path, value, supported));
   }
 
-  notFound(value: unknown = this.value): void {
-    this.#errors.push(fieldNotFound(this.path, value));
+  notFound(value: unknown = this.value, detail?: string): void {
+    const error = fieldNotFound(this.path, value);
+    this.#errors.push(detail === undefined ? error : { ...error, message: `${error.message}: ${detail}` });
   }
 
   duplicate(value: unknown = this.value, detail?: string): void {
@@ -190,14 +207,26 @@ export class Field<T = unknown> {
   }
 }
 
-/** Returns what a validation reports of an object, up to the limits of errors. */
-export function errorsOf<T>(object: T, validate: (field: Field<T>) => void): FieldError[] {
+/**
+ * Returns what a validation reports of an object, up to the limits of errors.
+ * @param old stored object, whose own errors are left out: it may be older than a rule, and must stay changeable
+ */
+export function errorsOf<T>(object: T, validate: (field: Field<T>) => void, old?: T): FieldError[] {
+  const errors = collect(object, validate);
+  return errors.length === 0 || old === undefined
+    ? errors
+    : collect(object, validate, notAmong(collect(old, validate)));
+}
+
+function collect<T>(object: T, validate: (field: Field<T>) => void, counts?: (error: FieldError) => boolean) {
   const errors: FieldError[] = [];
   let chars = 0;
   const bounded: Errors = {
     length: 0,
     push(error) {
-      this.length = errors.push(error);
+      this.length++;
+      if (counts?.(error) === false) return;
+      errors.push(error);
       chars += error.field.length + error.message.length;
       if (errors.length >= ERRORS_MAX || chars > ERROR_CHARS_MAX) throw ENOUGH;
     },

@@ -76,7 +76,7 @@ function partStrategy(
       }),
     prepare: (object, old, now) => part === 'status' && kind.prepareForStatusUpdate?.(object, old, now),
     validate: (object, old) => [
-      ...(kind.validate?.(object) ?? []),
+      ...(kind.validate?.(object, old) ?? []),
       ...(kind.validatePartUpdate?.(object, old, subresource) ?? []),
     ],
     countsGeneration: part === 'spec',
@@ -88,7 +88,7 @@ function wholeStrategy(kind: Kind): UpdateStrategy {
   return {
     take: (sent) => sent,
     prepare: () => undefined,
-    validate: (object) => kind.validate?.(object) ?? [],
+    validate: (object, old) => kind.validate?.(object, old) ?? [],
     countsGeneration: true,
   };
 }

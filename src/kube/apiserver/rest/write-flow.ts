@@ -1,5 +1,5 @@
 import type { FieldError } from '../../api/field-error.js';
-import { invalidObject } from '../../api/field-error.js';
+import { invalidObject, notAmong } from '../../api/field-error.js';
 import { equalJson } from '../../api/json-value.js';
 import { validateMetadata, validateMetadataUpdate } from '../../api/metadata-validation.js';
 import type { KubeObject, ManagedFieldsEntry } from '../../api/object.js';
@@ -146,8 +146,9 @@ export async function runUpdate(
   if (kind.hasGeneration && strategy.countsGeneration && isNewGeneration(kind, object, old)) {
     object.metadata.generation = (old.metadata.generation ?? 0) + 1;
   }
+  const wrong = validateMetadata(object.metadata, metadataRules(kind));
   await refuse(kind, object, old, context, [
-    ...validateMetadata(object.metadata, metadataRules(kind)),
+    ...(wrong.length === 0 ? wrong : wrong.filter(notAmong(validateMetadata(old.metadata, metadataRules(kind))))),
     ...validateMetadataUpdate(object.metadata, old.metadata),
     ...strategy.validate(object, old),
   ]);

@@ -1,0 +1,75 @@
+/** Objects that an earlier release stored, and that today's rules would not create. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { KubeObject } from '../../../../src/kube/api/object.js';
+import { builtinKinds } from '../../../../src/kube/apiserver/kinds/index.js';
+import { storeSpecOf } from '../../../../src/kube/apiserver/rest/object-view.js';
+import { openResources } from '../../../../src/kube/apiserver/rest/open-resources.js';
+import type { WriteContext } from '../../../../src/kube/apiserver/rest/resource.js';
+import { ALICE } from '../../support/fake-cluster.js';
+import type { TestStore } from '../../support/store.js';
+import { startStore, TestRegistry } from '../../support/store.js';
+import { CONTAINER, kindOf, stored, WORKLOAD, withPaths } from '../kinds/samples.js';
+
+const context: WriteContext = {
+  user: ALICE,
+  dryRun: false,
+  fieldManager: 'test',
+  fieldValidation: 'Strict',
+  warn() {},
+};
+let backend: TestStore;
+let registry: TestRegistry;
+
+beforeAll(async () => {
+  backend = await startStore('keel');
+  registry = new TestRegistry(backend.endpoint);
+});
+afterAll(async () => {
+  await registry.stop();
+  await backend.stop();
+});
+
+/** Writes an object past all validation. */
+async function plant(kindName: string, name: string, body: Record<string, any>) {
+  const kind = kindOf(kindName);
+  const admission = { admit: async () => {}, validate: async () => {} };
+  const resource = openResources({ registry: registry.registry, kinds: builtinKinds(), admission }).of(kind);
+  const object = stored(kindName, withPaths(body, { 'metadata.name': name }));
+  const namespace = object.metadata.namespace ?? '';
+  await registry.registry.store(storeSpecOf(kind)).create(namespace, name, object, {});
+  return {
+    async update(fields: Record<string, unknown>, subresource = '') {
+      const sent = withPaths(await resource.get(namespace, name), fields) as KubeObject;
+      return (await resource.update(context, namespace, name, sent, subresource)).object;
+    },
+    get: () => resource.get(namespace, name),
+    delete: () => resource.delete(context, namespace, name, { propagationPolicy: 'Background' }),
+  };
+}
+
+const CONTAINERS = 'spec.template.spec.containers';
+const WRONG = { ...CONTAINER, imagePullPolicy: 'Sometimes' };
+
+test('an update may keep a fault of the stored object, also in another place of its list', async () => {
+  const deployment = await plant('Deployment', 'kept', withPaths(WORKLOAD, { [CONTAINERS]: [WRONG] }));
+  const changed = await deployment.update({ [CONTAINERS]: [{ ...CONTAINER, name: 'first' }, WRONG] });
+  expect(changed.spec.template.spec.containers).toHaveLength(2);
+});
+
+test('an update is refused for its new faults alone, also for a second one of the same sort', async () => {
+  const deployment = await plant('Deployment', 'added', withPaths(WORKLOAD, { [CONTAINERS]: [WRONG] }));
+  await expect(deployment.update({ 'spec.replicas': -1 })).rejects.toMatchObject({
+    details: { causes: [{ field: 'spec.replicas' }] },
+  });
+  await expect(deployment.update({ [CONTAINERS]: [WRONG, { ...WRONG, name: 'd' }] })).rejects.toMatchObject({
+    details: { causes: [{ field: `${CONTAINERS}[1].imagePullPolicy` }] },
+  });
+});
+
+test('an object with faults in its metadata can lose its finalizer and go', async () => {
+  const metadata = { labels: { 'no key': 'a' }, finalizers: ['example.com/hold'] };
+  const map = await plant('ConfigMap', 'held', { metadata });
+  await map.delete();
+  await map.update({ 'metadata.finalizers': undefined });
+  await expect(map.get()).rejects.toMatchObject({ code: 404 });
+});
