@@ -127,7 +127,11 @@ describe('keel cluster', () => {
     [['cluster', 'up', '--config=no.json'], 1, 'no.json; --config FILE names another file'],
     [['cluster', 'up', '--kube-nope=1'], 2, 'unknown flag: --kube-nope'],
     [['server', '--nope'], 2, 'flag provided but not defined: -nope'],
-    [['server', '--discovery=http://x'], 1, '--discovery: discovery is not built; use --initial-cluster'],
+    [
+      ['server', '--discovery=http://x'],
+      1,
+      '--discovery: Keel uses no discovery service; give --initial-cluster or --discovery-srv',
+    ],
     [['server', '--heartbeat-interval=500'], 1, 'should be at least as 5 times as --heartbeat-interval[500ms]'],
     [['sever'], 1, 'unknown command "sever"\nDid you mean server?'],
     [['cluster', 'up', '--confg=x'], 2, 'unknown flag: --confg=x\nDid you mean --config?'],

@@ -21,7 +21,10 @@ const SECTIONS: Readonly<Record<string, { readonly type: string; readonly flagOf
     type: 'embed.securityConfig',
     flagOf: (key) => (key.startsWith('allowed-') ? `peer-cert-${key}` : `peer-${key}`),
   },
-  'discovery-config': { type: 'v3discovery.DiscoveryConfig', flagOf: (key) => `discovery-${key}` },
+  'discovery-config': {
+    type: 'v3discovery.DiscoveryConfig',
+    flagOf: (key) => `discovery-${key === 'username' ? 'user' : key}`,
+  },
   'socket-options': { type: 'transport.SocketOpts', flagOf: (key) => `socket-${key}` },
 };
 
@@ -55,6 +58,9 @@ export async function readConfigFile(flags: readonly Flag[], path: string): Prom
     const flag = byName.get(name);
     if (flag === undefined) notes.push(unknownKey(path, key, byName.keys()));
     if (flag === undefined || value === null || name === 'config-file' || name === 'version') return;
+    // Templates write '' for URLs and choices that they leave at the default.
+    if (value === '' && (flag.kind === 'urls' || flag.choices !== undefined)) return;
+    if (value === 0 && name === 'self-signed-cert-validity') return;
     values.set(name, convert(flag, key, value));
     given.add(name);
   };
@@ -64,10 +70,16 @@ export async function readConfigFile(flags: readonly Flag[], path: string): Prom
     if (section === undefined) take(key, own(OTHER_NAMES, key) ?? key, value);
     else if (value !== null) {
       if (!isObject(value)) throw mismatch(key, value, section.type);
-      for (const [inner, v] of Object.entries(value)) take(inner, section.flagOf(inner.toLowerCase()), v);
+      for (const [inner, v] of key === 'discovery-config' ? leaves(value) : Object.entries(value))
+        take(inner, section.flagOf(inner.toLowerCase()), v);
     }
   }
   return { values, given, notes, file: path };
+}
+
+/** Lists the settings of a section that has sections of its own, such as `client` and `secure`. */
+function leaves(section: Record<string, unknown>): [string, unknown][] {
+  return Object.entries(section).flatMap(([key, value]) => (isObject(value) ? leaves(value) : [[key, value]]));
 }
 
 function unknownKey(path: string, key: string, names: Iterable<string>): Note {

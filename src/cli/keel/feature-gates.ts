@@ -2,19 +2,24 @@ import type { Flag } from './flag-set.js';
 import { FlagError, UsageError } from './flag-set.js';
 import type { FlagValue } from './flag-value.js';
 
-/** Feature gates of etcd 3.6 and their defaults. */
+/** Feature gates of etcd 3.7 and their defaults. Those that are on are beta, the others alpha. */
 const GATES: ReadonlyMap<string, boolean> = new Map([
   ['InitialCorruptCheck', false],
   ['CompactHashCheck', false],
   ['LeaseCheckpoint', false],
   ['LeaseCheckpointPersist', false],
+  ['FastLeaseKeepAlive', true],
+  ['PriorityRequest', false],
   // Accepted without effect: these concern etcd's own store and sockets.
   ['StopGRPCServiceOnDefrag', false],
   ['TxnModeWriteWithSharedBuffer', true],
   ['SetMemberLocalAddr', false],
-  ['FastLeaseKeepAlive', true],
-  ['PriorityRequest', false],
 ]);
+
+/** Gates that set all others of one stage, unless those are given by name. */
+const STAGES = ['AllAlpha', 'AllBeta'];
+
+export const GATE_NAMES: readonly string[] = [...STAGES, ...GATES.keys()];
 
 /** Flags of etcd 3.5 for the same features. */
 const OLD_GATES: readonly (readonly [flag: string, gate: string])[] = [
@@ -100,14 +105,14 @@ export function byEitherName({ values, given }: Given, name: string): FlagValue 
 
 /** @throws UsageError for an unknown gate, FlagError for an invalid combination */
 export function featureGates({ values, given }: Given): (gate: string) => boolean {
-  const on = new Map(GATES);
+  const on = new Map<string, boolean>();
   const bad = (text: string, why: string): Error =>
     new UsageError(`invalid value "${text}" for flag -feature-gates: ${why}`);
   const text = values.get('feature-gates') as string;
   for (const part of text.split(',')) {
     if (part.trim() === '') continue;
     const [name = '', value] = part.split('=').map((word) => word.trim());
-    if (!GATES.has(name)) throw bad(text, `unrecognized feature gate: ${name}`);
+    if (!GATE_NAMES.includes(name)) throw bad(text, `unrecognized feature gate: ${name}`);
     if (value === undefined) throw bad(text, `missing bool value for feature gate ${name}`);
     if (!/^(1|t|T|true|TRUE|True|0|f|F|false|FALSE|False)$/.test(value)) {
       throw bad(text, `invalid value of ${name}=${value}, err: strconv.ParseBool: parsing "${value}": invalid syntax`);
@@ -123,8 +128,12 @@ export function featureGates({ values, given }: Given): (gate: string) => boolea
     }
     on.set(gate, values.get(flag) === true);
   }
-  if (on.get('LeaseCheckpointPersist') && !on.get('LeaseCheckpoint')) {
+  const isOn = (gate: string): boolean => {
+    const initial = GATES.get(gate) === true;
+    return on.get(gate) ?? on.get(initial ? 'AllBeta' : 'AllAlpha') ?? initial;
+  };
+  if (isOn('LeaseCheckpointPersist') && !isOn('LeaseCheckpoint')) {
     throw new FlagError('enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint');
   }
-  return (gate) => on.get(gate) === true;
+  return isOn;
 }

@@ -92,6 +92,7 @@ export function parseLine(flags: readonly Flag[], args: readonly string[]): Pars
       if (i >= args.length) throw new UsageError(`flag needs an argument: -${name}`);
       value = args[i] as string;
     }
+    if (flag.repeats && given.has(name)) value = `${values.get(name)},${value}`;
     try {
       values.set(name, parseValue(flag, value));
     } catch (err) {

@@ -16,6 +16,8 @@ export interface Flag {
   readonly shown?: string;
   /** Allowed values, if they are few. */
   readonly choices?: readonly string[];
+  /** The values of a flag that is given twice are joined by a comma. Otherwise the last one counts. */
+  readonly repeats?: boolean;
   /** Field of the member's configuration that takes the value as it is. */
   readonly config?: string;
   /** Option of startMember that takes the value as it is. */

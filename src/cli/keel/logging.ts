@@ -20,11 +20,11 @@ const STREAMS = ['default', 'stderr', 'stdout', JOURNAL];
 export function logConfig(get: <T>(name: string) => T): LogConfig {
   const logger = get<string>('logger');
   if (logger !== 'zap') throw new FlagError(`unknown logger option ${JSON.stringify(logger)}`);
-  const level = get<string>('log-level').toLowerCase();
+  const level = get<string>('log-level').toLowerCase() || 'info';
   if (!(LOG_LEVELS as readonly string[]).includes(level)) {
     throw new FlagError(`unrecognized level: ${JSON.stringify(level)}; --log-level takes ${LOG_LEVELS.join(', ')}`);
   }
-  const format = get<string>('log-format');
+  const format = get<string>('log-format') || 'json';
   if (format !== 'json' && format !== 'console') {
     throw new FlagError(`unknown log format: ${format}, supported values json, console`);
   }

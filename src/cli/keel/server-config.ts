@@ -50,6 +50,7 @@ function memberConfig(parsed: Parsed, get: <T>(name: string) => T): Partial<Memb
   const name = get<string>('name');
   const defaults = memberDefaults(name);
   const gate = featureGates(parsed);
+  const cost = get<number>('bcrypt-cost');
   const compactHashCheckMs = get<number>('compact-hash-check-time');
   if (compactHashCheckMs <= 0) {
     throw new FlagError(`--compact-hash-check-time must be >0 (set to ${compactHashCheckMs}ms)`);
@@ -59,12 +60,17 @@ function memberConfig(parsed: Parsed, get: <T>(name: string) => T): Partial<Memb
     initialCluster: initialCluster(get('initial-cluster'), name, get('initial-advertise-peer-urls')),
     ...autoCompaction(get('auto-compaction-mode'), get('auto-compaction-retention')),
     // etcd treats 0 as the default.
+    snapshotCount: get<number>('snapshot-count') || defaults.snapshotCount,
+    snapshotCatchUpEntries: get<number>('snapshot-catchup-entries') || defaults.snapshotCatchUpEntries,
+    authTokenTtlMs: get<number>('auth-token-ttl') * 1000 || defaults.authTokenTtlMs,
     compactionBatchLimit: get<number>('compaction-batch-limit') || defaults.compactionBatchLimit,
     compactionSleepMs: get<number>('compaction-sleep-interval') || defaults.compactionSleepMs,
+    maxWals: get<number>('max-wals') || Number.MAX_SAFE_INTEGER,
     initialCorruptCheck: gate('InitialCorruptCheck'),
     compactHashCheck: gate('CompactHashCheck'),
     leaseCheckpoint: gate('LeaseCheckpoint'),
-    ...auth(get('auth-token-ttl'), get('bcrypt-cost')),
+    // etcd replaces a cost that bcrypt does not support with the default.
+    bcryptCost: cost < 4 || cost > 31 ? defaults.bcryptCost : cost,
     onDiskDamage: oneOf('on-disk-damage', get('on-disk-damage'), ['repair', 'stop']) as 'repair' | 'stop',
     clusterVersionMax: get<string>('cluster-version-max') || null,
   };
@@ -78,7 +84,11 @@ function startOptions(get: <T>(name: string) => T): StartOptions {
   const interval = get<number>('grpc-keepalive-interval');
   const timeout = get<number>('grpc-keepalive-timeout');
   const pings = interval > 0 && timeout > 0;
+  const progress = get<number>('watch-progress-notify-interval');
+  const { watchProgressNotifyMs, warningUnaryMs } = memberDefaults();
   return {
+    watchProgressNotifyMs: progress > 0 ? progress : watchProgressNotifyMs,
+    warningUnaryMs: get<number>('warning-unary-request-duration') || warningUnaryMs,
     maxConcurrentStreams: streams >= NO_LIMIT ? 0 : streams,
     grpcKeepaliveIntervalMs: pings ? interval : Number.MAX_SAFE_INTEGER,
     ...(pings ? { grpcKeepaliveTimeoutMs: timeout } : {}),
@@ -131,13 +141,6 @@ function isDefault(flag: Flag, value: FlagValue | undefined): boolean {
   return JSON.stringify(value) === JSON.stringify(parseValue(flag, flag.initial));
 }
 
-function auth(ttlS: number, cost: number): Pick<MemberConfig, 'authTokenTtlMs' | 'bcryptCost'> {
-  if (ttlS <= 0) throw new FlagError(`--auth-token-ttl must be >0 (set to ${ttlS})`);
-  // etcd replaces a cost that bcrypt does not support with the default.
-  const bcryptCost = cost < 4 || cost > 31 ? memberDefaults().bcryptCost : cost;
-  return { authTokenTtlMs: ttlS * 1000, bcryptCost };
-}
-
 /** Checks that a listener binds an address, not a name that could resolve to any. */
 function mustBeBindable(url: string): void {
   const host = /^https?:\/\/(\[[^\]]*\]|[^:/]*):/.exec(url)?.[1];
@@ -183,14 +186,14 @@ function autoCompaction(
   retention: string,
 ): Pick<MemberConfig, 'autoCompactionMode' | 'autoCompactionRetention'> {
   if (mode !== 'periodic' && mode !== 'revision') throw new FlagError(`unknown auto-compaction-mode "${mode}"`);
-  const plain = /^\d+$/.test(retention) ? Number(retention) : null;
-  if (mode === 'revision') {
-    if (plain === null) throw new FlagError(`failed to parse auto-compaction-retention: "${retention}" is no number`);
-    return { autoCompactionMode: mode, autoCompactionRetention: plain };
+  if (/^\d*$/.test(retention)) {
+    const unit = mode === 'revision' ? 1 : 3_600_000;
+    return { autoCompactionMode: mode, autoCompactionRetention: Number(retention) * unit };
   }
-  const ms = plain === null ? parseDurationMs(retention) : plain * 3_600_000;
+  const ms = parseDurationMs(retention);
   if (typeof ms === 'string') throw new FlagError(`error parsing CompactionRetention: ${ms}`);
-  return { autoCompactionMode: mode, autoCompactionRetention: ms };
+  // etcd takes a duration's nanoseconds for the number of revisions.
+  return { autoCompactionMode: mode, autoCompactionRetention: mode === 'revision' ? Math.round(ms * 1e6) : ms };
 }
 
 export { ConfigError };

@@ -75,7 +75,7 @@ function reportFlagError(err: unknown): void {
   log.warn('failed to verify flags', { error: err.message });
 }
 
-function logSettings(log: Logger, { given, notes }: Parsed): void {
+function logSettings(log: Logger, { given, notes, values }: Parsed): void {
   for (const { level, msg, fields } of notes) log[level](msg, fields);
   log.info('Running: ', { args: process.argv.slice(1) });
   for (const flag of serverFlags) {
@@ -84,6 +84,12 @@ function logSettings(log: Logger, { given, notes }: Parsed): void {
       log.warn(`--${flag.name} is deprecated; see --help for the name it has now`);
     }
     if (flag.inert !== undefined) log.warn(`--${flag.name} has no effect here: ${flag.inert}`);
+  }
+  const retention = values.get('auto-compaction-retention') as string;
+  if (values.get('auto-compaction-mode') === 'revision' && /\D/.test(retention)) {
+    log.warn(
+      `--auto-compaction-retention=${retention} keeps one revision for each nanosecond, so that nothing is compacted; use --auto-compaction-mode=periodic`,
+    );
   }
 }
 

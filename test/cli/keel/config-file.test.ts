@@ -88,6 +88,18 @@ future-key: {deep: [1]}
     });
   });
 
+  test('leaves settings at their default that a template wrote as empty', async () => {
+    const parsed = await read(`
+listen-client-urls: ''
+advertise-client-urls: ''
+initial-cluster-state: ''
+self-signed-cert-validity: 0
+discovery-config: { token: '', client: { dial-timeout: 1000, secure: { cert: '' }, auth: { username: '' } } }
+`);
+    expect(parsed.notes).toHaveLength(1);
+    expect(serverConfig(parsed)).toEqual(serverConfig(await read('')));
+  });
+
   test('may be empty', async () => {
     expect(serverConfig(await read('')).member.name).toBe('default');
     expect(serverConfig(await read('# nothing\n')).member.name).toBe('default');

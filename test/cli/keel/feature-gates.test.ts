@@ -30,6 +30,19 @@ describe('flags of corruption checks, lease checkpoints and compaction', () => {
     });
   });
 
+  test('are all turned on by AllAlpha, except those that are given by name', () => {
+    expect(config('--feature-gates=CompactHashCheck=false,AllAlpha=true')).toMatchObject({
+      initialCorruptCheck: true,
+      compactHashCheck: false,
+      leaseCheckpoint: true,
+    });
+  });
+
+  test('add up if --feature-gates is given twice', () => {
+    const twice = config('--feature-gates=CompactHashCheck=true', '--feature-gates=LeaseCheckpoint=true');
+    expect(twice).toMatchObject({ compactHashCheck: true, leaseCheckpoint: true });
+  });
+
   test('are accepted with their names in etcd 3.5', () => {
     const args = [
       '--experimental-initial-corrupt-check',

@@ -34,7 +34,7 @@ describe('flags are read as Go reads them', () => {
       ['--initial-cluster-state=old'],
       'invalid value "old" for flag -initial-cluster-state: invalid value "old"\n--initial-cluster-state takes new or existing.',
     ],
-    [['--v2-deprecation', 'not-yet'], 'invalid value "not-yet" for flag -v2-deprecation: invalid value "not-yet"'],
+    [['--v2-deprecation', 'never'], 'invalid value "never" for flag -v2-deprecation: invalid value "never"'],
     [['---name'], 'bad flag syntax: ---name'],
     [['stray'], '"stray" is not a valid flag'],
     [['name', 'a'], '"name" is not a valid flag; did you mean --name?'],
@@ -138,7 +138,7 @@ describe('the configuration of a member', () => {
       'cipher suites cannot be configured when only TLS1.3 is enabled',
     ],
     [['--auto-compaction-mode=x'], 'unknown auto-compaction-mode "x"'],
-    [['--auto-compaction-mode=revision', '--auto-compaction-retention=1h'], '"1h" is no number'],
+    [['--auto-compaction-mode=revision', '--auto-compaction-retention=x'], 'error parsing CompactionRetention'],
     [['--log-level=loud'], 'unrecognized level: "loud"'],
     [['--logger=x'], 'unknown logger option "x"'],
     [['--log-format=x'], 'unknown log format: x, supported values json, console'],
@@ -158,8 +158,8 @@ describe('the configuration of a member', () => {
     ],
     [['--discovery-srv=a', '--initial-cluster=default=http://h:1'], 'multiple discovery or bootstrap flags are set'],
     [['--discovery-token=a'], 'both --discovery-token and --discovery-endpoints must be set'],
-    [['--discovery-srv=a'], '--discovery-srv: discovery is not built'],
-    [['--experimental-enable-distributed-tracing'], 'distributed tracing is not built'],
+    [['--discovery-token=a', '--discovery-endpoints=b'], '--discovery-token: Keel uses no discovery service'],
+    [['--experimental-enable-distributed-tracing'], 'Keel exports no traces'],
     [['--initial-cluster=a'], 'invalid element "a": want name=url'],
   ])('%j is refused', (args, text) => {
     expect(() => config(args)).toThrow(text);
@@ -174,6 +174,36 @@ describe('the configuration of a member', () => {
     expect(config(['--auto-compaction-retention=5m']).member.autoCompactionRetention).toBe(300_000);
     const byRevision = config(['--auto-compaction-mode=revision', '--auto-compaction-retention=1000']).member;
     expect(byRevision.autoCompactionRetention).toBe(1000);
+  });
+
+  test.each([
+    '--snapshot-count=0',
+    '--snapshot-catchup-entries=0',
+    '--auth-token-ttl=0',
+    '--watch-progress-notify-interval=0',
+    '--warning-unary-request-duration=0',
+    '--auto-compaction-retention=',
+    '--log-level=',
+    '--log-format=',
+    '--metrics=',
+    '--backend-bbolt-freelist-type=other',
+    '--v2-deprecation=write-only-skip-check',
+    '--distributed-tracing-address=127.0.0.1:4317',
+    '--experimental-distributed-tracing-sampling-rate=5',
+    '--discovery-dial-timeout=9s',
+    '--discovery-srv-name=a',
+    '--feature-gates=AllAlpha=false,AllBeta=true',
+  ])('%s starts a member with the defaults, as in etcd', (flag) => {
+    expect(config([flag])).toEqual(config([]));
+  });
+
+  test('keeps all segments of the log with --max-wals=0', () => {
+    expect(config(['--max-wals=0']).member.maxWals).toBe(Number.MAX_SAFE_INTEGER);
+  });
+
+  test('takes the nanoseconds of a duration for a retention by revision, as etcd does', () => {
+    const { member } = config(['--auto-compaction-mode=revision', '--auto-compaction-retention=5m']);
+    expect(member.autoCompactionRetention).toBe(300e9);
   });
 
   test('accepts flags of missing features with their default', () => {

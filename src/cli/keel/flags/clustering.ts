@@ -1,6 +1,7 @@
 import { group } from './declare.js';
 
-const DISCOVERY = { unbuilt: 'discovery is not built; use --initial-cluster' };
+const DISCOVERY = { unbuilt: 'Keel uses no discovery service; give --initial-cluster or --discovery-srv' };
+const NO_SERVICE = { inert: 'no discovery service is used' };
 const NO_V2 = { inert: 'there is no v2 store' };
 
 export const CLUSTERING = group('Clustering', [
@@ -38,28 +39,28 @@ export const CLUSTERING = group('Clustering', [
   ],
   ['discovery-token', 'string', '', 'V3 discovery: token of the cluster to bootstrap.', DISCOVERY],
   ['discovery-endpoints', 'string', '', 'V3 discovery: endpoints of the discovery service.', DISCOVERY],
-  ['discovery-dial-timeout', 'duration', '2s', 'V3 discovery: dial timeout.', DISCOVERY],
-  ['discovery-request-timeout', 'duration', '5s', 'V3 discovery: timeout of a request.', DISCOVERY],
-  ['discovery-keepalive-time', 'duration', '2s', 'V3 discovery: keepalive time.', DISCOVERY],
-  ['discovery-keepalive-timeout', 'duration', '6s', 'V3 discovery: keepalive timeout.', DISCOVERY],
-  ['discovery-insecure-transport', 'bool', 'true', 'V3 discovery: without transport security.', DISCOVERY],
-  ['discovery-insecure-skip-tls-verify', 'bool', 'false', 'V3 discovery: skip verification.', DISCOVERY],
-  ['discovery-cert', 'string', '', 'V3 discovery: client certificate file.', DISCOVERY],
-  ['discovery-key', 'string', '', 'V3 discovery: client key file.', DISCOVERY],
-  ['discovery-cacert', 'string', '', 'V3 discovery: CA bundle.', DISCOVERY],
-  ['discovery-user', 'string', '', 'V3 discovery: username[:password].', DISCOVERY],
-  ['discovery-password', 'string', '', 'V3 discovery: password.', DISCOVERY],
+  ['discovery-dial-timeout', 'duration', '2s', 'V3 discovery: dial timeout.', NO_SERVICE],
+  ['discovery-request-timeout', 'duration', '5s', 'V3 discovery: timeout of a request.', NO_SERVICE],
+  ['discovery-keepalive-time', 'duration', '2s', 'V3 discovery: keepalive time.', NO_SERVICE],
+  ['discovery-keepalive-timeout', 'duration', '6s', 'V3 discovery: keepalive timeout.', NO_SERVICE],
+  ['discovery-insecure-transport', 'bool', 'true', 'V3 discovery: without transport security.', NO_SERVICE],
+  ['discovery-insecure-skip-tls-verify', 'bool', 'false', 'V3 discovery: skip verification.', NO_SERVICE],
+  ['discovery-cert', 'string', '', 'V3 discovery: client certificate file.', NO_SERVICE],
+  ['discovery-key', 'string', '', 'V3 discovery: client key file.', NO_SERVICE],
+  ['discovery-cacert', 'string', '', 'V3 discovery: CA bundle.', NO_SERVICE],
+  ['discovery-user', 'string', '', 'V3 discovery: username[:password].', NO_SERVICE],
+  ['discovery-password', 'string', '', 'V3 discovery: password.', NO_SERVICE],
   ['discovery', 'string', '', 'V2 discovery URL. Gone in 3.7.', DISCOVERY],
-  ['discovery-proxy', 'string', '', 'HTTP proxy to the v2 discovery service.', DISCOVERY],
+  ['discovery-proxy', 'string', '', 'HTTP proxy to the v2 discovery service.', NO_SERVICE],
   [
     'discovery-fallback',
     'string',
     'exit',
     'What to do when discovery fails.',
-    { choices: ['exit', 'proxy'], inert: 'without discovery there is nothing to fall back from' },
+    { choices: ['exit', 'proxy'], ...NO_SERVICE },
   ],
   ['discovery-srv', 'string', '', 'DNS srv domain used to bootstrap the cluster.', DISCOVERY],
-  ['discovery-srv-name', 'string', '', 'Suffix to the dns srv name queried when bootstrapping.', DISCOVERY],
+  ['discovery-srv-name', 'string', '', 'Suffix to the dns srv name queried when bootstrapping.', NO_SERVICE],
   [
     'strict-reconfig-check',
     'bool',
@@ -85,7 +86,7 @@ export const CLUSTERING = group('Clustering', [
     'string',
     'write-only',
     'Phase of the v2 store deprecation. Deprecated in 3.6.',
-    { choices: ['write-only', 'write-only-drop-data', 'gone'], ...NO_V2 },
+    { choices: ['not-yet', 'write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone'], ...NO_V2 },
   ],
 ]);
 

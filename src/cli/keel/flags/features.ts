@@ -1,3 +1,4 @@
+import { GATE_NAMES } from '../feature-gates.js';
 import { group } from './declare.js';
 
 export const FEATURES = group('Features', [
@@ -5,7 +6,8 @@ export const FEATURES = group('Features', [
     'feature-gates',
     'string',
     '',
-    'Features by name, NAME=true,NAME=false: InitialCorruptCheck, CompactHashCheck, LeaseCheckpoint, LeaseCheckpointPersist.',
+    `Features by name, NAME=true,NAME=false: ${GATE_NAMES.join(', ')}.`,
+    { repeats: true },
   ],
   [
     'corrupt-check-time',

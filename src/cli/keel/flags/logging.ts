@@ -1,16 +1,10 @@
 import { group } from './declare.js';
 
-const TRACING = { unbuilt: 'distributed tracing is not built' };
+const TRACING = { inert: 'distributed tracing is off' };
 
 export const MONITORING = group('Profiling and Monitoring', [
   ['enable-pprof', 'bool', 'false', 'Enable profiles at the client URLs + "/debug/pprof/".'],
-  [
-    'metrics',
-    'string',
-    'basic',
-    "Detail of exported metrics, 'basic' or 'extensive' (with histograms of each rpc).",
-    { choices: ['basic', 'extensive'] },
-  ],
+  ['metrics', 'string', 'basic', "Detail of exported metrics, 'basic' or 'extensive' (with histograms of each rpc)."],
   [
     'listen-metrics-urls',
     'urls',
@@ -51,7 +45,7 @@ export const LOGGING = group('Logging', [
 ]);
 
 export const TRACING_FLAGS = group('Distributed tracing', [
-  ['enable-distributed-tracing', 'bool', 'false', 'Enable distributed tracing.', TRACING],
+  ['enable-distributed-tracing', 'bool', 'false', 'Enable distributed tracing.', { unbuilt: 'Keel exports no traces' }],
   ['distributed-tracing-address', 'string', 'localhost:4317', 'Address of the collector.', TRACING],
   ['distributed-tracing-service-name', 'string', 'etcd', 'Service name, the same across all members.', TRACING],
   ['distributed-tracing-instance-id', 'string', '', 'Instance id, unique for each member.', TRACING],

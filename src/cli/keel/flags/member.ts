@@ -55,7 +55,7 @@ export const MEMBER = group('Member', [
     'Maximum number of snapshot files to retain. Deprecated in 3.6.',
     { inert: 'no snapshot files are kept' },
   ],
-  ['max-wals', 'uint', { config: 'maxWals' }, 'Number of log segments to keep when the log is compacted.'],
+  ['max-wals', 'uint', { config: 'maxWals' }, 'Number of log segments to keep when the log is compacted; 0 keeps all.'],
   [
     'memory-mlock',
     'bool',
@@ -69,13 +69,7 @@ export const MEMBER = group('Member', [
     { config: 'quotaBackendBytes' },
     'Size of the store above which writes are refused; 0 means 2 GiB, a negative value no limit.',
   ],
-  [
-    'backend-bbolt-freelist-type',
-    'string',
-    'map',
-    'Type of the free list (array or map).',
-    { inert: NO_BBOLT, choices: ['map', 'array', 'hashmap', ''] },
-  ],
+  ['backend-bbolt-freelist-type', 'string', 'map', 'Type of the free list (array or map).', { inert: NO_BBOLT }],
   ['backend-batch-interval', 'duration', '0s', 'Maximum time before a commit of the store.', { inert: NO_BBOLT }],
   ['backend-batch-limit', 'int', '0', 'Maximum operations before a commit of the store.', { inert: NO_BBOLT }],
   ['max-txn-ops', 'uint', { config: 'maxTxnOps' }, 'Maximum number of operations permitted in a transaction.'],
