@@ -146,11 +146,11 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
       `Snapshot saved at ${at('keel.db')}\n`,
     );
     expect(await ok(runKeelctl({ args: ['--endpoints', endpoint, 'snapshot', 'save', at('keel2.db')] }))).toBe(
-      `Snapshot saved at ${at('keel2.db')}\nServer version 3.6.0\n`,
+      `Snapshot saved at ${at('keel2.db')}\nServer version 3.7.0\n`,
     );
     const theirs = JSON.parse(await ok(runEtcdutl(['snapshot', 'status', at('keel.db'), '-w', 'json'])));
     const ours = JSON.parse(await ok(runKeelutl(['snapshot', 'status', at('keel.db'), '-w', 'json'])));
-    expect([ours.hash, ours.totalSize, ours.version]).toEqual([theirs.hash, theirs.totalSize, '3.6.0']);
+    expect([ours.hash, ours.totalSize, ours.version]).toEqual([theirs.hash, theirs.totalSize, '3.7.0']);
     expect(ours.revision).toBe(there.revision);
 
     const home = keep(await restored('etcd', 1, at('keel.db')));

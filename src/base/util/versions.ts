@@ -1,6 +1,6 @@
 /** etcd version that Keel is compatible with. */
-export const ETCD_VERSION = '3.6.14';
-export const STORAGE_VERSION = '3.6.0';
+export const ETCD_VERSION = '3.7.5';
+export const STORAGE_VERSION = '3.7.0';
 export const MIN_CLUSTER_VERSION = '3.0.0';
 /** Version of Keel. A test keeps it equal to package.json. */
 export const KEEL_VERSION = '0.1.0';

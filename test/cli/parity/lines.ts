@@ -96,7 +96,7 @@ const snapshotFamily = (r: CtlResult): CtlResult => {
 
 /** Only 3.6 prints the version of the server. */
 const serverVersion = (r: CtlResult, kind: StoreKind): CtlResult =>
-  kind === 'keel' && r.code === 0 ? { ...r, out: `${r.out}Server version 3.6.0\n` } : r;
+  kind === 'keel' && r.code === 0 ? { ...r, out: `${r.out}Server version 3.7.0\n` } : r;
 
 /** In order, on stores that are empty at first. */
 export const LINES: readonly Line[] = [

@@ -125,7 +125,7 @@ describe('keelutl snapshot restore', () => {
     expect(kept('members_removed')).toEqual([]);
     const meta = Object.fromEntries(kept('meta').map(([, key, value]) => [key.toString(), value]));
     expect([meta.consistent_index!.readBigUInt64BE(), meta.term!.readBigUInt64BE()]).toEqual([2n, 1n]);
-    expect(meta.storageVersion!.toString()).toBe('3.6.0');
+    expect(meta.storageVersion!.toString()).toBe('3.7.0');
   });
 
   it('bumps the revision and marks it compacted', async () => {
@@ -206,8 +206,8 @@ describe('keelutl snapshot restore', () => {
     );
     await refused(await write([['lease', Buffer.from('xyz'), Buffer.alloc(0)]]), "not a lease's id");
     await refused(
-      await write([['meta', Buffer.from('storageVersion'), Buffer.from('3.7.0')]]),
-      'the file has storage version 3.7.0; this version of keel reads up to 3.6.0',
+      await write([['meta', Buffer.from('storageVersion'), Buffer.from('3.8.0')]]),
+      'the file has storage version 3.8.0; this version of keel reads up to 3.7.0',
     );
     const good = await snapshot();
     writeFileSync(at('db'), good.subarray(0, -32));

@@ -78,8 +78,8 @@ test('/metrics has a valid text format and the constant values', async () => {
   expect(value('etcd_server_is_leader')).toBe(1);
   expect(value('etcd_server_is_learner')).toBe(0);
   expect(value('etcd_server_leader_changes_seen_total')).toBe(1);
-  expect(value('etcd_server_version', '{server_version="3.6.14"}')).toBe(1);
-  expect(value('etcd_cluster_version', '{cluster_version="3.6"}')).toBe(1);
+  expect(value('etcd_server_version', '{server_version="3.7.5"}')).toBe(1);
+  expect(value('etcd_cluster_version', '{cluster_version="3.7"}')).toBe(1);
   expect(value('etcd_server_quota_backend_bytes')).toBe(2147483648);
   expect(value('etcd_server_proposals_failed_total')).toBe(0);
   // Methods without calls are listed, so that their rate is 0 and not unknown.

@@ -47,7 +47,7 @@ test('an HTTP client at the peer port gets the answers of etcd', async () => {
     return [answer.status, answer.headers.get('x-etcd-cluster-id'), await answer.text()];
   };
   const id = member.keel.member.clusterId.toString(16);
-  expect(await get('/version')).toEqual([200, id, '{"etcdserver":"3.6.14","etcdcluster":"3.6.0"}\n']);
+  expect(await get('/version')).toEqual([200, id, '{"etcdserver":"3.7.5","etcdcluster":"3.7.0"}\n']);
   expect(await get('/members')).toEqual([
     200,
     id,

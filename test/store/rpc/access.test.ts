@@ -56,7 +56,7 @@ const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
   'Maintenance/HashKV': ['root'],
   'Maintenance/Snapshot': ['root'],
   'Maintenance/MoveLeader': ['root', { targetId: 1n }],
-  'Maintenance/Downgrade': ['root', { action: 0, version: '3.5.0' }],
+  'Maintenance/Downgrade': ['root', { action: 0, version: '3.6.0' }],
   'Auth/AuthEnable': ['root'],
   'Auth/AuthDisable': ['root'],
   'Auth/AuthStatus': ['root'],
