@@ -11,11 +11,12 @@ import { runConformance } from '../support/conformance/run.js';
 const GROUPS = ['api-machinery', 'apps|auth|cli|instrumentation|architecture|scheduling', 'node|storage', 'network'];
 const CACHE = join(homedir(), '.cache', 'keel', 'conformance');
 
-const USAGE = `usage: npm run test:conformance -- [--skip PATTERN] [--programs FOLDER] [--dir FOLDER] [TESTS...]
+const USAGE = `usage: npm run test:conformance -- [--skip PATTERN] [--unmarked] [--programs FOLDER] [--dir FOLDER] [TESTS...]
 
   TESTS               pattern for the names of tests; each runs on a cluster of its own.
                       Default: ${GROUPS.map((group) => `'sig-(${group})'`).join(' ')}
   --skip PATTERN      leaves out tests with such names: '\\[Serial\\]'
+  --unmarked          runs the tests of stable features that are not marked as conformance instead
   --programs FOLDER   where the tests are, or are built with Go (5 to 20 minutes). Default: KEEL_TEST_E2E_BIN's folder, or
                       ${CACHE}
   --dir FOLDER        where clusters and logs go. Default: a new one in the system's for temporary files
@@ -26,6 +27,7 @@ function parse() {
     allowPositionals: true,
     options: {
       skip: { type: 'string' },
+      unmarked: { type: 'boolean', default: false },
       programs: {
         type: 'string',
         default: process.env.KEEL_TEST_E2E_BIN ? join(process.env.KEEL_TEST_E2E_BIN, '..') : CACHE,
@@ -66,7 +68,7 @@ async function main(): Promise<number> {
   } catch (error) {
     return fail(`${(error as Error).message}\n${USAGE}`, 2);
   }
-  const { skip, programs, dir = mkdtempSync(join(tmpdir(), 'keel-conformance-')), help } = args.values;
+  const { skip, unmarked, programs, dir = mkdtempSync(join(tmpdir(), 'keel-conformance-')), help } = args.values;
   if (help) {
     say(USAGE);
     return 0;
@@ -90,6 +92,7 @@ async function main(): Promise<number> {
       program: join(resolve(programs), 'e2e.test'),
       dir: folder,
       focus,
+      unmarked,
       ...(skip !== undefined && { skip }),
       onTest: ({ name, seconds, failure }) => {
         say(`${failure === undefined ? 'passed' : 'FAILED'} ${seconds.toFixed(1).padStart(6)} s  ${name}`);

@@ -5,9 +5,7 @@ import { join } from 'node:path';
 import { onPath } from '../binaries.js';
 
 /** Patch release of Kubernetes 1 whose tests are built. */
-const RELEASE = '33.13';
-/** Releases of the sample server are their own. */
-const SAMPLE_SERVER = '33.4';
+const RELEASE = '34.3';
 
 /** Packages by the name of their program. The tests come first, as they take the longest. */
 const PROGRAMS = {
@@ -22,7 +20,7 @@ const STAGING =
   `api apiextensions-apiserver apimachinery apiserver cli-runtime client-go cloud-provider cluster-bootstrap
 code-generator component-base component-helpers controller-manager cri-api cri-client csi-translation-lib
 dynamic-resource-allocation endpointslice externaljwt kms kube-aggregator kube-controller-manager kube-proxy kube-scheduler
-kubectl kubelet metrics mount-utils pod-security-admission`.split(/\s+/);
+kubectl kubelet metrics mount-utils pod-security-admission sample-apiserver`.split(/\s+/);
 
 /** @returns why the programs cannot be had, or undefined once all are in the folder */
 export function buildPrograms(folder: string, say: (line: string) => void): string | undefined {
@@ -32,7 +30,6 @@ export function buildPrograms(folder: string, say: (line: string) => void): stri
   if (go === undefined) return `${folder} has no ${wanted[0]?.[0]}, and there is no go on PATH to build it`;
   mkdirSync(folder, { recursive: true });
   const replaced = STAGING.map((name) => `\tk8s.io/${name} => k8s.io/${name} v0.${RELEASE}`);
-  replaced.push(`\tk8s.io/sample-apiserver => k8s.io/sample-apiserver v0.${SAMPLE_SERVER}`);
   const imports = Object.values(PROGRAMS).map((path) => `\t_ "${path}"`);
   writeFileSync(join(folder, 'tools.go'), `//go:build tools\n\npackage tests\n\nimport (\n${imports.join('\n')}\n)\n`);
   writeFileSync(

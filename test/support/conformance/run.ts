@@ -9,6 +9,9 @@ import { MemberProcess } from '../member-process.js';
 
 const READY_MS = 60_000;
 
+/** Labels of tests that need no feature gate, no special cluster and no access to its machines. */
+const UNMARKED = '!Conformance && Feature: isEmpty && !Alpha && !Beta && !Disruptive && !Flaky';
+
 export interface ConformanceOptions {
   /** Program of the tests; agnhost and sample-apiserver are beside it. */
   readonly program: string;
@@ -17,6 +20,8 @@ export interface ConformanceOptions {
   /** Regular expressions for the names of tests. */
   readonly focus: string;
   readonly skip?: string;
+  /** Runs the tests of stable features that are not marked as conformance instead. */
+  readonly unmarked?: boolean;
   readonly onTest?: (test: TestOutcome) => void;
 }
 
@@ -86,7 +91,7 @@ function writeImages(dir: string, programs: string): string {
 /** @returns undefined for text between tests */
 export function outcomeOf(block: string): TestOutcome | undefined {
   const end = /^• (?:\[(?:FAILED|TIMEDOUT|PANICKED|INTERRUPTED)\] )?\[([\d.]+) seconds\]/m.exec(block);
-  const name = /^\[sig-.*?(?= \[Conformance\])/m.exec(block)?.[0];
+  const name = /^\[sig-.*?(?= \[Conformance\]| \[sig-|$)/m.exec(block)?.[0];
   if (end === null || name === undefined) return undefined;
   const seconds = Number(end[1]);
   if (end[0].startsWith('• [') && /\d/.test(end[0].charAt(3))) return { name, seconds };
@@ -98,7 +103,7 @@ export function outcomeOf(block: string): TestOutcome | undefined {
 }
 
 export async function runConformance(options: ConformanceOptions): Promise<TestOutcome[]> {
-  const { program, dir, focus, skip, onTest } = options;
+  const { program, dir, focus, skip, unmarked, onTest } = options;
   mkdirSync(dir, { recursive: true });
   const kubeconfig = join(dir, 'kubeconfig');
   const kube = new MemberProcess({
@@ -132,7 +137,8 @@ export async function runConformance(options: ConformanceOptions): Promise<TestO
       '--ginkgo.no-color',
       '--ginkgo.v',
       '--ginkgo.timeout=5h',
-      `--ginkgo.focus=(${focus}).*\\[Conformance\\]`,
+      `--ginkgo.focus=${focus}`,
+      `--ginkgo.label-filter=${unmarked ? UNMARKED : 'Conformance'}`,
       ...(skip === undefined ? [] : [`--ginkgo.skip=${skip}`]),
     ];
     const tests = spawn(program, args, { cwd: dir, stdio: ['ignore', 'pipe', 'ignore'] });
