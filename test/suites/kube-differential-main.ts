@@ -1,0 +1,71 @@
+/** `npm run test:kube-differential`: the same requests go to `keel kube` and to a real kube-apiserver. */
+import { spawnSync } from 'node:child_process';
+import { parseArgs } from 'node:util';
+import { LOOPBACK_ONLY, noNamespace } from '../fuzz/job.js';
+import { missingProgram } from '../support/binaries.js';
+import { runKubeDifferential } from '../support/kube-differential/run.js';
+import { subjectsOf } from '../support/kube-differential/subjects.js';
+
+const USAGE = `usage: npm run test:kube-differential -- [OPTIONS] [FILE|FOLDER...]
+
+Without files, samples of every kind are tried, with each field of their types set, left out and spoiled in turn.
+With files, the manifests in them are tried, and the fields that they have.
+
+  --kind REGEXP  only these kinds: 'Service|Ingress.*'
+  --share N      share of the spoiled values to try, 0 to 1; default 1
+  --seed N       chooses that share; default 1
+  --words        compare all messages, not only the words that programs look for
+  --examples N   lines to print of each group of like differences; default 1
+  --cache DIR    keep the answers of kube-apiserver there, and use those that are there
+
+It needs Linux, and the programs of \`npm run tools -- etcd-3.5 kubernetes\`.
+`;
+
+async function main(): Promise<number> {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      kind: { type: 'string', default: '.*' },
+      share: { type: 'string', default: '1' },
+      seed: { type: 'string', default: '1' },
+      words: { type: 'boolean', default: false },
+      examples: { type: 'string', default: '1' },
+      cache: { type: 'string' },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  if (values.help) {
+    process.stdout.write(USAGE);
+    return 0;
+  }
+  if (process.env.KEEL_TEST_IN_NAMESPACE === undefined) {
+    const reason = missingProgram('kube-apiserver') ?? missingProgram('etcd') ?? noNamespace();
+    if (reason) throw new Error(reason);
+    const [command, ...args] = [...LOOPBACK_ONLY, ...process.argv];
+    return (
+      spawnSync(command!, args, { stdio: 'inherit', env: { ...process.env, KEEL_TEST_IN_NAMESPACE: '1' } }).status ?? 2
+    );
+  }
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(2));
+  const draw = { seed: Number(values.seed), share: Number(values.share) };
+  const subjects = subjectsOf(positionals, new RegExp(`^(${values.kind})$`), draw);
+  if (subjects.length === 0) throw new Error('no objects to try');
+  const report = await runKubeDifferential(subjects, { allWords: values.words, cache: values.cache });
+  for (const lines of report.groups.values()) {
+    for (const line of lines.slice(0, Number(values.examples)))
+      console.log(`${String(lines.length).padStart(4)} ${line}`);
+  }
+  const counts = Object.entries(report.counts).map(([name, count]) => `${name} ${count}`);
+  console.log(
+    `${subjects.length} objects, ${report.compared} answers, ${report.accepted} of them accepted by the judge`,
+  );
+  console.log(`differences on purpose: ${report.known}; others: ${counts.join(', ') || 'none'}`);
+  return counts.length === 0 ? 0 : 1;
+}
+
+process.exitCode = await main().catch((err: Error) => {
+  console.error(`test:kube-differential: ${err.message}`);
+  return 2;
+});
+// The servers end with this process.
+process.stdout.write('', () => process.exit());

@@ -1,0 +1,104 @@
+/** The two servers under comparison, both empty and without controllers. They may dial: run them on loopback alone. */
+import type { ChildProcess } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { Agent, request } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Loose } from '../../../src/kube/api/object.js';
+import { findProgram, KEEL_PROGRAM } from '../binaries.js';
+
+export interface Answer {
+  /** HTTP status; 0 if the connection was dropped, as kube-apiserver does when it panics. */
+  readonly code: number;
+  readonly body: Loose;
+  readonly warnings: readonly string[];
+}
+
+const TOKEN = 'differential';
+const PATIENCE_MS = 300_000;
+const SHARED_FLAGS = ['--service-cluster-ip-range=10.96.0.0/12', '--authorization-mode=RBAC'];
+
+/** Repeats a check until it gives a value. */
+export async function until<T>(subject: string, check: () => Promise<T | undefined | false>): Promise<T> {
+  for (const late = performance.now() + PATIENCE_MS; performance.now() < late; await sleep(50)) {
+    const value = await check();
+    if (value) return value;
+  }
+  throw new Error(`timed out waiting for ${subject}`);
+}
+
+export class Server {
+  readonly #port: number;
+  readonly #dir = mkdtempSync(join(tmpdir(), 'keel-differential-'));
+  readonly #children: ChildProcess[] = [];
+  readonly #agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
+
+  /** The network namespace is ours alone, so the ports are free. */
+  private constructor(port: number) {
+    this.#port = port;
+    writeFileSync(join(this.#dir, 'tokens.csv'), `${TOKEN},admin,1,system:masters\n`);
+    process.once('exit', () => {
+      for (const child of this.#children) child.kill('SIGKILL');
+      rmSync(this.#dir, { recursive: true, force: true, maxRetries: 5 });
+    });
+  }
+
+  static keel(): Promise<Server> {
+    const server = new Server(6443);
+    return server.#serve(process.execPath, [KEEL_PROGRAM, 'kube', `--data-dir=${server.#dir}`, '--controllers=']);
+  }
+
+  /** Starts a real kube-apiserver on a real etcd. */
+  static judge(): Promise<Server> {
+    const server = new Server(6444);
+    const key = join(server.#dir, 'sa.key');
+    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+    writeFileSync(key, privateKey.export({ type: 'sec1', format: 'pem' }));
+    server.#spawn(findProgram('etcd')!, [`--data-dir=${join(server.#dir, 'etcd')}`, '--unsafe-no-fsync']);
+    return server.#serve(findProgram('kube-apiserver')!, [
+      ...['--etcd-servers=http://127.0.0.1:2379', `--cert-dir=${server.#dir}`, '--allow-privileged'],
+      ...['--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none'],
+      ...[`--service-account-key-file=${key}`, `--service-account-signing-key-file=${key}`],
+      '--service-account-issuer=https://kubernetes.default.svc',
+    ]);
+  }
+
+  #spawn(program: string, args: string[]): ChildProcess {
+    const log = openSync(join(this.#dir, 'log'), 'a');
+    const child = spawn(program, args, { stdio: ['ignore', log, log], env: { ...process.env, GOGC: '400' } });
+    this.#children.push(child);
+    return child;
+  }
+
+  async #serve(program: string, args: string[]): Promise<Server> {
+    const own = [`--secure-port=${this.#port}`, `--token-auth-file=${join(this.#dir, 'tokens.csv')}`];
+    const child = this.#spawn(program, [...args, ...own, ...SHARED_FLAGS]);
+    return until(`${program} to be ready`, async () => {
+      if (child.exitCode !== null) throw new Error(readFileSync(join(this.#dir, 'log'), 'utf8').slice(-3000));
+      await sleep(200);
+      return (await this.call('GET', '/readyz').catch(() => undefined))?.code === 200 && this;
+    });
+  }
+
+  async call(method: string, path: string, body?: unknown, headers: Record<string, string> = {}): Promise<Answer> {
+    const payload = Buffer.from(body === undefined ? '' : JSON.stringify(body));
+    const all = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json', ...headers };
+    const options = { host: '127.0.0.1', port: this.#port, method, path, agent: this.#agent };
+    const outgoing = request({ ...options, headers: { ...all, 'content-length': payload.length } });
+    try {
+      const [response] = await once(outgoing.end(payload), 'response');
+      const text = Buffer.concat(await response.toArray()).toString();
+      const parsed = text.startsWith('{') ? JSON.parse(text) : { message: text };
+      return { code: response.statusCode, body: parsed, warnings: response.headersDistinct.warning ?? [] };
+    } catch (err) {
+      if ((err as NodeJS.ErrnoException).code !== 'ECONNRESET') throw err;
+      // An idle connection may be closed just as it is used.
+      if (outgoing.reusedSocket) return this.call(method, path, body, headers);
+      return { code: 0, body: {}, warnings: [] };
+    }
+  }
+}
