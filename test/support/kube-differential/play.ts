@@ -18,10 +18,10 @@ const MERGE = { 'content-type': 'application/merge-patch+json' };
 const JSON_PATCH = { 'content-type': 'application/json-patch+json' };
 const TABLE = { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' };
 /** Kinds whose status the server writes by itself, with the condition that it sets last. */
-const OWN_STATUS: Record<string, string> = {
-  CustomResourceDefinition: 'Established',
-  APIService: 'Available',
-  FlowSchema: 'Dangling',
+const OWN_STATUS: Record<string, RegExp> = {
+  CustomResourceDefinition: /Established/,
+  APIService: /Available/,
+  FlowSchema: /Dangling|Enforced/,
 };
 
 async function resourceOf(server: Server, { apiVersion, kind }: Loose) {
@@ -32,7 +32,7 @@ async function resourceOf(server: Server, { apiVersion, kind }: Loose) {
   return {
     path: `${base}${found.namespaced ? `/namespaces/${NAMESPACE}` : ''}/${found.name}`,
     isStored: found.verbs.includes('get'),
-    hasStatus: all.some((each) => each.name === `${found.name}/status`),
+    has: (subresource: string) => all.some((each) => each.name === `${found.name}/${subresource}`),
   };
 }
 
@@ -97,7 +97,7 @@ export async function play(server: Server, { object, variants }: Subject): Promi
   const read = () =>
     until(`the status of ${path}`, async () => {
       const { body } = await server.call('GET', path);
-      const isLast = ({ type, reason }: Loose) => type === condition && reason !== 'Installing';
+      const isLast = ({ type, reason }: Loose) => condition?.test(type) && reason !== 'Installing';
       return (!condition || body.status?.conditions?.some(isLast)) && body;
     });
   let stored = await read();
@@ -124,7 +124,11 @@ export async function play(server: Server, { object, variants }: Subject): Promi
   const unborn = { ...object, metadata: { ...object.metadata, name: `${object.metadata.name}2` } };
   await step('update of nothing', 'PUT', `${path}2${first}&dryRun=All`, unborn);
 
-  if (resource.hasStatus && !condition) {
+  for (const replicas of resource.has('scale') ? [-1, 0, 2] : []) {
+    await step(`scale to ${replicas}`, 'PATCH', `${path}/scale${first}&dryRun=All`, { spec: { replicas } }, MERGE);
+  }
+  if (resource.has('approval')) await tryAll('approval', ofStatus!, 'PUT', `${path}/approval`, stored);
+  if (resource.has('status') && !condition) {
     await write('status', 'PUT', `${path}/status?fieldManager=reporter`, { ...stored, status: object.status ?? {} });
     await step('table with status', 'GET', path, undefined, TABLE);
     await tryAll(
