@@ -1,5 +1,5 @@
 import type { Node } from '../api/api-types.js';
-import { amountsOf } from '../apiserver/admission/resource-amounts.js';
+import { amountsOf } from '../api/resource-amounts.js';
 import type { Taint } from '../kit/index.js';
 import type { HostPort, PodInfo, Requests } from './pod-info.js';
 import { numbersOf } from './pod-info.js';

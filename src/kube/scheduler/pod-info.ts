@@ -1,10 +1,10 @@
 import type { Pod, PodAffinity, PodAffinityTerm, PodSpec } from '../api/api-types.js';
+import { podRequests } from '../api/pod-resources.js';
 import type { Quantity } from '../api/quantity.js';
 import { quantityMillis, quantityValue } from '../api/quantity.js';
+import type { Amounts } from '../api/resource-amounts.js';
+import { amountsOf } from '../api/resource-amounts.js';
 import { labelSelectorOf } from '../api/selectors/selectors.js';
-import { podRequests } from '../apiserver/admission/pod-resources.js';
-import type { Amounts } from '../apiserver/admission/resource-amounts.js';
-import { amountsOf } from '../apiserver/admission/resource-amounts.js';
 
 /** Amounts by resource: cpu in thousandths, all others in whole units (bytes, counts). */
 export type Requests = ReadonlyMap<string, number>;

@@ -1,7 +1,7 @@
 /** Checks amounts against a LimitRange and words the refusals. Source: Kubernetes limit ranges. */
 import type { Quantity } from '../../api/quantity.js';
 import { compareQuantities, formatQuantity, quantityMillis } from '../../api/quantity.js';
-import type { Amounts } from './resource-amounts.js';
+import type { Amounts } from '../../api/resource-amounts.js';
 
 /** Limit for one resource. Its type is `Container`, `Pod` or `PersistentVolumeClaim`. */
 interface Bound {

@@ -5,13 +5,13 @@
 import { forbidden } from '../../api/api-error.js';
 import type { Container, LimitRangeItem } from '../../api/api-types.js';
 import type { KubeObject } from '../../api/object.js';
+import { podTotal } from '../../api/pod-resources.js';
+import type { Amounts } from '../../api/resource-amounts.js';
+import { amountsOf } from '../../api/resource-amounts.js';
 import type { ObjectReader } from '../kinds/kind.js';
 import type { AdmissionPlugin } from '../rest/admission.js';
 import { aboveRatio, outOfRange } from './limit-check.js';
 import { containersOf, initContainersOf, isPod } from './pod.js';
-import { podLimits, podRequests } from './pod-resources.js';
-import type { Amounts } from './resource-amounts.js';
-import { amountsOf } from './resource-amounts.js';
 
 type Resources = Record<string, string>;
 
@@ -78,7 +78,7 @@ function fillList(resources: NonNullable<Container['resources']>, field: 'reques
 }
 
 function checkPod(pod: KubeObject, item: LimitRangeItem): string[] {
-  if (item.type === 'Pod') return checkUsage(item, podRequests(pod), podLimits(pod));
+  if (item.type === 'Pod') return checkUsage(item, podTotal(pod.spec, 'requests'), podTotal(pod.spec, 'limits'));
   if (item.type !== 'Container') return [];
   return [...containersOf(pod), ...initContainersOf(pod)].flatMap(({ resources }) =>
     checkUsage(item, amountsOf(resources?.requests), amountsOf(resources?.limits)),

@@ -2,9 +2,9 @@
 
 import type { ResourceName } from '../../api/api-error.js';
 import type { KubeObject } from '../../api/object.js';
+import type { Amounts } from '../../api/resource-amounts.js';
+import { add, amountsOf, listOf, only, whole } from '../../api/resource-amounts.js';
 import { inScope, kindCountedBy, usageOf } from './quota-usage.js';
-import type { Amounts } from './resource-amounts.js';
-import { add, amountsOf, listOf, only, whole } from './resource-amounts.js';
 
 export interface QuotaStatus {
   hard: Record<string, string>;

@@ -8,13 +8,13 @@ import type {
 } from '../../api/api-types.js';
 import type { KubeObject } from '../../api/object.js';
 import { qualifiedResource } from '../../api/object.js';
+import { podLimits, podRequests } from '../../api/pod-resources.js';
 import type { Quantity } from '../../api/quantity.js';
 import { parseQuantity } from '../../api/quantity.js';
+import type { Amounts } from '../../api/resource-amounts.js';
+import { whole } from '../../api/resource-amounts.js';
 import { qosClassOf } from '../kinds/core/pod/qos-class.js';
 import { containersOf, initContainersOf } from './pod.js';
-import { podLimits, podRequests } from './pod-resources.js';
-import type { Amounts } from './resource-amounts.js';
-import { whole } from './resource-amounts.js';
 
 const ONE = whole(1);
 /** Kinds counted under their plain names as well as `count/<name>`. */
@@ -152,6 +152,8 @@ function reachesOtherNamespaces(pod: KubeObject): boolean {
  * @returns sorted texts: `requests.cpu for: a,b`
  */
 export function unspecified(pod: KubeObject, limited: Iterable<string>): string[] {
+  // Amounts of the whole pod stand for those of its containers.
+  if (pod.spec?.resources?.requests || pod.spec?.resources?.limits) return [];
   const containers = [...containersOf(pod), ...initContainersOf(pod)];
   return [...limited].sort().flatMap((name) => {
     const [field, resource] = splitResourceName(name);

@@ -7,14 +7,14 @@
 import { ApiError, conflict, forbidden } from '../../api/api-error.js';
 import type { KubeObject } from '../../api/object.js';
 import { compareQuantities } from '../../api/quantity.js';
+import type { Amounts } from '../../api/resource-amounts.js';
+import { add, amountsOf, amountsText, listOf, only, subtractToZero } from '../../api/resource-amounts.js';
 import type { Kind, Kinds, ObjectReader } from '../kinds/kind.js';
 import type { AdmissionPlugin, AdmissionRequest } from '../rest/admission.js';
 import type { Resources } from '../rest/resource.js';
 import { serverContext } from '../rest/server-user.js';
 import { countedKinds, isCounted, recount } from './quota-recount.js';
 import { inScope, unspecified, usageOf } from './quota-usage.js';
-import type { Amounts } from './resource-amounts.js';
-import { add, amountsOf, amountsText, listOf, only, subtractToZero } from './resource-amounts.js';
 
 const QUOTAS = { group: '', plural: 'resourcequotas' };
 const ATTEMPTS = 10;

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../../../src/kube/api/object.js';
+import { podLimits, podRequests } from '../../../../src/kube/api/pod-resources.js';
+import { listOf } from '../../../../src/kube/api/resource-amounts.js';
 import { limitRanger } from '../../../../src/kube/apiserver/admission/limit-ranger.js';
-import { podLimits, podRequests } from '../../../../src/kube/apiserver/admission/pod-resources.js';
-import { listOf } from '../../../../src/kube/apiserver/admission/resource-amounts.js';
 import { admissionRequest, FakeCluster, refused } from '../../support/fake-cluster.js';
 
 let cluster: FakeCluster;

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../../../src/kube/api/object.js';
+import { listOf } from '../../../../src/kube/api/resource-amounts.js';
 import { inScope, kindCountedBy, usageOf } from '../../../../src/kube/apiserver/admission/quota-usage.js';
-import { listOf } from '../../../../src/kube/apiserver/admission/resource-amounts.js';
 import { ResourceQuotaPlugin } from '../../../../src/kube/apiserver/admission/resource-quota.js';
 import type { AdmissionRequest } from '../../../../src/kube/apiserver/rest/admission.js';
 import { admissionRequest, FakeCluster, refused } from '../../support/fake-cluster.js';

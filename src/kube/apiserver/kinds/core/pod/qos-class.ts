@@ -13,6 +13,7 @@ function addAll(sums: Map<string, bigint>, amounts: Readonly<Record<string, stri
 
 /** Part of a PodSpec that decides. */
 interface Containers {
+  readonly resources?: ResourceRequirements;
   readonly containers?: readonly { readonly resources?: ResourceRequirements }[];
   readonly initContainers?: readonly { readonly resources?: ResourceRequirements }[];
 }
@@ -21,7 +22,8 @@ export function qosClassOf(pod: Containers): 'Guaranteed' | 'Burstable' | 'BestE
   const requests = new Map<string, bigint>();
   const limits = new Map<string, bigint>();
   let allLimited = true;
-  for (const { resources = {} } of [...(pod.containers ?? []), ...(pod.initContainers ?? [])]) {
+  const holders = pod.resources ? [pod] : [...(pod.containers ?? []), ...(pod.initContainers ?? [])];
+  for (const { resources = {} } of holders) {
     addAll(requests, resources.requests);
     addAll(limits, resources.limits);
     if (COUNTED.some((name) => nanosOf(resources.limits?.[name]) <= 0n)) allLimited = false;

@@ -1,12 +1,6 @@
 /** Amounts by resource name, as in requests, limits and quotas. */
-import type { Quantity } from '../../api/quantity.js';
-import {
-  addQuantities,
-  compareQuantities,
-  formatQuantity,
-  parseQuantity,
-  subtractQuantities,
-} from '../../api/quantity.js';
+import type { Quantity } from './quantity.js';
+import { addQuantities, compareQuantities, formatQuantity, parseQuantity, subtractQuantities } from './quantity.js';
 
 export type Amounts = ReadonlyMap<string, Quantity>;
 
