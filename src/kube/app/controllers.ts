@@ -28,7 +28,11 @@ import { startPodGc } from '../controllers/pod-gc.js';
 import { startReplicaSets, startReplicationControllers } from '../controllers/replica-set/index.js';
 import { startResourceQuotas } from '../controllers/resource-quota.js';
 import { startStatefulSets } from '../controllers/stateful-set/index.js';
-import { startClaimProtection, startVolumeProtection } from '../controllers/storage-protection.js';
+import {
+  startAttributesClassProtection,
+  startClaimProtection,
+  startVolumeProtection,
+} from '../controllers/storage-protection.js';
 import { tokenSecrets } from '../controllers/token-secrets.js';
 import { startTtlAfterFinished } from '../controllers/ttl-after-finished.js';
 import type { ApiClientOptions, Controller, Logger, StartController } from '../kit/index.js';
@@ -77,6 +81,7 @@ export function controllersFor(settings: ControllerSettings): Readonly<Record<st
     'persistentvolume-binder-controller': startPersistentVolumes,
     'persistentvolume-protection-controller': startVolumeProtection,
     'persistentvolumeclaim-protection-controller': startClaimProtection,
+    'volumeattributesclass-protection-controller': startAttributesClassProtection,
     'ephemeral-volume-controller': startEphemeralVolumes,
     'resourcequota-controller': startResourceQuotas,
     'disruption-controller': startDisruption,

@@ -1,9 +1,9 @@
 /**
- * Removes the finalizers of StorageObjectInUseProtection from deleted claims that no pod uses, and from deleted volumes
- * that are not bound.
+ * Removes the finalizers of StorageObjectInUseProtection from deleted claims that no pod uses, from deleted volumes that
+ * are not bound, and from deleted classes of attributes that no claim or volume names.
  */
 
-import type { PersistentVolume, PersistentVolumeClaim, Pod } from '../api/api-types.js';
+import type { PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttributesClass } from '../api/api-types.js';
 import { claimsOf } from '../api/pod-claims.js';
 import type { Gvr, Source, StartController } from '../kit/index.js';
 import {
@@ -15,6 +15,7 @@ import {
   PODS,
   runController,
   splitKey,
+  VOLUME_ATTRIBUTES_CLASSES,
 } from '../kit/index.js';
 import { isTerminating } from './pods.js';
 
@@ -39,9 +40,35 @@ export const startClaimProtection = protection<PersistentVolumeClaim>({
     },
 });
 
+export const startAttributesClassProtection = protection<VolumeAttributesClass>({
+  name: 'volumeattributesclass-protection-controller',
+  gvr: VOLUME_ATTRIBUTES_CLASSES,
+  finalizer: 'kubernetes.io/vac-protection',
+  // Deleted classes are few, so each change of a user looks at all of them.
+  sources: ({ informers }) => {
+    const deleted = (): string[] => informers.of(VOLUME_ATTRIBUTES_CLASSES).list().filter(isTerminating).map(keyOf);
+    return [on(informers.of(PERSISTENT_VOLUME_CLAIMS), deleted), on(informers.of(PERSISTENT_VOLUMES), deleted)];
+  },
+  isInUse:
+    ({ client }) =>
+    async ({ metadata: { name } }) => {
+      const claims = await client.resource(PERSISTENT_VOLUME_CLAIMS).list('');
+      const volumes = await client.resource(PERSISTENT_VOLUMES).list('');
+      return (
+        [...claims.items, ...volumes.items].some(({ spec }) => spec.volumeAttributesClassName === name) ||
+        claims.items.some(
+          ({ status }) =>
+            status.currentVolumeAttributesClassName === name ||
+            status.modifyVolumeStatus?.targetVolumeAttributesClassName === name,
+        )
+      );
+    },
+});
+
+type Protected = PersistentVolume | PersistentVolumeClaim | VolumeAttributesClass;
 type Context = Parameters<StartController>[0];
 
-interface Protection<T extends PersistentVolume | PersistentVolumeClaim> {
+interface Protection<T extends Protected> {
   readonly name: string;
   readonly gvr: Gvr<T>;
   readonly finalizer: string;
@@ -49,7 +76,7 @@ interface Protection<T extends PersistentVolume | PersistentVolumeClaim> {
   readonly isInUse: (context: Context) => (object: T) => Promise<boolean>;
 }
 
-function protection<T extends PersistentVolume | PersistentVolumeClaim>(of: Protection<T>): StartController {
+function protection<T extends Protected>(of: Protection<T>): StartController {
   return (context) => {
     const objects = context.informers.of<Gvr<T>, { readonly object: T }>(of.gvr);
     const isInUse = of.isInUse(context);

@@ -35,6 +35,13 @@ export const DISRUPTION_BUDGETS = gvr<t.PodDisruptionBudget>('policy', 'v1', 'po
 export const ENDPOINT_SLICES = gvr<t.EndpointSlice>('discovery.k8s.io', 'v1', 'endpointslices');
 export const LEASES = gvr<t.Lease>('coordination.k8s.io', 'v1', 'leases');
 export const STORAGE_CLASSES = gvr<t.StorageClass>('storage.k8s.io', 'v1', 'storageclasses');
+export const VOLUME_ATTRIBUTES_CLASSES = gvr<t.VolumeAttributesClass>(
+  'storage.k8s.io',
+  'v1',
+  'volumeattributesclasses',
+);
+export const RESOURCE_CLAIMS = gvr<t.ResourceV1ResourceClaim>('resource.k8s.io', 'v1', 'resourceclaims');
+export const RESOURCE_CLAIM_TEMPLATES = gvr<t.ResourceClaimTemplate>('resource.k8s.io', 'v1', 'resourceclaimtemplates');
 export const PRIORITY_CLASSES = gvr<t.PriorityClass>('scheduling.k8s.io', 'v1', 'priorityclasses');
 export const INGRESSES = gvr<t.Ingress>('networking.k8s.io', 'v1', 'ingresses');
 export const INGRESS_CLASSES = gvr<t.IngressClass>('networking.k8s.io', 'v1', 'ingressclasses');

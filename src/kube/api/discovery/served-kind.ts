@@ -72,6 +72,7 @@ const GROUPS: readonly string[] = [
   'coordination.k8s.io',
   'node.k8s.io',
   'discovery.k8s.io',
+  'resource.k8s.io',
   'flowcontrol.apiserver.k8s.io',
   'metrics.k8s.io',
 ];

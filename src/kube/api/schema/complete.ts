@@ -7,6 +7,7 @@ import type { JsonObject, JsonValue } from '../object.js';
 import type { Schema } from './schema.js';
 
 interface Plan {
+  readonly retired: readonly string[];
   readonly defaults: readonly (readonly [name: string, schema: Schema])[];
   /** Fields that are always present, with their zero values. */
   readonly zeros: readonly (readonly [name: string, zero: JsonValue])[];
@@ -20,7 +21,8 @@ const plans = new WeakMap<object, Plan>();
 
 /** @param object object of a built-in type, changed in place */
 export function complete(schema: Schema, object: JsonObject): void {
-  const { defaults, zeros, structs, others } = planOf(schema);
+  const { retired, defaults, zeros, structs, others } = planOf(schema);
+  for (const name of retired) if (name in object) delete object[name];
   for (const [name, { default: value, presence }] of defaults) {
     if (presence === true ? object[name] == null : !object[name]) object[name] = copyJson(value as JsonValue);
   }
@@ -52,17 +54,30 @@ function planOf(schema: Schema): Plan {
   if (schema.ref === 'meta.v1/ObjectMeta') return METADATA;
   let plan = plans.get(properties);
   if (plan === undefined) {
-    plan = makePlan(properties());
+    plan = { ...makePlan(properties()), retired: RETIRED[schema.ref ?? ''] ?? [] };
     plans.set(properties, plan);
   }
   return plan;
 }
 
-const NOTHING: Plan = { defaults: [], zeros: [], structs: [], others: [] };
+/** Fields of later releases, which an earlier Keel stored. Left in an object, they would fail its next update. */
+const RETIRED: Readonly<Record<string, readonly string[]>> = {
+  'core.v1/NodeStatus': ['declaredFeatures'],
+  'core.v1/PodCertificateProjection': ['userAnnotations'],
+  'core.v1/PodSpec': ['schedulingGroup'],
+  'core.v1/PodStatus': ['allocatedResources', 'resources', 'nodeAllocatableResourceClaimStatuses'],
+  'core.v1/ResourceHealth': ['message'],
+  'core.v1/VolumeMountStatus': ['volumeStatus'],
+  'storage.v1/CSIDriverSpec': ['serviceAccountTokenInSecrets', 'preventPodSchedulingIfMissing'],
+  'apiextensions.v1/CustomResourceDefinitionCondition': ['observedGeneration'],
+  'apiextensions.v1/CustomResourceDefinitionStatus': ['observedGeneration'],
+};
+
+const NOTHING: Plan = { retired: [], defaults: [], zeros: [], structs: [], others: [] };
 /** In templates; the server sets all else. */
 const METADATA: Plan = { ...NOTHING, zeros: [['creationTimestamp', null]] };
 
-function makePlan(fields: ReadonlyMap<string, Schema>): Plan {
+function makePlan(fields: ReadonlyMap<string, Schema>): Omit<Plan, 'retired'> {
   const defaults = [...fields].filter(([, field]) => field.default !== undefined);
   const zeros: [string, JsonValue][] = [];
   const structs: [string, Schema][] = [];

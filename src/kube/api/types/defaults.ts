@@ -35,6 +35,7 @@ autoscaling.v1/HorizontalPodAutoscalerSpec autoscaling.v2/HorizontalPodAutoscale
 discovery.v1/EndpointPort: protocol=TCP name=
 networking.v1/IngressClassParametersReference: scope=Cluster
 rbac.v1/RoleRef: apiGroup=rbac.authorization.k8s.io
+resource.v1/DeviceToleration: operator=Equal
 scheduling.v1/PriorityClass: preemptionPolicy=PreemptLowerPriority
 storage.v1/StorageClass: reclaimPolicy=Delete volumeBindingMode=Immediate
 storage.v1/CSIDriverSpec: attachRequired=true podInfoOnMount=false storageCapacity=false requiresRepublish=false seLinuxMount=false fsGroupPolicy=ReadWriteOnceWithFSType

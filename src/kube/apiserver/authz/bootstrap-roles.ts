@@ -17,6 +17,10 @@ const ALL = `${READ} ${WRITE}`;
 
 const HELD_CORE =
   'configmaps endpoints persistentvolumeclaims persistentvolumeclaims/status pods replicationcontrollers replicationcontrollers/scale serviceaccounts services services/status';
+const EVENTS = 'create patch update | core events.k8s.io | events';
+/** Charts still name this group in their roles, which their installer may grant only if it has them. */
+const EXTENSIONS =
+  'extensions | daemonsets deployments deployments/scale ingresses networkpolicies replicasets replicasets/scale replicationcontrollers/scale';
 const APPS = 'daemonsets deployments deployments/scale replicasets replicasets/scale statefulsets statefulsets/scale';
 
 /**
@@ -34,6 +38,8 @@ const AGGREGATED: Readonly<Record<string, readonly RuleLine[]>> = {
     `${READ} | batch | cronjobs cronjobs/status jobs jobs/status`,
     `${READ} | policy | poddisruptionbudgets poddisruptionbudgets/status`,
     `${READ} | networking.k8s.io | ingresses ingresses/status networkpolicies`,
+    `${READ} | ${EXTENSIONS} daemonsets/status deployments/status ingresses/status replicasets/status`,
+    `${READ} | resource.k8s.io | resourceclaims resourceclaims/status resourceclaimtemplates`,
   ],
   edit: [
     `${READ} | core | pods/attach pods/exec pods/portforward pods/proxy secrets services/proxy`,
@@ -41,7 +47,6 @@ const AGGREGATED: Readonly<Record<string, readonly RuleLine[]>> = {
     `${WRITE} | core | pods pods/attach pods/exec pods/portforward pods/proxy`,
     'create | core | pods/eviction',
     `${WRITE} | core | configmaps persistentvolumeclaims replicationcontrollers replicationcontrollers/scale secrets serviceaccounts services services/proxy`,
-    'patch update | core | pods/ephemeralcontainers',
     `${WRITE} | core | events`,
     'create | core | serviceaccounts/token',
     `${WRITE} | apps | ${APPS} deployments/rollback`,
@@ -49,6 +54,8 @@ const AGGREGATED: Readonly<Record<string, readonly RuleLine[]>> = {
     `${WRITE} | batch | cronjobs jobs`,
     `${WRITE} | policy | poddisruptionbudgets`,
     `${WRITE} | networking.k8s.io | ingresses networkpolicies`,
+    `${WRITE} | ${EXTENSIONS} deployments/rollback`,
+    `${WRITE} | resource.k8s.io | resourceclaims resourceclaimtemplates`,
     `${ALL} | coordination.k8s.io | leases`,
   ],
   admin: [
@@ -74,28 +81,37 @@ const PLAIN: Readonly<Record<string, readonly RuleLine[]>> = {
     'get | /api /api/* /apis /apis/* /healthz /livez /openapi /openapi/* /readyz /version /version/',
   ],
   'system:public-info-viewer': ['get | /healthz /livez /readyz /version /version/'],
-  'system:monitoring': ['get | /healthz /healthz/* /livez /livez/* /metrics /metrics/slis /readyz /readyz/*'],
+  'system:monitoring': [
+    'get | /healthz /healthz/* /livez /livez/* /metrics /metrics/slis /readyz /readyz/*',
+    'get | core | nodes/metrics',
+  ],
   'system:auth-delegator': [
     'create | authentication.k8s.io | tokenreviews',
     'create | authorization.k8s.io | subjectaccessreviews',
   ],
-  'system:service-account-issuer-discovery': ['get | /.well-known/openid-configuration /openid/v1/jwks'],
+  'system:service-account-issuer-discovery': [
+    'get | /.well-known/openid-configuration /.well-known/openid-configuration/ /openid/v1/jwks /openid/v1/jwks/',
+  ],
   'system:kubelet-api-admin': [
     `${READ} proxy | core | nodes`,
-    '* | core | nodes/log nodes/metrics nodes/proxy nodes/stats',
+    '* | core | nodes/configz nodes/healthz nodes/log nodes/metrics nodes/pods nodes/proxy nodes/stats',
   ],
   'system:node-bootstrapper': ['create get list watch | certificates.k8s.io | certificatesigningrequests'],
   'system:node-proxier': [
     'list watch | core | endpoints services',
     'get list watch | core | nodes',
     'list watch | discovery.k8s.io | endpointslices',
-    'create patch update | core events.k8s.io | events',
+    'list watch | networking.k8s.io | servicecidrs',
+    EVENTS,
   ],
+  'system:node-problem-detector': ['get | core | nodes', 'patch | core | nodes/status', EVENTS],
+  'system:heapster': [`${READ} | core | events namespaces nodes pods`, `${READ} | extensions | deployments`],
   'system:persistent-volume-provisioner': [
     'create delete get list watch | core | persistentvolumes',
     'get list update watch | core | persistentvolumeclaims',
     `${READ} | storage.k8s.io | storageclasses`,
-    'create list patch update watch | core | events',
+    'watch | core | events',
+    EVENTS,
   ],
   'system:kube-dns': ['list watch | core | endpoints services', 'list watch | discovery.k8s.io | endpointslices'],
   'system:kube-aggregator': ['get list watch | core | endpoints services'],
@@ -120,7 +136,12 @@ const PLAIN: Readonly<Record<string, readonly RuleLine[]>> = {
   ],
   'system:kube-scheduler': [
     'create patch update | core events.k8s.io | events',
-    `create get list update watch | coordination.k8s.io | leases`,
+    'create | coordination.k8s.io | leases',
+    'get list update watch | coordination.k8s.io | leases | kube-scheduler',
+    `${ALL} | coordination.k8s.io | leasecandidates`,
+    `${READ} | resource.k8s.io | deviceclasses resourceslices`,
+    `${READ} patch update | resource.k8s.io | resourceclaims resourceclaims/status`,
+    'update | core | pods/finalizers',
     `${READ} | core | namespaces nodes persistentvolumeclaims persistentvolumes replicationcontrollers services`,
     `delete ${READ} | core | pods`,
     'create | core | bindings pods/binding',
@@ -147,8 +168,6 @@ const PLAIN: Readonly<Record<string, readonly RuleLine[]>> = {
     'list watch | * | *',
   ],
 };
-
-const EVENTS = 'create patch update | core events.k8s.io | events';
 
 /** Roles `system:controller:<name>`, each bound to the service account of that name in kube-system. */
 const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
@@ -296,6 +315,14 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
     'create delete list patch watch | core | pods',
     EVENTS,
   ],
+  'resource-claim-controller': [
+    `${READ} | core | pods`,
+    'patch update | core | pods/status',
+    'update | core | pods/finalizers',
+    'create delete get list patch update watch | resource.k8s.io | resourceclaims',
+    'patch update | resource.k8s.io | resourceclaims/status',
+    EVENTS,
+  ],
   'resourcequota-controller': ['list watch | * | *', 'update | core | resourcequotas/status', EVENTS],
   'root-ca-cert-publisher': ['create update | core | configmaps', EVENTS],
   'service-account-controller': ['create | core | serviceaccounts', EVENTS],
@@ -332,6 +359,11 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
   'validatingadmissionpolicy-status-controller': [
     `${READ} | admissionregistration.k8s.io | validatingadmissionpolicies`,
     'get patch update | admissionregistration.k8s.io | validatingadmissionpolicies/status',
+    EVENTS,
+  ],
+  'volumeattributesclass-protection-controller': [
+    `${READ} | core | persistentvolumeclaims persistentvolumes`,
+    'get list update watch | storage.k8s.io | volumeattributesclasses',
     EVENTS,
   ],
 };

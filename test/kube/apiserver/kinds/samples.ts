@@ -149,3 +149,12 @@ export const FLOW = {
   },
 };
 export const LEVEL = { spec: { type: 'Limited', limited: { limitResponse: { type: 'Queue', queuing: {} } } } };
+export const DEVICE_WISH = { devices: { requests: [{ name: 'gpu', exactly: { deviceClassName: 'gpu' } }] } };
+export const SLICE = {
+  spec: {
+    driver: 'gpu.example.com',
+    pool: { name: 'rack/a', generation: 1, resourceSliceCount: 1 },
+    nodeName: 'a',
+    devices: [{ name: 'gpu-0', attributes: { model: { string: 'large' } }, capacity: { memory: { value: '8Gi' } } }],
+  },
+};

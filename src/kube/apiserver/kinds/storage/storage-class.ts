@@ -1,7 +1,7 @@
-import type { StorageClass, TopologySelectorTerm } from '../../../api/api-types.js';
+import type { StorageClass, TopologySelectorTerm, VolumeAttributesClass } from '../../../api/api-types.js';
 import { equalJson } from '../../../api/json-value.js';
 import { checkQualifiedName } from '../../../api/names.js';
-import { AGE, flag, nameOrDefault, text, UNSET } from '../columns.js';
+import { AGE, flag, NAME, nameOrDefault, text, UNSET } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 
@@ -52,4 +52,23 @@ export const storageClassKind = defineKind<StorageClass>({
     flag('AllowVolumeExpansion', 'Claims may grow.', ({ allowVolumeExpansion }) => allowVolumeExpansion === true),
     AGE,
   ],
+});
+
+export const volumeAttributesClassKind = defineKind<VolumeAttributesClass>({
+  group: 'storage.k8s.io',
+  kind: 'VolumeAttributesClass',
+  shortNames: ['vac'],
+  namespaced: false,
+  deleteReturnsObject: true,
+  validate(object) {
+    object.at('driverName').mandatory((name) => checkQualifiedName(name.toLowerCase()));
+    validateParameters(object.at('parameters'));
+    if (!object.value.parameters) object.at('parameters').required('must contain at least one key/value pair');
+  },
+  validateUpdate(object, old) {
+    for (const field of ['driverName', 'parameters'] as const) {
+      if (!equalJson(object.value[field], old[field])) object.at(field).forbidden(`updates to ${field} are forbidden.`);
+    }
+  },
+  columns: [NAME, text('DriverName', 'Driver that reads the parameters.', ({ driverName }) => driverName), AGE],
 });

@@ -1,0 +1,111 @@
+/** Requests for devices, as claims and their templates have them. */
+import type {
+  DeviceClaim,
+  DeviceClaimConfiguration,
+  DeviceConstraint,
+  DeviceRequest,
+  DeviceSubRequest,
+  DeviceToleration,
+  ExactDeviceRequest,
+  ResourceClaimSpec,
+} from '../../../api/api-types.js';
+import { checkDnsSubdomain, checkLabelValue, checkQualifiedName } from '../../../api/names.js';
+import type { Field } from '../field.js';
+import type { Rule, Rules } from '../field-rules.js';
+import { all, each, mandatory, mandatoryOneOf, optional, struct } from '../field-rules.js';
+import { byName, drop, ITEMS_MAX, LABEL, list, OPAQUE, set, validateAttributeName } from './device-rules.js';
+import { SELECTORS } from './device-selector.js';
+
+const ALTERNATIVES_MAX = 8;
+
+type Wish = ExactDeviceRequest | DeviceSubRequest;
+
+function wishesOf({ devices }: ResourceClaimSpec): Wish[] {
+  return (devices.requests ?? []).flatMap(({ exactly, firstAvailable = [] }) =>
+    exactly === undefined ? firstAvailable : [exactly, ...firstAvailable],
+  );
+}
+
+export function setClaimDefaults(spec: ResourceClaimSpec): void {
+  for (const wish of wishesOf(spec)) {
+    wish.allocationMode ||= 'ExactCount';
+    if (wish.allocationMode === 'ExactCount') wish.count ||= 1;
+  }
+}
+
+export const prepareClaim = (spec: ResourceClaimSpec): void => drop(wishesOf(spec), 'capacity');
+
+const TOLERATION = struct<DeviceToleration>(
+  {
+    key: optional(checkQualifiedName),
+    operator: mandatoryOneOf('Equal', 'Exists'),
+    effect: (effect) => effect.oneOf(['NoExecute', 'NoSchedule']),
+  },
+  (toleration) => {
+    const { operator, value } = toleration.value;
+    if (operator === 'Equal') toleration.at('value').matches(checkLabelValue);
+    if (operator === 'Exists' && value) toleration.at('value').invalid('must be empty for operator `Exists`');
+  },
+);
+
+const WISH_FIELDS: Rules<ExactDeviceRequest> = {
+  deviceClassName: mandatory(checkDnsSubdomain),
+  selectors: SELECTORS,
+  allocationMode: (mode) => mode.oneOf(['All', 'ExactCount']),
+  tolerations: each(TOLERATION),
+};
+
+const WISH = struct<ExactDeviceRequest>(WISH_FIELDS, (wish) => {
+  const { allocationMode: mode, count = 0 } = wish.value;
+  if (mode === 'All' && count) wish.at('count').invalid("must not be specified when allocationMode is 'All'");
+  if (mode === 'ExactCount' && count <= 0) wish.at('count').invalid('must be greater than zero');
+});
+
+const REQUEST = struct<DeviceRequest>(
+  {
+    name: LABEL,
+    firstAvailable: set(ALTERNATIVES_MAX, all<DeviceSubRequest>(struct({ name: LABEL }), WISH), byName),
+    exactly: WISH,
+  },
+  (request) => {
+    const { exactly, firstAvailable } = request.value;
+    const why = 'exactly one of `exactly` or `firstAvailable` is required';
+    if (!exactly && !firstAvailable?.length) request.required(why);
+    if (exactly && firstAvailable?.length) request.invalid(`${why}, but multiple fields are set`, null);
+  },
+);
+
+/** Makes the rule of references to the requests of a claim: `gpu`, `gpu/large`. */
+export function requestReference({ requests = [] }: DeviceClaim): Rule<string> {
+  const known = new Set<string>();
+  for (const { name, firstAvailable = [] } of requests ?? []) {
+    known.add(name);
+    for (const alternative of firstAvailable) known.add(`${name}/${alternative.name}`);
+  }
+  return (reference) => {
+    const parts = reference.value.split('/');
+    if (parts.length <= 2) for (const part of parts) LABEL(reference.with(part));
+    if (parts.length <= 2 && known.has(reference.value)) return;
+    reference.invalid(
+      "must be the name of a request in the claim or the name of a request and a subrequest separated by '/'",
+    );
+  };
+}
+
+function validateConstraint(constraint: Field<DeviceConstraint>): void {
+  const { matchAttribute, distinctAttribute } = constraint.value;
+  const name = matchAttribute ?? distinctAttribute;
+  if (name === undefined) return constraint.at('matchAttribute').required();
+  const attribute = constraint.at(matchAttribute === undefined ? 'distinctAttribute' : 'matchAttribute').with(name);
+  validateAttributeName(attribute);
+  if (name !== '' && !name.includes('/')) attribute.invalid('must include a domain');
+}
+
+export function validateClaimSpec(spec: Field<ResourceClaimSpec>): void {
+  const requests = set(ITEMS_MAX, requestReference(spec.value.devices));
+  struct<DeviceClaim>({
+    requests: set<DeviceRequest>(ITEMS_MAX, REQUEST, byName),
+    constraints: list<DeviceConstraint>(ITEMS_MAX, struct({ requests }, validateConstraint)),
+    config: list(ITEMS_MAX, struct<DeviceClaimConfiguration>({ requests, opaque: OPAQUE })),
+  })(spec.at('devices'));
+}
