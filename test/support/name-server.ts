@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { isIPv4 } from 'node:net';
 import type { Answer } from 'dns-packet';
 import { decode, encode } from 'dns-packet';
+import { vi } from 'vitest';
 import { Names } from '../../src/base/util/name-lookup.js';
 import type { ResolverSettings } from '../../src/base/util/resolver-settings.js';
 import { parseNameSettings } from '../../src/base/util/resolver-settings.js';
@@ -11,7 +12,7 @@ const NAME_ERROR = 3;
 
 /** A name server on loopback. Names that are neither known nor silent do not exist. */
 export class NameServer {
-  /** Addresses by name, or names by `1.0.0.10.in-addr.arpa`. */
+  /** Addresses by name, names by `1.0.0.10.in-addr.arpa`, or `host:port` by `_service._tcp.domain`. */
   readonly known = new Map<string, string[]>();
   readonly silent = new Set<string>();
   /** Names whose IPv4 address was asked for, in order. */
@@ -19,6 +20,7 @@ export class NameServer {
   delayMs = 0;
   readonly #socket = createSocket('udp4');
   readonly #users: Names[] = [];
+  readonly #spies: { mockRestore(): void }[] = [];
   #closed = false;
 
   static async start(): Promise<NameServer> {
@@ -43,7 +45,18 @@ export class NameServer {
     return this.#users.at(-1)!;
   }
 
+  /** Makes this server answer all look-ups of members and clients in this process, until it closes. */
+  takeOver(files?: Parameters<NameServer['settings']>[0]): this {
+    const names = this.names(files);
+    for (const method of ['lookup', 'reverse', 'services'] as const) {
+      const ask = names[method].bind(names);
+      this.#spies.push(vi.spyOn(Names.prototype, method).mockImplementation(ask));
+    }
+    return this;
+  }
+
   close(): void {
+    for (const spy of this.#spies) spy.mockRestore();
     this.#closed = true;
     for (const names of this.#users) names.close();
     this.#socket.close();
@@ -56,7 +69,8 @@ export class NameServer {
     if (this.silent.has(name)) return null;
     const known = this.known.get(name);
     const answers = (known ?? [])
-      .filter((data) => type === 'PTR' || isIPv4(data) === (type === 'A'))
+      .filter((data) => type === 'PTR' || type === 'SRV' || isIPv4(data) === (type === 'A'))
+      .map((data) => (type === 'SRV' ? { target: data.split(':')[0], port: Number(data.split(':')[1]) } : data))
       .map((data) => ({ name, type, ttl: 60, data }) as Answer);
     return encode({ type: 'response', id, flags: known === undefined ? NAME_ERROR : 0, questions, answers });
   }

@@ -4,7 +4,7 @@
  */
 import { addressText } from './addresses.js';
 
-const TYPES = { A: 1, PTR: 12, AAAA: 28 } as const;
+const TYPES = { A: 1, PTR: 12, AAAA: 28, SRV: 33 } as const;
 export type RecordType = keyof typeof TYPES;
 
 const HEADER_BYTES = 12;
@@ -27,7 +27,7 @@ export function encodeQuery(id: number, name: string, type: RecordType): Buffer 
 }
 
 /**
- * @returns the addresses or names, also those behind an alias; 'foreign' if this is no answer to `query`
+ * @returns the addresses, names or SRV records, also those behind an alias; 'foreign' if this is no answer to `query`
  * @throws Error for a failure of the server, or a malformed answer
  */
 export function decodeAnswer(bytes: Buffer, query: Buffer): string[] | 'foreign' | 'truncated' {
@@ -47,10 +47,18 @@ export function decodeAnswer(bytes: Buffer, query: Buffer): string[] | 'foreign'
     if (bytes.readUInt16BE(end) !== wanted) continue;
     const data = bytes.subarray(end + 10, at);
     if (wanted === TYPES.PTR) records.push(readName(bytes, end + 10).name);
-    else if (data.length === (wanted === TYPES.A ? 4 : 16)) records.push(addressText(data));
+    else if (wanted === TYPES.SRV) {
+      const { name } = readName(bytes, end + 16);
+      records.push(srvText({ priority: data.readUInt16BE(0), port: data.readUInt16BE(4), name }));
+    } else if (data.length === (wanted === TYPES.A ? 4 : 16)) records.push(addressText(data));
     else throw new Error('malformed address in a DNS answer');
   }
   return records;
+}
+
+/** Writes an SRV record as `<priority> <host>:<port>`. */
+export function srvText({ priority, name, port }: { priority: number; name: string; port: number }): string {
+  return `${priority} ${name}:${port}`;
 }
 
 function readName(bytes: Buffer, start: number): { name: string; end: number } {

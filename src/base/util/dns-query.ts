@@ -1,10 +1,11 @@
 import { randomInt } from 'node:crypto';
 import type { Socket } from 'node:dgram';
 import { createSocket } from 'node:dgram';
+import type { SrvRecord } from 'node:dns';
 import { promises as dns } from 'node:dns';
 import { isIP } from 'node:net';
 import type { RecordType } from './dns-message.js';
-import { decodeAnswer, encodeQuery } from './dns-message.js';
+import { decodeAnswer, encodeQuery, srvText } from './dns-message.js';
 import type { ResolverSettings } from './resolver-settings.js';
 
 /**
@@ -45,7 +46,7 @@ export async function queryDns(
         overTcp.add(resolver);
         resolver.setServers([server]);
         resolver.resolve(name, type).then(
-          (records) => resolve(records as string[]),
+          (records) => resolve(type === 'SRV' ? (records as SrvRecord[]).map(srvText) : (records as string[])),
           ({ code }: NodeJS.ErrnoException) => (code === 'ENOTFOUND' || code === 'ENODATA' ? resolve([]) : failed()),
         );
       };

@@ -63,6 +63,25 @@ export class Names {
     });
   }
 
+  /** @returns the targets of a name's SRV records as `host:port`, by priority. @throws Error as `lookup` */
+  async services(name: string): Promise<string[]> {
+    const settings = this.#settings();
+    let reason = NO_SUCH_HOST;
+    for (const full of candidates(name, settings)) {
+      const records = await queryDns(full, 'SRV', settings, this.#closing.signal).catch(({ code }) => {
+        reason = code === 'ETIMEOUT' ? TIMED_OUT : 'server misbehaving';
+        return [];
+      });
+      const targets = records
+        .sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))
+        .map((record) => record.slice(record.indexOf(' ') + 1))
+        // The target "." says that there is no such service (RFC 2782).
+        .filter((target) => /^[\w-][\w.-]*:\d+$/.test(target));
+      if (targets.length > 0) return [...new Set(targets)];
+    }
+    throw new Error(`lookup ${name}: ${reason}`);
+  }
+
   /** Ends the questions in progress, which would keep the process alive, and refuses later ones. */
   close(): void {
     this.#closing.abort();

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RealEnv } from '../../base/env/real-env.js';
 import { parseUrl } from '../../base/go/url.js';
@@ -23,12 +22,11 @@ export async function runRestore(context: Context, args: string[]): Promise<void
   if (bump > 0 !== flags.bool('mark-compacted')) throw badArgs('--mark-compacted required if --revision-bump > 0');
   await withEnv(async (env) => {
     const options = await restoreOptions(env, context, bump);
-    const { dataDir } = options;
-    mustBeEmpty(env, dataDir);
-    refuseSeparateWalDir(flags.string('wal-dir'), dataDir);
+    const { dataDir, walDir } = options;
+    mustBeEmpty(env, dataDir, walDir);
     const where = {
       path,
-      'wal-dir': join(dataDir, 'member', 'wal'),
+      'wal-dir': walDir || join(dataDir, 'member', 'wal'),
       'data-dir': dataDir,
       'snap-dir': join(dataDir, 'member', 'keel'),
       'initial-memory-map-size': flags.int('initial-memory-map-size'),
@@ -73,6 +71,7 @@ async function restoreOptions(env: RealEnv, { flags }: Context, bumpRevision: nu
   mustAgree(name, initialCluster, advertisePeerUrls, text);
   return {
     dataDir: flags.string('data-dir') || memberDefaults(name).dataDir,
+    walDir: flags.string('wal-dir'),
     name,
     initialCluster,
     initialClusterToken: flags.string('initial-cluster-token'),
@@ -122,12 +121,6 @@ function mustAgree(name: string, members: readonly InitialMember[], advertised: 
       ? `--initial-cluster must include ${name}=${theirs.find((url) => !ours.includes(url))} given ${flags}`
       : `--initial-cluster has ${name}=${missing} but missing from ${flags} ${resolved}`;
   throw new Fail(Exit.ERROR, complaint);
-}
-
-function refuseSeparateWalDir(walDir: string, dataDir: string): void {
-  if (walDir === '' || walDir === join(dataDir, 'member', 'wal')) return;
-  if (existsSync(walDir)) throw new Fail(Exit.ERROR, `wal-dir ${JSON.stringify(walDir)} exists`);
-  throw new Fail(Exit.BAD_FEATURE, '--wal-dir is not supported: keel keeps its log in <data-dir>/member/wal');
 }
 
 /** @throws Fail with etcdutl's text */

@@ -13,7 +13,11 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     breaks: 'damage in the synced log is taken for a torn tail, and acknowledged entries vanish',
     settings: focus(['thin-rot'], { faultEveryMs: 3000 }),
     edits: [
-      { file: 'store/storage/wal/open.js', from: 'const mark = readMark(disk, dir);', to: 'const mark = null;' },
+      {
+        file: 'store/storage/wal/open.js',
+        from: 'const mark = readMark(disk, dir, markFile);',
+        to: 'const mark = null;',
+      },
       { file: 'store/storage/wal/open.js', from: ' || (cut !== null && mark === null)', to: '' },
     ],
   },

@@ -19,6 +19,8 @@ const SAMPLE: Required<StartOptions> = {
   listenClientUrls: [],
   listenClientHttpUrls: [],
   listenMetricsUrls: [],
+  discoverySrv: '',
+  discoverySrvName: '',
   clientTls: TLS,
   peerTls: TLS,
   logger: nullLogger,

@@ -1,3 +1,4 @@
+import { lockFolder } from '../../base/env/folder-lock.js';
 import type { LineSink } from '../../base/env/line-file.js';
 import { LineFile, RotatingLines } from '../../base/env/line-file.js';
 import { RealEnv } from '../../base/env/real-env.js';
@@ -9,7 +10,19 @@ import { http2Of, httpServerOf, JsonGateway, metricsPagesOf, observeCollections,
 import { GRPC_DEFAULTS, H2GrpcServer, Router, SlowCalls } from '../rpc/index.js';
 import { DEFAULT_CLIENT_URL } from '../server/config.js';
 import type { Member, MemberConfig } from '../server/index.js';
-import { ETCD_VERSION, KEEL_VERSION, memberDefaults, openMember } from '../server/index.js';
+import {
+  ConfigError,
+  checkLogFolder,
+  ETCD_VERSION,
+  hasSeparateLog,
+  hasStarted,
+  KEEL_VERSION,
+  LOG_LOCK,
+  memberDefaults,
+  openMember,
+  refuseForeignFolder,
+} from '../server/index.js';
+import { discoverCluster } from './discovery.js';
 import { ListenError } from './listen-url.js';
 import type { OpenPort, PeerAddresses, PortGroup } from './listeners.js';
 import { openClientPorts, reservePeerPorts } from './listeners.js';
@@ -61,22 +74,40 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     ...(options.onFatal === undefined ? {} : { fatal: options.onFatal }),
   });
   const ports: OpenPort[] = [];
+  let unlock: Unlock = async () => {};
   try {
     const defaults = memberDefaults(options.config?.name);
     const dataDir = options.config?.dataDir ?? defaults.dataDir;
-    const { asked, peers, taken } = await takePeerPorts(env, options, dataDir);
+    const folders = { dataDir, walDir: options.config?.walDir ?? '' };
+    const { discoverySrv: domain = '', discoverySrvName = '' } = options;
+    const discovers = domain !== '' && !hasStarted(env.disk, folders);
+    // A forged record could name any host with a public certificate. As in etcd, peers then need one for the domain.
+    const peerTls = discovers && !options.peerTls?.trustedCaFile ? { serverName: domain } : {};
+    const { asked, peers, taken } = await takePeerPorts(
+      env,
+      { ...options, peerTls: { ...peerTls, ...options.peerTls } },
+      dataDir,
+    );
     ports.push(...(await openClientPorts(portGroups(options), options.clientTls ?? {}, dataDir, env.log)));
 
     const clientUrls = ports.filter(({ serves }) => serves === 'all' || serves === 'grpc').map(({ url }) => url);
     const peerUrls = asked === undefined || peers.urls.length === 0 ? defaults.advertisePeerUrls : peers.urls;
     const config = completeConfig(defaults, options.config ?? {}, clientUrls, peerUrls);
     logStart(env.log, config, asked ?? moved.listenPeerUrls, clientUrls);
-    const member = await open(env, config);
+    if (hasSeparateLog(folders)) unlock = await lockLog(env, config);
+    const openDiscovered = async (): Promise<Member> =>
+      open(env, { ...config, initialCluster: await discoverCluster(env, config, domain, discoverySrvName) });
+    const member = await (discovers ? openDiscovered() : open(env, config)).catch((err) => {
+      // A restart needs no DNS, unless the store that lists the peers is damaged.
+      if (domain === '' || discovers || err.code !== 'ERR_DAMAGED') throw err;
+      env.log.warn('looking for peers in DNS', { error: err.message });
+      return openDiscovered();
+    });
     try {
       const { voters, learners } = member.configuration;
       if (taken !== null && voters.length + learners.length > 1) throw taken;
       for (const address of peers.addresses) await listenPeers(member, address);
-      return new Running(env, member, ports, { clientUrls, peers, options });
+      return new Running(env, member, ports, { clientUrls, peers, options, unlock });
     } catch (err) {
       await new Promise<void>((done) => member.stop(done));
       throw err;
@@ -84,8 +115,20 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
   } catch (err) {
     for (const { port } of ports) port.destroy();
     await new Promise<void>((done) => env.close(done));
+    await unlock();
     throw err;
   }
+}
+
+type Unlock = () => Promise<void>;
+
+/** Locks the folder of --wal-dir. Checks it first, so that a wrong one is left as it is. */
+async function lockLog(env: RealEnv, config: MemberConfig): Promise<Unlock> {
+  refuseForeignFolder(env.disk, config.dataDir);
+  checkLogFolder(env.disk, config);
+  const unlock = await lockFolder(`${config.walDir}/${LOG_LOCK}`);
+  if (unlock !== null) return unlock;
+  throw new ConfigError(`--wal-dir=${config.walDir}: another process has it open; each member needs its own`);
 }
 
 class Running implements RunningMember {
@@ -103,6 +146,7 @@ class Running implements RunningMember {
   readonly #auditFile: LineSink | null;
   readonly #grpc: readonly H2GrpcServer[];
   readonly #site: Site;
+  readonly #unlock: Unlock;
   #stopping: Promise<void> | null = null;
   #end!: () => void;
   #failReady!: (err: Error) => void;
@@ -111,10 +155,16 @@ class Running implements RunningMember {
     env: RealEnv,
     member: Member,
     ports: readonly OpenPort[],
-    { clientUrls, peers, options }: { clientUrls: string[]; peers: PeerAddresses; options: StartOptions },
+    {
+      clientUrls,
+      peers,
+      options,
+      unlock,
+    }: { clientUrls: string[]; peers: PeerAddresses; options: StartOptions; unlock: Unlock },
   ) {
     this.#env = env;
     this.member = member;
+    this.#unlock = unlock;
     this.#ports = ports;
     this.clientUrls = clientUrls;
     this.clientHttpUrls = ports.filter(({ serves }) => serves === 'http').map(({ url }) => url);
@@ -226,6 +276,7 @@ class Running implements RunningMember {
     for (const { port } of this.#ports) port.destroy();
     await new Promise<void>((done) => (this.#auditFile === null ? done() : this.#auditFile.close(done)));
     await new Promise<void>((done) => this.#env.close(done));
+    await this.#unlock();
     this.#end();
   }
 }
@@ -342,6 +393,7 @@ function logStart(
     'keel-version': KEEL_VERSION,
     name: config.name,
     'data-dir': config.dataDir,
+    'wal-dir': config.walDir,
     'member-dir': `${config.dataDir}/member`,
     'force-new-cluster': config.forceNewCluster,
     'heartbeat-interval': `${config.heartbeatMs}ms`,

@@ -24,6 +24,10 @@ export interface StartOptions {
   readonly listenClientHttpUrls?: readonly string[];
   /** Additional URLs for /metrics and the health checks, served from the start on. */
   readonly listenMetricsUrls?: readonly string[];
+  /** --discovery-srv: domain whose SRV records list the peers, in place of `config.initialCluster`. Default '': none. */
+  readonly discoverySrv?: string;
+  /** --discovery-srv-name: suffix of those records' names. Default ''. */
+  readonly discoverySrvName?: string;
   /** TLS for `https` and `unixs` URLs. */
   readonly clientTls?: TlsOptions;
   /** TLS for `https` peer URLs, both to listen on and to dial. */

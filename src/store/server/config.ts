@@ -2,6 +2,8 @@
 export interface MemberConfig {
   readonly name: string;
   readonly dataDir: string;
+  /** Folder of the write-ahead log; default '': `<dataDir>/member/wal` */
+  readonly walDir: string;
   /** name=url list of a new or existing cluster. */
   readonly initialCluster: readonly InitialMember[];
   readonly initialClusterToken: string;
@@ -142,6 +144,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
   return {
     name,
     dataDir: `${name}.etcd`,
+    walDir: '',
     initialCluster: [{ name, peerUrls: peer }],
     initialClusterToken: 'etcd-cluster',
     initialClusterState: 'new',

@@ -1,7 +1,9 @@
 export { ETCD_VERSION, KEEL_VERSION, STORAGE_VERSION } from '../../base/util/versions.js';
 export type * from './api.js';
 export { asListed } from './boot/bootstrap.js';
+export { checkLogFolder, hasSeparateLog, hasStarted, LOG_LOCK } from './boot/log-folder.js';
 export { Member } from './boot/member.js';
+export { refuseForeignFolder } from './boot/member-folder.js';
 export { openMember } from './boot/open.js';
 export { mustBeEmpty, type Restored, type RestoreOptions, restoreMember } from './boot/restore.js';
 export {
@@ -18,6 +20,6 @@ export { clusterIdOf, memberIdOf } from './ids.js';
 export { openClientSnapshot } from './maintenance/client-snapshot.js';
 export type { MemberMetrics } from './metrics.js';
 export { INTERNAL_CALL } from './requests/auth-gate.js';
-export { checkPeerUrls } from './requests/peer-urls.js';
+export { checkPeerUrls, findSameUrls } from './requests/peer-urls.js';
 export type { AuthAnswers } from './state/auth-apply.js';
 export { GRANT_COST, putCost, txnCost } from './state/quota.js';

@@ -191,7 +191,6 @@ describe('the configuration of a member', () => {
     '--distributed-tracing-address=127.0.0.1:4317',
     '--experimental-distributed-tracing-sampling-rate=5',
     '--discovery-dial-timeout=9s',
-    '--discovery-srv-name=a',
     '--feature-gates=AllAlpha=false,AllBeta=true',
   ])('%s starts a member with the defaults, as in etcd', (flag) => {
     expect(config([flag])).toEqual(config([]));

@@ -40,7 +40,7 @@ export class TlsDialer {
     if (this.#made?.from !== from) this.#made = { from, ...credentialsOf(from, !this.#settings.selfSigned) };
     const { secureContext, trust } = this.#made;
     return connectTls(
-      { ...to, secureContext, ALPNProtocols: PEER_PROTOCOLS },
+      { ...to, servername: this.#settings.serverName, secureContext, ALPNProtocols: PEER_PROTOCOLS },
       trust,
       (chain) => checkAllowed(this.#settings, chain[0]!) ?? this.#revoked.check(chain),
     ).setNoDelay(true);

@@ -28,6 +28,8 @@ export interface TlsSettings extends TlsVersions {
   readonly allowedHostnames: readonly string[];
   /** Do not compare the names in a dialing peer's certificate with its address. */
   readonly skipClientSanVerification: boolean;
+  /** Name that the certificates of dialed peers must cover, in place of their hosts. */
+  readonly serverName: string;
   /** The certificate was generated, so those of other members cannot be verified. */
   readonly selfSigned: boolean;
 }
@@ -43,6 +45,7 @@ export const tlsDefaults: TlsSettings = {
   allowedCns: [],
   allowedHostnames: [],
   skipClientSanVerification: false,
+  serverName: '',
   selfSigned: false,
   ciphers: '',
   minVersion: 'TLSv1.2',

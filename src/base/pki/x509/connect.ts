@@ -7,6 +7,7 @@ import type { Trust } from './trust.js';
 /**
  * Connects over TLS and verifies the server. A refused server's socket ends with an error, and does not emit `secureConnect`
  * alive: a listener for that event checks `destroyed`.
+ * @param options `servername` is verified in place of `host`, if it is given
  * @param trust null to verify nothing
  * @param check further reasons to refuse the verified certificates
  */
@@ -15,7 +16,7 @@ export function connectTls(
   trust: Trust | null,
   check: (chain: readonly Certificate[]) => string | null = () => null,
 ): TLSSocket {
-  const { host } = options;
+  const host = options.servername || options.host;
   // A server name is no address, and has no final dot (RFC 6066 section 3).
   const servername = isIP(host) === 0 ? host.replace(/\.$/, '') : '';
   const socket = connect({ ...options, servername, rejectUnauthorized: false, checkServerIdentity: () => undefined });

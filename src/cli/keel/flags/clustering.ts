@@ -59,8 +59,14 @@ export const CLUSTERING = group('Clustering', [
     'What to do when discovery fails.',
     { choices: ['exit', 'proxy'], ...NO_SERVICE },
   ],
-  ['discovery-srv', 'string', '', 'DNS srv domain used to bootstrap the cluster.', DISCOVERY],
-  ['discovery-srv-name', 'string', '', 'Suffix to the dns srv name queried when bootstrapping.', NO_SERVICE],
+  ['discovery-srv', 'string', '', 'DNS srv domain used to bootstrap the cluster.', { option: 'discoverySrv' }],
+  [
+    'discovery-srv-name',
+    'string',
+    '',
+    'Suffix to the dns srv name queried when bootstrapping.',
+    { option: 'discoverySrvName' },
+  ],
   [
     'strict-reconfig-check',
     'bool',

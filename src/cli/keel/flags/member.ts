@@ -9,9 +9,8 @@ export const MEMBER = group('Member', [
   [
     'wal-dir',
     'string',
-    '',
-    'Path to the dedicated wal directory.',
-    { unbuilt: 'a log outside of the data directory is not built; make <data-dir>/member/wal a mount point' },
+    { config: 'walDir' },
+    'Path to the dedicated wal directory. Empty means <data-dir>/member/wal.',
   ],
   [
     'snapshot-count',

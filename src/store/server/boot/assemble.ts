@@ -131,7 +131,7 @@ export function makeMember(opened: MemberParts): Member {
     opened.commit,
   );
   backend.onError = (err) => {
-    if (damageOf(err, config.dataDir) !== null) noteDamage(env.disk, config.dataDir, 'store', err.message);
+    if (damageOf(err, config) !== null) noteDamage(env.disk, config.dataDir, 'store', err.message);
     env.fatal(err);
   };
   backend.onDrain = waker.wake;

@@ -24,9 +24,16 @@ export interface Bootstrap {
  */
 export function bootstrapNew(config: MemberConfig): Bootstrap {
   const own = findOwn(config);
+  // Members that find each other in DNS know only their own name. All leave it out, so that their logs are equal.
+  const hasNames = config.initialCluster.every(({ name }) => name !== '');
   const records = config.initialCluster.map(
     (member) =>
-      new MemberRecord(memberIdOf(member.peerUrls, config.initialClusterToken), member.peerUrls, false, member.name),
+      new MemberRecord(
+        memberIdOf(member.peerUrls, config.initialClusterToken),
+        member.peerUrls,
+        false,
+        hasNames ? member.name : '',
+      ),
   );
   records.sort((a, b) => (a.id < b.id ? -1 : 1));
   for (let i = 1; i < records.length; i++) {

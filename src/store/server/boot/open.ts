@@ -18,7 +18,7 @@ import type { MemberConfig } from '../config.js';
 import { ConfigError, leaseTtlMin, validate } from '../config.js';
 import { findCheckpoint } from '../maintenance/checkpoint-file.js';
 import { IndexCheckpoint } from '../maintenance/index-checkpoint.js';
-import { logFolder, storeFolder } from '../replication/damage.js';
+import { logFolder, markFile, storeFolder } from '../replication/damage.js';
 import { Alarms } from '../state/alarms.js';
 import { parseConfState } from '../state/conf-changes.js';
 import type { MemberRecord } from '../state/member-record.js';
@@ -28,6 +28,7 @@ import { makeMember } from './assemble.js';
 import { asListed, bootstrapNew } from './bootstrap.js';
 import { forceNewCluster } from './force-new-cluster.js';
 import { joinExisting, refuseWipedMember } from './join.js';
+import { checkLogFolder, noteLogFolder } from './log-folder.js';
 import type { Member } from './member.js';
 import { makeMemberFolder, refuseForeignFolder } from './member-folder.js';
 import type { Attempt } from './repair.js';
@@ -44,7 +45,7 @@ interface Opened {
  * Opens or creates a member's folder, and makes the member. `Member.start` must be called to start its timers. On an error,
  * closes everything that was opened.
  *
- *   <data-dir>/member/wal    the log (etcd's format)
+ *   <data-dir>/member/wal    the log (etcd's format), unless --wal-dir names another folder
  *   <data-dir>/member/keel   the backend; its lock is the member's lock, and is taken first
  */
 export function openMember(env: Env, config: MemberConfig, cb: OpenCallback): void {
@@ -53,6 +54,7 @@ export function openMember(env: Env, config: MemberConfig, cb: OpenCallback): vo
     validate(config);
     tokens = makeTokens(config.authToken, config.authTokenTtlMs, env);
     refuseForeignFolder(env.disk, config.dataDir);
+    checkLogFolder(env.disk, config);
     makeMemberFolder(env.disk, config.dataDir);
   } catch (err) {
     env.timers.defer(() => cb(err as Error, null));
@@ -84,7 +86,7 @@ function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, attem
     // Only the empty folder of a new cluster needs the initial cluster.
     if (backend.appliedIndex > 0 || config.initialClusterState !== 'new') return open(config);
     const listed = (known: MemberConfig, unresolved: Error | null): void =>
-      unresolved === null || Wal.exists(env.disk, logFolder(config.dataDir)) ? open(known) : fail(unresolved);
+      unresolved === null || Wal.exists(env.disk, logFolder(config)) ? open(known) : fail(unresolved);
     asListed(env.net, config, listed, env);
   });
 }
@@ -96,7 +98,7 @@ function openLog(
   backend: StoredBackend,
   cb: (err: Error | null, opened: Opened | null) => void,
 ): void {
-  const dir = `${config.dataDir}/member/wal`;
+  const dir = logFolder(config);
   const log = Wal.exists(env.disk, dir)
     ? reopenLog(env, config, backend, dir)
     : replaceLog(env, config, attempt, backend);
@@ -137,7 +139,12 @@ function openLog(
 
 function walOptions(config: MemberConfig): WalOptions {
   const { walSegmentBytes: segmentBytes } = config.tuning;
-  return { segmentBytes, maxWals: config.maxWals, keepEntries: config.snapshotCatchUpEntries };
+  return {
+    segmentBytes,
+    maxWals: config.maxWals,
+    keepEntries: config.snapshotCatchUpEntries,
+    markFile: markFile(config.dataDir),
+  };
 }
 
 function createLog(
@@ -166,8 +173,8 @@ function createLog(
  * @returns null if this folder never had a log
  */
 function replaceLog(env: Env, config: MemberConfig, attempt: Attempt, backend: StoredBackend): WalOpened<Wal> | null {
-  const dir = logFolder(config.dataDir);
-  const promise = Wal.promise(env.disk, dir);
+  const dir = logFolder(config);
+  const promise = Wal.promise(env.disk, dir, markFile(config.dataDir));
   if (promise === null) return null;
   if (!mayReplaceLog(config, attempt))
     throw new WalError('ERR_WAL_MISSING', 'the log is gone (is its disk mounted?)', dir);
@@ -195,7 +202,7 @@ function mustOwn(backend: StoredBackend, { nodeId, clusterId }: WalOpened<Wal>['
 
 function reopenLog(env: Env, config: MemberConfig, backend: StoredBackend, dir: string): WalOpened<Wal> {
   const from = { index: backend.appliedIndex, term: backend.appliedTerm };
-  const marked = Wal.promise(env.disk, dir) !== null;
+  const marked = Wal.promise(env.disk, dir, markFile(config.dataDir)) !== null;
   const log = openBehind(env, config, dir, from);
   mustOwn(backend, log.metadata, dir);
   // An intact log needs no mark: Wal.open has written a new one.
@@ -303,6 +310,7 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
         if (leasesError !== null) return cb(leasesError, null);
         lessor.reset(backend, rows, mvcc.attachments(), env.clock.now());
         try {
+          noteLogFolder(env.disk, config);
           const { nodeId: memberId, clusterId } = log.metadata;
           const identity = {
             clusterId,

@@ -1,12 +1,13 @@
 import { basename } from 'node:path';
 import type { Disk, Env } from '../../../base/util/env.js';
-import { Wal } from '../../storage/wal/index.js';
+import { segmentsAmong, Wal } from '../../storage/wal/index.js';
 import type { MemberConfig } from '../config.js';
-import type { Damage, DamagedPart } from '../replication/damage.js';
+import type { Damage, DamagedPart, Folders } from '../replication/damage.js';
 import {
   DamageError,
   damageOf,
   logFolder,
+  markFile,
   memberFolder,
   mustNotDiffer,
   notePath,
@@ -53,14 +54,14 @@ export function openRepairing(
     let noted: Damage | null;
     try {
       mustNotDiffer(env.disk, config.dataDir);
-      noted = readNote(env.disk, config.dataDir);
+      noted = readNote(env.disk, config);
     } catch (err) {
       return cb(err as Error, null);
     }
     if (noted !== null) return repair(noted, { others: null });
     const attempt: Attempt = { others: null };
     open(attempt, (err, member) => {
-      const damage = err === null ? null : damageOf(err, config.dataDir);
+      const damage = err === null ? null : damageOf(err, config);
       if (damage === null) cb(err, member);
       else repair(damage, attempt);
     });
@@ -69,7 +70,7 @@ export function openRepairing(
     try {
       const parts = plan(env.disk, config, damage, attempt, replaced);
       if (typeof parts === 'string') return cb(new DamageError(damage, parts), null);
-      setAside(env, config.dataDir, parts, damage);
+      setAside(env, config, parts, damage);
       for (const part of parts) replaced.add(part);
     } catch (err) {
       return cb(err as Error, null);
@@ -87,15 +88,15 @@ function plan(
   attempt: Attempt,
   replaced: ReadonlySet<DamagedPart>,
 ): readonly DamagedPart[] | string {
-  const log = logFolder(config.dataDir);
+  const [log, mark] = [logFolder(config), markFile(config.dataDir)];
   if (config.onDiskDamage === 'stop') return STOP;
   if (replaced.has(damage.part)) return AGAIN;
   // A log that starts at the first entry can rebuild the store without peers.
-  if (damage.part === 'store' && Wal.isComplete(disk, log)) return ['store'];
+  if (damage.part === 'store' && Wal.isComplete(disk, log, mark)) return ['store'];
   if (config.forceNewCluster || !(attempt.others ?? config.initialCluster.length > 1)) {
     return `${attempt.others === null ? UNNAMED : ALONE} ${WAY_OUT[damage.part]}, and keep this one`;
   }
-  if (Wal.promise(disk, log) === null) return VOTE;
+  if (Wal.promise(disk, log, mark) === null) return VOTE;
   return damage.part === 'log' ? ['log'] : ['store', 'log'];
 }
 
@@ -114,10 +115,12 @@ export function mayReplaceLog(config: MemberConfig, attempt: Attempt): boolean {
  * Moves parts to member/damaged-<n>, where they can be examined or taken back. After a crash in between, the next start
  * finds files missing and continues the repair.
  */
-function setAside(env: Env, dataDir: string, parts: readonly DamagedPart[], damage: Damage): void {
+function setAside(env: Env, config: Folders, parts: readonly DamagedPart[], damage: Damage): void {
   const { disk } = env;
+  const { dataDir } = config;
+  const [log, store] = [logFolder(config), storeFolder(dataDir)];
   const member = memberFolder(dataDir);
-  const folders = [member, logFolder(dataDir), storeFolder(dataDir)];
+  const folders = [member, log, store];
   const aside = `${member}/${nextName(folders.flatMap((folder) => disk.list(folder)))}`;
   const places = new Set([aside]);
   disk.mkdirp(aside);
@@ -129,12 +132,14 @@ function setAside(env: Env, dataDir: string, parts: readonly DamagedPart[], dama
   };
   bestEffort(() => write(disk, `${aside}/REASON`, Buffer.from(`${JSON.stringify(text)}\n`)));
   if (parts.includes('log')) {
-    const mark = `${logFolder(dataDir)}.synced`;
+    const mark = markFile(dataDir);
     // Copy the mark, since it holds our vote and the new log needs it.
     bestEffort(() => write(disk, `${aside}/wal.synced`, disk.read(mark, 0, Math.max(0, disk.size(mark)))));
-    places.add(moveContent(disk, logFolder(dataDir), aside, 'wal'));
+    // Other files in the folder of --wal-dir are not ours.
+    const segments = segmentsAmong(disk.list(log)).map(({ name }) => name);
+    places.add(moveContent(disk, log, segments, aside, 'wal'));
   }
-  if (parts.includes('store')) places.add(moveContent(disk, storeFolder(dataDir), aside, 'keel'));
+  if (parts.includes('store')) places.add(moveContent(disk, store, disk.list(store), aside, 'keel'));
   // Sync the moves before deleting the notes: a crash must not leave damaged parts in place without their note.
   disk.fsyncDir(aside);
   disk.fsyncDir(member);
@@ -152,13 +157,13 @@ function setAside(env: Env, dataDir: string, parts: readonly DamagedPart[], dama
 }
 
 /**
- * Moves the files of `from` to `aside/name`. Keeps the folder itself, which may be a mount point or a link to another disk; in
+ * Moves `names` in `from` to `aside/name`. Keeps the folder itself, which may be a mount point or a link to another disk; in
  * that case the files move to a new folder within it.
  * @returns the folder that now holds the files: `aside`, or the new one
  */
-function moveContent(disk: Disk, from: string, aside: string, name: string): string {
+function moveContent(disk: Disk, from: string, names: string[], aside: string, name: string): string {
   // Move the last files first: after a crash the rest is incomplete, which the next start detects as damage.
-  const files = disk.list(from).filter((file) => file !== 'lost+found' && !ASIDE.test(file));
+  const files = names.filter((file) => file !== 'lost+found' && !ASIDE.test(file));
   const [first, ...others] = files.reverse();
   if (first === undefined) return aside;
   let to = `${aside}/${name}`;

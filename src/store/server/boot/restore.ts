@@ -8,7 +8,7 @@ import type { StoredBackend } from '../../storage/backend/index.js';
 import { Bucket, openBackend } from '../../storage/backend/index.js';
 import type { BboltReader } from '../../storage/bbolt/index.js';
 import { bucketNumber, fileStatus, mustBeKnownVersion, mustBeReadable } from '../../storage/bbolt/index.js';
-import { fsyncIfAllowed, Wal } from '../../storage/wal/index.js';
+import { fsyncIfAllowed, segmentsAmong, Wal } from '../../storage/wal/index.js';
 import type { InitialMember, MemberConfig } from '../config.js';
 import { ConfigError, memberDefaults } from '../config.js';
 import { clusterIdOf } from '../ids.js';
@@ -18,10 +18,13 @@ import { confStateJson } from '../state/conf-changes.js';
 import { MemberRecord } from '../state/member-record.js';
 import type { Bootstrap } from './bootstrap.js';
 import { bootstrapNew } from './bootstrap.js';
+import { hasSeparateLog, LOG_LOCK, noteLogFolder } from './log-folder.js';
 
 export interface RestoreOptions {
   /** Must be empty or missing. */
   readonly dataDir: string;
+  /** Folder of the log, empty or missing. Default: `<dataDir>/member/wal`. */
+  readonly walDir?: string;
   readonly name: string;
   readonly initialCluster: readonly InitialMember[];
   readonly initialClusterToken: string;
@@ -70,14 +73,21 @@ export function restoreMember(env: Env, options: RestoreOptions, reader: BboltRe
   let plan: Plan;
   try {
     plan = makePlan(options, reader);
-    mustBeEmpty(env, options.dataDir);
+    mustBeEmpty(env, options.dataDir, options.walDir);
   } catch (err) {
     return env.timers.defer(() => cb(err as Error, null));
   }
   const making = temporaryFolder(options.dataDir);
   const member = memberFolder(options.dataDir);
-  const isMounted = env.disk.isDirectory(logFolder(options.dataDir));
+  const isMounted = env.disk.isDirectory(logFolder({ dataDir: options.dataDir }));
+  const home = isMounted ? member : making;
+  const isSeparate = hasSeparateLog(options);
+  const log = isSeparate ? logFolder(options) : `${home}/wal`;
   const fail = (err: Error): void => {
+    // A log without its data folder would block the next try.
+    if (isSeparate && !env.disk.isDirectory(`${member}/keel`)) {
+      for (const { name } of segmentsAmong(env.disk.list(log))) env.disk.unlink(`${log}/${name}`);
+    }
     env.disk.removeTree(making);
     cb(err, null);
   };
@@ -89,9 +99,10 @@ export function restoreMember(env: Env, options: RestoreOptions, reader: BboltRe
   }
   writeRows(env, making, plan, reader, (rowsError) => {
     if (rowsError !== null) return fail(rowsError);
-    writeLog(env, isMounted ? member : making, plan, (logError) => {
+    writeLog(env, log, `${home}/wal.synced`, plan, (logError) => {
       if (logError !== null) return fail(logError);
       try {
+        noteLogFolder(env.disk, options, home);
         env.disk.fsyncDir(making);
         if (isMounted) {
           env.disk.rename(`${making}/keel`, `${member}/keel`);
@@ -157,15 +168,19 @@ function temporaryFolder(dataDir: string): string {
 }
 
 /**
- * Checks that a data folder is empty. New disks mounted at the folder or at member/wal count as empty.
+ * Checks that a data folder and a separate folder for the log are empty. New disks mounted at them or at member/wal count as empty.
  * @throws ConfigError with etcdutl's text
  */
-export function mustBeEmpty({ disk }: Pick<Env, 'disk'>, dataDir: string): void {
+export function mustBeEmpty({ disk }: Pick<Env, 'disk'>, dataDir: string, walDir = ''): void {
   if (disk.size(dataDir) >= 0 && !disk.isDirectory(dataDir)) throw notEmpty(dataDir);
-  const [member, log] = [memberFolder(dataDir), logFolder(dataDir)];
+  const [member, log] = [memberFolder(dataDir), logFolder({ dataDir })];
   const names = [dataDir, member, log].flatMap((dir) => disk.list(dir).map((name) => `${dir}/${name}`));
   const others = names.filter((name) => !name.endsWith('/lost+found') && name !== temporaryFolder(dataDir));
   if (!disk.isDirectory(log) ? others.length > 0 : others.join() !== [member, log].join()) throw notEmpty(dataDir);
+  if (!hasSeparateLog({ dataDir, walDir }) || disk.size(walDir) < 0) return;
+  if (!disk.isDirectory(walDir) || disk.list(walDir).some((name) => name !== 'lost+found' && name !== LOG_LOCK)) {
+    throw new ConfigError(`wal-dir ${JSON.stringify(walDir)} exists`);
+  }
 }
 
 function notEmpty(dataDir: string): ConfigError {
@@ -253,11 +268,11 @@ function putClusterRows(backend: StoredBackend, plan: Plan): void {
   backend.setApplied(last.index, last.term);
 }
 
-function writeLog(env: Env, folder: string, plan: Plan, cb: (err: Error | null) => void): void {
+function writeLog(env: Env, dir: string, markFile: string, plan: Plan, cb: (err: Error | null) => void): void {
   const { entries } = plan.boot;
   let wal: Wal;
   try {
-    wal = Wal.create(env.disk, `${folder}/wal`, { nodeId: plan.memberId, clusterId: plan.clusterId });
+    wal = Wal.create(env.disk, dir, { nodeId: plan.memberId, clusterId: plan.clusterId }, { markFile });
   } catch (err) {
     return env.timers.defer(() => cb(err as Error));
   }

@@ -33,14 +33,14 @@ export function where({ file, offset }: Damage): string {
  * Returns the damage if the error means that the disk's bytes differ from those written. Null for failed reads and writes
  * (EIO, ENOSPC, fsync), which need not have damaged anything, and for errors of configuration.
  */
-export function damageOf(err: Error, dataDir: string): Damage | null {
+export function damageOf(err: Error, folders: Folders): Damage | null {
   if (err instanceof WalError) {
     if (err.code !== 'ERR_WAL_ROT' && err.code !== 'ERR_WAL_MISSING' && err.code !== 'ERR_WAL_GAP') return null;
-    return { part: 'log', file: err.file || logFolder(dataDir), offset: err.offset, reason: err.reason };
+    return { part: 'log', file: err.file || logFolder(folders), offset: err.offset, reason: err.reason };
   }
   if (err instanceof BackendError) {
     if (err.code !== 'ERR_CORRUPT' && err.code !== 'ERR_HOLE') return null;
-    return { part: 'store', file: storeFolder(dataDir), offset: -1, reason: err.message };
+    return { part: 'store', file: storeFolder(folders.dataDir), offset: -1, reason: err.message };
   }
   return null;
 }
@@ -49,8 +49,19 @@ export function memberFolder(dataDir: string): string {
   return `${dataDir}/member`;
 }
 
-export function logFolder(dataDir: string): string {
-  return `${dataDir}/member/wal`;
+/** Values of --data-dir and --wal-dir. */
+export interface Folders {
+  readonly dataDir: string;
+  readonly walDir?: string;
+}
+
+export function logFolder({ dataDir, walDir }: Folders): string {
+  return walDir || `${dataDir}/member/wal`;
+}
+
+/** The log's mark stays in the data folder wherever the log is, so that it outlives the log's disk. */
+export function markFile(dataDir: string): string {
+  return `${dataDir}/member/wal.synced`;
 }
 
 export function storeFolder(dataDir: string): string {
@@ -99,13 +110,14 @@ function writeNote(disk: Disk, dataDir: string, path: string, reason: string): v
   }
 }
 
-export function readNote(disk: Disk, dataDir: string): Damage | null {
+export function readNote(disk: Disk, folders: Folders): Damage | null {
+  const { dataDir } = folders;
   for (const part of ['store', 'log'] as const) {
     const path = notePath(dataDir, part);
     const size = disk.size(path);
     if (size < 0) continue;
     const reason = disk.read(path, 0, Math.min(size, 4096)).toString().trim();
-    const file = part === 'store' ? storeFolder(dataDir) : logFolder(dataDir);
+    const file = part === 'store' ? storeFolder(dataDir) : logFolder(folders);
     return { part, file, offset: -1, reason: reason || 'found while the member ran' };
   }
   return null;

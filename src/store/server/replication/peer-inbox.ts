@@ -3,6 +3,7 @@ import type { PeerAnswer, PeerHandlers, SnapshotSink } from '../../peer/index.js
 import type { Message, Raft, SnapshotMeta } from '../../raft/index.js';
 import { MessageKind } from '../../raft/index.js';
 import { WalError } from '../../storage/wal/index.js';
+import type { Folders } from './damage.js';
 import { logFolder, noteDamage } from './damage.js';
 import { flawOfRequest } from './peer-request-shapes.js';
 import type { Proposals } from './proposals.js';
@@ -10,7 +11,7 @@ import type { SnapshotTransfer } from './snapshots/snapshot-transfer.js';
 
 export interface PeerInboxParts {
   readonly env: Env;
-  readonly config: { readonly dataDir: string };
+  readonly config: Folders;
   readonly raft: Raft;
   readonly proposals: Proposals;
   readonly snapshots: Pick<SnapshotTransfer, 'receive' | 'receiveDatabase'>;
@@ -52,7 +53,7 @@ export class PeerInbox implements PeerHandlers {
     if (commit <= raft.lastIndex || term < raft.term || raft.status().withheld) return;
     const reason = `the log ends at entry ${raft.lastIndex}, and this member had acknowledged entry ${commit}`;
     noteDamage(env.disk, config.dataDir, 'log', reason);
-    env.fatal(new WalError('ERR_WAL_ROT', reason, logFolder(config.dataDir)));
+    env.fatal(new WalError('ERR_WAL_ROT', reason, logFolder(config)));
   }
 
   onForward(from: bigint, forwarded: Buffer[]): void {

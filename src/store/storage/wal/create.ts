@@ -10,7 +10,7 @@ import {
 import { WalEncoder } from './encoder.js';
 import type { SegmentName } from './format.js';
 import { isTemporary, pathIn, segmentName } from './format.js';
-import { encodeBoth, encodePromise, markPath } from './mark.js';
+import { encodeBoth, encodePromise } from './mark.js';
 import type { WalPoint } from './types.js';
 
 const DENIED: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EINVAL', 'EROFS', 'ENOTSUP']);
@@ -40,6 +40,7 @@ export interface InitialContent {
   readonly hardState: HardState | null;
   readonly uncertain: boolean;
   readonly segmentBytes: number;
+  readonly markFile: string;
 }
 
 /**
@@ -72,12 +73,12 @@ export function createFolder(disk: Disk, dir: string, beginning: InitialContent)
   first.close();
 
   const counter = beginning.markCounter;
-  const mark = disk.open(markPath(dir), { create: true });
+  const mark = disk.open(beginning.markFile, { create: true });
   const promise = encodePromise(hardState, metadata);
   mark.writeSync(0, encodeBoth(counter, 0, head.length, encoder.crc, uncertain, promise));
   mark.syncSync();
   // Make the mark durable before the segment is named: a replaced log's mark must not come back with its old content.
-  disk.fsyncDir(dirname(dir));
+  disk.fsyncDir(dirname(beginning.markFile));
   disk.rename(making, pathIn(dir, name));
   fsyncUpwards(disk, dir);
   return {
@@ -103,8 +104,7 @@ export function removeTemporary(disk: Disk, dir: string): void {
 /** Fsyncs a folder and all above it, since their names may be new, even if an earlier process made them. */
 export function fsyncUpwards(disk: Disk, dir: string): void {
   disk.fsyncDir(dir);
-  disk.fsyncDir(dirname(dir));
-  for (let above = dirname(dirname(dir)); ; above = dirname(above)) {
+  for (let above = dirname(dir); ; above = dirname(above)) {
     fsyncIfAllowed(disk, above);
     if (above === dirname(above)) return;
   }

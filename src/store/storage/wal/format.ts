@@ -37,7 +37,7 @@ export function segmentsAmong(names: readonly string[]): SegmentName[] {
  * etcd's do.
  */
 export function isTemporary(name: string): boolean {
-  return name.endsWith('.tmp');
+  return /^\d+\.tmp$/.test(name);
 }
 
 /**

@@ -1,5 +1,8 @@
 export { fsyncIfAllowed } from './create.js';
 export type { WalCursor } from './cursor.js';
 export { WalError, type WalErrorCode } from './errors.js';
+export { segmentsAmong } from './format.js';
+export { readMark } from './mark.js';
+export { readOwner } from './open.js';
 export type { WalContent, WalCut, WalOpened, WalOptions, WalPoint, WalPromise } from './types.js';
 export { Wal } from './wal.js';

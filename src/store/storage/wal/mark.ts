@@ -109,8 +109,7 @@ export function decodeMark(buf: Buffer): Mark | null {
 }
 
 /** Reads the newer valid slot; null if there is none. */
-export function readMark(disk: Disk, dir: string): Mark | null {
-  const path = markPath(dir);
+export function readMark(disk: Disk, dir: string, path = markPath(dir)): Mark | null {
   if (disk.size(path) < 0) return null;
   let newest: Mark | null = null;
   for (const at of [0, SLOT_STRIDE]) {

@@ -46,9 +46,9 @@ export interface Found {
  *
  * @throws WalError
  */
-export function readLog(disk: Disk, dir: string, from: WalPoint, keep = 0): Found {
+export function readLog(disk: Disk, dir: string, from: WalPoint, keep = 0, markFile?: string): Found {
   const segments = segmentsAmong(disk.list(dir));
-  const mark = readMark(disk, dir);
+  const mark = readMark(disk, dir, markFile);
   const start = earlier(disk, dir, segments, startAt(dir, segments, from, mark), from.index - keep);
   const first = segments[start]!;
   const last = segments[segments.length - 1]!;
@@ -80,6 +80,20 @@ export function readLog(disk: Disk, dir: string, from: WalPoint, keep = 0): Foun
     cut,
     uncertain: (mark?.uncertain ?? false) || (cut !== null && mark === null),
   };
+}
+
+/** Reads the member and cluster that a log belongs to, and writes nothing. Null if no segment has a sound head. */
+export function readOwner(disk: Disk, dir: string): Metadata | null {
+  for (const segment of segmentsAmong(disk.list(dir))) {
+    const log = new LogReader(disk, dir, { index: 0, term: 0 }, segment, null, 0);
+    try {
+      log.head(new SegmentReader(disk, pathIn(dir, segment.name)), segment);
+      return log.metadata;
+    } catch (err) {
+      if (!(err instanceof WalError)) throw err;
+    }
+  }
+  return null;
 }
 
 /** Finds the last segment that begins at or before `from`. No later segment may be missing. */
@@ -148,7 +162,7 @@ class LogReader {
   read(segment: SegmentName): SegmentReader {
     const reader = new SegmentReader(this.#disk, pathIn(this.#dir, segment.name));
     const mark = this.#mark !== null && this.#mark.sequence === segment.sequence ? this.#mark : null;
-    this.#head(reader, segment);
+    this.head(reader, segment);
     for (;;) {
       if (mark !== null && reader.offset >= mark.offset) this.#atMark(reader, mark);
       const found = reader.next();
@@ -174,7 +188,7 @@ class LogReader {
    * Reads the Crc and Metadata records. They were synced before the segment got its name, so damage is rot in any
    * segment.
    */
-  #head(reader: SegmentReader, segment: SegmentName): void {
+  head(reader: SegmentReader, segment: SegmentName): void {
     this.#mustRecord(reader, WalRecordType.CRC, 'Crc');
     if (reader.data.length !== 0) throw rot(reader, 'its Crc record has data');
     if (this.#chained && reader.crc !== this.crc)

@@ -20,6 +20,8 @@ export interface WalOptions {
   readonly segmentBytes?: number;
   /** `release` leaves at least this many segments. Default 5. */
   readonly maxWals?: number;
+  /** File of the mark (mark.ts). Default: `<dir>.synced`. */
+  readonly markFile?: string;
 }
 
 /** Truncated tail of the log: writes that were not synced at the crash. */

@@ -44,12 +44,13 @@ export class Wal {
    * @throws WalError ERR_WAL_EXISTS; an IoError of the disk
    */
   static create(disk: Disk, dir: string, metadata: Metadata, options: WalOptions = {}): Wal {
+    const { markFile = markPath(dir) } = options;
     if (Wal.exists(disk, dir)) throw new WalError('ERR_WAL_EXISTS', 'there is a log already', dir);
-    const left = readMark(disk, dir);
+    const left = readMark(disk, dir, markFile);
     if (left !== null && left.counter > CREATION_COUNTER) {
       throw new WalError(
         'ERR_WAL_EXISTS',
-        `the folder is gone or empty, but ${markPath(dir)} says that a log was written`,
+        `the folder is gone or empty, but ${markFile} says that a log was written`,
         dir,
       );
     }
@@ -60,6 +61,7 @@ export class Wal {
       hardState: null,
       uncertain: false,
       segmentBytes: options.segmentBytes ?? SEGMENT_BYTES,
+      markFile,
     });
     return new Wal(disk, dir, options, tail);
   }
@@ -68,16 +70,16 @@ export class Wal {
    * Reads owner, term and vote from the mark alone, even if the log is lost or damaged. Null if no mark is readable or
    * nothing was ever written to the log.
    */
-  static promise(disk: Disk, dir: string): WalPromise | null {
-    const mark = readMark(disk, dir);
+  static promise(disk: Disk, dir: string, markFile?: string): WalPromise | null {
+    const mark = readMark(disk, dir, markFile);
     if (mark === null || mark.counter <= CREATION_COUNTER) return null;
     return { metadata: mark.metadata, term: mark.term, vote: mark.vote };
   }
 
   /** Whether the log is undamaged and has every entry since the first, so that all state can be rebuilt from it. */
-  static isComplete(disk: Disk, dir: string): boolean {
+  static isComplete(disk: Disk, dir: string, markFile?: string): boolean {
     try {
-      const { replay } = readLog(disk, dir, { index: 0, term: 0 });
+      const { replay } = readLog(disk, dir, { index: 0, term: 0 }, 0, markFile);
       return replay.gap === 0 && replay.entries[0]?.index === 1;
     } catch (err) {
       if (err instanceof WalError) return false;
@@ -91,11 +93,12 @@ export class Wal {
    * @throws WalError ERR_WAL_EXISTS, or ERR_WAL_MISSING if the mark is unreadable; an IoError of the disk
    */
   static replace(disk: Disk, dir: string, from: WalPoint, options: WalOptions = {}): WalOpened<Wal> {
+    const { markFile = markPath(dir) } = options;
     if (Wal.exists(disk, dir)) throw new WalError('ERR_WAL_EXISTS', 'there is a log already', dir);
-    const mark = readMark(disk, dir);
-    const promise = Wal.promise(disk, dir);
+    const mark = readMark(disk, dir, markFile);
+    const promise = Wal.promise(disk, dir, markFile);
     if (mark === null || promise === null) {
-      throw new WalError('ERR_WAL_MISSING', `term and vote are not known: ${markPath(dir)} cannot be read`, dir);
+      throw new WalError('ERR_WAL_MISSING', `term and vote are not known: ${markFile} cannot be read`, dir);
     }
     const { metadata, vote } = promise;
     const term = Math.max(promise.term, from.term);
@@ -109,6 +112,7 @@ export class Wal {
       hardState,
       uncertain,
       segmentBytes: options.segmentBytes ?? SEGMENT_BYTES,
+      markFile,
     });
     const wal = new Wal(disk, dir, options, tail);
     return { wal, metadata, hardState, entries: [], older: [], snapshots: [], cut: null, uncertain };
@@ -121,7 +125,8 @@ export class Wal {
    * @throws WalError ERR_WAL_MISSING, ERR_WAL_ROT, ERR_WAL_GAP; an IoError of the disk
    */
   static open(disk: Disk, dir: string, from: WalPoint, options: WalOptions = {}): WalOpened<Wal> {
-    const found = readLog(disk, dir, from, options.keepEntries ?? 0);
+    const { markFile = markPath(dir) } = options;
+    const found = readLog(disk, dir, from, options.keepEntries ?? 0, markFile);
     const { replay, segments, cut } = found;
     const fresh = replay.settle();
     if (replay.gap > 0) {
@@ -132,7 +137,7 @@ export class Wal {
 
     const last = segments[segments.length - 1]!;
     const file = disk.open(pathIn(dir, last.name), { create: false });
-    const mark = disk.open(markPath(dir), { create: true });
+    const mark = disk.open(markFile, { create: true });
     let { offset, crc } = found;
     let counter = found.mark?.counter ?? CREATION_COUNTER;
     const promise = encodePromise(replay.hardState, found.metadata);
@@ -149,7 +154,7 @@ export class Wal {
     // Record `uncertain` durably before the repair: a crash after it would leave no trace of the truncation.
     if (found.uncertain) {
       setMark();
-      disk.fsyncDir(dirname(dir));
+      disk.fsyncDir(dirname(markFile));
     }
     // Zero the tail even if it reads as zeros: the fsync of an earlier repair may have failed.
     const size = file.size;
@@ -167,7 +172,7 @@ export class Wal {
     }
     file.syncSync();
     setMark();
-    disk.fsyncDir(dirname(dir));
+    disk.fsyncDir(dirname(markFile));
 
     // Pairs with the check in `save`: the entries continue the backend's, up to the index that the next one follows.
     assert(

@@ -1,0 +1,29 @@
+import type { Env } from '../../base/util/env.js';
+import { findSrvUrls } from '../../base/util/srv.js';
+import type { MemberConfig } from '../server/index.js';
+import { ConfigError, findSameUrls } from '../server/index.js';
+
+/**
+ * Makes the initial cluster of the records `_etcd-server-ssl._tcp.<domain>` and `_etcd-server._tcp.<domain>`. Only this member
+ * has a name in it. A target without an address counts too: etcd skips it, and so may start members of different clusters.
+ * @throws ConfigError
+ */
+export async function discoverCluster(
+  env: Env,
+  { name, advertisePeerUrls }: MemberConfig,
+  domain: string,
+  suffix: string,
+): Promise<MemberConfig['initialCluster']> {
+  const urls = await findSrvUrls('etcd-server', suffix, domain).catch((err: Error) => {
+    throw new ConfigError(`error querying DNS SRV records for --discovery-srv=${domain}: ${err.message}`);
+  });
+  env.log.info('got bootstrap from DNS for etcd-server', { 'discovery-srv': domain, 'found-cluster': urls });
+  const lists = urls.map((url) => [url]);
+  const own = await new Promise<number>((resolve) => findSameUrls(env.net, advertisePeerUrls, lists, resolve, env));
+  if (own < 0) {
+    throw new ConfigError(
+      `cannot find local etcd member "${name}" in SRV records; --initial-advertise-peer-urls must be one of ${urls.join(', ')}`,
+    );
+  }
+  return lists.map((peerUrls, i) => ({ name: i === own ? name : '', peerUrls }));
+}
