@@ -16,6 +16,7 @@ const TOOLS = {
   'etcd-3.7': { version: '3.7.5', install: buildEtcd },
   kubernetes: { version: '1.34.3', install: fromConda('kubernetes-server', 'kubernetes-client') },
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
+  grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
 };
 
 /** Debian's names. */

@@ -19,11 +19,13 @@ import { callOptions, callPart } from './option-names.js';
 import { prefixed, prefixedTxn } from './prefixed.js';
 import type { DeleteResult, Header, PutResult, RangeResult, TxnResult } from './results.js';
 import { toDeleteResult, toHeader, toPutResult, toRangeResult, toTxnResult } from './results.js';
+import { serverStream } from './server-stream.js';
 
 const { KV } = wire;
 
 const checkPut = callOptions('put', PUT_NAMES, PUT_ALIASES);
 const checkGet = callOptions('get', GET_NAMES, GET_ALIASES);
+const checkStream = callOptions('stream', GET_NAMES, GET_ALIASES);
 const checkDelete = callOptions('delete', DELETE_NAMES, DELETE_ALIASES);
 const checkTxn = callOptions('txn', { idempotent: true });
 const checkCompact = callOptions('compact', { physical: true });
@@ -50,6 +52,21 @@ export class KvService {
     const request = wire.encodeRangeRequest(prefixed(prefix, rangeRequest(key, options)));
     const reply = await this.#caller.call(KV.Range.path, request, wire.RangeResponse, 'read', options);
     return toRangeResult(reply, prefix.length);
+  }
+
+  /**
+   * Yields the answer of `get` in chunks, in the order of keys. Only the last chunk has `header`, `more` and `count`.
+   * `timeoutMs` holds for each chunk. Needs etcd 3.7 or Keel, and is not retried; `scan` works with all, and is.
+   */
+  async *stream(key: Bytes, options: GetOptions & CallOptions = {}): AsyncGenerator<RangeResult> {
+    checkStream(options);
+    const { prefix } = this.#caller;
+    const { signal, timeoutMs = this.#caller.timeoutMs } = options;
+    const request = wire.encodeRangeRequest(prefixed(prefix, rangeRequest(key, options)));
+    for await (const reply of serverStream(this.#caller, KV.RangeStream.path, request, { signal, timeoutMs })) {
+      const { rangeResponse } = wire.RangeStreamResponse.decode(reply);
+      if (rangeResponse !== null) yield toRangeResult(rangeResponse, prefix.length);
+    }
   }
 
   async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult> {

@@ -1,11 +1,9 @@
 import * as wire from '../base/wire/index.js';
 import type { Caller, CallOptions } from './caller.js';
-import type { Status } from './core/status.js';
-import { GrpcCode } from './core/status.js';
-import { KeelError } from './errors.js';
 import { callOptions, callPart, signalOnly } from './option-names.js';
 import type { Header } from './results.js';
 import { toHeader, withJson } from './results.js';
+import { serverStream } from './server-stream.js';
 
 const { Maintenance } = wire;
 
@@ -124,53 +122,13 @@ export class MaintenanceService {
    */
   async *snapshot(endpoint?: string, options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<SnapshotChunk> {
     checkSnapshot(options);
-    const { signal } = options;
-    if (signal?.aborted) throw KeelError.canceled(signal.reason);
-    const queue: SnapshotChunk[] = [];
-    let end: Status | null = null;
-    let wake: (() => void) | null = null;
-    const wakeUp = () => {
-      wake?.();
-      wake = null;
-    };
     const { path, request, response } = Maintenance.Snapshot;
-    const stream = this.#caller.core.stream(path, request.encode({}), endpoint ?? null, {
-      message: (reply) => {
-        queue.push(response.decode(reply));
-        if (queue.length >= SNAPSHOT_AHEAD) stream.pause();
-        wakeUp();
-      },
-      end: (status) => {
-        end = status;
-        wakeUp();
-      },
-    });
-    signal?.addEventListener('abort', wakeUp, { once: true });
-    try {
-      for (;;) {
-        if (signal?.aborted) throw KeelError.canceled(signal.reason);
-        const chunk = queue.shift();
-        if (chunk !== undefined) {
-          if (queue.length === 0) stream.resume();
-          yield chunk;
-        } else if (end !== null) {
-          if ((end as Status).code !== GrpcCode.OK) throw KeelError.fromStatus(end);
-          return;
-        } else {
-          await new Promise<void>((resolve) => {
-            wake = resolve;
-          });
-        }
-      }
-    } finally {
-      signal?.removeEventListener('abort', wakeUp);
-      stream.cancel();
-    }
+    const settings = { endpoint, signal: options.signal, timeoutMs: 0 };
+    for await (const reply of serverStream(this.#caller, path, request.encode({}), settings))
+      yield response.decode(reply);
   }
 }
 
-/** Queued chunks (32 KiB each from etcd) before the stream is paused. */
-const SNAPSHOT_AHEAD = 16;
 const ALARM_NAMES: readonly AlarmName[] = ['NONE', 'NOSPACE', 'CORRUPT'];
 const DOWNGRADE_ACTIONS = {
   validate: wire.DowngradeAction.VALIDATE,

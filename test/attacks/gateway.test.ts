@@ -133,14 +133,14 @@ describe("the caller's identity at the gateway", () => {
   });
 
   test.each([
-    ['/v3/kv/../auth/disable', [301, 307]],
-    ['/v3//auth/disable', [301, 307]],
-    ['/v3/auth/%2e%2e/auth/disable', [301, 400]],
+    ['/v3/kv/../auth/disable', [307]],
+    ['/v3//auth/disable', [307]],
+    ['/v3/auth/%2e%2e/auth/disable', [307, 400]],
     ['/v3/auth/disable%00', [404, 400]],
     ['/v3/AUTH/disable', [404]],
     ['/v3/auth/disable?token=root', [400, 401]],
     ['/v3beta/auth/disable', [400, 401]],
-    ['/v3/auth/disable/', [404, 301]],
+    ['/v3/auth/disable/', [404, 307]],
   ])('is checked on other routes to the same call: %s', async (path, allowed) => {
     const text = await say(range('', '{}', path));
     expect(allowed).toContain(statuses(text)[0]);

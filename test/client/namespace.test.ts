@@ -29,7 +29,7 @@ it('the range from a prefix to prefixEnd holds exactly the keys with that prefix
 });
 
 describeStores('namespaces and values of the client', (kind) => {
-  const { connect } = oneMember(kind);
+  const { connect, connectFaulty } = oneMember(kind);
 
   it('no call of a namespace sees or changes a key outside it', async () => {
     const client = connect();
@@ -137,5 +137,26 @@ describeStores('namespaces and values of the client', (kind) => {
     await scan.next();
     await compactAll(client);
     expect(await codeOf(scan.next())).toBe('ERR_COMPACTED');
+  });
+
+  it('a scan is a stream where the server has one, and goes on in pages when that breaks', async () => {
+    const [client, line] = connectFaulty();
+    const large = client.namespace('large/');
+    const names = Array.from({ length: 60 }, (_, i) => String(100 + i));
+    for (const name of names) await large.put(name, Buffer.alloc(200_000), { timeoutMs: 60_000 });
+    const scanned = async (cutAt?: string) => {
+      const keys: string[] = [];
+      for await (const { key } of large.scan('', { timeoutMs: 60_000 })) {
+        if (`${key}` === cutAt) line.cutStreams();
+        keys.push(`${key}`);
+      }
+      return keys;
+    };
+    expect(await scanned()).toEqual(names);
+    const { ranges } = line;
+    const { version } = await client.maintenance.status();
+    expect(ranges === 1).toBe(!version.startsWith('3.5'));
+    expect(await scanned('120')).toEqual(names);
+    expect(line.ranges).toBeGreaterThan(ranges + 1);
   });
 });

@@ -49,7 +49,7 @@ const SEEN_ONLY_BY: Readonly<Record<string, readonly string[]>> = {
 /** Packages, and the folders that may import them. */
 const PACKAGES: Record<string, readonly string[]> = {
   '@grpc/grpc-js': ['store/rpc', 'client'],
-  '@grpc/proto-loader': ['store/rpc'],
+  '@grpc/proto-loader': ['store/embed'],
   bcryptjs: ['base/env'],
   '@preact/signals': ['ui'],
   'classic-level': ['base/env'],
@@ -59,7 +59,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   preact: ['ui'],
   'prom-client': ['store/gateway', 'kube'],
   re2js: ['kube'],
-  protobufjs: ['base/wire'],
+  protobufjs: ['store/embed'],
   ws: ['kube'],
   yaml: ['cli', 'kube'],
 };

@@ -8,7 +8,7 @@ import { needs } from '../support/tiers.js';
 const OPERATIONS = Number(process.env.KEEL_DIFF_OPS ?? 3000);
 const SEED = Number(process.env.KEEL_FC_SEED ?? defaultSeed());
 
-describe('random histories give the same results on Keel and on a real etcd', needs('etcd'), () => {
+describe('random histories give the same results on Keel and on a real etcd', needs('etcd-3.7'), () => {
   test(`in every answer, watch and hash (seed ${SEED})`, { timeout: 200_000 }, async () => {
     const { counts, failure } = await runDifferential({
       operations: OPERATIONS,

@@ -1,5 +1,5 @@
 /** `npm run test:differential`: random histories done to Keel and to a real etcd; every answer must be the same. */
-import { missing } from '../support/binaries.js';
+import { missing, missingProgram } from '../support/binaries.js';
 import { runDifferential } from '../support/differential/run.js';
 import { suiteArgs } from './suite-args.js';
 
@@ -9,7 +9,7 @@ const USAGE = `usage: npm run test:differential -- [--ops N] [--seed S] [--path 
   --seed S    default: from the clock
   --path P    with the seed of a failing run: that history alone
 
-A real etcd is needed: KEEL_TEST_ETCD_BIN, or etcd on PATH.
+A real etcd 3.7 is needed: npm run tools -- etcd-3.7
 `;
 const PROGRESS_MS = 5000;
 
@@ -34,7 +34,7 @@ async function main(): Promise<number> {
     process.stderr.write(USAGE);
     return 2;
   }
-  const reason = missing('etcd') ?? missing('keel');
+  const reason = missingProgram('etcd-3.7') ?? missing('keel');
   if (reason) {
     process.stderr.write(`test:differential: ${reason}\n`);
     return 1;
@@ -58,7 +58,7 @@ async function main(): Promise<number> {
   const known = [...counts.known].map(([name, times]) => `${name}: ${times}`).join(', ') || 'none';
   const seconds = (performance.now() - began) / 1000;
   process.stdout.write(
-    `${counts.operations} operations (seed ${seed}), ${counts.refused} refused, ${seconds.toFixed(0)} s; known differences of 3.5: ${known}\n`,
+    `${counts.operations} operations (seed ${seed}), ${counts.refused} refused, ${seconds.toFixed(0)} s; known differences: ${known}\n`,
   );
   if (failure === null) return 0;
   process.stdout.write(`\nDIFFERENCE ${failure}\n`);

@@ -40,6 +40,7 @@ const PROGRAMS = {
   kubectl: { tool: 'kubernetes', variable: 'KEEL_TEST_KUBECTL_BIN' },
   'kube-apiserver': { tool: 'kubernetes', variable: 'KUBE_APISERVER' },
   helm: { tool: 'helm' },
+  grpcurl: { tool: 'grpcurl' },
   chromium: { names: ['chromium', 'chromium-browser', 'google-chrome'] },
   'headlamp-server': {},
   h2load: {},

@@ -13,6 +13,8 @@ export interface ClusterOptions {
   kind: StoreKind;
   /** Kind of each member, for a mixed cluster. Default: all are of `kind`. */
   kinds?: readonly StoreKind[];
+  /** Release of the members of kind etcd. Default: 3.5. */
+  etcd?: 'etcd' | 'etcd-3.7';
   /** Members, named m1, m2, ... Default 3. */
   size?: number;
   /** Milliseconds; etcd's defaults are 100 and 1000. Tests use shorter ones unless they say so. */
@@ -124,6 +126,7 @@ export class Cluster {
       const logFile = join(dir, 'logs', `${name}.log`);
       const child = new MemberProcess({
         kind,
+        etcd: options.etcd,
         name,
         flags,
         logFile,

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync, statSync } from 'node:fs';
 import type { StoreKind } from './binaries.js';
-import { etcdBinary, KEEL_PROGRAM, onPath } from './binaries.js';
+import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from './binaries.js';
 
 const READY = 'ready to serve client requests';
 const POLL_MS = 20;
@@ -31,6 +31,8 @@ export interface MemberSpec {
   command?: string;
   /** Another build of it. Default: `KEEL_PROGRAM`. */
   program?: string;
+  /** Release of etcd (kind etcd only). Default: 3.5. */
+  etcd?: 'etcd' | 'etcd-3.7' | undefined;
   /** Text that the process logs when it serves. */
   ready?: string;
   /** Output goes straight into this file: a pipe would stall the member while the test's event loop is busy. */
@@ -72,7 +74,7 @@ export class MemberProcess {
     const { kind, flags, command = 'server', program: keel = KEEL_PROGRAM, logFile, nodeArgs = [] } = this.spec;
     const log = openSync(logFile, 'a');
     this.#logStart = statSync(logFile).size;
-    const server = kind === 'keel' ? [process.execPath, ...nodeArgs, keel, command] : [requireEtcd()];
+    const server = kind === 'keel' ? [process.execPath, ...nodeArgs, keel, command] : [requireEtcd(this.spec.etcd)];
     const [program, ...args] = [...(this.spec.wrapper ?? []), ...server, ...flags];
     const child = spawn(...withParentDeathSignal(program!, args), {
       stdio: ['ignore', log, log],
@@ -154,9 +156,9 @@ function withParentDeathSignal(program: string, args: string[]): [string, string
   return SETPRIV ? [SETPRIV, ['--pdeathsig', 'KILL', program, ...args]] : [program, args];
 }
 
-function requireEtcd(): string {
-  const path = etcdBinary();
-  if (!path) throw new Error('no etcd: set KEEL_TEST_ETCD_BIN or put etcd on PATH');
+function requireEtcd(release: 'etcd' | 'etcd-3.7' = 'etcd'): string {
+  const path = findProgram(release);
+  if (!path) throw new Error(missingProgram(release));
   return path;
 }
 

@@ -323,7 +323,7 @@ function map<A, B>(result: Result<A>, f: (value: A) => B): Result<B> {
   return result.ok ? { ok: true, value: f(result.value) } : result;
 }
 
-/** Empty bytes are left out, not sent as an empty field: to etcd a range_end that is there but empty is an open end. */
+/** Empty bytes are left out, not sent as an empty field: to an etcd before 3.7.5 a range_end that is there but empty is an open end. */
 const binary = (text: string) => (text === '' ? undefined : Buffer.from(text, 'latin1'));
 
 function toKv(kv: Decoded): Kv {

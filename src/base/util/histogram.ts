@@ -46,3 +46,51 @@ export function exponential(start: number, factor: number, count: number): Histo
 export function diskTimes(): Histogram {
   return exponential(0.001, 2, 14);
 }
+
+/** Durations of one kind of work in seconds, apart by outcome. Buckets double from `start` on. */
+export class Durations {
+  readonly succeeded: Histogram;
+  readonly failed: Histogram;
+  /** Work that has begun and not ended, if its owner counts that. */
+  running = 0;
+
+  constructor(start: number, buckets: number) {
+    this.succeeded = exponential(start, 2, buckets);
+    this.failed = exponential(start, 2, buckets);
+  }
+
+  observe(ms: number, isSuccess: boolean): void {
+    (isSuccess ? this.succeeded : this.failed).observe(ms / 1000);
+  }
+}
+
+/** Durations by a label, such as a peer or a kind of request. */
+export class DurationsBy<Label> extends Map<Label, Durations> {
+  readonly #start: number;
+  readonly #buckets: number;
+
+  constructor(start: number, buckets: number) {
+    super();
+    this.#start = start;
+    this.#buckets = buckets;
+  }
+
+  of(label: Label): Durations {
+    let durations = this.get(label);
+    if (durations === undefined) this.set(label, (durations = new Durations(this.#start, this.#buckets)));
+    return durations;
+  }
+
+  /** Counts work as running. @returns the function that ends it; only its first call counts */
+  begin(label: Label, now: () => number): (isSuccess: boolean) => void {
+    let durations: Durations | null = this.of(label);
+    const startedAt = now();
+    durations.running++;
+    return (isSuccess) => {
+      if (durations === null) return;
+      durations.running--;
+      durations.observe(now() - startedAt, isSuccess);
+      durations = null;
+    };
+  }
+}

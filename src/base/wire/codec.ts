@@ -430,3 +430,8 @@ function goName(proto: string): string {
   const first = proto.charAt(0).toUpperCase() + proto.slice(1);
   return first.replace(/_([a-z])/g, (_, c: string) => c.toUpperCase());
 }
+
+/** Decodes a client's request, which every release of etcd must be able to read in the log. @throws WireError */
+export function decodeRequest<T>(codec: Codec<T>, buf: Buffer): T {
+  return codec.read(new Reader(buf, 0, buf.length, true));
+}

@@ -90,7 +90,7 @@ export function readCompare(r: Reader): Compare {
         m.lease = r.id();
         break;
       case 514:
-        m.rangeEnd = r.rangeEnd();
+        m.rangeEnd = r.latin1();
         break;
       default:
         r.skip(tag, Compare.known);
@@ -112,7 +112,7 @@ function setUnionField(m: Compare, field: number): void {
 }
 
 export function writeCompare(w: Writer, m: Compare): void {
-  w.rangeEndField(514, m.rangeEnd);
+  w.latin1Field(514, m.rangeEnd);
   switch (m.targetUnion) {
     case TargetUnion.VERSION:
       w.int(m.version);

@@ -1,6 +1,7 @@
 export * from './auth.js';
 export * from './cluster.js';
 export type { AnyCodec, Codec, EnumTable, Input, Kind, MessageType, NamedField, Oneof } from './codec.js';
+export { decodeRequest } from './codec.js';
 export * from './compaction.js';
 export * from './compare.js';
 export * from './delete-range.js';
@@ -17,7 +18,7 @@ export * from './membership.js';
 export * from './put.js';
 export * from './raft.js';
 export * from './range.js';
-export { DEPTH_MAX, EMPTY, EMPTY_END, type Known, Reader } from './reader.js';
+export { DEPTH_MAX, EMPTY, type Known, Reader } from './reader.js';
 export * from './response-header.js';
 export * from './services.js';
 export { Slab } from './slab.js';

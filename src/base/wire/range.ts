@@ -73,7 +73,7 @@ export function readRangeRequest(r: Reader): RangeRequest {
         m.key = r.latin1();
         break;
       case 18:
-        m.rangeEnd = r.rangeEnd();
+        m.rangeEnd = r.latin1();
         break;
       case 24:
         m.limit = r.int();
@@ -127,7 +127,7 @@ export function writeRangeRequest(w: Writer, m: RangeRequest): void {
   w.intField(40, m.sortOrder);
   w.intField(32, m.revision);
   w.intField(24, m.limit);
-  w.rangeEndField(18, m.rangeEnd);
+  w.latin1Field(18, m.rangeEnd);
   w.latin1Field(10, m.key);
 }
 
@@ -210,6 +210,22 @@ export function encodeRangeResponse(
   reserveRows(w, kvs);
   writeRangeParts(w, kvs, more, count);
   writeHeaderField(w, header);
+  return w.finish();
+}
+
+/** Encodes a RangeStreamResponse around stored rows. */
+export function encodeRangeChunk(
+  header: ResponseHeader | null,
+  kvs: readonly Buffer[],
+  more: boolean,
+  count: number,
+): Buffer {
+  const w = scratch.reset();
+  reserveRows(w, kvs);
+  const mark = w.size;
+  writeRangeParts(w, kvs, more, count);
+  writeHeaderField(w, header);
+  w.close(10, mark);
   return w.finish();
 }
 

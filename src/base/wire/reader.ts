@@ -1,17 +1,13 @@
+import { isUtf8 } from 'node:buffer';
 import {
   INTEGER_OVERFLOW,
+  INVALID_UTF8,
   NEGATIVE_LENGTH,
   RECURSION,
   UNEXPECTED_END_GROUP,
   UNEXPECTED_EOF,
   WireError,
 } from './wire-error.js';
-
-/**
- * Stands for a range_end that is present but empty. No bytes decode to this string, and none sorts above it. A read
- * takes it as no end, a write as absent (`src/store/rpc/range-end.ts`).
- */
-export const EMPTY_END = '\u0100';
 
 export const EMPTY: Buffer = Buffer.alloc(0);
 
@@ -46,7 +42,11 @@ export class Reader {
   /** End of the last tag of more than one byte. While `pos` is there, #lo and #hi hold the whole tag. */
   #longTagEnd = -1;
 
-  constructor(buf: Buffer, pos = 0, end = buf.length) {
+  readonly #isStrict: boolean;
+
+  /** @param isStrict refuses too what only etcd before 3.7 reads. For requests, whose bytes may go to a 3.7 in the log */
+  constructor(buf: Buffer, pos = 0, end = buf.length, isStrict = false) {
+    this.#isStrict = isStrict;
     this.buf = buf;
     this.pos = pos;
     this.end = end;
@@ -62,6 +62,7 @@ export class Reader {
       }
     }
     this.#varint();
+    if (this.#isStrict && this.#hi !== 0) throw new WireError(INTEGER_OVERFLOW);
     this.#longTagEnd = this.pos;
     return (this.#hi & 7) * 0x1_0000_0000 + this.#lo;
   }
@@ -154,17 +155,12 @@ export class Reader {
     return length === 0 ? '' : this.buf.toString('latin1', start, this.pos);
   }
 
-  /** Reads a range_end. A present but empty one becomes EMPTY_END. */
-  rangeEnd(): string {
-    const end = this.latin1();
-    return end === '' ? EMPTY_END : end;
-  }
-
   /** Reads text. Invalid UTF-8 becomes U+FFFD. */
   utf8(): string {
     const length = this.#length();
     const start = this.pos;
     this.pos += length;
+    if (this.#isStrict && !isUtf8(this.buf.subarray(start, this.pos))) throw new WireError(INVALID_UTF8);
     return length === 0 ? '' : this.buf.toString('utf8', start, this.pos);
   }
 
@@ -231,6 +227,7 @@ export class Reader {
           break;
         }
         case 3:
+          if (this.#isStrict) throw new WireError('proto: wrong wireType = 3, a group');
           groups++;
           break;
         case 4:
@@ -285,7 +282,10 @@ export class Reader {
       else if (shift === 28) {
         lo |= (b & 0x7f) << 28;
         hi = (b & 0x7f) >>> 4;
-      } else hi |= (b & 0x7f) << (shift - 32);
+      } else {
+        if (shift === 63 && b > 1 && this.#isStrict) throw new WireError(INTEGER_OVERFLOW);
+        hi |= (b & 0x7f) << (shift - 32);
+      }
       if (b < 0x80) break;
       shift += 7;
       if (shift >= 64 + 6) throw new WireError(INTEGER_OVERFLOW);

@@ -1,6 +1,5 @@
 /**
- * Bytes that are not a valid message. `message` is the text that Go's generated decoders give for the same bytes. A
- * server answers with it after `grpc: error unmarshalling request: `, with code 13.
+ * Bytes that are not a valid message. `message` is the text that the decoders of etcd 3.5 give for the same bytes.
  */
 export class WireError extends Error {
   override readonly name = 'WireError';
@@ -12,3 +11,4 @@ export const INTEGER_OVERFLOW = 'proto: integer overflow';
 export const NEGATIVE_LENGTH = 'proto: negative length found during unmarshaling';
 export const UNEXPECTED_END_GROUP = 'proto: unexpected end of group';
 export const RECURSION = 'proto: exceeded maximum recursion depth';
+export const INVALID_UTF8 = 'string field contains invalid UTF-8';

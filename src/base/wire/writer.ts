@@ -1,4 +1,3 @@
-import { EMPTY_END } from './reader.js';
 import type { Slab } from './slab.js';
 
 const SCRATCH_BYTES = 16 * 1024;
@@ -175,10 +174,6 @@ export class Writer {
 
   latin1Field(tag: number, s: string): void {
     if (s.length !== 0) this.latin1(tag, s);
-  }
-
-  rangeEndField(tag: number, s: string): void {
-    if (s !== '') this.latin1(tag, s === EMPTY_END ? '' : s);
   }
 
   latin1(tag: number, s: string): void {

@@ -69,6 +69,8 @@ function memberConfig(parsed: Parsed, get: <T>(name: string) => T): Partial<Memb
     initialCorruptCheck: gate('InitialCorruptCheck'),
     compactHashCheck: gate('CompactHashCheck'),
     leaseCheckpoint: gate('LeaseCheckpoint'),
+    fastLeaseKeepAlive: gate('FastLeaseKeepAlive'),
+    priorityRequest: gate('PriorityRequest'),
     // etcd replaces a cost that bcrypt does not support with the default.
     bcryptCost: cost < 4 || cost > 31 ? defaults.bcryptCost : cost,
     onDiskDamage: oneOf('on-disk-damage', get('on-disk-damage'), ['repair', 'stop']) as 'repair' | 'stop',

@@ -94,7 +94,7 @@ export class ClientCore {
   }
 
   /**
-   * Opens a server stream that is not resumed after a failure (Snapshot).
+   * Opens a server stream that is not resumed after a failure.
    * @param endpoint null for the next available one
    */
   stream(path: string, request: Buffer, endpoint: string | null, handlers: StreamHandlers): OneStream {

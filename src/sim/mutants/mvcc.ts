@@ -34,8 +34,8 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/mvcc/apply-txn.js',
-        from: 'return refusePuts(space, leases, path) ?? refuseRanges(space, path);',
-        to: 'return null;',
+        from: 'for (const op of path.ops) {\n        let refusal = null;',
+        to: 'for (const op of []) {\n        let refusal = null;',
       },
     ],
   },

@@ -90,7 +90,7 @@ class ServedConnection {
       this.#streams.set(begin.id, call);
       this.#router.stream(route as StreamRoute, call);
     } else {
-      const { code, message } = route?.kind === 'missing' ? route.status : this.#router.unknown(begin.path);
+      const { code, message } = this.#router.unknown(begin.path);
       this.write({ kind: 'end', id: begin.id, code, message });
     }
   }

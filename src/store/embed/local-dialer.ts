@@ -91,7 +91,6 @@ export class LocalDialer implements Dialer, Connection {
     if (!this.serving) return { code: Code.UNAVAILABLE, message: 'the member serves no clients now', sent: false };
     const route = this.#router.at(path);
     if (route === undefined) return toClient(this.#router.unknown(path));
-    if (route.kind === 'missing') return toClient(route.status);
     const max = this.#receiveBytesMax;
     if (bytes <= max) return null;
     const message = `grpc: received message larger than max (${bytes} vs. ${max})`;

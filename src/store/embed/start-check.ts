@@ -32,6 +32,7 @@ const SAMPLE: Required<StartOptions> = {
   hostWhitelist: [],
   gateway: true,
   ui: true,
+  reflection: true,
   gatewayLegacyErrors: false,
   profiles: false,
   extensiveMetrics: false,

@@ -7,6 +7,7 @@ import type { Logger } from '../../base/util/log.js';
 import type { Dialer } from '../../client/index.js';
 import type { PortServers } from '../gateway/index.js';
 import { http2Of, httpServerOf, JsonGateway, metricsPagesOf, observeCollections, Site } from '../gateway/index.js';
+import type { Reflector } from '../rpc/index.js';
 import { GRPC_DEFAULTS, H2GrpcServer, Router, SlowCalls } from '../rpc/index.js';
 import { DEFAULT_CLIENT_URL } from '../server/config.js';
 import type { Member, MemberConfig } from '../server/index.js';
@@ -176,6 +177,7 @@ class Running implements RunningMember {
       watchProgressMs: options.watchProgressNotifyMs ?? moved.watchProgressNotifyMs,
       recheckWatches: options.authRecheckWatches ?? moved.authRecheckWatches,
       timeCalls: options.extensiveMetrics ?? false,
+      ...(options.reflection === false ? {} : { reflection: loadSchema }),
       slowCalls: new SlowCalls(warningUnaryMs, env.log, env.clock),
       ...(this.#auditFile === null ? {} : { auditSink: (line) => this.#auditFile?.write(line) }),
     });
@@ -417,4 +419,11 @@ function logStart(
     'auto-compaction-mode': config.autoCompactionMode,
     'v2-deprecation': 'write-only',
   });
+}
+
+let schema: Promise<Reflector> | undefined;
+
+function loadSchema(): Promise<Reflector> {
+  schema ??= import('./schema.js').then((module) => module.loadSchema());
+  return schema;
 }

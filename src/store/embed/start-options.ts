@@ -49,6 +49,8 @@ export interface StartOptions {
   readonly gateway?: boolean;
   /** --ui: a page for browsers at /ui/. Default true. */
   readonly ui?: boolean;
+  /** --enable-grpc-reflection: tells anybody the schema of the API, for grpcurl and the like. Default true. */
+  readonly reflection?: boolean;
   /** Whether the gateway writes errors like etcd 3.5. Default false. */
   readonly gatewayLegacyErrors?: boolean;
   /** --enable-pprof: profiles below /debug/pprof/. Default false. */

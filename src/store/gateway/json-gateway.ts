@@ -39,7 +39,7 @@ export class JsonGateway {
     };
     for (const rpc of RPCS) {
       const route = router.at(rpc.path);
-      if (route === undefined || route.kind === 'missing') continue;
+      if (route === undefined) continue;
       for (const path of rpc.gateway) this.#routes.set(path, route);
     }
   }

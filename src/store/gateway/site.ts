@@ -121,12 +121,12 @@ function answer(exchange: HttpExchange, cors: Readonly<Record<string, string>>, 
 function moved({ method, query }: HttpExchange, path: string): HttpResponse {
   const asked = query.toString();
   const location = `${encodePath(path)}${asked === '' ? '' : `?${asked}`}`;
-  if (method !== 'GET' && method !== 'HEAD') return { status: 301, headers: { Location: location }, body: '' };
+  if (method !== 'GET' && method !== 'HEAD') return { status: 307, headers: { Location: location }, body: '' };
   const shown = location.replace(/[<>&"]/g, (c) => `&#${c.charCodeAt(0)};`);
   return {
-    status: 301,
+    status: 307,
     headers: { 'Content-Type': 'text/html; charset=utf-8', Location: location },
-    body: method === 'GET' ? `<a href="${shown}">Moved Permanently</a>.\n\n` : '',
+    body: method === 'GET' ? `<a href="${shown}">Temporary Redirect</a>.\n\n` : '',
   };
 }
 

@@ -44,35 +44,15 @@ export function chooseSimplePath(space: Keyspace, req: TxnRequest): TxnPath | nu
   return ops.every(isSimple) ? { succeeded, ops, nested: NO_NESTED } : null;
 }
 
-/** Checks all operations of a path before the first one runs: first the puts, then the ranges, as etcd does. */
+/** Checks all operations of a path, in their order, before the first one runs. */
 export function refusePath(space: Keyspace, leases: LeaseKeeper | null, path: TxnPath): WriteRefusal | null {
-  return refusePuts(space, leases, path) ?? refuseRanges(space, path);
-}
-
-function refusePuts(space: Keyspace, leases: LeaseKeeper | null, path: TxnPath): WriteRefusal | null {
   let next = 0;
   for (const op of path.ops) {
     let refusal: WriteRefusal | null = null;
     if (op.kind === OpKind.PUT) refusal = refusePut(space, leases, op.request);
-    else if (op.kind === OpKind.TXN) refusal = refusePuts(space, leases, path.nested[next++] as TxnPath);
-    if (refusal !== null) return refusal;
-  }
-  return null;
-}
-
-/** Checks a put inside a transaction, where etcd looks for the key before the lease. */
-function refusePut(space: Keyspace, leases: LeaseKeeper | null, req: PutRequest): WriteRefusal | null {
-  if ((req.ignoreValue || req.ignoreLease) && !exists(space, req.key)) return 'key-not-found';
-  if (req.lease !== 0n && !leaseExists(leases, req.lease)) return 'lease-not-found';
-  return null;
-}
-
-function refuseRanges(space: Keyspace, path: TxnPath): ReadRefusal | null {
-  let next = 0;
-  for (const op of path.ops) {
-    let refusal: ReadRefusal | null = null;
-    if (op.kind === OpKind.RANGE) refusal = refuseRevision(op.request.revision, space.currentRev, space.compactRev);
-    else if (op.kind === OpKind.TXN) refusal = refuseRanges(space, path.nested[next++] as TxnPath);
+    else if (op.kind === OpKind.RANGE)
+      refusal = refuseRevision(op.request.revision, space.currentRev, space.compactRev);
+    else if (op.kind === OpKind.TXN) refusal = refusePath(space, leases, path.nested[next++] as TxnPath);
     if (refusal !== null) return refusal;
   }
   return null;
@@ -126,8 +106,8 @@ function executeOne(txn: WriteTxn, op: SimpleOp): ResponsePart {
   return rangePart(result.revision, result.kvs, result.more, result.count);
 }
 
-/** Checks a put outside a transaction, where etcd looks for the lease before the key. */
-export function refuseSinglePut(space: Keyspace, leases: LeaseKeeper | null, req: PutRequest): WriteRefusal | null {
+/** Checks a put: its lease first, then its key, as etcd does. */
+export function refusePut(space: Keyspace, leases: LeaseKeeper | null, req: PutRequest): WriteRefusal | null {
   if (req.lease !== 0n && !leaseExists(leases, req.lease)) return 'lease-not-found';
   if ((req.ignoreValue || req.ignoreLease) && !exists(space, req.key)) return 'key-not-found';
   return null;

@@ -40,14 +40,18 @@ export class RangePlan {
   rows = 0;
   /** Bytes of the planned rows as fields of a RangeResponse. */
   bytes = 0;
+  /** First key behind the slice of a page. */
+  next: string | undefined;
+  readonly #isPage: boolean;
   readonly #revision: number;
   readonly #limit: number;
   #from: string | undefined;
 
   /** @param currentRev revision to read if the request names none */
-  constructor(req: RangeRequest, currentRev: number) {
+  constructor(req: RangeRequest, currentRev: number, isPage = false) {
     const inKeyOrder = req.sortTarget === SortTarget.KEY && req.sortOrder !== SortOrder.DESCEND;
     this.req = req;
+    this.#isPage = isPage;
     this.isPlain = req.countOnly || (inKeyOrder && !req.keysOnly && !hasFilter(req));
     this.#revision = req.revision <= 0 ? currentRev : req.revision;
     const limit = this.isPlain ? req.limit : fetchLimit(req);
@@ -75,7 +79,7 @@ export class RangePlan {
     const hits: Hits = { mains: [], subs: [], sizes, count: 0 };
     this.#from = walkSlice(index, this.req, this.#from as string, this.#revision, this.#limit - this.rows, hits);
     this.count += hits.count;
-    this.rows += sizes.length;
+    if (this.#isPage) [this.next, this.#from] = [this.#from, undefined];
     const all = new Float64Array(sizes.length * PIECE_STRIDE);
     let start = 0;
     let bytes = 0;
@@ -87,6 +91,8 @@ export class RangePlan {
       if (bytes < PIECE_BYTES && at < all.length) continue;
       this.pieces.push(all.subarray(start, at));
       this.bytes += bytes;
+      this.rows += (at - start) / PIECE_STRIDE;
+      if (this.#isPage) return;
       start = at;
       bytes = 0;
     }

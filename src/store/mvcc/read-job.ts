@@ -202,7 +202,7 @@ export class ReadJob implements LargeRows {
       const refusal = refuseRevision(revision, this.#currentRev, this.#compactRev);
       if (refusal !== null) return refusal;
     }
-    const plans = requests.map((req) => new RangePlan(req, this.#currentRev));
+    const plans = requests.map((req) => new RangePlan(req, this.#currentRev, this.caller.isPaged));
     for (const plan of plans) {
       while (!plan.isComplete) {
         plan.walk(this.#space.index);
@@ -238,8 +238,8 @@ export class ReadJob implements LargeRows {
     return this.#resultOf(plan, rows.rows, plan.isPlain ? plan.more : rows.more);
   }
 
-  #resultOf({ count }: RangePlan, kvs: readonly Buffer[], more: boolean): RangeResult {
-    return { revision: this.#currentRev, kvs, more, count };
+  #resultOf({ count, next }: RangePlan, kvs: readonly Buffer[], more: boolean): RangeResult {
+    return { revision: this.#currentRev, kvs, more, count, ...(next !== undefined && { next }) };
   }
 
   /** Reads the rows of a piece, and takes at least one turn. */

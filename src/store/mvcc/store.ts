@@ -12,7 +12,7 @@ import {
   executePut,
   executeSimple,
   refusePath,
-  refuseSinglePut,
+  refusePut,
 } from './apply-txn.js';
 import { Compactor } from './compactor.js';
 import { deleteKeys, deleteRange } from './deletion.js';
@@ -263,7 +263,7 @@ export class MvccStore {
 
   applyPut(req: PutRequest): PutResult | WriteRefusal {
     const space = this.#space;
-    const refusal = refuseSinglePut(space, this.#leases, req);
+    const refusal = refusePut(space, this.#leases, req);
     if (refusal !== null) return refusal;
     const txn = this.#txn;
     txn.begin(space, this.watch.isWatched);

@@ -23,6 +23,11 @@ export interface Caller {
    * the next, 'buffered' if it keeps them all until it closes them.
    */
   readonly delivery?: 'streamed' | 'buffered' | undefined;
+  /**
+   * Set by a caller that wants only the first page of a plain range: one slice of the index, and one piece of its rows.
+   * `count` and `more` then speak of that slice, and `next` of what follows it.
+   */
+  readonly isPaged?: boolean | undefined;
 }
 
 export type RowsCallback = (err: BackendError | null, rows: readonly Buffer[]) => void;
@@ -47,6 +52,8 @@ export interface RangeResult {
   readonly more: boolean;
   /** Number of keys in the range at that revision, whatever limit and filters say. */
   readonly count: number;
+  /** First key behind the slice of a page, if the range goes on. See `Caller.isPaged`. */
+  readonly next?: string;
   /** Rows of a large answer, in place of `kvs`. See `Caller.delivery`. */
   readonly large?: LargeRows;
 }

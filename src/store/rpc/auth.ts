@@ -31,11 +31,15 @@ import {
 import type { AuthAnswers, MemberApi } from '../server/index.js';
 import type { UnaryCall } from './call.js';
 import { headerOf } from './header.js';
-import type { Route } from './route.js';
+import type { Access, Route } from './route.js';
 import { unary } from './route.js';
 
-/** A user may ask for itself and for its own roles. */
-const OWN_TOO = new Set<number>([InternalKind.AUTH_USER_GET, InternalKind.AUTH_ROLE_GET]);
+/** Requests that are not for root alone. A user may ask for itself and for its own roles. */
+const ACCESS = new Map<number, Access>([
+  [InternalKind.AUTH_STATUS, 'anybody'],
+  [InternalKind.AUTH_USER_GET, 'by-request'],
+  [InternalKind.AUTH_ROLE_GET, 'by-request'],
+]);
 
 interface Encoder<M> {
   encode(message: M): Buffer;
@@ -51,7 +55,7 @@ function proposed<Req, T, M>(
 ): Route {
   const encode = (member: MemberApi, value: T): Buffer =>
     response.encode(fields(headerOf(member, member.revision), value));
-  return unary(rpc, OWN_TOO.has(kind) ? 'by-request' : 'root', (member: MemberApi, _request: Req, call: UnaryCall) =>
+  return unary(rpc, ACCESS.get(kind) ?? 'root', (member: MemberApi, _request: Req, call: UnaryCall) =>
     member.auth.ask<T>(kind, call.request, call, call.answer(encode)),
   );
 }

@@ -1,4 +1,4 @@
-import { Histogram } from '../../base/util/histogram.js';
+import { Durations, Histogram } from '../../base/util/histogram.js';
 import type { Rpc } from '../../base/wire/index.js';
 import type { SlowCalls, TimedCall } from './slow-calls.js';
 
@@ -19,6 +19,8 @@ export class CallMetrics {
   readonly handled: Float64Array = new Float64Array(CODES);
   /** Duration of calls, seconds; null without --metrics=extensive. */
   readonly times: Histogram | null;
+  /** Duration of calls by outcome, from 1 ms to 9 minutes. Empty without a clock. */
+  readonly durations = new Durations(0.001, 20);
   readonly #now: (() => number) | null;
   readonly #slow: SlowCalls | null;
 
@@ -33,6 +35,7 @@ export class CallMetrics {
   /** Counts a new call. @returns its start time, for `end` */
   start(): number {
     this.started++;
+    this.durations.running++;
     return this.#now === null ? 0 : this.#now();
   }
 
@@ -48,18 +51,21 @@ export class CallMetrics {
     this.sentBytes += bytes;
   }
 
-  /** @param startedAt result of `start` */
-  end(code: number, startedAt: number): void {
+  /** @param startedAt result of `start` @returns the duration of the call in ms; 0 without a clock */
+  end(code: number, startedAt: number): number {
     this.handled[code]!++;
-    if (this.times !== null && this.#now !== null) this.times.observe((this.#now() - startedAt) / 1000);
+    this.durations.running--;
+    if (this.#now === null) return 0;
+    const took = this.#now() - startedAt;
+    this.durations.observe(took, code === 0);
+    this.times?.observe(took / 1000);
+    return took;
   }
 
   /** Like `end` for a unary call, which is logged if it was slow. @param bytes of the response */
   endUnary(code: number, startedAt: number, call: TimedCall, bytes: number): void {
-    this.end(code, startedAt);
-    if (this.#slow === null || this.#now === null) return;
-    const took = this.#now() - startedAt;
-    if (took > this.#slow.warningMs) this.#slow.note(this.rpc, call, took, bytes);
+    const took = this.end(code, startedAt);
+    if (this.#slow !== null && took > this.#slow.warningMs) this.#slow.note(this.rpc, call, took, bytes);
   }
 }
 

@@ -156,13 +156,24 @@ export function statusOf(err: ServerError): Status {
 
 /** Status of a unary request that cannot be decoded, with grpc-go's text. @param reason the decoder's text */
 export function undecodable(reason: string): Status {
-  return { code: Code.INTERNAL, message: `grpc: error unmarshalling request: ${reason}` };
+  return { code: Code.INTERNAL, message: `grpc: error unmarshalling request: ${worded(reason)}` };
 }
 
 /** Status of an undecodable message in a stream, with grpc-go's text. */
 export function undecodableInStream(reason: string): Status {
-  return { code: Code.INTERNAL, message: `grpc: failed to unmarshal the received message: ${reason}` };
+  return { code: Code.INTERNAL, message: `grpc: failed to unmarshal the received message: ${worded(reason)}` };
 }
+
+/** etcd has one text for malformed bytes. Keel alone refuses a wrong wire type and deep nesting, and says so. */
+function worded(reason: string): string {
+  return /wrong wireType|recursion|UTF-8/.test(reason) ? reason : 'proto: cannot parse invalid wire-format data';
+}
+
+/** Status of a call with one request and a stream of responses that was half-closed without the request. */
+export const NO_REQUEST: Status = {
+  code: Code.INTERNAL,
+  message: 'cardinality violation: received no request message from non-client-streaming RPC',
+};
 
 /** Status of a unary call that was half-closed without a message. */
 export const NO_MESSAGE: Status = { code: Code.UNKNOWN, message: 'EOF' };
@@ -184,9 +195,4 @@ export function unknownPath(path: string, isService: (name: string) => boolean):
   const method = path.slice(slash + 1);
   const message = isService(service) ? `unknown method ${method} for service ${service}` : `unknown service ${service}`;
   return { code: Code.UNIMPLEMENTED, message };
-}
-
-/** @param rpc `Auth.UserAdd` */
-export function notBuilt(rpc: string): Status {
-  return { code: Code.UNIMPLEMENTED, message: `keel: this version does not have ${rpc} yet` };
 }

@@ -9,7 +9,7 @@ import {
 } from '../../base/wire/index.js';
 import type { MemberApi } from '../server/index.js';
 import type { StreamCall, StreamHandlers, UnaryCall } from './call.js';
-import { RPC_STATUS, undecodableInStream } from './errors.js';
+import { NO_REQUEST, RPC_STATUS, undecodableInStream } from './errors.js';
 import type { Route } from './route.js';
 import { stream, unary } from './route.js';
 
@@ -50,7 +50,10 @@ class HealthWatchCall implements StreamHandlers {
     }
   }
 
-  onHalfClose(): void {}
+  onHalfClose(): void {
+    this.#call.end(NO_REQUEST);
+  }
+
   onDrain(): void {}
   onClose(): void {}
 }

@@ -7,14 +7,11 @@ import type {
 } from '../../base/wire/index.js';
 import {
   CompactionResponse,
-  EMPTY_END,
-  encodeDeleteRangeRequest,
   encodeDeleteRangeResponse,
   encodePutResponse,
   encodeRangeFrames,
   encodeRangeResponse,
   encodeTxnFrames,
-  encodeTxnRequest,
   encodeTxnResponse,
   KV,
 } from '../../base/wire/index.js';
@@ -26,13 +23,14 @@ import type { UnaryCall } from './call.js';
 import { CHECK_STATUS } from './errors.js';
 import { headerOf } from './header.js';
 import { LargeAnswer } from './large-answer.js';
-import { OPEN_END, settleTxnEnds } from './range-end.js';
+import { RangeStreamCall } from './range-stream.js';
 import type { Route } from './route.js';
-import { unary } from './route.js';
+import { stream, unary } from './route.js';
 
-/** etcdserverpb.KV, without RangeStream, which is new in etcd 3.7. */
+/** etcdserverpb.KV. */
 export const kvRoutes: Route[] = [
   unary(KV.Range, 'by-request', range, (request) => request.serializable),
+  stream(KV.RangeStream, 'by-request', (member, call, { audit }) => new RangeStreamCall(member, call, audit)),
   unary(KV.Put, 'by-request', put),
   unary(KV.DeleteRange, 'by-request', deleteRange),
   unary(KV.Txn, 'by-request', txn),
@@ -44,7 +42,6 @@ const ONE_EMPTY_ROW = [Buffer.alloc(0)];
 function range(member: MemberApi, request: RangeRequest, call: UnaryCall): void {
   const refused = checkRange(request);
   if (refused !== null) return call.refuse(CHECK_STATUS[refused]);
-  if (request.rangeEnd === EMPTY_END) request.rangeEnd = OPEN_END;
   member.range(request, call, call.answer(encodeRange));
 }
 
@@ -73,12 +70,7 @@ function encodePut(member: MemberApi, result: PutResult): Buffer {
 function deleteRange(member: MemberApi, request: DeleteRangeRequest, call: UnaryCall): void {
   const refused = checkDeleteRange(request);
   if (refused !== null) return call.refuse(CHECK_STATUS[refused]);
-  let raw = call.request;
-  if (request.rangeEnd === EMPTY_END) {
-    request.rangeEnd = '';
-    raw = encodeDeleteRangeRequest(request);
-  }
-  member.deleteRange(request, raw, call, call.answer(encodeDeleteRange));
+  member.deleteRange(request, call.request, call, call.answer(encodeDeleteRange));
 }
 
 function encodeDeleteRange(member: MemberApi, result: DeleteRangeResult): Buffer {
@@ -87,10 +79,9 @@ function encodeDeleteRange(member: MemberApi, result: DeleteRangeResult): Buffer
 
 function txn(member: MemberApi, request: TxnRequest, call: UnaryCall): void {
   if (!member.admits(txnCost(request), call)) return;
-  const raw = settleTxnEnds(request) ? encodeTxnRequest(request) : call.request;
   const refused = checkTxn(request, member.limits.maxTxnOps);
   if (refused !== null) return call.refuse(CHECK_STATUS[refused]);
-  member.txn(request, raw, call, call.answer(encodeTxn));
+  member.txn(request, call.request, call, call.answer(encodeTxn));
 }
 
 function encodeTxn(member: MemberApi, result: TxnResult, call: UnaryCall): Buffer | null {

@@ -3,7 +3,7 @@ import { Event, EventType, LeaderRequest, LeaderResponse, WireError } from '../.
 import type { WatchPart } from '../mvcc/index.js';
 import type { MemberApi } from '../server/index.js';
 import type { StreamCall, StreamHandlers } from './call.js';
-import { NO_MESSAGE, undecodableInStream } from './errors.js';
+import { NO_REQUEST, undecodableInStream } from './errors.js';
 import { headerOf } from './header.js';
 import type { WatchContext } from './keys-in-order.js';
 import { KeyWatch, prefixOf, Requests, unknown } from './keys-in-order.js';
@@ -44,7 +44,7 @@ export class ObserveCall implements StreamHandlers {
   }
 
   onHalfClose(): void {
-    if (this.#name === null) this.#call.end(NO_MESSAGE);
+    if (this.#name === null) this.#call.end(NO_REQUEST);
   }
 
   onDrain(): void {

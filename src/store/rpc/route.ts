@@ -5,7 +5,6 @@ import type { MemberApi, ServerError } from '../server/index.js';
 import { INTERNAL_CALL } from '../server/index.js';
 import type { Audit } from './audit.js';
 import type { StreamCall, StreamHandlers, UnaryCall } from './call.js';
-import type { Status } from './errors.js';
 
 /**
  * Permission that an rpc requires while auth is enabled. `anybody`, `user` and `root` are checked before the handler runs.
@@ -33,14 +32,7 @@ export interface StreamRoute {
   readonly open: (member: MemberApi, call: StreamCall, context: StreamContext) => StreamHandlers;
 }
 
-/** Rpc of etcd's API that is not implemented. */
-export interface MissingRoute {
-  readonly kind: 'missing';
-  readonly rpc: Rpc;
-  readonly status: Status;
-}
-
-export type Route = UnaryRoute | StreamRoute | MissingRoute;
+export type Route = UnaryRoute | StreamRoute;
 
 /** Settings and services for the handlers of streams. */
 export interface StreamContext {

@@ -2,7 +2,7 @@ import { AssertionError } from '../../base/util/assert.js';
 import type { Env, Timers } from '../../base/util/env.js';
 import { nullLogger } from '../../base/util/log.js';
 import type { Rpc } from '../../base/wire/index.js';
-import { RPCS, WireError } from '../../base/wire/index.js';
+import { decodeRequest, WireError } from '../../base/wire/index.js';
 import type { MemberApi } from '../server/index.js';
 import { Audit } from './audit.js';
 import { authRoutes } from './auth.js';
@@ -11,7 +11,7 @@ import { CallMetrics, ClientVersions } from './call-metrics.js';
 import { clusterRoutes } from './cluster.js';
 import { electionRoutes } from './election.js';
 import type { Status } from './errors.js';
-import { Code, notBuilt, RPC_STATUS, SERVER_STATUS, statusOf, undecodable, unknownPath } from './errors.js';
+import { Code, RPC_STATUS, SERVER_STATUS, statusOf, undecodable, unknownPath } from './errors.js';
 import { CutOffs } from './h2/cut-offs.js';
 import { healthRoutes } from './health.js';
 import { kvRoutes } from './kv.js';
@@ -19,6 +19,8 @@ import { LeaderCheck } from './leader-check.js';
 import { leaseRoutes } from './lease.js';
 import { lockRoutes } from './lock.js';
 import { maintenanceRoutes } from './maintenance.js';
+import type { Reflector } from './reflection.js';
+import { reflectionRoutes } from './reflection.js';
 import type { Route, StreamContext, StreamRoute, UnaryRoute } from './route.js';
 import type { SlowCalls } from './slow-calls.js';
 import { watchRoutes } from './watch.js';
@@ -34,12 +36,12 @@ export interface RouterOptions {
   readonly timeCalls?: boolean;
   /** Logs slow unary calls; default none */
   readonly slowCalls?: SlowCalls;
+  /** Loads the schema for gRPC reflection; default: no reflection */
+  readonly reflection?: () => Promise<Reflector>;
 }
 
 type RouterEnv = Pick<Env, 'rng' | 'timers' | 'fatal' | 'clock'> & Partial<Pick<Env, 'log'>>;
 
-/** Rpcs of etcd 3.7. Keel implements the API of 3.6. */
-const NEWER = new Set(['/etcdserverpb.KV/RangeStream']);
 const INTERNAL_ERROR: Status = {
   code: Code.INTERNAL,
   message: 'keel: the request failed; the log of the member says why',
@@ -93,13 +95,11 @@ export class Router implements StreamContext {
       healthRoutes,
       lockRoutes,
       electionRoutes,
+      options.reflection === undefined ? [] : reflectionRoutes(options.reflection),
     ].flat();
-    for (const route of built) this.#routes.set(route.rpc.path, route);
-    for (const rpc of RPCS) {
-      this.#services.add(rpc.service);
-      if (this.#routes.has(rpc.path) || NEWER.has(rpc.path)) continue;
-      const name = `${rpc.service.slice(rpc.service.indexOf('.') + 1)}.${rpc.name}`;
-      this.#routes.set(rpc.path, { kind: 'missing', rpc, status: notBuilt(name) });
+    for (const route of built) {
+      this.#routes.set(route.rpc.path, route);
+      this.#services.add(route.rpc.service);
     }
   }
 
@@ -133,7 +133,7 @@ export class Router implements StreamContext {
     try {
       call.member = this.#member;
       call.env = this.#answerEnv;
-      const request = route.rpc.request.decode(call.request) as never;
+      const request = decodeRequest(route.rpc.request, call.request) as never;
       if (this.#audit !== null) call = this.#audit.unary(route.rpc, request, call);
       const { learner } = route;
       const refused = this.#refusal(

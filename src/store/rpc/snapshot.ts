@@ -4,7 +4,7 @@ import { SnapshotRequest, SnapshotResponse, WireError } from '../../base/wire/in
 import type { MemberApi, ServerError, SnapshotFile } from '../server/index.js';
 import type { StreamCall, StreamHandlers } from './call.js';
 import type { Status } from './errors.js';
-import { Code, OK, statusOf, undecodableInStream } from './errors.js';
+import { Code, NO_REQUEST, OK, statusOf, undecodableInStream } from './errors.js';
 
 /** Bytes of the file in one message, as in etcd. */
 const BLOB_BYTES = 32 << 10;
@@ -66,7 +66,9 @@ export class SnapshotCall implements StreamHandlers {
     this.#call.end(statusOf(err));
   }
 
-  onHalfClose(): void {}
+  onHalfClose(): void {
+    this.#call.end(NO_REQUEST);
+  }
 
   onDrain(): void {
     this.#full = false;

@@ -41,6 +41,10 @@ export interface MemberConfig {
   readonly compactHashCheckMs: number;
   /** The leader writes remaining TTLs to the log, so that a new leader does not restart leases with their full TTL. */
   readonly leaseCheckpoint: boolean;
+  /** The leader renews a lease that it knows without a wait for entries that are not applied yet. */
+  readonly fastLeaseKeepAlive: boolean;
+  /** A member that is behind in applying still takes revokes of leases, up to twice the usual gap. */
+  readonly priorityRequest: boolean;
   readonly strictReconfigCheck: boolean;
   readonly maxLearners: number;
   /** The leader promotes learners that have caught up; default false */
@@ -169,6 +173,8 @@ export function memberDefaults(name = 'default'): MemberConfig {
     compactHashCheck: false,
     compactHashCheckMs: 60_000,
     leaseCheckpoint: false,
+    fastLeaseKeepAlive: true,
+    priorityRequest: false,
     strictReconfigCheck: true,
     maxLearners: 1,
     autoPromote: false,

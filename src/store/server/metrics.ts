@@ -1,4 +1,4 @@
-import type { Histogram } from '../../base/util/histogram.js';
+import type { Durations, Histogram } from '../../base/util/histogram.js';
 import type { StoreTraffic } from '../mvcc/index.js';
 import type { PeerMetrics } from '../peer/index.js';
 
@@ -21,6 +21,16 @@ export interface MemberMetrics {
   readonly lateness: Histogram;
   readonly latenessMax: number;
   readonly appliesSlow: number;
+  /** By InternalKind. */
+  readonly applies: ReadonlyMap<number, Durations>;
+  /** By peer. */
+  readonly snapshotsSent: ReadonlyMap<bigint, Durations>;
+  readonly snapshotsReceived: ReadonlyMap<bigint, Durations>;
+  /** Unix time at which the last compaction ended, and the durations of all, ms. */
+  readonly compactedAt: number;
+  readonly compactionTimes: Histogram;
+  /** Feature gates by name. */
+  readonly features: Readonly<Record<string, boolean>>;
   /** Learners promoted by this member as leader. */
   readonly learnersPromoted: number;
   readonly snapshotInstalling: boolean;

@@ -95,7 +95,7 @@ async function rowOf({ ID: id, name = '', clientURLs = [], isLearner = false }: 
 
 function statusOf(id: string, answer: StatusAnswer): MemberStatus {
   const alarms = (answer.errors ?? []).flatMap((text) => {
-    const [, member, alarm] = /memberID:(\d+) alarm:(\w+)/.exec(text) ?? [];
+    const [, member, alarm] = /memberID:(\d+) +alarm:(\w+)/.exec(text) ?? [];
     return alarm !== undefined && member === id ? [alarm] : [];
   });
   return {

@@ -4,7 +4,7 @@ import type { AnyCodec } from '../../../src/base/wire/index.js';
 import { EMPTY, Entry, Reader, WireError } from '../../../src/base/wire/index.js';
 import { check } from '../../support/fc.js';
 import { arbitraryMessage, unknownField } from './arbitraries.js';
-import { codecs, oracleEncode, root, typeOf } from './oracle.js';
+import { codecs, loaded, loaderForm, oracleEncode, root, typeOf } from './oracle.js';
 
 const named = codecs.filter((c) => typeOf(c) !== null).map((c): [string, AnyCodec] => [c.name, c]);
 
@@ -30,6 +30,18 @@ describe.each(named)('the codec of %s', (_, codec) => {
         expect(plain(codec.decode(embedded(bytes)))).toBe(plain(message));
       }),
       { runs: 60, file: 'test/base/wire/codec.test.ts' },
+    );
+  });
+
+  test('is read by proto-loader, and reads what proto-loader writes', () => {
+    const { serialize, deserialize } = loaded(codec);
+    check(
+      fc.property(arbitraryMessage(codec), (message) => {
+        const theirs = loaderForm(codec, message);
+        expect(deserialize(codec.encode(message))).toEqual(deserialize(serialize(theirs)));
+        expect(plain(codec.decode(serialize(theirs)))).toBe(plain(message));
+      }),
+      { runs: 25, file: 'test/base/wire/codec.test.ts' },
     );
   });
 

@@ -1,5 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import type { MessageTypeDefinition } from '@grpc/proto-loader';
+import { loadSync } from '@grpc/proto-loader';
 import protobuf from 'protobufjs';
 import * as wire from '../../../src/base/wire/index.js';
 
@@ -11,14 +13,26 @@ const Long = protobuf.util.Long as unknown as {
 
 const PROTO = fileURLToPath(new URL('../../../proto', import.meta.url));
 
+/** Files whose messages have codecs. Those of reflection are read by proto-loader alone. */
+const FILES = readdirSync(PROTO).filter((name) => name.endsWith('.proto') && name !== 'reflection.proto');
+
 /** Definitions of proto/ in protobuf.js, to compare our codecs with. */
 export const root = new protobuf.Root();
 root.resolvePath = (_, target) => `${PROTO}/${target.slice(target.lastIndexOf('/') + 1)}`;
-root.loadSync(
-  readdirSync(PROTO).filter((name) => name.endsWith('.proto')),
-  { keepCase: true },
-);
+root.loadSync(FILES, { keepCase: true });
 root.resolveAll();
+
+const definitions = loadSync(FILES, { includeDirs: [PROTO], keepCase: true, longs: String, oneofs: true });
+
+/** Codec that @grpc/proto-loader makes of the same message. */
+export function loaded(codec: wire.AnyCodec): MessageTypeDefinition<object, object> {
+  return definitions[codec.name] as MessageTypeDefinition<object, object>;
+}
+
+/** Converts a message to the object that a user of proto-loader would write. */
+export function loaderForm(codec: wire.AnyCodec, message: object): object {
+  return toProtobuf(codec, message, root.lookupType(codec.name));
+}
 
 /** All codecs that the module exports. */
 export const codecs: wire.AnyCodec[] = Object.values(wire).filter(

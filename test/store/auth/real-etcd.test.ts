@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { etcdBinary, REPO_ROOT } from '../../support/binaries.js';
+import { findProgram, REPO_ROOT } from '../../support/binaries.js';
 import { withCluster } from '../../support/cluster.js';
 import { sleep } from '../../support/member-process.js';
 import { startTestMember } from '../rpc/support/member.js';
@@ -11,13 +11,13 @@ import { runPermissionTable, runRuleCalls } from './support/story.js';
 
 /**
  * Compares Keel with a real etcd, call by call: every rule of the Auth service, and all combinations of user, verb, key range
- * and nesting in transactions. Uses the real etcd where there is one, else the answers of etcd 3.5.30 recorded in
+ * and nesting in transactions. Uses the real etcd where there is one, else the answers of etcd 3.7.5 recorded in
  * test/testdata/auth (KEEL_TEST_RECORD=1 records them).
  */
 const STORIES = { rules: runRuleCalls, table: runPermissionTable } as const;
-const etcd = etcdBinary();
+const etcd = findProgram('etcd-3.7');
 
-/** Known difference: between etcd 3.6.14, which Keel follows, and 3.5, or of Keel on purpose. */
+/** Difference on purpose. */
 interface Difference {
   readonly why: string;
   readonly line: RegExp;
@@ -30,39 +30,11 @@ const OK = /^OK/;
 
 const DIFFERENCES: readonly Difference[] = [
   {
-    why: '3.6 gives role root the permission it stands for',
-    line: /^\S+ RoleGet role="root"$/,
-    etcd: /^OK$/,
-    keel: /^OK perm=\[\{permType=2 rangeEnd="\\u0000"\}\]$/,
-  },
-  {
-    why: '3.5 does not translate what its maintenance guard says',
-    line: /^\S+ (Defragment|Hash|HashKV|Snapshot) $/,
-    etcd: /^2 auth: /,
-    keel: REFUSED,
-  },
-  { why: 'Status is open to every user since 3.6.12', line: /^\S+ Status $/, etcd: REFUSED, keel: OK },
-  {
-    why: 'a permission for one key is none for a watch from that key on (GHSA-xg4h-6gfc-h4m8)',
-    line: /^\S+ Watch .* to "\\u0000"$/,
-    etcd: OK,
-    keel: /^OK watchId=-1 created=true canceled=true .*permission denied"$/,
-  },
-  {
     why: 'a range that ends before it begins holds no key: etcd asks its tree, whose answer depends on the shape',
     line: /"c" to "b"$/,
     etcd: REFUSED,
     keel: OK,
   },
-];
-
-/** Checks that etcd lacked before 3.5.30. */
-const OLDER: readonly Difference[] = [
-  { why: 'nested transactions', line: /^\S+ Txn (twice )?nested txn /, etcd: OK, keel: REFUSED },
-  { why: 'puts in transactions', line: /^\S+ Txn txn of (a put with previous|put b on)/, etcd: OK, keel: REFUSED },
-  { why: 'leases', line: /^\S+ Lease\w+ /, etcd: OK, keel: REFUSED },
-  { why: 'members and alarms', line: /^\S+ (MemberList|Alarm|Status) /, etcd: OK, keel: REFUSED },
-  { why: 'the rest of maintenance', line: /^\S+ (Compact|Downgrade|MoveLeader) /, etcd: /^(9|3|11) /, keel: REFUSED },
 ];
 
 const seen = new Set<Difference>();
@@ -73,11 +45,10 @@ describe.each(Object.keys(STORIES) as (keyof typeof STORIES)[])('auth calls comp
     const [ours, live] = await Promise.all([tellKeel(name), etcd === undefined ? null : tellEtcd(name)]);
     if (live !== null && process.env.KEEL_TEST_RECORD === '1') writeFileSync(path, `${live.join('\n')}\n`);
     const theirs = live ?? readFileSync(path, 'utf8').trimEnd().split('\n');
-    const known = live === null ? DIFFERENCES : [...DIFFERENCES, ...OLDER];
     const wrong: string[] = [];
     for (let i = 0; i < Math.max(ours.length, theirs.length); i++) {
       const [a, b] = [ours[i] ?? '', theirs[i] ?? ''];
-      if (a !== b && !isKnown(known, a, b)) wrong.push(`keel: ${a}\netcd: ${b}`);
+      if (a !== b && !isKnown(a, b)) wrong.push(`keel: ${a}\netcd: ${b}`);
     }
     expect(wrong.slice(0, 20)).toEqual([]);
     expect(ours.length).toBeGreaterThan(200);
@@ -87,14 +58,14 @@ describe.each(Object.keys(STORIES) as (keyof typeof STORIES)[])('auth calls comp
 afterAll(() => {
   // A difference that no longer exists must be removed from the list.
   const stale = DIFFERENCES.filter((difference) => !seen.has(difference)).map(({ why }) => why);
-  if (etcd === undefined) expect(stale).toEqual([]);
+  expect(stale).toEqual([]);
 });
 
-function isKnown(known: readonly Difference[], ours: string, theirs: string): boolean {
+function isKnown(ours: string, theirs: string): boolean {
   const [label, keel] = split(ours);
   const [theirLabel, answer] = split(theirs);
   if (label !== theirLabel) return false;
-  const found = known.find((d) => d.line.test(label) && d.etcd.test(answer) && d.keel.test(keel));
+  const found = DIFFERENCES.find((d) => d.line.test(label) && d.etcd.test(answer) && d.keel.test(keel));
   if (found !== undefined) seen.add(found);
   return found !== undefined;
 }
@@ -117,7 +88,7 @@ async function tellKeel(name: keyof typeof STORIES): Promise<string[]> {
 
 async function tellEtcd(name: keyof typeof STORIES): Promise<string[]> {
   let lines: string[] = [];
-  await withCluster({ kind: 'etcd', size: 1, flags: ['--bcrypt-cost', '4'] }, async (cluster) => {
+  await withCluster({ kind: 'etcd', etcd: 'etcd-3.7', size: 1, flags: ['--bcrypt-cost', '4'] }, async (cluster) => {
     const caller = new AuthCaller(cluster.endpoints[0]!);
     try {
       lines = await STORIES[name](caller, () => sleep(150));

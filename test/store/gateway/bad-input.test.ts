@@ -190,7 +190,7 @@ describe('an invalid request is refused', () => {
   test('without any input of the client in the response headers', async () => {
     const token = encodeURIComponent('x\r\nSet-Cookie: a=b');
     const text = await say(`GET //${token} HTTP/1.1\r\nHost: a\r\n\r\n`, (got) => got.includes('</a>'));
-    expect(statusOf(text)).toBe('HTTP/1.1 301 Moved Permanently');
+    expect(statusOf(text)).toBe('HTTP/1.1 307 Temporary Redirect');
     expect(text).not.toMatch(/^Set-Cookie/m);
     expect(text).toContain('Location: /x%0D%0ASet-Cookie:%20a=b\r\n');
     expect(text).not.toContain('<script');

@@ -137,3 +137,31 @@ test('/metrics describes the process', async () => {
   const started = Date.now() / 1000 - process.uptime();
   expect(Math.abs(value('process_start_time_seconds') - started)).toBeLessThan(5);
 });
+
+test('requests, applies, compactions and hashes are timed under the names of etcd 3.7', async () => {
+  const before = await scrape();
+  await call('KV/Put', { key: 'timed' });
+  await call('KV/Put', { key: 'timed', lease: 404 });
+  await call('KV/Range', { key: 'timed' });
+  await call('Auth/RoleList', {});
+  await call('Maintenance/HashKV', {});
+  await call('KV/Compact', {
+    revision: (await scrape()).value('etcd_debugging_mvcc_current_revision'),
+    physical: true,
+  });
+  const { value } = await scrape();
+  for (const [name, labels] of [
+    ['etcd_server_request_duration_seconds_count', '{type="Put",success="true"}'],
+    ['etcd_server_request_duration_seconds_count', '{type="Put",success="false"}'],
+    ['etcd_server_request_duration_seconds_count', '{type="AuthRoleList",success="true"}'],
+    ['etcd_server_apply_duration_seconds_count', '{op="Put",version="v3",success="false"}'],
+    ['etcd_server_apply_duration_seconds_count', '{op="Compaction",version="v3",success="true"}'],
+    ['etcd_server_range_duration_seconds_count', '{success="true"}'],
+    ['etcd_mvcc_hash_rev_duration_seconds_count', ''],
+    ['etcd_debugging_mvcc_db_compaction_total_duration_milliseconds_count', ''],
+  ] as const)
+    expect(value(name, labels) - (before.value(name, labels) || 0), name + labels).toBe(1);
+  expect(value('etcd_debugging_mvcc_db_compaction_last')).toBeGreaterThan(1e9);
+  expect(value('etcd_disk_defrag_inflight')).toBe(0);
+  expect(value('etcd_server_feature_enabled', '{name="FastLeaseKeepAlive",stage="BETA"}')).toBe(1);
+});

@@ -31,17 +31,17 @@ describe('scripts of gateway requests on Keel', () => {
   });
 });
 
-/** Steps that etcd 3.5 answers differently, as `file: request -- why`. Lines of the request are joined by ` | `. */
+/** Steps that etcd 3.7 answers differently, as `file: request -- why`. Lines of the request are joined by ` | `. */
 function knownDifferences(): Set<string> {
-  const text = readFileSync(join(REPO_ROOT, 'test', 'testdata', 'compat-3.5', 'gateway.txt'), 'utf8');
+  const text = readFileSync(join(REPO_ROOT, 'test', 'testdata', 'differences', 'gateway.txt'), 'utf8');
   const lines = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   return new Set(lines.map((line) => line.split(' -- ')[0] as string));
 }
 
-describe('the same requests to a real etcd', needs('etcd'), () => {
+describe('the same requests to a real etcd', needs('etcd-3.7'), () => {
   test.each(scripts)('%s', async (name) => {
     const steps = readScript(name).filter((step) => !step.keelOnly);
-    const cluster = await Cluster.start({ kind: 'etcd', size: 1 });
+    const cluster = await Cluster.start({ kind: 'etcd', etcd: 'etcd-3.7', size: 1 });
     let outputs: string[];
     try {
       outputs = await runScript(cluster.endpoints[0]!, steps);

@@ -87,7 +87,9 @@ const TEXT: Record<string, string> = {
   future: 'etcdserver: mvcc: required revision is a future revision',
 };
 
-describe('a random history gives the same results as on a real etcd', needs('etcd'), () => {
+const AT_APPLY = ['key-not-found', 'lease-not-found', 'compacted', 'future'].map((name) => TEXT[name]);
+
+describe('a random history gives the same results as on a real etcd 3.5', needs('etcd'), () => {
   let etcd: RealEtcd;
   beforeAll(async () => {
     etcd = await RealEtcd.start();
@@ -104,6 +106,8 @@ describe('a random history gives the same results as on a real etcd', needs('etc
         console.log(
           JSON.stringify({ before, operation, got, wanted }, (_k, v) => (typeof v === 'bigint' ? String(v) : v)),
         );
+      // Of several faults in one transaction, etcd 3.5 may name another than 3.7, which Keel follows.
+      if (operation.do === 'txn' && [got, wanted].every((text) => AT_APPLY.includes(text as string))) continue;
       expect({ operation, answer: got }).toEqual({ operation, answer: wanted });
     }
     await compareWatches(etcd, subject);

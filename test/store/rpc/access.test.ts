@@ -14,7 +14,6 @@ import {
   WatchCreateRequest,
   WatchKind,
 } from '../../../src/base/wire/index.js';
-import type { Route } from '../../../src/store/rpc/index.js';
 import { REPO_ROOT } from '../../support/binaries.js';
 import type { Outcome } from '../auth/support/caller.js';
 import { AuthCaller } from '../auth/support/caller.js';
@@ -33,6 +32,7 @@ const KEYS = 'users with permission for the keys';
 /** Access rule of each rpc, with a request that passes the validation before the permission check. */
 const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
   'KV/Range': [KEYS, { key: 'a' }],
+  'KV/RangeStream': [KEYS, { key: 'a' }],
   'KV/Put': [KEYS, put('a')],
   'KV/DeleteRange': [KEYS, { key: 'a' }],
   'KV/Txn': [KEYS, txn([putOp(put('a'))], [compared('a')])],
@@ -59,7 +59,7 @@ const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
   'Maintenance/Downgrade': ['root', { action: 0, version: '3.6.0' }],
   'Auth/AuthEnable': ['root'],
   'Auth/AuthDisable': ['root'],
-  'Auth/AuthStatus': ['root'],
+  'Auth/AuthStatus': ['anybody'],
   'Auth/Authenticate': ['anybody', { name: 'guest', password: 'guest' }],
   'Auth/UserAdd': ['root', { name: 'x', password: 'x' }],
   // Users may look at themselves and their roles.
@@ -88,7 +88,7 @@ const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
 };
 
 const nameOf = ({ service, name }: Rpc) => `${service.slice(service.lastIndexOf('.') + 1)}/${name}`;
-const routes = [...fakeRouter(fakeMember()).router.routes].filter(({ kind }) => kind !== 'missing');
+const routes = [...fakeRouter(fakeMember()).router.routes];
 
 let member: TestMember;
 let caller: AuthCaller;
@@ -148,7 +148,7 @@ test.each(routes.map((route) => [nameOf(route.rpc), route] as const))(
   async (name, route) => {
     const [who, request = {}] = RULES[name] ?? ['root'];
     expect(await observed(route.rpc, request)).toBe(who);
-    const { access } = route as Exclude<Route, { kind: 'missing' }>;
+    const { access } = route;
     if (OWN_TOO.includes(name)) expect(access).toBe('by-request');
     else expect(DECLARED[access]).toContain(who);
   },

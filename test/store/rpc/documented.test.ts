@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { RPCS } from '../../../src/base/wire/index.js';
 import { REPO_ROOT } from '../../support/binaries.js';
-import { COMMON, DOCUMENTED, NOT_SERVED } from './documented.js';
+import { COMMON, DOCUMENTED } from './documented.js';
 import { readScript, scriptPath } from './support/script.js';
 
 /** `KV/Range` to what the scripts show of it: 'OK', and the texts of refusals. The scripts themselves are run elsewhere. */
@@ -57,7 +57,7 @@ function nameOf(rpc: { service: string; name: string }): string {
 
 describe('documented answers', () => {
   test('every rpc of the API has a row, and every row an rpc', () => {
-    const rows = [...Object.keys(DOCUMENTED), ...Object.keys(NOT_SERVED)];
+    const rows = Object.keys(DOCUMENTED);
     expect(rows.sort()).toEqual(RPCS.map(nameOf).sort());
   });
 

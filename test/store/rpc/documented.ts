@@ -16,11 +16,8 @@ const NO_SPACE = 'mvcc: database space exceeded';
 const CORRUPT = 'corrupt cluster';
 const NO_LEASE = 'requested lease not found';
 const DENIED = 'permission denied';
-const AUTH = 'test/store/auth/real-etcd.test.ts';
 /** Changes that take place, and what a cluster of several refuses. */
 const MEMBERS = 'test/e2e/member-changes.test.ts';
-/** Etcd 3.5, whose answers are on record, does not translate what guards these. */
-const GUARDED = { [DENIED]: AUTH, 'user name is empty': AUTH };
 const NOT_STARTED = 're-configuration failed due to not enough started members';
 const UNHEALTHY = 'unhealthy cluster';
 const URL_TAKEN = 'Peer URLs already exists';
@@ -36,7 +33,7 @@ export const COMMON: Readonly<Record<string, string>> = {
   'request is too large': 'test/store/rpc/limits.test.ts',
   'too many requests': 'test/store/rpc/errors.test.ts',
   'request timed out': 'test/e2e/quorum-loss.test.ts',
-  'grpc: error unmarshalling request: unexpected EOF': 'test/testdata/rpc/transport.txt',
+  'grpc: error unmarshalling request: proto: cannot parse invalid wire-format data': 'test/testdata/rpc/transport.txt',
   'grpc: received message larger than max': 'test/store/rpc/limits.test.ts',
   'invalid auth token': 'test/testdata/auth/rules.txt',
 };
@@ -44,6 +41,16 @@ export const COMMON: Readonly<Record<string, string>> = {
 export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'KV/Range': {
     errors: ['key is not provided', 'invalid sort option', COMPACTED, FUTURE, DENIED],
+  },
+  'KV/RangeStream': {
+    errors: [
+      'key is not provided',
+      'invalid sort option',
+      'RangeStream does not support custom sort orders',
+      'RangeStream does not support revision filters',
+      COMPACTED,
+      FUTURE,
+    ],
   },
   'KV/Put': {
     errors: [
@@ -70,7 +77,7 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'KV/Compact': { errors: [COMPACTED, FUTURE, CORRUPT, DENIED] },
   'Watch/Watch': {
     errors: [COMPACTED, 'mvcc: watcher range is empty', 'mvcc: duplicate watch ID provided on the WatchStream', DENIED],
-    elsewhere: { [DENIED]: AUTH },
+    elsewhere: { [DENIED]: 'test/store/rpc/access.test.ts' },
   },
   'Lease/LeaseGrant': {
     errors: ['lease already exists', 'too large lease TTL', NO_SPACE, CORRUPT],
@@ -107,10 +114,10 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'Cluster/MemberList': { errors: [] },
   'Maintenance/Alarm': { errors: ROOT },
   'Maintenance/Status': { errors: [] },
-  'Maintenance/Defragment': { errors: ROOT, elsewhere: GUARDED },
-  'Maintenance/Hash': { errors: ROOT, elsewhere: GUARDED },
-  'Maintenance/HashKV': { errors: [COMPACTED, FUTURE, ...ROOT], elsewhere: GUARDED },
-  'Maintenance/Snapshot': { errors: ROOT, elsewhere: GUARDED },
+  'Maintenance/Defragment': { errors: ROOT },
+  'Maintenance/Hash': { errors: ROOT },
+  'Maintenance/HashKV': { errors: [COMPACTED, FUTURE, ...ROOT] },
+  'Maintenance/Snapshot': { errors: ROOT },
   'Maintenance/MoveLeader': {
     errors: ['not leader', 'bad leader transferee', ...ROOT],
     elsewhere: { OK: MEMBERS, 'not leader': MEMBERS },
@@ -120,7 +127,7 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   },
   'Auth/AuthEnable': { errors: ['root user does not exist', 'root user does not have root role'] },
   'Auth/AuthDisable': { errors: ROOT },
-  'Auth/AuthStatus': { errors: ROOT },
+  'Auth/AuthStatus': { errors: [] },
   'Auth/Authenticate': {
     errors: ['authentication is not enabled', 'authentication failed, invalid user ID or password'],
   },
@@ -155,9 +162,4 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'Health/Check': { errors: ['unknown service'] },
   'Health/Watch': { errors: [] },
   'Health/List': { errors: [] },
-};
-
-/** Rpcs that are not served, each with a short reason. docs/store/divergence.md has the details. */
-export const NOT_SERVED: Readonly<Record<string, string>> = {
-  'KV/RangeStream': 'etcd 3.7',
 };

@@ -62,7 +62,10 @@ describe('a unary call', () => {
   test('with an undecodable request is refused before any other check', () => {
     const { router, fatal } = fakeRouter(reader({ isLearner: true, hasLeader: false }));
     const call = callUnary(router, KV.Put.path, new FakeUnary(Buffer.from('0a05ab', 'hex'), { hasleader: 'true' }));
-    expect(call.status).toEqual({ code: 13, message: 'grpc: error unmarshalling request: unexpected EOF' });
+    expect(call.status).toEqual({
+      code: 13,
+      message: 'grpc: error unmarshalling request: proto: cannot parse invalid wire-format data',
+    });
     expect(fatal).toEqual([]);
   });
 
@@ -155,18 +158,7 @@ describe('a unary call', () => {
 describe('the router', () => {
   test('has a route for every rpc of the API', () => {
     const { router } = fakeRouter(reader());
-    for (const rpc of RPCS) {
-      if (rpc.path === '/etcdserverpb.KV/RangeStream') continue;
-      const route = router.at(rpc.path);
-      expect(route, rpc.path).toBeDefined();
-      if (route?.kind === 'missing') {
-        expect(route.status).toEqual({ code: 12, message: expect.stringContaining(`.${rpc.name} yet`) });
-      }
-    }
-    expect(router.at('/etcdserverpb.KV/RangeStream')).toBeUndefined();
-    expect(router.unknown('/etcdserverpb.KV/RangeStream').message).toBe(
-      'unknown method RangeStream for service etcdserverpb.KV',
-    );
+    expect(RPCS.filter(({ path }) => router.at(path) === undefined)).toEqual([]);
   });
 });
 
@@ -314,7 +306,7 @@ describe('Watch', () => {
     call.push(Buffer.from('0a05ab', 'hex'));
     expect(call.status).toEqual({
       code: 13,
-      message: 'grpc: failed to unmarshal the received message: unexpected EOF',
+      message: 'grpc: failed to unmarshal the received message: proto: cannot parse invalid wire-format data',
     });
     expect(stream.closed).toBe(true);
   });

@@ -29,9 +29,9 @@ describe('a script of calls to Keel', () => {
   });
 });
 
-/** Reads the steps that etcd 3.5 answers differently: `file: command -- why`. */
+/** Reads the steps that etcd 3.7 answers differently: `file: command -- why`. */
 function knownDifferences(): Map<string, string> {
-  const text = readFileSync(join(REPO_ROOT, 'test', 'testdata', 'compat-3.5', 'rpc.txt'), 'utf8');
+  const text = readFileSync(join(REPO_ROOT, 'test', 'testdata', 'differences', 'rpc.txt'), 'utf8');
   const lines = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   return new Map(
     lines.map((line) => {
@@ -47,10 +47,19 @@ function byWatcher(output: string | undefined): string[] | undefined {
   return output?.split('\n').sort((a, b) => watcher(a) - watcher(b));
 }
 
-describe('the same calls to a real etcd', needs('etcd'), () => {
+/** Output without what differs by chance or on purpose (docs/store/divergence.md). */
+function comparable({ command }: Step, output = ''): string[] | undefined {
+  // Go's protobuf varies its spaces from build to build.
+  let text = output.replace(/[ \u00a0]+/g, ' ');
+  if (command.includes('"keys_only":true')) text = text.replace(/,"lease":\d+/g, '');
+  // At a deadline etcd either answers or resets the stream, whichever comes first.
+  return byWatcher(text.replace(/^4 context deadline exceeded$|^http 0 -1 $/, '-1'));
+}
+
+describe('the same calls to a real etcd', needs('etcd-3.7'), () => {
   test.each(scripts)('%s', async (name) => {
     const steps = readScript(name).filter((step) => !step.keelOnly);
-    const cluster = await Cluster.start({ kind: 'etcd', size: 1 });
+    const cluster = await Cluster.start({ kind: 'etcd', etcd: 'etcd-3.7', size: 1 });
     let outputs: string[];
     try {
       outputs = await runScript(cluster.endpoints[0]!, steps);
@@ -58,7 +67,9 @@ describe('the same calls to a real etcd', needs('etcd'), () => {
       await cluster.dispose();
     }
     const known = knownDifferences();
-    const differing = steps.filter((step, i) => !isDeepStrictEqual(byWatcher(step.expected), byWatcher(outputs[i])));
+    const differing = steps.filter(
+      (step, i) => !isDeepStrictEqual(comparable(step, step.expected), comparable(step, outputs[i])),
+    );
     const surprises = differing.filter((step) => !known.has(`${name}: ${step.command}`));
     const told = surprises.map(
       (step) => `${step.command}\nkeel: ${step.expected}\netcd: ${outputs[steps.indexOf(step)]}`,

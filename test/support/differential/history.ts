@@ -1,7 +1,6 @@
 import type { RequestOp, TxnRequest } from '../../../src/base/wire/index.js';
-import { OpKind, RangeRequest as RangeCodec, TxnRequest as TxnCodec } from '../../../src/base/wire/index.js';
-import { checkRange, checkTxn } from '../../../src/store/mvcc/index.js';
-import { settleTxnEnds } from '../../../src/store/rpc/range-end.js';
+import { OpKind, TxnRequest as TxnCodec } from '../../../src/base/wire/index.js';
+import { checkTxn } from '../../../src/store/mvcc/index.js';
 import { sleep } from '../member-process.js';
 import type { Json, Method } from './contract.js';
 import { decode, encode, method } from './contract.js';
@@ -29,8 +28,6 @@ export interface Counts {
 interface Streams {
   readonly keel: WatchStream;
   readonly etcd: WatchStream;
-  /** The highest revision at which one of its watchers begins. */
-  start: number;
 }
 
 /**
@@ -99,7 +96,6 @@ export class History {
         const at = operation.at % whole.length;
         const bytes = operation.flip === 0 ? whole.subarray(0, at) : Buffer.from(whole);
         if (operation.flip !== 0) bytes[at] = bytes[at]! ^ operation.flip;
-        if (operation.rpc === 'KV/Range' && crashesEtcd(bytes)) break;
         await this.#both(operation.rpc, rpc, bytes, { ...decodable(rpc, bytes), hex: bytes.toString('hex') });
         break;
       }
@@ -146,7 +142,9 @@ export class History {
   }
 
   async #both(name: string, rpc: Method, bytes: Buffer, req: Json): Promise<void> {
-    const [keel, etcd] = await this.#ask((target) => target.unary(rpc, bytes));
+    const [keel, etcd] = await this.#ask((target) =>
+      name === 'KV/RangeStream' ? target.chunks(rpc, bytes) : target.unary(rpc, bytes),
+    );
     this.#compare(name, req, keel, etcd);
     if (name === 'KV/Compact' && etcd.code === 0) {
       this.#compact = Number(req.revision ?? 0);
@@ -183,19 +181,14 @@ export class History {
   // --- watching ---
 
   #open(): Streams {
-    return { keel: this.#pair.keel.watch(), etcd: this.#pair.etcd.watch(), start: 0 };
+    return { keel: this.#pair.keel.watch(), etcd: this.#pair.etcd.watch() };
   }
 
   async #watch(stream: number, req: Json): Promise<void> {
     const resolved = this.#resolved(req);
     const create = resolved.create_request as Json | undefined;
-    if (Number(create?.start_revision ?? 0) < 0) return this.#skip('negative start');
     if (create === undefined) await this.#settle();
-    const streams = this.#streams[stream]!;
     const start = Number(create?.start_revision ?? 0);
-    if (resolved.progress_request !== undefined && streams.start > this.#now)
-      return this.#skip('progress before a start');
-    streams.start = Math.max(streams.start, start);
     const { request } = method('Watch/Watch');
     if (start > 0) this.#unsyncedUntil = Date.now() + SYNC_MS;
     await this.#sendAndFence(stream, encode(request, resolved), create === undefined);
@@ -260,9 +253,9 @@ export class History {
     this.#skip(known);
   }
 
-  /** @param known a line of test/testdata/compat-3.5/differential.txt */
+  /** @param known a line of test/testdata/differences/differential.txt */
   #skip(known: string): void {
-    if (!LISTED.has(known)) throw new Error(`test/testdata/compat-3.5/differential.txt has no line ${known}`);
+    if (!LISTED.has(known)) throw new Error(`test/testdata/differences/differential.txt has no line ${known}`);
     this.#counts.known.set(known, (this.#counts.known.get(known) ?? 0) + 1);
   }
 
@@ -325,11 +318,6 @@ function masked(rpc: string, answer: Answer): Answer {
     const leases = ((body.leases ?? []) as { ID: string }[]).map(({ ID }) => ID).sort();
     return { ...answer, body: { ...body, leases } };
   }
-  // Since 3.6.
-  if (rpc === 'Maintenance/HashKV') {
-    const { hash_revision: _, ...rest } = body;
-    return { ...answer, body: rest };
-  }
   return { ...answer, body };
 }
 
@@ -341,22 +329,12 @@ function decodable(rpc: Method, bytes: Buffer): Json {
   }
 }
 
-/** An unknown way of sorting ends a real etcd 3.5. */
-function crashesEtcd(bytes: Buffer): boolean {
-  try {
-    return checkRange({ ...RangeCodec.decode(bytes), key: 'a' }) !== null;
-  } catch {
-    return false;
-  }
-}
-
 /**
  * A transaction that changes a key twice and that etcd's check of duplicates lets pass: a real etcd does not survive the
  * compaction of what it leaves (test/store/mvcc/differential.test.ts has these, last in a history).
  */
 function corruptsEtcd(bytes: Buffer): boolean {
   const req = TxnCodec.decode(bytes);
-  settleTxnEnds(req);
   return checkTxn(req, 128) === null && changesTwice(req);
 }
 

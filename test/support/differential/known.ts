@@ -15,13 +15,27 @@ export interface Answers {
 }
 
 /**
- * Known differences of a real etcd 3.5; the reasons stand in test/testdata/compat-3.5/differential.txt, by
+ * Known differences of a real etcd 3.7; the reasons stand in test/testdata/differences/differential.txt, by
  * these names. Each rule is as narrow as it can be: it looks at both answers.
  */
 const RULES: Readonly<Record<string, (answers: Answers) => boolean>> = {
   'hash of a compaction': ({ rpc, req, compactions }) =>
     rpc === 'Maintenance/HashKV' && compactions.has(Number(req.revision ?? 0)),
+  'lease of a bare key': ({ req, keel, etcd }) =>
+    JSON.stringify(req).includes('"keys_only":true') && withoutBareLeases(keel) === withoutBareLeases(etcd),
+  'hash revision beyond 2^53': ({ keel, etcd }) =>
+    keel.body?.hash_revision === String(-Number.MAX_SAFE_INTEGER) && keel.body.hash === etcd.body?.hash,
+  'wrong wire type': ({ keel }) => keel.text.includes('wrong wireType'),
+  'stream sorted by a target': ({ rpc, req, keel }) =>
+    rpc === 'KV/RangeStream' && !req.sort_order && Boolean(req.sort_target) && keel.text.includes('sort orders'),
 };
+
+/** Answer as JSON, without the leases of rows that have no value. */
+function withoutBareLeases(answer: Answer): string {
+  return JSON.stringify(answer, (name, rows) =>
+    name === 'kvs' ? rows.map((kv: Json) => (kv.value === undefined ? { ...kv, lease: undefined } : kv)) : rows,
+  );
+}
 
 /** @returns the name of the line that lists this difference, or null */
 export function knownDifference(answers: Answers): string | null {
@@ -33,7 +47,7 @@ export function knownDifference(answers: Answers): string | null {
 
 /** The names in the list, with their reasons. */
 export const LISTED: ReadonlyMap<string, string> = new Map(
-  readFileSync(join(REPO_ROOT, 'test', 'testdata', 'compat-3.5', 'differential.txt'), 'utf8')
+  readFileSync(join(REPO_ROOT, 'test', 'testdata', 'differences', 'differential.txt'), 'utf8')
     .split('\n')
     .filter((line) => line !== '' && !line.startsWith('#'))
     .map((line) => line.split(' -- ') as [string, string]),

@@ -70,9 +70,8 @@ const range = message({
   range_end: once(2, rangeEnd).chain((end) => (end === undefined ? once(3, rangeEnd) : fc.constant(end))),
   limit: once(3, limit),
   revision: once(2, revision),
-  // Unknown sort values are left out, since they crash a real etcd 3.5 (test/testdata/rpc/kv.txt).
-  sort_order: once(2, fc.integer({ min: 0, max: 2 })),
-  sort_target: once(2, fc.integer({ min: 0, max: 4 })),
+  sort_order: once(2, fc.oneof({ weight: 40, arbitrary: fc.nat(2) }, fc.constantFrom(3, -1))),
+  sort_target: once(2, fc.oneof({ weight: 40, arbitrary: fc.nat(4) }, fc.constantFrom(5, -1))),
   serializable: once(3, yes),
   keys_only: once(5, yes),
   count_only: once(7, yes),
@@ -81,6 +80,11 @@ const range = message({
   min_create_revision: once(6, filter),
   max_create_revision: once(6, filter),
 });
+
+/** A range without the order and filters that RangeStream refuses. */
+const plainRange = range.map((req) =>
+  Object.fromEntries(Object.entries(req).filter(([name]) => !/^(sort|min|max)_/.test(name))),
+);
 
 const put = message({
   key,
@@ -218,6 +222,7 @@ export const anyOperation: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 220, arbitrary: call('KV/Put', put) },
   { weight: 60, arbitrary: call('KV/DeleteRange', deleteRange) },
   { weight: 240, arbitrary: call('KV/Range', range) },
+  { weight: 60, arbitrary: call('KV/RangeStream', fc.oneof({ weight: 4, arbitrary: plainRange }, range)) },
   { weight: 240, arbitrary: call('KV/Txn', txn) },
   { weight: 6, arbitrary: call('KV/Txn', longTxn) },
   {

@@ -46,5 +46,5 @@ export class Pair {
 function startOne(kind: StoreKind): Promise<Cluster> {
   // An etcd that need not sync is twice as fast, and answers the same.
   const flags = kind === 'etcd' ? ['--unsafe-no-fsync'] : [];
-  return Cluster.start({ kind, size: 1, electionMs: 1000, heartbeatMs: 100, flags });
+  return Cluster.start({ kind, etcd: 'etcd-3.7', size: 1, electionMs: 1000, heartbeatMs: 100, flags });
 }

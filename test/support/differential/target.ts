@@ -10,6 +10,8 @@ export interface Answer {
 }
 
 const raw = (bytes: Buffer): Buffer => bytes;
+/** Go's protobuf varies its spaces from build to build. */
+const spaced = (text: string): string => text.replaceAll('\u00a0', ' ');
 const DEADLINE_MS = 20_000;
 
 /** A server as its clients see it: bytes in, decoded answers out. */
@@ -29,8 +31,25 @@ export class Target {
     return new Promise((resolve) => {
       const deadline = Date.now() + DEADLINE_MS;
       this.#client.makeUnaryRequest(rpc.path, raw, raw, request, { deadline }, (err, body) => {
-        if (err !== null) resolve({ code: err.code, text: err.details, body: null });
+        if (err !== null) resolve({ code: err.code, text: spaced(err.details), body: null });
         else resolve({ code: 0, text: '', body: decode(rpc.response, body as Buffer) });
+      });
+    });
+  }
+
+  /** Calls RangeStream, and merges its chunks. */
+  chunks(rpc: Method, request: Buffer): Promise<Answer> {
+    return new Promise((resolve) => {
+      const deadline = Date.now() + DEADLINE_MS;
+      const stream = this.#client.makeServerStreamRequest(rpc.path, raw, raw, request, { deadline });
+      const chunks: Json[] = [];
+      stream.on('data', (bytes: Buffer) => chunks.push(decode(rpc.response, bytes).range_response as Json));
+      stream.on('error', (err: grpc.ServiceError) =>
+        resolve({ code: err.code, text: spaced(err.details), body: null }),
+      );
+      stream.on('end', () => {
+        const { header, more, count } = chunks.at(-1) ?? {};
+        resolve({ code: 0, text: '', body: { header, kvs: chunks.flatMap(({ kvs }) => kvs ?? []), more, count } });
       });
     });
   }
@@ -46,7 +65,7 @@ export class Target {
       });
       stream.on('error', () => {});
       stream.on('status', (status: grpc.StatusObject) => {
-        resolve({ code: status.code, text: status.details, body });
+        resolve({ code: status.code, text: spaced(status.details), body });
       });
       stream.write(request);
     });
@@ -88,7 +107,7 @@ export class WatchStream {
     stream.on('data', (bytes: Buffer) => this.#take(decode(response, bytes)));
     stream.on('error', () => {});
     stream.on('status', (status: grpc.StatusObject) => {
-      this.end = `${status.code} ${status.details}`;
+      this.end = `${status.code} ${spaced(status.details)}`;
     });
   }
 

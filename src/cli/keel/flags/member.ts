@@ -80,6 +80,13 @@ export const MEMBER = group('Member', [
   ],
   ['max-concurrent-streams', 'uint', '4294967295', 'Maximum concurrent streams that each client can open at a time.'],
   ['enable-grpc-gateway', 'bool', 'true', 'Enable the JSON gateway.', { option: 'gateway' }],
+  [
+    'enable-grpc-reflection',
+    'bool',
+    'true',
+    'Tell anybody the schema of the API by gRPC reflection, for grpcurl and the like.',
+    { option: 'reflection' },
+  ],
   ['ui', 'bool', 'true', 'Serve a page for browsers at /ui/. It needs the JSON gateway.', { option: 'ui' }],
   [
     'gateway-legacy-errors',

@@ -3,6 +3,7 @@ import Registry from 'prom-client/lib/registry.js';
 import type { MemberApi } from '../../server/index.js';
 import type { HttpHandler } from '../http.js';
 import { httpError } from '../http.js';
+import { callDurations, memberDurations } from './durations.js';
 import type { HealthCounts } from './health.js';
 import { healthMetrics } from './health.js';
 import { memberMetrics } from './member.js';
@@ -28,8 +29,12 @@ export function metricsHandler(
   processMetrics(metrics);
   runtimeMetrics(metrics, member);
   memberMetrics(metrics, member);
+  memberDurations(metrics, member);
   healthMetrics(metrics, health);
-  if (rpcs !== null) rpcMetrics(metrics, rpcs, extensive);
+  if (rpcs !== null) {
+    rpcMetrics(metrics, rpcs, extensive);
+    callDurations(metrics, rpcs);
+  }
   const headers = { 'Content-Type': registry.contentType };
   return (_, respond) => {
     registry.metrics().then(

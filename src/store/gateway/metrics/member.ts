@@ -139,6 +139,12 @@ function serverMetrics(metrics: Metrics, member: MemberApi): void {
         value: 1,
       })),
   );
+  metrics.gauges('etcd_server_feature_enabled', 'Feature gates that have an effect here: 1 if on, 0 if off.', () =>
+    Object.entries(current().features).map(([name, isOn]) => ({
+      labels: { name, stage: name === 'FastLeaseKeepAlive' ? 'BETA' : 'ALPHA' },
+      value: yes(isOn),
+    })),
+  );
   metrics.gauges('etcd_server_go_version', 'Which version of its runtime the server runs on.', () => [
     { labels: { server_go_version: `node ${process.version}` }, value: 1 },
   ]);

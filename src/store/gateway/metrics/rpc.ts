@@ -14,9 +14,10 @@ export interface RpcCounts {
 
 /** Calls by service and method, with the names of gRPC's Prometheus library. Every method is listed from the start. */
 export function rpcMetrics(metrics: Metrics, counts: RpcCounts, extensive: boolean): void {
-  const metricsByRoute = [...counts.routes]
-    .filter((route) => route.kind !== 'missing')
-    .map((route) => ({ callMetrics: counts.callMetrics(route), labels: labelsOf(route.rpc) }));
+  const metricsByRoute = [...counts.routes].map((route) => ({
+    callMetrics: counts.callMetrics(route),
+    labels: labelsOf(route.rpc),
+  }));
   const each = (value: (callMetrics: CallMetrics) => number): (() => Sample[]) => {
     return () => metricsByRoute.map(({ callMetrics, labels }) => ({ labels, value: value(callMetrics) }));
   };

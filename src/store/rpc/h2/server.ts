@@ -81,8 +81,6 @@ function handlerOf(router: Router, path: string): GrpcHandler {
       return new UnaryHandler(router, route);
     case 'stream':
       return new StreamHandler(router, route);
-    case 'missing':
-      return { kind: 'refused', status: route.status };
     case undefined:
       return { kind: 'refused', status: router.unknown(path) };
   }

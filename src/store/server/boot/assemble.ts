@@ -65,7 +65,10 @@ export function makeMember(opened: MemberParts): Member {
   const limits = { ...tuning, maxRequestBytes: config.maxRequestBytes, requestTimeoutMs: timeoutMs, electionMs };
   const reads = new Reads({ ...base, indexer, local: transfer }, limits);
   const agreement = new Agreement({ ...base, reads });
-  const proposer = new Proposer({ ...base, ids, proposals, gate, agreement, reads }, limits);
+  const proposer = new Proposer(
+    { ...base, ids, proposals, gate, agreement, reads },
+    { ...limits, priorityRequest: config.priorityRequest },
+  );
   const refuseRequests = (): void => {
     proposer.close();
     reads.close();
@@ -79,7 +82,12 @@ export function makeMember(opened: MemberParts): Member {
   const leaseLog = new LeaseLog({ ...base, ids, proposer });
   const leases = new LeaseKeeper(
     { ...base, reads: indexer, log: leaseLog },
-    { checkMs: tuning.leaseCheckMs, revokeRate: tuning.leaseRevokeRate, extendMs: electionMs },
+    {
+      checkMs: tuning.leaseCheckMs,
+      revokeRate: tuning.leaseRevokeRate,
+      extendMs: electionMs,
+      renewsEarly: config.fastLeaseKeepAlive,
+    },
   );
 
   // Members
@@ -164,7 +172,7 @@ export function makeMember(opened: MemberParts): Member {
 
   const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };
   const lifecycle = new Lifecycle({ ...opened, ...running });
-  const counting = { proposals, indexer, pump, slowApplies, ticker, leases, changes };
+  const counting = { transfer, proposals, indexer, pump, slowApplies, ticker, leases, changes };
   const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, quota };
   const member: Member = new Member(
     { ...opened, applier, installer, leadership },

@@ -3,6 +3,7 @@ import type { MemberParts } from '../replication/parts.js';
 import type { Proposals } from '../replication/proposals.js';
 import type { Pump } from '../replication/pump.js';
 import type { ReadIndexer } from '../replication/read-index.js';
+import type { SnapshotTransfer } from '../replication/snapshots/snapshot-transfer.js';
 import type { Ticker } from '../replication/ticker.js';
 import type { LeaseKeeper } from '../requests/lease-keeper.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
@@ -17,11 +18,12 @@ export interface CounterSources {
   readonly ticker: Ticker;
   readonly leases: LeaseKeeper;
   readonly changes: Reconfiguration;
+  readonly transfer: SnapshotTransfer;
 }
 
 export function readMemberMetrics(parts: MemberParts, counting: CounterSources): MemberMetrics {
-  const { raft, wal, backend, mvcc, hub, lessor, auth } = parts;
-  const { proposals, indexer, pump, leases, ticker, slowApplies, changes } = counting;
+  const { raft, wal, backend, mvcc, hub, lessor, auth, config } = parts;
+  const { proposals, indexer, pump, leases, ticker, slowApplies, changes, transfer } = counting;
   return {
     isLeader: raft.isLeader,
     leaderChanges: indexer.leaderChanges,
@@ -35,6 +37,18 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
     lateness: ticker.lateness,
     latenessMax: ticker.latenessMax,
     appliesSlow: slowApplies.count,
+    applies: slowApplies.durations,
+    snapshotsSent: transfer.sent,
+    snapshotsReceived: transfer.received,
+    compactedAt: slowApplies.compactedAt,
+    compactionTimes: slowApplies.compactionTimes,
+    features: {
+      CompactHashCheck: config.compactHashCheck,
+      FastLeaseKeepAlive: config.fastLeaseKeepAlive,
+      InitialCorruptCheck: config.initialCorruptCheck,
+      LeaseCheckpoint: config.leaseCheckpoint,
+      PriorityRequest: config.priorityRequest,
+    },
     learnersPromoted: changes.promoted,
     snapshotInstalling: pump.installing,
     compactRevision: mvcc.compactRev,

@@ -11,7 +11,7 @@ export function memberStatus(raft: Raft, backend: Backend, alarms: Alarms, quota
   if (raft.leader === 0n) errors.push('etcdserver: no leader');
   for (const { memberId, alarm } of alarms.list()) {
     // etcd up to 3.6 has this trailing blank too.
-    errors.push(`memberID:${memberId} alarm:${alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT'} `);
+    errors.push(`memberID:${memberId} alarm:${alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT'}`);
   }
   return {
     version: ETCD_VERSION,

@@ -10,6 +10,8 @@ export interface Reader {
   readonly ctx?: CallContext;
   /** @param confirmedAt start of the ReadIndex round that confirmed the read, ms, monotonic */
   ready(confirmedAt: number): void;
+  /** Called in place of a wait for entries that are not applied yet. @returns true if the read has run without them */
+  runEarly?(confirmedAt: number): boolean;
   fail(err: ServerError): void;
 }
 
@@ -40,6 +42,7 @@ export class ReadIndexer {
   #inFlight: Round[] = [];
   #ctx: number;
   #attemptedAt = 0;
+  #appliedIndex = 0;
   /** Retried attempts. */
   slowCount = 0;
   /** Reads that were not confirmed in time. */
@@ -85,11 +88,15 @@ export class ReadIndexer {
       this.#inFlight.shift();
       round.index = index;
       this.#confirmed.push(round);
+      const { startedAt } = round;
+      if (index > this.#appliedIndex)
+        round.readers = round.readers.filter(({ reader }) => !reader.runEarly?.(startedAt));
     }
   }
 
   /** Runs the confirmed reads whose index is applied. */
   applied(index: number): void {
+    this.#appliedIndex = index;
     for (let head = this.#confirmed.peek(); head !== undefined && head.index <= index; head = this.#confirmed.peek()) {
       this.#confirmed.shift();
       for (const waiting of head.readers) waiting.reader.ready(head.startedAt);

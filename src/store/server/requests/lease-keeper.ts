@@ -25,6 +25,8 @@ export interface LeaseKeeperOptions {
   readonly revokeRate: number;
   /** Added to every TTL by a new leader, since the old one may have renewed the lease just before; ms. */
   readonly extendMs: number;
+  /** FastLeaseKeepAlive: a lease that is known is renewed without a wait for entries that are not applied yet. */
+  readonly renewsEarly?: boolean;
 }
 
 type Answer<T> = (err: ServerError | null, value: T | null) => void;
@@ -48,6 +50,8 @@ export class LeaseKeeper {
   readonly #perCheck: number;
   /** Term in which this member was told that it leads; 0 if it does not. */
   #term = 0;
+  /** Last term in which all entries of earlier leaders, with their revokes, were seen applied. */
+  #settledTerm = 0;
   #nextCheck = 0;
   #checking = false;
   /** Last time at which a renewal could have been answered. */
@@ -129,7 +133,7 @@ export class LeaseKeeper {
   renew(id: bigint, cb: Answer<number>): void {
     // The renewal counts as in time now, however long the line makes its round. More time is safe even on a deposed leader.
     this.#lessor.hold(id, this.#clock.now());
-    this.#onLeader(cb, (confirmedAt) => {
+    const act = (confirmedAt: number): void => {
       failpoint('beforeCheckpointInLeaseRenew');
       if (this.#lessor.mustClear(id)) {
         const retry = { ok: () => this.renew(id, cb), fail: (err: ServerError) => cb(err, null) };
@@ -141,7 +145,10 @@ export class LeaseKeeper {
       if (typeof ttl === 'number') cb(null, ttl);
       else if (ttl === 'expired-pending-revoke') this.#lessor.whenRevoked(id, (outcome) => renewRefused(outcome, cb));
       else renewRefused(ttl, cb);
-    });
+    };
+    // An unknown lease may be among the entries that wait.
+    const isKnown = (): boolean => this.#lessor.remaining(id, this.#clock.now()) !== undefined;
+    this.#onLeader(cb, act, this.#options.renewsEarly === true ? isKnown : undefined);
   }
 
   /** Returns the remaining TTL; fails on followers. */
@@ -157,20 +164,31 @@ export class LeaseKeeper {
     });
   }
 
-  #onLeader<T>(cb: Answer<T>, act: (confirmedAt: number) => void): void {
+  #onLeader<T>(cb: Answer<T>, act: (confirmedAt: number) => void, mayRunEarly?: () => boolean): void {
     const term = this.#leaderTerm;
     if (term === 0) return cb(refusal('ERR_NOT_LEADER'), null);
-    this.#confirmed(term, act, (err) => cb(err, null));
+    this.#confirmed(term, act, (err) => cb(err, null), mayRunEarly);
   }
 
   /** Calls `act` after a round of ReadIndex, if this member still leads in the same term. */
-  #confirmed(term: number, act: (confirmedAt: number) => void, otherwise: (err: ServerError) => void): void {
+  #confirmed(
+    term: number,
+    act: (confirmedAt: number) => void,
+    otherwise: (err: ServerError) => void,
+    mayRunEarly?: () => boolean,
+  ): void {
     this.#reads.add(
       {
         ready: (confirmedAt) => {
           this.#noteAble();
-          if (this.#leaderTerm === term) act(confirmedAt);
-          else otherwise(refusal('ERR_NOT_LEADER'));
+          if (this.#leaderTerm !== term) return otherwise(refusal('ERR_NOT_LEADER'));
+          this.#settledTerm = term;
+          act(confirmedAt);
+        },
+        runEarly: (confirmedAt) => {
+          if (this.#leaderTerm !== term || this.#settledTerm !== term || mayRunEarly?.() !== true) return false;
+          act(confirmedAt);
+          return true;
         },
         fail: otherwise,
       },

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/util/env.js';
 import type { InternalRequest } from '../../../base/wire/index.js';
-import { encodeInternalRequest } from '../../../base/wire/index.js';
+import { encodeInternalRequest, InternalKind } from '../../../base/wire/index.js';
 import type { Identity } from '../../auth/index.js';
 import { NOBODY } from '../../auth/index.js';
 import type { PeerHub } from '../../peer/index.js';
@@ -31,6 +31,8 @@ export interface ProposerLimits {
   readonly maxRequestBytes: number;
   /** Committed but unapplied entries above which proposals are refused. */
   readonly maxApplyGap: number;
+  /** PriorityRequest: LeaseRevoke is taken up to twice that gap. */
+  readonly priorityRequest?: boolean;
   readonly requestTimeoutMs: number;
   readonly electionMs: number;
 }
@@ -76,10 +78,9 @@ export class Proposer {
     if (!this.#open) return done.fail(refusal('ERR_STOPPED'));
     const { raft, proposals, ids, clock, wake } = this.#parts;
     const isUrgent = isUrgentKind(kind);
-    if (
-      raft.commitIndex - raft.appliedIndex > this.#limits.maxApplyGap ||
-      (ctx !== null && proposals.isFull(isUrgent))
-    ) {
+    const { maxApplyGap, priorityRequest } = this.#limits;
+    const gapMax = priorityRequest === true && kind === InternalKind.LEASE_REVOKE ? 2 * maxApplyGap : maxApplyGap;
+    if (raft.commitIndex - raft.appliedIndex > gapMax || (ctx !== null && proposals.isFull(isUrgent))) {
       return done.fail(refusal('ERR_TOO_MANY_REQUESTS'));
     }
     const id = ids.next();

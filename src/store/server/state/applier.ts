@@ -80,6 +80,9 @@ export class Applier {
   #entries: readonly Entry[] = [];
   /** Position of the next entry in the batch. */
   #next = 0;
+  /** Kind and outcome of the request in the current entry, for metrics. */
+  #kind: number = InternalKind.NONE;
+  #isSuccess = true;
   /** Entry that continues in another turn, with the completion of its proposal. */
   #unfinished: { readonly done: PendingProposal['done'] | null } | null = null;
   /** Makes the answer from the result of the unfinished entry. */
@@ -115,7 +118,7 @@ export class Applier {
       else this.#finish(this.#whenDone(this.#state.mvcc.goOn<never>(), this.#outcome), this.#unfinished.done);
       if (this.#unfinished !== null) return false;
       divergence.applied(entry.index);
-      slowApplies.applied(entry);
+      slowApplies.applied(entry, this.#kind, this.#isSuccess);
     }
     const last = entries[entries.length - 1];
     if (last !== undefined) backend.setApplied(last.index, last.term);
@@ -125,6 +128,7 @@ export class Applier {
   #begin(entry: Entry): void {
     const expected = this.#state.backend.appliedIndex + 1 + this.#next;
     assert(entry.index === expected, () => `apply: entry ${entry.index} where ${expected} is next`);
+    this.#kind = InternalKind.NONE;
     if (entry.type === EntryType.NORMAL) {
       failpoint('beforeApplyOneEntryNormal');
       this.#normal(entry);
@@ -141,12 +145,15 @@ export class Applier {
     if (entry.dataBytes === 0) return;
     const request = decodeInternalRequest(entry.data);
     const pending = this.#pendingOf(request.id);
+    this.#kind = request.kind;
     this.#finish(this.#dispatch(request, pending, entry.index), pending?.done ?? null);
   }
 
   #finish(outcome: unknown, done: PendingProposal['done'] | null): void {
     this.#unfinished = outcome === UNFINISHED ? { done } : null;
+    this.#isSuccess = true;
     if (outcome instanceof ServerError) {
+      this.#isSuccess = false;
       const { data, index } = this.#entries[this.#next] as Entry;
       this.#parts.agreement.check(decodeInternalRequest(data), index);
       done?.fail(outcome);
@@ -270,6 +277,7 @@ export class Applier {
     const result = mvcc.applyCompact(revision);
     if (typeof result === 'string') return refusal(result === 'compacted' ? 'ERR_COMPACTED' : 'ERR_FUTURE_REV');
     this.#parts.log.debug('applied compaction', { revision });
+    mvcc.onCompacted(this.#parts.slowApplies.compacting());
     if (!physical || pending === undefined) return result;
     mvcc.onCompacted(() => pending.done.ok(result as never));
     return LATER;

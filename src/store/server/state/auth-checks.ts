@@ -52,7 +52,6 @@ export function checkEntry(state: CheckedState, request: InternalRequest): AuthR
 const ADMIN: ReadonlySet<number> = new Set([
   InternalKind.AUTH_ENABLE,
   InternalKind.AUTH_DISABLE,
-  InternalKind.AUTH_STATUS,
   InternalKind.AUTH_USER_ADD,
   InternalKind.AUTH_USER_DELETE,
   InternalKind.AUTH_USER_CHANGE_PASSWORD,

@@ -104,7 +104,6 @@ const NO_CHANGE: ReadonlySet<number> = new Set([
   InternalKind.PUT,
   InternalKind.RANGE,
   InternalKind.AUTH_ENABLE,
-  InternalKind.AUTH_STATUS,
   InternalKind.AUTH_USER_LIST,
   InternalKind.AUTH_ROLE_LIST,
 ]);

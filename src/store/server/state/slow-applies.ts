@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/util/env.js';
+import { DurationsBy, exponential } from '../../../base/util/histogram.js';
 import type { Logger } from '../../../base/util/log.js';
 import { Sampler } from '../../../base/util/sampler.js';
 import {
@@ -11,17 +12,22 @@ import {
 } from '../../../base/wire/index.js';
 import type { Entry } from '../../raft/index.js';
 
-/** Counts and logs entries whose apply takes longer than --warning-apply-duration. Only those are decoded again. */
+/** Times applies, and counts and logs those that take longer than --warning-apply-duration. Only those are decoded again. */
 export class SlowApplies {
   /** Number of slow applies since the start. */
   count = 0;
-  readonly #clock: Pick<Clock, 'now'>;
+  /** By InternalKind. */
+  readonly durations = new DurationsBy<number>(0.0001, 20);
+  /** Unix time at which the last compaction ended, and the durations of all, ms. */
+  compactedAt = 0;
+  readonly compactionTimes = exponential(100, 2, 14);
+  readonly #clock: Clock;
   readonly #log: Logger;
   readonly #expectedMs: number;
   #at = 0;
   readonly #sampler = new Sampler();
 
-  constructor(clock: Pick<Clock, 'now'>, log: Logger, expectedMs: number) {
+  constructor(clock: Clock, log: Logger, expectedMs: number) {
     this.#clock = clock;
     this.#log = log.with({ caller: 'store/server/state/applier.ts' });
     this.#expectedMs = expectedMs;
@@ -31,11 +37,21 @@ export class SlowApplies {
     this.#at = this.#clock.now();
   }
 
-  /** Measures from `begin` or the previous entry to now. */
-  applied(entry: Entry): void {
+  /** Notes the start of a compaction. @returns the function to call at its end */
+  compacting(): () => void {
+    const startedAt = this.#clock.now();
+    return () => {
+      this.compactionTimes.observe(this.#clock.now() - startedAt);
+      this.compactedAt = Math.floor(this.#clock.wall() / 1000);
+    };
+  }
+
+  /** Measures from `begin` or the previous entry to now. @param kind NONE for an entry that is no request */
+  applied(entry: Entry, kind: number, isSuccess: boolean): void {
     const now = this.#clock.now();
     const took = now - this.#at;
     this.#at = now;
+    if (kind !== InternalKind.NONE) this.durations.of(kind).observe(took, isSuccess);
     if (took <= this.#expectedMs) return;
     this.count++;
     if (!this.#sampler.take(now)) return;

@@ -110,12 +110,11 @@ export class Twin {
   txn(req: TxnRequest): { revision: number; succeeded: boolean; parts: TwinPart[] } | TwinRefusal {
     const plan = this.#plan(req);
     for (const leaf of leaves(plan)) {
-      if (leaf.kind !== OpKind.PUT) continue;
-      const { key, lease, ignoreLease, ignoreValue } = leaf.request;
-      if ((ignoreValue || ignoreLease) && !this.now.has(key)) return 'key-not-found';
-      if (lease !== 0n && !this.leases.has(lease)) return 'lease-not-found';
-    }
-    for (const leaf of leaves(plan)) {
+      if (leaf.kind === OpKind.PUT) {
+        const { key, lease, ignoreLease, ignoreValue } = leaf.request;
+        if (lease !== 0n && !this.leases.has(lease)) return 'lease-not-found';
+        if ((ignoreValue || ignoreLease) && !this.now.has(key)) return 'key-not-found';
+      }
       if (leaf.kind !== OpKind.RANGE || leaf.request.revision === 0) continue;
       if (leaf.request.revision > this.rev) return 'future';
       if (leaf.request.revision < this.compactRev) return 'compacted';

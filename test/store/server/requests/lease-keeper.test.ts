@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { Lessor } from '../../../../src/store/lease/index.js';
-import type { Reader, ReadIndexer } from '../../../../src/store/server/replication/read-index.js';
+import type { Reader } from '../../../../src/store/server/replication/read-index.js';
+import { ReadIndexer } from '../../../../src/store/server/replication/read-index.js';
 import type { LeaseKeeperParts } from '../../../../src/store/server/requests/lease-keeper.js';
 import { LeaseKeeper } from '../../../../src/store/server/requests/lease-keeper.js';
 import { MemoryBackend } from '../../../../src/store/storage/backend/index.js';
@@ -48,4 +49,45 @@ test('LeaseTimeToLive fails if leadership is lost while it waits', () => {
   lessor.demote();
   endTxn();
   expect(answers).toEqual(['ERR_NOT_LEADER']);
+});
+
+/** A leader with lease 1 whose rounds of ReadIndex are confirmed one entry ahead of what it has applied. */
+function behind(renewsEarly: boolean): { renew(id: bigint): unknown[]; apply(): void } {
+  const lessor = new Lessor(new MemoryBackend((fn) => fn()));
+  lessor.grant(1n, 60);
+  let index = 0;
+  const reads: ReadIndexer = new ReadIndexer((ctx) => reads.confirmed(ctx, ++index));
+  const parts = { lessor, reads, raft: { isLeader: true }, clock: { now: () => 0 }, wake: () => reads.startRound(0) };
+  const options = { checkMs: 100, revokeRate: 1000, extendMs: 0, renewsEarly };
+  const keeper = new LeaseKeeper(parts as unknown as LeaseKeeperParts, options);
+  keeper.leadershipGained(1);
+  return {
+    apply: () => reads.applied(index),
+    renew: (id) => {
+      const answers: unknown[] = [];
+      keeper.renew(id, (err, ttl) => answers.push(err?.code ?? ttl));
+      return answers;
+    },
+  };
+}
+
+test('FastLeaseKeepAlive renews a known lease without a wait, once the entries of earlier leaders are applied', () => {
+  const { renew, apply } = behind(true);
+  const first = renew(1n);
+  expect(first).toEqual([]);
+  apply();
+  const [known, unknown] = [renew(1n), renew(2n)];
+  expect([first, known, unknown]).toEqual([[60], [60], []]);
+  apply();
+  expect([known, unknown]).toEqual([[60], [0]]);
+});
+
+test('without FastLeaseKeepAlive every renewal waits for the entries before it', () => {
+  const { renew, apply } = behind(false);
+  renew(1n);
+  apply();
+  const answers = renew(1n);
+  expect(answers).toEqual([]);
+  apply();
+  expect(answers).toEqual([60]);
 });

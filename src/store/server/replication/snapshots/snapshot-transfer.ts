@@ -1,6 +1,7 @@
 import type { Env } from '../../../../base/util/env.js';
 import { failpoint } from '../../../../base/util/failpoints.js';
 import { hex } from '../../../../base/util/hex.js';
+import { DurationsBy } from '../../../../base/util/histogram.js';
 import type { Logger } from '../../../../base/util/log.js';
 import type { PeerHub, SnapshotSink } from '../../../peer/index.js';
 import type { Raft, Ready, SnapshotMeta } from '../../../raft/index.js';
@@ -30,6 +31,9 @@ interface ReceivedSnapshot {
  * are swapped; the old state is served until then.
  */
 export class SnapshotTransfer {
+  /** Transfers by peer, for metrics. */
+  readonly sent = new DurationsBy<bigint>(0.1, 10);
+  readonly received = new DurationsBy<bigint>(0.1, 10);
   readonly #env: Env;
   readonly #log: Logger;
   readonly #backend: StoredBackend;
@@ -65,7 +69,9 @@ export class SnapshotTransfer {
     this.#sending.set(to, term);
     this.#kept.hold(to, this.#raft.appliedIndex);
     this.#log.info('sending database snapshot', { to: hex(to), bytes: this.#backend.sizeInUse });
+    const ended = this.sent.begin(to, this.#env.clock.now);
     const report = (err: Error | null): void => {
+      ended(err === null);
       if (this.#sending.get(to) === term) this.#sending.delete(to);
       if (err === null) this.#log.info('sent database snapshot', { to: hex(to) });
       else this.#log.warn('failed to send database snapshot', { to: hex(to), error: err.message });
@@ -113,6 +119,7 @@ export class SnapshotTransfer {
     this.#log.info('receiving database snapshot', { from: hex(from) });
     const rows = new SnapshotImport(this.#env, this.#backend);
     this.#receiving = rows;
+    const ended = this.received.begin(from, this.#env.clock.now);
     let term = -1;
     return {
       write: (chunk, cb) => {
@@ -123,6 +130,7 @@ export class SnapshotTransfer {
       },
       end: (cb) => {
         rows.end((err, header) => {
+          ended(this.#receiving === rows && header !== null);
           if (this.#receiving !== rows) return cb(new Error('snapshot: a newer one has taken its place'));
           this.#receiving = null;
           if (err !== null || header === null) return rows.abort(() => cb(err ?? new Error('snapshot: incomplete')));
@@ -131,6 +139,7 @@ export class SnapshotTransfer {
         });
       },
       abort: () => {
+        ended(false);
         if (this.#receiving === rows) this.#receiving = null;
         rows.abort();
       },

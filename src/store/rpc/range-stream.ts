@@ -1,0 +1,160 @@
+import type { RangeRequest } from '../../base/wire/index.js';
+import {
+  decodeKeyValue,
+  decodeRequest,
+  encodeRangeChunk,
+  KV,
+  SortOrder,
+  SortTarget,
+  stripValue,
+  WireError,
+} from '../../base/wire/index.js';
+import type { RangeResult } from '../mvcc/index.js';
+import { checkRange, hasFilter } from '../mvcc/index.js';
+import type { CallContext, MemberApi, ServerError } from '../server/index.js';
+import type { Audit } from './audit.js';
+import type { StreamCall, StreamHandlers } from './call.js';
+import type { Status } from './errors.js';
+import { CHECK_STATUS, Code, NO_REQUEST, OK, statusOf, undecodableInStream } from './errors.js';
+import { headerOf } from './header.js';
+
+const SORTED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does not support custom sort orders' };
+const FILTERED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does not support revision filters' };
+
+/**
+ * KV.RangeStream: reads a range as pages at one revision, and sends each as a chunk. The last chunk has header, `more` and
+ * `count`. A call that waits for its client holds nothing of the store, so a compaction may overtake it, as in etcd.
+ */
+export class RangeStreamCall implements StreamHandlers, CallContext {
+  readonly delivery = 'streamed';
+  readonly isPaged = true;
+  isOver = false;
+  readonly #member: MemberApi;
+  readonly #call: StreamCall;
+  /** Audit log, until the call has its line there. */
+  #audit: Audit | null;
+  /** Rest of the range, with the rest of the limit. */
+  #rest!: RangeRequest;
+  #keysOnly = false;
+  /** Revision of the store at the first page. */
+  #revision = 0;
+  /** Keys sent, and keys counted beyond the limit. */
+  #count = 0;
+  #more = false;
+  /** Rows that reached the limit. They leave in the last chunk, when the keys behind them are counted. */
+  #lastRows: readonly Buffer[] | null = null;
+  #awaitsRoom = false;
+
+  constructor(member: MemberApi, call: StreamCall, audit: Audit | null) {
+    this.#audit = audit;
+    this.#member = member;
+    this.#call = call;
+  }
+
+  get deadline(): number {
+    return this.#call.deadline;
+  }
+
+  get token(): string | undefined {
+    return this.#call.token;
+  }
+
+  get certificateName(): string | undefined {
+    return this.#call.certificateName;
+  }
+
+  get remote(): string | undefined {
+    return this.#call.remote;
+  }
+
+  onMessage(message: Buffer): void {
+    let request: RangeRequest;
+    try {
+      request = decodeRequest(KV.RangeStream.request, message);
+    } catch (err) {
+      if (!(err instanceof WireError)) throw err;
+      return this.#call.end(undecodableInStream(err.message));
+    }
+    // The store would hold a page of bare keys whole, and streams only rows as they are stored.
+    this.#keysOnly = request.keysOnly;
+    this.#rest = { ...request, keysOnly: false };
+    const refused = refusalOf(request);
+    if (refused !== null) return this.#refuse(refused);
+    this.#member.range(this.#rest, this, this);
+  }
+
+  onHalfClose(): void {
+    this.#call.end(NO_REQUEST);
+  }
+
+  onDrain(): void {
+    if (!this.#awaitsRoom) return;
+    this.#awaitsRoom = false;
+    this.#member.range(this.#rest, this, this);
+  }
+
+  onClose(): void {
+    this.isOver = true;
+  }
+
+  ok(page: RangeResult): void {
+    const { large } = page;
+    if (this.isOver) return large?.close();
+    this.#note(OK);
+    if (large === undefined) return this.#take(page, page.kvs);
+    large.next((err, rows) => {
+      large.close();
+      if (err !== null) this.#call.end({ code: Code.INTERNAL, message: err.message });
+      else if (!this.isOver) this.#take(page, rows);
+    });
+  }
+
+  fail(err: ServerError): void {
+    this.#refuse(statusOf(err));
+  }
+
+  #refuse(status: Status): void {
+    this.#note(status);
+    this.#call.end(status);
+  }
+
+  /** Logs the outcome of the first page, so that a client that leaves before the end is in the audit log too. */
+  #note(status: Status): void {
+    this.#audit?.note(KV.RangeStream, this.#rest, this, status);
+    this.#audit = null;
+  }
+
+  #take(page: RangeResult, rows: readonly Buffer[]): void {
+    const rest = this.#rest;
+    this.#revision ||= page.revision;
+    this.#count += rest.countOnly ? page.count : rows.length;
+    const kvs = this.#keysOnly ? rows.map((row) => stripValue(row)) : rows;
+    const key = page.more ? `${decodeKeyValue(rows.at(-1) as Buffer).key}\0` : page.next;
+    if (this.#lastRows !== null && page.count > 0) this.#more = true;
+    if (key === undefined) {
+      this.#call.send(
+        encodeRangeChunk(headerOf(this.#member, this.#revision), this.#lastRows ?? kvs, this.#more, this.#count),
+      );
+      return this.#call.end(OK);
+    }
+    if (rest.limit > 0 && rest.limit === rows.length) this.#lastRows = kvs;
+    this.#rest = {
+      ...rest,
+      key,
+      revision: rest.revision > 0 ? rest.revision : this.#revision,
+      limit: rest.limit > 0 ? rest.limit - rows.length : 0,
+      countOnly: rest.countOnly || this.#lastRows !== null,
+      serializable: true,
+    };
+    this.#awaitsRoom = true;
+    if (kvs.length === 0 || this.#lastRows !== null || this.#call.send(encodeRangeChunk(null, kvs, false, 0)))
+      this.onDrain();
+  }
+}
+
+function refusalOf(request: RangeRequest): Status | null {
+  const refused = checkRange(request);
+  if (refused !== null) return CHECK_STATUS[refused];
+  if (request.sortTarget !== SortTarget.KEY || request.sortOrder === SortOrder.DESCEND) return SORTED;
+  return hasFilter(request) ? FILTERED : null;
+}
