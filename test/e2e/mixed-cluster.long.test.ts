@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { runCycles } from '../support/cycles/cycles.js';
 import { runCatchUp } from '../support/mixed/away.js';
-import { CORRUPTION_CHECKS, runMove } from '../support/mixed/move.js';
+import { corruptionChecks, runMove } from '../support/mixed/move.js';
 import { defaultSeed } from '../support/slow.js';
 import { needs } from '../support/tiers.js';
 
@@ -24,7 +24,7 @@ describe('clusters of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 18
   test('an etcd and two Keel members survive kills, pauses and partitions', async () => {
     const seed = Number(process.env.KEEL_E2E_SEED ?? defaultSeed());
     const options = { cycles: 2, perEpoch: 2, seed, lossy: 'none', proxied: true, clients: 5 } as const;
-    const report = await runCycles({ ...options, kinds: ['etcd', 'keel', 'keel'], flags: CORRUPTION_CHECKS });
+    const report = await runCycles({ ...options, kinds: ['etcd', 'keel', 'keel'], flags: corruptionChecks() });
     console.log(`seed ${seed}: ${report.kills} kills, ${report.acknowledged} acknowledged`);
     if (report.kept.length > 0) console.error(`data, logs and history: ${report.kept.join(' ')}`);
     expect(report.violations.slice(0, 5)).toEqual([]);

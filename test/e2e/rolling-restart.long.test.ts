@@ -5,14 +5,15 @@
  * nothing that the client may try again comes out as an error, and nothing is lost.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { minorPlus, STORAGE_VERSION } from '../../src/base/util/versions.js';
 import { KeelClient, KeelError } from '../../src/client/index.js';
-import { kindUnderTest, reportIfMissing } from '../support/binaries.js';
+import { KEEL_PROGRAM, kindUnderTest, reportIfMissing } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 
 const kind = kindUnderTest();
 const WORKERS = 8;
 const PAUSE_MS = 500;
-/** The program of an older build, whose members are upgraded by their first restart. */
+/** The program of a build for the previous etcd version: the first restart upgrades its members, the second returns to it. */
 const OLD = process.env.KEEL_TEST_UPGRADE_FROM;
 
 let cluster: Cluster;
@@ -84,13 +85,19 @@ test.skipIf(reportIfMissing('the rolling restart', kind))(
 
     const workers = Array.from({ length: WORKERS }, (_, worker) => work(worker));
     for (let round = 0; round < 2; round++) {
+      // An upgraded cluster has risen; a downgrade then lets the older build return.
+      if (OLD && round === 1) {
+        const storageVersion = async () => (await client.maintenance.status()).storageVersion;
+        await expect.poll(storageVersion, { timeout: 30_000 }).toBe(STORAGE_VERSION);
+        await client.maintenance.downgrade('enable', minorPlus(STORAGE_VERSION, -1));
+      }
       for (const name of cluster.names) {
         const before = reads + writes;
         await new Promise((done) => setTimeout(done, PAUSE_MS));
         // The load continued while the previous member restarted.
         expect(reads + writes).toBeGreaterThan(before);
         expect(await cluster.stop(name)).toBe('was ended by SIGTERM');
-        delete cluster.member(name).process.spec.program;
+        if (OLD) cluster.member(name).process.spec.program = round === 0 ? KEEL_PROGRAM : OLD;
         await cluster.restart(name);
       }
     }

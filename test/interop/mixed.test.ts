@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { Authority } from '../support/certificates.js';
-import { MixedCluster } from '../support/mixed-cluster.js';
+import { MixedCluster, shortLogFlags } from '../support/mixed-cluster.js';
 import { needs } from '../support/tiers.js';
 
 let cluster: MixedCluster | undefined;
@@ -58,7 +58,7 @@ describe('a cluster of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 1
     await expect.poll(probed, { timeout: 20_000 }).toBe(true);
   });
   test('members that were down get the database from a leader of the other implementation', async () => {
-    const flags = ['--snapshot-count=50', '--experimental-snapshot-catchup-entries=10'];
+    const flags = shortLogFlags(50);
     cluster = await MixedCluster.start(['etcd', 'etcd'], { flags });
     await cluster.ctl('put', 'a', 'before');
     const lease = /lease (\S+) granted/.exec(await cluster.ctl('lease', 'grant', '600'))?.[1] as string;
@@ -86,11 +86,7 @@ describe('a cluster of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 1
     expect(await cluster.hashes()).toHaveLength(1);
   });
   test('a Keel that gets the database of an etcd knows the names and promotions of earlier members', async () => {
-    const flags = [
-      '--snapshot-count=50',
-      '--experimental-snapshot-catchup-entries=10',
-      '--strict-reconfig-check=false',
-    ];
+    const flags = [...shortLogFlags(50), '--strict-reconfig-check=false'];
     cluster = await MixedCluster.start(['etcd'], { flags });
     await cluster.add('m2', 'etcd', { learner: true });
     await cluster.promote('m2');

@@ -5,9 +5,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Row } from '../store/storage/bbolt/support.js';
 import { readAll } from '../store/storage/bbolt/support.js';
 import type { StoreKind } from '../support/binaries.js';
+import { etcdMinor } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
+import { describeNewestEtcd } from '../support/stores.js';
 import { needs } from '../support/tiers.js';
 import { runEtcdutl, runKeelutl } from '../support/utl.js';
 
@@ -67,9 +69,16 @@ async function restored(kind: StoreKind, size: number, file: string, ...flags: s
   return cluster;
 }
 
+/** etcd and etcdctl tell a snapshot's version since 3.6. */
+const versionLine = (): string => (etcdMinor() < 6 ? '' : 'Server version 3.7.0\n');
+
 const rowsOf = (rows: readonly Row[], ...buckets: string[]) => rows.filter(([name]) => buckets.includes(name));
 
-describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
+describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => snapshotTests(true));
+describeNewestEtcd('a snapshot', () => snapshotTests(false));
+
+/** @param withKeelAlone also declares the test that runs no etcd */
+function snapshotTests(withKeelAlone: boolean): void {
   const clusters: Cluster[] = [];
   let dir: string;
   const at = (name: string) => join(dir, name);
@@ -104,6 +113,9 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
     await ctl(etcd, 'role', 'grant-permission', 'r', 'readwrite', 'k/', 'k0');
     await ctl(etcd, 'user', 'grant-role', 'u', 'r');
     await ctl(etcd, 'del', 'k/9');
+    // etcd writes its storage version some time after its start.
+    const status = () => ctl(etcd, 'endpoint', 'status', '-w', 'json');
+    if (etcdMinor() > 5) await expect.poll(status, { timeout: 60_000 }).toContain('"storageVersion":"3.7.0"');
     return etcd;
   }
 
@@ -115,7 +127,7 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
     const saved = await ok(
       runKeelctl({ args: ['--endpoints', etcd.endpoints[0]!, 'snapshot', 'save', at('copy.db')] }),
     );
-    expect(saved).toBe(`Snapshot saved at ${at('copy.db')}\n`);
+    expect(saved).toBe(`Snapshot saved at ${at('copy.db')}\n${versionLine()}`);
     // Page by page they may differ, since etcd commits now and then.
     const hashOf = async (file: string) =>
       JSON.parse(await ok(runEtcdutl(['snapshot', 'status', at(file), '-w', 'json']))).hash;
@@ -143,7 +155,7 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
 
     const endpoint = keel.endpoints[1]!;
     expect(await ok(runEtcdctl({ args: ['--endpoints', endpoint, 'snapshot', 'save', at('keel.db')] }))).toBe(
-      `Snapshot saved at ${at('keel.db')}\n`,
+      `Snapshot saved at ${at('keel.db')}\n${versionLine()}`,
     );
     expect(await ok(runKeelctl({ args: ['--endpoints', endpoint, 'snapshot', 'save', at('keel2.db')] }))).toBe(
       `Snapshot saved at ${at('keel2.db')}\nServer version 3.7.0\n`,
@@ -233,6 +245,7 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
     expect(await contentOf(home)).toEqual(await contentOf(theirs));
   });
 
+  if (!withKeelAlone) return;
   it('of a store under load is consistent, and does not block writes', { timeout: 120_000 }, async () => {
     const keel = keep(await Cluster.start({ kind: 'keel', size: 1 }));
     const client = keel.client('m1');
@@ -257,4 +270,4 @@ describe('a snapshot', needs('etcd', 'etcdctl', 'etcdutl'), () => {
     const { hash } = JSON.parse(await ok(runKeelutl(['hashkv', at('load.db'), '-w', 'json'])));
     expect(live).toMatchObject({ ok: true, value: { hash } });
   });
-});
+}

@@ -3,7 +3,7 @@ import type { StoreKind } from '../support/binaries.js';
 import { etcdctlBinary, missing } from '../support/binaries.js';
 import { runCycles } from '../support/cycles/cycles.js';
 import { runCatchUp } from '../support/mixed/away.js';
-import { CORRUPTION_CHECKS, runMove } from '../support/mixed/move.js';
+import { corruptionChecks, runMove } from '../support/mixed/move.js';
 import { suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run test:mixed -- [--only move|secure|kills|away] [--kinds K,K,K] [--minutes N] [--entries N] [--seed S]
@@ -16,6 +16,8 @@ const USAGE = `usage: npm run test:mixed -- [--only move|secure|kills|away] [--k
   --minutes N   of kills in each cluster, default 1
   --entries N   that a member misses, default 100000
   --seed S      default: from the clock
+
+KEEL_TEST_ETCD_BIN names the etcd, of 3.5, 3.6 or 3.7.
 `;
 
 const KINDS: readonly (readonly StoreKind[])[] = [
@@ -87,7 +89,7 @@ async function kills(kinds: readonly StoreKind[], secondsMax: number, seed: numb
     secondsMax,
     seed,
     kinds,
-    flags: CORRUPTION_CHECKS,
+    flags: corruptionChecks(),
     lossy: 'none',
     proxied: true,
     progress: say,

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -75,6 +76,12 @@ export function missingProgram(program: Program): string | undefined {
 }
 
 export const etcdBinary = (): string | undefined => findProgram('etcd');
+
+/** Minor version of the etcd in use: 5 for 3.5.16. */
+export function etcdMinor(): number {
+  return Number(/Version: 3\.(\d+)/.exec(execFileSync(etcdBinary()!, ['--version'], { encoding: 'utf8' }))?.[1]);
+}
+
 export const etcdctlBinary = (): string | undefined => findProgram('etcdctl');
 export const etcdutlBinary = (): string | undefined => findProgram('etcdutl');
 

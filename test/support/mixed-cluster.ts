@@ -1,7 +1,12 @@
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import http from 'node:http';
+import https from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import type { StoreKind } from './binaries.js';
+import { etcdMinor } from './binaries.js';
 import type { Authority } from './certificates.js';
 import type { CtlResult } from './ctl.js';
 import { runEtcdctl } from './ctl.js';
@@ -21,6 +26,8 @@ export interface MixedMember {
 export interface MixedOptions {
   /** Flags of all members. */
   readonly flags?: readonly string[];
+  /** Further flags of the Keels. */
+  readonly keelFlags?: readonly string[];
   /** Members speak TLS with each other and with clients, with certificates of this authority. */
   readonly authority?: Authority;
 }
@@ -31,12 +38,14 @@ export class MixedCluster {
   readonly #members = new Map<string, MixedMember>();
   readonly #voters = new Set<string>();
   readonly #flags: readonly string[];
+  readonly #keelFlags: readonly string[];
   readonly #scheme: 'http' | 'https';
   readonly #caFile: string | undefined;
   /** Name and password for etcdctl, once authentication is on. */
   user: string | null = null;
 
-  private constructor({ flags = [], authority }: MixedOptions) {
+  private constructor({ flags = [], keelFlags = [], authority }: MixedOptions) {
+    this.#keelFlags = keelFlags;
     mkdirSync(join(this.dir, 'logs'));
     this.#scheme = authority === undefined ? 'http' : 'https';
     this.#caFile = authority?.caFile;
@@ -88,6 +97,7 @@ export class MixedCluster {
       ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
       ...['--initial-cluster', initial, '--initial-cluster-state', state],
       ...this.#flags,
+      ...(kind === 'keel' ? this.#keelFlags : []),
     ];
     const process = new MemberProcess({ kind, name, flags, logFile: join(this.dir, 'logs', `${name}.log`) });
     const member = { name, kind, peerUrl, endpoint, process };
@@ -108,9 +118,11 @@ export class MixedCluster {
     return member;
   }
 
-  /** Asks the leader: with users, a member of etcd 3.5 cannot pass the request on. */
+  /** Asks a member of the other kind than the leader, or else the leader: with users, etcd 3.5 cannot pass it on to an etcd. */
   async promote(name: string): Promise<void> {
-    await this.change(['promote', await this.idOf(name)], [(await this.leader()).endpoint]);
+    const leader = await this.leader();
+    const isOther = (one: MixedMember) => one.kind !== leader.kind && this.#voters.has(one.name) && one.process.running;
+    await this.change(['promote', await this.idOf(name)], [(this.members.find(isOther) ?? leader).endpoint]);
     this.#voters.add(name);
   }
 
@@ -205,6 +217,17 @@ export class MixedCluster {
     throw new Error('no member leads');
   }
 
+  /** Distinct versions of the cluster, as its voters report them. */
+  async versions(): Promise<string[]> {
+    const found = this.endpoints.map(async (endpoint) => {
+      const ca = this.#caFile === undefined ? {} : { ca: readFileSync(this.#caFile) };
+      const request = (this.#scheme === 'https' ? https : http).get(`${this.#scheme}://${endpoint}/version`, ca);
+      const [response] = await once(request, 'response');
+      return ((await json(response)) as { etcdcluster: string }).etcdcluster;
+    });
+    return [...new Set(await Promise.all(found))];
+  }
+
   /** Hands leadership to a member. */
   async lead(name: string): Promise<void> {
     const leader = await this.leader();
@@ -266,6 +289,11 @@ export class MixedCluster {
     await Promise.all(this.members.map(({ process }) => process.kill9()));
     if (!keep) rmSync(this.dir, { recursive: true, force: true });
   }
+}
+
+/** Flags by which members keep so little log that one that is `count` entries behind gets a snapshot. */
+export function shortLogFlags(count: number): string[] {
+  return [`--snapshot-count=${count}`, `--${etcdMinor() < 6 ? 'experimental-' : ''}snapshot-catchup-entries=10`];
 }
 
 function tlsFlags(authority: Authority): string[] {

@@ -1,6 +1,9 @@
 /** etcd version that Keel is compatible with. */
 export const ETCD_VERSION = '3.7.5';
+/** Newest schema of etcd's database that Keel reads and writes. */
 export const STORAGE_VERSION = '3.7.0';
+/** Oldest etcd that reads Keel's entries and snapshots. */
+export const OLDEST_VERSION = '3.5.0';
 export const MIN_CLUSTER_VERSION = '3.0.0';
 /** Version of Keel. A test keeps it equal to package.json. */
 export const KEEL_VERSION = '0.1.0';
@@ -30,4 +33,15 @@ export function clusterVersionOf(members: readonly string[], max: string | null)
   if (max !== null && compareVersions(max, lowest) < 0) lowest = max;
   const parsed = parseVersion(lowest);
   return parsed === null ? MIN_CLUSTER_VERSION : `${parsed.major}.${parsed.minor}.0`;
+}
+
+/** @returns major.minor.0, `steps` minor versions later; empty for an invalid version */
+export function minorPlus(text: string, steps: number): string {
+  const version = parseVersion(text);
+  return version === null ? '' : `${version.major}.${version.minor + steps}.0`;
+}
+
+/** Schema in which a cluster of this version writes its snapshots. As in etcd, it follows the cluster's version. */
+export function storageVersionOf(decided: string | null): string {
+  return decided === null || compareVersions(decided, OLDEST_VERSION) < 0 ? STORAGE_VERSION : decided;
 }

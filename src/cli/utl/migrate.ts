@@ -1,4 +1,5 @@
-import { STORAGE_VERSION } from '../../base/util/versions.js';
+import { compareVersions, STORAGE_VERSION, storageVersionOf } from '../../base/util/versions.js';
+import { Bucket } from '../../store/storage/backend/index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { FlagError } from '../ctl/flags.js';
@@ -6,11 +7,9 @@ import { withEnv } from './env.js';
 import { log } from './log.js';
 import { withStore } from './stopped-store.js';
 
-const CURRENT = STORAGE_VERSION.split('.').slice(0, 2).join('.');
-
 /**
- * Runs `migrate`. All Keel members have the same storage version, whatever the cluster version, so only that one is accepted
- * as the target. To move to an older etcd, use a snapshot.
+ * Runs `migrate`. A data folder has the same format at every version, and its storage version follows the cluster's, which
+ * only the log can lower. So this checks that the folder is ready for the target, and changes nothing.
  */
 export async function runMigrate({ flags, io }: Context): Promise<void> {
   const missing = ['data-dir', 'target-version'].filter((name) => !flags.changed(name));
@@ -23,12 +22,20 @@ export async function runMigrate({ flags, io }: Context): Promise<void> {
   if (Number(parts[1]) !== 3 || Number(parts[2]) < 5) {
     throw badArgs(`target version ${JSON.stringify(target)} not supported. Minimal "3.5"`);
   }
-  await withEnv((env) => withStore(env, flags.string('data-dir'), async () => {}));
-  if (target !== CURRENT) {
+  const decided = await withEnv((env) =>
+    withStore(env, flags.string('data-dir'), async (backend) =>
+      backend.get(Bucket.cluster, Buffer.from('clusterVersion')),
+    ),
+  );
+  if (compareVersions(target, STORAGE_VERSION) > 0) {
+    throw new Fail(Exit.ERROR, `cannot create migration plan: version "${target}.0" is not supported`);
+  }
+  const current = storageVersionOf(decided?.toString() ?? null).slice(0, -2);
+  if (compareVersions(target, current) < 0) {
     throw new Fail(
       Exit.BAD_FEATURE,
-      `a keel member's storage version is ${CURRENT} and does not change; to move to an etcd ${target}, use "keelutl snapshot save" and restore the file there`,
+      `the storage version is the cluster's, ${current}; lower it while the members run ("keelctl downgrade enable"). To move to an etcd ${target}, then use "keelutl snapshot save" and restore the file there`,
     );
   }
-  log(io, 'info', 'storage version up-to-date', { 'storage-version': CURRENT });
+  log(io, 'info', 'storage version up-to-date', { 'storage-version': current });
 }

@@ -5,7 +5,7 @@ import type { UnaryCall } from './call.js';
 import { headerOf } from './header.js';
 import { unary } from './route.js';
 
-/** Maintenance.Downgrade. VALIDATE and CANCEL answer as in etcd; ENABLE is always refused (store/server/state/downgrade.ts). */
+/** Maintenance.Downgrade (store/server/requests/downgrade.ts). */
 export const downgradeRoute = unary(
   Maintenance.Downgrade,
   'root',

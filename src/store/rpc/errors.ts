@@ -118,10 +118,11 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
 
   ERR_DOWNGRADE_VERSION_FORMAT: etcd(Code.INVALID_ARGUMENT, 'wrong downgrade target version format'),
   ERR_DOWNGRADE_TARGET: etcd(Code.INVALID_ARGUMENT, 'invalid downgrade target version'),
+  ERR_DOWNGRADE_IN_PROCESS: etcd(Code.FAILED_PRECONDITION, 'cluster has a downgrade job in progress'),
   ERR_DOWNGRADE_REFUSED: {
     code: Code.FAILED_PRECONDITION,
     message:
-      'keel: a member cannot be downgraded: no etcd opens its data folder; to move to etcd, save a snapshot and restore it with etcdutl',
+      'keel: no downgrade below 3.5: an older etcd cannot read the entries of a Keel; replace the Keels by etcd 3.5 first',
   },
   ERR_CLUSTER_VERSION_UNAVAILABLE: etcd(Code.FAILED_PRECONDITION, 'cluster version not found during downgrade'),
   ERR_UNKNOWN_METHOD: etcd(Code.UNKNOWN, 'unknown method'),

@@ -41,7 +41,6 @@ function status(member: MemberApi, _request: unknown, call: UnaryCall): void {
     StatusResponse.encode({
       header: headerOf(member, member.revision),
       ...member.status(),
-      downgradeInfo: { enabled: false, targetVersion: '' },
     }),
   );
 }

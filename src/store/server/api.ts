@@ -118,7 +118,7 @@ export interface AuthApi {
 export interface SnapshotFile {
   /** Bytes of the whole file. */
   readonly size: number;
-  /** Version of the schema, e.g. 3.6.0. */
+  /** Version of the schema, e.g. 3.7.0; empty for that of etcd 3.5. */
   readonly version: string;
   /** Applied index of the exported state. */
   readonly index: number;
@@ -210,6 +210,7 @@ export interface StatusInfo {
   readonly raftAppliedIndex: number;
   readonly isLearner: boolean;
   readonly errors: string[];
+  readonly downgradeInfo?: { readonly enabled: boolean; readonly targetVersion: string };
 }
 
 import type {

@@ -26,6 +26,8 @@ describe('keelutl migrate', () => {
     [['--data-dir', dataDir, '--target-version', '3'], 128, 'wrong target version format, expected "X.Y", got "3"'],
     [['--data-dir', dataDir, '--target-version', '3.4'], 128, 'target version "3.4" not supported. Minimal "3.5"'],
     [['--data-dir', dataDir, '--target-version', '3.5'], 4, 'use "keelutl snapshot save" and restore the file there'],
+    [['--data-dir', dataDir, '--target-version', '3.6'], 4, 'keelctl downgrade enable'],
+    [['--data-dir', dataDir, '--target-version', '3.8'], 1, 'version "3.8.0" is not supported'],
     [['--data-dir', join(folder, 'none'), '--target-version', '3.7'], 1, 'is not the data folder of a keel member'],
     [['--data-dir', dataDir, '--target-version', '3.7'], 0, 'storage version up-to-date'],
   ])('%j', async (args, status, text) => {

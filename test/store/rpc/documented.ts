@@ -123,7 +123,13 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
     elsewhere: { OK: MEMBERS, 'not leader': MEMBERS },
   },
   'Maintenance/Downgrade': {
-    errors: ['wrong downgrade target version format', 'invalid downgrade target version', 'unknown method', ...ROOT],
+    errors: [
+      'wrong downgrade target version format',
+      'invalid downgrade target version',
+      'cluster has a downgrade job in progress',
+      'unknown method',
+      ...ROOT,
+    ],
   },
   'Auth/AuthEnable': { errors: ['root user does not exist', 'root user does not have root role'] },
   'Auth/AuthDisable': { errors: ROOT },

@@ -1,5 +1,5 @@
 import type { StoreKind } from '../binaries.js';
-import { MixedCluster } from '../mixed-cluster.js';
+import { MixedCluster, shortLogFlags } from '../mixed-cluster.js';
 
 export interface CatchUpReport {
   readonly away: StoreKind;
@@ -16,8 +16,8 @@ export async function runCatchUp(
   entries: number,
   progress: (line: string) => void = () => {},
 ): Promise<CatchUpReport[]> {
-  const flags = [`--snapshot-count=${Math.max(10, Math.floor(entries / 10))}`];
-  if (entries < 10_000) flags.push('--experimental-snapshot-catchup-entries=10');
+  const count = Math.max(10, Math.floor(entries / 10));
+  const flags = entries < 10_000 ? shortLogFlags(count) : [`--snapshot-count=${count}`];
   const cluster = await MixedCluster.start(['etcd', 'etcd', 'keel'], { flags });
   const reports: CatchUpReport[] = [];
   let keep = true;

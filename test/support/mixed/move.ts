@@ -1,17 +1,21 @@
 import type { StoreKind } from '../binaries.js';
+import { etcdMinor } from '../binaries.js';
 import { Authority } from '../certificates.js';
 import type { EpochEnd } from '../cycles/epoch.js';
 import { BEGINNING, Epoch } from '../cycles/epoch.js';
+import { sleep } from '../member-process.js';
 import { MixedCluster } from '../mixed-cluster.js';
 import { MovingCluster } from './moving-cluster.js';
 
 /** etcd's own searches for members that differ, which end in an alarm. */
-export const CORRUPTION_CHECKS: readonly string[] = [
-  '--experimental-initial-corrupt-check=true',
-  '--experimental-corrupt-check-time=2s',
-  '--experimental-compact-hash-check-enabled=true',
-  '--experimental-compact-hash-check-time=2s',
-];
+export function corruptionChecks(): string[] {
+  const times = ['corrupt-check-time=2s', 'compact-hash-check-time=2s'];
+  if (etcdMinor() > 5) {
+    return ['feature-gates=InitialCorruptCheck=true,CompactHashCheck=true', ...times].map((flag) => `--${flag}`);
+  }
+  const checks = ['initial-corrupt-check=true', 'compact-hash-check-enabled=true'];
+  return [...checks, ...times].map((flag) => `--experimental-${flag}`);
+}
 
 export interface MoveOptions {
   /** Kinds that all members become, in turn. They begin as etcds. */
@@ -47,7 +51,7 @@ export async function runMove(options: MoveOptions): Promise<MoveStep[]> {
   const authority = secure ? Authority.make() : undefined;
   const cluster = await MixedCluster.start(new Array<StoreKind>(size).fill('etcd'), {
     // Fifty clients that sign in at once would keep two cores busy for seconds at the default cost.
-    flags: [...CORRUPTION_CHECKS, '--bcrypt-cost=4'],
+    flags: [...corruptionChecks(), '--bcrypt-cost=4'],
     ...(authority && { authority }),
   });
   const moving = new MovingCluster(cluster, secure ? APP : null);
@@ -56,6 +60,7 @@ export async function runMove(options: MoveOptions): Promise<MoveStep[]> {
   let keep = true;
   try {
     if (secure) await addUsers(cluster);
+    while ((await cluster.versions()).join() !== etcdVersion()) await sleep(100);
     let end = BEGINNING;
     for (const [i, kind] of to.entries()) {
       const epoch = new Epoch(moving, end, { clients, seed: seed + i, intervalMs, deadlineMs: 5000 });
@@ -85,7 +90,9 @@ export async function runMove(options: MoveOptions): Promise<MoveStep[]> {
   }
 }
 
-/** @returns a line for each replacement after which hashes differed */
+const etcdVersion = (): string => `3.${etcdMinor()}.0`;
+
+/** @returns a line for each replacement after which hashes differed, or the cluster had left the version of its etcds */
 async function replaceAll(cluster: MixedCluster, kind: StoreKind, prefix: string): Promise<string[]> {
   const unequal: string[] = [];
   for (const [i, { name }] of cluster.members.entries()) {
@@ -93,6 +100,8 @@ async function replaceAll(cluster: MixedCluster, kind: StoreKind, prefix: string
     // At the revision of this moment, while writes go on.
     const hashes = await cluster.hashesAt();
     if (hashes.length !== 1) unequal.push(`after ${name} was replaced, members have the hashes ${hashes.join(', ')}`);
+    const versions = (await cluster.versions()).join();
+    if (versions !== etcdVersion()) unequal.push(`after ${name} was replaced, the cluster's version is ${versions}`);
   }
   return unequal;
 }

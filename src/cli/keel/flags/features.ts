@@ -92,7 +92,7 @@ export const OWN = group('Keel', [
     'cluster-version-max',
     'string',
     '',
-    'Highest cluster version to propose, so that an etcd of that version can join. A cluster of 3.5 is raised by 3.6 here only.',
+    'Highest cluster version, such as 3.6, so that an etcd of that version can join. A cluster that came from an older etcd rises only by this flag.',
   ],
   ['client-cert-allowed-cn', 'string', '', 'Comma list of allowed CNs for client cert authentication.'],
   [

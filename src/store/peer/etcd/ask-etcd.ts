@@ -15,6 +15,8 @@ interface Question {
   readonly method: 'GET' | 'POST';
   readonly path: string;
   readonly type: string;
+  /** Token of the client for whom a member asks. */
+  readonly token?: string;
   readonly body: Buffer | null;
   /** Makes the answer that a member of ours would have given. */
   readonly read: (answer: HttpAnswer) => unknown;
@@ -24,7 +26,8 @@ interface Question {
 
 /** @returns null for a request that only Keel's members know */
 function questionOf(kind: string, request: unknown): Question | null {
-  const { id = '0', keys = false, revision } = request as { id?: string; keys?: boolean; revision?: number };
+  const fields = request as { id?: string; keys?: boolean; revision?: number; token?: string };
+  const { id = '0', keys = false, revision, token = '' } = fields;
   switch (kind) {
     case 'lease-renew':
       return {
@@ -52,6 +55,7 @@ function questionOf(kind: string, request: unknown): Question | null {
         method: 'POST',
         path: `/members/promote/${BigInt(id)}`,
         type: 'application/json',
+        token,
         body: null,
         read: ({ body }) =>
           parseMembers(body.toString()).map((member) => ({ ...member, id: BigInt(`0x${member.id}`).toString() })),
@@ -89,15 +93,18 @@ export function askEtcd(
   if (kind === 'members') return askMembers(client, timeoutMs, cb);
   const asked = questionOf(kind, question.body);
   if (asked === null) return cb(peerError('ERR_UNKNOWN_REQUEST', `an etcd member answers no request ${kind}`), null);
-  const { method, path, type, body, read } = asked;
-  const request: HttpRequest = { method, path, headers: { ...identity, 'Content-Type': type }, body };
+  const { method, path, type, token = '', body, read } = asked;
+  const headers = { ...identity, 'Content-Type': type, ...(/^[!-~]+$/.test(token) && { Authorization: token }) };
+  const request: HttpRequest = { method, path, headers, body };
   client.call(request, timeoutMs, (err, answer) => {
     if (err !== null || answer === null) return cb(err, null);
     if (answer.status === 404 && 'missing' in asked) return cb(null, asked.missing);
     if (answer.status === 200) return settle(cb, () => read(answer));
     const text = answer.body.toString().trim();
+    // etcd hides why it refuses a promotion, such as for a missing token, and would refuse it again.
+    const isFinal = kind === 'member-promote' && text.includes('Internal Server Error');
     // Any other error, such as the leader's own timeout, may be gone with the next attempt.
-    const code = codeIn(text) ?? 'ERR_PEER_UNREACHABLE';
+    const code = codeIn(text) ?? (isFinal ? 'ERR_PEER_REFUSED' : 'ERR_PEER_UNREACHABLE');
     cb(peerError(code, `${path} answered ${answer.status}: ${text}`), null);
   });
 }

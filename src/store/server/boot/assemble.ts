@@ -3,6 +3,7 @@ import { RequestIds } from '../ids.js';
 import { Agreement } from '../maintenance/agreement.js';
 import { AutoPromoter } from '../maintenance/auto-promoter.js';
 import { Upkeep } from '../maintenance/upkeep.js';
+import { VersionMonitor } from '../maintenance/version-monitor.js';
 import { damageOf, noteDamage } from '../replication/damage.js';
 import { DiskWatch } from '../replication/disk-watch.js';
 import { Leadership } from '../replication/leadership.js';
@@ -32,7 +33,6 @@ import { Proposer } from '../requests/proposer.js';
 import { Reads } from '../requests/reads.js';
 import { Reconfiguration } from '../requests/reconfiguration.js';
 import { Applier } from '../state/applier.js';
-import { ClusterVersionMonitor } from '../state/cluster-version.js';
 import { ConfChanges } from '../state/conf-changes.js';
 import { SlowApplies } from '../state/slow-applies.js';
 import { EarlyCampaign } from './early-campaign.js';
@@ -98,8 +98,8 @@ export function makeMember(opened: MemberParts): Member {
     member.stop(() => member.onEnded?.());
   });
   const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal, agreement }, config.maxLearners);
-  const versions = new ClusterVersionMonitor({ ...base, proposer }, config.clusterVersionMax);
-  const leadership = new Leadership({ ...base, leases, versions, proposer, calls, reads: indexer });
+  const versions = new VersionMonitor({ ...base, proposer }, config.clusterVersionMax);
+  const leadership = new Leadership({ ...base, leases, proposer, calls, reads: indexer });
 
   // Upkeep, and the start of service
   const upkeep = new Upkeep({ ...base, proposer, reads, refuseRequests });
@@ -130,6 +130,7 @@ export function makeMember(opened: MemberParts): Member {
   const turnEnded = (now: number): void => {
     if (gate.isWaiting) gate.tick(now);
     compactor.check();
+    versions.turnEnded();
     transfer.turnEnded();
     kept.turnEnded();
   };
@@ -173,7 +174,7 @@ export function makeMember(opened: MemberParts): Member {
   const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };
   const lifecycle = new Lifecycle({ ...opened, ...running });
   const counting = { transfer, proposals, indexer, pump, slowApplies, ticker, leases, changes };
-  const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, quota };
+  const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, versions, quota };
   const member: Member = new Member(
     { ...opened, applier, installer, leadership },
     { ...services, lifecycle, counting },

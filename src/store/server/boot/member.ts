@@ -1,6 +1,6 @@
 import { failpoint } from '../../../base/util/failpoints.js';
 import type { Logger } from '../../../base/util/log.js';
-import { ETCD_VERSION, KEEL_VERSION, STORAGE_VERSION } from '../../../base/util/versions.js';
+import { ETCD_VERSION, KEEL_VERSION, storageVersionOf } from '../../../base/util/versions.js';
 import type {
   CompactionRequest,
   DeleteRangeRequest,
@@ -8,13 +8,7 @@ import type {
   RangeRequest,
   TxnRequest,
 } from '../../../base/wire/index.js';
-import {
-  AlarmRequest,
-  DowngradeInfoSetRequest,
-  InternalKind,
-  LeaseGrantRequest,
-  LeaseRevokeRequest,
-} from '../../../base/wire/index.js';
+import { AlarmRequest, InternalKind, LeaseGrantRequest, LeaseRevokeRequest } from '../../../base/wire/index.js';
 import type { DeleteRangeResult, HashKvResult, PutResult, RangeResult, TxnResult, WatchHub } from '../../mvcc/index.js';
 import { isTxnReadonly, isTxnSerializable } from '../../mvcc/index.js';
 import type {
@@ -34,17 +28,20 @@ import type {
 } from '../api.js';
 import type { MemberConfig } from '../config.js';
 import { requestTimeoutMs } from '../config.js';
+import type { ServerError } from '../errors.js';
 import { refusal } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import { openClientSnapshot } from '../maintenance/client-snapshot.js';
 import { answerHash, answerHashKv } from '../maintenance/hashes.js';
 import { memberStatus } from '../maintenance/status.js';
+import type { VersionMonitor } from '../maintenance/version-monitor.js';
 import type { MemberMetrics } from '../metrics.js';
 import type { Leadership } from '../replication/leadership.js';
 import type { MemberEvents, MemberParts } from '../replication/parts.js';
 import type { SnapshotInstaller } from '../replication/snapshots/snapshot-install.js';
 import type { AuthGate } from '../requests/auth-gate.js';
 import type { Deadlines } from '../requests/deadlines.js';
+import { downgrade } from '../requests/downgrade.js';
 import type { LeaderCalls } from '../requests/leader-calls.js';
 import type { LeaseKeeper } from '../requests/lease-keeper.js';
 import { moveLeader } from '../requests/move-leader.js';
@@ -55,7 +52,6 @@ import type { Reads } from '../requests/reads.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
 import { AlarmAction } from '../state/alarms.js';
 import type { Applier } from '../state/applier.js';
-import { DowngradeAction, downgradeRefusal, isDowngrading, shortVersion } from '../state/downgrade.js';
 import { memberFromWire } from '../state/member-record.js';
 import type { Quota } from '../state/quota.js';
 import type { Lifecycle } from './lifecycle.js';
@@ -74,6 +70,7 @@ export interface MemberServices {
   readonly calls: LeaderCalls;
   readonly leases: LeaseKeeper;
   readonly changes: Reconfiguration;
+  readonly versions: VersionMonitor;
   readonly quota: Quota;
   readonly lifecycle: Lifecycle;
   readonly counting: CounterSources;
@@ -139,7 +136,7 @@ export class Member implements MemberApi, MemberEvents {
       etcd: ETCD_VERSION,
       keel: KEEL_VERSION,
       cluster: this.inside.clusterVersion.decided ?? 'not_decided',
-      storage: STORAGE_VERSION,
+      storage: storageVersionOf(this.inside.clusterVersion.decided),
     };
   }
 
@@ -290,19 +287,28 @@ export class Member implements MemberApi, MemberEvents {
     // A member that lags may not know the learner yet.
     const wasVoter = this.inside.membership.get(id)?.isLearner === false;
     let mayBeDone = false;
-    this.#services.calls.call(
+    const { calls, changes, deadlines } = this.#services;
+    const until = deadlines.of(ctx);
+    const fail = (err: ServerError): void => {
+      // An earlier attempt has promoted it, and its answer was lost.
+      if (mayBeDone && err.code === 'ERR_MEMBER_NOT_LEARNER')
+        this.#reads.whenCurrent(done, () => done.ok(this.members()));
+      // The new leader's refusal does not take back an attempt that the old one has accepted.
+      else if (mayBeDone && err.code === 'ERR_LEARNER_NOT_READY') done.fail(refusal('ERR_TIMEOUT_LEADER_FAIL'));
+      else done.fail(err);
+    };
+    calls.call(
       'member-promote',
-      { id: id.toString() },
-      this.#services.deadlines.of(ctx),
-      (cb) => this.#services.changes.promote(id, { ok: (members) => cb(null, members), fail: (err) => cb(err, null) }),
+      // An etcd that leads checks the caller again.
+      { id: id.toString(), token: this.#gate.enabled ? (ctx.token ?? '') : '' },
+      until,
+      (cb) => changes.promote(id, { ok: (members) => cb(null, members), fail: (err) => cb(err, null) }),
       (err, members) => {
-        if (err === null) done.ok((members as unknown[]).map(memberFromWire));
-        // An earlier attempt has promoted it, and its answer was lost.
-        else if (mayBeDone && err.code === 'ERR_MEMBER_NOT_LEARNER')
-          this.#reads.whenCurrent(done, () => done.ok(this.members()));
-        // The new leader's refusal does not take back an attempt that the old one has accepted.
-        else if (mayBeDone && err.code === 'ERR_LEARNER_NOT_READY') done.fail(refusal('ERR_TIMEOUT_LEADER_FAIL'));
-        else done.fail(err);
+        if (err === null) return done.ok((members as unknown[]).map(memberFromWire));
+        if (err.code !== 'ERR_INTERNAL' || !this.inside.hub.runsEtcd(this.inside.raft.leader)) return fail(err);
+        this.#reads.whenCurrent(done, () =>
+          changes.promoteAsFollower(id, this.revision, until, { ok: (promoted) => done.ok(promoted), fail }),
+        );
       },
       () => {
         mayBeDone = !wasVoter;
@@ -315,7 +321,7 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   status(): StatusInfo {
-    return memberStatus(this.inside.raft, this.inside.backend, this.inside.alarms, this.#services.quota.limit);
+    return memberStatus(this.inside, this.#services.quota.limit);
   }
 
   metrics(): MemberMetrics {
@@ -335,32 +341,12 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   downgrade(
-    { action, version }: { readonly action: number; readonly version: string },
+    req: { readonly action: number; readonly version: string },
     ctx: CallContext,
     done: Completion<string>,
   ): void {
-    this.#gate.asRoot(ctx, done, () => this.#downgrade(action, version, done));
-  }
-
-  #downgrade(action: number, version: string, done: Completion<string>): void {
-    const answer = (): void => done.ok(shortVersion(this.inside.clusterVersion.decided));
-    const cancel = (): void => {
-      // Only an etcd among the members can have enabled one.
-      if (!isDowngrading(this.inside.backend)) return answer();
-      const body = DowngradeInfoSetRequest.encode({ enabled: false });
-      this.#proposer.propose(InternalKind.DOWNGRADE_INFO_SET, body, { ok: answer, fail: (err) => done.fail(err) });
-    };
-    if (action === DowngradeAction.CANCEL) return this.#reads.whenCurrent(done, cancel);
-    if (action !== DowngradeAction.VALIDATE && action !== DowngradeAction.ENABLE) {
-      return done.fail(refusal('ERR_UNKNOWN_METHOD'));
-    }
-    const ready = (): void => {
-      const refused = downgradeRefusal(version, this.inside.clusterVersion.decided);
-      if (refused !== null) done.fail(refusal(refused));
-      else if (action === DowngradeAction.ENABLE) done.fail(refusal('ERR_DOWNGRADE_REFUSED'));
-      else answer();
-    };
-    this.#reads.whenCurrent(done, ready);
+    const { clusterVersion } = this.inside;
+    this.#gate.asRoot(ctx, done, () => downgrade({ ...this.#services, clusterVersion }, req, done));
   }
 
   alarms(): AlarmMember[] {

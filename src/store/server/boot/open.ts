@@ -274,10 +274,11 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
     }
   };
   loadTables(backend, membership, alarms, auth, (tablesError, clusterVersion) => {
-    if (tablesError !== null) return cb(tablesError, null);
+    if (clusterVersion === null) return cb(tablesError, null);
+    const { decided } = clusterVersion;
     // This build may not know all entries of a cluster with a newer version.
-    if (clusterVersion !== null && compareVersions(clusterVersion, ETCD_VERSION) > 0) {
-      const text = `invalid downgrade; server version is lower than determined cluster version: ${ETCD_VERSION} < ${clusterVersion}`;
+    if (decided !== null && compareVersions(decided, ETCD_VERSION) > 0) {
+      const text = `invalid downgrade; server version is lower than determined cluster version: ${ETCD_VERSION} < ${decided}`;
       return cb(new ConfigError(text), null);
     }
     const known = membership.get(log.metadata.nodeId);
@@ -340,7 +341,7 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
             auth,
             tokens,
             hub,
-            clusterVersion: { decided: clusterVersion },
+            clusterVersion,
             commit: hardState.commit,
             uncertain: log.uncertain,
           });

@@ -1,10 +1,15 @@
 import type { Timers } from '../../../base/util/env.js';
-import { STORAGE_VERSION } from '../../../base/util/versions.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
+import { Bucket } from '../../storage/backend/index.js';
 import { BboltExport } from '../../storage/bbolt/index.js';
 import type { Completion, SnapshotFile } from '../api.js';
 import { ServerError } from '../errors.js';
-import { STORAGE_VERSION_ROW } from '../replication/snapshots/storage-version.js';
+import { fileVersions } from '../replication/snapshots/storage-version.js';
+import { DOWNGRADE_KEY } from '../state/cluster-version.js';
+import { readBucket } from '../state/rows.js';
+
+/** A cluster that etcdutl restores would go on with the downgrade, and let no member join. */
+const NO_DOWNGRADE = { bucket: Bucket.cluster, key: DOWNGRADE_KEY, value: null };
 
 /**
  * Exports the current database as an etcd database file, for Maintenance.Snapshot. Flushes and pins the applied state;
@@ -16,15 +21,22 @@ export function openClientSnapshot(backend: StoredBackend, timers: Timers, done:
     if (flushError !== null) return fail(flushError);
     backend.pin((pinError, pin) => {
       if (pinError !== null || pin === null) return fail(pinError);
-      const file = new BboltExport(pin, timers, [STORAGE_VERSION_ROW]);
-      file.measure((err) => {
-        if (err !== null) return fail(err);
-        done.ok({
-          size: file.size,
-          version: STORAGE_VERSION,
-          index: pin.index,
-          next: (cb) => file.next(cb),
-          close: () => file.close(),
+      readBucket(pin, Bucket.cluster, (readError, rows) => {
+        if (readError !== null) {
+          pin.close();
+          return fail(readError);
+        }
+        const { storage, edits } = fileVersions(rows);
+        const file = new BboltExport(pin, timers, [...edits, NO_DOWNGRADE]);
+        file.measure((err) => {
+          if (err !== null) return fail(err);
+          done.ok({
+            size: file.size,
+            version: storage,
+            index: pin.index,
+            next: (cb) => file.next(cb),
+            close: () => file.close(),
+          });
         });
       });
     });

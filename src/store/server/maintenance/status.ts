@@ -1,12 +1,17 @@
-import { ETCD_VERSION, STORAGE_VERSION } from '../../../base/util/versions.js';
+import { ETCD_VERSION, storageVersionOf } from '../../../base/util/versions.js';
 import type { Raft } from '../../raft/index.js';
 import type { Backend } from '../../storage/backend/index.js';
 import type { StatusInfo } from '../api.js';
 import type { Alarms } from '../state/alarms.js';
 import { AlarmType } from '../state/alarms.js';
+import type { ClusterVersion } from '../state/cluster-version.js';
 
 /** Builds the response to Maintenance.Status. @param quota bytes; Infinity: no quota, reported as 0 */
-export function memberStatus(raft: Raft, backend: Backend, alarms: Alarms, quota: number): StatusInfo {
+export function memberStatus(
+  parts: { raft: Raft; backend: Backend; alarms: Alarms; clusterVersion: ClusterVersion },
+  quota: number,
+): StatusInfo {
+  const { raft, backend, alarms, clusterVersion } = parts;
   const errors: string[] = [];
   if (raft.leader === 0n) errors.push('etcdserver: no leader');
   for (const { memberId, alarm } of alarms.list()) {
@@ -15,7 +20,7 @@ export function memberStatus(raft: Raft, backend: Backend, alarms: Alarms, quota
   }
   return {
     version: ETCD_VERSION,
-    storageVersion: STORAGE_VERSION,
+    storageVersion: storageVersionOf(clusterVersion.decided),
     dbSize: backend.size,
     dbSizeInUse: backend.sizeInUse,
     dbSizeQuota: Number.isFinite(quota) ? quota : 0,
@@ -25,5 +30,6 @@ export function memberStatus(raft: Raft, backend: Backend, alarms: Alarms, quota
     raftAppliedIndex: backend.appliedIndex,
     isLearner: raft.confState.learners.includes(raft.id),
     errors,
+    downgradeInfo: { enabled: clusterVersion.downgradeTo !== null, targetVersion: clusterVersion.downgradeTo ?? '' },
   };
 }

@@ -10,7 +10,6 @@ export interface LeadershipParts {
   readonly log: Logger;
   /** Told when this member gains and loses leadership. */
   readonly leases: { leadershipGained(term: number): void; leadershipLost(): void };
-  readonly versions: { reset(): void };
   /** Told when any member becomes leader. */
   readonly proposer: { leaderChanged(now: number): void };
   readonly calls: { leaderChanged(): void };
@@ -31,7 +30,7 @@ export class Leadership {
   }
 
   changed({ role, leader }: SoftState): void {
-    const { raft, clock, log, leases, versions, proposer, reads, calls } = this.#parts;
+    const { raft, clock, log, leases, proposer, reads, calls } = this.#parts;
     const leads = role === Role.Leader;
     this.ticker?.hurry();
     if (this.#term !== 0 && (!leads || this.#term !== raft.term)) {
@@ -40,7 +39,6 @@ export class Leadership {
     }
     if (leads && this.#term === 0) {
       this.#term = raft.term;
-      versions.reset();
       leases.leadershipGained(raft.term);
     }
     if (leader === this.#leader) return;

@@ -38,7 +38,7 @@ export class PeerQuestions {
         return settle(null, {
           clusterId: hex(clusterId),
           clusterVersion: clusterVersion.decided,
-          isDowngrading: isDowngrading(this.#parts.backend),
+          isDowngrading: isDowngrading(this.#parts.backend) && !this.#awaitsOlderMember(),
           members: membership.all().map(({ id: own, name, peerUrls, clientUrls, isLearner }) => {
             return { id: hex(own), name, peerUrls, clientUrls, isLearner };
           }),
@@ -59,5 +59,11 @@ export class PeerQuestions {
       default:
         reply({ code: 'ERR_UNKNOWN_REQUEST', message: `unknown request ${kind}` }, null);
     }
+  }
+
+  /** An etcd that joins gives up if it hears of a downgrade. It is let in once the cluster has the target's version. */
+  #awaitsOlderMember(): boolean {
+    const { decided, downgradeTo } = this.#parts.clusterVersion;
+    return decided === downgradeTo && this.#parts.membership.all().some(({ name }) => name === '');
   }
 }

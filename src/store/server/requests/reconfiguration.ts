@@ -58,7 +58,7 @@ interface WireChange {
 export class Reconfiguration implements ClusterHealth {
   readonly memberId: bigint;
   readonly membership: Membership;
-  /** Learners promoted by this member as leader, for metrics. */
+  /** Learners promoted by this member, for metrics. */
   promoted = 0;
   readonly #parts: ReconfigurationParts;
   readonly #ids: RequestIds;
@@ -116,6 +116,30 @@ export class Reconfiguration implements ClusterHealth {
   promote(id: bigint, done: Completion<MemberInfo[]>): void {
     const refused = this.readiness(id);
     if (refused !== null) return done.fail(refused);
+    this.#promote(id, done);
+  }
+
+  /**
+   * Promotes a learner under an etcd leader that does not take the request: etcd 3.5.16 reads no token from a peer, and no
+   * etcd a client's certificate. Only the leader knows the learner's log, so the learner is asked for a hash, the one request
+   * of etcd's peers that shows how far it is.
+   * @param revision of this member, which is current
+   * @param until ms on the monotonic clock
+   */
+  promoteAsFollower(id: bigint, revision: number, until: number, done: Completion<MemberInfo[]>): void {
+    const { hub, env } = this.#parts;
+    const learner = this.membership.get(id);
+    if (learner === undefined) return done.fail(refusal('ERR_MEMBER_NOT_FOUND'));
+    if (!learner.isLearner) return done.fail(refusal('ERR_MEMBER_NOT_LEARNER'));
+    if (learner.name === '') return done.fail(refusal('ERR_LEARNER_NOT_READY'));
+    const question = { revision: Math.ceil(READY_FRACTION * revision) };
+    hub.request(id, 'hash-kv', question, Math.max(1, until - env.clock.now()), (err) => {
+      if (err === null || err.code === 'ERR_COMPACTED') this.#promote(id, done);
+      else done.fail(refusal(err.code === 'ERR_PEER_TIMEOUT' ? 'ERR_TIMEOUT' : 'ERR_LEARNER_NOT_READY'));
+    });
+  }
+
+  #promote(id: bigint, done: Completion<MemberInfo[]>): void {
     this.#configure('promote', ConfChangeType.ADD_NODE, id, new MemberRecord(id, []).json(true), {
       ok: (members) => {
         this.promoted++;

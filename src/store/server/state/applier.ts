@@ -24,7 +24,6 @@ import type { MvccStore, ReadRefusal, WriteRefusal } from '../../mvcc/index.js';
 import type { Entry } from '../../raft/index.js';
 import { EntryType } from '../../raft/index.js';
 import type { Backend } from '../../storage/backend/index.js';
-import { Bucket } from '../../storage/backend/index.js';
 import type { AlarmMember } from '../api.js';
 import { refusal, ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
@@ -34,7 +33,7 @@ import { applyAuth, isAuthKind } from './auth-apply.js';
 import { checkEntry } from './auth-checks.js';
 import { authRefusal } from './auth-errors.js';
 import type { ClusterVersion } from './cluster-version.js';
-import { storeDowngrade } from './downgrade.js';
+import { storeClusterVersion, storeDowngrade } from './cluster-version.js';
 import type { Membership } from './membership.js';
 import type { OwnProposals, PendingProposal } from './own-proposals.js';
 import type { Quota } from './quota.js';
@@ -235,7 +234,7 @@ export class Applier {
       case InternalKind.LEASE_CHECKPOINT:
         return this.#checkpoint(body);
       case InternalKind.DOWNGRADE_INFO_SET:
-        return storeDowngrade(this.#state.backend, DowngradeInfoSetRequest.decode(body));
+        return storeDowngrade(this.#state.backend, this.#state.clusterVersion, DowngradeInfoSetRequest.decode(body));
       // Neither changes the state. Only an etcd writes them, and answers them itself.
       case InternalKind.RANGE:
       case InternalKind.DOWNGRADE_VERSION_TEST:
@@ -255,8 +254,7 @@ export class Applier {
   }
 
   #setClusterVersion(version: string): undefined {
-    this.#state.clusterVersion.decided = version;
-    this.#state.backend.put(Bucket.cluster, CLUSTER_VERSION_KEY, Buffer.from(version));
+    storeClusterVersion(this.#state.backend, this.#state.clusterVersion, version);
     this.#parts.log.info('updated cluster version', { 'cluster-version': version });
   }
 
@@ -304,7 +302,6 @@ export class Applier {
   }
 }
 
-export const CLUSTER_VERSION_KEY: Buffer = Buffer.from('clusterVersion');
 const LATER = Symbol('answered later');
 const UNFINISHED = Symbol('applied in part');
 

@@ -1,81 +1,39 @@
-import type { Logger } from '../../../base/util/log.js';
-import { clusterVersionOf, compareVersions, ETCD_VERSION } from '../../../base/util/versions.js';
-import { ClusterVersionSetRequest, InternalKind } from '../../../base/wire/index.js';
-import type { PeerHub } from '../../peer/index.js';
-import type { Raft } from '../../raft/index.js';
-import type { Completion } from '../api.js';
-import type { Membership } from './membership.js';
+import { compareVersions } from '../../../base/util/versions.js';
+import type { DowngradeInfoSetRequest } from '../../../base/wire/index.js';
+import type { Backend } from '../../storage/backend/index.js';
+import { Bucket } from '../../storage/backend/index.js';
 
-/** The cluster's version as applied here, major.minor.0; null: not decided yet. */
+/** The cluster's version as applied here. Versions are major.minor.0. */
 export interface ClusterVersion {
+  /** null: not decided yet. */
   decided: string | null;
+  /** Target of the downgrade that is enabled; null: none is. */
+  downgradeTo: string | null;
+  /** This process has applied an entry that lowered the version. */
+  wasLowered?: true;
 }
 
-export interface VersionMonitorParts {
-  readonly log: Logger;
-  readonly raft: Raft;
-  readonly hub: PeerHub;
-  readonly membership: Membership;
-  readonly clusterVersion: ClusterVersion;
-  readonly proposer: { propose(kind: number, body: Buffer, done: Completion<unknown>): void };
+/** etcd's rows in the bucket `cluster`: an etcd that gets our snapshot reads them. */
+export const CLUSTER_VERSION_KEY: Buffer = Buffer.from('clusterVersion');
+export const DOWNGRADE_KEY: Buffer = Buffer.from('downgrade');
+
+/** @throws BackendError */
+export function readClusterVersion(backend: Pick<Backend, 'get'>): ClusterVersion {
+  const downgrade = backend.get(Bucket.cluster, DOWNGRADE_KEY)?.toString() ?? '';
+  return {
+    decided: backend.get(Bucket.cluster, CLUSTER_VERSION_KEY)?.toString() ?? null,
+    downgradeTo: /^\{"target-version":"([^"]*)","enabled":true/.exec(downgrade)?.[1] ?? null,
+  };
 }
 
-const CHECK_MS = 4000;
-
-/** First version that shuts out members of etcd 3.5. */
-const CLOSES_MOVE = '3.6';
-
-/**
- * Leader: decides the cluster's version by the versions of its members, and raises it once all are upgraded. A cluster that comes
- * from etcd 3.5 keeps its version until `--cluster-version-max` allows more, so that it can move back.
- */
-export class ClusterVersionMonitor {
-  readonly #parts: VersionMonitorParts;
-  readonly #max: string | null;
-  #next = 0;
-  #hasSaid = false;
-
-  /** @param max the highest version to decide on; null: our own */
-  constructor(parts: VersionMonitorParts, max: string | null) {
-    this.#parts = parts;
-    this.#max = max;
-  }
-
-  /** Makes the next check run at once, after this member became leader. */
-  reset(): void {
-    this.#next = 0;
-  }
-
-  tick(now: number): void {
-    const { raft, clusterVersion, proposer, log } = this.#parts;
-    if (!raft.isLeader || now < this.#next) return;
-    const versions = this.#versions();
-    if (versions === null) return;
-    this.#next = now + CHECK_MS;
-    const ver = clusterVersionOf(versions, this.#max);
-    const { decided } = clusterVersion;
-    if (ver === decided) return;
-    if (decided !== null && this.#max === null && compareVersions(decided, CLOSES_MOVE) < 0) {
-      if (!this.#hasSaid) log.info(KEPT, { 'cluster-version': decided });
-      this.#hasSaid = true;
-      return;
-    }
-    proposer.propose(InternalKind.CLUSTER_VERSION_SET, ClusterVersionSetRequest.encode({ ver }), IGNORE);
-  }
-
-  /** @returns null if a member was never connected: it may run the oldest version */
-  #versions(): string[] | null {
-    const { raft, hub, membership } = this.#parts;
-    const versions: string[] = [];
-    for (const { id } of membership.all()) {
-      const version = id === raft.id ? ETCD_VERSION : hub.versionOf(id);
-      if (version === null) return null;
-      versions.push(version);
-    }
-    return versions;
-  }
+export function storeClusterVersion(backend: Backend, state: ClusterVersion, version: string): void {
+  if (state.decided !== null && compareVersions(version, state.decided) < 0) state.wasLowered = true;
+  state.decided = version;
+  backend.put(Bucket.cluster, CLUSTER_VERSION_KEY, Buffer.from(version));
 }
 
-const KEPT =
-  'the cluster keeps its version, so that members of etcd 3.5 can join; --cluster-version-max=3.6 on all members raises it';
-const IGNORE: Completion<unknown> = { ok: () => {}, fail: () => {} };
+export function storeDowngrade(backend: Backend, state: ClusterVersion, info: DowngradeInfoSetRequest): undefined {
+  state.downgradeTo = info.enabled ? info.ver : null;
+  const row = JSON.stringify({ 'target-version': state.downgradeTo ?? '', enabled: info.enabled });
+  backend.put(Bucket.cluster, DOWNGRADE_KEY, Buffer.from(row));
+}

@@ -2,7 +2,8 @@ import type { AuthStore } from '../../auth/index.js';
 import type { Backend } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
 import type { Alarms } from './alarms.js';
-import { CLUSTER_VERSION_KEY } from './applier.js';
+import type { ClusterVersion } from './cluster-version.js';
+import { readClusterVersion } from './cluster-version.js';
 import { parseConfState } from './conf-changes.js';
 import type { Membership } from './membership.js';
 import { readBucket } from './rows.js';
@@ -13,7 +14,7 @@ export function loadTables(
   membership: Membership,
   alarms: Alarms,
   auth: AuthStore,
-  cb: (err: Error | null, clusterVersion: string | null) => void,
+  cb: (err: Error | null, clusterVersion: ClusterVersion | null) => void,
 ): void {
   readBucket(backend, Bucket.members, (membersError, members) => {
     if (membersError !== null) return cb(membersError, null);
@@ -32,14 +33,14 @@ export function loadTables(
         );
         loadAuth(backend, auth, (authError) => {
           if (authError !== null) return cb(authError, null);
-          let version: Buffer | undefined;
+          let version: ClusterVersion;
           try {
-            version = backend.get(Bucket.cluster, CLUSTER_VERSION_KEY);
+            version = readClusterVersion(backend);
           } catch (err) {
             // get() throws on damage, where the reads of the buckets return it.
             return cb(err as Error, null);
           }
-          cb(null, version === undefined ? null : version.toString());
+          cb(null, version);
         });
       });
     });

@@ -1,5 +1,5 @@
 import type { Env, KvRow } from '../../../../base/util/env.js';
-import { compareVersions } from '../../../../base/util/versions.js';
+import { MIN_CLUSTER_VERSION } from '../../../../base/util/versions.js';
 import type { PeerHub } from '../../../peer/index.js';
 import type { Message } from '../../../raft/index.js';
 import type { BackendPin } from '../../../storage/backend/index.js';
@@ -8,7 +8,7 @@ import { BboltExport } from '../../../storage/bbolt/index.js';
 import { parseConfState } from '../../state/conf-changes.js';
 import { MemberRecord } from '../../state/member-record.js';
 import { readBucket } from '../../state/rows.js';
-import { STORAGE_VERSION_ROW } from './storage-version.js';
+import { fileVersions } from './storage-version.js';
 import { v2StoreJson } from './v2-store.js';
 
 /** Sends a pinned state to an etcd member as its database file, and closes the pin. */
@@ -26,9 +26,10 @@ export function sendDatabase(
   read(Bucket.members, (members) =>
     read(Bucket.membersRemoved, (removed) =>
       read(Bucket.cluster, (cluster) => {
-        const version = cluster.find(([key]) => key.toString() === 'clusterVersion')?.[1].toString() ?? null;
-        const isNew = version !== null && compareVersions(version, '3.6') >= 0;
-        const file = new BboltExport(pin, env.timers, isNew ? [STORAGE_VERSION_ROW] : []);
+        const { cluster: version, edits } = fileVersions(cluster);
+        // The receiver may be of any version while none is decided, and every etcd reads the schema of 3.5.
+        const isDecided = version !== null && version !== MIN_CLUSTER_VERSION;
+        const file = new BboltExport(pin, env.timers, isDecided ? edits : []);
         file.measure((err) => {
           if (err !== null) return cb(err);
           const confState = parseConfState(pin.confState);

@@ -1,6 +1,7 @@
 import type { Logger } from '../../../../base/util/log.js';
 import { readLeases } from '../../../lease/index.js';
 import type { Ready } from '../../../raft/index.js';
+import type { ClusterVersion } from '../../state/cluster-version.js';
 import { loadTables } from '../../state/tables.js';
 import type { MemberParts } from '../parts.js';
 import type { SnapshotTransfer } from './snapshot-transfer.js';
@@ -46,14 +47,14 @@ export class SnapshotInstaller {
 
   #reload(cb: (err: Error | null) => void): void {
     const { env, backend, mvcc, lessor, membership, alarms, auth, clusterVersion } = this.#parts;
-    const loaded = (tablesError: Error | null, version: string | null): void => {
+    const loaded = (tablesError: Error | null, version: ClusterVersion | null): void => {
       if (tablesError !== null) return cb(tablesError);
       mvcc.restore(backend, (restoreError) => {
         if (restoreError !== null) return cb(restoreError);
         readLeases(backend, (leasesError, rows) => {
           if (leasesError !== null) return cb(leasesError);
           lessor.reset(backend, rows, mvcc.attachments(), env.clock.now());
-          clusterVersion.decided = version;
+          Object.assign(clusterVersion, version);
           cb(null);
         });
       });

@@ -1,0 +1,52 @@
+import { compareVersions, minorPlus } from '../../../base/util/versions.js';
+import type { Completion } from '../api.js';
+import { refusal } from '../errors.js';
+import type { ClusterVersion } from '../state/cluster-version.js';
+import { DowngradeAction, downgradeRefusal } from '../state/downgrade.js';
+import type { Reads } from './reads.js';
+
+export interface DowngradeParts {
+  readonly clusterVersion: ClusterVersion;
+  readonly reads: Reads;
+  /** maintenance/version-monitor.ts */
+  readonly versions: {
+    highest(): string | null;
+    setVersion(version: string, done: Completion<unknown>): void;
+    setDowngrade(target: string | null, done: Completion<unknown>): void;
+  };
+}
+
+/**
+ * Answers Maintenance.Downgrade with the cluster's version before it, as major.minor. Unlike etcd it answers when the version
+ * has changed, so that a snapshot taken next has the new one. If this member ends in between, the leader lowers it.
+ */
+export function downgrade(
+  parts: DowngradeParts,
+  { action, version }: { readonly action: number; readonly version: string },
+  done: Completion<string>,
+): void {
+  const { clusterVersion, versions, reads } = parts;
+  if (!(Object.values(DowngradeAction) as number[]).includes(action)) return done.fail(refusal('ERR_UNKNOWN_METHOD'));
+  const then = (ok: () => void): Completion<unknown> => ({ ok, fail: (err) => done.fail(err) });
+  reads.whenCurrent(done, () => {
+    const { decided, downgradeTo } = clusterVersion;
+    const answer = (): void => done.ok(minorPlus(decided ?? '', 0).slice(0, -2));
+    if (action === DowngradeAction.CANCEL) {
+      if (downgradeTo === null) return answer();
+      const before = minorPlus(downgradeTo, 1);
+      const raise = (): void => {
+        const highest = versions.highest();
+        const mayRise = before !== '' && highest !== null && compareVersions(highest, before) >= 0;
+        if (mayRise && clusterVersion.decided === downgradeTo) versions.setVersion(before, then(answer));
+        else answer();
+      };
+      return versions.setDowngrade(null, then(raise));
+    }
+    const refused = downgradeRefusal(version, decided) ?? (downgradeTo === null ? null : 'ERR_DOWNGRADE_IN_PROCESS');
+    if (refused !== null) return done.fail(refusal(refused));
+    if (action === DowngradeAction.VALIDATE) return answer();
+    const target = minorPlus(version, 0);
+    const lower = (): void => versions.setVersion(target, then(answer));
+    versions.setDowngrade(target, then(lower));
+  });
+}
