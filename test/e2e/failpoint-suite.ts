@@ -27,6 +27,12 @@ const compact = async (cluster: Cluster, target: string): Promise<void> => {
   void cluster.client(target).call('KV/Compact', 'CompactionRequest', 'CompactionResponse', { revision }, PATIENCE_MS);
 };
 
+const defragment = (cluster: Cluster, target: string): void => {
+  void cluster
+    .client(target)
+    .call('Maintenance/Defragment', 'DefragmentRequest', 'DefragmentResponse', {}, PATIENCE_MS);
+};
+
 const watch = (cluster: Cluster, target: string): void => {
   const options = { key: '\0', rangeEnd: '\0', startRevision: 0 };
   cluster.client(target).watch(options, { batch: () => {}, end: () => {} });
@@ -66,6 +72,8 @@ export const PLACES: Record<string, Place> = {
   compactAfterCommitBatch: { at: 'follower', by: compact },
   compactBeforeSetFinishedCompact: { at: 'leader', by: compact },
   compactAfterSetFinishedCompact: { at: 'follower', by: compact },
+  defragBeforeCopy: { at: 'leader', by: defragment },
+  defragBeforeRename: { at: 'follower', by: defragment },
   beforeSendWatchResponse: { at: 'follower', by: watch },
   beforeLookupWhenLeaseTimeToLive: { at: 'leader', by: lease(remaining, false) },
   beforeLookupWhenForwardLeaseTimeToLive: { at: 'leader', by: lease(remaining, true) },

@@ -32,6 +32,8 @@ message AuthenticateRequest { string name = 1; string password = 2; }
 message AuthenticateResponse { Hdr header = 1; string token = 2; }
 message CompactionRequest { int64 revision = 1; bool physical = 2; }
 message CompactionResponse { Hdr header = 1; }
+message DefragmentRequest { }
+message DefragmentResponse { Hdr header = 1; }
 message WatchRequest { oneof request_union {
   WatchCreateRequest create_request = 1; WatchCancelRequest cancel_request = 2; WatchProgressRequest progress_request = 3; } }
 message WatchCreateRequest { bytes key = 1; bytes range_end = 2; int64 start_revision = 3; bool progress_notify = 4;

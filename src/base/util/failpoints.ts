@@ -20,6 +20,8 @@ export const FAILPOINTS = [
   'compactBeforeCommitBatch',
   'compactBeforeCommitScheduledCompact',
   'compactBeforeSetFinishedCompact',
+  'defragBeforeCopy',
+  'defragBeforeRename',
   'raftAfterApplySnap',
   'raftAfterSave',
   'raftAfterSaveSnap',

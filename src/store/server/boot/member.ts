@@ -364,7 +364,9 @@ export class Member implements MemberApi, MemberEvents {
   defragment(done: Completion<void>): void {
     const { backend } = this.inside;
     const now = (): void => {
+      failpoint('defragBeforeCopy');
       backend.defragment();
+      failpoint('defragBeforeRename');
       this.#services.log.info('finished defragmenting', { 'current-db-size-bytes': backend.size });
       done.ok();
     };
