@@ -1,0 +1,126 @@
+/** `npm run test:etcd`: etcd's own end-to-end and robustness tests on `keel server`, see docs/internals/process-suites.md. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from '../support/binaries.js';
+import type { Outcome } from './etcd/outcomes.js';
+import { readOutcomes } from './etcd/outcomes.js';
+import { buildSuite, RELEASE, SUITES } from './etcd/programs.js';
+import { suiteArgs } from './suite-args.js';
+
+const CACHE = join(homedir(), '.cache', 'keel', 'etcd-tests');
+
+const USAGE = `usage: npm run test:etcd -- [options]
+
+Runs the tests of etcd ${RELEASE} on Keel. Needs Linux, Go, and \`npm run tools -- etcd-3.7\`.
+
+  --only SUITE        ${SUITES.join(' or ')}
+  --run PATTERN       only tests with such names, as for go test: 'TestKV', 'Regression/Issue13766'
+  --keelctl           the client of the common tests is keelctl, not etcd's etcdctl
+  --etcd              the server is the real etcd, to compare. It has no failpoints, so most robustness tests are skipped
+  --programs FOLDER   where the tests are built. Default: ${CACHE}
+  --dir FOLDER        where logs and the reports of failures go. Default: a new temporary folder
+`;
+
+/**
+ * Runs a command with loopback alone, as the tests use fixed ports and add members at made-up addresses. Members that a test
+ * leaves behind end with the namespace.
+ */
+const UNSHARE = ['--map-root-user', '--net', '--pid', '--kill-child', 'sh', '-c', 'ip link set lo up && "$@"', 'sh'];
+
+const say = (line: string): void => void process.stdout.write(`${line}\n`);
+
+function writeScript(file: string, command: readonly string[]): void {
+  const words = command.map((word) => `'${word.replaceAll("'", `'\\''`)}'`);
+  writeFileSync(file, `#!/bin/sh\nexec ${words.join(' ')} "$@"\n`, { mode: 0o755 });
+}
+
+/** Runs one top-level test in a process of its own, so that a panic ends no other. */
+function runTest(program: string, test: string, subtests: readonly string[], dir: string): Outcome[] {
+  const log = join(dir, `${test}.log`);
+  const output = openSync(log, 'w');
+  const pattern = [`^${test}$`, ...subtests].join('/');
+  const args = ['-test.v', '-test.timeout=1h', `-test.run=${pattern}`, `-bin-dir=${join(dir, 'bin')}`];
+  const { status } = spawnSync('unshare', [...UNSHARE, program, ...args], {
+    cwd: dirname(program),
+    env: { PATH: process.env.PATH, TMPDIR: process.env.TMPDIR, RESULTS_DIR: dir, EXPECT_DEBUG: 'true' },
+    stdio: ['ignore', output, output],
+  });
+  closeSync(output);
+  const outcomes = readOutcomes(readFileSync(log, 'utf8'));
+  if (status !== 0 && count(outcomes, 'failed') === 0)
+    outcomes.push({ name: test, result: 'failed', reason: undefined });
+  return outcomes;
+}
+
+const count = (outcomes: readonly Outcome[], result: Outcome['result']): number =>
+  outcomes.filter((outcome) => outcome.result === result).length;
+
+const isUnexpected = (outcome: Outcome): boolean => outcome.result !== 'passed' && outcome.reason === undefined;
+
+const row = (name: string, cells: readonly (string | number)[]): string =>
+  name.padEnd(48) + cells.map((cell) => `${cell}`.padStart(9)).join('');
+
+const COLUMNS = ['passed', 'failed', 'skipped'] as const;
+const counts = (outcomes: readonly Outcome[]): number[] => COLUMNS.map((result) => count(outcomes, result));
+
+function main(): boolean {
+  const args = suiteArgs(USAGE, {
+    only: { type: 'string' },
+    run: { type: 'string', default: '' },
+    keelctl: { type: 'boolean', default: false },
+    etcd: { type: 'boolean', default: false },
+    programs: { type: 'string', default: CACHE },
+    dir: { type: 'string' },
+  });
+  const suites = SUITES.filter((suite) => suite === (args.only ?? suite));
+  if (suites.length === 0) throw new Error(`--only ${args.only}: the suites are ${SUITES.join(' and ')}`);
+  const etcd = findProgram('etcd-3.7');
+  if (etcd === undefined) throw new Error(missingProgram('etcd-3.7'));
+  if (onPath('go') === undefined) throw new Error('the tests are built with Go: put go on PATH');
+  if (spawnSync('unshare', [...UNSHARE, 'true']).status !== 0) {
+    throw new Error('the tests need a network namespace (Linux, `unshare --map-root-user --net` and `ip`)');
+  }
+
+  const dir = resolve(args.dir ?? mkdtempSync(join(tmpdir(), 'keel-etcd-tests-')));
+  mkdirSync(join(dir, 'bin'), { recursive: true });
+  const keelctl = [process.execPath, join(dirname(KEEL_PROGRAM), 'keelctl.js')];
+  writeScript(join(dir, 'bin', 'etcd'), args.etcd ? [etcd] : [process.execPath, KEEL_PROGRAM, 'server']);
+  writeScript(join(dir, 'bin', 'etcdctl'), args.keelctl ? keelctl : [join(dirname(etcd), 'etcdctl')]);
+  say(`${args.etcd ? 'etcd' : 'keel server'} with ${args.keelctl ? 'keelctl' : "etcd's etcdctl"}; logs are in ${dir}`);
+
+  const [pattern, ...subtests] = args.run.split('/');
+  const all: Outcome[] = [];
+  for (const suite of suites) {
+    const program = buildSuite(resolve(args.programs), suite);
+    const listed = execFileSync(program, [`-test.list=${pattern || '.'}`], { encoding: 'utf8' });
+    const tests = listed.match(/^Test\w+$/gm);
+    if (tests === null) continue;
+    const first = all.length;
+    say(`\n${row(suite, [...COLUMNS, 'seconds'])}`);
+    for (const test of tests) {
+      const began = Date.now();
+      const outcomes = runTest(program, test, subtests, dir);
+      say(row(test, [...counts(outcomes), Math.round((Date.now() - began) / 1000)]));
+      for (const { name, result } of outcomes.filter(isUnexpected)) say(`  UNEXPECTED: ${name} ${result}`);
+      all.push(...outcomes);
+    }
+    say(row('total', counts(all.slice(first))));
+  }
+  if (all.length === 0) throw new Error(`--run ${args.run}: no test has such a name`);
+
+  say('');
+  const reasons = all.flatMap(({ result, reason }) => (reason ? `${result}: ${reason}` : []));
+  for (const reason of new Set(reasons)) say(`${reasons.filter((other) => other === reason).length} ${reason}`);
+  const unexpected = all.filter(isUnexpected).length;
+  say(`${unexpected} unexpected`);
+  return unexpected === 0;
+}
+
+try {
+  process.exitCode = main() ? 0 : 1;
+} catch (error) {
+  process.stderr.write(`test:etcd: ${(error as Error).message}\n`);
+  process.exitCode = 2;
+}

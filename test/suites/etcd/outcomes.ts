@@ -1,0 +1,53 @@
+/** Reads the output of a Go test program, and knows which of etcd's tests cannot pass on Keel. */
+
+export interface Outcome {
+  readonly name: string;
+  readonly result: 'passed' | 'failed' | 'skipped';
+  /** Set if the test is known not to pass, and its output shows the known cause. */
+  readonly reason: string | undefined;
+}
+
+/** Tests that do not pass: the result, the name, a text of the output, and the reason. The manual repeats the reasons. */
+const KNOWN: readonly (readonly [Outcome['result'], RegExp, string, string])[] = [
+  [
+    'failed',
+    /^TestAuthority\//,
+    'AssertAuthority',
+    "waits for a debug line of Go's HTTP/2 library in the member's log",
+  ],
+  [
+    'failed',
+    /^TestVerifyHashKVAfterCompactAndDefrag\//,
+    'hashkv_test.go:188',
+    'Keel keeps no hash from before a compaction',
+  ],
+  ['skipped', /^Test(Downgrade|MoveLeader|Snapshot)With\w+Auth$/, '', 'empty in etcd'],
+  ['skipped', /^TestVerifyHashKV/, 'single-member cluster', 'etcd compares no hashes of a single member'],
+  ['skipped', /^TestKVGetStream\//, 'options not supported', "etcd's RangeStream neither sorts nor filters"],
+  ['skipped', /Failpoint\/\w+WritebackBuf/, 'not available', 'Keel has no write-back buffer'],
+  ['skipped', /Failpoint\/MemberDowngrade/, 'not available', "needs a member's folder that an older etcd can open"],
+];
+
+const RESULTS: Record<string, Outcome['result']> = { PASS: 'passed', FAIL: 'failed', SKIP: 'skipped' };
+
+/**
+ * Lists the tests in the output of `-test.v`. A test that began and has no result has failed. A test with subtests is listed
+ * only if none of them accounts for its failure.
+ */
+export function readOutcomes(log: string): Outcome[] {
+  const tests = new Map<string, { result: Outcome['result']; output: string }>();
+  for (const part of log.split(/^(?==== | *--- )/m)) {
+    const [, word, name] = /^ *(?:===|---) (RUN|NAME|PASS|FAIL|SKIP):? +(\S+)/.exec(part) ?? [];
+    if (name === undefined) continue;
+    const { result, output } = tests.get(name) ?? { result: 'failed', output: '' };
+    tests.set(name, { result: RESULTS[word!] ?? result, output: output + part });
+  }
+  return [...tests].flatMap(([name, { result, output }]) => {
+    const below = [...tests].filter(([other]) => other.startsWith(`${name}/`)).map(([, test]) => test.result);
+    if (below.length > 0 && (result !== 'failed' || below.includes('failed'))) return [];
+    const known = KNOWN.find(
+      ([expected, names, text]) => expected === result && names.test(name) && output.includes(text),
+    );
+    return { name, result, reason: known?.[3] };
+  });
+}
