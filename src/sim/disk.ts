@@ -1,5 +1,5 @@
 import { assert } from '../base/util/assert.js';
-import type { Disk, DiskFile, IoCallback, IoError } from '../base/util/env.js';
+import type { BulkFile, Disk, DiskFile, IoCallback, IoError } from '../base/util/env.js';
 import type { Rng } from '../base/util/rng.js';
 import type { CrashMode, SetFault, SimDiskOptions } from './disk-faults.js';
 import { diskDefaults } from './disk-faults.js';
@@ -225,6 +225,33 @@ export class SimDisk implements Disk, FileDisk {
       SimDir.change({ removes: [], adds: [{ dir, name, node }] });
     }
     return new SimFile(this, this.#queue, node, path);
+  }
+
+  openBulk(path: string): BulkFile {
+    const queue = this.#queue;
+    const later = (fn: () => void): void =>
+      this.#schedule(this.#rng.between(...this.#options.startUs), () => queue === this.#queue && fn());
+    return {
+      append: (offset, chunks, cb) =>
+        later(() => {
+          const file = this.open(path, { create: offset === 0 });
+          file.write(offset, chunks);
+          if (offset === 0) file.syncDir();
+          file.sync(cb);
+          file.close();
+        }),
+      read: (offset, length, cb) =>
+        later(() => {
+          let bytes: Buffer;
+          try {
+            bytes = this.read(path, offset, length);
+          } catch (err) {
+            return cb(err as Error, Buffer.alloc(0));
+          }
+          cb(null, bytes);
+        }),
+      close: () => {},
+    };
   }
 
   free(_dir: string): number {

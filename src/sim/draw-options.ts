@@ -165,5 +165,7 @@ function drawTuning(rng: Rng): MemberTuning {
     checkpointRows: rng.pick([1, 20, 200]),
     checkpointIntervalMs: rng.pick([50, 500, 5000]),
     txnSliceKeys: rng.pick([1, 3, 2000]),
+    largeRowBytes: rng.pick([1, 40, 200, 4 << 10]),
+    valueFileBytes: rng.pick([300, 3000, 64 << 20]),
   };
 }

@@ -117,6 +117,7 @@ async function start(auth?: typeof ROOT): Promise<void> {
 async function live(c: KeelClient): Promise<void> {
   for (let i = 0; i < 120; i++) await c.put(`key/${i % 40}`, `value ${i}`);
   await c.put(Buffer.from([0xff, 0x00, 0x80]), Buffer.alloc(3000, 7));
+  await c.put('large', Buffer.alloc(20_000, 8));
   await c.delete('key/7');
   await c.kv.compact(100, { physical: true });
   const { id } = await c.lease.grant(1_000_000, { id: 77n });

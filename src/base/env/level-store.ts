@@ -16,11 +16,11 @@ import type {
 import type { Logger } from '../util/log.js';
 import { nullLogger } from '../util/log.js';
 import { usesTrick } from '../util/tricks.js';
-import { fileNames } from './file-names.js';
 import { GatheredReads } from './gathered-reads.js';
 import { holdMaps } from './level-maps.js';
 import { verifyTables } from './level-tables.js';
 import { middleKey } from './middle-key.js';
+import { OpenFolder, syncFolderLater } from './open-folder.js';
 
 /** Sizes in bytes. The defaults suit a member with some millions of keys. */
 export interface LevelOptions {
@@ -94,12 +94,12 @@ export class LevelStores implements KvStores {
       blockSize: o.blockSize,
     });
     await db.open();
-    let folder: Folder | undefined;
+    let folder: OpenFolder | undefined;
     try {
-      folder = new Folder(dir);
+      folder = new OpenFolder(dir);
       // Makes the name of a new store durable in its parent folder. Synced batches do so for the names in `dir`.
-      if (create) await syncOnce(dirname(dir));
-      await syncOnce(dir);
+      if (create) await syncFolderLater(dirname(dir));
+      await syncFolderLater(dir);
       return new LevelStore(db, folder, releaseMaps, o);
     } catch (err) {
       folder?.close();
@@ -111,7 +111,7 @@ export class LevelStores implements KvStores {
 
 class LevelStore implements KvStore {
   readonly #db: Level;
-  readonly #folder: Folder;
+  readonly #folder: OpenFolder;
   readonly #releaseMaps: () => Promise<void>;
   readonly #options: LevelOptions;
   readonly #key = Object.freeze({ keyEncoding: 'buffer', valueEncoding: 'buffer' } as const);
@@ -122,7 +122,7 @@ class LevelStore implements KvStore {
   #children = 0;
   #closeNow: (() => void) | null = null;
 
-  constructor(db: Level, folder: Folder, releaseMaps: () => Promise<void>, options: LevelOptions) {
+  constructor(db: Level, folder: OpenFolder, releaseMaps: () => Promise<void>, options: LevelOptions) {
     this.#db = db;
     this.#reads = new GatheredReads((keys) => db.getMany(keys, this.#key));
     this.#folder = folder;
@@ -283,30 +283,6 @@ class LevelStore implements KvStore {
 /** Calls `fn` outside the promise, so that an error thrown by it is uncaught, not a rejection. */
 function later(fn: () => void): void {
   process.nextTick(fn);
-}
-
-/** A folder that is kept open, so that its syncs need no new descriptor. */
-class Folder {
-  readonly #fd: number;
-
-  constructor(dir: string) {
-    this.#fd = fileNames(fs).openFolder(dir);
-  }
-
-  sync(cb: IoCallback): void {
-    if (this.#fd < 0) later(() => cb(null));
-    else fs.fsync(this.#fd, cb);
-  }
-
-  close(): void {
-    if (this.#fd >= 0) fs.closeSync(this.#fd);
-  }
-}
-
-function syncOnce(dir: string): Promise<void> {
-  const folder = new Folder(dir);
-  const synced = new Promise<void>((resolve, reject) => folder.sync((err) => (err === null ? resolve() : reject(err))));
-  return synced.finally(() => folder.close());
 }
 
 /** Codes by the text of glibc or of an English Windows, as LevelDB reports a system error without its code. */

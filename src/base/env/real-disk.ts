@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import type { Disk, DiskFile, IoCallback } from '../util/env.js';
+import type { BulkFile, Disk, DiskFile, IoCallback } from '../util/env.js';
+import { RealBulkFile } from './bulk-file.js';
 import { DiskQueue } from './disk-queue.js';
 import { fileNames } from './file-names.js';
 import type { InlinePolicy } from './inline-policy.js';
@@ -101,6 +102,10 @@ export class RealDisk implements Disk {
   open(path: string, options: { create: boolean }): DiskFile {
     const flags = fs.constants.O_RDWR | (options.create ? fs.constants.O_CREAT : 0);
     return new RealFile(this.#queue, fs.openSync(path, flags, 0o600), path, this.#lossy);
+  }
+
+  openBulk(path: string): BulkFile {
+    return new RealBulkFile(path);
   }
 
   free(dir: string): number {

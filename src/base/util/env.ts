@@ -71,6 +71,8 @@ export interface Disk {
   fsyncDir(dir: string): void;
   /** Opens for reading and writing. New files get mode 0600. */
   open(path: string, options: { create: boolean }): DiskFile;
+  /** Names a file that is opened, or created, by its first call. */
+  openBulk(path: string): BulkFile;
   /** Free bytes on the file system of `dir`. */
   free(dir: string): number;
   /** Says that clients depend on this thread even if the disk hangs: for a while it syncs nothing by itself. */
@@ -114,6 +116,19 @@ export interface DiskFile {
   syncSync(): void;
 }
 
+/** A file that one process writes front to back, and any reads. Its calls do not wait for those of DiskFiles. */
+export interface BulkFile {
+  /**
+   * Writes and syncs; offset 0 creates the file, and makes its name durable. One call at a time, and none after a failure.
+   * Do not change the buffers before the callback.
+   */
+  append(offset: number, chunks: readonly Buffer[], cb: IoCallback): void;
+  /** Reads at most `length` bytes; fewer at the end of the file. */
+  read(offset: number, length: number, cb: (err: Error | null, bytes: Buffer) => void): void;
+  /** No call may be pending. */
+  close(): void;
+}
+
 /** A small record of how far another file has been synced. A failed write fails `file` only. */
 export interface SyncNote {
   readonly file: DiskFile;
@@ -154,9 +169,10 @@ export interface KvStore {
 }
 
 export interface KvBatch {
-  /** Copies key and value. */
-  put(key: Buffer, value: Buffer): void;
-  del(key: Buffer): void;
+  /** Copies key and value. @param isKept the value will not change, so that it need not be copied */
+  put(key: Buffer, value: Buffer, isKept?: boolean): void;
+  /** @param valueBytes size of the row that is deleted, if known, as a hint */
+  del(key: Buffer, valueBytes?: number): void;
   /**
    * Writes the batch atomically; may be called once. It becomes visible to reads before the callback. With `sync` this
    * batch is durable at the callback, but not necessarily earlier batches without `sync`: LevelDB changes its log file

@@ -36,7 +36,7 @@ export const syncError: FaultSpec = {
   durations: [0, 10, 300, 1500, 4000],
   act(scene, { n, forMs }, [node]) {
     if (n % 4 === 0) node.stores.failNext('sync', 'EIO');
-    else node.disk.inject({ kind: 'sync-error', path: inLog });
+    else node.disk.inject({ kind: 'sync-error', path: n % 4 === 1 ? (path) => path.endsWith('.val') : inLog });
     scene.restart(node, forMs + 1000);
   },
 };

@@ -9,7 +9,10 @@ export function rotAtRest(node: SimNode, rng: Rng): string {
   if (rng.chance(1, 2)) {
     const dirs = node.disk.list(`${root}/member/keel`).filter((name) => name.startsWith('db-'));
     if (dirs.length > 0) {
-      const key = node.stores.rot(`${root}/member/keel/${rng.pick(dirs)}`);
+      const store = `${root}/member/keel/${rng.pick(dirs)}`;
+      const values = node.disk.list(store).filter((name) => name.endsWith('.val'));
+      if (values.length > 0 && rng.chance(1, 2)) return rotValues(node, `${store}/${rng.pick(values)}`, rng);
+      const key = node.stores.rot(store);
       return `rot in the store of ${node.name}, row ${key?.toString('hex')}`;
     }
   }
@@ -18,6 +21,18 @@ export function rotAtRest(node: SimNode, rng: Rng): string {
   if (files.length === 0) return `no log of ${node.name} to damage`;
   const path = `${dir}/${rng.pick(files)}`;
   const offset = rng.below(written(node, path));
+  if (rng.chance(1, 4)) node.disk.zeroSector(path, Math.floor(offset / 512) * 512);
+  else node.disk.flipBit(path, offset, rng.below(8));
+  return `rot in ${path} at ${offset}`;
+}
+
+function rotValues(node: SimNode, path: string, rng: Rng): string {
+  const size = node.disk.size(path);
+  if (size === 0 || rng.chance(1, 5)) {
+    node.disk.unlink(path);
+    return `${path} is lost`;
+  }
+  const offset = rng.below(size);
   if (rng.chance(1, 4)) node.disk.zeroSector(path, Math.floor(offset / 512) * 512);
   else node.disk.flipBit(path, offset, rng.below(8));
   return `rot in ${path} at ${offset}`;

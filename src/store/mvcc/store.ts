@@ -46,6 +46,8 @@ type Applied = DeleteRangeResult | TxnResult | WriteRefusal;
 type Attachments = ReadonlyMap<string, bigint>;
 type HashCallback = (err: BackendError | null, result: HashKvResult | ReadRefusal | null) => void;
 
+/** Bytes that take a restart as long to read as one more row. */
+const BYTES_AS_A_ROW = 4096;
 const LISTENING: Caller = {};
 
 /** Keys put and deleted, bytes put, ranges outside of transactions, and transactions. */
@@ -80,6 +82,8 @@ export class MvccStore {
   #newRows: number;
   /** Rows written since the last walk began. */
   #rowsSinceWalk = 0;
+  /** Bytes of puts that these two have counted. */
+  #countedBytes = 0;
   /** Transaction that takes several turns, and its budget in this turn. */
   #open: Slices<Applied> | null = null;
   readonly #turn: Turn = { keys: 0 };
@@ -212,7 +216,7 @@ export class MvccStore {
     });
   }
 
-  /** Rows that a restart would have to read now in addition to the last checkpoint. */
+  /** Rows that a restart would have to read now in addition to the last checkpoint. A large one counts as several. */
   get newRows(): number {
     return this.#newRows;
   }
@@ -499,8 +503,10 @@ export class MvccStore {
 
   #commit(): void {
     const count = this.#txn.commit();
-    this.#newRows += count;
-    this.#rowsSinceWalk += count;
+    const rows = count + (this.#txn.putBytes - this.#countedBytes) / BYTES_AS_A_ROW;
+    this.#countedBytes = this.#txn.putBytes;
+    this.#newRows += rows;
+    this.#rowsSinceWalk += rows;
     if (count > 0) this.watch.notify(this.#txn.recordsChanges ? this.#txn.changes : null);
   }
 

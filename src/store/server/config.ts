@@ -80,6 +80,9 @@ export interface MemberTuning {
   /** Age and size at which unflushed rows of the backend are written. */
   readonly flushIntervalMs: number;
   readonly flushBytes: number;
+  /** Bytes from which a row goes to a value file, and from which the next such file is begun. */
+  readonly largeRowBytes: number;
+  readonly valueFileBytes: number;
   readonly maxAppendBytes: number;
   readonly maxInflightMessages: number;
   /** Bytes queued for a peer above which raft messages are dropped; raft sends them again. */
@@ -115,6 +118,8 @@ export const defaultTuning: MemberTuning = {
   walSegmentBytes: 64_000_000,
   flushIntervalMs: 100,
   flushBytes: 4 << 20,
+  largeRowBytes: 4 << 10,
+  valueFileBytes: 64 << 20,
   maxAppendBytes: 1 << 20,
   maxInflightMessages: 512,
   peerPendingBytesMax: 128 << 20,

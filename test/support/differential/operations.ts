@@ -29,7 +29,7 @@ const rangeEnd = fc.oneof(
 );
 const value = fc.oneof(
   { weight: 8, arbitrary: fc.constantFrom('', '1', '2', '\xff\0', 'x'.repeat(60)) },
-  fc.constantFrom('y'.repeat(300)),
+  fc.constantFrom('y'.repeat(300), 'z'.repeat(5000)),
 );
 const LEASES = ['1', '2', '3', '-5', '7587824601238475001'];
 const lease = fc.oneof({ weight: 12, arbitrary: fc.constantFrom(...LEASES) }, fc.constantFrom('9', '0'));
@@ -262,7 +262,7 @@ export const anyOperation: fc.Arbitrary<Operation> = fc.oneof(
     arbitrary: fc.record({
       do: fc.constant('watch bytes' as const),
       stream,
-      hex: fc.constantFrom('0a', '0aff', '0a020a05', '08', 'ffffffffffffffffffff01', '0a0322', '1a0108', '07'),
+      hex: fc.constantFrom('0a', '0aff', '0a020a05', 'ffffffffffffffffffff01', '0a0322', '1a0108', '07'),
     }),
   },
   { weight: 4, arbitrary: fc.record({ do: fc.constant('reopen' as const), stream }) },

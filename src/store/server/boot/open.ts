@@ -65,7 +65,8 @@ export function openMember(env: Env, config: MemberConfig, cb: OpenCallback): vo
 
 function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, attempt: Attempt, cb: OpenCallback): void {
   const { tuning } = config;
-  const options = { flushMs: tuning.flushIntervalMs, flushBytes: tuning.flushBytes };
+  const { flushIntervalMs: flushMs, flushBytes, largeRowBytes, valueFileBytes } = tuning;
+  const options = { flushMs, flushBytes, largeRowBytes, valueFileBytes };
   openBackend(env, `${config.dataDir}/member/keel`, options, (err, backend) => {
     if (err !== null || backend === null) return cb(err, null);
     const fail = (error: Error): void => backend.close(() => cb(error, null));

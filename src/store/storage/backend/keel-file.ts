@@ -8,9 +8,11 @@ import { BackendError } from './errors.js';
  * CRC-32C follows, since one flipped bit could turn the names into another store's or member's. The file is always
  * replaced as a whole (written beside, fsynced, renamed, folder fsynced): that is how a snapshot is swapped in.
  *
- *   {"keel":1,"store":"db-3","member":"8e9e05c52164694d","cluster":"cdf818194e3a8c32"} 5d41402a
+ *   {"keel":2,"store":"db-3","member":"8e9e05c52164694d","cluster":"cdf818194e3a8c32"} 5d41402a
  */
 export interface KeelFile {
+  /** As read; a file is always written with KEEL_FORMAT. */
+  readonly format?: number;
   readonly store: string;
   /** Undefined until the member has its ids. */
   readonly owner: Owner | undefined;
@@ -21,7 +23,8 @@ export interface Owner {
   readonly clusterId: bigint;
 }
 
-export const KEEL_FORMAT = 1;
+/** Format 2 has value files. A folder of format 1 is one of format 2 without any. */
+export const KEEL_FORMAT = 2;
 /** JSON, a space and the checksum. */
 const LINE = /^(\{.*\}) ([0-9a-f]{8})\n$/;
 const NAME = 'KEEL';
@@ -51,16 +54,21 @@ export function readKeelFile(disk: Disk, dir: string): KeelFile | undefined {
         'cluster from it with this one (keelutl snapshot restore)',
     );
   }
-  if (json?.keel !== KEEL_FORMAT || typeof json.store !== 'string' || !/^db-\d+$/.test(json.store)) {
+  if (
+    (json?.keel !== 1 && json?.keel !== KEEL_FORMAT) ||
+    typeof json.store !== 'string' ||
+    !/^db-\d+$/.test(json.store)
+  ) {
     throw new BackendError('ERR_CORRUPT', `backend: ${path} is damaged: ${JSON.stringify(text.slice(0, 80))}`);
   }
-  if (json.member === undefined && json.cluster === undefined) return { store: json.store, owner: undefined };
+  const format = json.keel;
+  if (json.member === undefined && json.cluster === undefined) return { format, store: json.store, owner: undefined };
   const memberId = typeof json.member === 'string' ? parseHex(json.member) : undefined;
   const clusterId = typeof json.cluster === 'string' ? parseHex(json.cluster) : undefined;
   if (memberId === undefined || clusterId === undefined) {
     throw new BackendError('ERR_CORRUPT', `backend: ${path} is damaged: ${JSON.stringify(text.slice(0, 80))}`);
   }
-  return { store: json.store, owner: { memberId, clusterId } };
+  return { format, store: json.store, owner: { memberId, clusterId } };
 }
 
 function checksum(json: string): string {

@@ -36,7 +36,7 @@ export class Layer {
 
   /**
    * Writes or deletes a row. Copies key and value.
-   * @param crc rowCrc as a signed number; 0 for a deletion
+   * @param crc rowCrc as a signed number; for a deletion, the bytes of the deleted value
    */
   set(bucket: number, key: Buffer, value: Buffer | null, crc: number): void {
     let b = this.#buckets[bucket];
@@ -137,7 +137,7 @@ class Rest implements RowList {
     const writer = this.#writer;
     if (value === null) {
       writer.setKey(this.#bucket, id);
-      batch.del(writer.key);
+      batch.del(writer.key, crc);
       return id.length;
     }
     writer.set(this.#bucket, id, value, crc);

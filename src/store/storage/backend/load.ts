@@ -1,4 +1,4 @@
-import type { KvRow, KvStore, KvStores } from '../../../base/util/env.js';
+import type { Env, KvRange, KvRow, KvStore } from '../../../base/util/env.js';
 import { Bucket } from './bucket.js';
 import type { Counters } from './counters.js';
 import {
@@ -15,6 +15,9 @@ import {
 } from './counters.js';
 import { BackendError } from './errors.js';
 import { bucketEnd, EMPTY_BYTES, unsealed } from './row.js';
+import { CATALOG_ROWS, parseCatalog } from './values/catalog.js';
+import type { ValueOptions } from './values/value-store.js';
+import { ValueStore } from './values/value-store.js';
 
 /** An open store whose rows were checked to be the state at counters.index. */
 export interface Loaded {
@@ -37,23 +40,49 @@ const EMPTY: Counters = {
   stateHash: 0,
 };
 
+type OpenOptions = ValueOptions & { readonly create: boolean };
+
+/** Opens a LevelDB folder with its value files. */
+export function openStore(
+  env: Env,
+  path: string,
+  options: OpenOptions,
+  cb: (err: Error | null, store: ValueStore | null) => void,
+): void {
+  env.stores.open(path, { create: options.create }, (err, level) => {
+    if (err !== null || level === null) return cb(err, null);
+    readRows(level, CATALOG_ROWS, (scanErr, rows) => {
+      let store: ValueStore;
+      try {
+        if (scanErr !== null) throw scanErr;
+        store = new ValueStore(env, path, level, parseCatalog(rows), options);
+      } catch (e) {
+        return level.close(() => cb(e as Error, null));
+      }
+      cb(null, store);
+    });
+  });
+}
+
 /**
  * Opens a store and checks that no flush is missing in it.
  * @param create accept a missing or empty store and initialize it
  */
-export function loadStore(stores: KvStores, path: string, options: { create: boolean }, cb: LoadCallback): void {
-  stores.open(path, { create: options.create }, (err, store) => {
+export function loadStore(env: Env, path: string, options: OpenOptions, cb: LoadCallback): void {
+  openStore(env, path, options, (err, store) => {
     if (err !== null || store === null) return cb(BackendError.from(err, `backend: ${path}`), null);
     const fail = (what: unknown): void => store.close(() => cb(BackendError.from(what, `backend: ${path}`), null));
     try {
       const stored = store.getSync(COUNTERS_ROW);
       if (stored === undefined) return options.create ? createRows(store, cb, fail) : fail(incomplete(path));
       const counters = parseCounters(stored);
-      readNumbers(store, [], (scanErr, numbers) => {
+      readRows(store, { gte: NUMBERS_GTE, lt: NUMBERS_LT }, (scanErr, numbers) => {
         if (scanErr !== null) return fail(scanErr);
         try {
           checkNumbers(counters, numbers);
-          cb(null, checked(store, counters));
+          const loaded = checked(store, counters);
+          store.removeLeftovers();
+          cb(null, loaded);
         } catch (e) {
           fail(e);
         }
@@ -95,8 +124,9 @@ function createRows(store: KvStore, cb: LoadCallback, fail: (what: unknown) => v
   });
 }
 
-function readNumbers(store: KvStore, into: KvRow[], cb: (err: Error | null, rows: KvRow[]) => void): void {
-  const scan = store.scan({ gte: NUMBERS_GTE, lt: NUMBERS_LT });
+function readRows(store: KvStore, range: KvRange, cb: (err: Error | null, rows: KvRow[]) => void): void {
+  const into: KvRow[] = [];
+  const scan = store.scan(range);
   const more = (): void =>
     scan.next(10_000, (err, rows) => {
       for (const row of rows) into.push(row);

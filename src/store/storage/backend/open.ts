@@ -14,7 +14,7 @@ const FIRST_STORE = 'db-1';
  * Opens or creates the backend in folder `dir` (a member's `member/keel`):
  *
  *   KEEL      the format, the owner, and which store is the current one
- *   db-<n>/   the store, a LevelDB folder; its LOCK is the member's lock
+ *   db-<n>/   the store, a LevelDB folder with the value files; its LOCK is the member's lock
  *
  * A folder of another owner or a newer format is refused before anything in it is touched.
  */
@@ -31,7 +31,7 @@ export function openBackend(env: Env, dir: string, partial: Partial<BackendOptio
     return;
   }
   const name = file?.store ?? FIRST_STORE;
-  loadStore(env.stores, `${dir}/${name}`, { create: file === undefined }, (err, loaded) => {
+  loadStore(env, `${dir}/${name}`, { ...options, create: file === undefined }, (err, loaded) => {
     if (err !== null || loaded === null) return cb(err, null);
     try {
       // Another process may have swapped its store and released the lock between our read and our lock.

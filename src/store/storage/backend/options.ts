@@ -1,6 +1,7 @@
 import type { Owner } from './keel-file.js';
+import type { ValueOptions } from './values/value-store.js';
 
-export interface BackendOptions {
+export interface BackendOptions extends ValueOptions {
   /** Milliseconds from the first apply that a flush takes to its start. Default 100. */
   readonly flushMs: number;
   /** Bytes in memory that start a flush earlier. Default 4 MiB. */
@@ -30,6 +31,8 @@ export function backendOptions(options: Partial<BackendOptions> = {}): BackendOp
     overlayBytesMax: Math.max(options.overlayBytesMax ?? 32 << 20, 2 * flushBytes),
     sliceRows: options.sliceRows ?? 1000,
     numbersMax: options.numbersMax ?? 4096,
+    largeRowBytes: options.largeRowBytes ?? 4 << 10,
+    valueFileBytes: options.valueFileBytes ?? 64 << 20,
     owner: options.owner,
     mayFlush: options.mayFlush,
     paranoid: options.paranoid ?? false,

@@ -57,7 +57,7 @@ export class Run {
   /**
    * Appends a row.
    * @param value null for a deletion
-   * @param crc rowCrc
+   * @param crc see Layer.set
    */
   push(bucket: number, key: Buffer, value: Buffer | null, crc: number): void {
     if (this.count * WORDS === this.#rows.length) {
@@ -85,11 +85,11 @@ export class Run {
     if (value !== null) {
       page.set(value, at);
       at += valueLength;
-      page[at++] = crc >>> 24;
-      page[at++] = crc >>> 16;
-      page[at++] = crc >>> 8;
-      page[at++] = crc;
     }
+    page[at++] = crc >>> 24;
+    page[at++] = crc >>> 16;
+    page[at++] = crc >>> 8;
+    page[at++] = crc;
     this.#used = at;
     const row = position * WORDS;
     this.#rows[row] = (this.#pages.length - 1) * PAGE_BYTES + start;
@@ -122,10 +122,10 @@ export class Run {
     const key = (this.#pages[at >>> 16] as Buffer).subarray(start, start + (this.#rows[row + 1] as number));
     const length = this.#rows[row + 2] as number;
     if (length === DELETED) {
-      batch.del(key);
+      batch.del(key, this.#view(position, CRC_BYTES).readUInt32BE());
       return key.length;
     }
-    batch.put(key, this.#view(position, length + CRC_BYTES));
+    batch.put(key, this.#view(position, length + CRC_BYTES), true);
     return key.length + length;
   }
 

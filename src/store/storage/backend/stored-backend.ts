@@ -10,9 +10,9 @@ import { BackendError } from './errors.js';
 import type { AppliedState, Done } from './flusher.js';
 import { Flusher } from './flusher.js';
 import type { Owner } from './keel-file.js';
-import { checkOwner, writeKeelFile } from './keel-file.js';
+import { checkOwner, KEEL_FORMAT, readKeelFile, writeKeelFile } from './keel-file.js';
 import type { Loaded } from './load.js';
-import { loadStore } from './load.js';
+import { loadStore, openStore } from './load.js';
 import type { BackendOptions } from './options.js';
 import { Overlay } from './overlay.js';
 import { pinStore } from './pin.js';
@@ -51,6 +51,8 @@ export class StoredBackend implements Backend {
   /** Number of the newest store folder named here. */
   #storeNumber: number;
   #owner: Owner | undefined;
+  /** Whether the file KEEL is known to have the format that value files need. */
+  #isCurrentFormat = false;
   readonly #overlay = new Overlay();
   readonly #reclaimer: Reclaimer;
   readonly #flusher: Flusher;
@@ -163,11 +165,19 @@ export class StoredBackend implements Backend {
     const old = before ?? this.#bytesOf(bucket, key);
     if (before !== undefined && this.#options.paranoid)
       assert(this.#bytesOf(bucket, key) === before, () => `size of ${key.toString('hex')}`);
+    if (!this.#isCurrentFormat && value.length >= this.#options.largeRowBytes) this.#raiseFormat();
     this.#sizes.row(key.length, old, value.length);
     const crc = rowCrc(bucket, key, value) | 0;
     this.#overlay.set(bucket, key, value, crc);
     this.#hash.put(bucket, key, value, crc);
     this.#written();
+  }
+
+  /** Migrates a folder of format 1, before its first value file: one rename, after which earlier builds refuse it. */
+  #raiseFormat(): void {
+    if (readKeelFile(this.#disk, this.#dir)?.format !== KEEL_FORMAT)
+      writeKeelFile(this.#disk, this.#dir, { store: this.#storeName, owner: this.#owner });
+    this.#isCurrentFormat = true;
   }
 
   del(bucket: Bucket, key: Buffer, valueBytes = -1): void {
@@ -177,7 +187,7 @@ export class StoredBackend implements Backend {
       assert(this.#bytesOf(bucket, key) === old, () => `size of ${key.toString('hex')}`);
     if (old < 0) return;
     this.#sizes.row(key.length, old, -1);
-    this.#overlay.set(bucket, key, null, 0);
+    this.#overlay.set(bucket, key, null, old);
     this.#hash.del(bucket, key);
     this.#written();
   }
@@ -356,7 +366,10 @@ export class StoredBackend implements Backend {
   }
 
   reclaim(bucket: Bucket, gte: Buffer, lt: Buffer): void {
-    if (this.#closing === null) this.#reclaimer.reclaim(this.#store, rowKey(bucket, gte), rowKey(bucket, lt));
+    // The last deletions must be in the store first.
+    this.flush((err) => {
+      if (err === null) this.#reclaimer.reclaim(this.#store, rowKey(bucket, gte), rowKey(bucket, lt));
+    });
   }
 
   defragment(): void {
@@ -381,6 +394,11 @@ export class StoredBackend implements Backend {
     return `${this.#dir}/db-${this.#storeNumber}`;
   }
 
+  /** Creates an empty store in a folder of sidePath(). */
+  createSide(path: string, cb: (err: Error | null, store: KvStore | null) => void): void {
+    openStore(this.#env, path, { ...this.#options, create: true }, cb);
+  }
+
   /**
    * Replaces this backend's store with a complete, closed one in a folder of sidePath(). The overlay is dropped, so the
    * new store's index must not be below appliedIndex. No write may come before the callback. Until then reads see the
@@ -399,7 +417,7 @@ export class StoredBackend implements Backend {
     };
     this.#flusher.whenIdle(() => {
       if (this.#flusher.failed !== null) return finish(this.#flusher.failed);
-      loadStore(this.#env.stores, path, { create: false }, (err, loaded) => {
+      loadStore(this.#env, path, { ...this.#options, create: false }, (err, loaded) => {
         if (err !== null || loaded === null) return finish(err);
         try {
           this.#swap(path, loaded);

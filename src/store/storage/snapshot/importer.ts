@@ -143,7 +143,7 @@ export class SnapshotImport {
   }
 
   #open(done: Done): void {
-    this.#env.stores.open(this.#path, { create: true }, (err, store) => {
+    this.#backend.createSide(this.#path, (err, store) => {
       this.#store = store;
       done(err);
     });

@@ -33,7 +33,7 @@ describe('a backend folder', () => {
     const world = new SimWorld(1);
     close(world, open(world, { owner: ME }));
     expect(world.disk.read(`${DIR}/KEEL`, 0, 1000).toString()).toBe(
-      '{"keel":1,"store":"db-1","member":"8e9e05c52164694d","cluster":"cdf818194e3a8c32"} eccb6c5b\n',
+      '{"keel":2,"store":"db-1","member":"8e9e05c52164694d","cluster":"cdf818194e3a8c32"} ea0eb843\n',
     );
     expect(open(world).owner).toEqual(ME);
   });
@@ -43,11 +43,11 @@ describe('a backend folder', () => {
     close(world, open(world));
     const file = world.disk.open(`${DIR}/KEEL`, { create: false });
     file.truncateSync(0);
-    const text = '{"keel":2,"store":"db-1"}';
+    const text = '{"keel":3,"store":"db-1"}';
     file.writeSync(0, b(`${text} ${crc32c(b(text)).toString(16).padStart(8, '0')}\n`));
     const before = image(world);
     const changes = world.disk.changes;
-    expect(() => open(world)).toThrow(/written in format 2; this version of keel reads up to format 1/);
+    expect(() => open(world)).toThrow(/written in format 3; this version of keel reads up to format 2/);
     expect(image(world)).toEqual(before);
     expect(world.disk.changes).toBe(changes);
   });

@@ -11,10 +11,11 @@ backendSuite('MemoryBackend', () => ({
   end: async () => {},
 }));
 
+const OPTIONS = { paranoid: true, sliceRows: 2, flushMs: 1e6, largeRowBytes: 2, valueFileBytes: 100 };
+
 backendSuite('StoredBackend on SimLevel', () => {
   const world = new SimWorld(defaultSeed(), {}, true);
-  const open = (): Promise<StoredBackend> =>
-    done((cb) => openBackend(world.env, '/member/keel', { paranoid: true, sliceRows: 2, flushMs: 1e6 }, cb));
+  const open = (): Promise<StoredBackend> => done((cb) => openBackend(world.env, '/member/keel', OPTIONS, cb));
   return {
     open,
     crash: async () => {
@@ -28,8 +29,7 @@ backendSuite('StoredBackend on SimLevel', () => {
 backendSuite('StoredBackend on LevelDB', () => {
   const temp = tempDir();
   const env = realEnv();
-  const open = (): Promise<StoredBackend> =>
-    done((cb) => openBackend(env, `${temp.dir}/keel`, { paranoid: true, sliceRows: 2, flushMs: 1e6 }, cb));
+  const open = (): Promise<StoredBackend> => done((cb) => openBackend(env, `${temp.dir}/keel`, OPTIONS, cb));
   return {
     open,
     // The store is locked by this process, so a crash can only be an orderly end here: SimLevel has the others.

@@ -1,4 +1,4 @@
-import type { Disk, DiskFile, IoCallback } from '../../../../src/base/util/env.js';
+import type { BulkFile, Disk, DiskFile, IoCallback } from '../../../../src/base/util/env.js';
 import type { Rng } from '../../../../src/base/util/rng.js';
 
 interface Inode {
@@ -14,7 +14,7 @@ export class CrashPoint extends Error {}
 
 /**
  * A disk that forgets what was not fsynced: contents by file, names by folder, each change of a name by itself.
- * Synchronous calls only: what the backend uses.
+ * Only the calls that the backend uses.
  */
 export class MemDisk implements Disk {
   readonly #rng: Rng;
@@ -26,7 +26,11 @@ export class MemDisk implements Disk {
   crashAt = Number.POSITIVE_INFINITY;
   changes = 0;
 
-  constructor(rng: Rng) {
+  readonly #later: (fn: () => void) => void;
+
+  /** @param later calls back in a later event, unless the process has died */
+  constructor(rng: Rng, later: (fn: () => void) => void) {
+    this.#later = later;
     this.#rng = rng;
   }
 
@@ -84,8 +88,28 @@ export class MemDisk implements Disk {
     this.#name(path, null);
   }
 
-  discard(): void {
-    throw new Error('the backend does not call it');
+  discard(path: string, cb: IoCallback): void {
+    this.#later(() => {
+      this.unlink(path);
+      cb(null);
+    });
+  }
+
+  openBulk(path: string): BulkFile {
+    return {
+      append: (offset, chunks, cb) =>
+        this.#later(() => {
+          const file = this.open(path, { create: offset === 0 });
+          file.writeSync(offset, Buffer.concat(chunks));
+          this.#later(() => {
+            file.syncSync();
+            if (offset === 0) this.fsyncDir(parent(path));
+            cb(null);
+          });
+        }),
+      read: (offset, length, cb) => this.#later(() => cb(null, this.read(path, offset, length))),
+      close: () => {},
+    };
   }
 
   removeTree(dir: string): void {

@@ -30,7 +30,7 @@ export class SimWorld {
   constructor(seed: number, options: Partial<SimLevelOptions> = {}, auto = false) {
     this.rng = new Rng(seed);
     this.#auto = auto;
-    this.disk = new MemDisk(this.rng.split('disk'));
+    this.disk = new MemDisk(this.rng.split('disk'), (fn) => void this.#at(100, fn, this.#epoch));
     const rng = this.rng.split('store');
     this.stores = new SimLevel({ schedule: (us, fn) => this.#at(us, fn, -1), rng, disk: this.disk, options });
     const timers: Timers = {

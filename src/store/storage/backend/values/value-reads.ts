@@ -1,0 +1,90 @@
+import type { KvRow, KvScan, KvStore, Timers } from '../../../../base/util/env.js';
+import type { Pointer } from './pointer.js';
+import { decodePointer } from './pointer.js';
+import type { Epoch, ValueFolder } from './value-folder.js';
+
+/** Bytes of values from which one step of a scan takes no further row. */
+const SCAN_BYTES = 2 << 20;
+
+type ValuesCallback = Parameters<KvStore['getMany']>[1];
+
+/** Reads rows of a store or snapshot, with the values of those that are pointers. */
+export function getValues(
+  folder: ValueFolder,
+  epoch: Epoch | undefined,
+  source: Pick<KvStore, 'getMany'>,
+  keys: Buffer[],
+  cb: ValuesCallback,
+): void {
+  const held = folder.hold(epoch);
+  const done: ValuesCallback = (err, values) => {
+    folder.release(held);
+    cb(err, values);
+  };
+  source.getMany(keys, (err, stored) => {
+    if (err !== null) return done(err, []);
+    const found: (Pointer & { at: number })[] = [];
+    for (let at = 0; at < keys.length; at++) {
+      const pointer = decodePointer(keys[at]!, stored[at]);
+      if (pointer !== null) found.push({ ...pointer, at });
+    }
+    if (found.length === 0) return done(null, stored);
+    found.sort((a, b) => a.file - b.file || a.offset - b.offset);
+    folder.read(found, (readError, values) => {
+      for (const [i, value] of values.entries()) stored[found[i]!.at] = value;
+      done(readError, readError === null ? stored : []);
+    });
+  });
+}
+
+/** Scan that gives values in place of pointers, a bounded amount at a time. */
+export class ValueScan implements KvScan {
+  readonly #folder: ValueFolder;
+  readonly #epoch: Epoch;
+  readonly #scan: KvScan;
+  readonly #timers: Timers;
+  /** Rows that the store has given, and that were not passed on. */
+  #rest: KvRow[] = [];
+  #closed = false;
+
+  constructor(folder: ValueFolder, epoch: Epoch | undefined, scan: KvScan, timers: Timers) {
+    this.#folder = folder;
+    this.#epoch = folder.hold(epoch);
+    this.#scan = scan;
+    this.#timers = timers;
+  }
+
+  next(n: number, cb: (err: Error | null, rows: KvRow[]) => void): void {
+    this.#folder.hold(this.#epoch);
+    const done: typeof cb = (err, rows) => {
+      this.#folder.release(this.#epoch);
+      cb(err, rows);
+    };
+    if (this.#rest.length > 0) this.#timers.defer(() => this.#resolve(this.#rest, n, done));
+    else this.#scan.next(n, (err, rows) => (err === null ? this.#resolve(rows, n, done) : done(err, [])));
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#scan.close();
+    this.#folder.release(this.#epoch);
+  }
+
+  #resolve(rows: KvRow[], n: number, cb: (err: Error | null, rows: KvRow[]) => void): void {
+    const found: (Pointer & { at: number })[] = [];
+    let at = 0;
+    for (let bytes = 0; at < rows.length && at < n && bytes < SCAN_BYTES; at++) {
+      const pointer = decodePointer(rows[at]![0], rows[at]![1]);
+      if (pointer === null) continue;
+      found.push({ ...pointer, at });
+      bytes += pointer.length;
+    }
+    this.#rest = rows.splice(at);
+    if (found.length === 0) return cb(null, rows);
+    this.#folder.read(found, (err, values) => {
+      for (const [i, value] of values.entries()) rows[found[i]!.at] = [rows[found[i]!.at]![0], value];
+      cb(err, err === null ? rows : []);
+    });
+  }
+}
