@@ -24,10 +24,11 @@ export function hasCondition(object: Conditioned<Condition>, type: string): bool
 
 /** Replaces or adds a condition. Its lastTransitionTime changes only with its status. @param now ms since the epoch */
 export function withCondition<C extends Condition>(
-  conditions: readonly C[] | undefined = [],
+  given: readonly C[] | null | undefined,
   wanted: Omit<C, 'lastTransitionTime'>,
   now: number,
 ): C[] {
+  const conditions = given ?? [];
   const old = conditions.find(({ type }) => type === wanted.type);
   const since = old?.status === wanted.status ? old.lastTransitionTime : undefined;
   const made = { ...old, ...wanted, lastTransitionTime: since ?? timeText(now) } as C;

@@ -186,8 +186,21 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
   const services = webhookServices(addresses, dialer);
   const webhooks = new WebhookClient(services);
   const disabled = options.disableAdmission ?? [];
+  // In a cluster a controller does this.
+  const notesPolicyTypes = options.controllers?.includes('*') === true;
   onClose(
-    plugAdmission(admission, { kinds, resources, cached, live: objects, authorizer, guards, services, disabled, now }),
+    plugAdmission(admission, {
+      kinds,
+      resources,
+      cached,
+      live: objects,
+      authorizer,
+      guards,
+      services,
+      disabled,
+      now,
+      notesPolicyTypes,
+    }),
   );
   const repairs = { allocators, ranges: serviceRanges(ranges), objects, now };
   return {

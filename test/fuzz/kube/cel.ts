@@ -1,4 +1,4 @@
-/** Expressions: parsed, checked and evaluated up to the limit of their cost. */
+/** Expressions: parsed, checked, estimated and evaluated up to the limit of their cost. */
 import { functions } from '../../../src/kube/api/cel/functions/index.js';
 import type { CelType } from '../../../src/kube/api/cel/index.js';
 import {
@@ -32,6 +32,8 @@ const VALUES = new Map(
   }),
 );
 const VARIABLES = new Map([...VALUES.keys()].map((name) => [name, DYN]));
+
+const BOUNDS = { ...listOf(DYN), sizeMax: 100 };
 
 const LITERALS: Readonly<Record<string, readonly string[]>> = {
   bool: ['true', 'false'],
@@ -94,7 +96,7 @@ export const cel: FuzzTarget = {
   quickInputs: 100,
   async run(input) {
     try {
-      await evaluate(compile(String(input), VARIABLES), (name) => VALUES.get(name));
+      await evaluate(compile(String(input), VARIABLES, { bounds: BOUNDS }), (name) => VALUES.get(name));
       return true;
     } catch (err) {
       return declared(err, CompileError, CostExceeded);

@@ -2,6 +2,7 @@
 import assert from 'node:assert';
 import { parseSchedule } from '../../../src/kube/api/cron/schedule.js';
 import { wallText } from '../../../src/kube/api/cron/wall-clock.js';
+import { hasFormat } from '../../../src/kube/api/formats.js';
 import { findPattern, patternProblem } from '../../../src/kube/api/pattern.js';
 import { formatQuantity, parseQuantity, QuantityError } from '../../../src/kube/api/quantity.js';
 import { matchesFields, parseFieldSelector } from '../../../src/kube/api/selectors/field-selector.js';
@@ -12,7 +13,6 @@ import {
   printLabelSelector,
 } from '../../../src/kube/api/selectors/label-selector.js';
 import { canonicalMicroTime } from '../../../src/kube/api/time-text.js';
-import { hasFormat } from '../../../src/kube/apiserver/crd/formats.js';
 import { negotiate } from '../../../src/kube/apiserver/http/negotiation.js';
 import { parseRequestInfo } from '../../../src/kube/apiserver/http/request-info.js';
 import { isCidr, isSubrange, parseIpv4Range } from '../../../src/kube/apiserver/kinds/ip.js';

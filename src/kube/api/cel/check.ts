@@ -2,14 +2,14 @@
  * Checks the types of an expression and makes its steps of evaluation, in one walk. Error texts are those of cel-go, and
  * so are the costs: one for each variable, field and call, ten for a list, thirty for a map.
  */
+import { callStep } from './calls.js';
 import { acceptsArgs, functions, opaqueTypes } from './functions/index.js';
-import { noSuchKey } from './functions/operators.js';
+import { member } from './functions/operators.js';
 import type { Overload } from './functions/overload.js';
-import { failureCost } from './functions/overload.js';
+import { patternFailure } from './functions/strings.js';
 import { looping, macroOf } from './macros.js';
 import type { Call, Collection, Expr, Fold, Name, Select } from './parse.js';
 import type { Step } from './run.js';
-import { LONG_COST } from './run.js';
 import type { Issue } from './syntax-error.js';
 import type { CelType } from './types.js';
 import {
@@ -33,24 +33,36 @@ import {
   UINT,
 } from './types.js';
 import type { Value } from './values.js';
-import { ComputedMap, Failure, isKey, isList, isMap, kindOf, NO_OVERLOAD, Optional, TypeValue } from './values.js';
+import { ComputedMap, Failure, kindOf, NO_OVERLOAD, Optional, TypeValue } from './values.js';
 
 interface Checked {
   readonly type: CelType;
   readonly step: Step;
   /** Known before any evaluation. */
   readonly constant?: Value;
+  readonly overloads?: readonly Overload[];
+}
+
+/** Findings about a part of an expression. */
+export interface Fact {
+  readonly type: CelType;
+  /** Overloads that a call may choose. */
+  readonly overloads: readonly Overload[] | undefined;
+  /** Lies within a call of `format`, where lists and maps may mix types. */
+  readonly isFormatted: boolean;
 }
 
 const LIST_COST = 10;
 const MAP_COST = 30;
 const TYPE_NAMES = new Set([
   ...['bool', 'bytes', 'double', 'dyn', 'int', 'list', 'map', 'null_type', 'string', 'type', 'uint'],
-  ...['google.protobuf.Timestamp', 'google.protobuf.Duration', ...opaqueTypes],
+  ...['optional_type', 'google.protobuf.Timestamp', 'google.protobuf.Duration', ...opaqueTypes],
 ]);
 /** Functions whose constant argument must be valid. */
 const STRICT = new Set(['matches', 'duration', 'timestamp']);
-/** Functions that are called only once for a constant argument, as are the strict ones. */
+const PATTERNS = new Set(['matches', 'find', 'findAll']);
+const CONVERSIONS = new Set(['bool', 'bytes', 'double', 'duration', 'dyn', 'int', 'string', 'timestamp', 'uint']);
+/** Functions that are called only once for a constant argument, as are the conversions. */
 const READERS = new Set(['cidr', 'ip', 'quantity', 'semver', 'url']);
 const LITERALS: Readonly<Record<string, CelType>> = {
   bool: BOOL,
@@ -67,10 +79,12 @@ export class Checker {
   readonly issues: Issue[] = [];
   /** Declared variables that the expression reads. */
   readonly used = new Set<string>();
+  /** First error of a call with constants. A cluster finds it while it prepares the program. */
+  failure: Failure | undefined;
+  readonly #facts = new Map<Expr, Fact>();
   readonly #declared: ReadonlyMap<string, CelType>;
   readonly #types = new Substitutions();
-  /** Lists and maps may have items of different types: among what is formatted. */
-  #mixed = false;
+  #isFormatted = false;
   /** Macros and calls so far. */
   #count = 0;
   /** Parts of the expression so far. */
@@ -84,6 +98,13 @@ export class Checker {
   whole(expr: Expr): Checked {
     const { type, step } = this.#check(expr);
     return { type: this.#types.apply(type, DYN), step };
+  }
+
+  /** Findings about all parts. Call it after `whole`, which settles the types. */
+  facts(): ReadonlyMap<Expr, Fact> {
+    return new Map(
+      [...this.#facts].map(([expr, fact]) => [expr, { ...fact, type: this.#types.apply(fact.type, DYN) }]),
+    );
   }
 
   #report(at: number, message: string): CelType {
@@ -102,6 +123,12 @@ export class Checker {
 
   #check(expr: Expr): Checked {
     this.#parts++;
+    const checked = this.#checkPart(expr);
+    this.#facts.set(expr, { type: checked.type, overloads: checked.overloads, isFormatted: this.#isFormatted });
+    return checked;
+  }
+
+  #checkPart(expr: Expr): Checked {
     switch (expr.op) {
       case 'literal':
         return { type: LITERALS[kindOf(expr.value)] ?? NULL, step: () => expr.value, constant: expr.value };
@@ -112,6 +139,7 @@ export class Checker {
       case 'call':
         return this.#call(expr);
       case 'fold':
+        if (expr.macro === 'bind') return this.#bind(expr);
         return expr.macro.startsWith('opt') ? this.#optMap(expr) : this.#fold(expr);
       default:
         return expr.op === 'list' ? this.#list(expr) : this.#map(expr);
@@ -168,7 +196,8 @@ export class Checker {
     const step: Step = (run) => {
       const value = of.step(run);
       if (how !== 'test') run.meter.spend(1);
-      return selected(value, field, how);
+      const found = member(value, field, how !== 'get');
+      return how === 'test' && found instanceof Optional ? found.value !== undefined : found;
     };
     return { type: how === 'test' ? BOOL : optional ? optionalOf(type) : type, step };
   }
@@ -187,12 +216,12 @@ export class Checker {
     const prefix = target === undefined ? undefined : this.#qualified(target);
     const whole = functions.get(prefix === undefined ? name.replace(/^\./, '') : `${prefix}.${name}`);
     const isMethod = target !== undefined && (prefix === undefined || whole === undefined);
-    const mixed = this.#mixed;
-    if (isMethod && name === 'format') this.#mixed = true;
+    const isFormatted = this.#isFormatted;
+    this.#isFormatted ||= name === 'format';
     const checked = args.map((arg) => this.#check(arg));
-    this.#mixed = mixed;
-    if (name === '_&&_' || name === '_||_') return this.#logical(name === '_||_', args, checked);
     const all = isMethod ? [this.#check(target), ...checked] : checked;
+    this.#isFormatted = isFormatted;
+    if (name === '_&&_' || name === '_||_') return this.#logical(name === '_||_', args, checked);
     const overloads = isMethod ? functions.get(name) : whole;
     if (name === '_?_:_') return this.#conditional(expr, checked);
     if (overloads === undefined) return this.#undeclared(expr, name);
@@ -218,8 +247,8 @@ export class Checker {
     });
     if (result === undefined) return { type: this.#noMatch(expr, types, isMethod), step: () => NO_OVERLOAD };
     const constant = this.#tried(expr, fitting, args);
-    if (constant !== undefined) return { type: result, step: () => constant, constant };
-    return { type: result, step: callStep(expr.name, fitting, args, this.#count++) };
+    if (constant !== undefined) return { type: result, overloads: fitting, step: () => constant, constant };
+    return { type: result, overloads: fitting, step: callStep(expr.name, fitting, args, this.#count++) };
   }
 
   #noMatch({ at, name }: Call, types: readonly CelType[], isMethod: boolean): CelType {
@@ -239,15 +268,21 @@ export class Checker {
       : { ...type, params: type.params.map((param) => this.#instance(param, fresh)) };
   }
 
-  /** Result for a constant text, such as a time or an address. */
-  #tried({ name, args }: Call, [overload]: readonly Overload[], checked: readonly Checked[]): Value | undefined {
-    const last = checked.at(-1);
-    const isStrict = STRICT.has(name);
-    if (typeof last?.constant !== 'string' || !(isStrict || READERS.has(name))) return undefined;
-    const isPattern = name === 'matches';
-    const value = overload!.call(...(isPattern ? ['', last.constant] : [last.constant]));
-    if (isStrict && value instanceof Failure) this.#report(args.at(-1)!.at, `invalid ${name} argument`);
-    return isPattern || value instanceof Failure ? undefined : value;
+  /** Result for a constant argument, such as a time or an address. */
+  #tried({ name, args }: Call, overloads: readonly Overload[], checked: readonly Checked[]): Value | undefined {
+    const isPattern = PATTERNS.has(name);
+    const { constant } = checked[isPattern ? 1 : 0] ?? {};
+    const isRead = checked.length === 1 && (CONVERSIONS.has(name) || READERS.has(name));
+    if (constant === undefined || !(isPattern || isRead)) return undefined;
+    const value = isPattern
+      ? patternFailure(String(constant))
+      : (overloads.find((one) => acceptsArgs(one, [constant]))?.call(constant) ??
+        (constant === null ? undefined : NO_OVERLOAD));
+    if (!(value instanceof Failure)) return value;
+    const last = args.at(-1)!;
+    if (STRICT.has(name) && last.op === 'literal') this.#report(last.at, `invalid ${name} argument`);
+    else if (!READERS.has(name)) this.failure ??= value;
+    return undefined;
   }
 
   /** Lets one operand decide, even if another one failed. */
@@ -288,10 +323,7 @@ export class Checker {
     if (optional && !isOptional(applied) && applied.kind !== 'dyn') this.#expect(optionalOf(type), type, at);
     const own = optional && isOptional(applied) ? applied.params[0]! : type;
     if (known === undefined) return own;
-    if (this.#types.fit([known], [own])) return mostGeneral(known, own);
-    if (this.#mixed) return DYN;
-    this.#expect(known, own, at);
-    return FAULTY;
+    return this.#types.fit([known], [own]) ? mostGeneral(known, own) : DYN;
   }
 
   #list({ items }: Collection): Checked {
@@ -335,7 +367,7 @@ export class Checker {
         const key = entry.key.step(run);
         const value = present(entry.value.step(run), entry.optional);
         if (key instanceof Failure) return key;
-        const failure = value instanceof Failure ? value : value === undefined ? undefined : map.add(key, value);
+        const failure = value instanceof Failure ? value : value === undefined ? undefined : map.set(key, value);
         if (failure !== undefined) return failure;
       }
       return map;
@@ -352,6 +384,17 @@ export class Checker {
     return result;
   }
 
+  #bind({ range, names, steps }: Fold): Checked {
+    const of = this.#check(range);
+    const slot = this.#locals.length;
+    const inner = this.#within(names, [of.type], () => this.#check(steps[0]!));
+    const step: Step = (run) => {
+      run.locals[slot] = of.step(run);
+      return inner.step(run);
+    };
+    return { type: inner.type, step };
+  }
+
   #optMap({ macro, range, names, steps }: Fold): Checked {
     const of = this.#check(range);
     const type = this.#types.apply(of.type);
@@ -359,6 +402,7 @@ export class Checker {
     const inner = this.#within(names, isOptional(type) ? type.params : [DYN], () => this.#check(steps[0]!));
     if (!isOptional(type) && type.kind !== 'dyn') this.#expect(optionalOf(DYN), type, range);
     const isFlat = macro === 'optFlatMap';
+    if (isFlat) this.#expect(optionalOf(DYN), inner.type, steps[0]!);
     const step: Step = (run) => {
       const optional = of.step(run);
       run.meter.spend(1);
@@ -382,6 +426,7 @@ export class Checker {
     const hasTest = TESTS.has(macro) || steps.length === 2;
     if (hasTest) this.#expect(BOOL, checked[0]!.type, steps[0]!);
     const made = TESTS.has(macro) ? undefined : checked.at(-1);
+    if (macro === 'transformMapEntry') this.#expect(mapOf(DYN, DYN), made!.type, steps.at(-1)!);
     const rounds = macroOf(macro, hasTest ? checked[0]!.step : undefined, made?.step, slot);
     const step = looping(of.step, rounds, names.length === 2, slot, id, this.#count, this.#parts - partsBefore);
     return { type: foldType(macro, types, made && this.#types.apply(made.type)), step };
@@ -401,69 +446,15 @@ function isOpen({ kind }: CelType): boolean {
   return kind === FAULTY.kind || kind === 'dyn' || kind.startsWith('_var');
 }
 
-function foldType(macro: string, [key = DYN, value]: readonly CelType[], made: CelType | undefined): CelType {
+function foldType(macro: string, [key = DYN]: readonly CelType[], made: CelType | undefined): CelType {
   if (macro === 'filter') return listOf(key);
   if (made === undefined) return BOOL;
   if (macro === 'transformMap') return mapOf(key, made);
-  return macro === 'transformMapEntry' ? (made.kind === 'map' ? made : mapOf(value ?? DYN, DYN)) : listOf(made);
+  return macro === 'transformMapEntry' ? (made.kind === 'map' ? made : mapOf(DYN, DYN)) : listOf(made);
 }
 
 /** Value of an item that may be left out. */
 function present(value: Value, optional: boolean): Value | undefined {
   if (!optional || value instanceof Failure) return value;
   return value instanceof Optional ? value.value : NO_OVERLOAD;
-}
-
-function selected(of: Value, field: string, how: Select['how']): Value {
-  if (of instanceof Failure) return of;
-  const within = of instanceof Optional;
-  const value = within ? of.value : of;
-  if (value !== undefined && !isMap(value)) return NO_OVERLOAD;
-  const found = value?.get(field);
-  if (how === 'test') return found !== undefined && !(found instanceof Failure);
-  if (within || how === 'optional')
-    return found === undefined ? Optional.NONE : found instanceof Failure ? found : new Optional(found);
-  return found === undefined ? noSuchKey(field) : found;
-}
-
-/** @param id of its result, if it is kept */
-function callStep(name: string, overloads: readonly Overload[], args: readonly Checked[], id: number): Step {
-  const steps = args.map(({ step }) => step);
-  const list = args[1]?.constant;
-  if (name === '@in' && list !== undefined && isList(list) && list.every(isKey)) return inConstants(steps[0]!, list);
-  return (run) => {
-    const { meter, kept } = run;
-    const known = kept[id];
-    if (known !== undefined) {
-      meter.cost = known.cost;
-      return known.result!;
-    }
-    const values: Value[] = [];
-    for (const step of steps) {
-      const value = step(run);
-      if (value instanceof Failure) return value;
-      values.push(value);
-    }
-    const before = meter.cost;
-    const overload = overloads.find((one) => acceptsArgs(one, values));
-    const result = overload === undefined ? NO_OVERLOAD : overload.call(...values, meter);
-    meter.spend(
-      overload === undefined || result instanceof Failure ? failureCost(values) : overload.cost(values, result),
-    );
-    if (meter.cost - before >= LONG_COST) {
-      kept[id] = { result, cost: meter.cost };
-      meter.breathe();
-    }
-    return result;
-  };
-}
-
-/** Looks a value up among constants, which costs nothing. */
-function inConstants(step: Step, list: readonly Value[]): Step {
-  const known = new ComputedMap();
-  for (const item of list) known.add(item, true);
-  return (run) => {
-    const value = step(run);
-    return value instanceof Failure ? value : known.get(value) !== undefined;
-  };
 }

@@ -2,10 +2,10 @@
  * Expressions about a write: match conditions of webhooks, and policies. Source: pkg/admission/plugin/cel of
  * k8s.io/apiserver.
  */
-import type { Program } from './program.js';
+import type { CompileOptions, Program } from './program.js';
 import { CompileError, compile } from './program.js';
 import type { CelField, CelType } from './types.js';
-import { BOOL, DYN, formatType, listOf, mapOf, STRING, struct, TIMESTAMP, typeOf } from './types.js';
+import { BOOL, DYN, formatType, INT, listOf, mapOf, STRING, struct, TIMESTAMP, typeOf } from './types.js';
 
 const KIND = struct('kubernetes.GroupVersionKind', { group: STRING, version: STRING, kind: STRING });
 const RESOURCE = struct('kubernetes.GroupVersionResource', { group: STRING, version: STRING, resource: STRING });
@@ -31,7 +31,8 @@ export const WRITE_VARIABLES = {
     metadata: struct('kubernetes.NamespaceMetadata', {
       ...{ name: STRING, generateName: STRING, namespace: STRING, resourceVersion: STRING },
       ...{ labels: mapOf(STRING, STRING), annotations: mapOf(STRING, STRING), finalizers: listOf(STRING) },
-      ...{ creationTimestamp: TIMESTAMP, deletionTimestamp: TIMESTAMP, generation: typeOf('int') },
+      ...{ creationTimestamp: TIMESTAMP, deletionTimestamp: TIMESTAMP, generation: INT },
+      ...{ UID: STRING, deletionGracePeriodSeconds: INT },
     }),
     spec: struct('kubernetes.NamespaceSpec', { finalizers: listOf(STRING) }),
     status: struct('kubernetes.NamespaceStatus', { conditions: listOf(CONDITION), phase: STRING }),
@@ -43,20 +44,17 @@ export const WRITE_VARIABLES = {
 
 /**
  * @param wanted types that the result may have; none for all
- * @param more variables besides the usual ones
+ * @param more variables besides the usual ones, and usual ones that are missing
  * @throws CompileError
  */
 export function compileForWrite(
   text: string,
   wanted: readonly CelType[],
-  more: Readonly<Record<string, CelType>> = {},
+  more: Readonly<Record<string, CelType | undefined>> = {},
+  options: CompileOptions = {},
 ): Program {
-  let program: Program;
-  try {
-    program = compile(text, new Map(Object.entries({ ...WRITE_VARIABLES, ...more })));
-  } catch (error) {
-    throw error instanceof CompileError ? new CompileError(`compilation failed: ${error.message}`) : error;
-  }
+  const variables = Object.entries<CelType | undefined>({ ...WRITE_VARIABLES, ...more });
+  const program = compile(text, new Map(variables.flatMap(([name, type]) => (type ? [[name, type]] : []))), options);
   const found = formatType(program.type, {});
   const names = wanted.map((type) => formatType(type, {}));
   if (names.length === 0 || names.includes(found)) return program;
@@ -76,6 +74,7 @@ export interface PolicyVariables {
 export function compileVariables(
   variables: readonly { readonly name: string; readonly expression: string }[],
   more: Readonly<Record<string, CelType>>,
+  options: CompileOptions = {},
 ): PolicyVariables {
   const properties = new Map<string, CelField>();
   const programs = new Map<string, Program>();
@@ -83,7 +82,7 @@ export function compileVariables(
   const types = { ...more, variables: { kind: 'kubernetes.variables', params: [], fields: () => properties } };
   for (const [i, { name, expression }] of variables.entries()) {
     try {
-      const program = compileForWrite(expression, [], types);
+      const program = compileForWrite(expression, [], types, options);
       programs.set(name, program);
       properties.set(name, { name, type: program.type });
     } catch (error) {

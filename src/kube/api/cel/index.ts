@@ -1,5 +1,5 @@
-/** Expressions of the Common Expression Language, in the dialect of Kubernetes 1.33. */
-export { declaredType, escapedName } from './declared.js';
+/** Expressions of the Common Expression Language, in the dialect of Kubernetes 1.34. */
+export { countMax, declaredType, escapedName } from './declared.js';
 export { compileForWrite, compileVariables, type PolicyVariables, WRITE_VARIABLES } from './for-writes.js';
 export { AuthorizerValue } from './functions/authorizer.js';
 export { fromJson } from './json-values.js';

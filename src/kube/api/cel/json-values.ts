@@ -1,13 +1,14 @@
 /** Makes values of JSON, by the types that its schema declares. */
 
 import { isInt64 } from '../encoding/whole-json.js';
-import { getOwn } from '../json-value.js';
+import { formattedDuration } from '../formats.js';
+import { getOwn, jsonKey } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
-import { parseDuration, parseTime } from './times.js';
+import { parseTime } from './times.js';
 import type { CelType } from './types.js';
 import { DYN, fieldOf } from './types.js';
 import type { CelMap, Value } from './values.js';
-import { Failure, KeyedList } from './values.js';
+import { Failure, KeyedList, Span } from './values.js';
 
 /** Object or map of JSON. Fields are converted when they are first asked for, and once. */
 export class JsonMap implements CelMap {
@@ -15,6 +16,8 @@ export class JsonMap implements CelMap {
   readonly #type: CelType;
   readonly #known = new Map<string, Value | undefined>();
   #keys: readonly string[] | undefined;
+  #hidden: ReadonlyMap<string, string> | undefined;
+  #size: number | undefined;
 
   constructor(json: JsonObject, type: CelType) {
     this.#json = json;
@@ -22,7 +25,14 @@ export class JsonMap implements CelMap {
   }
 
   get size(): number {
-    return this.keys().length;
+    return (this.#size ??= Object.values(this.#json).filter((value) => value !== undefined).length);
+  }
+
+  hidden(): ReadonlyMap<string, string> {
+    if (this.#hidden !== undefined) return this.#hidden;
+    const known = new Set(this.keys().map((key) => fieldOf(this.#type, key)?.name ?? key));
+    const others = Object.keys(this.#json).filter((name) => !known.has(name) && this.#json[name] !== undefined);
+    return (this.#hidden = new Map(others.map((name) => [name, jsonKey(this.#json[name])])));
   }
 
   toJSON(): JsonObject {
@@ -79,6 +89,7 @@ function fromText(text: string, kind: string): Value {
       parseTime(/^\d{4}-\d\d-\d\d$/.test(text) ? `${text}T00:00:00Z` : text) ?? new Failure(`Invalid date ${text}`)
     );
   }
-  if (kind === 'google.protobuf.Duration') return parseDuration(text) ?? new Failure(`Invalid duration ${text}`);
-  return text;
+  if (kind !== 'google.protobuf.Duration') return text;
+  const nanos = formattedDuration(text);
+  return nanos === undefined ? new Failure(`Invalid duration ${text}`) : new Span(nanos);
 }

@@ -241,6 +241,9 @@ class Parser {
       return this.#made({ op: 'select', at, of, field: text, how: optional ? 'optional' : 'get' }, [of]);
     }
     const args = this.#args();
+    if (text === 'bind' && args.length === 3 && of.op === 'name' && of.name === 'cel') {
+      return this.#fold(open.at, text, args[1]!, [args[0]!, args[2]!], 1);
+    }
     const named = Object.hasOwn(MACROS, text) ? MACROS[text]![args.length] : undefined;
     if (named !== undefined) return this.#fold(open.at, text, of, args, named);
     return this.#made({ op: 'call', at: open.at, name: text, target: of, args }, [of, ...args]);

@@ -1,4 +1,6 @@
 import { Checker } from './check.js';
+import { estimateCost } from './estimate.js';
+import { objections } from './objections.js';
 import { parse } from './parse.js';
 import type { Run, Step } from './run.js';
 import { Meter, runResumable } from './run.js';
@@ -19,19 +21,43 @@ export interface Program {
   /** Declared variables that it reads. */
   readonly used: ReadonlySet<string>;
   readonly step: Step;
+  /** Most that it may cost; 0 unless it was asked for. */
+  readonly estimate: number;
+}
+
+export interface CompileOptions {
+  /** Takes what was accepted once, even if a new expression would be refused for it. */
+  readonly isStored?: boolean;
+  /** Asks for an estimate: the type of the variables, with the bounds of its schema. */
+  readonly bounds?: CelType;
+  /** The expression selects a device: it may use `cel.bind`, and the bounds are those of the variable `device`. */
+  readonly isForDevice?: boolean;
 }
 
 /** @throws CompileError with the places of all faults */
-export function compile(text: string, variables: ReadonlyMap<string, CelType>): Program {
+export function compile(text: string, variables: ReadonlyMap<string, CelType>, options: CompileOptions = {}): Program {
+  const { isStored = false, bounds, isForDevice = false } = options;
   const checker = new Checker(variables);
   try {
-    const { type, step } = checker.whole(parse(text, checker.issues));
-    if (checker.issues.length === 0) return { type, used: checker.used, step };
+    const expr = parse(text, checker.issues);
+    const { type, step } = checker.whole(expr);
+    const facts = isStored || checker.issues.length > 0 ? undefined : checker.facts();
+    for (const issue of facts === undefined ? [] : objections(facts, isForDevice)) checker.issues.push(issue);
+    if (checker.issues.length === 0) {
+      if (checker.failure && !isStored)
+        throw new CompileError(`program instantiation failed: ${checker.failure.message}`);
+      return {
+        type,
+        used: checker.used,
+        step,
+        estimate: facts && bounds ? estimateCost(expr, facts, bounds, isForDevice ? 'device' : undefined) : 0,
+      };
+    }
   } catch (error) {
     if (!(error instanceof SyntaxIssue)) throw error;
     checker.issues.push(error);
   }
-  throw new CompileError(formatIssues(text, checker.issues));
+  throw new CompileError(`compilation failed: ${formatIssues(text, checker.issues)}`);
 }
 
 export interface Result {

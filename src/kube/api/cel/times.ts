@@ -7,7 +7,7 @@ import { Span, Time } from './values.js';
 const MILLION = 1_000_000n;
 const GIGA = 1_000_000_000n;
 /** From the year 1 to 9999. */
-const TIME_MIN = -62135596800n * GIGA;
+export const TIME_MIN = -62135596800n * GIGA;
 const TIME_MAX = 253402300799n * GIGA + GIGA - 1n;
 
 export function isTime(nanos: bigint): boolean {
@@ -44,7 +44,7 @@ export function formatSpan({ nanos }: Span): string {
  */
 export function localDate({ nanos }: Time, zone: string): Date | undefined {
   const date = new Date(Number((nanos - (((nanos % MILLION) + MILLION) % MILLION)) / MILLION));
-  const [, sign, hours, minutes] = /^([+-]?)(\d\d):(\d\d)$/.exec(zone) ?? [];
+  const [, sign, hours, minutes] = /^([+-]?)(\d\d?):(\d\d?)$/.exec(zone) ?? [];
   if (hours !== undefined) {
     const offset = (Number(hours) * 60 + Number(minutes)) * 60_000;
     return new Date(date.getTime() + (sign === '-' ? -offset : offset));

@@ -9,6 +9,8 @@ export interface CelType {
   readonly fields?: () => ReadonlyMap<string, CelField>;
   /** How lists of this type are compared and added: by these fields of their items, or as sets if there are none. */
   readonly listKeys?: readonly string[];
+  /** Most bytes or items that a schema allows, for estimates. */
+  readonly sizeMax?: number;
 }
 
 export interface CelField {

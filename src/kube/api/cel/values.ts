@@ -90,6 +90,8 @@ export interface CelMap {
   /** Undefined if there is none. */
   get(key: Value): Value | undefined;
   keys(): readonly Value[];
+  /** Fields of an object that expressions cannot read, as texts. They count in comparisons. */
+  hidden?(): ReadonlyMap<string, string>;
 }
 
 type Key = string | boolean | bigint | number | null;
@@ -125,15 +127,17 @@ export class ComputedMap implements CelMap {
     return [...this.#entries];
   }
   /** @returns what is wrong with the key */
-  add(key: Value, value: Value): Failure | undefined {
+  set(key: Value, value: Value): Failure | undefined {
     const known = keyOf(key);
-    if (known === undefined || known === null || typeof key === 'number') {
-      return new Failure(`unsupported key type: ${kindOf(key)}`);
-    }
-    if (this.#entries.has(known)) return new Failure(`insert failed: key ${String(known)} already exists`);
+    if (known === undefined) return new Failure(`unsupported key type: ${kindOf(key)}`);
+    if (!this.#entries.has(known)) this.#keys.push(key);
     this.#entries.set(known, [key, value]);
-    this.#keys.push(key);
     return undefined;
+  }
+  /** Sets the value of a new key. */
+  add(key: Value, value: Value): Failure | undefined {
+    if (this.get(key) === undefined) return this.set(key, value);
+    return new Failure(`insert failed: key ${String(keyOf(key))} already exists`);
   }
 }
 
@@ -224,6 +228,10 @@ export function equal(a: Value, b: Value, meter: Meter): boolean {
   }
   if (!isMap(a) || !isMap(b) || a.size !== b.size) return false;
   meter.spend(traversal(a.size));
+  for (const [name, text] of a.hidden?.() ?? []) {
+    meter.spend(text.length / 1000);
+    if (text !== (b.hidden?.().get(name) ?? text)) return false;
+  }
   return a.keys().every((key) => equalItem(a.get(key)!, b.get(key), meter));
 }
 
@@ -264,5 +272,7 @@ export function compareNumbers(a: Value, b: Value): number | undefined {
   const right = b instanceof Uint ? b.value : b;
   if (typeof left !== 'bigint' && typeof left !== 'number') return undefined;
   if (typeof right !== 'bigint' && typeof right !== 'number') return undefined;
-  return left < right ? -1 : left > right ? 1 : left <= right ? 0 : undefined;
+  // An integer is rounded when it meets a double.
+  const [x, y] = typeof left === typeof right ? [left, right] : [Number(left), Number(right)];
+  return x < y ? -1 : x > y ? 1 : x <= y ? 0 : undefined;
 }

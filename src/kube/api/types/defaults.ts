@@ -45,7 +45,6 @@ admissionregistration.v1/Rule: scope=*
 admissionregistration.v1/ServiceReference apiregistration.v1/ServiceReference: port=443
 admissionregistration.v1/ValidatingAdmissionPolicySpec: failurePolicy=Fail
 admissionregistration.v1/MatchResources: matchPolicy=Equivalent namespaceSelector={} objectSelector={}
-admissionregistration.v1/ParamRef: parameterNotFoundAction=Deny
 `;
 
 const texts = new Map<string, string>();

@@ -54,7 +54,7 @@ export function expressionOf(holder: object, text: string, types: readonly CelTy
 
 function compiled(text: string, types: readonly CelType[], more: Readonly<Record<string, CelType>>): Program | Failure {
   try {
-    return compileForWrite(text, types, more);
+    return compileForWrite(text, types, more, { isStored: true });
   } catch (error) {
     if (error instanceof CompileError) return new Failure(`compilation error: ${error.message}`);
     throw error;

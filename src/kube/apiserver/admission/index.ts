@@ -42,6 +42,8 @@ export interface AdmissionOptions {
   readonly services?: ServiceResolver;
   /** Names of ADMISSION_PLUGINS or guards to leave out. */
   readonly disabled?: readonly string[];
+  /** Writes the status of policies. Default true. */
+  readonly notesPolicyTypes?: boolean;
   /** Returns the time in ms since the epoch. */
   readonly now?: () => number;
 }
@@ -95,7 +97,7 @@ export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions):
     new NodeRestriction(cached),
     podSecurity(cached, live),
     ...guards,
-    new ValidatingPolicies(tools, kinds),
+    new ValidatingPolicies(tools, kinds, options.notesPolicyTypes),
     validatingWebhooks(reviewer, tools, kinds),
     new ResourceQuotaPlugin({ kinds, resources, cached, live }),
   ].filter(enabled);

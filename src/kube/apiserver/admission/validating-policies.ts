@@ -35,6 +35,8 @@ const EVERYTHING = { operations: ['*'], apiGroups: ['*'], apiVersions: ['*'], re
 interface Denial {
   readonly message: string;
   readonly reason?: string | undefined;
+  /** Denies whatever the actions of the binding are: the policy or binding itself is wrong. */
+  readonly always?: boolean;
 }
 /** Wrong configuration of a policy or binding. */
 class PolicyError extends Error {
@@ -48,7 +50,11 @@ export class ValidatingPolicies implements AdmissionPlugin {
   /** Variables by the policy's object, which is shared and never changed. */
   readonly #variables = new WeakMap<ValidatingAdmissionPolicy, PolicyVariables>();
 
-  constructor(tools: ExpressionTools, kinds: Kinds) {
+  readonly #notesTypes: boolean;
+
+  /** @param notesTypes writes the status of policies, as a controller does in a cluster */
+  constructor(tools: ExpressionTools, kinds: Kinds, notesTypes = true) {
+    this.#notesTypes = notesTypes;
     this.#tools = tools;
     this.#kinds = kinds;
   }
@@ -56,7 +62,8 @@ export class ValidatingPolicies implements AdmissionPlugin {
   /** Checks the types of a policy itself. */
   async admit(request: AdmissionRequest): Promise<void> {
     const { group, kind } = request.kind;
-    if (group === REGISTRATION_GROUP && kind === 'ValidatingAdmissionPolicy') noteTypes(request, this.#kinds);
+    if (this.#notesTypes && group === REGISTRATION_GROUP && kind === 'ValidatingAdmissionPolicy')
+      noteTypes(request, this.#kinds);
   }
 
   /** Asks all policies, and reports the first denial. */
@@ -69,12 +76,12 @@ export class ValidatingPolicies implements AdmissionPlugin {
     let first: ApiError | undefined;
     for (const policy of await this.#list<ValidatingAdmissionPolicy>('validatingadmissionpolicies')) {
       const own = bindings.filter(({ spec }) => spec.policyName === policy.metadata.name);
-      for await (const { binding, message, reason = 'Invalid' } of this.#denials(policy, own, request)) {
+      for await (const { binding, message, reason = 'Invalid', always } of this.#denials(policy, own, request)) {
         const by = `ValidatingAdmissionPolicy '${policy.metadata.name}' with binding '${binding.metadata.name}'`;
-        if (binding.spec.validationActions?.includes('Warn')) {
+        if (!always && binding.spec.validationActions?.includes('Warn')) {
           request.warn(`Validation failed for ${by}: ${message}`);
         }
-        if (!binding.spec.validationActions?.includes('Deny')) continue;
+        if (!always && !binding.spec.validationActions?.includes('Deny')) continue;
         const why = `${by} denied request: ${message}`;
         const error = forbidden(kind, name, why, [{ message: why }]);
         first ??= new ApiError(CODES[reason] ?? 422, reason, error.message, error.details);
@@ -107,7 +114,7 @@ export class ValidatingPolicies implements AdmissionPlugin {
       } catch (error) {
         if (!(error instanceof PolicyError)) throw error;
         if (policy.spec.failurePolicy === 'Ignore') continue;
-        yield { binding, message: `failed to configure binding: ${error.message}` };
+        yield { binding, message: `failed to configure binding: ${error.message}`, always: true };
       }
     }
   }
@@ -179,7 +186,11 @@ export class ValidatingPolicies implements AdmissionPlugin {
   #variablesOf(policy: ValidatingAdmissionPolicy): PolicyVariables {
     let known = this.#variables.get(policy);
     if (known === undefined) {
-      known = compileVariables(policy.spec.variables ?? [], { ...(policy.spec.paramKind && { params: DYN }) });
+      known = compileVariables(
+        policy.spec.variables ?? [],
+        { ...(policy.spec.paramKind && { params: DYN }) },
+        { isStored: true },
+      );
       this.#variables.set(policy, known);
     }
     return known;
@@ -192,7 +203,7 @@ async function annotationFailure(
   types: PolicyVariables['types'],
 ): Promise<Denial | undefined> {
   const value = await evaluation.run(expressionOf(annotation, annotation.valueExpression, [STRING, NULL], types));
-  return value instanceof Failure ? value : undefined;
+  return value instanceof Failure ? { message: value.message, always: true } : undefined;
 }
 
 async function messageOf(

@@ -52,7 +52,8 @@ function fill(schema: Schema, value: JsonValue | undefined, defaultOf: Defaults)
 function defaultEntries(schema: Schema, value: JsonObject, defaultOf: Defaults): void {
   for (const name of Object.keys(value)) {
     if (value[name] === null && mayReplaceNull(schema)) setOwn(value, name, defaultOf(schema));
-    fill(schema, value[name], defaultOf);
+    else if (value[name] === null && schema.source !== undefined && schema.nullable !== true) delete value[name];
+    fill(schema, getOwn(value, name), defaultOf);
   }
 }
 

@@ -16,13 +16,14 @@ import { parseJsonPath, readJsonPath } from '../../api/selectors/json-path.js';
 import { runYielding } from '../../util/turn.js';
 import { WebhookClient } from '../admission/index.js';
 import { SCALE, STATUS } from '../kinds/define.js';
+import { errorsOf } from '../kinds/field.js';
 import type { Cell, Column, Kind } from '../kinds/kind.js';
 import { ALL_VERBS } from '../kinds/kind.js';
 import { pruned, setCustomDefaults } from './custom-defaults.js';
 import type { RuleTree } from './custom-rules.js';
 import { checkRules, compileRules } from './custom-rules.js';
-import { customSchema } from './custom-schema.js';
-import { validateCustom } from './custom-validation.js';
+import { customSchema, schemaFrom } from './custom-schema.js';
+import { validateCustom, validateScaled } from './custom-validation.js';
 import type { Definition } from './definition.js';
 import { webhookConversion } from './webhook-conversion.js';
 
@@ -70,8 +71,10 @@ function customKind(definition: Definition, version: CustomResourceDefinitionVer
   const scale = version.subresources?.scale;
   const hasStatus = version.subresources?.status !== undefined;
   const subresources = [...(hasStatus ? [STATUS] : []), ...(scale === undefined ? [] : [SCALE])];
-  const validate = (object: KubeObject, old?: KubeObject) =>
-    source === undefined ? [] : validateCustom(source, object, old);
+  const validator = (part: typeof source) => (object: KubeObject, old?: KubeObject) => [
+    ...(part === undefined ? [] : validateCustom(part, object, old)),
+    ...(scale ? errorsOf(object as JsonObject, (field) => validateScaled(field, scale), old as JsonObject) : []),
+  ];
   let rules: Promise<RuleTree | undefined> | undefined;
   return {
     group,
@@ -96,10 +99,10 @@ function customKind(definition: Definition, version: CustomResourceDefinitionVer
     allowUnconditionalUpdate: false,
     noStrategicPatch: true,
     setDefaults: (object) => setCustomDefaults(schema, object as JsonObject),
-    validate,
-    validateStatusUpdate: validate,
+    validate: validator(source),
+    validateStatusUpdate: validator({ properties: { status: source?.properties?.status ?? {} } }),
     checkRules: async (object, old, errors, warn) => {
-      rules ??= runYielding(compileRules(schema, '', []));
+      rules ??= runYielding(compileRules(schemaFrom(source ?? {}), true));
       const ruled = await rules;
       return ruled === undefined ? [] : checkRules(ruled, object as JsonObject, old as JsonObject | null, errors, warn);
     },
@@ -115,8 +118,7 @@ function scalePaths(scale: CustomResourceSubresourceScale): NonNullable<Kind['sc
   const { labelSelectorPath } = scale;
   const paths = { specReplicas: dotless(scale.specReplicasPath), statusReplicas: dotless(scale.statusReplicasPath) };
   if (!labelSelectorPath) return paths;
-  const selector = parseJsonPath(labelSelectorPath);
-  return { ...paths, selector: (object) => textOf(readJsonPath(selector, object)[0]) };
+  return { ...paths, selector: textReader(labelSelectorPath) };
 }
 
 function deprecationOf(definition: Definition, version: CustomResourceDefinitionVersion): Pick<Kind, 'deprecation'> {
@@ -139,10 +141,14 @@ function warnOfFinalizers(object: KubeObject, old: KubeObject | null): string[] 
 function selectableFields(version: CustomResourceDefinitionVersion): Pick<Kind, 'fieldSelectors'> {
   const readers: Record<string, (object: KubeObject) => string> = {};
   for (const { jsonPath } of version.selectableFields ?? []) {
-    const path = parseJsonPath(jsonPath);
-    readers[jsonPath.replace(/^\./, '')] = (object) => textOf(readJsonPath(path, object)[0]);
+    readers[jsonPath.replace(/^\./, '')] = textReader(jsonPath);
   }
   return { fieldSelectors: readers };
+}
+
+function textReader(jsonPath: string): (object: KubeObject) => string {
+  const path = readablePath(jsonPath);
+  return (object) => textOf(path && readJsonPath(path, object)[0]);
 }
 
 function textOf(value: JsonValue | undefined): string {
@@ -172,7 +178,7 @@ function columnsOf(version: CustomResourceDefinitionVersion): Pick<Kind, 'column
   };
 }
 
-/** Undefined for an invalid path, as definitions from before its validation may have: its column stays empty. */
+/** Undefined for an invalid path, which a definition may have: its value is empty. */
 function readablePath(text: string): JsonPath | undefined {
   try {
     return parseJsonPath(text);

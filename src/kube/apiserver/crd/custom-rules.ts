@@ -3,8 +3,8 @@
  * those of kube-apiserver.
  */
 
-import type { ValidationRule } from '../../api/api-types.js';
-import type { CelType, Program } from '../../api/cel/index.js';
+import type { JSONSchemaProps, ValidationRule } from '../../api/api-types.js';
+import type { CelType, CompileOptions, Program } from '../../api/cel/index.js';
 import {
   BOOL,
   CompileError,
@@ -19,17 +19,16 @@ import {
   STRING,
 } from '../../api/cel/index.js';
 import type { FieldError } from '../../api/field-error.js';
-import { duplicate, forbiddenField, invalid, notSupported, required } from '../../api/field-error.js';
+import { duplicate, forbiddenField, invalid, required } from '../../api/field-error.js';
 import { equalJson, getOwn, isJsonObject } from '../../api/json-value.js';
 import type { JsonObject, JsonValue } from '../../api/object.js';
 import type { Schema } from '../../api/schema/schema.js';
-import { fieldSchemaOf } from '../../api/schema/schema.js';
-import { parseJsonPath, plainFields } from '../../api/selectors/json-path.js';
 import { itemFinder } from './custom-validation.js';
+import { fieldAt } from './field-path.js';
 
 interface CompiledRule {
   readonly rule: ValidationRule;
-  readonly test: Program;
+  readonly test: Program | CompileError;
   readonly message: Program | undefined;
   /** Appended to the value's path in errors. */
   readonly path: string;
@@ -48,139 +47,56 @@ export interface RuleTree {
 /** Most that the rules may cost for one object. */
 const OBJECT_COST_MAX = 10_000_000;
 const MESSAGE_BYTES_MAX = 5 * 1024;
-const REASONS = ['FieldValueDuplicate', 'FieldValueForbidden', 'FieldValueInvalid', 'FieldValueRequired'];
+
+export const rulesOf = ({ source }: Schema): ValidationRule[] =>
+  (source?.['x-kubernetes-validations'] ?? []) as ValidationRule[];
+
+/** @param type of `self` */
+export function compileRule(
+  rule: ValidationRule,
+  part: 'rule' | 'messageExpression',
+  type: CelType,
+  options: CompileOptions,
+): Program | CompileError {
+  const variables = new Map(Object.entries({ self: type, oldSelf: rule.optionalOldSelf ? optionalOf(type) : type }));
+  try {
+    const program = compile(rule[part] ?? '', variables, options);
+    if (program.type.kind === (part === 'rule' ? BOOL : STRING).kind) return program;
+    return new CompileError(
+      part === 'rule' ? 'cel expression must evaluate to a bool' : `${part} must evaluate to a string`,
+    );
+  } catch (error) {
+    if (!(error instanceof CompileError)) throw error;
+    return part === 'rule' ? error : new CompileError(`${part} ${error.message}`);
+  }
+}
 
 /**
- * Yields after each rule, since a definition may have hundreds.
- * @param at of the schema, in errors
- * @param apart list whose items have no old value to compare with, above the schema
- * @returns undefined if there are no rules
+ * Compiles the rules of a stored schema. Yields after each, since there may be hundreds.
+ * @returns undefined if there are none
  */
-export function* compileRules(
-  schema: Schema,
-  at: string,
-  errors: FieldError[],
-  isRoot = true,
-  apart?: string,
-): Generator<void, RuleTree | undefined, void> {
+export function* compileRules(schema: Schema, isRoot = false): Generator<void, RuleTree | undefined, void> {
   if (schema.source === undefined) return undefined;
-  const given = (schema.source['x-kubernetes-validations'] ?? []) as ValidationRule[];
+  const given = rulesOf(schema).filter(({ rule }) => rule?.trim());
   const type = given.length === 0 ? undefined : declaredType(schema, 'self', isRoot || schema.embedded);
-  const here = `${at}.x-kubernetes-validations`;
-  if (given.length > 0 && type === undefined) {
-    const why = 'unable to convert structural schema to CEL declarations';
-    errors.push({ type: 'InternalError', field: here, message: `Internal error: ${why}` });
-  }
   const rules: CompiledRule[] = [];
-  for (const [i, rule] of type === undefined ? [] : given.entries()) {
-    const made = compiled(rule, schema, type!, `${here}[${i}]`, errors, apart);
-    if (made !== undefined) rules.push(made);
+  for (const rule of type === undefined ? [] : given) {
+    const compiled = (part: 'rule' | 'messageExpression') => compileRule(rule, part, type!, { isStored: true });
+    const message = rule.messageExpression ? compiled('messageExpression') : undefined;
+    const field = fieldAt(schema.source as JSONSchemaProps, rule.fieldPath ?? '');
+    const path = typeof field === 'string' ? '' : field.path;
+    rules.push({ rule, test: compiled('rule'), message: message instanceof CompileError ? undefined : message, path });
     yield;
   }
   const fields = new Map<string, RuleTree>();
   for (const [name, inner] of schema.properties?.() ?? []) {
-    const ruled = yield* compileRules(inner, `${at}.properties[${name}]`, errors, false, apart);
+    const ruled = yield* compileRules(inner);
     if (ruled !== undefined) fields.set(name, ruled);
   }
-  const { additionalProperties: values, items, listType } = schema;
-  const inItems = apart ?? (listType === 'map' ? undefined : at);
-  let each = values && (yield* compileRules(values, `${at}.additionalProperties`, errors, false, apart));
-  if (items !== undefined) each = yield* compileRules(items, `${at}.items`, errors, false, inItems);
+  const inner = schema.items ?? schema.additionalProperties;
+  const each = inner && (yield* compileRules(inner));
   if (rules.length === 0 && fields.size === 0 && each === undefined) return undefined;
   return { schema, type, rules, fields, each };
-}
-
-function compiled(
-  rule: ValidationRule,
-  schema: Schema,
-  type: CelType,
-  at: string,
-  errors: FieldError[],
-  apart: string | undefined,
-): CompiledRule | undefined {
-  const before = errors.length;
-  checkTexts(rule, at, errors);
-  const path = rule.fieldPath === undefined ? '' : pathIn(schema, rule.fieldPath);
-  if (path === undefined) errors.push(invalid(`${at}.fieldPath`, rule.fieldPath, 'fieldPath must be a valid path'));
-  if (errors.length > before) return undefined;
-  const optional = rule.optionalOldSelf === true;
-  const variables = new Map([
-    ['self', type],
-    ['oldSelf', optional ? optionalOf(type) : type],
-  ]);
-  const program = (field: 'rule' | 'messageExpression', wanted: CelType, wrong: string): Program | undefined => {
-    const refuse = (why: string): void => void errors.push(invalidRule(`${at}.${field}`, rule, why));
-    try {
-      const made = compile(rule[field]!, variables);
-      if (made.type === wanted) return made;
-      refuse(wrong);
-    } catch (error) {
-      if (!(error instanceof CompileError)) throw error;
-      refuse(`${field === 'rule' ? '' : 'messageExpression '}compilation failed: ${error.message}`);
-    }
-    return undefined;
-  };
-  const test = program('rule', BOOL, 'cel expression must evaluate to a bool');
-  const usesOld = test?.used.has('oldSelf') === true;
-  if (usesOld && apart !== undefined) {
-    const why = `oldSelf cannot be used on the uncorrelatable portion of the schema within ${apart}`;
-    errors.push(invalid(`${at}.rule`, rule.rule, why));
-  }
-  if (rule.optionalOldSelf !== undefined && !usesOld) {
-    const why = 'may not be set if oldSelf is not used in rule';
-    errors.push(invalid(`${at}.optionalOldSelf`, rule.optionalOldSelf, why));
-  }
-  const message = rule.messageExpression
-    ? program('messageExpression', STRING, 'messageExpression must evaluate to a string')
-    : undefined;
-  return test && { rule, test, message, path: path! };
-}
-
-function checkTexts(rule: ValidationRule, at: string, errors: FieldError[]): void {
-  const { message = '', messageExpression = '', reason, fieldPath = '' } = rule;
-  const text = (rule.rule ?? '').trim();
-  const refuse = (field: keyof ValidationRule, why: string): void =>
-    void errors.push(invalid(`${at}.${field}`, rule[field], why));
-  if (text === '') errors.push(required(`${at}.rule`, 'rule is not specified'));
-  else if (message !== '' && message.trim() === '') refuse('message', 'message must be non-empty if specified');
-  else if (message.trim().includes('\n')) refuse('message', 'message must not contain line breaks');
-  else if (text.includes('\n') && message === '') {
-    errors.push(required(`${at}.message`, 'message must be specified if rule contains line breaks'));
-  }
-  if (messageExpression !== '' && messageExpression.trim() === '') {
-    errors.push(required(`${at}.messageExpression`, 'messageExpression must be non-empty if specified'));
-  }
-  if (reason !== undefined && !REASONS.includes(reason)) errors.push(notSupported(`${at}.reason`, reason, REASONS));
-  if (fieldPath !== '' && fieldPath.trim() === '') refuse('fieldPath', 'fieldPath must be non-empty if specified');
-  if (fieldPath.includes('\n')) refuse('fieldPath', 'fieldPath must not contain line breaks');
-}
-
-/** Prints the rule as Go does. */
-function invalidRule(field: string, rule: ValidationRule, why: string): FieldError {
-  const texts = [
-    ['Rule', rule.rule],
-    ['Message', rule.message],
-    ['MessageExpression', rule.messageExpression],
-  ].map(([name, text]) => `${name}:${JSON.stringify(text ?? '')}`);
-  const rest = `Reason:(*apiextensions.FieldValueErrorReason)(nil), FieldPath:${JSON.stringify(rule.fieldPath ?? '')}, OptionalOldSelf:(*bool)(nil)`;
-  const value = `apiextensions.ValidationRule{${texts.join(', ')}, ${rest}}`;
-  return { type: 'FieldValueInvalid', field, message: `Invalid value: ${value}: ${why}` };
-}
-
-/** Path of a field as errors show it: `.a.b`, `.labels[x]`. Undefined if the schema has no such field. */
-function pathIn(schema: Schema, text: string): string | undefined {
-  let fields: readonly string[] | undefined;
-  try {
-    if (text.startsWith('.')) fields = plainFields(parseJsonPath(text));
-  } catch {
-    return undefined;
-  }
-  let [at, path]: [Schema | undefined, string] = [schema, ''];
-  for (const name of fields ?? []) {
-    path += at?.properties === undefined ? `[${name}]` : `.${name}`;
-    at = at && fieldSchemaOf(at, name);
-  }
-  return fields === undefined || at === undefined ? undefined : path;
 }
 
 /**
@@ -205,12 +121,14 @@ export async function checkRules(
   return check.errors;
 }
 
-class RuleCheck {
+/** Runs rules within one budget. */
+export class RuleCheck {
   readonly errors: FieldError[] = [];
-  readonly #warn: (text: string) => void;
+  readonly #warn: ((text: string) => void) | undefined;
   #left = OBJECT_COST_MAX;
 
-  constructor(warn: (text: string) => void) {
+  /** @param warn takes broken rules whose value has not changed; without it they are errors too */
+  constructor(warn?: (text: string) => void) {
     this.#warn = warn;
   }
 
@@ -222,7 +140,7 @@ class RuleCheck {
     path: string,
     outerSame: () => boolean,
   ): Promise<void> {
-    if (value === null || value === undefined) return;
+    if (value === null || value === undefined || this.#left < 0) return;
     const same = old === undefined ? outerSame : () => equalJson(value, old);
     if (ruled.rules.length > 0) await this.#judge(ruled, value, old ?? undefined, path, same);
     if (Array.isArray(value)) {
@@ -252,6 +170,10 @@ class RuleCheck {
     const oldSelf = old === undefined ? undefined : fromJson(old, type);
     const typeName = String(schema.source?.type ?? '');
     for (const { rule, test, message, path: more } of rules) {
+      if (test instanceof CompileError) {
+        this.#report(invalid(path || '<nil>', typeName, `rule compile error: ${test.message}`), same);
+        continue;
+      }
       const isOptional = rule.optionalOldSelf === true;
       const usesOld = test.used.has('oldSelf');
       if (usesOld && old === undefined && !isOptional) continue;
@@ -268,12 +190,18 @@ class RuleCheck {
         continue;
       }
       if (seen === true) continue;
-      const said = message && (await this.#run(message, global, refuse, text));
+      // The message gets the old value as it is, even where the rule gets an optional.
+      const said = message && (await this.#run(message, (name) => (name === 'self' ? self : oldSelf), refuse, text));
+      if (this.#left < 0) return;
       const detail = (typeof said === 'string' && usable(said)) || rule.message?.trim() || `failed rule: ${text}`;
-      const error = errorOf(rule.reason, `${path}${more}`.replace(/^\./, '') || '<nil>', typeName, detail);
-      if (!usesOld && same()) this.#warn(`${error.field}: ${error.message}`);
-      else this.errors.push(error);
+      const field = [path, more].filter(Boolean).join('.') || '<nil>';
+      this.#report(errorOf(rule.reason, field, typeName, detail), () => !usesOld && same());
     }
+  }
+
+  #report(error: FieldError, isOld: () => boolean): void {
+    if (this.#warn !== undefined && isOld()) this.#warn(`${error.field}: ${error.message}`);
+    else this.errors.push(error);
   }
 
   /** @returns undefined if no further rules may run */

@@ -8,6 +8,8 @@ import { schemaOf } from '../../api/types/index.js';
 const STRING: Schema = { type: 'string' };
 const ANYTHING: Schema = { type: 'any', preserveUnknown: true };
 const NO_FIELDS: ReadonlyMap<string, Schema> = new Map();
+/** Value under `additionalProperties: true`: any is kept, but an object has no known fields. */
+const UNDESCRIBED: Schema = { type: 'any', properties: () => NO_FIELDS };
 const TYPES: ReadonlySet<string> = new Set(['object', 'array', 'string', 'integer', 'number', 'boolean']);
 
 /** Fields that every object has, even if its schema does not name them. */
@@ -33,7 +35,12 @@ export function customSchema(source: JSONSchemaProps | undefined): Schema {
   };
 }
 
-function schemaFrom(source: JSONSchemaProps): Schema {
+/**
+ * Schema of a value as the definition has it.
+ * @param preserves the value is an item of a list that preserves unknown fields
+ */
+export function schemaFrom(source: JSONSchemaProps, preserves = false): Schema {
+  const preserveUnknown = preserves || source['x-kubernetes-preserve-unknown-fields'] === true;
   const type = typeOf(source);
   const listType = source['x-kubernetes-list-type'];
   const listKeys = source['x-kubernetes-list-map-keys'];
@@ -43,12 +50,12 @@ function schemaFrom(source: JSONSchemaProps): Schema {
     ...(source.description && { description: source.description }),
     ...(source.format && { format: source.format }),
     ...(source.nullable && { nullable: true }),
-    ...(source.default !== undefined && { default: source.default }),
+    ...(source.default !== undefined && source.default !== null && { default: source.default }),
     ...(source.required && { required: source.required }),
-    ...(source['x-kubernetes-preserve-unknown-fields'] && { preserveUnknown: true }),
+    ...(preserveUnknown && { preserveUnknown }),
     ...(source['x-kubernetes-embedded-resource'] && { embedded: true }),
     ...fieldsFrom(source, type),
-    ...(source.items && !Array.isArray(source.items) && { items: schemaFrom(source.items) }),
+    ...(isJsonObject(source.items) && { items: schemaFrom(source.items, preserveUnknown) }),
     ...(listType && { listType: listType as 'atomic' | 'map' | 'set' }),
     ...(listKeys && { listMapKeys: listKeys }),
     ...(source['x-kubernetes-map-type'] === 'atomic' && { mapType: 'atomic' }),
@@ -68,15 +75,16 @@ function typeOf(source: JSONSchemaProps): SchemaType {
 function fieldsFrom(source: JSONSchemaProps, type: SchemaType): Partial<Schema> {
   const { properties, additionalProperties } = source;
   const embedded = source['x-kubernetes-embedded-resource'] === true;
+  const others = typeof additionalProperties === 'boolean' && { additionalProperties: UNDESCRIBED };
   if (properties || embedded) {
     let fields: ReadonlyMap<string, Schema> | undefined;
     const make = (): [string, Schema][] => [
       ...Object.entries(properties ?? {}).map(([name, field]): [string, Schema] => [name, schemaFrom(field)]),
       ...(embedded ? objectFields() : []),
     ];
-    return { properties: () => (fields ??= new Map(make())) };
+    return { properties: () => (fields ??= new Map(make())), ...others };
   }
-  if (additionalProperties === true) return { additionalProperties: ANYTHING };
+  if (others) return others;
   if (isJsonObject(additionalProperties)) return { additionalProperties: schemaFrom(additionalProperties) };
   return type === 'object' ? { properties: () => NO_FIELDS } : {};
 }

@@ -3,44 +3,78 @@
  * tests compare them.
  */
 
-import type { JSONSchemaProps } from '../../api/api-types.js';
+import type { CustomResourceSubresourceScale, JSONSchemaProps } from '../../api/api-types.js';
 import { isInt64, isNumeric, jsonText } from '../../api/encoding/whole-json.js';
 import type { FieldError } from '../../api/field-error.js';
 import { invalid, tooMany, typeInvalid } from '../../api/field-error.js';
+import { hasFormat, isKnownFormat } from '../../api/formats.js';
 import { equalJson, getOwn, isJsonObject, jsonKey } from '../../api/json-value.js';
-import { validateAnnotations, validateLabels } from '../../api/names.js';
-import type { JsonObject, JsonValue } from '../../api/object.js';
+import { validateMetadata } from '../../api/metadata-validation.js';
+import type { JsonObject, JsonValue, ObjectMeta } from '../../api/object.js';
 import { matchesPattern } from '../../api/pattern.js';
+import { conform, TypeMismatchError } from '../../api/schema/conform.js';
+import { schemaOf } from '../../api/types/index.js';
+import { checkKind } from '../kinds/admissionregistration/webhook-address.js';
 import type { Field } from '../kinds/field.js';
 import { errorsOf } from '../kinds/field.js';
-import { hasFormat } from './formats.js';
+
+const INT32_MAX = 2 ** 31 - 1;
 
 /**
  * @param source the openAPIV3Schema
  * @param old values that are still the same may break the schema, since it may have been tightened after them
  */
-export function validateCustom(source: JSONSchemaProps, object: object, old?: object): FieldError[] {
-  return errorsOf(object as JsonObject, (field) => check(source, field, old as JsonObject | undefined));
+export function validateCustom(source: JSONSchemaProps, value: unknown, old?: object): FieldError[] {
+  const errors = errorsOf(value as JsonValue, (field) => check(source, field, old as JsonObject | undefined));
+  // An object that has a repeated item already may have them in all its lists.
+  const mayRepeat = old !== undefined && errors.some(isRepetition) && validateCustom(source, old).some(isRepetition);
+  return mayRepeat ? errors.filter((error) => !isRepetition(error)) : errors;
 }
 
-function check(schema: JSONSchemaProps, field: Field<JsonValue>, old?: JsonValue): void {
+export const isRepetition = ({ type }: FieldError): boolean => type === 'FieldValueDuplicate';
+
+/** Checks the fields that the subresource `scale` shows. */
+export function validateScaled(object: Field<JsonValue | undefined>, scale: CustomResourceSubresourceScale): void {
+  const read = (path: string) =>
+    object
+      .with(
+        path
+          .split('.')
+          .slice(1)
+          .reduce((value, name) => fieldOrNothing(value, name), object.value),
+      )
+      .as(path);
+  for (const count of [scale.specReplicasPath, scale.statusReplicasPath].map(read)) {
+    const { value = 0 } = count;
+    if (!isNumeric(value) || !isInt64(value)) count.invalid(`${count.path} accessor error: expected int64`, 0);
+    else if (value < 0) count.invalid('should be a non-negative integer');
+    else if (value > INT32_MAX) count.invalid(`should be less than or equal to ${INT32_MAX}`);
+  }
+  const selector = scale.labelSelectorPath ? read(scale.labelSelectorPath) : undefined;
+  if (selector?.value === undefined || typeof selector.value === 'string') return;
+  selector.invalid(`${selector.path} accessor error: expected string`, '');
+}
+
+/** @returns the number of checks made, as a cluster counts them to choose among failed alternatives */
+function check(schema: JSONSchemaProps, field: Field<JsonValue>, old?: JsonValue): number {
   const { value } = field;
-  if (old !== undefined && equalJson(value, old)) return;
+  if (old !== undefined && equalJson(value, old)) return 0;
   const found = typeName(value);
   if (!hasType(schema, value, found)) {
     refuseType(field, schema['x-kubernetes-int-or-string'] === true ? 'integer,string' : String(schema.type), found);
   }
-  // A value of the wrong type must satisfy the other rules, too; null only the enum.
-  const { enum: allowed } = schema;
-  if (allowed !== undefined && !keysOf(allowed).has(jsonKey(value))) {
+  // A value of the wrong type must satisfy the other rules, too. Null is in no enum.
+  const { enum: allowed = [] } = schema;
+  if (allowed.length > 0 && (value === null || !keysOf(allowed).has(jsonKey(value)))) {
     field.notSupported(allowed.map((one) => (typeof one === 'string' ? one : jsonText(one))));
   }
-  if (value === null) return;
+  if (value === null) return 1;
+  let count = typeof value === 'boolean' ? 4 : isNumeric(value) || Array.isArray(value) ? 6 : 5;
   if (typeof value === 'string') checkString(schema, field.with(value));
   else if (isNumeric(value)) checkNumber(schema, field.with(value));
-  else if (Array.isArray(value)) checkList(schema, field.with(value), old);
-  else if (isJsonObject(value)) checkObject(schema, field.with(value), old);
-  checkCombined(schema, field);
+  else if (Array.isArray(value)) count += checkList(schema, field.with(value), old);
+  else if (isJsonObject(value)) count += checkObject(schema, field.with(value), old);
+  return count + checkCombined(schema, field);
 }
 
 const enumKeys = new WeakMap<readonly unknown[], ReadonlySet<string>>();
@@ -71,8 +105,9 @@ function typeName(value: JsonValue): string {
 function hasType(schema: JSONSchemaProps, value: JsonValue, found: string): boolean {
   if (value === null && schema.nullable === true) return true;
   if (schema['x-kubernetes-int-or-string'] === true) return found === 'integer' || found === 'string';
-  const { type } = schema;
-  if (!type) return value !== null || schema['x-kubernetes-preserve-unknown-fields'] === true;
+  const { type, format } = schema;
+  // A cluster takes any list for a string with a format.
+  if (!type || (type === 'string' && found === 'array' && format && isKnownFormat(format))) return true;
   return type === found || (type === 'number' && found === 'integer');
 }
 
@@ -87,8 +122,11 @@ function checkString({ pattern, maxLength, minLength, format }: JSONSchemaProps,
 }
 
 function checkNumber(schema: JSONSchemaProps, number: Field<number | bigint>): void {
-  const { maximum, minimum, multipleOf } = schema;
   const { value } = number;
+  // Limits lose their fraction when they meet an integer.
+  const [maximum, minimum, multipleOf] = [schema.maximum, schema.minimum, schema.multipleOf].map((limit) =>
+    typeof limit === 'number' && isInt64(value) ? Math.trunc(limit) : limit,
+  );
   if (maximum !== undefined) {
     if (schema.exclusiveMaximum === true) {
       if (value >= maximum) refuse(number, `be less than ${maximum}`);
@@ -99,9 +137,10 @@ function checkNumber(schema: JSONSchemaProps, number: Field<number | bigint>): v
       if (value <= minimum) refuse(number, `be greater than ${minimum}`);
     } else if (value < minimum) refuse(number, `be greater than or equal to ${minimum}`);
   }
-  if (multipleOf !== undefined && multipleOf > 0 && !isMultiple(value, multipleOf)) {
-    refuse(number, `be a multiple of ${multipleOf}`);
-  }
+  if (multipleOf === undefined) return;
+  if (multipleOf <= 0)
+    number.invalid(`factor MultipleOf declared for ${number.path} must be positive: ${multipleOf}`, multipleOf);
+  else if (!isMultiple(value, multipleOf)) refuse(number, `be a multiple of ${multipleOf}`);
 }
 
 function isMultiple(value: number | bigint, factor: number | bigint): boolean {
@@ -110,16 +149,18 @@ function isMultiple(value: number | bigint, factor: number | bigint): boolean {
   return !(Math.abs(times - Math.round(times)) > 1e-9);
 }
 
-function checkList(schema: JSONSchemaProps, list: Field<JsonValue[]>, old: JsonValue | undefined): void {
+function checkList(schema: JSONSchemaProps, list: Field<JsonValue[]>, old: JsonValue | undefined): number {
   const { maxItems = Infinity, minItems = 0, items } = schema;
   const { length } = list.value;
   list.atMost(maxItems);
   if (length < minItems) refuse(list, `have at least ${minItems} items`, length);
-  if (items && !Array.isArray(items)) {
+  let count = 0;
+  if (isJsonObject(items)) {
     const oldItem = itemFinder(schema['x-kubernetes-list-map-keys'], old);
-    for (const item of list.items()) check(items, item, oldItem(item.value));
+    for (const item of list.items()) count += check(items, item, oldItem(item.value));
   }
   checkUnique(schema, list);
+  return count;
 }
 
 /** Finds the old version of an item. Only those of lists with keys can be told from others. */
@@ -136,21 +177,23 @@ export function itemFinder(
 function checkUnique(schema: JSONSchemaProps, list: Field<JsonValue[]>): void {
   const { 'x-kubernetes-list-type': type, 'x-kubernetes-list-map-keys': keys = [] } = schema;
   if (type !== 'set' && type !== 'map') return;
-  const seen = new Set<string>();
+  const other = type === 'map' && list.items().find(({ value }) => value !== null && !isJsonObject(value));
+  if (other) return other.invalid('must be an object for an array of list-type map');
+  const seen = new Map<string, number>();
   for (const item of list.items()) {
     const { value } = item;
     const identity = type === 'set' ? value : Object.fromEntries(keys.map((key) => [key, fieldOrNothing(value, key)]));
-    const text = jsonText(identity);
-    if (seen.has(text)) item.duplicate(identity);
-    seen.add(text);
+    const text = jsonKey(identity);
+    if (seen.get(text) === 1) item.duplicate(identity);
+    seen.set(text, (seen.get(text) ?? 0) + 1);
   }
 }
 
-function fieldOrNothing(item: JsonValue, key: string): JsonValue | undefined {
+function fieldOrNothing(item: JsonValue | undefined, key: string): JsonValue | undefined {
   return isJsonObject(item) ? getOwn(item, key) : undefined;
 }
 
-function checkObject(schema: JSONSchemaProps, object: Field<JsonObject>, old: JsonValue | undefined): void {
+function checkObject(schema: JSONSchemaProps, object: Field<JsonObject>, old: JsonValue | undefined): number {
   const { value } = object;
   const { properties = {}, additionalProperties, maxProperties = Infinity, minProperties = 0 } = schema;
   const count = Object.keys(value).length;
@@ -158,69 +201,85 @@ function checkObject(schema: JSONSchemaProps, object: Field<JsonObject>, old: Js
   if (count < minProperties) refuse(object, `have at least ${minProperties} properties`, count);
   for (const name of schema.required ?? []) if (getOwn(value, name) === undefined) object.at(name).required();
   if (schema['x-kubernetes-embedded-resource'] === true) checkEmbedded(object);
+  let checks = 0;
   for (const name of Object.keys(value)) {
     const property = value[name];
     const inner = Object.hasOwn(properties, name) ? properties[name] : additionalProperties;
+    if (inner === false) object.invalid(`${object.path}.${name} in body is a forbidden property`, name);
     if (property === undefined || typeof inner !== 'object') continue;
-    check(inner, object.at(name).with(property), isJsonObject(old) ? getOwn(old, name) : undefined);
+    checks += check(inner, object.at(name).with(property), isJsonObject(old) ? getOwn(old, name) : undefined);
   }
+  return checks;
 }
 
 /** Checks an embedded resource like any object, except for its name. */
 function checkEmbedded(object: Field<JsonObject>): void {
-  for (const name of ['apiVersion', 'kind']) {
-    if (object.value[name] === undefined || object.value[name] === '') object.at(name).required('must not be empty');
+  const checkVersion = (text: string) =>
+    text.split('/').length > 2 ? [`unexpected GroupVersion string: ${text}`] : [];
+  for (const [name, check] of Object.entries({ apiVersion: checkVersion, kind: checkKind })) {
+    const field = object.at(name);
+    if (field.value === undefined) field.required();
+    else if (typeof field.value !== 'string') field.invalid('must be a string');
+    else if (field.value === '') field.invalid('must not be empty');
+    else field.with(field.value).matches(check);
   }
-  const metadata = object.at('metadata');
-  const { labels, annotations } = isJsonObject(metadata.value) ? metadata.value : {};
-  metadata
-    .with({ labels: textsOf(labels) })
-    .at('labels')
-    .run(validateLabels);
-  metadata
-    .with({ annotations: textsOf(annotations) })
-    .at('annotations')
-    .run(validateAnnotations);
+  if (object.value.metadata === undefined || object.value.metadata === null) return;
+  object.run(({ metadata: given }, path) => {
+    try {
+      const metadata = conform(schemaOf('meta.v1/ObjectMeta'), given!).value as ObjectMeta;
+      const rules = {
+        namespaced: Boolean(metadata.namespace),
+        nameRule: 'path-segment',
+        strictFinalizers: false,
+      } as const;
+      const errors = validateMetadata({ name: 'none', ...metadata }, rules);
+      return errors.map((error) => ({ ...error, field: path === '' ? error.field : `${path}.${error.field}` }));
+    } catch (error) {
+      if (!(error instanceof TypeMismatchError)) throw error;
+      return [invalid(object.at('metadata').path, given, error.message)];
+    }
+  });
 }
 
-/** Fields that are strings: types have not been checked yet. */
-function textsOf(value: JsonValue | undefined): Record<string, string> {
-  const fields = isJsonObject(value) ? Object.entries(value) : [];
-  return Object.fromEntries(fields.filter((property): property is [string, string] => typeof property[1] === 'string'));
+interface Trial {
+  readonly errors: readonly FieldError[];
+  readonly count: number;
 }
 
-function checkCombined(schema: JSONSchemaProps, field: Field<JsonValue>): void {
+function checkCombined(schema: JSONSchemaProps, field: Field<JsonValue>): number {
   const { allOf, anyOf, oneOf, not: no } = schema;
-  if (!allOf && !anyOf && !oneOf && !no) return;
+  if (!allOf && !anyOf && !oneOf && !no) return 0;
   const { path, value } = field;
-  const tried = (list: readonly JSONSchemaProps[] = []): FieldError[][] =>
-    list.map((one) => errorsOf(value, (again) => check(one, again.as(path))));
-  const add = (errors: readonly FieldError[]): void => field.run(() => errors);
+  const tried = (list: readonly JSONSchemaProps[] = []): Trial[] =>
+    list.map((one) => {
+      let count = 0;
+      const errors = errorsOf(value, (again) => (count = check(one, again.as(path))));
+      return { errors, count };
+    });
+  let total = 0;
+  const add = ({ errors, count }: Trial): void => {
+    field.run(() => errors);
+    total += count;
+  };
   // These errors name the path only in their text. Their field is Go's text for a missing path.
-  const refuse = (rule: string): void => add([invalid('<nil>', '', `${JSON.stringify(path)} must ${rule}`)]);
-  const all = tried(allOf).filter((found) => found.length > 0);
-  if (all.length > 0) {
-    add(all.flat());
-    const none = all.length === allOf?.length ? '. None validated' : '';
-    refuse(`validate all the schemas (allOf)${none}`);
-  }
+  const refuse = (rule: string): void => field.as('<nil>').invalid(`${JSON.stringify(path)} must ${rule}`, '');
+  const isValid = ({ errors }: Trial) => errors.length === 0;
+  const nearest = (trials: Trial[]) => trials.reduce((best, trial) => (trial.count > best.count ? trial : best));
   const any = tried(anyOf);
-  if (any.length > 0 && any.every((found) => found.length > 0)) {
-    refuse('validate at least one schema (anyOf)');
-    add(fewest(any));
+  if (any.length > 0) {
+    if (!any.some(isValid)) refuse('validate at least one schema (anyOf)');
+    add(any.find(isValid) ?? nearest(any));
   }
   const one = tried(oneOf);
-  const fitting = one.filter((found) => found.length === 0).length;
-  if (one.length > 0 && fitting !== 1) {
-    const found = fitting === 0 ? 'none valid' : `${fitting} valid alternatives`;
+  const fitting = one.filter(isValid);
+  if (one.length > 0 && fitting.length !== 1) {
+    const found = fitting.length === 0 ? 'none valid' : `${fitting.length} valid alternatives`;
     refuse(`validate one and only one schema (oneOf). Found ${found}`);
-    if (fitting === 0) add(fewest(one));
   }
-  const [not] = tried(no && [no]);
-  if (not?.length === 0) refuse('not validate the schema (not)');
-}
-
-/** Errors of the alternative that has the fewest. */
-function fewest(tried: readonly FieldError[][]): FieldError[] {
-  return tried.reduce((best, found) => (found.length < best.length ? found : best));
+  if (one.length > 0 && fitting.length <= 1) add(fitting[0] ?? nearest(one));
+  const all = tried(allOf);
+  all.forEach(add);
+  if (!all.every(isValid)) refuse(`validate all the schemas (allOf)${all.some(isValid) ? '' : '. None validated'}`);
+  if (tried(no && [no]).some(isValid)) refuse('not validate the schema (not)');
+  return total;
 }

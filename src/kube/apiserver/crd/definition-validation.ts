@@ -1,38 +1,48 @@
 /** Validates CustomResourceDefinitions. Error texts are those of kube-apiserver. */
 
+import { X509Certificate } from 'node:crypto';
+import { parseGoUrl } from '../../../base/go/net-url.js';
 import type {
   CustomResourceDefinitionNames,
   CustomResourceDefinitionSpec,
   CustomResourceDefinitionVersion,
-  JSONSchemaProps,
 } from '../../api/api-types.js';
 import { hasCondition } from '../../api/conditions.js';
-import type { FieldError } from '../../api/field-error.js';
 import { equalJson } from '../../api/json-value.js';
-import { checkDns1035Label, checkDnsSubdomain } from '../../api/names.js';
-import { parseJsonPath, plainFields } from '../../api/selectors/json-path.js';
-import { runYielding } from '../../util/turn.js';
+import { checkDnsSubdomain } from '../../api/names.js';
+import {
+  checkKind,
+  checkName,
+  validateClientConfig,
+  validateReviewVersions,
+} from '../kinds/admissionregistration/webhook-address.js';
 import type { Field } from '../kinds/field.js';
-import { compileRules } from './custom-rules.js';
-import { customSchema } from './custom-schema.js';
 import type { Definition } from './definition.js';
-import { validateStructural } from './structural-rules.js';
-import { REVIEW_VERSIONS } from './webhook-conversion.js';
+import { fieldAt } from './field-path.js';
 
 const COLUMN_TYPES = ['boolean', 'date', 'integer', 'number', 'string'];
 const COLUMN_FORMATS = ['byte', 'date', 'date-time', 'double', 'float', 'int32', 'int64', 'password'];
 const SELECTABLE_TYPES = ['boolean', 'integer', 'string'];
+const SELECTABLE_MAX = 8;
+const WARNING_BYTES_MAX = 256;
+const NO_DOT = 'must be a simple json path starting with .';
 const APPROVAL = 'api-approved.kubernetes.io';
 
+export function validateDefinitionName(definition: Field<Definition>): void {
+  const { group = '', names } = definition.value.spec;
+  for (const field of [definition.at('metadata').at('name'), definition.at('metadata').at('generateName')]) {
+    if (field.value && field.value !== `${names.plural}.${group}`)
+      field.invalid('must be spec.names.plural+"."+spec.group');
+  }
+}
+
+/** Validates all but the schemas. */
 export function validateDefinition(definition: Field<Definition>): void {
   const spec = definition.at('spec');
-  const { group, names, versions = [] } = spec.value;
   const metadata = definition.at('metadata');
-  if (metadata.value.name !== `${names.plural}.${group}`) {
-    metadata.at('name').invalid('must be spec.names.plural+"."+spec.group', metadata.value.name ?? '');
-  }
   validateGroup(spec.at('group'), metadata.at('annotations').entry(APPROVAL));
   spec.at('scope').mandatoryOneOf(['Cluster', 'Namespaced']);
+  for (const name of ['plural', 'singular', 'kind', 'listKind'] as const) spec.at('names').at(name).mandatory();
   validateNames(spec.at('names'));
   validateVersions(spec.at('versions'));
   validateConversion(spec);
@@ -40,7 +50,22 @@ export function validateDefinition(definition: Field<Definition>): void {
     const instead = 'set x-kubernetes-preserve-unknown-fields to true in spec.versions[*].schema instead';
     spec.at('preserveUnknownFields').invalid(`cannot set to true, ${instead}`);
   }
-  for (const stored of definition.at('status').at('storedVersions').items()) {
+  validateStoredVersions(definition.at('status').at('storedVersions'), spec.value.versions ?? []);
+}
+
+export function validateDefinitionStatus(definition: Field<Definition>): void {
+  validateNames(definition.at('status').at('acceptedNames'));
+}
+
+function validateStoredVersions(
+  field: Field<string[] | null | undefined>,
+  versions: readonly CustomResourceDefinitionVersion[],
+): void {
+  if (!field.value?.length) return field.invalid('must have at least one stored version');
+  for (const { name, storage } of versions) {
+    if (storage && !field.value.includes(name)) field.invalid(`must have the storage version ${name}`);
+  }
+  for (const stored of field.items()) {
     const name = stored.value;
     if (versions.some((version) => version.name === name)) continue;
     stored.invalid(
@@ -57,6 +82,29 @@ export function validateDefinitionUpdate(definition: Field<Definition>, old: Def
   if (!hasCondition(old, 'Established')) return;
   spec.at('scope').unchanged(old.spec.scope);
   spec.at('names').at('kind').unchanged(old.spec.names.kind);
+  const [bundle, before] = [spec.value, old.spec].map(({ conversion }) => conversion?.webhook?.clientConfig?.caBundle);
+  if (
+    spec.value.conversion?.strategy === 'Webhook' &&
+    bundle &&
+    !hasCertificate(bundle) &&
+    (!before || hasCertificate(before))
+  ) {
+    const why = 'unable to load root certificates: unable to parse bytes as PEM block';
+    spec.as('spec.conversion.webhookClientConfig.caBundle').invalid(why, bundle);
+  }
+}
+
+function hasCertificate(bundle: string): boolean {
+  const blocks = Buffer.from(bundle, 'base64')
+    .toString()
+    .match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g);
+  return (blocks ?? []).some((block) => {
+    try {
+      return new X509Certificate(block) !== undefined;
+    } catch {
+      return false;
+    }
+  });
 }
 
 function validateGroup(group: Field<string>, approval: Field<string | undefined>): void {
@@ -67,27 +115,18 @@ function validateGroup(group: Field<string>, approval: Field<string | undefined>
   if (!/(^|\.)(k8s|kubernetes)\.io$/.test(group.value)) return;
   const see = 'see https://github.com/kubernetes/enhancements/pull/1111';
   const must = `protected groups must have approval annotation "${APPROVAL}"`;
-  if (!approval.value) approval.required(`${must}, ${see}`);
-  else if (!approval.value.startsWith('unapproved') && !URL.canParse(approval.value)) {
+  if (!approval.value) return approval.required(`${must}, ${see}`);
+  const url = parseGoUrl(approval.value);
+  if (!approval.value.startsWith('unapproved') && (typeof url === 'string' || !url.scheme || !url.host)) {
     approval.invalid(`${must} with either a URL or a reason starting with "unapproved", ${see}`);
   }
 }
 
-/** Lists all that is wrong with a name as one error. */
-function checkName(name: string): string[] {
-  const wrong = checkDns1035Label(name);
-  return wrong.length === 0 ? [] : [wrong.join(',')];
-}
-
-function checkKind(kind: string): string[] {
-  return checkName(kind.toLowerCase()).map((e) => `may have mixed case, but should otherwise match: ${e}`);
-}
-
 function validateNames(names: Field<CustomResourceDefinitionNames>): void {
-  names.at('plural').mandatory(checkName);
-  names.at('singular').mandatory(checkName);
-  names.at('kind').mandatory(checkKind);
-  names.at('listKind').mandatory(checkKind);
+  names.at('plural').optional(checkName);
+  names.at('singular').optional(checkName);
+  names.at('kind').optional(checkKind);
+  names.at('listKind').optional(checkKind);
   for (const name of [...names.at('shortNames').items(), ...names.at('categories').items()]) name.matches(checkName);
   const { kind, listKind } = names.value;
   if (kind && kind === listKind) names.at('listKind').invalid('kind and listKind may not be the same');
@@ -95,13 +134,13 @@ function validateNames(names: Field<CustomResourceDefinitionNames>): void {
 
 type VersionField = Field<CustomResourceDefinitionVersion>;
 
-/** Parts that versions may have in common. */
-const PARTS = [
-  ['schema', validateSchema],
-  ['subresources', validateScale],
-  ['additionalPrinterColumns', validateColumns],
-  ['selectableFields', validateSelectableFields],
-] as const;
+/** Whether all versions agree in a part. Its faults are then told once, under its name in the older API. */
+export function isShared(
+  versions: readonly CustomResourceDefinitionVersion[],
+  part: keyof CustomResourceDefinitionVersion,
+): boolean {
+  return versions.every((version) => equalJson(version[part], versions[0]![part]));
+}
 
 function validateVersions(field: Field<CustomResourceDefinitionVersion[]>): void {
   const versions = field.items();
@@ -111,84 +150,55 @@ function validateVersions(field: Field<CustomResourceDefinitionVersion[]>): void
   }
   if (new Set(names).size < names.length) field.invalid('must contain unique version names', names);
   versions.forEach(validateVersion);
-  const [first, ...others] = versions;
+  const [first] = versions;
   if (first === undefined) return;
-  for (const [part, validate] of PARTS) {
-    // A part that is equal in all versions is reported once, under its name in the older API.
-    if (others.every(({ value }) => equalJson(value[part], first.value[part]))) validate(first.as('spec'));
-    else versions.forEach(validate);
-  }
+  first.at('name').as('spec.version').optional(checkName);
+  const holders = (part: keyof CustomResourceDefinitionVersion) =>
+    isShared(field.value, part) ? [first.as('spec')] : versions;
+  holders('subresources').forEach(validateScale);
+  holders('additionalPrinterColumns').forEach(validateColumns);
+  const hasSchema = isShared(field.value, 'schema') === isShared(field.value, 'selectableFields');
+  for (const version of holders('selectableFields')) validateSelectableFields(version, hasSchema);
 }
 
 function validateVersion(version: VersionField): void {
   version.at('name').matches(checkName);
   const schema = version.at('schema').at('openAPIV3Schema');
-  if (schema.value === undefined) schema.required('schemas are required');
+  if (schema.value === undefined) schema.required();
   const warning = version.at('deprecationWarning');
   if (warning.value === undefined) return;
-  if (!version.value.deprecated) warning.invalid('can only be set for deprecated versions');
+  if (!version.value.deprecated) return warning.invalid('can only be set for deprecated versions');
+  if (Buffer.byteLength(warning.value) > WARNING_BYTES_MAX)
+    warning.invalid(`must be <= ${WARNING_BYTES_MAX} characters long`);
   if (warning.value === '') warning.invalid('must not be an empty string');
+  const at = warning.value.search(/(?! )[\p{C}\p{Z}]/u);
+  if (at >= 0)
+    warning.invalid(`must only contain printable UTF-8 characters; non-printable character found at index ${at}`);
 }
 
-function validateSchema(version: VersionField): void {
-  const part = version.at('schema');
-  const schema = (version.path === 'spec' ? part.as('spec.validation') : part).at('openAPIV3Schema');
-  if (schema.value !== undefined) validateStructural(schema.with(schema.value));
-}
-
-/** Checks the rules of all versions. @param errors found in the definition: wrong schemas have no types for rules */
-export async function checkDefinitionRules({ spec }: Definition, errors: readonly FieldError[]): Promise<FieldError[]> {
-  const found: FieldError[] = [];
-  if (errors.some(({ field }) => field.includes('openAPIV3Schema'))) return found;
-  const schemas = (spec.versions ?? []).map(({ schema }) => schema?.openAPIV3Schema);
-  const same = schemas.every((schema) => equalJson(schema, schemas[0]));
-  for (const [i, schema] of (same ? schemas.slice(0, 1) : schemas).entries()) {
-    const at = same ? 'spec.validation' : `spec.versions[${i}].schema`;
-    if (schema !== undefined) await runYielding(compileRules(customSchema(schema), `${at}.openAPIV3Schema`, found));
-  }
-  return found;
-}
-
-function validateSelectableFields(version: VersionField): void {
+/** @param hasSchema a cluster finds the schema only if versions share both it and these fields, or neither */
+function validateSelectableFields(version: VersionField, hasSchema: boolean): void {
+  const fields = version.at('selectableFields');
+  const schema = version.value.schema?.openAPIV3Schema;
+  if (!fields.value?.length) return;
+  if (!hasSchema || schema === undefined)
+    return fields.invalid('may only be set when validations.schema is included', '');
   const seen = new Set<string>();
-  for (const field of version.at('selectableFields').items()) {
-    const path = field.at('jsonPath');
-    const fields = propertiesOf(path.value);
+  for (const path of fields.items().map((field) => field.at('jsonPath'))) {
+    const found = path.value.includes('[') ? 'array notation is not allowed' : fieldAt(schema, path.value);
     if (path.value === '') path.required();
-    else if (fields === undefined) path.invalid('is an invalid path');
-    else if (seen.has(path.value)) path.duplicate();
+    else if (typeof found === 'string') path.invalid(`is an invalid path: ${found}`);
     else {
-      const schema = schemaAt(version.value.schema?.openAPIV3Schema, fields);
-      if (schema === undefined) path.invalid('is an invalid path: does not refer to a valid field');
-      else if (!SELECTABLE_TYPES.includes(schema.type ?? '')) {
+      if (/^metadata(\.|$)/.test(found.path)) path.invalid('must not point to fields in metadata');
+      if (!SELECTABLE_TYPES.includes(found.schema.type ?? '')) {
         path.invalid(
           'must point to a field of type string, boolean or integer. Enum string fields and strings with formats are allowed.',
         );
       }
+      path.once(seen);
     }
-    seen.add(path.value);
   }
-}
-
-/** Schema of a nested field, by its path. */
-function schemaAt(schema: JSONSchemaProps | undefined, fields: readonly string[]): JSONSchemaProps | undefined {
-  let found = schema;
-  for (const property of fields) {
-    const { properties, additionalProperties }: JSONSchemaProps = found ?? {};
-    if (properties === undefined) found = typeof additionalProperties === 'object' ? additionalProperties : undefined;
-    else found = Object.hasOwn(properties, property) ? properties[property] : undefined;
-  }
-  return found;
-}
-
-/** Fields that a path like `.spec.replicas` names; undefined if it does more. */
-function propertiesOf(path: string): readonly string[] | undefined {
-  if (!path.startsWith('.')) return undefined;
-  try {
-    return plainFields(parseJsonPath(path));
-  } catch {
-    return undefined;
-  }
+  fields.with([...seen]).atMost(SELECTABLE_MAX);
 }
 
 const SCALE_PATHS = [
@@ -206,10 +216,10 @@ function validateScale(version: VersionField): void {
       if (name !== 'labelSelectorPath') path.required();
       continue;
     }
-    const [parent, property] = propertiesOf(path.value) ?? [];
-    if (property !== undefined && parents.some((one) => one === parent)) continue;
+    if (parents.some((parent) => path.value!.startsWith(`.${parent}.`))) continue;
     const where = parents.map((one) => `.${one}`).join(' or ');
-    path.invalid(`should be a json path under ${parents.length > 1 ? 'either ' : ''}${where}`);
+    if (!path.value.startsWith('.')) path.invalid(NO_DOT);
+    else path.invalid(`should be a json path under ${parents.length > 1 ? 'either ' : ''}${where}`);
   }
 }
 
@@ -226,28 +236,26 @@ function validateColumns(version: VersionField): void {
     // An invalid path is accepted, as upstream, and its column stays empty.
     const path = column.at('jsonPath').as(`${column.path}.JSONPath`);
     if (!jsonPath) path.required();
-    else if (!jsonPath.startsWith('.')) path.invalid('must be a simple json path starting with .');
+    else if (!jsonPath.startsWith('.')) path.invalid(NO_DOT);
   }
 }
 
 function validateConversion(spec: Field<CustomResourceDefinitionSpec>): void {
   const conversion = spec.at('conversion');
   const strategy = conversion.at('strategy');
-  if (!strategy.value) strategy.required();
-  else if (!['None', 'Webhook'].includes(strategy.value)) strategy.notSupported(['None', 'Webhook']);
-  const webhook = conversion.at('webhook');
-  if (strategy.value !== 'Webhook') {
-    if (webhook.value !== undefined) webhook.forbidden('should not be set when strategy is not set to Webhook');
-    return;
+  strategy.mandatoryOneOf(['None', 'Webhook']);
+  if (strategy.value !== 'None' && spec.value.preserveUnknownFields) {
+    strategy.invalid('must be None if spec.preserveUnknownFields is true');
   }
-  const { clientConfig, conversionReviewVersions = [] } = webhook.value ?? {};
-  if (clientConfig === undefined) {
-    webhook.at('clientConfig').required('required when strategy is set to Webhook');
-  } else if ((clientConfig.url === undefined) === (clientConfig.service === undefined)) {
-    webhook.at('clientConfig').required('exactly one of url or service is required');
+  const { clientConfig, conversionReviewVersions = [] } = conversion.value?.webhook ?? {};
+  const config = conversion.below('webhookClientConfig', clientConfig);
+  const versions = conversion.below('conversionReviewVersions', conversionReviewVersions);
+  if (strategy.value === 'Webhook') {
+    if (clientConfig === undefined) config.required('required when strategy is set to Webhook');
+    else validateClientConfig(config.with(clientConfig));
+    return validateReviewVersions(versions);
   }
-  if (!conversionReviewVersions.some((version) => REVIEW_VERSIONS.includes(version))) {
-    const why = `must include at least one of ${REVIEW_VERSIONS.join(', ')}`;
-    webhook.at('conversionReviewVersions').invalid(why, conversionReviewVersions);
-  }
+  const why = 'should not be set when strategy is not set to Webhook';
+  if (clientConfig !== undefined) config.forbidden(why);
+  if (conversionReviewVersions?.length) versions.forbidden(why);
 }

@@ -139,6 +139,8 @@ export interface Kind<T extends KubeObject = KubeObject> extends ServedKind {
   readonly garbageCollected?: boolean;
   /** Finalizer that every deletion adds. A controller removes it after it has cleaned up. */
   readonly deletionFinalizer?: string;
+  /** Notes in the status that this finalizer was added. @param now ms since the epoch */
+  prepareForDeletion?(object: T, now: number): void;
   /** A completed delete returns the object instead of a Status. */
   readonly deleteReturnsObject?: boolean;
 

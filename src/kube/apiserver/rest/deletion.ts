@@ -53,8 +53,12 @@ export function stepDeletion(kind: Kind, object: KubeObject, options: DeleteOpti
   const { metadata } = object;
   if (metadata.deletionTimestamp !== undefined) return stepAgain(kind, object, options, now);
   const { deletionFinalizer: last } = kind;
-  if (last !== undefined && !metadata.finalizers?.includes(last)) {
-    metadata.finalizers = [...(metadata.finalizers ?? []), last];
+  if (last !== undefined) {
+    // Such a kind takes no options, and keeps its generation.
+    if (!metadata.finalizers?.includes(last)) metadata.finalizers = [...(metadata.finalizers ?? []), last];
+    metadata.deletionTimestamp = timeText(now);
+    kind.prepareForDeletion?.(object, now);
+    return 'change';
   }
   setFinalizers(kind, object, options);
   const grace = kind.graceSeconds?.(object, options.gracePeriodSeconds) ?? 0;

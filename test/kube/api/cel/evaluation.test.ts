@@ -9,7 +9,7 @@ const numbers = Array.from({ length: 300 }, (_, i) => i);
 const self = fromJson({ numbers, names: numbers.map((i) => `name-${i}`), map: { a: 1, b: 2 } });
 
 function run(expression: string): Promise<{ value: Value; cost: number }> {
-  return evaluate(compile(expression, new Map([['self', DYN]])), () => self);
+  return evaluate(compile(expression, new Map([['self', DYN]]), { isStored: true }), () => self);
 }
 
 describe('a long CEL evaluation', () => {
@@ -134,7 +134,7 @@ describe('arbitrary CEL text', () => {
           compile(text, new Map([['self', DYN]]));
         } catch (error) {
           if (!(error instanceof CompileError)) throw error;
-          expect(error.message).toMatch(/^ERROR: <input>:\d+:\d+: /);
+          expect(error.message).toMatch(/^(compilation failed: ERROR: <input>:\d+:\d+|program instantiation failed): /);
         }
       }),
       { runs: 2000 },

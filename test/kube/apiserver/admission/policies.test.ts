@@ -24,8 +24,10 @@ function register(kind: string, name: string, spec: object): void {
 }
 const policy = (spec: object, name = 'p') =>
   register('ValidatingAdmissionPolicy', name, { matchConstraints: { resourceRules }, ...spec });
-const bind = (spec: object = {}, name = 'b', policyName = 'p') =>
-  register('ValidatingAdmissionPolicyBinding', name, { policyName, validationActions: ['Deny'], ...spec });
+function bind({ paramRef, ...spec }: any = {}, name = 'b', policyName = 'p'): void {
+  const params = paramRef && { paramRef: { parameterNotFoundAction: 'Deny', ...paramRef } };
+  register('ValidatingAdmissionPolicyBinding', name, { policyName, validationActions: ['Deny'], ...spec, ...params });
+}
 
 const deployment = (replicas: number, labels = {}) => ({
   ...{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'web', labels }, spec: { replicas } },
@@ -259,7 +261,7 @@ describe('an invalid ValidatingAdmissionPolicy is refused', () => {
     ],
     [
       { validations: [{ expression: 'true' }], variables: [{ name: 'a b', expression: '1' }] },
-      'spec.variables[0].name: Invalid value: "a b": name is not a valid CEL identifier',
+      'spec.variables[0].name: Invalid value: "a b": must be a valid CEL identifier',
     ],
     [{ validations: [{ expression: 'true', reason: 'No' }] }, 'spec.validations[0].reason: Unsupported value: "No"'],
     [

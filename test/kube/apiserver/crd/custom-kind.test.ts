@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { invalidObject } from '../../../../src/kube/api/field-error.js';
+import { hasFormat } from '../../../../src/kube/api/formats.js';
 import { copyJson } from '../../../../src/kube/api/json-value.js';
 import { applyServerSide } from '../../../../src/kube/api/patch/apply/server-side-apply.js';
 import { fieldSchemaOf } from '../../../../src/kube/api/schema/schema.js';
@@ -8,7 +9,6 @@ import { pruned, setCustomDefaults } from '../../../../src/kube/apiserver/crd/cu
 import { customKinds } from '../../../../src/kube/apiserver/crd/custom-kind.js';
 import { customSchema } from '../../../../src/kube/apiserver/crd/custom-schema.js';
 import { validateCustom } from '../../../../src/kube/apiserver/crd/custom-validation.js';
-import { hasFormat } from '../../../../src/kube/apiserver/crd/formats.js';
 import { atOnce } from '../../support/at-once.js';
 import { definition, NETWORK_SCHEMA } from './sample.js';
 
@@ -172,7 +172,7 @@ describe('validation of custom resources', () => {
       [
         { type: 'object', 'x-kubernetes-embedded-resource': true },
         { kind: 'Pod', metadata: { labels: 5, annotations: { a: 5 } } },
-        ['spec.apiVersion: Required value: must not be empty'],
+        ['spec.apiVersion: Required value', expect.stringMatching(/^spec.metadata: Invalid value: /)],
       ],
       [
         { type: 'object', 'x-kubernetes-embedded-resource': true },
@@ -224,10 +224,10 @@ describe('validation of custom resources', () => {
       ipv4: ['10.0.0.1'],
       ipv6: ['::1', '2001:db8::1', '1:2:3:4:5:6:7:8', '::ffff:10.0.0.1'],
       cidr: ['10.0.0.0/8', 'fe80::/10'],
-      byte: ['YWI=', ''],
+      byte: ['YWI='],
       uuid: ['6ba7b810-9dad-11d1-80b4-00c04fd430c8'],
       duration: ['1h30m', '5s'],
-      hostname: ['a.b-c.d'],
+      hostname: ['a.b-c.de'],
       email: ['a@b'],
       'nobody-knows': ['anything'],
     };
@@ -236,7 +236,7 @@ describe('validation of custom resources', () => {
       ipv4: ['10.0.0', '10.0.0.256', '1.2.3.4.'],
       ipv6: ['1:2', '1::2::3', '12345::', '10.0.0.1'],
       cidr: ['10.0.0.0', '10.0.0.0/33'],
-      byte: ['a'],
+      byte: ['a', ''],
       uuid: ['x'],
       duration: ['x', ''],
     };

@@ -2,8 +2,9 @@ import { describe, expect, test } from 'vitest';
 import type { FieldError } from '../../../../src/kube/api/field-error.js';
 import { typeInvalid } from '../../../../src/kube/api/field-error.js';
 import { checkRules, compileRules } from '../../../../src/kube/apiserver/crd/custom-rules.js';
-import { customSchema } from '../../../../src/kube/apiserver/crd/custom-schema.js';
+import { schemaFrom } from '../../../../src/kube/apiserver/crd/custom-schema.js';
 import { validateCustom } from '../../../../src/kube/apiserver/crd/custom-validation.js';
+import type { Definition } from '../../../../src/kube/apiserver/crd/definition.js';
 import { definitionKind } from '../../../../src/kube/apiserver/crd/definition-kind.js';
 import { runSync } from '../../../../src/kube/util/turn.js';
 import { definition } from './sample.js';
@@ -23,11 +24,9 @@ const ruled = (type: object, ...rules: (string | object)[]): any => ({
 const keyed = { type: 'array', 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['n'] };
 const widget = (spec: object, more: object = {}): any => ({ kind: 'Widget', metadata: { name: 'a' }, spec, ...more });
 
-/** Errors of an object, as kube-apiserver 1.33 words them; warnings begin with `warning:`. */
+/** Errors of an object, as kube-apiserver 1.34 words them; warnings begin with `warning:`. */
 async function judged(schema: any, spec: object, old?: object, root: string[] = []): Promise<string[]> {
-  const errors: any[] = [];
-  const rules = runSync(compileRules(customSchema(struct({ spec: schema }, ...root)), 'schema', errors))!;
-  expect(errors).toEqual([]);
+  const rules = runSync(compileRules(schemaFrom(struct({ spec: schema }, ...root)), true))!;
   const warnings: string[] = [];
   const before = old === undefined ? null : widget(old, { status: 'other' });
   const found = await checkRules(rules, widget(spec), before, [], (text) => void warnings.push(`warning: ${text}`));
@@ -122,7 +121,7 @@ test('a value that has not changed may break new rules, with a warning', async (
 });
 
 test('CEL rules are skipped for an object with type errors', async () => {
-  const rules = runSync(compileRules(customSchema(struct({}, 'false')), 'schema', []))!;
+  const rules = runSync(compileRules(schemaFrom(struct({}, 'false')), true))!;
   const found = await checkRules(rules, widget({}), null, [typeInvalid('spec', 1, 'wrong')], () => undefined);
   expect(found).toMatchObject([
     { field: '<nil>', message: expect.stringContaining('some validation rules were not checked') },
@@ -143,6 +142,7 @@ test('the CEL rules of an object share one cost budget', async () => {
 
 async function errorsOf(...schemas: any[]): Promise<readonly FieldError[]> {
   const object = definition(schemas.map((schema, i) => ({ name: `v${i + 1}`, storage: i === 0, schema })));
+  definitionKind.prepareForCreate!(object);
   const errors = definitionKind.validate!(object);
   return [...errors, ...(await definitionKind.checkRules!(object, null, errors, () => undefined))];
 }
@@ -150,7 +150,7 @@ async function errorsOf(...schemas: any[]): Promise<readonly FieldError[]> {
 describe('a definition with invalid CEL rules is refused', () => {
   const at = 'spec.validation.openAPIV3Schema.properties[spec].x-kubernetes-validations[0]';
   const print = (rule: string) =>
-    `Invalid value: apiextensions.ValidationRule{Rule:${JSON.stringify(rule)}, Message:"", MessageExpression:"", Reason:(*apiextensions.FieldValueErrorReason)(nil), FieldPath:"", OptionalOldSelf:(*bool)(nil)}`;
+    `Invalid value: {"Rule":${JSON.stringify(rule)},"Message":"","MessageExpression":"","Reason":null,"FieldPath":"","OptionalOldSelf":null}`;
   test.each<[string, any, string]>([
     [
       'a syntax error',
@@ -167,7 +167,7 @@ describe('a definition with invalid CEL rules is refused', () => {
     [
       'an empty message',
       { rule: 'true', message: ' ' },
-      `${at}.message: Invalid value: " ": message must be non-empty if specified`,
+      `${at}.message: Invalid value: " ": must be non-empty if specified`,
     ],
     [
       'lines without a message',
@@ -182,7 +182,7 @@ describe('a definition with invalid CEL rules is refused', () => {
     [
       'an unknown path',
       { rule: 'true', fieldPath: '.b' },
-      `${at}.fieldPath: Invalid value: ".b": fieldPath must be a valid path`,
+      `${at}.fieldPath: Invalid value: ".b": must be a valid path`,
     ],
     [
       'an unused oldSelf',
@@ -210,9 +210,29 @@ describe('a definition with invalid CEL rules is refused', () => {
     expect(error?.field).toBe('spec.versions[1].schema.openAPIV3Schema.x-kubernetes-validations[0].rule');
     expect(others).toEqual([]);
     expect(await errorsOf(schema('self.b'), schema('self.b'))).toHaveLength(1);
-    const wrong = { openAPIV3Schema: { ...schema('self.b').openAPIV3Schema, nullable: true } };
-    expect((await errorsOf(wrong)).map(({ field }) => field)).toEqual(['spec.validation.openAPIV3Schema.nullable']);
+    const wrong = { openAPIV3Schema: { ...schema('self.b').openAPIV3Schema, uniqueItems: true } };
+    expect((await errorsOf(wrong)).map(({ field }) => field)).toEqual(['spec.validation.openAPIV3Schema.uniqueItems']);
   });
+});
+
+test('a stored definition with a costly rule can be changed, but gets no further costly rule', async () => {
+  const costly = 'self.all(a, self.exists_one(b, a == b))';
+  const withRules = (more: object, ...rules: string[]) =>
+    definition({ schema: { openAPIV3Schema: struct({ l: ruled({ type: 'array', items: S }, ...rules), ...more }) } });
+  const fields = async (object: Definition, old: Definition | null) =>
+    (await definitionKind.checkRules!(object, old, [], () => undefined)).map(({ field }) => field);
+  const old = withRules({}, costly);
+  const rule = (i: number) => `spec.validation.openAPIV3Schema.properties[l].x-kubernetes-validations[${i}].rule`;
+  expect(await fields(old, null)).toContain(rule(0));
+  expect(await fields(withRules({}, costly), old)).toEqual([]);
+  expect(await fields(withRules({ more: I }, costly), old)).toEqual([]);
+  expect(await fields(withRules({}, costly, costly), old)).toContain(rule(1));
+  expect(await fields(withRules({}, costly, 'self.b'), old)).toEqual([rule(1)]);
+});
+
+test('a stored rule that would be refused today still runs', async () => {
+  expect(await judged(struct({ a: I }, '[self.a, dyn(2)].size() == self.a'), { a: 1 })).toHaveLength(1);
+  expect(await judged(struct({ a: I }, '[self.a, dyn(2)].size() == self.a'), { a: 2 })).toEqual([]);
 });
 
 describe('validation ratcheting after a schema is tightened', () => {

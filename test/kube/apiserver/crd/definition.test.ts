@@ -1,23 +1,37 @@
 import { describe, expect, it } from 'vitest';
 import { copyJson } from '../../../../src/kube/api/json-value.js';
 import type { Definition } from '../../../../src/kube/apiserver/crd/definition.js';
+import { definitionKind } from '../../../../src/kube/apiserver/crd/definition-kind.js';
 import { decideNames, namesTakenByOthers } from '../../../../src/kube/apiserver/crd/definition-names.js';
 import {
   validateDefinition,
   validateDefinitionUpdate,
 } from '../../../../src/kube/apiserver/crd/definition-validation.js';
-import { validateStructural } from '../../../../src/kube/apiserver/crd/structural-rules.js';
 import { errorsOf } from '../../../../src/kube/apiserver/kinds/field.js';
 import { definition } from './sample.js';
 
 const lines = (errors: readonly { field: string; message: string }[]): string[] =>
   errors.map((e) => `${e.field}: ${e.message}`);
-const structural = (schema: any): string[] => lines(errorsOf(schema, (field) => validateStructural(field.as('s'))));
-const under = (property: any): string[] => structural({ type: 'object', properties: { a: property } });
+async function structural(openAPIV3Schema: any): Promise<string[]> {
+  const errors = await definitionKind.checkRules!(
+    definition({ schema: { openAPIV3Schema } }),
+    null,
+    [],
+    () => undefined,
+  );
+  return lines(errors).map((line) => line.replace('spec.validation.openAPIV3Schema', 's'));
+}
+/** Errors of a new definition, without those of its schema. */
+function refused(...args: Parameters<typeof definition>): string[] {
+  const object = definition(...args);
+  definitionKind.prepareForCreate!(object);
+  return lines([...definitionKind.validate!(object), ...definitionKind.validateCreate!(object)]);
+}
+const under = (property: any) => structural({ type: 'object', properties: { a: property } });
 
 describe('structural schemas', () => {
-  it('must follow the structural rules', () => {
-    const rows: [string[], string[]][] = [
+  it('must follow the structural rules', async () => {
+    const rows: [Promise<string[]>, string[]][] = [
       [structural({ type: 'object' }), []],
       [structural({}), ['s.type: Required value: must not be empty at the root']],
       [
@@ -83,11 +97,11 @@ describe('structural schemas', () => {
       ],
       [
         under({ type: 'string', default: 5 }),
-        ['s.properties[a].default: Invalid value: "integer": default in body must be of type string: "integer"'],
+        ['s.properties[a].default: Invalid value: "integer":  in body must be of type string: "integer"'],
       ],
       [under({ type: 'string', default: 'x' }), []],
       [
-        under({ type: 'array', items: { type: 'string' }, 'x-kubernetes-list-type': 'map' }),
+        under({ type: 'array', items: { type: 'object' }, 'x-kubernetes-list-type': 'map' }),
         [
           's.properties[a].x-kubernetes-list-map-keys: Required value: must not be empty if x-kubernetes-list-type is map',
         ],
@@ -109,26 +123,24 @@ describe('structural schemas', () => {
         ],
       ],
     ];
-    for (const [found, expected] of rows) expect(found).toEqual(expected);
+    for (const [found, expected] of rows) expect(await found).toEqual(expected);
   });
 
-  it('are refused early if nested too deeply', () => {
+  it('are refused early if nested too deeply', async () => {
     let schema: any = { type: 'string' };
     for (let i = 0; i < 2000; i++) schema = { type: 'array', items: schema };
-    expect(under(schema).join()).toMatch('nested deeper than 100 levels');
+    expect((await under(schema)).join()).toMatch('nested deeper than 100 levels');
   });
 });
 
 describe('CustomResourceDefinitions', () => {
   it('are valid with all required fields', () => {
-    expect(lines(errorsOf(definition(), validateDefinition))).toEqual([]);
+    expect(refused()).toEqual([]);
     const scale = { specReplicasPath: '.spec.replicas', statusReplicasPath: '.status.replicas' };
-    expect(lines(errorsOf(definition({ subresources: { status: {}, scale } }), validateDefinition))).toEqual([]);
+    expect(refused({ subresources: { status: {}, scale } })).toEqual([]);
   });
 
   it("are refused with Kubernetes' error messages", () => {
-    const refused = (...args: Parameters<typeof definition>): string[] =>
-      lines(errorsOf(definition(...args), validateDefinition));
     expect(refused({}, {}, { name: 'x' })).toEqual([
       'metadata.name: Invalid value: "x": must be spec.names.plural+"."+spec.group',
     ]);
@@ -137,14 +149,13 @@ describe('CustomResourceDefinitions', () => {
     ]);
     expect(refused({ storage: false })).toEqual([
       'spec.versions: Invalid value: ["v1"]: must have exactly one version marked as storage version',
+      'status.storedVersions: Invalid value: []: must have at least one stored version',
     ]);
     expect(refused([{}, {}])).toEqual(['spec.versions: Invalid value: ["v1","v1"]: must contain unique version names']);
-    expect(refused({ schema: {} })).toEqual([
-      'spec.versions[0].schema.openAPIV3Schema: Required value: schemas are required',
-    ]);
+    expect(refused({ schema: {} })).toEqual(['spec.versions[0].schema.openAPIV3Schema: Required value']);
     expect(refused({}, { conversion: { strategy: 'Webhook' } })).toEqual([
-      'spec.conversion.webhook.clientConfig: Required value: required when strategy is set to Webhook',
-      'spec.conversion.webhook.conversionReviewVersions: Invalid value: []: must include at least one of v1, v1beta1',
+      'spec.conversion.webhookClientConfig: Required value: required when strategy is set to Webhook',
+      'spec.conversion.conversionReviewVersions: Required value',
     ]);
     const webhook = { clientConfig: { url: 'https://a' }, conversionReviewVersions: ['v1'] };
     expect(refused({}, { conversion: { strategy: 'Webhook', webhook } })).toEqual([]);

@@ -1,4 +1,4 @@
-/** All functions of Kubernetes 1.33, by name. Sources: cel-spec, and pkg/cel/library of k8s.io/apiserver. */
+/** All functions of Kubernetes 1.34, by name. Sources: cel-spec, and pkg/cel/library of k8s.io/apiserver. */
 import type { CelType } from '../types.js';
 import type { Value } from '../values.js';
 import { kindOf } from '../values.js';
@@ -8,17 +8,29 @@ import { lists, optionals } from './lists.js';
 import { network } from './network.js';
 import { conversions, operators } from './operators.js';
 import type { Overload } from './overload.js';
+import { quantities } from './quantities.js';
 import { strings } from './strings.js';
 import { times } from './times.js';
 
-const libraries = [operators, conversions, strings, lists, optionals, times, network, kubernetes, authorizer];
+const libraries = [
+  operators,
+  conversions,
+  strings,
+  lists,
+  optionals,
+  times,
+  network,
+  quantities,
+  kubernetes,
+  authorizer,
+];
 
 const byName = new Map<string, Overload[]>();
 for (const overload of libraries.flat(2)) byName.set(overload.name, [...(byName.get(overload.name) ?? []), overload]);
 export const functions: ReadonlyMap<string, readonly Overload[]> = byName;
 /** Types that have functions of their own. */
 export const opaqueTypes: ReadonlySet<string> = new Set(
-  [network, kubernetes, authorizer]
+  [network, quantities, kubernetes, authorizer]
     .flat(2)
     .map(({ result }) => result.kind)
     .filter((kind) => kind.includes('.')),

@@ -1,6 +1,8 @@
-/** Quantities, semantic versions, and the formats of names. */
+/** Semantic versions, and the formats of names. */
 
-import { isBase64 } from '../../../../base/util/base64.js';
+import { requestUriProblem } from '../../../../base/go/net-url.js';
+import { UINT64_MAX } from '../../../../base/util/int64.js';
+import { hasFormat } from '../../formats.js';
 import {
   checkDns1035Label,
   checkDnsLabel,
@@ -8,65 +10,12 @@ import {
   checkLabelValue,
   checkQualifiedName,
 } from '../../names.js';
-import type { Quantity } from '../../quantity.js';
-import { addQuantities, compareQuantities, parseQuantity, QuantityError, subtractQuantities } from '../../quantity.js';
-import { parseTime } from '../times.js';
 import type { Value } from '../values.js';
 import { Failure, lengthOf, Opaque, Optional } from '../values.js';
-import { intOf } from './operators.js';
 import type { Cost, Overload } from './overload.js';
 import { fn } from './overload.js';
 
-const GIGA = 1_000_000_000n;
-
-class Amount extends Opaque {
-  override readonly kind = 'kubernetes.Quantity';
-  readonly quantity: Quantity;
-  constructor(quantity: Quantity) {
-    super();
-    this.quantity = quantity;
-  }
-  override equals(other: Opaque): boolean {
-    return other instanceof Amount && other.quantity.nanos === this.quantity.nanos;
-  }
-}
-
-function parseAmount(text: string): Amount | Failure {
-  try {
-    return new Amount(parseQuantity(text));
-  } catch (error) {
-    if (error instanceof QuantityError) return new Failure(error.message);
-    throw error;
-  }
-}
-
-function combined(combine: (a: Quantity, b: Quantity) => Quantity) {
-  return ({ quantity }: Amount, other: Amount | bigint): Value =>
-    new Amount(
-      combine(quantity, typeof other === 'bigint' ? { nanos: other * GIGA, format: 'exponent' } : other.quantity),
-    );
-}
-const isWhole = ({ quantity: { nanos } }: Amount): boolean =>
-  nanos % GIGA === 0n && !(intOf(nanos / GIGA) instanceof Failure);
-const orderOf = (a: Amount, b: Amount): number => compareQuantities(a.quantity, b.quantity);
-
-const quantities: readonly Overload[][] = [
-  fn('quantity(string) kubernetes.Quantity', parseAmount),
-  fn('isQuantity(string) bool', (text: string) => isValid(parseAmount(text))),
-  fn('sign(kubernetes.Quantity) int', ({ quantity: { nanos } }: Amount) => (nanos > 0n ? 1n : nanos < 0n ? -1n : 0n)),
-  fn('(kubernetes.Quantity).isInteger() bool', isWhole),
-  fn('(kubernetes.Quantity).asInteger() int', (amount: Amount) =>
-    isWhole(amount) ? amount.quantity.nanos / GIGA : new Failure('cannot convert value to integer'),
-  ),
-  fn('(kubernetes.Quantity).asApproximateFloat() double', ({ quantity }: Amount) => Number(quantity.nanos) / 1e9),
-  ...['kubernetes.Quantity', 'int'].flatMap((other) => [
-    fn(`(kubernetes.Quantity).add(${other}) kubernetes.Quantity`, combined(addQuantities)),
-    fn(`(kubernetes.Quantity).sub(${other}) kubernetes.Quantity`, combined(subtractQuantities)),
-  ]),
-  ...ordered('kubernetes.Quantity', orderOf),
-];
-
-function ordered<T extends Opaque>(type: string, order: (a: T, b: T) => number): Overload[][] {
+export function ordered<T extends Opaque>(type: string, order: (a: T, b: T) => number): Overload[][] {
   return [
     fn(`(${type}).isGreaterThan(${type}) bool`, (a: T, b: T) => order(a, b) > 0),
     fn(`(${type}).isLessThan(${type}) bool`, (a: T, b: T) => order(a, b) < 0),
@@ -118,21 +67,26 @@ function parseSemver(text: string, lenient: unknown): Semver | Failure {
   const [, major, minor, patch, stage] = SEMVER.exec(lenient === true ? completed(text) : text) ?? [];
   if (major === undefined)
     return new Failure(text === '' ? 'Version string empty' : 'No Major.Minor.Patch elements found');
-  return new Semver([major, minor!, patch!].map(BigInt), stage?.split('.') ?? []);
+  const [numbers, parts] = [[major, minor!, patch!], stage?.split('.') ?? []];
+  const large = [...numbers, ...parts].find(
+    (part) => /^\d+$/.test(part) && (part.length > 20 || BigInt(part) > UINT64_MAX),
+  );
+  if (large !== undefined) return new Failure(`strconv.ParseUint: parsing "${large}": value out of range`);
+  return new Semver(numbers.map(BigInt), parts);
 }
 
 function completed(text: string): string {
   const [major = '', minor, ...patch] = text.replace(/^v/, '').split('.');
   const parts = [major, minor, patch.length === 0 ? undefined : patch.join('.')];
   if (parts.includes(undefined) && /[+-]/.test(text)) return text;
-  return parts.map((part = '0') => part.replace(/^0+(?=\d)/, '')).join('.');
+  return parts.map((part = '0') => part.replace(/^0+(?=\d)/, '').replace(/^(?=[+-].)/, '0')).join('.');
 }
 
 const versions: readonly Overload[][] = [
   fn('semver(string[, bool]) kubernetes.Semver', parseSemver),
   fn('isSemver(string[, bool]) bool', (text: string, lenient: unknown) => isValid(parseSemver(text, lenient))),
   ...['major', 'minor', 'patch'].map((part, i) =>
-    fn(`(kubernetes.Semver).${part}() int`, ({ numbers }: Semver) => intOf(numbers[i]!)),
+    fn(`(kubernetes.Semver).${part}() int`, ({ numbers }: Semver) => BigInt.asIntN(64, numbers[i]!)),
   ),
   ...ordered('kubernetes.Semver', compareVersions),
 ];
@@ -149,8 +103,8 @@ class Format extends Opaque {
 }
 
 /** Names may be continued, so a dash at the end is well. */
-const prefix = (check: (text: string) => string[]) => (text: string) => check(text.replace(/-$/, 'a'));
-const form = (pattern: RegExp, problem: string) => (text: string) => (pattern.test(text) ? [] : [problem]);
+const prefix = (check: (text: string) => string[]) => (text: string) => check(text.replace(/.-$/s, 'a'));
+const form = (format: string, problem: string) => (text: string) => (hasFormat(text, format) ? [] : [problem]);
 
 const FORMATS: Readonly<Record<string, Format>> = {
   dns1123Label: new Format(checkDnsLabel, 30),
@@ -161,18 +115,11 @@ const FORMATS: Readonly<Record<string, Format>> = {
   dns1123SubdomainPrefix: new Format(prefix(checkDnsSubdomain), 60),
   dns1035LabelPrefix: new Format(prefix(checkDns1035Label), 30),
   labelValue: new Format(checkLabelValue, 40),
-  uri: new Format(
-    (text) =>
-      URL.canParse(text) || text.startsWith('/') ? [] : [`parse ${JSON.stringify(text)}: invalid URI for request`],
-    1000,
-  ),
-  uuid: new Format(
-    form(/^[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}$/i, 'does not match the UUID format'),
-    83,
-  ),
-  byte: new Format((text) => (isBase64(text) ? [] : ['invalid base64']), 84),
-  date: new Format((text) => (parseTime(`${text}T00:00:00Z`) === undefined ? ['invalid date'] : []), 101),
-  datetime: new Format((text) => (parseTime(text) === undefined ? ['invalid datetime'] : []), 101),
+  uri: new Format((text) => [requestUriProblem(text) ?? []].flat(), 1103),
+  uuid: new Format(form('uuid', 'does not match the UUID format'), 70),
+  byte: new Format(form('byte', 'invalid base64'), 84),
+  date: new Format(form('date', 'invalid date'), 71),
+  datetime: new Format(form('datetime', 'invalid datetime'), 71),
 };
 const validating: Cost = ([format, text]) =>
   Math.ceil((1 + lengthOf(text as string)) / 10) * Math.ceil((format as Format).size / 4);
@@ -192,4 +139,4 @@ const formats: readonly Overload[][] = [
   ),
 ];
 
-export const kubernetes: readonly Overload[][] = [...quantities, ...versions, ...formats];
+export const kubernetes: readonly Overload[][] = [...versions, ...formats];

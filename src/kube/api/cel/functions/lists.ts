@@ -1,10 +1,11 @@
 /** Functions of lists and optional values. */
 import type { Meter } from '../run.js';
+import { TIME_MIN } from '../times.js';
 import type { Value } from '../values.js';
-import { equal, Failure, isBytes, isList, isMap, Optional, Span } from '../values.js';
-import { compare, intOf, orElse, spanOf } from './operators.js';
+import { equal, Failure, isBytes, isList, isMap, Optional, Span, Time, Uint } from '../values.js';
+import { compare, intOf, member, orElse, spanOf, uintOf } from './operators.js';
 import type { Cost, Overload } from './overload.js';
-import { fn, PAID } from './overload.js';
+import { failureCost, fn, PAID } from './overload.js';
 
 const ORDERED = ['int', 'uint', 'double', 'bool', 'string', 'bytes', 'timestamp', 'duration'];
 
@@ -65,6 +66,11 @@ export const lists: readonly Overload[][] = [
     walking,
   ),
   fn(
+    '(list(uint)).sum() uint',
+    total(new Uint(0n), (a: Uint, b: Uint) => uintOf(a.value + b.value)),
+    walking,
+  ),
+  fn(
     '(list(double)).sum() double',
     total(0, (a: number, b: number) => a + b),
     walking,
@@ -89,15 +95,14 @@ export const lists: readonly Overload[][] = [
 
 function isZero(value: Value): boolean {
   if (value === null || value === false || value === '' || value === 0 || value === 0n) return true;
-  return isList(value) ? value.length === 0 : isMap(value) && value.size === 0;
+  if (value instanceof Time) return value.nanos === TIME_MIN;
+  if (value instanceof Uint || value instanceof Span) return (value instanceof Uint ? value.value : value.nanos) === 0n;
+  return isList(value) || isBytes(value) ? value.length === 0 : isMap(value) && value.size === 0;
 }
 
-/** Item of a list or value of a map, which may be in an optional themselves. */
-function found(of: Value, key: Value): Optional {
-  const within = of instanceof Optional ? (of.value ?? null) : of;
-  const value = isList(within) ? within[Number(key)] : isMap(within) ? within.get(key) : undefined;
-  return value === undefined ? Optional.NONE : new Optional(value);
-}
+const found = (of: Value, key: Value): Value => member(of, key, true);
+const unwrapped = (list: readonly Optional[]): Value[] =>
+  list.map(({ value }) => value).filter((value) => value !== undefined);
 
 export const optionals: readonly Overload[][] = [
   fn('optional.none() optional(A)', () => Optional.NONE),
@@ -107,6 +112,10 @@ export const optionals: readonly Overload[][] = [
   fn('(optional(A)).value() A', ({ value }: Optional) =>
     orElse(value, () => new Failure('optional.none() dereference')),
   ),
+  fn('(list(A)).first() optional(A)', (list: readonly Value[]) => new Optional(list[0])),
+  fn('(list(A)).last() optional(A)', (list: readonly Value[]) => new Optional(list.at(-1))),
+  fn('optional.unwrap(list(optional(A))) list(A)', unwrapped, failureCost),
+  fn('(list(optional(A))).unwrapOpt() list(A)', unwrapped, failureCost),
   fn('(optional(A)).or(optional(A)) optional(A)', (one: Optional, other: Optional) =>
     one.value === undefined ? other : one,
   ),

@@ -1,73 +1,72 @@
 /** IP addresses, ranges and URLs. */
-import { BlockList, isIP, SocketAddress } from 'node:net';
+import { isIP } from 'node:net';
+import type { GoUrl } from '../../../../base/go/net-url.js';
+import { parseGoUrl, queryPairs, requestUriProblem } from '../../../../base/go/net-url.js';
 import type { Value } from '../values.js';
-import { ComputedMap, Failure, lengthOf, Opaque, traversal } from '../values.js';
+import { ComputedMap, Failure, lengthOf, NO_OVERLOAD, Opaque, traversal } from '../values.js';
 import type { Cost, Overload } from './overload.js';
 import { fn } from './overload.js';
 
-type Family = 'ipv4' | 'ipv6';
-
-/** Ranges that functions name, such as that of loopback. */
-const wellKnown = new Map<string, Cidr>();
-
 class Ip extends Opaque {
   override readonly kind = 'net.IP';
-  readonly text: string;
-  readonly family: Family;
+  /** 32 or 128. */
+  readonly bits: number;
+  readonly value: bigint;
 
-  constructor(text: string) {
+  constructor(bits: number, value: bigint) {
     super();
-    this.family = isIP(text) === 6 ? 'ipv6' : 'ipv4';
-    // Node prints addresses in their canonical form.
-    this.text = new SocketAddress({ address: text, family: this.family }).address;
+    this.bits = bits;
+    this.value = value;
   }
   override equals(other: Opaque): boolean {
-    return other instanceof Ip && other.text === this.text;
+    return other instanceof Ip && other.bits === this.bits && other.value === this.value;
   }
-  isIn(...ranges: string[]): boolean {
-    for (const range of ranges) if (!wellKnown.has(range)) wellKnown.set(range, new Cidr(range));
-    return ranges.some((range) => wellKnown.get(range)!.contains(this));
+  /** Canonical form of RFC 5952. */
+  override toString(): string {
+    const digits = this.value.toString(16).padStart(this.bits / 4, '0');
+    if (this.bits === 32) return Buffer.from(digits, 'hex').join('.');
+    const text = digits.replace(/\w{4}\B/g, '$&:').replace(/\b0+\B/g, '');
+    const [zeros] = (text.match(/\b0(:0)+\b/g) ?? []).sort((a, b) => b.length - a.length);
+    return zeros === undefined ? text : text.replace(new RegExp(`(^|:)${zeros}(:|$)`), '::');
   }
+  /** `::ffff:1.2.3.4` */
+  get isMapped(): boolean {
+    return this.value >> 32n === 0xffffn;
+  }
+}
+
+/** @param text a valid address without a zone */
+function ipOf(text: string): Ip {
+  const hex = (dotted: string) => Buffer.from(dotted.split('.').map(Number)).toString('hex');
+  if (!text.includes(':')) return new Ip(32, BigInt(`0x${hex(text)}`));
+  const digits = (group: string) => (group.includes('.') ? hex(group) : group === '' ? '' : group.padStart(4, '0'));
+  const [head = '', tail = ''] = text.split('::').map((half) => half.split(':').map(digits).join(''));
+  return new Ip(128, BigInt(`0x${head}${tail.padStart(32 - head.length, '0')}`));
 }
 
 class Cidr extends Opaque {
   override readonly kind = 'net.CIDR';
   readonly ip: Ip;
   readonly bits: number;
-  readonly #range = new BlockList();
 
-  constructor(text: string) {
+  constructor(ip: Ip, bits: number) {
     super();
-    const [address = '', bits] = text.split('/');
-    this.ip = new Ip(address);
-    this.bits = Number(bits);
-    this.#range.addSubnet(this.ip.text, this.bits, this.ip.family);
+    this.ip = ip;
+    this.bits = bits;
   }
   override equals(other: Opaque): boolean {
-    return other instanceof Cidr && `${other}` === `${this}`;
+    return other instanceof Cidr && other.bits === this.bits && other.ip.equals(this.ip);
   }
   override toString(): string {
-    return `${this.ip.text}/${this.bits}`;
+    return `${this.ip}/${this.bits}`;
   }
   contains(other: Ip): boolean {
-    return other.family === this.ip.family && this.#range.check(other.text, other.family);
+    return other.bits === this.ip.bits && (other.value ^ this.ip.value) >> BigInt(other.bits - this.bits) === 0n;
   }
   masked(): Cidr {
-    const v4 = this.ip.family === 'ipv4';
-    const width = v4 ? 8 : 16;
-    const parts = v4 ? this.ip.text.split('.').map(Number) : groupsOf(this.ip.text);
-    const kept = parts.map((part, i) => {
-      const bits = Math.min(width, Math.max(0, this.bits - i * width));
-      return part & ~((1 << (width - bits)) - 1);
-    });
-    return new Cidr(`${v4 ? kept.join('.') : kept.map((part) => part.toString(16)).join(':')}/${this.bits}`);
+    const rest = BigInt(this.ip.bits - this.bits);
+    return new Cidr(new Ip(this.ip.bits, (this.ip.value >> rest) << rest), this.bits);
   }
-}
-
-function groupsOf(address: string): number[] {
-  const [head = '', tail] = address.split('::').map((half) => (half === '' ? [] : half.split(':')));
-  const missing = 8 - head.length - (tail?.length ?? 0);
-  return [...head, ...new Array<string>(missing).fill('0'), ...(tail ?? [])].map((group) => Number.parseInt(group, 16));
 }
 
 function parseIp(text: string): Ip | Failure {
@@ -78,12 +77,11 @@ function parseIp(text: string): Ip | Failure {
     );
   }
   if (text.includes('%')) return new Failure(`IP address ${quoted} with zone value is not allowed`);
-  return isMapped(text) ? new Failure(`IPv4-mapped IPv6 address ${quoted} is not allowed`) : new Ip(text);
+  const ip = ipOf(text);
+  return ip.isMapped ? new Failure(`IPv4-mapped IPv6 address ${quoted} is not allowed`) : ip;
 }
-/** `::ffff:1.2.3.4` */
-function isMapped(text: string): boolean {
-  return isIP(text) === 6 && new Ip(text).text.startsWith('::ffff:') && new Ip(text).text.includes('.');
-}
+
+const NO_NETWORK = 'network address parse error during conversion from string';
 
 function parseCidr(text: string): Cidr | Failure {
   const [address = '', bits = ''] = text.split('/');
@@ -92,65 +90,60 @@ function parseCidr(text: string): Cidr | Failure {
     family !== 0 && !address.includes('%') && /^(0|[1-9]\d{0,2})$/.test(bits) && text === `${address}/${bits}`;
   if (!valid || Number(bits) > (family === 4 ? 32 : 128)) {
     const why = `netip.ParsePrefix(${JSON.stringify(text)}): no valid prefix`;
-    const how = 'network address parse error during conversion from string';
-    return new Failure(`${how}: ${how}: ${why}`);
+    return new Failure(`${NO_NETWORK}: ${NO_NETWORK}: ${why}`);
   }
-  return isMapped(address)
-    ? new Failure(`IPv4-mapped IPv6 address ${JSON.stringify(text)} is not allowed`)
-    : new Cidr(text);
+  const ip = ipOf(address);
+  if (!ip.isMapped) return new Cidr(ip, Number(bits));
+  return new Failure(`${NO_NETWORK}: IPv4-mapped IPv6 address ${JSON.stringify(text)} is not allowed`);
 }
 
 function containsIp(range: Cidr, other: Ip | string): Value {
   const ip = typeof other === 'string' ? parseIp(other) : other;
-  return ip instanceof Failure ? ip : range.contains(ip);
+  return ip instanceof Failure ? NO_OVERLOAD : range.contains(ip);
 }
 function containsCidr(range: Cidr, other: Cidr | string): Value {
   const inner = typeof other === 'string' ? parseCidr(other) : other;
   return inner instanceof Failure ? inner : range.bits <= inner.bits && range.contains(inner.ip);
 }
 
+/** Test of whether an address is in one of these ranges. */
+function within(ranges: readonly string[]): (ip: Ip) => boolean {
+  const parsed = ranges.map((range) => parseCidr(range) as Cidr);
+  return (ip) => parsed.some((range) => range.contains(ip));
+}
+
+const LINK_LOCAL_MULTICAST = ['224.0.0.0/24', ...[...'0123456789abcdef'].map((flags) => `ff${flags}2::/16`)];
 const LOOPBACK = ['127.0.0.0/8', '::1/128'];
 const UNSPECIFIED = ['0.0.0.0/32', '::/128'];
 const LINK_LOCAL = ['169.254.0.0/16', 'fe80::/10'];
 const NOT_GLOBAL = [...LOOPBACK, ...UNSPECIFIED, ...LINK_LOCAL, '224.0.0.0/4', 'ff00::/8', '255.255.255.255/32'];
+const isNotGlobal = within(NOT_GLOBAL);
 const comparing: Cost = ([, other]) => 3 + (typeof other === 'string' ? traversal(lengthOf(other)) : 0);
 
 class Url extends Opaque {
   override readonly kind = 'kubernetes.URL';
   override readonly chars: number;
-  readonly url: URL;
-  /** Host and path as they were written: URL drops the usual ports, and steps such as `..`. */
-  readonly host: string;
-  readonly path: string;
-  constructor(text: string, url: URL) {
+  readonly url: GoUrl;
+  constructor(url: GoUrl, chars: number) {
     super();
-    this.chars = text.length;
+    this.chars = chars;
     this.url = url;
-    const [, host = '', path = ''] = /^(?:[^:/]+:(?:\/\/(?:[^/?#@]*@)?([^/?#]*))?)?(\/[^?#]*)?/.exec(text) ?? [];
-    this.host = host;
-    this.path = path.replace(/\p{Cs}/gu, '\ufffd').replace(/[^!-~]+/g, encodeURIComponent);
   }
   override equals(other: Opaque): boolean {
-    return other instanceof Url && other.url.href === this.url.href;
-  }
-  get port(): string {
-    return /:(\d+)$/.exec(this.host)?.[1] ?? '';
+    return other instanceof Url && JSON.stringify(other.url) === JSON.stringify(this.url);
   }
 }
 
 /** Takes what a request may name: an absolute URL, or a path from the root. */
 function parseUrl(text: string): Url | Failure {
-  const absolute = text.startsWith('/') ? `none:${text}` : text;
-  if (!/^[a-z][a-z0-9+.-]*:/i.test(absolute) || !URL.canParse(absolute) || /[\s\p{Cc}]/u.test(text)) {
-    const why = text === '' ? 'parse "": empty url' : `parse ${JSON.stringify(text)}: invalid URI for request`;
-    return new Failure(`URL parse error during conversion from string: ${why}`);
-  }
-  return new Url(text, new URL(absolute));
+  const url = requestUriProblem(text) ?? parseGoUrl(text);
+  if (typeof url !== 'string') return new Url(url, text.length);
+  return new Failure(`URL parse error during conversion from string: ${url}`);
 }
 
 function queryOf({ url }: Url): Value {
   const query = new ComputedMap();
-  for (const [name, value] of url.searchParams) {
+  for (const [name, value] of queryPairs(url.query ?? '')) {
     if (query.get(name) === undefined) query.add(name, []);
     (query.get(name) as Value[]).push(value);
   }
@@ -162,15 +155,15 @@ export const network: readonly Overload[][] = [
   fn('isIP(string) bool', (text: string) => !(parseIp(text) instanceof Failure)),
   fn('ip.isCanonical(string) bool', (text: string) => {
     const ip = parseIp(text);
-    return ip instanceof Failure ? ip : ip.text === text;
+    return ip instanceof Failure ? ip : `${ip}` === text;
   }),
-  fn('string(net.IP) string', (ip: Ip) => ip.text),
-  fn('(net.IP).family() int', (ip: Ip) => (ip.family === 'ipv4' ? 4n : 6n)),
-  fn('(net.IP).isUnspecified() bool', (ip: Ip) => ip.isIn(...UNSPECIFIED)),
-  fn('(net.IP).isLoopback() bool', (ip: Ip) => ip.isIn(...LOOPBACK)),
-  fn('(net.IP).isLinkLocalMulticast() bool', (ip: Ip) => ip.isIn('224.0.0.0/24', 'ff02::/16')),
-  fn('(net.IP).isLinkLocalUnicast() bool', (ip: Ip) => ip.isIn(...LINK_LOCAL)),
-  fn('(net.IP).isGlobalUnicast() bool', (ip: Ip) => !ip.isIn(...NOT_GLOBAL)),
+  fn('string(net.IP) string', String),
+  fn('(net.IP).family() int', (ip: Ip) => (ip.bits === 32 ? 4n : 6n)),
+  fn('(net.IP).isUnspecified() bool', within(UNSPECIFIED)),
+  fn('(net.IP).isLoopback() bool', within(LOOPBACK)),
+  fn('(net.IP).isLinkLocalMulticast() bool', within(LINK_LOCAL_MULTICAST)),
+  fn('(net.IP).isLinkLocalUnicast() bool', within(LINK_LOCAL)),
+  fn('(net.IP).isGlobalUnicast() bool', (ip: Ip) => !isNotGlobal(ip)),
   fn('cidr(string) net.CIDR', parseCidr),
   fn('isCIDR(string) bool', (text: string) => !(parseCidr(text) instanceof Failure)),
   fn('string(net.CIDR) string', String),
@@ -182,13 +175,13 @@ export const network: readonly Overload[][] = [
   fn('(net.CIDR).prefixLength() int', (range: Cidr) => BigInt(range.bits)),
   fn('(net.CIDR).masked() net.CIDR', (range: Cidr) => range.masked()),
   fn('url(string) kubernetes.URL', parseUrl),
-  fn('isURL(string) bool', (text: string) => !(parseUrl(text) instanceof Failure)),
-  fn('(kubernetes.URL).getScheme() string', ({ url }: Url) =>
-    url.protocol === 'none:' ? '' : url.protocol.slice(0, -1),
+  fn('isURL(string) bool', (text: string) => requestUriProblem(text) === undefined),
+  fn('(kubernetes.URL).getScheme() string', ({ url }: Url) => url.scheme),
+  fn('(kubernetes.URL).getHost() string', ({ url }: Url) => url.host),
+  fn('(kubernetes.URL).getHostname() string', ({ url }: Url) =>
+    url.host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'),
   ),
-  fn('(kubernetes.URL).getHost() string', ({ host }: Url) => host),
-  fn('(kubernetes.URL).getHostname() string', ({ host }: Url) => host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1')),
-  fn('(kubernetes.URL).getPort() string', ({ port }: Url) => port),
-  fn('(kubernetes.URL).getEscapedPath() string', ({ path }: Url) => path),
+  fn('(kubernetes.URL).getPort() string', ({ url }: Url) => /:(\d+)$/.exec(url.host)?.[1] ?? ''),
+  fn('(kubernetes.URL).getEscapedPath() string', ({ url }: Url) => url.path),
   fn('(kubernetes.URL).getQuery() map(string, list(string))', queryOf),
 ];

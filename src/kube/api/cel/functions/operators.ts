@@ -1,5 +1,6 @@
 /** Operators, and the conversions between types. */
 
+import { isUtf8 } from 'node:buffer';
 import { UINT64_MAX } from '../../../../base/util/int64.js';
 import { isInt64 } from '../../encoding/whole-json.js';
 import type { Meter } from '../run.js';
@@ -13,10 +14,12 @@ import {
   Failure,
   isBytes,
   isList,
+  isMap,
   KeyedList,
   keyedItems,
   kindOf,
   lengthOf,
+  Optional,
   Span,
   Time,
   TypeValue,
@@ -36,8 +39,14 @@ export function uintOf(value: bigint): Value {
 const timeOf = (nanos: bigint): Value => (isTime(nanos) ? new Time(nanos) : new Failure('timestamp overflow'));
 export const spanOf = (nanos: bigint): Value => (isInt64(nanos) ? new Span(nanos) : new Failure('duration overflow'));
 
+const BEYOND_BASIC = /[\ud800-\udfff]/;
+
 /** Negative, zero or positive; undefined for NaN and for types without an order. */
 export function compare(a: Value, b: Value): number | undefined {
+  // Texts are ordered by their characters, of which some take two units here.
+  if (typeof a === 'string' && typeof b === 'string' && (BEYOND_BASIC.test(a) || BEYOND_BASIC.test(b))) {
+    return Buffer.compare(Buffer.from(a), Buffer.from(b));
+  }
   if ((typeof a === 'string' && typeof b === 'string') || (typeof a === 'boolean' && typeof b === 'boolean')) {
     return a < b ? -1 : a > b ? 1 : 0;
   }
@@ -53,9 +62,9 @@ const ORDERED = [
   ...NUMBERS.flatMap((a) => NUMBERS.map((b) => `${a}, ${b}`)),
 ];
 function ordering(name: string, holds: (order: number) => boolean): Overload[][] {
-  const call = (a: Value, b: Value): boolean => {
+  const call = (a: Value, b: Value): Value => {
     const order = compare(a, b);
-    return order !== undefined && holds(order);
+    return order === undefined ? new Failure('NaN values cannot be ordered') : holds(order);
   };
   return ORDERED.map((types) => fn(`${name}(${types}) bool`, call));
 }
@@ -110,7 +119,9 @@ export const operators: readonly Overload[][] = [
   ...arithmetic('_-_', subtract, subtract),
   ...arithmetic('_*_', multiply, multiply),
   ...arithmetic('_/_', (a, b) => (b === 0n ? new Failure('division by zero') : a / b), divide),
-  ...arithmetic('_%_', (a, b) => (b === 0n ? new Failure('modulus by zero') : a % b)),
+  ...arithmetic('_%_', (a, b) =>
+    b === 0n ? new Failure('modulus by zero') : isInt64(a / b) || a > 0n ? a % b : a / b,
+  ),
   fn('_+_(string, string) string', add<string>),
   fn('_+_(bytes, bytes) bytes', (a: Uint8Array, b: Uint8Array) => Buffer.concat([a, b])),
   fn('_+_(list(A), list(A)) list(A)', joined, PAID),
@@ -123,8 +134,8 @@ export const operators: readonly Overload[][] = [
   fn('-_(int) int', (a: bigint) => intOf(-a)),
   fn('-_(double) double', (a: number) => -a),
   fn('!_(bool) bool', (a: boolean) => !a),
-  fn('_[_](list(A), int) A', (list: readonly Value[], i: bigint) => orElse(list[Number(i)], () => outOfBounds(i))),
-  fn('_[_](map(A, B), A) B', (map: CelMap, key: Value) => orElse(map.get(key), () => noSuchKey(key))),
+  fn('_[_](list(A), int) A', (of: Value, key: Value) => member(of, key, false)),
+  fn('_[_](map(A, B), A) B', (of: Value, key: Value) => member(of, key, false)),
   fn('@in(A, list(A)) bool', within, PAID),
   fn('@in(A, map(A, B)) bool', (key: Value, map: CelMap) => map.get(key) !== undefined),
 ];
@@ -134,11 +145,29 @@ export function orElse(value: Value | undefined, other: () => Value): Value {
   return value === undefined ? other() : value;
 }
 
-function outOfBounds(index: bigint): Failure {
-  return new Failure(`index out of bounds: ${index}`);
+/**
+ * Field of an object, value of a map or item of a list. Other values, such as null, have no members.
+ * @param optional gives an Optional, as does a holder that is one
+ */
+export function member(holder: Value, key: Value, optional: boolean): Value {
+  if (holder instanceof Optional) return holder.value === undefined ? holder : member(holder.value, key, true);
+  if (holder instanceof Failure) return holder;
+  const found = isList(holder) ? itemOf(holder, key) : isMap(holder) ? holder.get(key) : undefined;
+  if (found !== undefined) return optional && !(found instanceof Failure) ? new Optional(found) : found;
+  if (optional) return Optional.NONE;
+  return new Failure(
+    `${isList(holder) ? 'index out of bounds' : 'no such key'}: ${isList(key) ? 'list' : textOf(key)}`,
+  );
 }
-export function noSuchKey(key: Value): Failure {
-  return new Failure(`no such key: ${isList(key) ? 'list' : textOf(key)}`);
+
+function itemOf(list: readonly Value[], key: Value): Value | undefined {
+  const index = key instanceof Uint ? key.value : key;
+  if (typeof index === 'bigint' || Number.isInteger(index)) return list[Number(index)];
+  return new Failure(
+    typeof key === 'number'
+      ? `unsupported index value ${textOf(key)} in list`
+      : `unsupported index type '${kindOf(key)}' in list`,
+  );
 }
 
 /** Text of a value as string() gives it. */
@@ -167,16 +196,15 @@ function noConversion(type: CelType): Failure {
 }
 
 function wholeOf(value: number, of: (whole: bigint) => Value, overflow: string): Value {
-  const least = of === intOf ? -INT_EDGE : -1;
-  const most = of === intOf ? INT_EDGE : 2 * INT_EDGE;
-  return value > least && value < most ? of(BigInt(Math.trunc(value))) : new Failure(overflow);
+  const fits = of === intOf ? Math.abs(value) < INT_EDGE : value >= 0 && value < 2 * INT_EDGE;
+  return fits ? of(BigInt(Math.trunc(value))) : new Failure(overflow);
 }
 
 function parsedDouble(text: string): Value {
   const special = /^([+-]?)(inf|infinity|nan)$/i.exec(text);
   if (special !== null) return /nan/i.test(text) ? Number.NaN : special[1] === '-' ? -Infinity : Infinity;
   if (!/^[+-]?(\d+(?:\.\d*)?|\.\d+)([eE][+-]?\d+)?$/.test(text)) return noConversion(DOUBLE);
-  return Number(text);
+  return Number.isFinite(Number(text)) ? Number(text) : noConversion(DOUBLE);
 }
 
 export const conversions: readonly Overload[][] = [
@@ -204,9 +232,13 @@ export const conversions: readonly Overload[][] = [
   ),
   fn('uint(double) uint', (value: number) => wholeOf(value, uintOf, 'unsigned integer overflow')),
   fn('uint(int) uint', uintOf),
-  fn('uint(string) uint', (text: string) => (/^\d{1,30}$/.test(text) ? uintOf(BigInt(text)) : noConversion(UINT))),
+  fn('uint(string) uint', (text: string) =>
+    /^\d{1,30}$/.test(text) && BigInt(text) <= UINT64_MAX ? new Uint(BigInt(text)) : noConversion(UINT),
+  ),
   ...['bool', 'double', 'int', 'uint', 'timestamp', 'duration'].map((type) => fn(`string(${type}) string`, textOf)),
-  fn('string(bytes) string', textOf),
+  fn('string(bytes) string', (bytes: Uint8Array) =>
+    isUtf8(bytes) ? textOf(bytes) : new Failure('invalid UTF-8 in bytes, cannot convert to string'),
+  ),
   fn('timestamp(int) timestamp', (seconds: bigint) => timeOf(seconds * 1_000_000_000n)),
   fn('timestamp(string) timestamp', (text: string) => parseTime(text) ?? noConversion(TIMESTAMP)),
   ...['size(string)', '(string).size()'].map((form) =>

@@ -4,7 +4,7 @@ import type { Meter } from '../run.js';
 import type { Value } from '../values.js';
 import { Failure, lengthOf, traversal } from '../values.js';
 import { formatted } from './format.js';
-import type { Overload } from './overload.js';
+import type { Cost, Overload } from './overload.js';
 import { fn, PAID } from './overload.js';
 
 /** A slice by characters, since an index may not fall within one. */
@@ -81,11 +81,14 @@ function payForSearch(text: string, pattern: string, meter: Meter): void {
   meter.spend(Math.ceil((1 + text.length) / 10) * Math.ceil(Math.max(pattern.length, patternSteps(pattern) / 4) / 4));
 }
 
-/** @param meter absent when a constant pattern is checked */
-function matches(text: string, pattern: string, meter?: Meter): Value {
-  if (meter !== undefined) payForSearch(text, pattern, meter);
+export function patternFailure(pattern: string): Failure | undefined {
   const problem = patternProblem(pattern);
-  return problem === undefined ? matchesPattern(pattern, text) : new Failure(problem);
+  return problem === undefined ? undefined : new Failure(problem);
+}
+
+function matches(text: string, pattern: string, meter: Meter): Value {
+  payForSearch(text, pattern, meter);
+  return patternFailure(pattern) ?? matchesPattern(pattern, text);
 }
 
 function find(text: string, pattern: string, meter: Meter): string | Failure {
@@ -99,7 +102,11 @@ function findAll(text: string, pattern: string, limit: bigint | Meter, last?: Me
   if (problem !== undefined) return new Failure(`Illegal regex: ${problem}`);
   const found: string[] = [];
   if (limit === 0n) return found;
+  let end = -1;
   for (const match of findPattern(pattern, text)) {
+    // Go leaves out an empty match right after another one.
+    if (match.end === end) continue;
+    end = match.end;
     if (found.push(match.text) === Number(limit)) break;
     // The next search may read all the rest of the text: `a*b|a`.
     meter.spend((text.length - match.end) / 20);
@@ -114,6 +121,16 @@ function join(texts: readonly string[], given: string | Meter, last?: Meter): Va
   return texts.join(separator);
 }
 
+const SPACE = /\p{White_Space}/u;
+
+/** Unlike JavaScript, Go takes U+0085 for a space and U+FEFF for none. */
+function trim(text: string): string {
+  let [from, to] = [0, text.length];
+  while (from < to && SPACE.test(text[from]!)) from++;
+  while (from < to && SPACE.test(text[to - 1]!)) to--;
+  return text.slice(from, to);
+}
+
 const QUOTES: Readonly<Record<string, string>> = {
   '"': '\\"',
   '\\': '\\\\',
@@ -126,8 +143,11 @@ const QUOTES: Readonly<Record<string, string>> = {
   '\f': '\\f',
 };
 
+const searching: Cost = ([text, part]) =>
+  traversal((text as string).length) * Math.max(1, traversal((part as string).length));
+
 export const strings: readonly Overload[][] = [
-  fn('(string).contains(string) bool', (text: string, part: string) => text.includes(part)),
+  fn('(string).contains(string) bool', (text: string, part: string) => text.includes(part), searching),
   fn('(string).startsWith(string) bool', (text: string, part: string) => text.startsWith(part)),
   fn('(string).endsWith(string) bool', (text: string, part: string) => text.endsWith(part)),
   fn('matches(string, string) bool', matches, PAID),
@@ -139,7 +159,7 @@ export const strings: readonly Overload[][] = [
   fn('(string).lastIndexOf(string[, int]) int', lastIndexOf),
   fn('(string).lowerAscii() string', (text: string) => text.replace(/[A-Z]+/g, (part) => part.toLowerCase())),
   fn('(string).upperAscii() string', (text: string) => text.replace(/[a-z]+/g, (part) => part.toUpperCase())),
-  fn('(string).trim() string', (text: string) => text.trim()),
+  fn('(string).trim() string', trim),
   fn('(string).replace(string, string[, int]) string', replace, PAID),
   fn('(string).split(string[, int]) list(string)', split),
   fn('(string).substring(int[, int]) string', substring),

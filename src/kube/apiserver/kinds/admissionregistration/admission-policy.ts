@@ -2,24 +2,30 @@
 
 import type {
   MatchResources,
+  ParamKind,
   ParamRef,
   ValidatingAdmissionPolicy,
   ValidatingAdmissionPolicyBinding,
   Validation,
 } from '../../../api/api-types.js';
 import type { CelType } from '../../../api/cel/index.js';
-import { BOOL, compileVariables, DYN, NULL, STRING } from '../../../api/cel/index.js';
-import { checkDns1035Label, checkDnsSubdomain, checkQualifiedName } from '../../../api/names.js';
+import { BOOL, compileVariables, DYN, escapedName, NULL, STRING } from '../../../api/cel/index.js';
+import { checkDnsSubdomain, checkPathSegment, checkQualifiedName } from '../../../api/names.js';
 import { labelSelectorCell, validateLabelSelector } from '../../../api/selectors/label-selector.js';
 import { AGE, integer, NAME, text, UNSET } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
-import { validateConditions, validateExpression, validateRule } from './webhook-configuration.js';
+import { checkKind, checkName } from './webhook-address.js';
+import { validateExpression, validateMatchConditions, validateRule } from './webhook-configuration.js';
 
 const ACTIONS = ['Audit', 'Deny', 'Warn'];
-const REASONS = ['Forbidden', 'Invalid', 'RequestEntityTooLarge', 'Unauthorized'];
+const REASONS = ['Forbidden', 'Invalid', 'RequestEntityTooLarge'];
 const ANNOTATIONS_MAX = 20;
+const ANNOTATION_BYTES_MAX = 5 * 1024;
 const EMPTY = 'validations or auditAnnotations must contain at least one item';
+
+type PolicySpec = Omit<ValidatingAdmissionPolicy['spec'], 'validations' | 'auditAnnotations'>;
+type BindingSpec = Omit<ValidatingAdmissionPolicyBinding['spec'], 'validationActions'>;
 
 function validateMatch(resources: Field<MatchResources | undefined>): void {
   resources.at('matchPolicy').oneOf(['Equivalent', 'Exact']);
@@ -28,10 +34,55 @@ function validateMatch(resources: Field<MatchResources | undefined>): void {
   for (const rules of [resources.at('resourceRules'), resources.at('excludeResourceRules')]) {
     for (const rule of rules.items()) {
       const names = new Set();
-      for (const name of rule.at('resourceNames').items()) name.once(names);
+      for (const name of rule.at('resourceNames').items()) {
+        name.matches(checkPathSegment);
+        name.once(names);
+      }
       validateRule(rule);
     }
   }
+}
+
+function checkApiVersion(text: string): string[] {
+  const [version = '', group = '', ...more] = text.split('/').reverse();
+  if (more.length > 0) return [`unexpected GroupVersion string: ${text}`];
+  return [
+    ...(group === '' ? [] : checkDnsSubdomain(group)),
+    ...(version === '' ? ['version must be specified'] : checkName(version)),
+  ];
+}
+
+function validateParamKind(kind: Field<ParamKind | undefined>): void {
+  if (kind.value === undefined) return;
+  kind.at('apiVersion').mandatory(checkApiVersion);
+  kind.at('kind').mandatory(checkKind);
+}
+
+/**
+ * Validates what all policies have.
+ * @returns the variables of their expressions, besides the usual ones
+ */
+function validatePolicy(spec: Field<PolicySpec>): Readonly<Record<string, CelType>> {
+  const { paramKind, matchConstraints, variables = [] } = spec.value;
+  spec.at('failurePolicy').oneOf(['Fail', 'Ignore']);
+  validateParamKind(spec.at('paramKind'));
+  if (matchConstraints === undefined) spec.at('matchConstraints').required();
+  else spec.at('matchConstraints').at('resourceRules').notEmpty();
+  validateMatch(spec.at('matchConstraints'));
+  const params = { ...(paramKind && { params: DYN }) };
+  const { types, problems } = compileVariables(variables, params);
+  validateMatchConditions(spec.at('matchConditions'), params);
+  for (const [i, variable] of spec.at('variables').items().entries()) {
+    const { name, expression } = variable.value;
+    const problem = problems.get(i);
+    if (!name.trim()) variable.at('name').required('name is not specified');
+    else if (!/^[A-Za-z_]\w*$/.test(name) || escapedName(name) === `__${name}__`) {
+      variable.at('name').invalid('must be a valid CEL identifier');
+    }
+    if (!expression.trim()) variable.at('expression').required('expression is not specified');
+    else if (problem !== undefined) variable.at('expression').invalid(problem);
+  }
+  return variables.length === 0 ? params : types;
 }
 
 function validateValidation(validation: Field<Validation>, more: Readonly<Record<string, CelType>>): void {
@@ -40,11 +91,10 @@ function validateValidation(validation: Field<Validation>, more: Readonly<Record
   if (messageExpression !== '') {
     const field = validation.at('messageExpression').with(messageExpression);
     if (messageExpression.trim() === '') field.invalid('must be non-empty if specified');
-    else validateExpression(field, [STRING], more);
+    else validateExpression(field, [STRING], { ...more, authorizer: undefined });
   }
-  if (message !== '' && message.trim() === '')
-    validation.at('message').invalid('message must be non-empty if specified');
-  else if (message.trim().includes('\n')) validation.at('message').invalid('message must not contain line breaks');
+  if (message !== '' && message.trim() === '') validation.at('message').invalid('must be non-empty if specified');
+  else if (/[\n\r]/.test(message.trim())) validation.at('message').invalid('must not contain line breaks');
   validation.at('reason').oneOf(REASONS);
 }
 
@@ -57,28 +107,8 @@ export const validatingPolicyKind = defineKind<ValidatingAdmissionPolicy>({
   allowUnconditionalUpdate: false,
   validate(object) {
     const spec = object.at('spec');
-    const { paramKind, matchConstraints, validations = [], auditAnnotations = [], variables = [] } = spec.value;
-    spec.at('failurePolicy').oneOf(['Fail', 'Ignore']);
-    if (paramKind !== undefined) {
-      const kind = spec.at('paramKind');
-      kind.at('apiVersion').mandatory();
-      kind.at('kind').mandatory((name) => checkDns1035Label(name.toLowerCase()));
-    }
-    if (matchConstraints === undefined) spec.at('matchConstraints').required();
-    else spec.at('matchConstraints').at('resourceRules').notEmpty();
-    validateMatch(spec.at('matchConstraints'));
-    const params = paramKind && { params: DYN };
-    const { types, problems } = compileVariables(variables, { ...params });
-    validateConditions(spec.at('matchConditions'), params);
-    const names = new Set();
-    for (const [i, variable] of spec.at('variables').items().entries()) {
-      if (!/^[A-Za-z_]\w*$/.test(variable.value.name))
-        variable.at('name').invalid('name is not a valid CEL identifier');
-      variable.at('name').once(names);
-      const problem = problems.get(i);
-      if (!variable.value.expression.trim()) variable.at('expression').required('expression is not specified');
-      else if (problem !== undefined) variable.at('expression').invalid(problem);
-    }
+    const { validations = [], auditAnnotations = [] } = spec.value;
+    const types = validatePolicy(spec);
     if (validations.length + auditAnnotations.length === 0) {
       spec.at('validations').required(EMPTY);
       spec.at('auditAnnotations').required(EMPTY);
@@ -90,10 +120,19 @@ export const validatingPolicyKind = defineKind<ValidatingAdmissionPolicy>({
     const keys = new Set();
     for (const annotation of spec.at('auditAnnotations').items()) {
       const key = annotation.at('key');
-      for (const why of checkQualifiedName(`${object.value.metadata.name}/${key.value}`)) key.invalid(why);
+      for (const why of checkQualifiedName(`${object.value.metadata.name ?? ''}/${key.value}`)) key.invalid(why);
       const expression = annotation.at('valueExpression');
-      validateExpression(expression, [STRING, NULL], types, 'valueExpression is not specified');
+      if (Buffer.byteLength(expression.value.trim()) > ANNOTATION_BYTES_MAX) {
+        expression.required(`must not exceed ${ANNOTATION_BYTES_MAX} bytes in length`);
+      } else validateExpression(expression, [STRING, NULL], types, 'valueExpression is not specified');
       key.once(keys);
+    }
+  },
+  validateStatusUpdate(object) {
+    for (const warning of object.at('status').at('typeChecking').at('expressionWarnings').items()) {
+      warning.at('warning').mandatory();
+      if (!warning.value.fieldRef.trim()) warning.at('fieldRef').required();
+      else if (/^[^\w.[$@'"+-]/.test(warning.value.fieldRef.trim())) warning.at('fieldRef').invalid('invalid JSONPath');
     }
   },
   columns: [
@@ -114,8 +153,15 @@ function validateParamRef(ref: Field<ParamRef | undefined>): void {
     ref.at('name').forbidden('name and selector are mutually exclusive');
     ref.at('selector').forbidden('name and selector are mutually exclusive');
   }
+  ref.at('name').optional(checkPathSegment);
   ref.at('selector').run(validateLabelSelector);
-  ref.at('parameterNotFoundAction').oneOf(['Allow', 'Deny']);
+  ref.at('parameterNotFoundAction').mandatoryOneOf(['Deny', 'Allow']);
+}
+
+function validateBinding(spec: Field<BindingSpec>): void {
+  spec.at('policyName').mandatory(checkDnsSubdomain);
+  validateParamRef(spec.at('paramRef'));
+  validateMatch(spec.at('matchResources'));
 }
 
 export const validatingPolicyBindingKind = defineKind<ValidatingAdmissionPolicyBinding>({
@@ -127,9 +173,7 @@ export const validatingPolicyBindingKind = defineKind<ValidatingAdmissionPolicyB
   allowUnconditionalUpdate: false,
   validate(object) {
     const spec = object.at('spec');
-    spec.at('policyName').mandatory(checkDnsSubdomain);
-    validateParamRef(spec.at('paramRef'));
-    validateMatch(spec.at('matchResources'));
+    validateBinding(spec);
     const actions = spec.at('validationActions');
     const seen = new Set<unknown>();
     for (const action of actions.items()) {
@@ -146,7 +190,7 @@ export const validatingPolicyBindingKind = defineKind<ValidatingAdmissionPolicyB
     NAME,
     text('PolicyName', 'Policy that it puts in force.', ({ spec }) => spec.policyName ?? ''),
     text('ParamRef', 'Where its parameters are.', ({ spec: { paramRef: ref } }) =>
-      ref === undefined ? UNSET : ref.name || labelSelectorCell(ref.selector),
+      ref === undefined ? UNSET : ref.name ? `${ref.namespace || '*'}/${ref.name}` : labelSelectorCell(ref.selector),
     ),
     AGE,
   ],

@@ -7,20 +7,18 @@ import type {
   RuleWithOperations,
   ValidatingWebhook,
   ValidatingWebhookConfiguration,
-  WebhookClientConfig,
 } from '../../../api/api-types.js';
 import type { CelType } from '../../../api/cel/index.js';
 import { BOOL, CompileError, compileForWrite } from '../../../api/cel/index.js';
-import { checkDns1035Label, checkDnsSubdomain, checkQualifiedName } from '../../../api/names.js';
+import { checkDnsSubdomain, checkQualifiedName } from '../../../api/names.js';
 import { validateLabelSelector } from '../../../api/selectors/label-selector.js';
 import { AGE, integer, NAME } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
-import { validatePort } from '../field-rules.js';
+import { validateClientConfig, validateReviewVersions } from './webhook-address.js';
 
 const CONDITIONS_MAX = 64;
 const TIMEOUT_SECONDS_MAX = 30;
-const REVIEW_VERSIONS = ['v1', 'v1beta1'];
 const SIDE_EFFECTS = ['None', 'NoneOnDryRun'];
 /** Fields, and their names in errors. */
 const RULE_FIELDS = [
@@ -32,50 +30,9 @@ const OPERATIONS = ['*', 'CONNECT', 'CREATE', 'DELETE', 'UPDATE'];
 
 type Configuration = MutatingWebhookConfiguration | ValidatingWebhookConfiguration;
 
-/** Validates the address: a URL or a Service. */
-function validateClientConfig(config: Field<WebhookClientConfig>): void {
-  const { url, service } = config.value;
-  if (!url === !service) return config.required('exactly one of url or service is required');
-  if (url) return validateUrl(config.at('url'), url);
-  const at = config.at('service');
-  at.at('name').mandatory();
-  at.at('namespace').mandatory();
-  validatePort(at.at('port'), 'port is not valid: ');
-  at.at('path').optional(checkPath);
-}
-
-function checkPath(path: string): string[] {
-  if (path === '/') return [];
-  const segments = path.slice(1).replace(/\/$/, '').split('/');
-  return [
-    ...(path.startsWith('/') ? [] : ["must start with a '/'"]),
-    ...segments.flatMap((segment, i) =>
-      segment === ''
-        ? [`segment[${i}] may not be empty`]
-        : checkDnsSubdomain(segment).map((why) => `segment[${i}]: ${why}`),
-    ),
-  ];
-}
-
-function validateUrl(field: Field<string | undefined>, text: string): void {
-  const form = '; desired format: https://host[/path]';
-  const wrongScheme = `'https' is the only allowed URL scheme${form}`;
-  let url: URL;
-  try {
-    url = new URL(text);
-  } catch {
-    if (!/^https:/.test(text)) field.invalid(wrongScheme, '');
-    return field.invalid(`host must be specified${form}`, '');
-  }
-  if (url.protocol !== 'https:') return field.invalid(wrongScheme, url.protocol.slice(0, -1));
-  if (url.username || url.password) field.invalid('user information is not permitted in the URL', url.username);
-  if (url.hash) field.invalid('fragments are not permitted in the URL', url.hash.slice(1));
-  if (url.search) field.invalid('query parameters are not permitted in the URL', url.search.slice(1));
-}
-
 function checkWebhookName(name: string): string[] {
   const errors = checkDnsSubdomain(name);
-  if (errors.length > 0) return errors;
+  if (errors.length > 0) return [errors.join(',')];
   return name.split('.').length < 3 ? ['should be a domain with at least three segments separated by dots'] : [];
 }
 
@@ -90,18 +47,18 @@ function validateWebhook(webhook: Field<MutatingWebhook | ValidatingWebhook>): v
   webhook.at('objectSelector').run(validateLabelSelector);
   validateClientConfig(webhook.at('clientConfig'));
   const effects = webhook.at('sideEffects');
-  if (effects.value) effects.oneOf(SIDE_EFFECTS);
+  if (effects.value !== undefined) effects.oneOf(SIDE_EFFECTS);
   else effects.required(`must specify one of ${SIDE_EFFECTS.join(', ')}`);
   const seconds = webhook.at('timeoutSeconds');
   if (seconds.value !== undefined && (seconds.value < 1 || seconds.value > TIMEOUT_SECONDS_MAX)) {
     seconds.invalid(`the timeout value must be between 1 and ${TIMEOUT_SECONDS_MAX} seconds`);
   }
-  validateReviewVersions(webhook.at('admissionReviewVersions'));
-  validateConditions(webhook.at('matchConditions'));
+  validateReviewVersions(webhook.at('admissionReviewVersions'), 'must specify one of v1, v1beta1');
+  validateMatchConditions(webhook.at('matchConditions'));
 }
 
 /** @param more variables besides the usual ones */
-export function validateConditions(
+export function validateMatchConditions(
   conditions: Field<MatchCondition[] | undefined>,
   more: Readonly<Record<string, CelType>> = {},
 ): void {
@@ -110,7 +67,7 @@ export function validateConditions(
   for (const condition of conditions.items()) {
     validateExpression(condition.at('expression'), [BOOL], more);
     condition.at('name').mandatory(checkQualifiedName);
-    condition.at('name').once(names);
+    if (condition.value.name) condition.at('name').once(names);
   }
 }
 
@@ -118,7 +75,7 @@ export function validateConditions(
 export function validateExpression(
   field: Field<string>,
   types: readonly CelType[],
-  more: Readonly<Record<string, CelType>>,
+  more: Readonly<Record<string, CelType | undefined>>,
   missing?: string,
 ): void {
   if (!field.value?.trim()) return field.required(missing);
@@ -127,20 +84,6 @@ export function validateExpression(
   } catch (error) {
     if (!(error instanceof CompileError)) throw error;
     field.invalid(error.message);
-  }
-}
-
-function validateReviewVersions(versions: Field<string[]>): void {
-  const known = REVIEW_VERSIONS.join(', ');
-  versions.notEmpty(`must specify one of ${known}`);
-  const seen = new Set<string>();
-  for (const version of versions.items()) {
-    if (seen.has(version.value)) version.invalid('duplicate version');
-    else version.matches(checkDns1035Label);
-    seen.add(version.value);
-  }
-  if (seen.size > 0 && !REVIEW_VERSIONS.some((version) => seen.has(version))) {
-    versions.invalid(`must include at least one of ${known}`);
   }
 }
 
@@ -175,7 +118,8 @@ function validateResources(resources: Field<string[] | undefined>): void {
   if (names.length > 1 && names.includes('*/*')) {
     resources.invalid("if '*/*' is present, must not specify other resources");
   }
-  if (names.includes('*') && names.some((name) => name !== '*' && !name.includes('/'))) {
+  // A cluster looks only at the last one.
+  if (names.includes('*') && names.findLast((name) => name !== '' && !name.includes('/')) !== '*') {
     resources.invalid("if '*' is present, must not specify other resources without subresources");
   }
 }
@@ -190,7 +134,7 @@ const common = {
     const names = new Set();
     for (const webhook of object.at('webhooks').items<MutatingWebhook | ValidatingWebhook>()) {
       validateWebhook(webhook);
-      webhook.at('name').once(names);
+      if (webhook.value.name) webhook.at('name').once(names);
     }
   },
   columns: [NAME, integer('Webhooks', 'How many it has.', ({ webhooks = [] }: Configuration) => webhooks.length), AGE],

@@ -21,8 +21,12 @@ export const customResourceDefinitionKind = defineKind<CustomResourceDefinition>
     spec.conversion ??= { strategy: 'None' };
   },
   prepareForCreate({ spec, status }) {
-    status.conditions = [];
-    status.storedVersions = (spec.versions ?? []).filter(({ storage }) => storage).map(({ name }) => name);
+    // Null until the first condition is set, as a cluster has it.
+    Object.assign(status, { conditions: null });
+    status.storedVersions = (spec.versions ?? [])
+      .filter(({ storage }) => storage)
+      .map(({ name }) => name)
+      .slice(0, 1);
   },
   prepareForUpdate({ spec, status }, old) {
     const stored = (spec.versions ?? []).find(({ storage }) => storage)?.name;
