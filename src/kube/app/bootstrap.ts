@@ -60,6 +60,16 @@ export async function bootstrap(options: BootstrapOptions): Promise<void> {
   ]);
 }
 
+/** Creates at once what the controller of service accounts would create soon: a pod is refused without it. */
+export async function ensureDefaultAccounts(options: Pick<BootstrapOptions, 'kinds' | 'resources'>): Promise<void> {
+  const account = { apiVersion: 'v1', kind: 'ServiceAccount' };
+  await Promise.all(
+    NAMESPACES.map((namespace) =>
+      ensure(options, '', 'serviceaccounts', { ...account, metadata: { name: 'default', namespace } }),
+    ),
+  );
+}
+
 /** Tells servers behind the aggregation layer which client certificates to trust. */
 function authenticationConfig({ clientCa, frontProxyCa }: BootstrapOptions): KubeObject {
   return {
@@ -115,7 +125,12 @@ async function ensureKubernetesService(options: BootstrapOptions): Promise<void>
 }
 
 /** Creates the object unless it exists. */
-async function ensure(options: BootstrapOptions, group: string, plural: string, object: KubeObject): Promise<void> {
+async function ensure(
+  options: Pick<BootstrapOptions, 'kinds' | 'resources'>,
+  group: string,
+  plural: string,
+  object: KubeObject,
+): Promise<void> {
   const kind = options.kinds.findResource(group, plural);
   if (kind === undefined) return;
   const resource = options.resources.of(kind);

@@ -42,7 +42,7 @@ const DNS_OFFSET = 9;
 export async function startComponents(beside: ComponentOptions): Promise<RunningComponents> {
   const names = await namesOf(beside);
   const controllers = controllersOf(beside);
-  const nodes = await nodesOf(beside, names);
+  const nodes = await nodesOf(beside, names, controllers !== undefined);
   return {
     ...given({ dns: names?.dns }),
     ingress: names?.ingress ?? [],
@@ -105,12 +105,12 @@ async function podNetworkOf({ options, ownsCidr, clusterCidr }: ComponentOptions
   }
 }
 
-/** @returns undefined if no nodes are wanted */
-async function nodesOf(beside: ComponentOptions, names: RunningNames | undefined) {
+/** @returns undefined for a bare API server, which does not simulate labelled Nodes either */
+async function nodesOf(beside: ComponentOptions, names: RunningNames | undefined, hasControllers: boolean) {
   const { options, client, advertised, agents } = beside;
   const { nodes: count = 0, node, nodeName, images, log, dataDir } = options;
   const network = await podNetworkOf(beside);
-  if (count === 0 && node === undefined) return undefined;
+  if (count === 0 && node === undefined && !hasControllers) return undefined;
   const signs = {
     server: `https://${advertised}`,
     process: processName(advertised),

@@ -5,7 +5,15 @@ import { KUBERNETES_VERSION } from '../apiserver/http/index.js';
 import type { ApiClientOptions, Logger } from '../kit/index.js';
 import { controllerContext, HttpApiClient } from '../kit/index.js';
 import type { Kubelet, KubeletOptions, ProcessNodeOptions, SimNodesOptions } from '../node/index.js';
-import { agentOf, checkAddresses, Images, offerStorageClass, startProcessNode, startSimNodes } from '../node/index.js';
+import {
+  agentOf,
+  checkAddresses,
+  Images,
+  offerStorageClass,
+  startLabelledNodes,
+  startProcessNode,
+  startSimNodes,
+} from '../node/index.js';
 import { startLoadBalancers } from '../node/network/index.js';
 import { refusalOf } from '../scheduler/index.js';
 import { startNetwork } from './network.js';
@@ -93,16 +101,18 @@ export function startLocalNodes(options: LocalNodesOptions): { stop(): Promise<v
           return startProcessNode(context, { kubeletVersion, events, admit, ...machine, address, ...given({ name }) });
         });
   const ownKubelets = new Map(own.map(({ kubelet }) => [kubelet.name, kubelet]));
-  agents.set(running.kubelets, ownKubelets);
+  const isTaken = (name: string): boolean => running.kubelets.has(name) || ownKubelets.has(name);
+  const labelled = startLabelledNodes(context, { kubeletVersion, events, admit, ...sim, isTaken });
+  agents.set(running.kubelets, ownKubelets, labelled.kubelets);
   const network = machine && startNetwork(context, ownKubelets, machine.network === undefined);
+  const balancers = count > 0 || machine !== undefined ? [startLoadBalancers(context)] : [];
   // A process node offers its own StorageClass, whose volumes are folders of this machine.
-  const balancers = startLoadBalancers(context);
-  const withdraw = machine === undefined ? offerStorageClass(context) : () => {};
+  const withdraw = count > 0 && machine === undefined ? offerStorageClass(context) : () => {};
   return {
     async stop() {
       agents.close();
       withdraw();
-      await Promise.all([running, ...own, balancers].map((one) => one.stop()));
+      await Promise.all([running, labelled, ...own, ...balancers].map((one) => one.stop()));
       network?.stop();
       await machine?.network?.close();
       context.informers.stop();

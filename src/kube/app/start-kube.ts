@@ -32,7 +32,7 @@ import { addressRanges } from './address-ranges.js';
 import { advertisedAddress, firstServiceIp, isOwnAddress, localHost, serverHosts } from './addresses.js';
 import { checkPlugins, webhookServices } from './admissions.js';
 import { startAllocationRepairs } from './allocation-repairs.js';
-import { bootstrap } from './bootstrap.js';
+import { bootstrap, ensureDefaultAccounts } from './bootstrap.js';
 import { startComponents } from './components.js';
 import { controllersFor, selectControllers } from './controllers.js';
 import { kubeconfig } from './kubeconfig.js';
@@ -72,7 +72,7 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
   const { controllers = [], dataDir, serviceCidr } = options;
   // Refuse an invalid configuration before anything is changed.
   checkPlugins(options);
-  selectControllers(controllers, controllersFor(options));
+  const selected = new Map(selectControllers(controllers, controllersFor(options)));
   if (serviceCidr !== undefined) firstServiceIp(serviceCidr);
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });
   const steps: Parameters<OnClose>[0][] = [];
@@ -85,6 +85,12 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
     const site = await openSite(options, store.client, onClose);
     const access = await openAccess(options, store.registry, site, onClose);
     const api = await openApi(options, store, site, access, onClose);
+    if (selected.has('serviceaccount-controller')) {
+      // A webhook or quota may refuse them, which must not keep the server from starting.
+      await ensureDefaultAccounts(access).catch((err: Error) =>
+        options.log.warn('the default service accounts could not be created', { error: err.message }),
+      );
+    }
     const url = `https://${options.externalHostname ?? localHost(site.bindAddress)}:${api.port}`;
     const file = resolve(options.kubeconfig ?? join(dataDir, 'admin.kubeconfig'));
     const { pki } = site;

@@ -8,7 +8,7 @@ import { namespaceConditions } from '../api/namespace-conditions.js';
 import type { ServedResource } from '../kit/discovery.js';
 import { discoverResources } from '../kit/discovery.js';
 import type { ControllerContext, StartController } from '../kit/index.js';
-import { isNotFound, keyOf, NAMESPACES, on, orNull, runController } from '../kit/index.js';
+import { isNotFound, keyOf, NAMESPACES, on, orNull, PODS, runController } from '../kit/index.js';
 import { isTerminating } from './pods.js';
 import { writeStatus } from './write-status.js';
 
@@ -18,15 +18,22 @@ const LOOK_AGAIN_MS = 500;
 const LOOK_AGAIN_MAX_MS = 15_000;
 const WORKERS = 5;
 
-export const startNamespaces: StartController = (context) =>
-  runController(context, {
+export const startNamespaces: StartController = (context) => {
+  const namespaces = context.informers.of(NAMESPACES);
+  const pods = context.informers.of(PODS);
+  return runController(context, {
     name: 'namespace-controller',
     sources: [
-      on(context.informers.of(NAMESPACES), (namespace) => (isTerminating(namespace) ? [keyOf(namespace)] : [])),
+      on(namespaces, (namespace) => (isTerminating(namespace) ? [keyOf(namespace)] : [])),
+      on(pods, ({ metadata: { namespace = '' } }, { isDeleted }) => {
+        const isEnding = isDeleted && namespaces.get('', namespace)?.metadata.deletionTimestamp !== undefined;
+        return isEnding && pods.list(namespace).length === 0 ? [namespace] : [];
+      }),
     ],
     workers: WORKERS,
     sync: (name) => finalize(context, name),
   });
+};
 
 /** @returns ms until the next check, or undefined if nothing is left to do */
 async function finalize(context: ControllerContext, name: string): Promise<number | undefined> {
@@ -68,7 +75,11 @@ async function empty(context: ControllerContext, namespace: string): Promise<Rem
     ({ namespaced, verbs }) =>
       namespaced && verbs.includes('list') && (verbs.includes('deletecollection') || verbs.includes('delete')),
   );
-  await Promise.all(deletable.map((resource) => emptyResource(context, resource, namespace, remaining)));
+  // Pods go first, so that none outlives its NetworkPolicy or its Secrets.
+  const pods = deletable.find(({ gvr }) => gvr.group === '' && gvr.plural === 'pods');
+  if (pods !== undefined) await emptyResource(context, pods, namespace, remaining);
+  const others = remaining.counts.size > 0 ? [] : deletable.filter((resource) => resource !== pods);
+  await Promise.all(others.map((resource) => emptyResource(context, resource, namespace, remaining)));
   return remaining;
 }
 

@@ -2,6 +2,7 @@
 
 export { Kubelet, type KubeletOptions } from './kubelet.js';
 export { agentOf } from './kubelet-agent.js';
+export { startLabelledNodes } from './labelled-nodes.js';
 export { processName } from './node-claim.js';
 export type { NodeFacts } from './node-object.js';
 export { PodIps } from './pod-ips.js';

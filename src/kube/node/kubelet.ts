@@ -34,6 +34,8 @@ export interface KubeletOptions extends NodeOptions {
   readonly context: ControllerContext;
   readonly facts: NodeFacts;
   readonly runtime: Runtime;
+  /** Addresses for pods while the node has no range, or that is full. */
+  readonly spareIps?: PodIps;
 }
 
 const BY_NODE = 'node';
@@ -49,6 +51,7 @@ export class Kubelet {
   readonly #heartbeat: NodeHeartbeat;
   readonly #workers = new Map<string, PodWorker>();
   readonly #handlers: (() => void)[] = [];
+  readonly #spareIps: PodIps | undefined;
   #ips: PodIps | null = null;
   #stopped = false;
 
@@ -59,6 +62,7 @@ export class Kubelet {
     this.facts = facts;
     this.runtime = runtime;
     this.#admit = options.admit;
+    this.#spareIps = options.spareIps;
     this.#backoff = { ...RESTART_BACKOFF, ...options.backoff };
     this.#events = new ApiEventRecorder({
       client: options.events ?? client,
@@ -142,7 +146,10 @@ export class Kubelet {
     this.#stopped = true;
     for (const remove of this.#handlers.splice(0)) remove();
     this.#status.stop();
-    for (const worker of this.#workers.values()) worker.stop();
+    for (const worker of this.#workers.values()) {
+      worker.stop();
+      this.#spareIps?.release(worker.uid);
+    }
     this.#workers.clear();
     await this.#heartbeat.stop();
   }
@@ -153,7 +160,7 @@ export class Kubelet {
 
   #onRange(cidr: string): void {
     try {
-      const ips = new PodIps(cidr);
+      const ips = new PodIps(cidr, { spare: this.#spareIps });
       for (const pod of this.#context.informers.of(PODS).byIndex(BY_NODE, this.name)) {
         const { podIP, phase } = pod.status;
         if (podIP && !isFinal(phase) && pod.spec.hostNetwork !== true) ips.keep(pod.metadata.uid ?? '', podIP);
@@ -171,6 +178,7 @@ export class Kubelet {
     const uid = pod.metadata.uid ?? '';
     const known = this.#workers.get(uid);
     if (known !== undefined) return known.update(pod);
+    if (pod.status.podIP && !pod.spec.hostNetwork) this.#spareIps?.keep(uid, pod.status.podIP);
     const { clock, log } = this.#context;
     const worker = new PodWorker(pod, {
       runtime: this.runtime,
@@ -179,7 +187,7 @@ export class Kubelet {
       events: this.#events,
       status: this.#status,
       hostIp: this.facts.address,
-      ips: () => this.#ips,
+      ips: () => this.#ips ?? this.#spareIps ?? null,
       backoff: this.#backoff,
       remove: (gone) => this.#remove(gone),
     });

@@ -11,7 +11,7 @@ import type { ApiClient, KubeClock, Logger } from '../kit/index.js';
 import { isAlreadyExists, LEASES, microTime, NODES, orNull } from '../kit/index.js';
 import { HOLDER, NodeClaim } from './node-claim.js';
 import type { NodeFacts } from './node-object.js';
-import { newNode, nodeLabelsAndAnnotations, nodeStatus } from './node-object.js';
+import { addedResources, newNode, nodeLabelsAndAnnotations, nodeStatus } from './node-object.js';
 
 const LEASE_NAMESPACE = 'kube-node-lease';
 const SOON_MS = 10;
@@ -74,14 +74,16 @@ export class NodeHeartbeat {
   onNode(node: Node | null): void {
     if (this.#stopped) return;
     const range = node?.spec.podCIDR ?? '';
-    const { server } = this.#options.facts;
+    const { facts } = this.#options;
+    const { server } = facts;
     const strange = server !== undefined && node?.metadata.annotations?.[NODE_SERVER] !== server;
-    const lost = node === null || strange || !hasCondition(node, 'Ready');
+    const isOutdated =
+      node === null || strange || !hasCondition(node, 'Ready') || Object.keys(addedResources(facts, node)).length > 0;
     if (range !== '' && this.#range === '') {
       this.#range = range;
       this.#options.onRange(range);
       this.#soon();
-    } else if (lost && this.#uid !== '') this.#soon();
+    } else if (isOutdated && this.#uid !== '') this.#soon();
   }
 
   #soon(): void {
@@ -117,7 +119,7 @@ export class NodeHeartbeat {
       this.#stale = false;
       // If this fails, the next heartbeat retries.
       this.#statusAt = 0;
-      await this.#sendStatus();
+      if (!(await this.#sendStatus())) return;
     }
     if (await this.#renew(true)) this.#onLease();
   }
@@ -161,17 +163,19 @@ export class NodeHeartbeat {
       .catch(() => {});
   }
 
-  async #sendStatus(): Promise<void> {
+  /** @returns false if the Node is gone for good */
+  async #sendStatus(): Promise<boolean> {
     const { client, clock, facts, onRange } = this.#options;
     const nodes = client.resource(NODES);
     const status = (known: Node | null) =>
-      nodeStatus(facts, known, (known?.spec.podCIDR ?? this.#range) !== '', clock.now());
+      nodeStatus(facts, known, facts.isLabelled || (known?.spec.podCIDR ?? this.#range) !== '', clock.now());
     let node = await orNull(nodes.get('', facts.name));
+    if (node === null && facts.isLabelled) return false;
     node ??= await nodes.create('', newNode(facts, status(null))).catch((err) => {
       if (!isAlreadyExists(err)) throw err;
       return nodes.get('', facts.name);
     });
-    const { labels, annotations } = nodeLabelsAndAnnotations(facts);
+    const { labels, annotations } = nodeLabelsAndAnnotations(facts, node);
     const lacks = (has: Readonly<Record<string, string>> = {}, all: Readonly<Record<string, string>>): boolean =>
       Object.entries(all).some(([key, value]) => has[key] !== value);
     if (lacks(node.metadata.labels, labels) || lacks(node.metadata.annotations, annotations)) {
@@ -188,6 +192,7 @@ export class NodeHeartbeat {
       this.#stale = true;
       onRange(range);
     }
+    return true;
   }
 
   /** @returns whether this process holds the Lease; null if there is none and `create` is false */

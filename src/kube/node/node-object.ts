@@ -1,5 +1,6 @@
 /** The Node that a kubelet registers and keeps up to date. Source: core/v1 Node. */
 import type { Node, NodeCondition, NodeStatus } from '../api/api-types.js';
+import { getOwn } from '../api/json-value.js';
 import { timeText } from '../api/time-text.js';
 import { NODE_SERVER } from '../apiserver/http/index.js';
 
@@ -17,8 +18,11 @@ export interface NodeFacts {
   readonly osImage?: string;
   /** URL of the API server in the same process, through which alone the node is reached: `https://10.0.0.5:6443`. */
   readonly server?: string;
+  /** Somebody else has created the Node. Its size, labels and addresses stay, and it is not created again. */
+  readonly isLabelled?: boolean;
 }
 
+const OWN_RESOURCES = ['cpu', 'memory', 'pods', 'ephemeral-storage'];
 const RUNTIME_LABEL = 'node.keel/runtime';
 /** Port that kubelets have in other clusters. Nothing listens there. */
 const KUBELET_PORT = 10250;
@@ -34,7 +38,7 @@ export function newNode(facts: NodeFacts, status: NodeStatus): Node {
   };
 }
 
-export function nodeLabelsAndAnnotations({ name, runtimeVersion, server }: NodeFacts) {
+export function nodeLabelsAndAnnotations({ name, runtimeVersion, server, isLabelled }: NodeFacts, known?: Node) {
   return {
     labels: {
       'kubernetes.io/hostname': name,
@@ -42,15 +46,44 @@ export function nodeLabelsAndAnnotations({ name, runtimeVersion, server }: NodeF
       'kubernetes.io/arch': ARCHITECTURE,
       'beta.kubernetes.io/os': 'linux',
       'beta.kubernetes.io/arch': ARCHITECTURE,
+      ...(isLabelled && known?.metadata.labels),
       [RUNTIME_LABEL]: runtimeVersion.replace(/:.*$/, ''),
     },
     annotations: server === undefined ? {} : { [NODE_SERVER]: server },
   };
 }
 
-/** @param hasRange whether the node has a range of pod addresses */
+/**
+ * Changes of `allocatable` for resources that others have added to the capacity or removed from it, such as devices.
+ * Null removes one.
+ */
+export function addedResources({ isLabelled }: NodeFacts, { status }: Node): Record<string, string | null> {
+  const { capacity = {}, allocatable = {} } = status;
+  const names = Object.keys({ ...(!isLabelled && allocatable), ...capacity }).filter(
+    (name) => !OWN_RESOURCES.includes(name) && getOwn(capacity, name) !== getOwn(allocatable, name),
+  );
+  return Object.fromEntries(names.map((name) => [name, getOwn(capacity, name) ?? null]));
+}
+
+function amountsOf(facts: NodeFacts, known: Node | null) {
+  const own = { cpu: facts.cpu, memory: facts.memory, pods: '110', 'ephemeral-storage': '100Gi' };
+  const { capacity = {}, allocatable = {} } = (facts.isLabelled && known?.status) || {};
+  const missing = (from: Readonly<Record<string, string>>, other: Readonly<Record<string, string>>) =>
+    Object.fromEntries(
+      Object.entries(own).flatMap(([name, amount]) => (name in from ? [] : [[name, other[name] ?? amount]])),
+    );
+  return {
+    capacity: missing(capacity, allocatable),
+    allocatable: { ...missing(allocatable, capacity), ...(known && addedResources(facts, known)) },
+  };
+}
+
+/**
+ * Status as a strategic patch of the known Node, or whole for a new one.
+ * @param hasRange whether the node has addresses for pods
+ */
 export function nodeStatus(facts: NodeFacts, known: Node | null, hasRange: boolean, now: number): NodeStatus {
-  const amounts = { cpu: facts.cpu, memory: facts.memory, pods: '110', 'ephemeral-storage': '100Gi' };
+  const given = facts.isLabelled ? known?.status : undefined;
   const lastHeartbeatTime = timeText(now);
   const condition = (type: string, status: string, reason: string, message: string): NodeCondition => {
     const old = known?.status.conditions?.find((one) => one.type === type);
@@ -58,8 +91,7 @@ export function nodeStatus(facts: NodeFacts, known: Node | null, hasRange: boole
     return { type, status, lastHeartbeatTime, lastTransitionTime: since ?? lastHeartbeatTime, reason, message };
   };
   return {
-    capacity: amounts,
-    allocatable: amounts,
+    ...(amountsOf(facts, known) as NodeStatus),
     conditions: [
       hasRange
         ? condition('NetworkUnavailable', 'False', 'RouteCreated', 'the node has a range of pod addresses')
@@ -72,12 +104,11 @@ export function nodeStatus(facts: NodeFacts, known: Node | null, hasRange: boole
     addresses: [
       { type: 'InternalIP', address: facts.address },
       { type: 'Hostname', address: facts.name },
-    ],
+    ].filter(({ type }, i) => i === 0 || !given?.addresses?.some((address) => address.type === type)),
     daemonEndpoints: { kubeletEndpoint: { Port: KUBELET_PORT } },
     nodeInfo: {
       architecture: ARCHITECTURE,
       bootID: '',
-      containerRuntimeVersion: facts.runtimeVersion,
       kernelVersion: facts.kernelVersion ?? 'n/a',
       kubeProxyVersion: facts.kubeletVersion,
       kubeletVersion: facts.kubeletVersion,
@@ -85,6 +116,8 @@ export function nodeStatus(facts: NodeFacts, known: Node | null, hasRange: boole
       operatingSystem: 'linux',
       osImage: facts.osImage ?? 'Keel',
       systemUUID: facts.name,
+      ...Object.fromEntries(Object.entries(given?.nodeInfo ?? {}).filter(([, value]) => value)),
+      containerRuntimeVersion: facts.runtimeVersion,
     },
   };
 }

@@ -1,19 +1,29 @@
 /** Allocates the addresses of one node's pods from its range. A released one is reused only after all others. */
 import { numberToIpv4, parseIpv4Range } from '../apiserver/kinds/ip.js';
 
+export interface PodIpsOptions {
+  /** Gives the addresses that the range has no room for. */
+  readonly spare?: PodIps | undefined;
+  /** Place of the first address that is given out: 0 <= startAt < 1. */
+  readonly startAt?: number;
+}
+
 export class PodIps {
+  readonly #spare: PodIps | undefined;
   readonly #first: number;
   readonly #count: number;
   readonly #byPod = new Map<string, string>();
   readonly #used = new Set<string>();
-  #next = 0;
+  #next: number;
 
   /** @param cidr IPv4, `10.244.3.0/24`; the first address is reserved for the node, the last for broadcasts */
-  constructor(cidr: string) {
+  constructor(cidr: string, { spare, startAt = 0 }: PodIpsOptions = {}) {
     const range = parseIpv4Range(cidr);
     if (range === undefined) throw new TypeError(`no range of pod addresses: ${cidr}`);
     this.#first = range.first + 1;
     this.#count = range.last - range.first;
+    this.#next = Math.floor(startAt * this.#count);
+    this.#spare = spare;
   }
 
   /** @returns the pod's address, the same one in repeated calls @throws Error if all are taken */
@@ -27,6 +37,7 @@ export class PodIps {
       this.keep(uid, ip);
       return ip;
     }
+    if (this.#spare !== undefined) return this.#spare.take(uid);
     throw new Error('no IP addresses available in range set');
   }
 
@@ -36,6 +47,7 @@ export class PodIps {
   }
 
   release(uid: string): void {
+    this.#spare?.release(uid);
     const ip = this.#byPod.get(uid);
     if (ip === undefined) return;
     this.#byPod.delete(uid);

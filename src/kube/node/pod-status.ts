@@ -38,13 +38,16 @@ export function isFinal(phase: string | undefined): boolean {
 export function podStatus(facts: PodFacts): PodStatus {
   const { pod, inits, mains, ephemerals, podIp, hostIp, failure, now, sent } = facts;
   const phase = phaseOf(facts);
+  const { generation } = pod.metadata;
+  const observed = generation === undefined ? {} : { observedGeneration: generation };
   return {
+    ...observed,
     phase,
     ...(isFinal(phase) ? failure : null),
     conditions: conditionsOf(facts, phase).map((condition) => {
       const old = sent.find((one) => one.type === condition.type);
       const since = old?.status === condition.status ? old.lastTransitionTime : undefined;
-      return { ...condition, lastTransitionTime: since ?? timeText(now) };
+      return { ...condition, ...observed, lastTransitionTime: since ?? timeText(now) };
     }),
     ...(hostIp === '' ? {} : { hostIP: hostIp, hostIPs: [{ ip: hostIp }] }),
     ...(podIp === '' ? {} : { podIP: podIp, podIPs: [{ ip: podIp }] }),

@@ -10,6 +10,7 @@
 import type { Container, Pod, PodCondition } from '../api/api-types.js';
 import { secondsToMs } from '../api/encoding/whole-json.js';
 import type { EventRecorder, KubeClock, Logger } from '../kit/index.js';
+import { fieldsSet, IGNORED_ON_ALL_NODES } from './ignored-fields.js';
 import type { ContainerHost, RestartBackoff } from './pod-container.js';
 import { graceOf, PodContainer } from './pod-container.js';
 import type { PodIps } from './pod-ips.js';
@@ -28,6 +29,8 @@ const SIDECAR_GRACE_MS = 2000;
 /** Containers beyond which their events share a sync, and the wait for it: each sync looks at all of them. */
 const MANY_CONTAINERS = 32;
 const SHARED_SYNC_MS = 50;
+/** Most fields that one event names. */
+const IGNORED_MAX = 12;
 
 export interface PodWorkerOptions {
   readonly runtime: Runtime;
@@ -222,6 +225,7 @@ export class PodWorker {
       ({ ip }) => {
         this.#podIp = isOnHost ? hostIp : ip;
         this.#isOpen = true;
+        this.#reportIgnored();
       },
       (err: Error) => {
         const isKnown = err instanceof RuntimeError;
@@ -235,6 +239,16 @@ export class PodWorker {
       this.#opening = null;
       this.sync();
     });
+  }
+
+  #reportIgnored(): void {
+    const { runtime, events } = this.#options;
+    if (this.#all().some((one) => one.hasRun)) return;
+    const fields = fieldsSet(this.#pod, [...IGNORED_ON_ALL_NODES, ...(runtime.ignored ?? [])]);
+    if (fields.length === 0) return;
+    const more = fields.length > IGNORED_MAX ? `, and ${fields.length - IGNORED_MAX} more` : '';
+    const message = `These fields have no effect on this node: ${fields.slice(0, IGNORED_MAX).join(', ')}${more}`;
+    events.event(this.#pod, 'Warning', 'FieldsIgnored', message);
   }
 
   #terminate(): void {

@@ -5,6 +5,7 @@
 import type { Duplex } from 'node:stream';
 import type { Container, LifecycleHandler, Pod, Probe } from '../api/api-types.js';
 import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession, AgentUsage } from '../apiserver/http/index.js';
+import type { FieldPaths } from './ignored-fields.js';
 import type { PodIps } from './pod-ips.js';
 
 export interface Exit {
@@ -80,6 +81,8 @@ export interface Runtime {
    * @returns the pod's address; '' for such a pod
    */
   openPod(pod: Pod, ips: PodIps | null): Promise<{ readonly ip: string }>;
+  /** Fields that have no effect here, besides those that have none on any node. */
+  readonly ignored?: FieldPaths;
   podChanged?(pod: Pod): void;
   /** Readiness probe for a container that has none of its own. */
   readiness?(pod: Pod, container: Container): Probe | undefined;

@@ -1,6 +1,7 @@
 import type { ControllerContext } from '../kit/index.js';
 import type { NodeOptions } from './kubelet.js';
 import { Kubelet } from './kubelet.js';
+import type { NodeFacts } from './node-object.js';
 import { SimRuntime } from './sim/sim-runtime.js';
 
 export interface SimNodesOptions extends NodeOptions {
@@ -19,12 +20,13 @@ export interface RunningNodes {
   stop(): Promise<void>;
 }
 
-function nodeFacts({ prefix = 'node', cpu = '4', kubeletVersion = 'v1.32.0', server }: SimNodesOptions, index: number) {
+export function simFacts(options: Omit<SimNodesOptions, 'count'>, name: string, address: string): NodeFacts {
+  const { cpu = '4', kubeletVersion = 'v1.32.0', server } = options;
   return {
-    name: `${prefix}-${index + 1}`,
+    name,
     cpu,
     memory: '8Gi',
-    address: `172.18.${Math.floor(index / 254)}.${(index % 254) + 1}`,
+    address,
     kubeletVersion,
     runtimeVersion: 'sim://1',
     ...(server === undefined ? {} : { server }),
@@ -34,8 +36,10 @@ function nodeFacts({ prefix = 'node', cpu = '4', kubeletVersion = 'v1.32.0', ser
 export function startSimNodes(context: ControllerContext, options: SimNodesOptions): RunningNodes {
   const kubelets = new Map<string, Kubelet>();
   for (let i = 0; i < options.count; i++) {
-    const runtime = new SimRuntime(context.clock, context.random);
-    const kubelet = new Kubelet({ ...options, context, runtime, facts: nodeFacts(options, i) });
+    const runtime = new SimRuntime(context.clock, context.random, context);
+    const address = `172.18.${Math.floor(i / 254)}.${(i % 254) + 1}`;
+    const facts = simFacts(options, `${options.prefix ?? 'node'}-${i + 1}`, address);
+    const kubelet = new Kubelet({ ...options, context, runtime, facts });
     kubelets.set(kubelet.name, kubelet);
     kubelet.start();
   }

@@ -8,6 +8,8 @@ import {
   PERSISTENT_VOLUME_CLAIMS,
   PERSISTENT_VOLUMES,
   PODS,
+  RESOURCE_CLAIM_TEMPLATES,
+  RESOURCE_CLAIMS,
   STORAGE_CLASSES,
 } from '../kit/index.js';
 import type { SchedulerCache } from './cache.js';
@@ -40,8 +42,8 @@ export function addEventHandlers(informers: Informers, cache: SchedulerCache, qu
         if (!isDeepStrictEqual(old.metadata.labels, metadata.labels)) queue.onClusterEvent('namespace');
       },
     }),
-    ...[PERSISTENT_VOLUMES, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES].map((gvr) =>
-      informers.of(gvr).onChange({ add: onVolume, update: onVolume }),
+    ...[PERSISTENT_VOLUMES, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES, RESOURCE_CLAIMS, RESOURCE_CLAIM_TEMPLATES].map(
+      (gvr) => informers.of(gvr).onChange({ add: onVolume, update: onVolume }),
     ),
   ];
 }

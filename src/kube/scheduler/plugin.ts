@@ -10,7 +10,7 @@ export interface Refusal {
   readonly unresolvable: boolean;
 }
 
-/** Cluster events that may make an unschedulable pod schedulable. */
+/** Cluster events that may make an unschedulable pod schedulable. `volume` includes claims for devices. */
 export type ClusterEvent = 'node' | 'pod-deleted' | 'pod-assigned' | 'volume' | 'namespace';
 
 export interface FilterPlugin {

@@ -195,6 +195,7 @@ export class Scheduler {
       status: 'False',
       reason: 'Unschedulable',
       message,
+      observedGeneration: pod.pod.metadata.generation ?? null,
       lastProbeTime: null,
       lastTransitionTime: (known?.status === 'False' && known.lastTransitionTime) || this.#now(),
     };

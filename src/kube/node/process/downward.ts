@@ -43,7 +43,7 @@ function lines(map: Readonly<Record<string, string>> = {}): string {
 }
 
 /**
- * Value of a container's request or limit. Without a limit it is what the node has.
+ * Value of a container's request or limit. Without a limit it is the pod's, or what the node has.
  * @param ref `{ resource: 'limits.cpu', divisor: '1m' }`
  * @param own the container that asks; undefined for a volume, whose `ref` names one
  * @returns whole units of the divisor, rounded up
@@ -60,6 +60,7 @@ export async function resourceOf(
   if (container === undefined) throw new Error(`container ${containerName ?? ''} not found`);
   const [list = '', name = ''] = resource.split(/\.(.*)/s);
   let amount = container.resources?.[list as 'limits' | 'requests']?.[name];
+  if (list === 'limits') amount ??= spec.resources?.limits?.[name];
   if (amount === undefined && list === 'limits') {
     const { nodeName = '' } = spec;
     const node = informers.of(NODES).get('', nodeName) ?? (await orNull(client.resource(NODES).get('', nodeName)));

@@ -27,8 +27,21 @@ export async function environmentOf(
   const { pod } = request;
   const base: Record<string, string> = { HOSTNAME: pod.spec.hostNetwork ? hostname() : hostnameOf(pod) };
   for (const name of FROM_MACHINE) if (process.env[name] !== undefined) base[name] = process.env[name];
+  const services = await servicesOf(pod, context).catch(throwConfigError);
+  return { ...base, ...services, ...(await ownVariables(request, context, services)) };
+}
+
+function throwConfigError(err: unknown): never {
+  throw new RuntimeError('CreateContainerConfigError', (err as Error).message);
+}
+
+/** Variables that the container's spec names. @throws RuntimeError as `environmentOf` */
+export async function ownVariables(
+  request: EnvironmentRequest,
+  context: ControllerContext,
+  services: Readonly<Record<string, string>> = {},
+): Promise<Record<string, string>> {
   try {
-    const services = await servicesOf(pod, context);
     const own: Record<string, string> = Object.create(null);
     await addAll(own, request, context);
     const known: Record<string, string> = Object.assign(Object.create(null), services, own);
@@ -38,9 +51,9 @@ export async function environmentOf(
       if (value !== undefined) own[variable.name] = known[variable.name] = value;
       chars = bounded(chars + (value?.length ?? 0));
     }
-    return { ...base, ...services, ...own };
+    return own;
   } catch (err) {
-    throw new RuntimeError('CreateContainerConfigError', (err as Error).message);
+    throwConfigError(err);
   }
 }
 

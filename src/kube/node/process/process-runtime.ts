@@ -9,6 +9,7 @@ import type {
   AgentSession,
   AgentUsage,
 } from '../../apiserver/http/index.js';
+import type { FieldPaths } from '../ignored-fields.js';
 import type { PodIps } from '../pod-ips.js';
 import { isFinal } from '../pod-status.js';
 import type {
@@ -26,6 +27,7 @@ import { namedPorts } from './container-access.js';
 import { ContainerRun, recordOf } from './container-run.js';
 import { Holder } from './holder.js';
 import { runHook } from './hook.js';
+import { ignoredByProcesses } from './ignored-fields.js';
 import type { Image, Images } from './images.js';
 import { imageId } from './images.js';
 import { LogFile } from './log-file.js';
@@ -68,6 +70,7 @@ const CLOSE_GRACE_MS = 3000;
 const HOLDER = 'holder.json';
 
 export class ProcessRuntime implements Runtime {
+  readonly ignored: FieldPaths;
   readonly #options: ProcessRuntimeOptions;
   readonly #folders: RunFolders;
   readonly #now: () => number;
@@ -79,6 +82,7 @@ export class ProcessRuntime implements Runtime {
 
   constructor(options: ProcessRuntimeOptions) {
     this.#options = options;
+    this.ignored = ignoredByProcesses(options);
     this.#folders = new RunFolders(options.dir);
     this.#now = () => options.context.clock.now();
     this.#usage = new UsageMeter(this.#now);

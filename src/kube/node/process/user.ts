@@ -33,15 +33,7 @@ export function userOf(
   const settings = { ...pod.spec.securityContext, ...container.securityContext };
   const { runAsUser = self.uid, runAsGroup } = settings;
   const gid: number = runAsGroup ?? (runAsUser === self.uid ? self.gid : 0);
-  if (settings.runAsNonRoot === true && runAsUser === 0) {
-    const { name, namespace, uid } = pod.metadata;
-    const where = `(pod: "${name}_${namespace}(${uid})", container: ${container.name})`;
-    const what =
-      settings.runAsUser === 0
-        ? "container's runAsUser breaks non-root policy"
-        : 'container has runAsNonRoot and image will run as root';
-    throw wrong(`${what} ${where}`);
-  }
+  checkNonRoot(pod, container, self.uid);
   const isOther = runAsUser !== self.uid || gid !== self.gid;
   if (isOther && self.uid !== 0) {
     const field = runAsUser === self.uid ? `runAsGroup: ${gid}` : `runAsUser: ${runAsUser}`;
@@ -53,6 +45,17 @@ export function userOf(
     ...(groups.length > 0 ? { groups } : {}),
     ...(limits ? limitsOf(container) : {}),
   };
+}
+
+/** @param imageUser undefined if it is not known @throws RuntimeError CreateContainerConfigError */
+export function checkNonRoot({ metadata, spec }: Pod, container: Container, imageUser?: number): void {
+  const { runAsNonRoot, runAsUser } = { ...spec.securityContext, ...container.securityContext };
+  if (runAsNonRoot !== true || (runAsUser ?? imageUser) !== 0) return;
+  const what =
+    runAsUser === 0
+      ? "container's runAsUser breaks non-root policy"
+      : 'container has runAsNonRoot and image will run as root';
+  throw wrong(`${what} (pod: "${metadata.name}_${metadata.namespace}(${metadata.uid})", container: ${container.name})`);
 }
 
 function groupsOf({ spec }: Pod): number[] {

@@ -2,10 +2,12 @@ import { createHash } from 'node:crypto';
 import type { Container, LifecycleHandler, Pod, Probe } from '../../api/api-types.js';
 import { secondsToMs } from '../../api/encoding/whole-json.js';
 import type { AgentCommand, AgentLogLine, AgentLogQuery, AgentSession } from '../../apiserver/http/index.js';
-import type { KubeClock } from '../../kit/index.js';
+import type { ControllerContext, KubeClock } from '../../kit/index.js';
 import { sleep } from '../../kit/index.js';
 import type { LogBuffer } from '../log-book.js';
 import type { PodIps } from '../pod-ips.js';
+import { ownVariables } from '../process/environment.js';
+import { checkNonRoot } from '../process/user.js';
 import type {
   ContainerUsage,
   ProbeKind,
@@ -16,6 +18,7 @@ import type {
   StartRequest,
 } from '../runtime.js';
 import { neverPullError, RuntimeError } from '../runtime.js';
+import { checkVolumes } from './references.js';
 import type { SimRules } from './rules.js';
 import { rulesOf, setsReadiness } from './rules.js';
 import { SimContainer } from './sim-container.js';
@@ -33,16 +36,21 @@ const OWN_READINESS: Probe = { periodSeconds: 0.2, failureThreshold: 1 };
 export class SimRuntime implements Runtime {
   readonly #clock: KubeClock;
   readonly #random: () => number;
+  readonly #context: ControllerContext | undefined;
   readonly #pods = new Map<string, SimPod>();
   readonly #images = new Set<string>();
 
-  constructor(clock: KubeClock, random: () => number) {
+  /** @param context reads the objects that pods name; without it they wait for none */
+  constructor(clock: KubeClock, random: () => number, context?: ControllerContext) {
+    this.#context = context;
     this.#clock = clock;
     this.#random = random;
   }
 
   async openPod(pod: Pod, ips: PodIps | null): Promise<{ ip: string }> {
-    this.#of(pod);
+    const { containers } = this.#of(pod);
+    // Containers that were adopted have their volumes already.
+    if (this.#context !== undefined && containers.size === 0) await checkVolumes(pod, this.#context);
     return { ip: ips === null ? '' : ips.take(pod.metadata.uid ?? '') };
   }
 
@@ -70,6 +78,8 @@ export class SimRuntime implements Runtime {
   }
 
   async start(request: StartRequest): Promise<RunningContainer> {
+    checkNonRoot(request.pod, request.container);
+    if (this.#context !== undefined) await ownVariables({ ...request, hostIp: '' }, this.#context);
     const { startDelayMs } = rulesOf(request.pod, request.container, request.role);
     if (startDelayMs > 0) await sleep(this.#clock, startDelayMs);
     const id = createHash('sha256').update(`${this.#random()}|${this.#clock.now()}`).digest('hex');

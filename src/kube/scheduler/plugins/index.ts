@@ -7,6 +7,7 @@ import { nodeAffinity, nodePreference } from './node-affinity.js';
 import { nodePorts } from './node-ports.js';
 import { leastAllocated, nodeResourcesFit } from './node-resources-fit.js';
 import { nodeUnschedulable } from './node-unschedulable.js';
+import { resourceClaims } from './resource-claims.js';
 import { taintPreference, taintToleration } from './taint-toleration.js';
 import { topologyPreference, topologySpread } from './topology-spread.js';
 import { volumes } from './volumes.js';
@@ -18,6 +19,7 @@ export const FILTERS: readonly FilterPlugin[] = [
   nodePorts,
   nodeResourcesFit,
   volumes,
+  resourceClaims,
   topologySpread,
   interPodAffinity,
 ];

@@ -51,14 +51,11 @@ export class PodVolumes {
     await mkdir(this.#dir, { recursive: true });
     await chmod(this.#dir, owner.open ? 0o711 : 0o700);
     const paths = new Map<string, string>();
-    const mounted = new Set(allMounts(pod).map((mount) => mount.name));
-    for (const volume of pod.spec.volumes ?? []) {
-      if (!mounted.has(volume.name)) continue;
+    for (const volume of mountedVolumes(pod)) {
       try {
         paths.set(volume.name, await this.#open(pod, volume, owner));
       } catch (err) {
-        const text = `MountVolume.SetUp failed for volume ${JSON.stringify(volume.name)} : ${(err as Error).message}`;
-        throw new RuntimeError('FailedMount', text);
+        throw mountError(volume, err as Error);
       }
     }
     return paths;
@@ -119,6 +116,16 @@ export class PodVolumes {
       await this.#mountMemory(path, [...mode, ...size]);
     } else if (group !== undefined) await giveToGroup(path, group);
   }
+}
+
+export function mountError({ name }: Volume, { message }: Error): RuntimeError {
+  return new RuntimeError('FailedMount', `MountVolume.SetUp failed for volume ${JSON.stringify(name)} : ${message}`);
+}
+
+/** Volumes that a container mounts. A kubelet sets up no others. */
+export function mountedVolumes(pod: Pod): Volume[] {
+  const mounted = new Set(allMounts(pod).map(({ name }) => name));
+  return (pod.spec.volumes ?? []).filter(({ name }) => mounted.has(name));
 }
 
 function allMounts({ spec }: Pod): VolumeMount[] {

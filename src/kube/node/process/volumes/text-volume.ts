@@ -28,6 +28,13 @@ export interface TextVolumeOptions {
   readonly context: ControllerContext;
 }
 
+/** Sources of a volume's files, in the form that a projected volume has. */
+export function sourcesOf({ configMap, secret, downwardAPI, projected }: Volume): readonly VolumeProjection[] {
+  if (projected) return projected.sources ?? [];
+  if (secret) return [{ secret: { ...secret, name: secret.secretName ?? '' } }];
+  return [{ ...(configMap && { configMap }), ...(downwardAPI && { downwardAPI }) }];
+}
+
 /** Volume that is made from API objects and follows them: configMap, secret, downwardAPI, projected. */
 export class TextVolume {
   readonly #options: TextVolumeOptions;
@@ -52,14 +59,7 @@ export class TextVolume {
     this.#folder = new AtomicFolder(options.path, options.owner);
     const { configMap, secret, downwardAPI, projected } = options.volume;
     this.#defaultMode = (configMap ?? secret ?? downwardAPI ?? projected)?.defaultMode ?? DEFAULT_MODE;
-    const { secretName = '' } = secret ?? {};
-    this.#sources = projected?.sources ?? [
-      {
-        ...(configMap && { configMap }),
-        ...(secret && { secret: { ...secret, name: secretName } }),
-        ...(downwardAPI && { downwardAPI }),
-      },
-    ];
+    this.#sources = sourcesOf(options.volume);
   }
 
   static is({ configMap, secret, downwardAPI, projected }: Volume): boolean {
@@ -158,6 +158,7 @@ export class TextVolume {
     }
     if (downwardAPI) return this.#downward(downwardAPI.items ?? []);
     if (!serviceAccountToken) {
+      if (Object.keys(other).length === 0) return new Map();
       throw new Error(`processes of this machine have no projected volumes of the kind ${Object.keys(other)[0]}`);
     }
     let token = this.#tokens.get(serviceAccountToken);
