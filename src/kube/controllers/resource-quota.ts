@@ -8,7 +8,7 @@ import type { ResourceQuota } from '../api/api-types.js';
 import type { KubeObject } from '../api/object.js';
 import { amountsOf } from '../api/resource-amounts.js';
 import { countedKinds, isCounted, recount } from '../apiserver/admission/quota-recount.js';
-import { usageOf } from '../apiserver/admission/quota-usage.js';
+import { attributesClassesOf, usageOf } from '../apiserver/admission/quota-usage.js';
 import { discoverResources } from '../kit/discovery.js';
 import type { ControllerContext, Informer, StartController } from '../kit/index.js';
 import { keyOf, on, orNull, RESOURCE_QUOTAS, runController, splitKey } from '../kit/index.js';
@@ -116,7 +116,12 @@ class CountedObjects {
       informer.onChange({
         add: (object) => tell(object, CREATED_MS),
         update(old, object) {
-          if (!isDeepStrictEqual(usageOf(gvr, object), usageOf(gvr, old))) tell(object, GATHER_MS);
+          const counts = (one: KubeObject) => [
+            usageOf(gvr, one),
+            attributesClassesOf(one),
+            one.spec?.activeDeadlineSeconds,
+          ];
+          if (!isDeepStrictEqual(counts(object), counts(old))) tell(object, GATHER_MS);
         },
         delete: (object) => tell(object, GATHER_MS),
       }),

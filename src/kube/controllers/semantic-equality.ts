@@ -37,13 +37,13 @@ function isBlank(value: unknown): boolean {
 }
 
 /** Returns a copy with sorted fields, as Go prints maps. @param without fields to leave out */
-export function sorted(value: unknown, without: (value: unknown) => boolean = () => false): unknown {
+export function sorted(value: unknown, without: (value: unknown, name: string) => boolean = () => false): unknown {
   if (Array.isArray(value)) return value.map((item) => sorted(item, without));
   if (typeof value !== 'object' || value === null) return value;
   const result: Record<string, unknown> = {};
   for (const name of Object.keys(value).sort()) {
     const field = (value as Record<string, unknown>)[name];
-    if (!without(field)) result[name] = sorted(field, without);
+    if (!without(field, name)) result[name] = sorted(field, without);
   }
   return result;
 }

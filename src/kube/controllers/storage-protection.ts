@@ -5,6 +5,7 @@
 
 import type { PersistentVolume, PersistentVolumeClaim, Pod, VolumeAttributesClass } from '../api/api-types.js';
 import { claimsOf } from '../api/pod-claims.js';
+import { attributesClassesOf } from '../apiserver/admission/quota-usage.js';
 import type { Gvr, Source, StartController } from '../kit/index.js';
 import {
   keyOf,
@@ -51,17 +52,10 @@ export const startAttributesClassProtection = protection<VolumeAttributesClass>(
   },
   isInUse:
     ({ client }) =>
-    async ({ metadata: { name } }) => {
+    async ({ metadata: { name = '' } }) => {
       const claims = await client.resource(PERSISTENT_VOLUME_CLAIMS).list('');
       const volumes = await client.resource(PERSISTENT_VOLUMES).list('');
-      return (
-        [...claims.items, ...volumes.items].some(({ spec }) => spec.volumeAttributesClassName === name) ||
-        claims.items.some(
-          ({ status }) =>
-            status.currentVolumeAttributesClassName === name ||
-            status.modifyVolumeStatus?.targetVolumeAttributesClassName === name,
-        )
-      );
+      return [...claims.items, ...volumes.items].some((user) => attributesClassesOf(user).includes(name));
     },
 });
 

@@ -282,7 +282,7 @@ describe('StatefulSets', () => {
     const stored = (await world.get(CONTROLLER_REVISIONS, 'default', first))!;
     // kubectl and Go programs compare this text with their own.
     expect(JSON.stringify(stored.data)).toMatch(
-      /^{"spec":{"template":{"\$patch":"replace","metadata":{"creationTimestamp":null,"labels":{"app":"roll"}},"spec":{"containers":\[{"image":/,
+      /^{"spec":{"template":{"\$patch":"replace","metadata":{"labels":{"app":"roll"}},"spec":{"containers":\[{"image":/,
     );
   });
 

@@ -3,6 +3,7 @@
 import type { ResourceName } from '../../api/api-error.js';
 import type {
   PodAffinityTerm,
+  ResourceClaimSpec,
   ScopedResourceSelectorRequirement,
   WeightedPodAffinityTerm,
 } from '../../api/api-types.js';
@@ -12,7 +13,7 @@ import { podLimits, podRequests } from '../../api/pod-resources.js';
 import type { Quantity } from '../../api/quantity.js';
 import { parseQuantity } from '../../api/quantity.js';
 import type { Amounts } from '../../api/resource-amounts.js';
-import { whole } from '../../api/resource-amounts.js';
+import { add, greatest, NONE, whole } from '../../api/resource-amounts.js';
 import { qosClassOf } from '../kinds/core/pod/qos-class.js';
 import { containersOf, initContainersOf } from './pod.js';
 
@@ -28,10 +29,17 @@ const PLAIN_COUNTS = [
 ];
 const COMPUTE = ['cpu', 'memory', 'ephemeral-storage'];
 const CLASS_SUFFIX = '.storageclass.storage.k8s.io/';
+const DEVICES_SUFFIX = '.deviceclass.resource.k8s.io/devices';
+const DEVICE_CLAIMS: ResourceName = { group: 'resource.k8s.io', plural: 'resourceclaims' };
+/** Most devices that one claim can get. */
+const DEVICES_MAX = 32;
 
 /** Returns the usage of one object. A pod that has ended counts only for `count/pods`. */
 export function usageOf(kind: ResourceName, object: KubeObject): Amounts {
   const usage = new Map<string, Quantity>([[`count/${qualifiedResource(kind.group, kind.plural)}`, ONE]]);
+  if (kind.group === DEVICE_CLAIMS.group && kind.plural === DEVICE_CLAIMS.plural) {
+    return add(usage, devicesOf(object.spec));
+  }
   if (kind.group !== '') return usage;
   if (PLAIN_COUNTS.includes(kind.plural)) usage.set(kind.plural, ONE);
   if (kind.plural === 'pods') addPod(usage, object);
@@ -48,6 +56,7 @@ export function kindCountedBy(resource: string): ResourceName {
     return { group: group.join('.'), plural };
   }
   if (PLAIN_COUNTS.includes(resource)) return core(resource);
+  if (resource.endsWith(DEVICES_SUFFIX)) return DEVICE_CLAIMS;
   if (resource.startsWith('services.')) return core('services');
   if (resource === 'requests.storage' || resource.includes(CLASS_SUFFIX)) return core('persistentvolumeclaims');
   return core('pods');
@@ -88,13 +97,43 @@ function addClaim(usage: Map<string, Quantity>, { spec, metadata }: KubeObject):
   if (className) usage.set(`${className}${CLASS_SUFFIX}requests.storage`, amount);
 }
 
-/** Whether the quota applies to this object. Quotas with scopes count only pods. */
+/** Devices by class that a claim may get at most: of alternatives, the largest counts. */
+function devicesOf({ devices }: ResourceClaimSpec): Amounts {
+  let total = NONE;
+  for (const { exactly, firstAvailable = [] } of devices.requests ?? []) {
+    const wishes = (exactly ? [exactly] : firstAvailable).map(
+      ({ deviceClassName, count = DEVICES_MAX }): Amounts =>
+        new Map([[deviceClassName + DEVICES_SUFFIX, parseQuantity(String(count))]]),
+    );
+    total = add(total, wishes.reduce(greatest, NONE));
+  }
+  return total;
+}
+
+/** Names of the VolumeAttributesClasses that a claim has or asks for. */
+export function attributesClassesOf({ spec, status }: KubeObject): string[] {
+  return [
+    spec?.volumeAttributesClassName,
+    status?.currentVolumeAttributesClassName,
+    status?.modifyVolumeStatus?.targetVolumeAttributesClassName,
+  ].filter(Boolean);
+}
+
+/** Whether the quota applies to this object. Quotas with scopes count only pods and claims of volumes. */
 export function inScope(quota: KubeObject, kind: ResourceName, object: KubeObject): boolean {
   const requirements: ScopedResourceSelectorRequirement[] = [
     ...((quota.spec?.scopes ?? []) as string[]).map((scopeName) => ({ scopeName, operator: 'Exists' })),
     ...((quota.spec?.scopeSelector?.matchExpressions ?? []) as ScopedResourceSelectorRequirement[]),
   ];
   if (requirements.length === 0) return true;
+  if (kind.group === '' && kind.plural === 'persistentvolumeclaims') {
+    const names = attributesClassesOf(object);
+    return requirements.every(
+      ({ scopeName, operator, values = [] }) =>
+        scopeName === 'VolumeAttributesClass' &&
+        (names.length > 0 ? names : ['']).some((name) => classMatches(name, operator, values)),
+    );
+  }
   if (kind.group !== '' || kind.plural !== 'pods') return false;
   return requirements.every((requirement) => podInScope(object, requirement));
 }
@@ -113,13 +152,13 @@ function podInScope(pod: KubeObject, { scopeName, operator, values = [] }: Scope
     case 'CrossNamespacePodAffinity':
       return reachesOtherNamespaces(pod);
     case 'PriorityClass':
-      return priorityMatches(pod.spec?.priorityClassName ?? '', operator, values);
+      return classMatches(pod.spec?.priorityClassName ?? '', operator, values);
     default:
       return false;
   }
 }
 
-function priorityMatches(name: string, operator: string, values: readonly string[]): boolean {
+function classMatches(name: string, operator: string, values: readonly string[]): boolean {
   switch (operator) {
     case 'In':
       return values.includes(name);

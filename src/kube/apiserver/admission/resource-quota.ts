@@ -47,11 +47,16 @@ export class ResourceQuotaPlugin implements AdmissionPlugin {
     if (quotas.length === 0) return;
     const usage = usageOf(kind, object);
     const more = oldObject === null ? usage : subtractToZero(usage, usageOf(kind, oldObject));
-    const charge = only(more, (_name, amount) => amount.nanos > 0n);
-    if (charge.size === 0) return;
-    const concerned = quotas.filter((quota) => limits(quota, usage) && inScope(quota, kind, object));
-    for (const quota of concerned) mustSpecify(quota, request, kind, object);
-    if (concerned.length > 0) await this.#inTurn(namespace, () => this.#charge(request, concerned, charge));
+    const charges = new Map<KubeObject, Amounts>();
+    for (const quota of quotas.filter((one) => limits(one, usage) && inScope(one, kind, object))) {
+      // An object that enters the quota's scope is charged whole.
+      const isNew = oldObject === null || !inScope(quota, kind, oldObject);
+      const charge = only(isNew ? usage : more, (_name, amount) => amount.nanos > 0n);
+      if (charge.size === 0) continue;
+      mustSpecify(quota, request, kind, object);
+      charges.set(quota, charge);
+    }
+    if (charges.size > 0) await this.#inTurn(namespace, () => this.#charge(request, charges));
   }
 
   #inTurn<T>(namespace: string, work: () => Promise<T>): Promise<T> {
@@ -66,21 +71,21 @@ export class ResourceQuotaPlugin implements AdmissionPlugin {
   }
 
   /** Charges all quotas or none. */
-  async #charge(request: AdmissionRequest, quotas: readonly KubeObject[], charge: Amounts): Promise<void> {
-    const charged: KubeObject[] = [];
+  async #charge(request: AdmissionRequest, charges: ReadonlyMap<KubeObject, Amounts>): Promise<void> {
+    const charged = new Map<KubeObject, Amounts>();
     try {
-      for (const quota of quotas) {
+      for (const [quota, charge] of charges) {
         await this.#chargeOne(request, quota, charge);
-        charged.push(quota);
+        charged.set(quota, charge);
       }
     } catch (error) {
-      if (!request.dryRun) for (const quota of charged) await this.#refund(quota, charge);
+      if (!request.dryRun) for (const [quota, charge] of charged) await this.#refund(quota, charge);
       throw error;
     }
     if (request.dryRun) return;
     request.onFailure?.(() =>
       this.#inTurn(request.namespace, async () => {
-        for (const quota of charged) await this.#refund(quota, charge);
+        for (const [quota, charge] of charged) await this.#refund(quota, charge);
       }),
     );
   }

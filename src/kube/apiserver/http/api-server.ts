@@ -3,8 +3,9 @@
  * listener.ts.
  */
 import type { IncomingMessage } from 'node:http';
+import { parseDuration } from '../../../base/go/duration.js';
 import type { Logger } from '../../../base/util/log.js';
-import { ApiError, methodNotAllowed, unknownResource } from '../../api/api-error.js';
+import { ApiError, badRequest, methodNotAllowed, unknownResource } from '../../api/api-error.js';
 import type { UserInfo } from '../../api/request.js';
 import { joinTurn } from '../../util/turn.js';
 import type { PeerCertificate } from '../authn/index.js';
@@ -129,6 +130,7 @@ export class ApiServer {
     try {
       exchange.info = parseRequestInfo(request.method ?? 'GET', request.url ?? '/');
       if (this.#options.ui && browserPage(exchange)) return;
+      checkTimeout(exchange);
       const sender = await this.#admit(exchange, peer);
       if (!isLong(exchange)) leave = this.#enter(exchange, sender);
       if (await this.#aggregation.serve(exchange)) return;
@@ -196,6 +198,13 @@ const LONG_SUBRESOURCES = new Set(['proxy', 'log', 'exec', 'attach', 'portforwar
 
 function isLong({ info }: Exchange): boolean {
   return info.verb === 'watch' || LONG_SUBRESOURCES.has(info.subresource);
+}
+
+/** @throws ApiError 400 if the parameter `timeout` is no duration. Its value has no effect. */
+function checkTimeout(exchange: Exchange): void {
+  const text = exchange.info.query.get('timeout');
+  const duration = text && !isLong(exchange) ? parseDuration(text) : 0n;
+  if (typeof duration === 'string') throw badRequest(`invalid timeout specified in the request URL - ${duration}`);
 }
 
 function failureOf(exchange: Exchange, known: ApiError, err: unknown): Record<string, unknown> {

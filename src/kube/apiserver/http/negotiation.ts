@@ -12,6 +12,8 @@ export interface Negotiated {
   readonly view: View;
   /** Content-Type of the response. */
   readonly contentType: string;
+  /** apiVersion of a Table, if it is not meta.k8s.io/v1. */
+  readonly tableVersion?: string;
 }
 
 export const JSON_TYPE = 'application/json';
@@ -27,8 +29,8 @@ export const PLAIN_JSON: Negotiated = {
 };
 const PLAIN_YAML: Negotiated = { ...PLAIN_JSON, encoding: 'yaml', contentType: YAML_TYPE };
 const PROTOBUF: Negotiated = { ...PLAIN_JSON, encoding: 'protobuf', contentType: PROTOBUF_TYPE };
-/** Views use meta.k8s.io/v1. Clients that accept v1beta1 also accept v1. */
 const TABLE: Negotiated = { ...PLAIN_JSON, view: 'table' };
+const BETA_TABLE: Negotiated = { ...TABLE, tableVersion: 'meta.k8s.io/v1beta1' };
 const METADATA: Negotiated = { ...PLAIN_JSON, view: 'metadata' };
 
 /** Chooses JSON or YAML for a single document, whatever view the client prefers. @throws ApiError 406 */
@@ -58,6 +60,7 @@ export function negotiate(accept: string | undefined, transforms: boolean, proto
       continue;
     }
     if (!transforms || type.type !== JSON_TYPE || type.params.get('g') !== 'meta.k8s.io') continue;
+    if (as === 'Table' && type.params.get('v') === 'v1beta1') return BETA_TABLE;
     if (type.params.get('v') !== 'v1') continue;
     if (as === 'Table') return TABLE;
     if (as === 'PartialObjectMetadata' || as === 'PartialObjectMetadataList') return METADATA;

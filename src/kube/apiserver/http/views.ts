@@ -29,7 +29,8 @@ export function objectView(kind: Kind, object: KubeObject, options: ViewOptions,
       return metadataOnly(object);
     case 'table': {
       const { resourceVersion = '' } = object.metadata;
-      return makeTable(kind, [object], { resourceVersion }, options.includeObject, options.now, headings);
+      const table = makeTable(kind, [object], { resourceVersion }, options.includeObject, options.now, headings);
+      return { ...table, apiVersion: options.form.tableVersion ?? META_VERSION };
     }
   }
 }
@@ -64,7 +65,7 @@ export function listView(kind: Kind, metadata: ListPosition, { form, includeObje
         }
         to.text('}');
       };
-      return { head: opened(head, 'rows'), tail: ']}', add };
+      return { head: opened({ ...head, apiVersion: form.tableVersion ?? META_VERSION }, 'rows'), tail: ']}', add };
     }
   }
 }

@@ -196,7 +196,7 @@ class WatchStream {
           ? partial
           : {
               kind: 'Table',
-              apiVersion: META_VERSION,
+              apiVersion: form.tableVersion ?? META_VERSION,
               metadata: { resourceVersion },
               columnDefinitions: [],
               rows: [{ cells: [], object: includeObject === 'Object' ? bare : partial }],

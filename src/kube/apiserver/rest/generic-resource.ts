@@ -213,20 +213,25 @@ export class GenericResource implements Resource {
     object.apiVersion = apiVersionOf(kind);
     object.kind = kind.kind;
     const drawn = (object.metadata.name ?? '') === '' && (object.metadata.generateName ?? '') !== '';
-    startMetadata(kind, object, now(), context.dryRun);
+    const hadVersion = Boolean(object.metadata.resourceVersion);
+    startMetadata(kind, object, now());
     if (kind.hasStatus && !kind.keepsStatusOnCreate) delete object.status;
     const undos = new UndoList();
     const name = object.metadata.name ?? '';
     const write: WriteCase = { context, namespace, name, subresource: '', undos, managedFields };
-    const stored = await this.#orUndo(undos, this.#insert(write, object, drawn));
+    const stored = await this.#orUndo(undos, this.#insert(write, object, drawn, hadVersion));
     undos.keep();
     await yieldIfBusy();
     return { object: this.#view.of(stored), created: true };
   }
 
-  async #insert(write: WriteCase, object: KubeObject, drawn: boolean): Promise<KubeObject> {
+  async #insert(write: WriteCase, object: KubeObject, drawn: boolean, hadVersion: boolean): Promise<KubeObject> {
     const { context, namespace } = write;
     await runCreate(this.#tools, write, object);
+    // After admission and validation, whose refusals come first in a cluster too.
+    if (hadVersion && !context.dryRun) {
+      throw new ApiError(500, '', 'resourceVersion should not be set on objects to be created');
+    }
     for (let tries = 1; ; tries++) {
       try {
         const stored = this.#view.stored(object);

@@ -1,6 +1,6 @@
 /** Metadata rules of every write, whatever the kind. */
 import { randomInt, randomUUID } from 'node:crypto';
-import { ApiError, badRequest, conflict } from '../../api/api-error.js';
+import { badRequest, conflict } from '../../api/api-error.js';
 import type { FieldError } from '../../api/field-error.js';
 import { invalidObject } from '../../api/field-error.js';
 import { equalJson, jsonKey } from '../../api/json-value.js';
@@ -45,11 +45,8 @@ export function checkSentName(object: KubeObject, name: string): void {
 }
 
 /** Sets the metadata of a new object that only the server decides. */
-export function startMetadata(kind: Kind, object: KubeObject, now: number, dryRun: boolean): void {
+export function startMetadata(kind: Kind, object: KubeObject, now: number): void {
   const metadata = object.metadata as ObjectMeta & { selfLink?: string };
-  if ((metadata.resourceVersion ?? '') !== '' && !dryRun) {
-    throw new ApiError(500, '', 'resourceVersion should not be set on objects to be created');
-  }
   delete metadata.resourceVersion;
   delete metadata.selfLink;
   delete metadata.deletionTimestamp;

@@ -116,7 +116,8 @@ function byNumber(a: ControllerRevision, b: ControllerRevision): number {
  * with their own, so it is written as Go does.
  */
 export function templateData(owner: KubeObject): object {
-  return { spec: { template: sorted({ ...owner.spec.template, $patch: 'replace' }) } };
+  const isUnsetTime = (value: unknown, name: string): boolean => name === 'creationTimestamp' && value === null;
+  return { spec: { template: sorted({ ...owner.spec.template, $patch: 'replace' }, isUnsetTime) } };
 }
 
 /** Returns the template that a revision contains. */

@@ -239,3 +239,32 @@ describe('ResourceQuota', () => {
     expect(usedOf('q')).toEqual({ pods: '7' });
   });
 });
+
+describe('quotas for the kinds of Kubernetes 1.34', () => {
+  it('a claim for devices counts with its largest alternative of each class', () => {
+    const wish = (deviceClassName: string, count?: number) => ({ deviceClassName, ...(count && { count }) });
+    const requests = [{ exactly: wish('a', 2) }, { firstAvailable: [wish('a', 3), wish('a', 1), wish('b')] }];
+    const claim = { apiVersion: '', kind: '', metadata: {}, spec: { devices: { requests } } };
+    expect(listOf(usageOf(kindCountedBy('a.deviceclass.resource.k8s.io/devices'), claim))).toEqual({
+      'count/resourceclaims.resource.k8s.io': '1',
+      'a.deviceclass.resource.k8s.io/devices': '5',
+      'b.deviceclass.resource.k8s.io/devices': '32',
+    });
+  });
+
+  it('a claim that changes to a class of attributes is charged to the quota of that class', async () => {
+    const matchExpressions = [{ scopeName: 'VolumeAttributesClass', operator: 'In', values: ['gold'] }];
+    const none = { persistentvolumeclaims: '0' };
+    quota('gold', { persistentvolumeclaims: '1' }, { scopeSelector: { matchExpressions }, used: none });
+    const claim = (volumeAttributesClassName: string): KubeObject => ({
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      metadata: { name: 'c', namespace: 'default' },
+      spec: { volumeAttributesClassName },
+    });
+    await plugin.validate(create(claim('silver')));
+    expect(usedOf('gold')).toEqual(none);
+    await plugin.validate(create(claim('gold'), { operation: 'UPDATE', oldObject: claim('silver') }));
+    expect(usedOf('gold')).toEqual({ persistentvolumeclaims: '1' });
+  });
+});

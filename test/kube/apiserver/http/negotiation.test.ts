@@ -15,7 +15,7 @@ describe('content negotiation', () => {
     [`${PROTOBUF},application/json`, 'json object'],
     [`${PROTOBUF}, */*`, 'json object'],
     [`${TABLE},${OLD_TABLE},application/json`, 'json table'],
-    [`${OLD_TABLE},application/json`, 'json object'],
+    [`${OLD_TABLE},application/json`, 'json table'],
     [`${TABLE};extra=1`, 'json table'],
     ['application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io', 'json metadata'],
     ['application/json;as=Nope;v=v1;g=meta.k8s.io,application/json', 'json object'],
