@@ -1,6 +1,6 @@
+import { Histogram } from '../src/cli/bench/histogram.js';
 import type { Request } from './load/drive.js';
 import { delay, driveAtRate, driveClosed, newCall, withConnections } from './load/drive.js';
-import { Histogram } from './load/histogram.js';
 import { PUT, putMessage, RANGE, rangeMessage, TXN, txnPutsMessage } from './load/requests.js';
 import type { Metrics } from './metrics.js';
 import { amountOf, quantiles, toMetrics } from './metrics.js';

@@ -1,9 +1,9 @@
 /** The Kubernetes API: creates, lists, watches and memory, beside a real kube-apiserver where one is named. */
 import type { IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
+import { Histogram } from '../src/cli/bench/histogram.js';
 import type { KubeSubject } from './kube-system.js';
 import { KubeSystem } from './kube-system.js';
-import { Histogram } from './load/histogram.js';
 import type { Call, Closed } from './load/https.js';
 import type { Metrics } from './metrics.js';
 import { amountOf, FAILED, medianOf, quantiles } from './metrics.js';

@@ -2,10 +2,11 @@
  * `npm run bench`: the same load at our three-member cluster and, where an etcd is named, at a three-member etcd in
  * the same run, round by round in turn. Only ratios within a run mean anything on another machine.
  */
+import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { quote } from '../src/kube/node/process/shell.js';
-import { missing } from '../test/support/binaries.js';
+import { KEEL_PROGRAM, missing } from '../test/support/binaries.js';
 import { writeDocs } from './docs.js';
 import { measureHops } from './hops.js';
 import { measureKube } from './kube.js';
@@ -42,6 +43,7 @@ async function main(): Promise<number> {
   }
   if (!options.etcd)
     console.error('bench: no etcd is named (--etcd PATH or KEEL_BENCH_ETCD), so there is nothing to compare with');
+  if (!args.some((arg) => /^--(only|match)/.test(arg))) firstFigures(options);
   const hops = options.groups.has('hops') ? await measureHops(options) : undefined;
   if (hops !== undefined) console.log(`${hops}\n`);
   const reports: Report[] = [];
@@ -56,6 +58,15 @@ async function main(): Promise<number> {
     writeDocs({ command: `npm run bench -- ${shown.map(quote).join(' ')}`, reports, hops });
   }
   return reports.some(hasFailed) ? 1 : 0;
+}
+
+/** Runs `keel bench`, which has the figures that most people come for within seconds. */
+function firstFigures({ etcd, dir }: BenchOptions): void {
+  const flags = [...(etcd ? ['--etcd', etcd] : []), ...(dir ? ['--dir', dir] : [])];
+  spawnSync(process.execPath, [KEEL_PROGRAM, 'bench', ...flags], { stdio: 'inherit' });
+  console.error(
+    '\nbench: all other rounds follow, which takes a quarter of an hour; Ctrl-C ends them, --only picks some',
+  );
 }
 
 function hasFailed(report: Report): boolean {
@@ -141,12 +152,16 @@ async function runAll(
       if (await system.locateLeader()) notes.push(`the leader of ${system.label} changed before "${round.name}"`);
       const metrics = await round.run(system).catch((err: Error) => {
         notes.push(`${system.label}: "${round.name}" failed: ${err.message}`);
+        console.error(`bench: ${notes.at(-1)}`);
         return FAILED;
       });
       const { amount, perSecond, latency, cpuMicros, note } = metrics;
       const said = amount ? `${Math.round(amount.value)} ${amount.unit}` : `${Math.round(perSecond)} per s`;
       const p99 = latency ? `, p99 ${latency.p99.toFixed(2)} ms` : '';
-      console.error(`bench: ${system.label}: ${round.name}: ${said}, CPU ${cpuMicros.toFixed(1)}${p99} ${note ?? ''}`);
+      if (metrics !== FAILED)
+        console.error(
+          `bench: ${system.label}: ${round.name}: ${said}, CPU ${cpuMicros.toFixed(1)}${p99} ${note ?? ''}`,
+        );
       const all = results.get(round)!;
       all.set(system.label, [...(all.get(system.label) ?? []), metrics]);
     }

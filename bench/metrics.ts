@@ -1,5 +1,5 @@
+import type { Histogram } from '../src/cli/bench/histogram.js';
 import type { DriveResult } from './load/drive.js';
-import type { Histogram } from './load/histogram.js';
 
 export interface Metrics {
   /** 0 where `amount` is what was measured. */

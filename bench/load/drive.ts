@@ -1,6 +1,6 @@
-import type { Call } from './connection.js';
-import { LoadConnection } from './connection.js';
-import { Histogram } from './histogram.js';
+import type { Call } from '../../src/cli/bench/connection.js';
+import { LoadConnection } from '../../src/cli/bench/connection.js';
+import { Histogram } from '../../src/cli/bench/histogram.js';
 
 export interface Request {
   path: string;

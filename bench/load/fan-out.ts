@@ -1,5 +1,5 @@
+import { Histogram } from '../../src/cli/bench/histogram.js';
 import { delay, newCall, withConnections } from './drive.js';
-import { Histogram } from './histogram.js';
 import { eventTails, MessageReader, PUT, putMessage, WATCH, watchMessage } from './requests.js';
 
 export interface FanOutResult {

@@ -1,4 +1,4 @@
-import { grpcMessage } from './frames.js';
+import { grpcMessage } from '../../src/cli/bench/frames.js';
 
 /** The few requests of the load, as bytes with their gRPC prefix. Field numbers are those of etcd's rpc.proto. */
 export const PUT = '/etcdserverpb.KV/Put';

@@ -6,6 +6,7 @@ Usage:
   keel server [flags]    start a member; also plain "keel --name ..." with etcd's own flags
   keel cluster COMMAND   the local cluster of cluster.config.json
   keel kube [flags]      a Kubernetes API for kubectl, on a member of its own or on any etcd v3
+  keel bench [flags]     measure writes: of three members that it starts, beside an etcd, or of a running cluster
   keel ui [URL...]       the page of a member, for a running etcd
   keel envtest DIR       programs with which envtest runs tests of operators on Keel
   keel sim [flags]       the simulator: production code under every fault, from one seed
@@ -30,6 +31,9 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
 } else if (command === 'kube') {
   const { kubeCommand } = await import('./keel/kube.js');
   await kubeCommand(rest);
+} else if (command === 'bench') {
+  const [{ benchCommand }, { fileURLToPath }] = await Promise.all([import('./bench/main.js'), import('node:url')]);
+  await benchCommand(rest, fileURLToPath(import.meta.url));
 } else if (command === 'ui') {
   const { uiCommand } = await import('./keel/ui.js');
   await uiCommand(rest);
@@ -46,7 +50,7 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
   const { fileURLToPath } = await import('node:url');
   process.argv = [process.execPath, fileURLToPath(new URL('../sim/main.js', import.meta.url)), ...rest];
   await import(new URL('../sim/main.js', import.meta.url).href);
-} else if (['bench', 'gateway', 'grpc-proxy'].includes(command)) {
+} else if (['gateway', 'grpc-proxy'].includes(command)) {
   process.stderr.write(`Error: "keel ${command}" is not built yet\n`);
   process.exitCode = 1;
 } else {
@@ -60,6 +64,6 @@ async function unknown(word: string): Promise<string> {
   const isClients = ROOT.commands?.some(({ name }) => name === word);
   const meant = isClients
     ? `\nDid you mean keelctl ${word}?`
-    : didYouMean(word, ['server', 'cluster', 'kube', 'ui', 'envtest', 'sim', 'version', 'help']);
+    : didYouMean(word, ['server', 'cluster', 'kube', 'bench', 'ui', 'envtest', 'sim', 'version', 'help']);
   return `Error: unknown command "${word}"${meant}\nUse "keel --help" for the commands there are.\n`;
 }

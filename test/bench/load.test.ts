@@ -4,10 +4,10 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Request } from '../../bench/load/drive.js';
 import { driveAtRate, driveClosed } from '../../bench/load/drive.js';
-import { grpcMessage, HeaderBlocks } from '../../bench/load/frames.js';
-import { Histogram } from '../../bench/load/histogram.js';
 import { eventTails, MessageReader, PUT, putMessage, RANGE, rangeMessage } from '../../bench/load/requests.js';
 import { parseOptions } from '../../bench/options.js';
+import { grpcMessage, HeaderBlocks } from '../../src/cli/bench/frames.js';
+import { Histogram } from '../../src/cli/bench/histogram.js';
 import { decode, encode } from '../support/etcd-proto.js';
 
 /** Node's own HTTP/2 is the judge of what the generator sends. */

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { LoadConnection } from '../../../bench/load/connection.js';
 import { driveClosed, newCall } from '../../../bench/load/drive.js';
 import { PUT, putMessage, RANGE, rangeMessage } from '../../../bench/load/requests.js';
+import { LoadConnection } from '../../../src/cli/bench/connection.js';
 import type { Op, Response } from '../../../src/sim/checkers/index.js';
 import type { Member } from './member.js';
 import { CLIENT_PORT } from './member.js';

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import type { Call } from '../../../bench/load/connection.js';
-import { LoadConnection } from '../../../bench/load/connection.js';
 import { newCall } from '../../../bench/load/drive.js';
-import { grpcMessage } from '../../../bench/load/frames.js';
 import { GRANT, KEEP_ALIVE, PUT, RANGE, REVOKE, TXN, WATCH, watchMessage } from '../../../bench/load/requests.js';
+import type { Call } from '../../../src/cli/bench/connection.js';
+import { LoadConnection } from '../../../src/cli/bench/connection.js';
+import { grpcMessage } from '../../../src/cli/bench/frames.js';
 import type { Cluster } from '../cluster.js';
 import { encode } from '../etcd-proto.js';
 

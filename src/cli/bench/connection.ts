@@ -1,5 +1,7 @@
 import type { Socket } from 'node:net';
-import { connect } from 'node:net';
+import { connect, isIP } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
+import { connect as connectTls } from 'node:tls';
 import {
   ACK,
   clientSettings,
@@ -33,8 +35,22 @@ export interface Call {
 
 const READ_BYTES = 1 << 16;
 const RECEIVE_WINDOW = 0x40000000;
-/** The smallest SETTINGS_MAX_FRAME_SIZE. A message must fit a stream's initial window: flow control is not tracked. */
+/** The smallest SETTINGS_MAX_FRAME_SIZE. */
 const FRAME_BYTES_MAX = 16_384;
+const INITIAL_WINDOW = 65_535;
+const INITIAL_WINDOW_SIZE = 4;
+
+export interface LoadAccess {
+  readonly tls?: ConnectionOptions | undefined;
+  readonly token?: string | undefined;
+}
+
+/** Rest of a message that waits for a window. */
+interface Unsent {
+  rest: Buffer;
+  window: number;
+  readonly end: boolean;
+}
 
 /**
  * An HTTP/2 connection of the load: calls go out in one write a turn, answers cost a few field reads. It does not
@@ -57,13 +73,15 @@ export class LoadConnection {
   /** Buffer for all reads. An incomplete frame stays at its beginning. */
   readonly #in = Buffer.allocUnsafeSlow(2 * READ_BYTES);
   #left = 0;
-  #sendWindow = 65_535;
-  #waiting: { path: string; message: Buffer; call: Call; end: boolean }[] = [];
+  #sendWindow = INITIAL_WINDOW;
+  #streamWindow = INITIAL_WINDOW;
+  /** By stream, oldest first. */
+  readonly #unsent = new Map<number, Unsent>();
   #received = 0;
   #closing = false;
 
-  constructor(host: string, port: number) {
-    this.#blocks = new HeaderBlocks(`${host}:${port}`);
+  constructor(host: string, port: number, { tls, token }: LoadAccess = {}) {
+    this.#blocks = new HeaderBlocks(`${isIP(host) === 6 ? `[${host}]` : host}:${port}`, tls !== undefined, token);
     const onread = {
       buffer: () => this.#in.subarray(this.#left),
       callback: (bytes: number) => {
@@ -71,7 +89,10 @@ export class LoadConnection {
         return true;
       },
     };
-    this.#socket = connect({ host, port, noDelay: true, onread });
+    const to = { host, port, onread };
+    const servername = isIP(host) === 0 ? host : '';
+    this.#socket = tls === undefined ? connect(to) : connectTls({ ...tls, ...to, servername, ALPNProtocols: ['h2'] });
+    this.#socket.setNoDelay(true);
     this.#socket.on('error', (err) => this.#closing || this.onError(err));
     this.#socket.on('close', () => this.#closing || this.onError(new Error('the server closed the connection')));
     this.#append(PREFACE);
@@ -80,7 +101,7 @@ export class LoadConnection {
   }
 
   get inFlight(): number {
-    return this.#calls.size + this.#waiting.length;
+    return this.#calls.size;
   }
 
   /**
@@ -88,11 +109,11 @@ export class LoadConnection {
    * @param message with its gRPC prefix; not kept
    */
   call(path: string, message: Buffer, call: Call, end = true): void {
-    if (message.length > this.#sendWindow || this.#waiting.length > 0) {
-      this.#waiting.push({ path, message, call, end });
-      return;
-    }
-    this.#send(path, message, call, end);
+    const stream = this.#open(path, call);
+    const sent = this.#data(stream, message, this.#unsent.size > 0 ? 0 : this.#streamWindow, end);
+    if (sent === message.length) return;
+    this.#unsent.set(stream, { rest: Buffer.from(message.subarray(sent)), window: this.#streamWindow - sent, end });
+    this.#sendMore();
   }
 
   close(): void {
@@ -100,11 +121,11 @@ export class LoadConnection {
     this.#socket.destroy();
   }
 
-  #send(path: string, message: Buffer, call: Call, end: boolean): void {
+  /** Sends the headers of a new stream. @returns its id */
+  #open(path: string, call: Call): number {
     const stream = this.#nextStream;
     this.#nextStream += 2;
     this.#calls.set(stream, call);
-    this.#sendWindow -= message.length;
     let block = this.#shortBlocks.get(path);
     if (!block) {
       const short = this.#blocks.settled(path);
@@ -113,19 +134,32 @@ export class LoadConnection {
       if (short) this.#shortBlocks.set(path, block);
       else this.#shortBlocks.clear();
     }
-    const frames = Math.max(1, Math.ceil(message.length / FRAME_BYTES_MAX));
-    let at = this.#reserve((1 + frames) * FRAME_HEADER_BYTES + block.length + message.length);
-    const out = this.#out;
-    writeFrameHeader(out, at, block.length, HEADERS, END_HEADERS, stream);
-    at += FRAME_HEADER_BYTES;
-    block.copy(out, at);
-    at += block.length;
-    for (let i = 0; i < frames; i++) {
-      const from = i * FRAME_BYTES_MAX;
-      const to = Math.min(message.length, from + FRAME_BYTES_MAX);
-      writeFrameHeader(out, at, to - from, DATA, end && i === frames - 1 ? END_STREAM : 0, stream);
-      message.copy(out, at + FRAME_HEADER_BYTES, from, to);
-      at += FRAME_HEADER_BYTES + to - from;
+    const at = this.#reserve(FRAME_HEADER_BYTES + block.length);
+    writeFrameHeader(this.#out, at, block.length, HEADERS, END_HEADERS, stream);
+    block.copy(this.#out, at + FRAME_HEADER_BYTES);
+    return stream;
+  }
+
+  /** Sends as much of a message as the windows allow. @returns the bytes sent */
+  #data(stream: number, message: Buffer, window: number, end: boolean): number {
+    const bytes = Math.max(0, Math.min(message.length, window, this.#sendWindow));
+    for (let from = 0; from < bytes; from += FRAME_BYTES_MAX) {
+      const to = Math.min(bytes, from + FRAME_BYTES_MAX);
+      const at = this.#reserve(FRAME_HEADER_BYTES + to - from);
+      writeFrameHeader(this.#out, at, to - from, DATA, end && to === message.length ? END_STREAM : 0, stream);
+      message.copy(this.#out, at + FRAME_HEADER_BYTES, from, to);
+    }
+    this.#sendWindow -= bytes;
+    return bytes;
+  }
+
+  #sendMore(): void {
+    for (const [stream, unsent] of this.#unsent) {
+      if (this.#sendWindow <= 0) return;
+      const sent = this.#data(stream, unsent.rest, unsent.window, unsent.end);
+      unsent.window -= sent;
+      unsent.rest = unsent.rest.subarray(sent);
+      if (unsent.rest.length === 0) this.#unsent.delete(stream);
     }
   }
 
@@ -199,13 +233,13 @@ export class LoadConnection {
         return;
       }
       case SETTINGS:
-        if (!(flags & ACK)) this.#append(frame(SETTINGS, ACK, 0, Buffer.alloc(0)));
+        if (!(flags & ACK)) this.#settings(buf.subarray(body, body + length));
         return;
       case PING:
         if (!(flags & ACK)) this.#append(frame(PING, ACK, 0, Buffer.from(buf.subarray(body, body + length))));
         return;
       case WINDOW_UPDATE:
-        if (stream === 0) this.#opened(buf.readUInt32BE(body));
+        this.#opened(stream, buf.readUInt32BE(body));
         return;
       case GOAWAY:
         this.onError(new Error(`GOAWAY: ${buf.toString('latin1', body + 8, body + length)}`));
@@ -213,16 +247,27 @@ export class LoadConnection {
     }
   }
 
-  #opened(bytes: number): void {
-    this.#sendWindow += bytes;
-    while (this.#waiting.length > 0 && this.#waiting[0]!.message.length <= this.#sendWindow) {
-      const { path, message, call, end } = this.#waiting.shift()!;
-      this.#send(path, message, call, end);
+  #settings(payload: Buffer): void {
+    for (let at = 0; at < payload.length; at += 6) {
+      if (payload.readUInt16BE(at) !== INITIAL_WINDOW_SIZE) continue;
+      const window = payload.readUInt32BE(at + 2);
+      for (const unsent of this.#unsent.values()) unsent.window += window - this.#streamWindow;
+      this.#streamWindow = window;
     }
+    this.#append(frame(SETTINGS, ACK, 0, Buffer.alloc(0)));
+    this.#sendMore();
+  }
+
+  #opened(stream: number, bytes: number): void {
+    const unsent = this.#unsent.get(stream);
+    if (stream === 0) this.#sendWindow += bytes;
+    else if (unsent !== undefined) unsent.window += bytes;
+    this.#sendMore();
   }
 
   #end(stream: number, call: Call): void {
     this.#calls.delete(stream);
+    this.#unsent.delete(stream);
     if (!call.gotData) call.failed = true;
     this.onEnd(call);
   }

@@ -75,17 +75,24 @@ export class HeaderBlocks {
   /** Fields in the order they were entered; the newest has index 62. */
   readonly #entered: string[] = [];
 
-  constructor(authority: string) {
+  readonly #scheme: number;
+  /** The field `token`, which is never entered: it may be larger than the table. */
+  readonly #token: Buffer[];
+
+  constructor(authority: string, isSecure = false, token?: string) {
     this.#authority = authority;
+    this.#scheme = isSecure ? 0x87 : 0x86;
+    this.#token = token === undefined ? [] : [Buffer.from([0]), text('token'), text(token)];
   }
 
   block(path: string): Buffer {
     return Buffer.concat([
-      Buffer.from([0x83, 0x86]), // :method POST, :scheme http
+      Buffer.from([0x83, this.#scheme]), // :method POST
       this.#field(':path', 4, path),
       this.#field(':authority', 1, this.#authority),
       this.#field('content-type', 31, 'application/grpc'),
       this.#field('te', 0, 'trailers'),
+      ...this.#token,
     ]);
   }
 
@@ -98,8 +105,15 @@ export class HeaderBlocks {
     const known = this.#entered.indexOf(`${name}=${value}`);
     if (known >= 0) return Buffer.from([0x80 | (62 + this.#entered.length - 1 - known)]);
     this.#entered.push(`${name}=${value}`);
-    const text = (s: string) => Buffer.concat([Buffer.from([s.length]), Buffer.from(s, 'latin1')]);
     if (staticIndex > 0) return Buffer.concat([Buffer.from([0x40 | staticIndex]), text(value)]);
     return Buffer.concat([Buffer.from([0x40]), text(name), text(value)]);
   }
+}
+
+/** Encodes a string of HPACK, without Huffman's code. */
+function text(value: string): Buffer {
+  const length = [Math.min(value.length, 127)];
+  for (let rest = value.length - 127; rest >= 0; rest = rest < 128 ? -1 : rest >>> 7)
+    length.push(rest < 128 ? rest : 0x80 | (rest & 0x7f));
+  return Buffer.concat([Buffer.from(length), Buffer.from(value, 'latin1')]);
 }

@@ -1,0 +1,93 @@
+import type { ChildProcess } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { KeelClient } from '../../client/index.js';
+import { SUPERVISED } from '../../cluster/index.js';
+
+const NAMES = ['m1', 'm2', 'm3'];
+const START_MS = 60_000;
+const QUOTA_BYTES = 8 * 2 ** 30;
+
+/** Three members of Keel or etcd on free ports, with their data in a new folder. */
+export class Members {
+  readonly #folder: string;
+  readonly #children: { readonly child: ChildProcess; readonly ended: Promise<unknown> }[] = [];
+  /** Why a member has ended or did not start. */
+  #failure: Error | null = null;
+
+  constructor(parent: string) {
+    this.#folder = mkdtempSync(join(parent, 'keel-bench-'));
+  }
+
+  /** @param command the server's program and first arguments @returns the leader's URL */
+  async start(command: readonly string[], signal: AbortSignal): Promise<string> {
+    const urls = (await freePorts(2 * NAMES.length)).map((port) => `http://127.0.0.1:${port}`);
+    const [clients, peers] = [urls.slice(0, NAMES.length), urls.slice(NAMES.length)];
+    for (const [i, name] of NAMES.entries()) {
+      this.#spawn(name, [
+        ...command,
+        `--name=${name}`,
+        `--data-dir=${join(this.#folder, name)}`,
+        `--listen-client-urls=${clients[i]}`,
+        `--advertise-client-urls=${clients[i]}`,
+        `--listen-peer-urls=${peers[i]}`,
+        `--initial-advertise-peer-urls=${peers[i]}`,
+        `--initial-cluster=${NAMES.map((other, at) => `${other}=${peers[at]}`)}`,
+        `--quota-backend-bytes=${QUOTA_BYTES}`,
+        '--log-level=error',
+      ]);
+    }
+    const client = new KeelClient({ endpoints: clients, requestTimeoutMs: 1000 });
+    try {
+      for (const until = Date.now() + START_MS; Date.now() < until; await sleep(100, null, { signal })) {
+        const all = await Promise.all(clients.map((url) => client.maintenance.status(url).catch(() => null)));
+        if (this.#failure !== null) throw this.#failure;
+        const at = all.findIndex((status) => status !== null && status.leader === status.header.memberId);
+        if (at >= 0 && !all.includes(null)) return clients[at]!;
+      }
+      throw new Error(`the members of ${command.join(' ')} chose no leader within ${START_MS / 1000} s`);
+    } finally {
+      await client.close();
+    }
+  }
+
+  get failure(): Error | null {
+    return this.#failure;
+  }
+
+  #spawn(name: string, [program, ...args]: readonly string[]): void {
+    const path = join(this.#folder, `${name}.log`);
+    const log = openSync(path, 'w');
+    // Settings in the environment would contradict the flags. A Keel ends by itself if this process is killed.
+    const env = Object.fromEntries(Object.entries(process.env).filter(([key]) => !/^(ETCD|KEEL)_/.test(key)));
+    const isKeel = program === process.execPath;
+    const child = spawn(program!, args, {
+      stdio: isKeel ? ['ignore', log, log, 'ipc'] : ['ignore', log, log],
+      env: isKeel ? { ...env, [SUPERVISED]: '1' } : env,
+    });
+    closeSync(log);
+    const ended = new Promise<string>((resolve) => {
+      child.once('error', (err) => resolve(`cannot run ${program}: ${err.message}`));
+      child.once('exit', () => resolve(`member ${name} has ended: ${readFileSync(path, 'utf8').slice(-1000).trim()}`));
+    });
+    this.#children.push({ child, ended: ended.then((why) => (this.#failure ??= new Error(why))) });
+  }
+
+  async remove(): Promise<void> {
+    for (const { child } of this.#children) child.kill('SIGKILL');
+    await Promise.all(this.#children.map(({ ended }) => ended));
+    rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
+
+async function freePorts(count: number): Promise<number[]> {
+  const servers = Array.from({ length: count }, () => createServer());
+  await Promise.all(servers.map((server) => new Promise<void>((done) => server.listen(0, '127.0.0.1', done))));
+  const ports = servers.map((server) => (server.address() as AddressInfo).port);
+  await Promise.all(servers.map((server) => new Promise((done) => server.close(done))));
+  return ports;
+}
