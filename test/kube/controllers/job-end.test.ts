@@ -36,6 +36,10 @@ test('a Job does not finish until its newly created pod has been seen and has en
   api.tell('ADDED', 'pods', pod);
   await api.settled();
   expect(api.of('delete', 'pods').map(({ metadata }) => metadata.name)).toEqual([pod.metadata.name]);
+  const metadata = { ...pod.metadata, deletionTimestamp: '2026-01-01T00:00:00Z', finalizers: [] };
+  api.tell('MODIFIED', 'pods', { ...pod, metadata });
+  await api.settled();
+  expect(said()).toEqual(['FailureTarget']);
   api.tell('DELETED', 'pods', pod);
   await api.settled();
   expect(said()).toEqual(['FailureTarget', 'Failed']);

@@ -114,6 +114,10 @@ describe('StatefulSet planning', () => {
     expect(kinds('Retain', 'Delete', true)).toEqual(['Pod']);
     expect(kinds('Delete', 'Delete', false)).toEqual(['StatefulSet']);
     expect(kinds('Delete', 'Delete', true)).toEqual(['Pod']);
+    const owner = set({ persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' } });
+    const wanted = claimOwners(owner, claim, pod, false) ?? [];
+    claim.metadata.ownerReferences = wanted.map((ref) => ({ ...ref, controller: false }));
+    expect(claimOwners(owner, claim, pod, false)).toEqual(wanted);
   });
 
   test('reads a claim from the server if the cache lacks it', async () => {

@@ -3,6 +3,7 @@
  * document for all of `/api` or `/apis`). Immutable: create another when the kinds change.
  */
 
+import { createHash } from 'node:crypto';
 import type { GroupVersion } from '../object.js';
 import { apiVersionOf } from '../object.js';
 import type { KubeDocument } from './document.js';
@@ -24,6 +25,8 @@ export interface ApiResource {
   readonly verbs: readonly string[];
   readonly shortNames?: readonly string[];
   readonly categories?: readonly string[];
+  /** Changes with the version in which objects are stored, by which migrators know to rewrite them. */
+  readonly storageVersionHash?: string;
 }
 
 /** Group version of another server, from its own discovery. */
@@ -154,9 +157,16 @@ function resourcesOf(kind: ServedKind): ApiResource[] {
       verbs: [...verbsOf(kind)].sort(),
       ...(shortNames === undefined ? {} : { shortNames }),
       ...(categories === undefined ? {} : { categories }),
+      ...(verbsOf(kind).includes('watch') && { storageVersionHash: storageVersionHash(kind) }),
     },
     ...(kind.subresources ?? []).map((subresource) => subresourceOf(kind, subresource)),
   ];
+}
+
+function storageVersionHash(kind: ServedKind): string {
+  const stored = kind.storedApiVersion ?? apiVersionOf(kind);
+  const name = `${stored.includes('/') ? '' : '/'}${stored}/${kind.kind}`;
+  return createHash('sha256').update(name).digest().toString('base64', 0, 8);
 }
 
 function subresourceOf(kind: ServedKind, { name, exchanges, verbs }: ServedSubresource): ApiResource {
@@ -174,7 +184,17 @@ function subresourceOf(kind: ServedKind, { name, exchanges, verbs }: ServedSubre
 /** Nests subresources in their resources. */
 function aggregatedResources(resources: readonly ApiResource[], of: GroupVersion): object[] {
   const found = new Map<string, { subresources?: object[] }>();
-  for (const { name, singularName, namespaced, group, version, kind, verbs, ...names } of resources) {
+  for (const {
+    name,
+    singularName,
+    namespaced,
+    group,
+    version,
+    kind,
+    verbs,
+    storageVersionHash: _,
+    ...names
+  } of resources) {
     const [resource = name, subresource] = name.split('/', 2);
     const responseKind = { group: group ?? of.group, version: version ?? of.version, kind };
     if (subresource === undefined) {

@@ -81,7 +81,8 @@ export class Components {
   fields(schema: Schema): OpenApiSchema {
     const properties: Record<string, OpenApiSchema> = {};
     for (const [name, field] of schema.properties?.() ?? []) properties[name] = this.value(field);
-    return { properties, ...(schema.required === undefined ? {} : { required: schema.required }) };
+    const isEmpty = Object.keys(properties).length === 0;
+    return { ...(!isEmpty && { properties }), ...(schema.required === undefined ? {} : { required: schema.required }) };
   }
 
   #bare(schema: Schema): OpenApiSchema {

@@ -28,6 +28,8 @@ export interface ServedKind extends GroupVersion {
   readonly schema: Schema;
   readonly subresources?: readonly ServedSubresource[];
   readonly noStrategicPatch?: boolean;
+  /** Default: the kind's own. */
+  readonly storedApiVersion?: string;
 }
 
 export type Verb = 'create' | 'delete' | 'deletecollection' | 'get' | 'list' | 'patch' | 'update' | 'watch';

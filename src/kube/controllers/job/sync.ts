@@ -174,7 +174,7 @@ export class JobSync {
       const isSettled =
         isAllKnown &&
         sum.uncounted.succeeded.length + sum.uncounted.failed.length + sum.release.length === 0 &&
-        !pods.some((pod) => isActive(pod) && isTracked(pod));
+        pods.every(isFinished);
       if (isSettled) {
         conditions = withProbe(conditions, { type, status: 'True', reason, message }, now);
         if (type === 'Complete') status.completionTime = timeText(now);

@@ -111,7 +111,7 @@ export function claimOwners(
   if (byPod) wanted.push(controllerRef({ ...pod, apiVersion: 'v1', kind: 'Pod' }));
   const text = (refs: readonly OwnerReference[]) =>
     refs
-      .map((ref) => `${ref.kind}/${ref.name}/${ref.uid}`)
+      .map((ref) => `${ref.kind}/${ref.name}/${ref.uid}/${ref.controller === true}`)
       .sort()
       .join();
   return text(wanted) === text(references) ? undefined : wanted;
