@@ -20,13 +20,16 @@ export const ORPHAN_FINALIZER = 'orphan';
 export const FOREGROUND_FINALIZER = 'foregroundDeletion';
 /** Finalizer of CustomResourceDefinitions, removed after all their objects. */
 export const CLEANUP_FINALIZER = 'customresourcecleanup.apiextensions.k8s.io';
-const BARE_FINALIZERS: readonly string[] = [ORPHAN_FINALIZER, FOREGROUND_FINALIZER, 'kubernetes', CLEANUP_FINALIZER];
+const BARE_FINALIZERS: readonly string[] = [ORPHAN_FINALIZER, FOREGROUND_FINALIZER, 'kubernetes'];
 
 /** Validates the metadata of a new or changed object. */
 export function validateMetadata(metadata: ObjectMeta, rules: MetadataRules): FieldError[] {
   return [
     ...nameErrors(metadata, rules),
     ...namespaceErrors(metadata, rules),
+    ...((metadata.generation ?? 0) < 0
+      ? [invalid('metadata.generation', metadata.generation, 'must be greater than or equal to 0')]
+      : []),
     ...validateLabels(metadata.labels, 'metadata.labels'),
     ...validateAnnotations(metadata.annotations, 'metadata.annotations'),
     ...ownerErrors(metadata.ownerReferences ?? []),
@@ -67,11 +70,10 @@ function ownerErrors(owners: readonly OwnerReference[]): FieldError[] {
       errors.push(invalid(`${field}.apiVersion`, owner.apiVersion ?? '', 'version must not be empty'));
     }
     for (const property of ['kind', 'name', 'uid'] as const) {
-      if (!owner[property])
-        errors.push(invalid(`${field}.${property}`, owner[property] ?? '', `${property} must not be empty`));
+      if (!owner[property]) errors.push(invalid(`${field}.${property}`, owner[property] ?? '', 'must not be empty'));
     }
-    if (owner.kind === 'Event' && (owner.apiVersion === 'v1' || owner.apiVersion?.startsWith('events.k8s.io/'))) {
-      errors.push(invalid(field, owner, `${gvkText(owner)} is disallowed from being an owner`));
+    if (owner.kind === 'Event' && owner.apiVersion === 'v1') {
+      errors.push(invalid(field, owner, '/v1, Kind=Event is disallowed from being an owner'));
     }
     if (owner.controller !== true) continue;
     // Told once, since the error repeats the whole list.
@@ -82,12 +84,6 @@ function ownerErrors(owners: readonly OwnerReference[]): FieldError[] {
     controller = `${owner.kind}/${owner.name}`;
   }
   return errors;
-}
-
-function gvkText(owner: OwnerReference): string {
-  const slash = owner.apiVersion.indexOf('/');
-  const group = slash < 0 ? '' : owner.apiVersion.slice(0, slash);
-  return `${group}/${owner.apiVersion.slice(slash + 1)}, Kind=${owner.kind}`;
 }
 
 /** Refuses a finalizer without a domain unless it is a known one. */

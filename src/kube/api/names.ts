@@ -75,6 +75,15 @@ export const checkDns1035Label = formCheck(
   'abc-123',
 );
 
+/** Checks a host name with at least one dot. It may end with a dot. */
+export function checkDomain(text: string): string[] {
+  const name = text.replace(/\.$/, '');
+  const errors = checkDnsSubdomain(name);
+  if (errors.length > 0) return errors;
+  if (!name.includes('.')) return ['should be a domain with at least two segments separated by dots'];
+  return name.split('.').flatMap(checkDnsLabel);
+}
+
 /** Checks `*.example.com`. */
 export function checkWildcardSubdomain(text: string): string[] {
   if (/^\*\./.test(text) && SUBDOMAIN.test(text.slice(2)) && text.length <= SUBDOMAIN_LENGTH_MAX) return [];

@@ -48,8 +48,8 @@ export function canonicalTime(text: string): string | undefined {
   return time === undefined ? undefined : timeText(time.seconds * 1000);
 }
 
-/** Normalises to UTC with six decimals. Undefined if the text is no RFC 3339 time. */
+/** Normalises to UTC. Undefined if the text is no RFC 3339 time with exactly six decimals. */
 export function canonicalMicroTime(text: string): string | undefined {
-  const time = parseTimeText(text);
+  const time = /\.\d{6}\D/.test(text) ? parseTimeText(text) : undefined;
   return time === undefined ? undefined : microTimeText(time.seconds, Math.floor(time.nanos / 1000));
 }

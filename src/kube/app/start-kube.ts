@@ -19,6 +19,7 @@ import {
   signerGuard,
   WatchedRbac,
 } from '../apiserver/authz/index.js';
+import { OWNER_GUARD, ownerGuard } from '../apiserver/authz/owner-references.js';
 import { ApiServices, DefinitionController, extensionKinds } from '../apiserver/crd/index.js';
 import { openServer, ServiceAddresses, TargetDialer, TargetPolicy } from '../apiserver/http/index.js';
 import type { Kind } from '../apiserver/kinds/index.js';
@@ -185,6 +186,7 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
   const dialer = new TargetDialer(objects, agents, policy);
   const addresses = new ServiceAddresses(objects, dialer);
   const guards = [
+    ...(options.enableAdmission?.includes(OWNER_GUARD) ? [ownerGuard(authorizer, kinds)] : []),
     signerGuard(authorizer),
     policyParamsGuard(authorizer, kinds, objects),
     ...(roles === null ? [] : [new RbacEscalation(roles)]),

@@ -43,9 +43,9 @@ describe('metadata validation', () => {
   it('requires complete owner references, with one controller at most', () => {
     expect(texts({ ownerReferences: [owner({ controller: true }), owner({ name: 'b' })] })).toEqual([]);
     expect(texts({ ownerReferences: [owner({ kind: '', name: '', uid: '' })] })).toEqual([
-      'metadata.ownerReferences.kind: Invalid value: "": kind must not be empty',
-      'metadata.ownerReferences.name: Invalid value: "": name must not be empty',
-      'metadata.ownerReferences.uid: Invalid value: "": uid must not be empty',
+      'metadata.ownerReferences.kind: Invalid value: "": must not be empty',
+      'metadata.ownerReferences.name: Invalid value: "": must not be empty',
+      'metadata.ownerReferences.uid: Invalid value: "": must not be empty',
     ]);
     expect(texts({ ownerReferences: [owner({ apiVersion: '' })] })).toEqual([
       'metadata.ownerReferences.apiVersion: Invalid value: "": version must not be empty',

@@ -21,8 +21,9 @@ describe('times', () => {
   });
 
   test('of a Lease have six decimals', () => {
-    expect(canonicalMicroTime('2026-07-01T10:00:00Z')).toBe('2026-07-01T10:00:00.000000Z');
-    expect(canonicalMicroTime('2026-07-01T10:00:00.1234567+01:00')).toBe('2026-07-01T09:00:00.123456Z');
+    expect(canonicalMicroTime('2026-07-01T10:00:00.123456+01:00')).toBe('2026-07-01T09:00:00.123456Z');
+    for (const decimals of ['', '.123', '.1234567'])
+      expect(canonicalMicroTime(`2026-07-01T10:00:00${decimals}Z`)).toBeUndefined();
   });
 
   test('beyond four-digit years are cut', () => {

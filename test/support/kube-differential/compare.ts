@@ -64,9 +64,9 @@ const summary = (status: Loose): string =>
 
 function cellsOf({ columnDefinitions, rows }: Loose): Loose {
   const cell = (i: number) => String(rows[0]?.cells[i]).replace(/^(\d+[smhdy]){1,2}$/, '<age>');
-  const columns = columnDefinitions.map(({ name, type, priority }: Loose, i: number) => [
+  const columns = columnDefinitions.map(({ name, priority }: Loose, i: number) => [
     name,
-    `${i} ${type} ${priority} ${cell(i)}`,
+    `${i} ${priority} ${cell(i)}`,
   ]);
   return { ...Object.fromEntries(columns), conditions: rows[0]?.conditions };
 }

@@ -11,4 +11,74 @@ export const KNOWN: readonly Known[] = [
     line: /=> (accepts: 0 |code: .*, not 0 )/,
     reason: 'kube-apiserver panics and drops the connection; Keel answers.',
   },
+  {
+    line: /=> code: 4\d\d \w+, not 500 /,
+    reason:
+      'kube-apiserver answers some faults of the client with 500, such as a patch that does not fit the type. Keel says 4xx.',
+  },
+  {
+    line: /=> object: \S+ is (absent|\[\]), not null$|=> managed: \S+\.f:(topologyKeys|names|apiGroup|service|secretNamespace|namespaces|sources|currentMetrics|conditions|storedVersions) is absent, not \{\}$/,
+    reason:
+      'Go prints some empty lists and pointers as null, and gives them an owner. Keel leaves them out, which clients read alike.',
+  },
+  {
+    line: /( = (\[\]|\{\}|""|null)|\.(0|app|abc) = absent|,null\]) \(.*=> (managed: |object: .metadata.generation )/,
+    reason:
+      'Go tells an empty list or map from none, and counts the one for the other as a change. For Keel they are equal.',
+  },
+  {
+    line: / metadata.(selfLink|resourceVersion) = .*=> object: .metadata.(selfLink|resourceVersion) /,
+    reason: 'A dry run of kube-apiserver echoes a selfLink or version that a real write would drop or refuse.',
+  },
+  {
+    line: /^\w+Review .*=> (managed: |object: .(metadata|spec.namespace|status.(authenticated|user|error|audiences|evaluationError|\w*[rR]esourceRules))\b)/,
+    reason:
+      'Reviews are not stored, so Keel tracks no fields in them. Their rules come in another order, a refused token says `authenticated: false`, and a selector that cannot be parsed is ignored without a note.',
+  },
+  {
+    line: /^(FlowSchema|PriorityLevelConfiguration) .*=> (object: .(status.conditions|isNewVersion)|managed: .(api-priority|\w+\/\w+\/status)|table: .MissingPL)|^(FlowSchema|PriorityLevelConfiguration) create status\b.*=> managed: /,
+    reason: 'Keel does not limit requests by these objects, and their status says so.',
+  },
+  {
+    line: /^CertificateSigningRequest .*=> (managed: |object: .isNewVersion|refuses: 409)|^ServiceCIDR .*status.*=> managed: /,
+    reason: 'Keel records the owners of fields as for other kinds; kube-apiserver tracks other parts of these two.',
+  },
+  {
+    line: /clientConfig.service\b.*=> causes: \w+ \S+clientConfig.service.name(space)? FieldValueRequired/,
+    reason:
+      "kube-apiserver names the namespace of a webhook's Service where its name is missing, and the other way round.",
+  },
+  {
+    line: /^Service .* spec.clusterIP\S* = "(192.0.02.1|::ffff:192.0.2.1|2001:DB8::1)" .*=> (causes|words): /,
+    reason: 'Keel listens on cluster IPs, so it takes them in their canonical form only.',
+  },
+  {
+    line: /^APIService (create|apply) .*=> object: .status.conditions is absent/,
+    reason: 'A local APIService becomes available a moment after its creation, as others do.',
+  },
+  {
+    line: /^Service (create spec.healthCheckNodePort = (0|absent) .*=> object: .spec.healthCheckNodePort|update of nothing \(balanced\) => causes)/,
+    reason: 'A dry run of kube-apiserver makes up node ports, and does not see that a cluster IP is taken.',
+  },
+  {
+    line: /^\w+ (update|patch|apply|status) metadata.generateName = .*=> refuses: 422 metadata.generateName/,
+    reason: 'Keel checks a changed generateName in all kinds, kube-apiserver only in most.',
+  },
+  {
+    line: /^\w+ status metadata.(generateName|deletionGracePeriodSeconds) = .*=> (object|managed|accepts): /,
+    reason: 'Where /status keeps the labels and finalizers of a kind, Keel keeps the rest of the metadata too.',
+  },
+  {
+    line: /^EndpointSlice .*(deprecatedTopology.*=> object: .metadata.generation|addressType = .*=> causes: adds endpoints)/,
+    reason: 'A field that is dropped makes no new generation, and addresses are checked against a changed addressType.',
+  },
+  {
+    line: /=> causes: lacks \S+ InternalError$/,
+    reason: 'kube-apiserver adds an internal error to the cause that says what is wrong.',
+  },
+  {
+    line: /=> (object: \S+\.metadata\.creationTimestamp is null|managed: \S+\.f:creationTimestamp is \{\}), not absent$/,
+    reason:
+      'Templates have `creationTimestamp: null`, as before Kubernetes 1.34: stored revisions of workloads have it too.',
+  },
 ];

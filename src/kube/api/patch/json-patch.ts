@@ -1,7 +1,7 @@
 /**
  * JSON Patch (RFC 6902, RFC 6901) with the deviations of the library in kubectl and the API server: negative indexes
- * count from the end, `test` of a missing field against null passes, and `replace` creates a missing field and may
- * alone replace the whole document.
+ * count from the end, `test` of a missing field against null passes, a missing `value` and a missing field to `copy`
+ * count as null, and `replace` creates a missing field and may alone replace the whole document.
  */
 
 import { runSync } from '../../util/turn.js';
@@ -88,13 +88,13 @@ function applyOperation(root: JsonValue, operation: JsonObject, work: PatchCost)
   const path = pointer(operation, 'path');
   switch (operation.op) {
     case 'add':
-      insert(root, path, copyJson(wantedValue(operation)), work);
+      insert(root, path, copyJson(operation.value ?? null), work);
       return root;
     case 'remove':
       take(root, path, work);
       return root;
     case 'replace': {
-      const value = copyJson(wantedValue(operation));
+      const value = copyJson(operation.value ?? null);
       if (path === '') return value;
       const place = find(root, path);
       if (place === undefined || (Array.isArray(place.parent) && read(place) === undefined)) throw refused();
@@ -109,8 +109,8 @@ function applyOperation(root: JsonValue, operation: JsonObject, work: PatchCost)
     case 'copy': {
       const from = pointer(operation, 'from');
       const place = find(root, from);
-      const value = place === undefined ? undefined : read(place);
-      if (value === undefined) throw refused();
+      if (place === undefined || (Array.isArray(place.parent) && read(place) === undefined)) throw refused();
+      const value = read(place) ?? null;
       checkNesting(value);
       work.copiedBytes += Buffer.byteLength(jsonText(value));
       if (work.copiedBytes > COPIED_BYTES_MAX) throw refused();
@@ -136,11 +136,6 @@ function pointer(operation: JsonObject, field: 'path' | 'from'): string {
   const text = operation[field];
   if (typeof text !== 'string') throw refused();
   return text;
-}
-
-function wantedValue(operation: JsonObject): JsonValue {
-  if (!Object.hasOwn(operation, 'value')) throw refused();
-  return operation.value ?? null;
 }
 
 /**

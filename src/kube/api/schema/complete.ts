@@ -4,6 +4,7 @@
  */
 import { copyJson, isJsonObject } from '../json-value.js';
 import type { JsonObject, JsonValue } from '../object.js';
+import { formatQuantity, parseQuantity, quantityMillis } from '../quantity.js';
 import type { Schema } from './schema.js';
 
 interface Plan {
@@ -12,6 +13,8 @@ interface Plan {
   /** Fields that are always present, with their zero values. */
   readonly zeros: readonly (readonly [name: string, zero: JsonValue])[];
   readonly structs: readonly (readonly [name: string, schema: Schema])[];
+  /** Amounts of resources by name, which are rounded up to thousandths. */
+  readonly amounts: readonly string[];
   /** Optional fields that may contain structs. */
   readonly others: readonly (readonly [name: string, schema: Schema])[];
 }
@@ -21,7 +24,8 @@ const plans = new WeakMap<object, Plan>();
 
 /** @param object object of a built-in type, changed in place */
 export function complete(schema: Schema, object: JsonObject): void {
-  const { retired, defaults, zeros, structs, others } = planOf(schema);
+  const { retired, defaults, zeros, structs, amounts, others } = planOf(schema);
+  for (const name of amounts) if (isJsonObject(object[name])) roundUp(object[name]);
   for (const name of retired) if (name in object) delete object[name];
   for (const [name, { default: value, presence }] of defaults) {
     if (presence === true ? object[name] == null : !object[name]) object[name] = copyJson(value as JsonValue);
@@ -34,6 +38,15 @@ export function complete(schema: Schema, object: JsonObject): void {
   for (const [name, field] of others) {
     const value = object[name];
     if (value !== undefined && value !== null) completeWithin(field, value);
+  }
+}
+
+function roundUp(amounts: JsonObject): void {
+  for (const name in amounts) {
+    const text = String(amounts[name]);
+    if (!/^-?\d+([un]|e-\d+)$/.test(text)) continue;
+    const quantity = parseQuantity(text);
+    amounts[name] = formatQuantity({ ...quantity, nanos: quantityMillis(quantity) * 1_000_000n });
   }
 }
 
@@ -54,7 +67,10 @@ function planOf(schema: Schema): Plan {
   if (schema.ref === 'meta.v1/ObjectMeta') return METADATA;
   let plan = plans.get(properties);
   if (plan === undefined) {
-    plan = { ...makePlan(properties()), retired: RETIRED[schema.ref ?? ''] ?? [] };
+    plan = {
+      ...makePlan(properties(), schema.ref?.startsWith('core.') === true),
+      retired: RETIRED[schema.ref ?? ''] ?? [],
+    };
     plans.set(properties, plan);
   }
   return plan;
@@ -73,11 +89,12 @@ const RETIRED: Readonly<Record<string, readonly string[]>> = {
   'apiextensions.v1/CustomResourceDefinitionStatus': ['observedGeneration'],
 };
 
-const NOTHING: Plan = { retired: [], defaults: [], zeros: [], structs: [], others: [] };
+const NOTHING: Plan = { retired: [], defaults: [], zeros: [], structs: [], amounts: [], others: [] };
 /** In templates; the server sets all else. */
 const METADATA: Plan = { ...NOTHING, zeros: [['creationTimestamp', null]] };
 
-function makePlan(fields: ReadonlyMap<string, Schema>): Omit<Plan, 'retired'> {
+function makePlan(fields: ReadonlyMap<string, Schema>, isCore: boolean): Omit<Plan, 'retired'> {
+  const amounts: string[] = [];
   const defaults = [...fields].filter(([, field]) => field.default !== undefined);
   const zeros: [string, JsonValue][] = [];
   const structs: [string, Schema][] = [];
@@ -86,9 +103,10 @@ function makePlan(fields: ReadonlyMap<string, Schema>): Omit<Plan, 'retired'> {
     const zero = field.presence === true || field.default !== undefined ? undefined : zeroOf(field);
     if (zero !== undefined) zeros.push([name, zero]);
     else if (isStruct(field) && field.presence !== true) structs.push([name, field]);
+    else if (isCore && field.additionalProperties?.format === 'quantity') amounts.push(name);
     else if (holdsStructs(field)) others.push([name, field]);
   }
-  return { defaults, zeros, structs, others };
+  return { defaults, zeros, structs, amounts, others };
 }
 
 /** Zero value of a scalar that is always printed. Quantities and times are structs in Go, so they always are. */

@@ -64,6 +64,7 @@ export const ADMISSION_PLUGINS: readonly string[] = [
   'MutatingAdmissionWebhook',
   'NodeRestriction',
   'PodSecurity',
+  'OwnerReferencesPermissionEnforcement',
   'ValidatingAdmissionPolicy',
   'ValidatingAdmissionWebhook',
   'ResourceQuota',

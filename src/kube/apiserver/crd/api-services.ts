@@ -72,7 +72,7 @@ export class ApiServices {
   readonly #options: ApiServicesOptions;
   readonly #resource: Resource<APIService>;
   readonly #builtin: ReadonlySet<string>;
-  readonly #context = serverContext('kube-aggregator');
+  readonly #context = serverContext('kube-apiserver');
   #syncing: Promise<void> | undefined;
   #again = false;
 

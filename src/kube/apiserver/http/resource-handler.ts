@@ -4,6 +4,7 @@ import { methodNotAllowed, unknownResource } from '../../api/api-error.js';
 import type { Binding } from '../../api/api-types.js';
 import type { KubeObject } from '../../api/object.js';
 import type { Kind, Verb } from '../kinds/kind.js';
+import { takeNamespace } from '../rest/metadata-rules.js';
 import type { DeleteResult, Resource, WriteContext } from '../rest/resource.js';
 import type { EncodedEvents } from './encoded-events.js';
 import type { Exchange } from './exchange.js';
@@ -114,6 +115,8 @@ export class ResourceHandler {
       return await bindByName(this.#parts, exchange, object as Binding);
     const namespace = namespaceOf(info, kind);
     if (virtual !== undefined) {
+      takeNamespace(kind, object, namespace);
+      kind.setDefaults?.(object);
       const answer = await virtual(object, { user: exchange.user, namespace, name: '' });
       return respondObject(exchange, 201, kind, answer, view);
     }

@@ -1,4 +1,6 @@
 /** Checks of single values, shared by the validation of many kinds. Error texts are those of Kubernetes. */
+import type { Condition } from '../../api/api-types.js';
+import { checkQualifiedName } from '../../api/names.js';
 import type { Field, TextCheck } from './field.js';
 import { NOT_NEGATIVE } from './field.js';
 
@@ -134,4 +136,28 @@ export function validateHundredAtMost(amount: IntOrPercent): void {
 /** Zero as a number or a percentage. */
 export function isZero(value: number | string | undefined): boolean {
   return value === 0 || (typeof value === 'string' && /^0+%$/.test(value));
+}
+
+const REASON_BYTES_MAX = 1024;
+const MESSAGE_BYTES_MAX = 32 * 1024;
+
+function checkReason(reason: string): string[] {
+  if (/^[A-Za-z]([\w,:]*\w)?$/.test(reason)) return [];
+  return ["must start with a letter, have only letters, digits and '_,:', and end with a letter, a digit or '_'"];
+}
+
+/** Validates conditions of the type that newer kinds share. */
+export function validateConditions(conditions: Field<Condition[] | undefined>): void {
+  const types = new Set();
+  for (const condition of conditions.items()) {
+    const { reason, message } = condition.value;
+    condition.at('type').once(types);
+    condition.at('type').matches(checkQualifiedName);
+    condition.at('status').oneOf(['False', 'True', 'Unknown']);
+    condition.notNegative('observedGeneration');
+    condition.at('lastTransitionTime').mandatory();
+    condition.at('reason').mandatory(checkReason);
+    if (reason.length > REASON_BYTES_MAX) condition.at('reason').tooLong(REASON_BYTES_MAX);
+    if (Buffer.byteLength(message) > MESSAGE_BYTES_MAX) condition.at('message').tooLong(MESSAGE_BYTES_MAX);
+  }
 }

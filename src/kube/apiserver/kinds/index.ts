@@ -15,7 +15,7 @@ export { volumeSources } from './core/pod/pod-defaults.js';
 export { storedAllocators } from './core/service/allocations.js';
 export { type RepairOptions, repairAllocations } from './core/service/repair-allocations.js';
 export type { PortRange, ServiceRanges } from './core/service/service-allocation.js';
-export { numberToIpv4, parseIpv4Range } from './ip.js';
+export { canonicalIp, numberToIpv4, parseIpv4Range } from './ip.js';
 export type * from './kind.js';
 export { ALL_VERBS } from './kind.js';
 export { KindRegistry } from './kind-registry.js';

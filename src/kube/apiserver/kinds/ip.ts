@@ -1,16 +1,128 @@
 /** IP addresses and ranges: their syntax, and IPv4 ones as numbers. */
-import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net';
+import { isIPv4, isIPv6 } from 'node:net';
+
+const NO_IP = 'must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)';
+const NO_CIDR = 'must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)';
+const MAPPED_PREFIX = 0xffffn;
+
+interface Address {
+  /** 32 or 128. An IPv4 address inside an IPv6 one counts as IPv4. */
+  readonly bits: number;
+  readonly value: bigint;
+  /** Written without leading zeros in decimal parts, and not as `::ffff:1.2.3.4`. */
+  readonly isStandard: boolean;
+}
+
+/** Reads an address as the older fields of Kubernetes do: leading zeros are allowed, and do not mean octal. */
+function parseIp(text: string): Address | undefined {
+  const plain = text.replace(/(?<=^|[.:])0+(?=\d{1,3}(?:\.|$))/g, '');
+  if (isIPv4(plain)) return { bits: 32, value: BigInt(ipv4ToNumber(plain)), isStandard: plain === text };
+  if (!isIPv6(plain) || plain.includes('%')) return undefined;
+  const [head = [], tail = []] = shortIpv6(plain)
+    .split('::')
+    .map((half) => half.split(':').filter(Boolean));
+  const groups = [...head, ...Array(8 - head.length - tail.length).fill('0'), ...tail];
+  const value = BigInt(`0x${groups.map((group) => group.padStart(4, '0')).join('')}`);
+  if (value >> 32n === MAPPED_PREFIX) return { bits: 32, value: BigInt.asUintN(32, value), isStandard: false };
+  return { bits: 128, value, isStandard: isIPv6(text) };
+}
+
+/** The form of RFC 5952, which URLs have too. */
+function shortIpv6(text: string): string {
+  return new URL(`http://[${text}]`).hostname.slice(1, -1);
+}
+
+function ipText({ bits, value }: Address): string {
+  if (bits === 32) return numberToIpv4(Number(value));
+  return shortIpv6(value.toString(16).padStart(32, '0').match(/.{4}/g)!.join(':'));
+}
+
+function parseCidr(text: string) {
+  const [, ip = '', digits = ''] = /^([^/]+)\/(\d+)$/.exec(text) ?? [];
+  const address = parseIp(ip);
+  const length = Number(digits) - (address?.bits === 32 && ip.includes(':') ? 96 : 0);
+  if (address === undefined || length < 0 || length > address.bits) return undefined;
+  const free = BigInt(address.bits - length);
+  const network = { ...address, value: (address.value >> free) << free };
+  const isStandard = address.isStandard && String(length) === digits;
+  return { address, network, length, free, isStandard, text: `${ipText(network)}/${length}` };
+}
+
+/** Returns the one text of an address that every program reads alike, or undefined if it is no address. */
+export function canonicalIp(text: string): string | undefined {
+  if (isIPv4(text)) return text;
+  const address = parseIp(text);
+  return address && ipText(address);
+}
 
 export function isIp(text: string): boolean {
-  return isIP(text) !== 0;
+  return canonicalIp(text) !== undefined;
+}
+
+export function isCidr(text: string): boolean {
+  return parseCidr(text) !== undefined;
+}
+
+/** Whether a valid address or range is IPv6. */
+export function isSix(text: string): boolean {
+  return parseIp(text.split('/')[0]!)?.bits === 128;
 }
 
 export function checkIp(text: string): string[] {
-  return isIp(text) ? [] : ['must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)'];
+  return isIp(text) ? [] : [NO_IP];
 }
 
 export function checkCidr(text: string): string[] {
-  return isCidr(text) ? [] : ['must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)'];
+  return isCidr(text) ? [] : [NO_CIDR];
+}
+
+const mustBe = (text: string, canonical: string) =>
+  text === canonical ? [] : [`must be in canonical form ("${canonical}")`];
+
+/** Newer fields take only the canonical form. */
+export function checkCanonicalIp(text: string): string[] {
+  const canonical = canonicalIp(text);
+  return canonical === undefined ? [NO_IP] : mustBe(text, canonical);
+}
+
+export function checkCanonicalCidr(text: string): string[] {
+  const range = parseCidr(text);
+  return range === undefined ? [NO_CIDR] : mustBe(text, range.text);
+}
+
+function formWarnings(path: string, noun: string, text: string, canonical: string, isStandard: boolean): string[] {
+  if (text === canonical) return [];
+  if (isStandard) {
+    return [
+      `${path}: IPv6 ${noun.replace('IP ', '')} "${text}" should be in RFC 5952 canonical format ("${canonical}")`,
+    ];
+  }
+  return [
+    `${path}: non-standard ${noun} "${text}" will be considered invalid in a future Kubernetes release: use "${canonical}"`,
+  ];
+}
+
+/** Warns of an address that `checkIp` accepts and `checkCanonicalIp` does not. */
+export function ipWarnings(path: string, text = ''): string[] {
+  const address = isIPv4(text) ? undefined : parseIp(text);
+  return address ? formWarnings(path, 'IP address', text, ipText(address), address.isStandard) : [];
+}
+
+export function cidrWarnings(path: string, text: string): string[] {
+  const range = parseCidr(text);
+  if (range === undefined) return [];
+  const { address, network, isStandard } = range;
+  const ofForm = formWarnings(path, 'CIDR value', text, range.text, isStandard);
+  if (address.value === network.value) return ofForm;
+  const choice = `should be "${range.text}" or "${ipText(address)}/${address.bits}"?`;
+  return [`${path}: CIDR value "${text}" is ambiguous in this context (${choice})`, ...(isStandard ? [] : ofForm)];
+}
+
+/** Whether a range is a proper part of another one. Both must be valid. */
+export function isSubrange(inner: string, outer: string): boolean {
+  const [part, whole] = [parseCidr(inner)!, parseCidr(outer)!];
+  if (part.length <= whole.length || part.network.bits !== whole.network.bits) return false;
+  return part.network.value >> whole.free === whole.network.value >> whole.free;
 }
 
 export function ipv4ToNumber(text: string): number {
@@ -38,23 +150,4 @@ export function parseIpv4Range(cidr: string): IpRange | undefined {
   const size = 2 ** (32 - Number(match[2]));
   const network = Math.floor(ipv4ToNumber(match[1] as string) / size) * size;
   return { cidr: `${numberToIpv4(network)}/${match[2]}`, first: network + 1, last: network + size - 2 };
-}
-
-export function isCidr(text: string): boolean {
-  const slash = text.indexOf('/');
-  if (slash < 0 || !/^\d{1,3}$/.test(text.slice(slash + 1))) return false;
-  const bits = Number(text.slice(slash + 1));
-  const address = text.slice(0, slash);
-  return (isIPv4(address) && bits <= 32) || (isIPv6(address) && bits <= 128);
-}
-
-/** Whether a range is a proper part of another one. Both must be valid. */
-export function isSubrange(inner: string, outer: string): boolean {
-  const [address = '', bits] = inner.split('/');
-  const [network = '', most] = outer.split('/');
-  if (Number(bits) <= Number(most) || isIPv6(address) !== isIPv6(network)) return false;
-  const family = isIPv6(address) ? 'ipv6' : 'ipv4';
-  const range = new BlockList();
-  range.addSubnet(network, Number(most), family);
-  return range.check(address, family);
 }

@@ -87,6 +87,7 @@ export interface Kind<T extends KubeObject = KubeObject> extends ServedKind {
   readonly hasGeneration: boolean;
   /** Whether changed annotations also increment the generation. */
   readonly countsAnnotations?: boolean;
+  readonly countsLabels?: boolean;
   readonly scale?: ScalePaths<T>;
 
   readonly nameRule?: NameRule;
@@ -121,8 +122,9 @@ export interface Kind<T extends KubeObject = KubeObject> extends ServedKind {
     errors: readonly FieldError[],
     warn: (text: string) => void,
   ): Promise<FieldError[]>;
-  /** Warning headers for the response to a write. @param old null on create */
+  /** Warning headers for the response to a write of the main path. @param old null on create */
   warnings?(object: T, old: T | null): string[];
+  statusWarnings?(object: T): string[];
   /** Warning header for every response about this kind. */
   readonly deprecation?: string;
   readonly hooks?: KindHooks<T>;

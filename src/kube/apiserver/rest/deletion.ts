@@ -64,7 +64,8 @@ export function stepDeletion(kind: Kind, object: KubeObject, options: DeleteOpti
   const grace = kind.graceSeconds?.(object, options.gracePeriodSeconds) ?? 0;
   if (grace <= 0 && !hasFinalizers(kind, object)) return 'remove';
   metadata.deletionTimestamp = timeText(now + secondsToMs(notNegative(grace)));
-  metadata.deletionGracePeriodSeconds = notNegative(grace);
+  // Namespaces and definitions wait for their content, not for a period.
+  if (!isNamespace(kind) && last === undefined) metadata.deletionGracePeriodSeconds = notNegative(grace);
   if (metadata.generation !== undefined && metadata.generation > 0) metadata.generation++;
   if (isNamespace(kind)) object.status = { ...object.status, phase: 'Terminating' };
   return 'change';

@@ -17,7 +17,14 @@ import type {
 } from '../registry/index.js';
 import { ObjectList } from '../registry/index.js';
 import { checkDeleteOptions, isDeletionComplete, stepDeletion } from './deletion.js';
-import { checkSentIdentity, checkSentName, generatedName, startMetadata, takeNamespace } from './metadata-rules.js';
+import {
+  checkPatchedIdentity,
+  checkSentIdentity,
+  checkSentName,
+  generatedName,
+  startMetadata,
+  takeNamespace,
+} from './metadata-rules.js';
 import type { ObjectView } from './object-view.js';
 import { canonicalConfig, checkConfig, checkPatch, patched, uidWithoutObjectError } from './patcher.js';
 import type { DeleteOptions, DeleteResult, Patch, Resource, WriteContext, WriteResult } from './resource.js';
@@ -38,7 +45,6 @@ interface SubmittedObject {
   readonly object: KubeObject;
   /** Result of an apply; otherwise the write is tracked. */
   readonly managedFields?: readonly ManagedFieldsEntry[];
-  readonly unchanged?: boolean;
 }
 
 /** Object, or part of it, that a request changes. */
@@ -130,6 +136,7 @@ export class GenericResource implements Resource {
       const object = copyJson(result);
       checkSentName(object, name);
       takeNamespace(this.kind, object, namespace);
+      checkPatchedIdentity(this.kind, object.metadata, old);
       checkSentIdentity(this.kind, object.metadata, old);
       return { object };
     };
@@ -264,12 +271,8 @@ export class GenericResource implements Resource {
       // Undoes the side effects of the previous attempt.
       await undos.run();
       const old = this.#view.of(stored!);
-      const { object: sent, managedFields, unchanged } = await make(old);
+      const { object: sent, managedFields } = await make(old);
       await yieldIfBusy();
-      if (unchanged) {
-        last = { old, object: old, removed: false };
-        return { unchanged: true };
-      }
       const object = await runUpdate(this.#tools, { ...target, undos, managedFields }, strategy, sent, old);
       const removed = isDeletionComplete(this.kind, object);
       last = { old, object, removed };
@@ -314,17 +317,9 @@ export class GenericResource implements Resource {
     };
     const over = () =>
       this.#write(target, async (old) => {
-        const { uid, resourceVersion } = metadata as { uid?: string; resourceVersion?: string };
-        const identity = {
-          ...(uid === undefined ? {} : { uid }),
-          ...(resourceVersion === undefined ? {} : { resourceVersion }),
-        };
-        // An apply without a resourceVersion takes any current state, whatever the kind says.
-        if (resourceVersion !== undefined || uid !== undefined) {
-          checkSentIdentity({ ...kind, allowUnconditionalUpdate: true }, identity, old);
-        }
-        const { object, managedFields, changed } = await run(old);
-        return { object, managedFields, unchanged: !changed };
+        const applied = await run(old);
+        checkPatchedIdentity(kind, metadata, old);
+        return applied;
       });
     if (subresource !== '') return over();
     return this.#upsert(over, async () => {

@@ -2,7 +2,7 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { badRequest, conflict } from '../../api/api-error.js';
 import type { FieldError } from '../../api/field-error.js';
-import { invalidObject } from '../../api/field-error.js';
+import { invalid, invalidObject } from '../../api/field-error.js';
 import { equalJson, jsonKey } from '../../api/json-value.js';
 import type { MetadataRules } from '../../api/metadata-validation.js';
 import type { KubeObject, ObjectMeta, OwnerReference } from '../../api/object.js';
@@ -20,9 +20,12 @@ export function generatedName(prefix: string): string {
   return name;
 }
 
-export function metadataRules(kind: Kind): MetadataRules {
-  const { namespaced, nameRule, noStrategicPatch } = kind;
-  return { namespaced, strictFinalizers: noStrategicPatch !== true, ...(nameRule === undefined ? {} : { nameRule }) };
+/** Groups whose objects, like custom resources and Events of the core group, may have finalizers without a domain. */
+const LOOSE_GROUPS = /^(admissionregistration|apiextensions|apiregistration|coordination|node)\.k8s\.io$/;
+
+export function metadataRules({ group, plural, namespaced, nameRule, noStrategicPatch }: Kind): MetadataRules {
+  const isLoose = noStrategicPatch === true || LOOSE_GROUPS.test(group) || (group === '' && plural === 'events');
+  return { namespaced, strictFinalizers: !isLoose, ...(nameRule === undefined ? {} : { nameRule }) };
 }
 
 /** @throws ApiError 400 if the object names another namespace than the path */
@@ -54,15 +57,9 @@ export function startMetadata(kind: Kind, object: KubeObject, now: number): void
   metadata.uid = randomUUID();
   metadata.creationTimestamp = timeText(now);
   if (kind.hasGeneration) metadata.generation = 1;
-  else delete metadata.generation;
   if ((metadata.name ?? '') === '' && (metadata.generateName ?? '') !== '') {
     metadata.name = generatedName(metadata.generateName!);
   }
-}
-
-/** Whether two texts mean the same second. */
-function sameTime(a: string | null | undefined, b: string | null | undefined): boolean {
-  return a === b || (!!a && !!b && Math.floor(Date.parse(a) / 1000) === Math.floor(Date.parse(b) / 1000));
 }
 
 /** Restores the server's own metadata in an updated object, whether the client left it out or changed it. */
@@ -73,8 +70,7 @@ export function carryMetadata(object: KubeObject, old: KubeObject): void {
   for (const field of ['name', 'namespace', 'uid', 'resourceVersion', 'generation', 'creationTimestamp'] as const) {
     carry(metadata, before, field);
   }
-  const deleted = metadata.deletionTimestamp;
-  if (!deleted || sameTime(deleted, before.deletionTimestamp)) carry(metadata, before, 'deletionTimestamp');
+  if (!metadata.deletionTimestamp || before.deletionTimestamp) carry(metadata, before, 'deletionTimestamp');
   if (metadata.deletionGracePeriodSeconds === undefined) carry(metadata, before, 'deletionGracePeriodSeconds');
 }
 
@@ -94,6 +90,14 @@ export function dropRepeatedOwners(metadata: ObjectMeta): string[] {
   }
   if (repeated.length > 0) metadata.ownerReferences = [...owners.values()];
   return repeated;
+}
+
+/** Checks uid and resourceVersion after a patch. Controllers know by the 422 that the object has been replaced. */
+export function checkPatchedIdentity(kind: Kind, { uid, resourceVersion }: ObjectMeta, old: KubeObject): void {
+  const name = old.metadata.name ?? '';
+  if (resourceVersion && resourceVersion !== old.metadata.resourceVersion) throw conflict(kind, name);
+  if (!uid || uid === old.metadata.uid) return;
+  throw invalidObject(kind.group, kind.kind, name, [invalid('metadata.uid', uid, 'field is immutable')]);
 }
 
 /** Checks uid and resourceVersion of an update. An update without resourceVersion is allowed if the kind allows it. */

@@ -21,22 +21,47 @@ function setOwn(object: Record<string, unknown>, name: string, value: unknown): 
   else object[name] = value;
 }
 
-/** Copies the old object with some fields of the sent metadata, and lets `put` replace parts of it. */
+type MetaField = keyof KubeObject['metadata'];
+
+const ALL_METADATA: readonly MetaField[] = [
+  'labels',
+  'annotations',
+  'finalizers',
+  'ownerReferences',
+  'generateName',
+  'deletionTimestamp',
+  'deletionGracePeriodSeconds',
+];
+
+/** Metadata that /status leaves as it is, by plural. All other built-in kinds take the metadata that is sent. */
+const KEPT_BY_STATUS: Readonly<Record<string, readonly MetaField[]>> = {
+  pods: ['ownerReferences', 'deletionTimestamp'],
+  deployments: ['labels'],
+  apiservices: ALL_METADATA,
+  customresourcedefinitions: ALL_METADATA,
+  flowschemas: ALL_METADATA,
+  prioritylevelconfigurations: ALL_METADATA,
+  resourceclaims: ALL_METADATA,
+  servicecidrs: ALL_METADATA,
+  validatingadmissionpolicies: ALL_METADATA,
+  volumeattachments: ALL_METADATA,
+};
+
+/** Copies the old object with the sent metadata except `kept`, and lets `put` replace parts of it. */
 function oldWith(
   old: KubeObject,
   sent: KubeObject,
-  fields: readonly (keyof KubeObject['metadata'])[],
+  kept: readonly MetaField[],
   put: (next: KubeObject) => void,
 ): KubeObject {
   const next = copyJson(old);
-  for (const name of fields) setOwn(next.metadata as Record<string, unknown>, name, sent.metadata[name]);
+  // Every write sends managedFields; ownership is decided when they are merged.
+  for (const name of [...ALL_METADATA, 'managedFields'] as const) {
+    if (!kept.includes(name)) setOwn(next.metadata as Record<string, unknown>, name, sent.metadata[name]);
+  }
   put(next);
   return next;
 }
-
-/** Every write sends managedFields; ownership is decided when they are merged. */
-const FIELDS_ONLY = ['managedFields'] as const;
-const LABELS_TOO = ['managedFields', 'labels', 'annotations'] as const;
 
 function mainStrategy(kind: Kind): UpdateStrategy {
   return {
@@ -51,17 +76,17 @@ function mainStrategy(kind: Kind): UpdateStrategy {
 }
 
 function statusStrategy(kind: Kind): UpdateStrategy {
-  // /status also changes labels and annotations, except for custom resources.
-  const fields = kind.noStrategicPatch === true ? FIELDS_ONLY : LABELS_TOO;
+  const isCustom = kind.noStrategicPatch === true;
+  const kept = isCustom ? ALL_METADATA : (KEPT_BY_STATUS[kind.plural] ?? []);
   return {
-    take: (sent, old) => oldWith(old, sent, fields, (next) => setOwn(next, 'status', sent.status)),
+    take: (sent, old) => oldWith(old, sent, kept, (next) => setOwn(next, 'status', sent.status)),
     prepare: (object, old, now) => kind.prepareForStatusUpdate?.(object, old, now),
     validate: (object, old) => kind.validateStatusUpdate?.(object, old) ?? [],
     countsGeneration: false,
   };
 }
 
-/** Replaces some fields of `spec` or `status`, and, except for pods, labels and annotations. */
+/** Replaces some fields of `spec` or `status`, and, except for pods, the metadata. */
 function partStrategy(
   kind: Kind,
   subresource: string,
@@ -70,7 +95,7 @@ function partStrategy(
 ): UpdateStrategy {
   return {
     take: (sent, old) =>
-      oldWith(old, sent, kind.plural === 'pods' ? FIELDS_ONLY : LABELS_TOO, (next) => {
+      oldWith(old, sent, kind.plural === 'pods' ? ALL_METADATA : [], (next) => {
         const target = (next[part] ??= {});
         for (const field of fields) setOwn(target, field, sent[part]?.[field]);
       }),

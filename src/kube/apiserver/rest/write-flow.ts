@@ -108,7 +108,7 @@ export async function runCreate(tools: WriteTools, write: WriteCase, object: Kub
   ]);
   setManagers(object, managers);
   await admission.validate(request);
-  warnOf(kind, object, null, context);
+  for (const text of kind.warnings?.(object, null) ?? []) context.warn(text);
 }
 
 /**
@@ -156,7 +156,8 @@ export async function runUpdate(
   await yieldIfBusy();
   if (sameButTimes(object, old)) object.metadata.managedFields = old.metadata.managedFields!;
   await admission.validate(request);
-  warnOf(kind, object, old, context);
+  if (write.subresource === '') for (const text of kind.warnings?.(object, old) ?? []) context.warn(text);
+  if (write.subresource === 'status') for (const text of kind.statusWarnings?.(object) ?? []) context.warn(text);
   return object;
 }
 
@@ -219,12 +220,8 @@ async function refuse(
 }
 
 function isNewGeneration(kind: Kind, object: KubeObject, old: KubeObject): boolean {
+  const differ = (field: 'labels' | 'annotations') =>
+    !equalJson(object.metadata[field] ?? {}, old.metadata[field] ?? {});
   if (specChanged(object, old)) return true;
-  return (
-    kind.countsAnnotations === true && !equalJson(object.metadata.annotations ?? {}, old.metadata.annotations ?? {})
-  );
-}
-
-function warnOf(kind: Kind, object: KubeObject, old: KubeObject | null, context: WriteContext): void {
-  for (const text of kind.warnings?.(object, old) ?? []) context.warn(text);
+  return (kind.countsAnnotations === true && differ('annotations')) || (kind.countsLabels === true && differ('labels'));
 }

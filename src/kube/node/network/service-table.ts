@@ -1,6 +1,7 @@
 /** Services and their endpoints, from the informers. Sources: core/v1 Service, discovery/v1 EndpointSlice. */
 
 import type { EndpointSlice, Service } from '../../api/api-types.js';
+import { canonicalIp } from '../../apiserver/kinds/index.js';
 import type { Informer, Informers } from '../../kit/index.js';
 import { ENDPOINT_SLICES, keyOf, SERVICES, splitKey } from '../../kit/index.js';
 
@@ -73,7 +74,8 @@ export class ServiceTable {
       for (const one of slice.endpoints) {
         // Terminating endpoints are not ready, unless the Service publishes addresses that are not ready.
         const { ready = true, serving = ready } = one.conditions;
-        for (const ip of one.addresses) {
+        // The system would read the leading zeros that the API allows as octal, and so reach other addresses.
+        for (const ip of one.addresses.flatMap((text) => canonicalIp(text) ?? [])) {
           const before = found.get(ip);
           found.set(ip, {
             ip,

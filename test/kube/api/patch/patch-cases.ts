@@ -8,7 +8,7 @@ export interface PatchCase {
   readonly patch: any;
   /** Absent where only agreement with kubectl is asked. */
   readonly result?: any;
-  /** Known not to be what kubectl does. */
+  /** Builds of kubectl differ in it. */
   readonly differs?: boolean;
   /** The refusal's text for strategic patches; for the other types any. */
   readonly error?: string;
@@ -23,6 +23,7 @@ const pod = (spec: object, metadata: object = {}): any => ({
 const containers = (...names: string[]): any[] => names.map((name) => ({ name, image: `${name}:1` }));
 const named = (...names: string[]): any[] => names.map((name) => ({ name }));
 const two = pod({ containers: containers('c', 'd') });
+const withNull = (part: string, name: string): any => ({ ...two, [part]: { ...two[part], [name]: null } });
 const many = pod({ containers: containers('a', 'b', 'c', 'd', 'e') });
 const deployment = {
   apiVersion: 'apps/v1',
@@ -284,8 +285,12 @@ export const PATCH_CASES: readonly PatchCase[] = [
   json('add beyond the end', [{ op: 'add', path: '/spec/containers/3', value: { name: 'z' } }], ''),
   json('add to a missing parent', [{ op: 'add', path: '/spec/a/b', value: 1 }], ''),
   json('add to the whole', [{ op: 'add', path: '', value: {} }], ''),
-  // Keel refuses it, as RFC 6902 does. Kubernetes' own build of kubectl adds null, Debian's refuses.
-  { ...json('add without a value', [{ op: 'add', path: '/metadata/x' }], ''), differs: true },
+  // Kubernetes' own build of kubectl adds null; Debian's, with another library, refuses.
+  {
+    ...json('add without a value', [{ op: 'add', path: '/metadata/x' }]),
+    result: withNull('metadata', 'x'),
+    differs: true,
+  },
   json('add a null', [{ op: 'add', path: '/metadata/x', value: null }]),
   json('remove', [{ op: 'remove', path: '/spec/containers/0' }]),
   json('remove counted from the end', [{ op: 'remove', path: '/spec/containers/-1' }]),
@@ -296,7 +301,11 @@ export const PATCH_CASES: readonly PatchCase[] = [
   json('move into itself', [{ op: 'move', from: '/metadata', path: '/metadata/x' }], ''),
   json('copy', [{ op: 'copy', from: '/spec/containers/0', path: '/spec/containers/-' }]),
   // The same difference: Kubernetes' own build copies null.
-  { ...json('copy what is not there', [{ op: 'copy', from: '/spec/x', path: '/spec/y' }], ''), differs: true },
+  {
+    ...json('copy what is not there', [{ op: 'copy', from: '/spec/x', path: '/spec/y' }]),
+    result: withNull('spec', 'y'),
+    differs: true,
+  },
   json('test that holds', [{ op: 'test', path: '/spec/containers/1/name', value: 'd' }]),
   json('test that fails', [{ op: 'test', path: '/spec/containers/1/name', value: 'c' }], ''),
   json('test of a missing field against null', [{ op: 'test', path: '/spec/x', value: null }]),

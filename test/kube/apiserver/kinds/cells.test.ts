@@ -374,13 +374,7 @@ const ROWS: readonly Row[] = [
   ],
   ['IngressClass', { spec: { controller: 'example.com/x' } }, 'web', 'example.com/x', '<none>', AGE],
   ['NetworkPolicy', { spec: { podSelector: SELECTOR } }, 'web', 'app=web', AGE],
-  [
-    'IPAddress',
-    { spec: { parentRef: { resource: 'services', namespace: 'd', name: 's' } } },
-    'web',
-    'services/d/s',
-    AGE,
-  ],
+  ['IPAddress', { spec: { parentRef: { resource: 'services', namespace: 'd', name: 's' } } }, 'web', 'services/d/s'],
   ['ServiceCIDR', { spec: { cidrs: ['10.0.0.0/24'] } }, 'web', '10.0.0.0/24', AGE],
   [
     'PodDisruptionBudget',

@@ -109,7 +109,7 @@ describe('validation of cluster kinds', () => {
     ['Service', ALIAS, { 'spec.ipFamilies': ['IPv4'] }, 'spec.ipFamilies'],
     ['Node', {}, { 'status.capacity': { pods: '1500m' } }, 'status.capacity.pods', 'status.allocatable.pods'],
     ['Node', {}, { 'spec.podCIDRs': ['10.1.0.0/24', '10.2.0.0/24'] }, 'spec.podCIDRs'],
-    ['Namespace', {}, { 'spec.finalizers': ['x'] }, 'spec.finalizers[0]'],
+    ['Namespace', {}, { 'spec.finalizers': ['x'] }, 'spec.finalizers'],
     ['PersistentVolume', VOLUME, { 'spec.nodeAffinity': {} }, 'spec.nodeAffinity.required'],
     [
       'PersistentVolume',
@@ -168,8 +168,8 @@ describe('validation of cluster kinds', () => {
       'FlowSchema',
       FLOW,
       { 'spec.rules.0.subjects.0.kind': 'Group' },
-      'spec.rules[0].subjects[0].group.name',
       'spec.rules[0].subjects[0].user',
+      'spec.rules[0].subjects[0].group',
     ],
     ['FlowSchema', FLOW, { 'spec.rules.0.nonResourceRules': undefined }, 'spec.rules[0]'],
     ['PriorityLevelConfiguration', LEVEL, { 'spec.type': 'Exempt' }, 'spec.type', 'spec.limited'],

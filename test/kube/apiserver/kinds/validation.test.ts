@@ -423,7 +423,7 @@ const CASES: Record<string, readonly [Body, readonly Case[]]> = {
         { data: { a: 'x' }, binaryData: { a: 'eA==' } },
         'data[a]: Invalid value: "a": duplicate of key present in binaryData',
       ],
-      [{ data: { a: 'x'.repeat(1024 * 1024 + 1) } }, ': Too long: may not be more than 1048576 bytes'],
+      [{ data: { a: 'x'.repeat(1024 * 1024 + 1) } }, '[]: Too long: may not be more than 1048576 bytes'],
     ],
   ],
   Secret: [
@@ -670,7 +670,7 @@ const CASES: Record<string, readonly [Body, readonly Case[]]> = {
     ],
   ],
   SelfSubjectAccessReview: [
-    { spec: { resourceAttributes: { verb: 'get' } } },
+    { metadata: { name: undefined }, spec: { resourceAttributes: { verb: 'get' } } },
     [
       [{}],
       [

@@ -190,6 +190,15 @@ describeBackends('the generic resource', (backendKind) => {
       expect(log.splice(0)).toEqual(['admit CREATE a', 'validate', 'undo']);
     });
 
+    it('passes admission also for an apply that states nothing new', async () => {
+      const apply = () => of(CONFIG_MAP).patch(context(), 'd', 'a', patch('apply', object(CONFIG_MAP, 'a')), '');
+      await apply();
+      plugin = (request) => {
+        request.object!.metadata.labels = { by: 'admission' };
+      };
+      expect((await apply()).object.metadata.labels).toEqual({ by: 'admission' });
+    });
+
     it('stores nothing on a dry run', async () => {
       const { object: made } = await of(CONFIG_MAP).create(context({ dryRun: true }), 'd', object(CONFIG_MAP, 'a'));
       expect(made.metadata.uid).toBeDefined();
@@ -312,7 +321,7 @@ describeBackends('the generic resource', (backendKind) => {
       expect(await codes(patch('merge', { metadata: { name: 'b' } }))).toBe(400);
       expect(await codes(patch('merge', { kind: 'Secret' }))).toBe(400);
       expect(await codes(patch('merge', { metadata: { resourceVersion: '1' } }))).toBe(409);
-      expect(await codes(patch('merge', { metadata: { uid: 'x' } }))).toBe(409);
+      expect(await codes(patch('merge', { metadata: { uid: 'x' } }))).toBe(422);
       expect(await codes(patch('merge', {}), CONFIG_MAP, 'zz')).toBe(404);
       expect(await codes(patch('merge', {}, true))).toBe(422);
       expect(await codes(patch('strategic', {}), WIDGET)).toBe(415);

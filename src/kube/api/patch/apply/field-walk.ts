@@ -180,15 +180,17 @@ function haveSamePlaces(old: readonly string[], now: readonly string[]): boolean
 
 const NO_FIELDS: JsonObject = {};
 const NO_ITEMS: JsonValue[] = [];
+const ZEROS: Partial<Record<Schema['type'], JsonValue>> = { string: '', integer: 0, boolean: false };
 
-/** Built-in structs and times, and lists that are always printed, count as empty rather than absent. */
+/** Built-in structs and times, and lists and scalars that are always printed, count as empty rather than absent. */
 function emptyOf(schema: Schema | undefined): JsonValue | undefined {
   if (schema === undefined || schema.presence === true) return undefined;
   if (schema.type === 'array') return schema.always === true ? NO_ITEMS : undefined;
   // A nullable one is of a custom resource, where null is a value.
   if (schema.format === 'date-time' || schema.format === 'micro-time')
     return schema.nullable === true ? undefined : null;
-  return schema.ref !== undefined && schema.type === 'object' ? NO_FIELDS : undefined;
+  if (schema.type === 'object') return schema.ref === undefined ? undefined : NO_FIELDS;
+  return schema.always === true ? ZEROS[schema.type] : undefined;
 }
 
 /** Items with the same key are compared together, as one field. */
@@ -257,8 +259,6 @@ const META_NEVER: ReadonlySet<string> = new Set([
   'f:resourceVersion',
   'f:managedFields',
   'f:selfLink',
-  'f:deletionTimestamp',
-  'f:deletionGracePeriodSeconds',
 ]);
 
 /** Copies the fields that a manager can own. @param ignored fields of the object to leave out, such as `status` */

@@ -52,14 +52,7 @@ export interface ApplyResult {
 }
 
 /** Metadata that only the server sets. Ignored in a configuration. */
-const META_OF_SERVER = [
-  'creationTimestamp',
-  'deletionTimestamp',
-  'deletionGracePeriodSeconds',
-  'generation',
-  'selfLink',
-  'managedFields',
-];
+const META_OF_SERVER = ['creationTimestamp', 'generation', 'selfLink', 'managedFields'];
 
 /**
  * Applies a configuration.

@@ -22,8 +22,8 @@ function validate(object: Field<APIService>): void {
   const spec = object.at('spec');
   const { group = '', version = '', service, insecureSkipTLSVerify, caBundle } = spec.value;
   const name = `${version}.${group}`;
-  if (object.value.metadata.name !== name) {
-    object.at('metadata').at('name').invalid(`must be \`spec.version+"."+spec.group\`: "${name}"`);
+  for (const given of [object.at('metadata').at('name'), object.at('metadata').at('generateName')]) {
+    if (given.value && given.value !== name) given.invalid(`must be \`spec.version+"."+spec.group\`: "${name}"`);
   }
   if (group === '' && version !== 'v1') {
     spec.at('group').required('only v1 may have an empty group and it better be legacy kube');
@@ -59,6 +59,10 @@ export const apiServiceKind = defineKind<APIService>({
   nameRule: 'path-segment',
   allowUnconditionalUpdate: false,
   validate,
+  validateStatusUpdate(object) {
+    for (const condition of object.at('status').at('conditions').items())
+      condition.at('status').oneOf(['True', 'False', 'Unknown']);
+  },
   columns: [
     NAME,
     text('Service', 'Who serves it.', ({ spec: { service } }) => {

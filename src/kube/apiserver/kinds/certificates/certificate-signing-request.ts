@@ -1,8 +1,9 @@
+import { X509Certificate } from 'node:crypto';
 import type { CertificateRequest } from '../../../../base/pki/certificate-request.js';
 import { parseCertificateRequest } from '../../../../base/pki/certificate-request.js';
 import { humanDuration } from '../../../api/age.js';
 import type { CertificateSigningRequest } from '../../../api/api-types.js';
-import { checkDnsSubdomain } from '../../../api/names.js';
+import { checkDnsLabel, checkDnsSubdomain } from '../../../api/names.js';
 import { AGE, NAME, NONE, text } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
@@ -38,14 +39,36 @@ const USAGES = [
   'timestamping',
 ];
 
-function checkSigner(name: string): string[] {
-  const slash = name.indexOf('/');
-  if (name.split('/').length !== 2)
-    return ["must be a fully qualified domain and path of the form 'example.com/signer-name'"];
-  const [domain, path] = [name.slice(0, slash), name.slice(slash + 1)];
-  if (path === '') return ['validating signerName: path must not be empty'];
-  if (!domain.includes('.')) return ['should be a domain with at least two segments separated by dots'];
-  return [...checkDnsSubdomain(domain), ...checkDnsSubdomain(path.replaceAll(':', '.'))];
+const DOMAIN_BYTES_MAX = 253;
+const SIGNER_BYTES_MAX = 571;
+
+function validateSigner(signer: Field<string>): void {
+  const [domain = '', path, ...more] = signer.value.split('/');
+  if (signer.value === '') return signer.required();
+  if (signer.value === LEGACY_SIGNER)
+    return signer.invalid('the legacy signerName is not allowed via this API version');
+  if (path === undefined || more.length > 0) {
+    return signer.invalid("must be a fully qualified domain and path of the form 'example.com/signer-name'");
+  }
+  if (domain.length > DOMAIN_BYTES_MAX) signer.tooLong(DOMAIN_BYTES_MAX);
+  if (signer.value.length > SIGNER_BYTES_MAX) signer.tooLong(SIGNER_BYTES_MAX);
+  if (!domain.includes('.')) signer.invalid('should be a domain with at least two segments separated by dots', domain);
+  for (const label of domain.split('.')) signer.with(label).matches(checkDnsLabel);
+  for (const label of path.split('.')) signer.with(label).matches(checkDnsSubdomain);
+}
+
+/** Returns why a text is no chain of certificates. */
+function chainFault(pem: string): string | undefined {
+  const blocks = [...pem.matchAll(/^-----BEGIN ([^-\n]+)-----[^-]+-----END \1-----/gm)];
+  for (const [block, type] of blocks) {
+    if (type !== 'CERTIFICATE') return `only CERTIFICATE PEM blocks are allowed, found "${type}"`;
+    try {
+      new X509Certificate(block);
+    } catch {
+      return 'x509: malformed certificate';
+    }
+  }
+  return blocks.length === 0 ? 'must contain at least one CERTIFICATE PEM block' : undefined;
 }
 
 /** Parses the PKCS #10 request in the spec. @throws Error if it is invalid */
@@ -90,6 +113,7 @@ export const certificateSigningRequestKind = defineKind<CertificateSigningReques
   kind: 'CertificateSigningRequest',
   shortNames: ['csr'],
   namespaced: false,
+  nameRule: 'path-segment',
   subresources: [{ name: 'approval', verbs: ['get', 'patch', 'update'] }],
   // The spec is immutable. Admission has set the user's name in it.
   prepareForUpdate(request, old) {
@@ -105,14 +129,12 @@ export const certificateSigningRequestKind = defineKind<CertificateSigningReques
   },
   validate(request) {
     const spec = request.at('spec');
-    const signer = spec.at('signerName');
-    if (signer.value !== LEGACY_SIGNER) signer.mandatory(checkSigner);
-    else signer.invalid('the legacy signerName is not allowed via this API version');
+    validateSigner(spec.at('signerName'));
     spec.at('usages').notEmpty();
     const seen = new Set();
     for (const usage of spec.at('usages').items()) {
-      if (USAGES.includes(usage.value)) usage.once(seen);
-      else usage.notSupported(USAGES);
+      usage.oneOf(USAGES);
+      usage.once(seen);
     }
     const seconds = spec.at('expirationSeconds');
     if (seconds.value !== undefined && seconds.value < SECONDS_MIN) {
@@ -142,9 +164,8 @@ export const certificateSigningRequestKind = defineKind<CertificateSigningReques
     const { value = '' } = certificate;
     if (value === (old.status.certificate ?? '')) return;
     if (old.status.certificate) certificate.forbidden('updates may not modify existing certificate content');
-    else if (!Buffer.from(value, 'base64').toString('latin1').includes('-----BEGIN CERTIFICATE-----')) {
-      certificate.invalid('must contain at least one CERTIFICATE PEM block', '<certificate data>');
-    }
+    const fault = value && chainFault(Buffer.from(value, 'base64').toString('latin1'));
+    if (fault) certificate.invalid(fault, '<certificate data>');
   },
   fieldSelectors: { 'spec.signerName': ({ spec }) => spec.signerName },
   columns: [

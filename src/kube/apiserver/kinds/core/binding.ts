@@ -9,7 +9,7 @@ export const bindingKind = defineKind<Binding>({
     const target = object.at('target');
     const { kind, name } = target.value;
     if (kind && kind !== 'Node') target.at('kind').notSupported(['Node', '<empty>']);
-    else if (!name) target.at('name').required();
+    if (!name) target.at('name').required();
     else if (/[/%]/.test(name)) target.at('name').invalid("may not contain '/'");
   },
 });

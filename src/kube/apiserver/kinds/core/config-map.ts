@@ -25,7 +25,7 @@ export const configMapKind = defineKind<ConfigMap>({
       data.with(key).matches(checkConfigKey);
       bytes += Buffer.byteLength(data.value, 'base64');
     }
-    if (bytes > DATA_BYTES_MAX) object.tooLong(DATA_BYTES_MAX);
+    if (bytes > DATA_BYTES_MAX) object.as('[]').tooLong(DATA_BYTES_MAX);
   },
   validateUpdate: (object, old) => validateFrozen(object, old, ['data', 'binaryData']),
   columns: [

@@ -1,14 +1,22 @@
 import type { Endpoint, EndpointSlice, EndpointSubset, Endpoints } from '../../../api/api-types.js';
-import { checkDnsLabel, checkDnsSubdomain, checkQualifiedName } from '../../../api/names.js';
+import {
+  checkDnsLabel,
+  checkDnsSubdomain,
+  checkDomain,
+  checkLabelValue,
+  checkQualifiedName,
+} from '../../../api/names.js';
 import { endpointIpCheck } from '../address-rules.js';
 import { AGE, cutList, NAME, text, UNSET } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field, TextCheck } from '../field.js';
-import { PROTOCOLS, validatePort } from '../field-rules.js';
-import { isIp } from '../ip.js';
+import { ifSet, matches, PROTOCOLS, validatePort } from '../field-rules.js';
+import { checkCanonicalIp, checkIp, ipWarnings, isSix } from '../ip.js';
 import type { KindSettings } from '../kind.js';
 
 const SHOWN = 3;
+const validateNodeName = ifSet<string>(matches(checkDnsSubdomain));
+const validateProtocolName = ifSet<string>(matches(checkQualifiedName));
 
 function validateSubset(subset: Field<EndpointSubset>, checkAddress: TextCheck): void {
   const { addresses = [], notReadyAddresses = [], ports = [] } = subset.value;
@@ -19,14 +27,14 @@ function validateSubset(subset: Field<EndpointSubset>, checkAddress: TextCheck):
     for (const address of subset.at(field).items()) {
       address.at('ip').matches(checkAddress);
       address.at('hostname').optional(checkDnsLabel);
-      address.at('nodeName').optional(checkDnsSubdomain);
+      validateNodeName(address.at('nodeName'));
     }
   }
   for (const port of subset.at('ports').items()) {
     if (ports.length > 1) port.at('name').mandatory(checkDnsLabel);
     else port.at('name').optional(checkDnsLabel);
     validatePort(port.at('port'));
-    port.at('appProtocol').optional(checkQualifiedName);
+    validateProtocolName(port.at('appProtocol'));
     port.at('protocol').mandatoryOneOf(PROTOCOLS);
   }
 }
@@ -51,6 +59,12 @@ export function endpointsKind({ loopback }: KindSettings) {
     validate(object) {
       for (const subset of object.at('subsets').items()) validateSubset(subset, endpointIpCheck(loopback));
     },
+    warnings: ({ subsets = [] }) =>
+      subsets.flatMap((subset, i) =>
+        (['addresses', 'notReadyAddresses'] as const).flatMap((list) =>
+          (subset[list] ?? []).flatMap(({ ip }, j) => ipWarnings(`subsets[${i}].${list}[${j}].ip`, ip)),
+        ),
+      ),
     columns: [NAME, text('Endpoints', 'Addresses and ports that are ready.', pairsText), AGE],
   });
 }
@@ -58,24 +72,39 @@ export function endpointsKind({ loopback }: KindSettings) {
 const SLICE_ENDPOINTS_MAX = 1000;
 const SLICE_PORTS_MAX = 20000;
 const ADDRESSES_MAX = 100;
+const HINTS_MAX = 8;
 
 function validateEndpoint(endpoint: Field<Endpoint>, type: string, checkAddress: TextCheck): void {
   const addresses = endpoint.at('addresses');
   addresses.notEmpty('must contain at least 1 address');
   addresses.atMost(ADDRESSES_MAX);
   for (const address of addresses.items()) {
-    if (type === 'FQDN') address.mandatory(checkDnsSubdomain);
-    else {
-      address.matches(checkAddress);
-      const six = type === 'IPv6';
-      if (!isIp(address.value) || address.value.includes(':') === six) continue;
-      addresses.invalid(`must be an ${six ? 'IPv6' : 'IPv4'} address`, address.value);
-    }
+    if (type === 'FQDN') address.mandatory(checkDomain);
+    if (type !== 'IPv4' && type !== 'IPv6') continue;
+    const checkForm = type === 'IPv4' ? checkIp : checkCanonicalIp;
+    const isAddress = checkForm(address.value).length === 0;
+    address.matches(isAddress ? checkAddress : checkForm);
+    if (isAddress && isSix(address.value) !== (type === 'IPv6'))
+      addresses.invalid(`must be an ${type} address`, address.value);
   }
-  endpoint.at('hostname').optional(checkDnsLabel);
-  endpoint.at('nodeName').optional(checkDnsSubdomain);
-  const zones = new Set();
-  for (const zone of endpoint.at('hints').at('forZones').items()) zone.at('name').once(zones);
+  if (endpoint.value.hostname !== undefined) endpoint.at('hostname').matches(checkDnsLabel);
+  validateNodeName(endpoint.at('nodeName'));
+  validateHints(endpoint.at('hints').at('forZones'), checkLabelValue);
+  validateHints(endpoint.at('hints').at('forNodes'), checkDnsSubdomain);
+}
+
+function validateHints(hints: Field<{ name: string }[] | undefined>, check: TextCheck): void {
+  if (hints.items().length > HINTS_MAX) return hints.atMost(HINTS_MAX);
+  const names = new Set();
+  for (const hint of hints.items()) {
+    hint.at('name').once(names);
+    hint.at('name').matches(check);
+  }
+}
+
+/** Only an older version of the API could write this field. */
+function dropTopology({ endpoints = [] }: EndpointSlice): void {
+  for (const endpoint of endpoints) delete endpoint.deprecatedTopology;
 }
 
 export function endpointSliceKind({ loopback }: KindSettings) {
@@ -83,6 +112,9 @@ export function endpointSliceKind({ loopback }: KindSettings) {
     group: 'discovery.k8s.io',
     kind: 'EndpointSlice',
     hasGeneration: true,
+    countsLabels: true,
+    prepareForCreate: dropTopology,
+    prepareForUpdate: dropTopology,
     validate(object) {
       const { addressType } = object.value;
       object.at('addressType').mandatoryOneOf(['FQDN', 'IPv4', 'IPv6']);
@@ -94,11 +126,17 @@ export function endpointSliceKind({ loopback }: KindSettings) {
       for (const port of object.at('ports').items()) {
         port.at('name').optional(checkDnsLabel);
         port.at('name').once(names);
-        port.at('protocol').mandatoryOneOf(PROTOCOLS);
-        port.at('appProtocol').optional(checkQualifiedName);
+        port.at('protocol').oneOf(PROTOCOLS);
+        validateProtocolName(port.at('appProtocol'));
       }
     },
     validateUpdate: (object, old) => object.at('addressType').unchanged(old.addressType),
+    warnings: ({ addressType, endpoints = [] }, old) => [
+      ...(old === null && addressType === 'FQDN' ? ['spec.addressType: FQDN endpoints are deprecated'] : []),
+      ...endpoints.flatMap(({ addresses = [] }, i) =>
+        addresses.flatMap((ip, j) => ipWarnings(`endpoints[${i}].addresses[${j}]`, ip)),
+      ),
+    ],
     columns: [
       NAME,
       text('AddressType', 'What its addresses are.', ({ addressType }) => addressType),

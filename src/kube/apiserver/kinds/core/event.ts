@@ -1,7 +1,7 @@
 /** Events of the core group and of events.k8s.io: two versions of the same objects, stored as the core version. */
 import { ageSince } from '../../../api/age.js';
 import type { Event, EventsEvent, ObjectReference } from '../../../api/api-types.js';
-import { copyJson } from '../../../api/json-value.js';
+import { copyJson, equalJson } from '../../../api/json-value.js';
 import { checkQualifiedName } from '../../../api/names.js';
 import type { KubeObject } from '../../../api/object.js';
 import { NAME, text, UNKNOWN, wide } from '../columns.js';
@@ -60,21 +60,26 @@ function validateAny(event: Field<Event>, component: string): void {
     : [about, about || 'default'].includes(namespace);
   if (!isHere) event.at('involvedObject').at('namespace').invalid('does not match event.namespace', about);
   if (!eventTime) return;
-  event.as(component).with(reportingComponent).mandatory(checkQualifiedName);
+  const reporter = event.as(component).with(reportingComponent);
+  reporter.mandatory();
+  reporter.matches(checkQualifiedName);
   for (const [name, most] of Object.entries(LENGTHS) as [keyof typeof LENGTHS, number][]) {
     const field = event.at(name);
     if (!field.value && name !== 'message') field.required();
-    if ((field.value ?? '').length > most) field.invalid(`can have at most ${most} characters`, '');
+    if (Buffer.byteLength(field.value ?? '') > most) field.invalid(`can have at most ${most} characters`, '');
   }
+}
+
+function validateSeries(series: Field<Event['series']>): void {
+  if (!series.value) return;
+  if ((series.value.count ?? 0) < 2) series.at('count').invalid('should be at least 2', '');
+  series.at('lastObservedTime').mandatory();
 }
 
 /** events.k8s.io requires more fields, and forbids the deprecated ones of the core version. */
 function validateNew(event: Field<Event>): void {
-  const { series, type = '', source } = event.value;
-  if (series) {
-    if ((series.count ?? 0) < 2) event.at('series').at('count').invalid('should be at least 2', '');
-    event.at('series').at('lastObservedTime').mandatory();
-  }
+  const { type = '', source } = event.value;
+  validateSeries(event.at('series'));
   event.at('eventTime').mandatory();
   if (type !== 'Normal' && type !== 'Warning') event.at('type').invalid(`has invalid value: ${type}`, '');
   for (const name of ['firstTimestamp', 'lastTimestamp', 'count'] as const) {
@@ -83,7 +88,7 @@ function validateNew(event: Field<Event>): void {
   if (source.component || source.host) event.at('source').invalid('needs to be unset', '');
 }
 
-/** All but the series. */
+/** Fields that events.k8s.io cannot change, besides the reporting controller. */
 const LASTING = [
   'involvedObject',
   'reason',
@@ -96,7 +101,6 @@ const LASTING = [
   'eventTime',
   'action',
   'related',
-  'reportingComponent',
   'reportingInstance',
 ] as const;
 
@@ -118,6 +122,8 @@ const common = {
 
 export const eventKind = defineKind<Event>({
   ...common,
+  // Recorders name an event after its object, which may be `system:node`.
+  nameRule: 'path-segment',
   validate: (event) => validateAny(event, 'reportingComponent'),
   fieldSelectors: {
     ...referenceFields<Event>('involvedObject', (event) => event.involvedObject),
@@ -157,6 +163,8 @@ export const newEventKind = defineKind<EventsEvent>({
     const before = eventToCore(old);
     validateAsCore(event, (core) => {
       for (const field of LASTING) core.at(field).unchanged(before[field]);
+      core.at('reportingComponent').as('reportingController').unchanged(before.reportingComponent);
+      if (!equalJson(core.value.series, before.series)) validateSeries(core.at('series'));
     });
   },
   fieldSelectors: {

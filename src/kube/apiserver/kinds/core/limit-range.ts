@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { LimitRange, LimitRangeItem } from '../../../api/api-types.js';
 import { getOwn } from '../../../api/json-value.js';
 import { checkQualifiedName } from '../../../api/names.js';
@@ -5,7 +6,7 @@ import { CREATED_AT, NAME } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { compareQuantities, nanosOf } from '../quantities.js';
-import { checkContainerResourceName, checkResourceName } from '../resource-names.js';
+import { checkContainerResourceName, checkResourceName, isExtended, isHugePages } from '../resource-names.js';
 
 /**
  * Sets the missing defaults of a container's limits from `max`, and of its requests from the limits, then from `min`.
@@ -47,9 +48,9 @@ function validateRatio({ min, max }: LimitRangeItem, name: string, ratio: Field<
   if (ratio.value === undefined) return;
   if (compareQuantities(ratio.value, '1') < 0) return ratio.invalid(`ratio ${ratio.value} is less than 1`);
   const least = Number(nanosOf(getOwn(min, name)));
-  if (least === 0 || getOwn(max, name) === undefined) return;
+  if (getOwn(min, name) === undefined || getOwn(max, name) === undefined) return;
   const most = Number(nanosOf(getOwn(max, name))) / least;
-  if (Number(nanosOf(ratio.value)) / 1e9 <= most) return;
+  if (!(Number(nanosOf(ratio.value)) / 1e9 > most)) return;
   ratio.invalid(`ratio ${ratio.value} is greater than max/min = ${most.toFixed(6)}`);
 }
 
@@ -65,22 +66,31 @@ function validateItem(item: Field<LimitRangeItem>): void {
   const names = new Set<string>();
   item.at('type').matches(checkType);
   const checkName = type === 'Pod' || type === 'Container' ? checkContainerResourceName : checkResourceName;
+  const { default: _, defaultRequest: __, ...withoutDefaults } = item.value;
+  const counted = item.with<LimitRangeItem>(type === 'Pod' ? withoutDefaults : item.value);
   for (const field of FIELDS) {
-    for (const [name, amount] of item.at(field).entries()) {
+    if (item.value[field] !== counted.value[field])
+      item.at(field).forbidden("may not be specified when `type` is 'Pod'");
+    for (const [name, amount] of counted.at(field).entries()) {
       names.add(name);
       amount.with(name).matches(checkName);
     }
-  }
-  for (const field of ['default', 'defaultRequest'] as const) {
-    if (type !== 'Pod' || item.at(field).entries().length === 0) continue;
-    item.at(field).forbidden("may not be specified when `type` is 'Pod'");
   }
   if (type === 'PersistentVolumeClaim' && !min?.storage && !max?.storage) {
     const why = 'either minimum or maximum storage value is required, but neither was provided';
     item.as(`${item.path}.limits`).required(why);
   }
   for (const name of names) {
-    validateOrder(item, name);
+    validateOrder(counted, name);
+    const [limit, request] = [counted.at('default').entry(name), counted.at('defaultRequest').entry(name)];
+    if (
+      (isExtended(name) || isHugePages(name)) &&
+      limit.value &&
+      request.value &&
+      compareQuantities(limit.value, request.value) !== 0
+    ) {
+      request.invalid(`default value ${limit.value} must equal to defaultRequest value ${request.value} in ${name}`);
+    }
     validateRatio(item.value, name, item.at('maxLimitRequestRatio').entry(name));
   }
 }
@@ -88,8 +98,12 @@ function validateItem(item: Field<LimitRangeItem>): void {
 export const limitRangeKind = defineKind<LimitRange>({
   kind: 'LimitRange',
   shortNames: ['limits'],
+  allowCreateOnUpdate: true,
   setDefaults({ spec }) {
     for (const item of spec.limits ?? []) setItemDefaults(item);
+  },
+  prepareForCreate({ metadata }) {
+    metadata.name ||= randomUUID();
   },
   validate(object) {
     const types = new Set();

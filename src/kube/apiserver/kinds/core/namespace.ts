@@ -7,6 +7,8 @@ import { defineKind } from '../define.js';
 const NAME_LABEL = 'kubernetes.io/metadata.name';
 const FINALIZER = 'kubernetes';
 
+const checkSpecFinalizer = (name: string) => [...checkQualifiedName(name), ...checkFinalizer(name)];
+
 /** The namespace controller clears spec.finalizers through /finalize once the namespace is empty. */
 export const namespaceKind = defineKind<Namespace>({
   kind: 'Namespace',
@@ -25,13 +27,21 @@ export const namespaceKind = defineKind<Namespace>({
   prepareForUpdate(object, old) {
     object.spec = { ...old.spec };
   },
-  validate(object) {
-    for (const finalizer of object.at('spec').at('finalizers').items()) {
-      finalizer.mandatory((name) => [...checkQualifiedName(name), ...checkFinalizer(name)]);
+  validateCreate(object) {
+    const finalizers = object.at('spec').at('finalizers');
+    // Kubernetes gives the index only at /finalize.
+    for (const name of finalizers.value ?? []) finalizers.with(name).matches(checkSpecFinalizer);
+  },
+  validatePartUpdate(object, old) {
+    for (const name of object.at('spec').at('finalizers').items()) {
+      if (!old.spec.finalizers?.includes(name.value)) name.matches(checkSpecFinalizer);
     }
   },
-  validateStatusUpdate(object, { metadata }) {
-    const { phase } = object.value.status;
+  validateStatusUpdate(object) {
+    const {
+      metadata,
+      status: { phase },
+    } = object.value;
     const [wanted, when] =
       metadata.deletionTimestamp === undefined ? ['Active', 'empty'] : ['Terminating', 'not empty'];
     if (phase === wanted) return;

@@ -4,7 +4,7 @@ import { checkLabelValue, checkQualifiedName } from '../../../api/names.js';
 import { AGE, NAME, NONE, text, UNKNOWN, wide } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
-import { checkCidr } from '../ip.js';
+import { checkCidr, cidrWarnings, isSix } from '../ip.js';
 import { validateAmount } from './pod/resource-validation.js';
 import { TAINT_EFFECTS } from './pod/scheduling-validation.js';
 
@@ -50,6 +50,12 @@ function validateAmounts(node: Field<Node>): void {
   }
 }
 
+/** Kubelets no longer take their configuration from the API. */
+function dropConfig({ spec, status }: Node): void {
+  delete spec.configSource;
+  delete status.config;
+}
+
 export const nodeKind = defineKind<Node>({
   kind: 'Node',
   shortNames: ['no'],
@@ -71,15 +77,22 @@ export const nodeKind = defineKind<Node>({
     else if (first !== undefined) spec.podCIDR = first;
     if (status.capacity) status.allocatable ??= copyJson(status.capacity);
   },
+  prepareForCreate: dropConfig,
+  prepareForUpdate: dropConfig,
+  prepareForStatusUpdate: dropConfig,
   validate(node) {
     const cidrs = node.at('spec').at('podCIDRs');
     validateTaints(node.at('spec').at('taints'));
     for (const cidr of cidrs.items()) cidr.matches(checkCidr);
-    const families = (cidrs.value ?? []).map((cidr) => cidr.includes(':'));
+    const families = (cidrs.value ?? []).map(isSix);
     if (new Set(families).size < families.length) {
       cidrs.invalid('may specify no more than one CIDR for each IP family');
     }
     validateAmounts(node);
+  },
+  validateCreate(node) {
+    const swap = node.at('status').at('nodeInfo').at('swap').at('capacity').as('metadata.nodeSwapStatus.capacity');
+    if (swap.value !== undefined && swap.value <= 0) swap.invalid('must be greater than 0');
   },
   validateUpdate(node, { spec: then }) {
     const spec = node.at('spec');
@@ -102,8 +115,10 @@ export const nodeKind = defineKind<Node>({
       seen.add(pair);
     }
   },
-  warnings: ({ spec }) =>
-    spec.externalID ? ['spec.externalID: this field is deprecated, and is unused by Kubernetes'] : [],
+  warnings: ({ spec: { externalID, podCIDRs = [] } }) => [
+    ...(externalID ? ['spec.externalID: this field is deprecated, and is unused by Kubernetes'] : []),
+    ...podCIDRs.flatMap((cidr, i) => cidrWarnings(`spec.podCIDRs[${i}]`, cidr)),
+  ],
   fieldSelectors: { 'spec.unschedulable': ({ spec }) => String(spec.unschedulable === true) },
   columns: [
     NAME,

@@ -4,20 +4,20 @@ import { AGE, NAME, text } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { IMMUTABLE } from '../field.js';
-import { isWhole, validateNotNegative } from '../quantities.js';
 import { checkQuotaResourceName } from '../resource-names.js';
+import { validateAmount } from './pod/resource-validation.js';
 
-const COUNTED =
-  /^(pods|services|services\..*|replicationcontrollers|resourcequotas|secrets|configmaps|persistentvolumeclaims|count\/.*)$/;
-const SCOPES = [
-  'BestEffort',
-  'CrossNamespacePodAffinity',
-  'NotBestEffort',
-  'NotTerminating',
-  'PriorityClass',
-  'Terminating',
-  'VolumeAttributesClass',
-];
+const OF_RUNNING_PODS = /^(pods|((requests|limits)\.)?(cpu|memory))$/;
+/** Scopes, each with the standard resources that it can limit. */
+const SCOPES: Readonly<Record<string, RegExp>> = {
+  BestEffort: /^pods$/,
+  NotBestEffort: OF_RUNNING_PODS,
+  Terminating: OF_RUNNING_PODS,
+  NotTerminating: OF_RUNNING_PODS,
+  PriorityClass: OF_RUNNING_PODS,
+  CrossNamespacePodAffinity: OF_RUNNING_PODS,
+  VolumeAttributesClass: /^(persistentvolumeclaims|requests\.storage)$/,
+};
 const OPPOSITES = [
   ['BestEffort', 'NotBestEffort'],
   ['Terminating', 'NotTerminating'],
@@ -26,22 +26,37 @@ const OPPOSITES = [
 function validateAmounts(amounts: Field<Record<string, string> | undefined>): void {
   for (const [name, quantity] of amounts.entries()) {
     quantity.with(name).matches(checkQuotaResourceName);
-    validateNotNegative(quantity);
-    if (COUNTED.test(name) && !isWhole(quantity.value)) quantity.invalid('must be an integer');
+    validateAmount(name, quantity);
   }
 }
 
-function validateScopes(spec: Field<ResourceQuotaSpec>): void {
-  const { scopes = [], scopeSelector } = spec.value;
-  const field = spec.at('scopes');
-  for (const scope of scopes) if (!SCOPES.includes(scope)) field.invalid('unsupported scope');
+/** Validates scopes against each other and against the resources that are limited. */
+function validateFit(field: Field, scopes: readonly string[], { hard = {} }: ResourceQuotaSpec): void {
+  const standard = Object.keys(hard).filter((name) => !name.includes('/') && checkQuotaResourceName(name).length === 0);
+  const isUnfit = (scope: string) => standard.some((name) => getOwn(SCOPES, scope)?.test(name) === false);
+  if ([...new Set(scopes)].some(isUnfit)) field.invalid('unsupported scope applied to resource');
   for (const pair of OPPOSITES) if (pair.every((one) => scopes.includes(one))) field.invalid('conflicting scopes');
+}
+
+function validateScopes(spec: Field<ResourceQuotaSpec>): void {
+  const { scopes = [] } = spec.value;
+  if (scopes.some((scope) => !getOwn(SCOPES, scope))) spec.at('scopes').invalid('unsupported scope');
+  validateFit(spec.at('scopes'), scopes, spec.value);
   const expressions = spec.at('scopeSelector').at('matchExpressions');
-  for (const expression of scopeSelector?.matchExpressions ?? []) {
+  const { value: all = [] } = expressions;
+  validateFit(
+    expressions,
+    all.map(({ scopeName }) => scopeName),
+    spec.value,
+  );
+  for (const expression of all) {
     // Kubernetes reports errors of an expression without its index.
     const at = expressions.with(expression);
     const { scopeName, operator, values = [] } = expression;
-    if (!SCOPES.includes(scopeName)) at.at('scopeName').invalid('unsupported scope');
+    if (!getOwn(SCOPES, scopeName)) at.at('scopeName').invalid('unsupported scope');
+    else if (!scopeName.endsWith('Class') && operator !== 'Exists') {
+      at.at('operator').invalid(`must be 'Exists' when scope is ${scopeName}`);
+    }
     if (operator === 'In' || operator === 'NotIn') {
       at.at('values').notEmpty("must be at least one value when `operator` is 'In' or 'NotIn' for scope selector");
     } else if (operator === 'Exists' || operator === 'DoesNotExist') {
@@ -63,12 +78,13 @@ function usageText({ status: { hard = {}, used = {} } }: ResourceQuota, ofLimits
 export const resourceQuotaKind = defineKind<ResourceQuota>({
   kind: 'ResourceQuota',
   shortNames: ['quota'],
+  deleteReturnsObject: true,
   validate(object) {
     validateAmounts(object.at('spec').at('hard'));
     validateScopes(object.at('spec'));
   },
   validateUpdate(object, old) {
-    const sorted = ({ scopes = [] }: ResourceQuotaSpec) => [...scopes].sort();
+    const sorted = ({ scopes = [] }: ResourceQuotaSpec) => [...new Set(scopes)].sort();
     const { spec } = object.value;
     const scopes = object.at('spec').at('scopes');
     if (!equalJson(sorted(spec), sorted(old.spec))) scopes.invalid(IMMUTABLE, spec.scopes ?? []);

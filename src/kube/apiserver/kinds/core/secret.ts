@@ -1,3 +1,4 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { Secret } from '../../../api/api-types.js';
 import { AGE, NAME, text } from '../columns.js';
 import { defineKind } from '../define.js';
@@ -9,10 +10,27 @@ const ACCOUNT_ANNOTATION = 'kubernetes.io/service-account.name';
 
 function validateJson(data: Field<string | undefined>): void {
   if (data.value === undefined) return data.required();
+  let parsed: unknown;
   try {
-    JSON.parse(Buffer.from(data.value, 'base64').toString('utf8'));
-  } catch (error) {
-    data.invalid((error as Error).message, '<secret contents redacted>');
+    parsed = JSON.parse(Buffer.from(data.value, 'base64').toString('utf8'));
+  } catch {
+    // The parser's message would quote the secret.
+  }
+  if (typeof parsed !== 'object' || Array.isArray(parsed))
+    data.invalid('must be a JSON object', '<secret contents redacted>');
+}
+
+/** Warns of a certificate and key that no server could use. */
+function warnOfPair({ type, data }: Secret): string[] {
+  if (type !== 'kubernetes.io/tls') return [];
+  const [certificate, key] = [data?.['tls.crt'], data?.['tls.key']].map((text = '') => Buffer.from(text, 'base64'));
+  if (!certificate!.includes('-----BEGIN ')) return ['tls: failed to find any PEM data in certificate input'];
+  if (!key!.includes('-----BEGIN ')) return ['tls: failed to find any PEM data in key input'];
+  try {
+    const isPair = new X509Certificate(certificate!).checkPrivateKey(createPrivateKey(key!));
+    return isPair ? [] : ['tls: private key does not match public key'];
+  } catch {
+    return ['tls: failed to parse the certificate or the private key'];
   }
 }
 
@@ -33,7 +51,7 @@ function validateType(secret: Field<Secret>): void {
       if (data.value?.username === undefined && data.value?.password === undefined) needs('username', 'password');
       return;
     case 'kubernetes.io/ssh-auth':
-      return needs('ssh-privatekey');
+      return data.entry('ssh-privatekey').mandatory();
     case 'kubernetes.io/tls':
       return needs('tls.crt', 'tls.key');
   }
@@ -61,6 +79,7 @@ export const secretKind = defineKind<Secret>({
     object.at('type').unchanged(old.type);
     validateFrozen(object, old, ['data']);
   },
+  warnings: warnOfPair,
   fieldSelectors: { type: ({ type }) => type ?? '' },
   columns: [
     NAME,

@@ -1,21 +1,32 @@
 /** Objects of API priority and fairness. They are kept for clients that manage them; their status says that they have no effect. */
+
 import type {
   FlowSchema,
   FlowSchemaCondition,
-  FlowSchemaSpec,
+  PolicyRulesWithSubjects,
   PriorityLevelConfiguration,
 } from '../../../api/api-types.js';
-import { checkDnsSubdomain } from '../../../api/names.js';
+import { getOwn } from '../../../api/json-value.js';
+import { checkDnsLabel, checkDnsSubdomain } from '../../../api/names.js';
 import type { KubeObject } from '../../../api/object.js';
 import { AGE, NAME, nameOf, text } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
+import type { Rule } from '../field-rules.js';
+import { each, matches, struct } from '../field-rules.js';
 
 const EXEMPT = 'exempt';
 const PRECEDENCE_MAX = 10000;
+const HASH_BITS = 60;
+const VERBS = ['create', 'delete', 'deletecollection', 'get', 'list', 'patch', 'proxy', 'update', 'watch'];
 const QUEUES_MAX = 10_000_000;
 
-const common = { group: 'flowcontrol.apiserver.k8s.io', namespaced: false, hasGeneration: true } as const;
+const common = {
+  group: 'flowcontrol.apiserver.k8s.io',
+  namespaced: false,
+  hasGeneration: true,
+  validateStatusUpdate,
+} as const;
 
 /** Tells in the status of a new object that requests are not limited by it. */
 function markNotEnforced(object: KubeObject & { status: { conditions?: FlowSchemaCondition[] } }): void {
@@ -26,31 +37,77 @@ function markNotEnforced(object: KubeObject & { status: { conditions?: FlowSchem
   ];
 }
 
-function validateRules(rules: Field<FlowSchemaSpec['rules']>): void {
-  for (const rule of rules.items()) {
-    const { resourceRules = [], nonResourceRules = [] } = rule.value;
-    if (resourceRules.length + nonResourceRules.length === 0) {
-      rule.required('at least one of resourceRules and nonResourceRules has to be non-empty');
-    }
-    rule.at('subjects').notEmpty('subjects must contain at least one value');
-    for (const subject of rule.at('subjects').items()) {
-      const { kind } = subject.value;
-      subject.at('kind').oneOf(['Group', 'ServiceAccount', 'User']);
-      for (const field of ['group', 'serviceAccount', 'user'] as const) {
-        const isMeant = field === kind.charAt(0).toLowerCase() + kind.slice(1);
-        if (!isMeant && subject.value[field] !== undefined) {
-          subject.at(field).forbidden(`${field} is forbidden when subject kind is '${kind}'`);
-        }
-        if (isMeant) subject.at(field).at('name').mandatory();
+type Names = string[] | undefined;
+type Subject = PolicyRulesWithSubjects['subjects'][number];
+
+/** Makes the rule of a list that is `*` alone, or has names. */
+function starOr(named?: Rule<Names>): Rule<Names> {
+  return (list) => {
+    list.notEmpty();
+    if (!list.value?.includes('*')) named?.(list);
+    else if (list.value.length > 1) list.invalid("if '*' is present, must not specify others");
+  };
+}
+
+function checkUrl(path: string): string[] {
+  const isRight = /^\/[^ *]*((?<=\/)\*)?$/.test(path) && !path.includes('//');
+  return isRight
+    ? []
+    : ["must start with a slash, have no spaces or double slashes, and have '*' only as its last part"];
+}
+
+const verbs = starOr((list) => {
+  if (list.value?.some((verb) => !VERBS.includes(verb))) list.notSupported(VERBS);
+});
+
+const SUBJECTS: Readonly<Record<string, Exclude<keyof Subject, 'kind'>>> = {
+  Group: 'group',
+  ServiceAccount: 'serviceAccount',
+  User: 'user',
+};
+
+const validateSubject = struct<Subject>({}, (subject) => {
+  const meant = getOwn(SUBJECTS, subject.value.kind);
+  if (meant === undefined) return subject.at('kind').notSupported(Object.keys(SUBJECTS));
+  for (const [kind, name] of Object.entries(SUBJECTS)) {
+    if (name !== meant && subject.value[name])
+      subject.at(name).forbidden(`${name} is forbidden when subject kind is not '${kind}'`);
+  }
+  if (!subject.value[meant]) return subject.at(meant).required();
+  if (meant !== 'serviceAccount') return subject.at(meant).at('name').mandatory();
+  subject
+    .at(meant)
+    .at('name')
+    .mandatory((name) => (name === '*' ? [] : checkDnsSubdomain(name)));
+  subject.at(meant).at('namespace').mandatory(checkDnsLabel);
+});
+
+const validateRules = each(
+  struct<PolicyRulesWithSubjects>(
+    {
+      subjects: each(validateSubject),
+      nonResourceRules: each(struct({ verbs, nonResourceURLs: starOr(each(matches(checkUrl))) })),
+    },
+    (rule) => {
+      const { resourceRules, nonResourceRules } = rule.value;
+      rule.at('subjects').notEmpty('subjects must contain at least one value');
+      if (!resourceRules && !nonResourceRules)
+        rule.required('at least one of resourceRules and nonResourceRules has to be non-empty');
+      for (const one of rule.at('resourceRules').items()) {
+        verbs(one.at('verbs'));
+        for (const list of [one.at('apiGroups'), one.at('resources')]) starOr()(list);
+        if (!one.value.clusterScope || one.value.namespaces?.length)
+          starOr(each(matches(checkDnsLabel)))(one.at('namespaces'));
       }
-    }
-    for (const each of rule.at('resourceRules').items()) {
-      for (const field of ['verbs', 'apiGroups', 'resources'] as const) each.at(field).notEmpty();
-      if (!each.value.clusterScope) each.at('namespaces').notEmpty();
-    }
-    for (const each of rule.at('nonResourceRules').items()) {
-      for (const field of ['verbs', 'nonResourceURLs'] as const) each.at(field).notEmpty();
-    }
+    },
+  ),
+);
+
+function validateStatusUpdate(object: Field<FlowSchema | PriorityLevelConfiguration>): void {
+  const types = new Set();
+  for (const condition of object.at('status').at('conditions').items()) {
+    condition.at('type').mandatory();
+    condition.at('type').once(types);
   }
 }
 
@@ -113,10 +170,11 @@ export const priorityLevelKind = defineKind<PriorityLevelConfiguration>({
     if (type === 'Exempt' && limited !== undefined) {
       spec.at('limited').forbidden('must be nil if the type is not Limited');
     }
-    for (const shares of [spec.at('limited'), spec.at('exempt')]) {
-      shares.notNegative('nominalConcurrencyShares');
-      shares.at('lendablePercent').inRange(0, 100);
-    }
+    if (type !== 'Limited' && type !== 'Exempt') return;
+    const shares = spec.at(type === 'Limited' ? 'limited' : 'exempt');
+    shares.notNegative('nominalConcurrencyShares');
+    shares.at('lendablePercent').inRange(0, 100);
+    if (type === 'Exempt') return;
     spec.at('limited').notNegative('borrowingLimitPercent');
     const response = spec.at('limited').at('limitResponse');
     const queuing = response.at('queuing');
@@ -124,9 +182,18 @@ export const priorityLevelKind = defineKind<PriorityLevelConfiguration>({
     if (response.value?.type === 'Queue' && queuing.value === undefined) queuing.required();
     if (response.value?.type === 'Reject' && queuing.value !== undefined)
       queuing.forbidden('must be nil if type is Reject');
+    if (response.value?.type !== 'Queue' || queuing.value === undefined) return;
+    const { queues = 0, handSize = 0 } = queuing.value;
     queuing.at('queues').inRange(1, QUEUES_MAX);
     queuing.at('queueLengthLimit').inRange(1);
-    queuing.at('handSize').inRange(1, queuing.value?.queues);
+    queuing.at('handSize').inRange(1, queues);
+    if (handSize <= queues && Math.log2(queues) * handSize > HASH_BITS) {
+      queuing
+        .at('handSize')
+        .invalid(
+          `required entropy bits of deckSize ${queues} and handSize ${handSize} should not be greater than ${HASH_BITS}`,
+        );
+    }
   },
   columns: [
     NAME,

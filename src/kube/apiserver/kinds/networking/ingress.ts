@@ -1,28 +1,34 @@
 import type { HTTPIngressPath, Ingress, IngressBackend, IngressClass, IngressSpec } from '../../../api/api-types.js';
-import { checkDns1035Label, checkDnsSubdomain, checkWildcardSubdomain } from '../../../api/names.js';
-import { validateBalancerAddresses } from '../address-rules.js';
+import {
+  checkDns1035Label,
+  checkDnsLabel,
+  checkDnsSubdomain,
+  checkPathSegment,
+  checkWildcardSubdomain,
+} from '../../../api/names.js';
+import { balancerWarnings, validateBalancerAddresses } from '../address-rules.js';
 import { AGE, cutList, NAME, NONE, nameOrDefault, text } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
-import { checkPortName, validatePort } from '../field-rules.js';
+import { checkPortName, ifSet, mandatory, matches, struct, validatePort } from '../field-rules.js';
 import { isIp } from '../ip.js';
 
 const SHOWN_HOSTS = 3;
 
 function checkHost(host: string): string[] {
-  if (isIp(host)) return ['must be a DNS name, not an IP address'];
   return host.includes('*') ? checkWildcardSubdomain(host) : checkDnsSubdomain(host);
 }
+
+const validateReference = struct<{ apiGroup?: string; kind: string; name: string }>({
+  apiGroup: ifSet<string>(matches(checkDnsSubdomain)),
+  kind: mandatory(checkPathSegment),
+  name: mandatory(checkPathSegment),
+});
 
 function validateBackend(backend: Field<IngressBackend | undefined>): void {
   const { service, resource } = backend.value ?? {};
   if (service && resource) return backend.invalid('cannot set both resource and service backends', '');
-  if (resource) {
-    const field = backend.at('resource');
-    field.at('kind').mandatory();
-    field.at('name').mandatory();
-    return field.at('apiGroup').optional(checkDnsSubdomain);
-  }
+  if (resource) return validateReference(backend.at('resource'));
   if (!service) return backend.invalid('resource or service backend is required', '');
   backend.at('service').at('name').mandatory(checkDns1035Label);
   const port = backend.at('service').at('port');
@@ -48,8 +54,9 @@ function validatePath(path: Field<HTTPIngressPath>): void {
   const { pathType } = path.value;
   if (pathType === undefined) return path.at('pathType').required('pathType must be specified');
   path.at('pathType').oneOf(['Exact', 'ImplementationSpecific', 'Prefix']);
-  if (pathType !== 'ImplementationSpecific') path.at('path').matches(checkPath);
-  else path.at('path').optional((text) => (text.startsWith('/') ? [] : ['must be an absolute path']));
+  if (pathType === 'Exact' || pathType === 'Prefix') path.at('path').matches(checkPath);
+  else if (pathType === 'ImplementationSpecific')
+    path.at('path').optional((text) => (text.startsWith('/') ? [] : ['must be an absolute path']));
   validateBackend(path.at('backend'));
 }
 
@@ -60,7 +67,7 @@ function validateSpec(spec: Field<IngressSpec>): void {
   }
   if (defaultBackend) validateBackend(spec.at('defaultBackend'));
   for (const rule of spec.at('rules').items()) {
-    rule.at('host').optional(checkHost);
+    rule.at('host').optional((host) => (isIp(host) ? ['must be a DNS name, not an IP address'] : checkHost(host)));
     if (!rule.value.http) continue;
     rule.at('http').at('paths').notEmpty();
     for (const path of rule.at('http').at('paths').items()) validatePath(path);
@@ -89,6 +96,7 @@ export const ingressKind = defineKind<Ingress>({
     object.as(`annotations.${CLASS_ANNOTATION}`).invalid(why, given);
   },
   validateStatusUpdate: (object) => validateBalancerAddresses(object.at('status').at('loadBalancer').at('ingress')),
+  statusWarnings: balancerWarnings,
   warnings: ({ metadata, spec }, old) =>
     old !== null || spec.ingressClassName || metadata.annotations?.[CLASS_ANNOTATION] === undefined
       ? []
@@ -113,11 +121,15 @@ const CONTROLLER_BYTES_MAX = 250;
 function validateController(controller: Field<string | undefined>): void {
   const { value: name } = controller;
   if (!name) return controller.required();
-  if (name.length > CONTROLLER_BYTES_MAX) return controller.tooLong(CONTROLLER_BYTES_MAX);
+  if (name.length > CONTROLLER_BYTES_MAX) controller.tooLong(CONTROLLER_BYTES_MAX);
   const slash = name.indexOf('/');
   if (slash < 1 || slash === name.length - 1) {
     controller.invalid('must be a domain-prefixed path (such as "acme.io/foo")');
-  } else controller.with(name.slice(0, slash)).matches(checkDnsSubdomain);
+    return;
+  }
+  controller.with(name.slice(0, slash)).matches(checkDnsSubdomain);
+  const path = name.slice(slash + 1);
+  if (!/^[\w/\-.~%!$&'()*+,;=:]+$/.test(path)) controller.invalid('must have only the characters of a URL path', path);
 }
 
 export const ingressClassKind = defineKind<IngressClass>({
@@ -129,14 +141,13 @@ export const ingressClassKind = defineKind<IngressClass>({
     validateController(object.at('spec').at('controller'));
     const parameters = object.at('spec').at('parameters');
     if (!parameters.value) return;
-    parameters.at('apiGroup').optional(checkDnsSubdomain);
-    parameters.at('kind').mandatory();
-    parameters.at('name').mandatory();
-    parameters.at('scope').mandatoryOneOf(['Cluster', 'Namespace']);
+    validateReference(parameters);
+    parameters.at('scope').oneOf(['Cluster', 'Namespace']);
     const { scope, namespace } = parameters.value;
     const why = `\`parameters.scope\` is set to '${scope}'`;
-    if (scope === 'Namespace' && !namespace) parameters.at('namespace').required(why);
-    if (scope === 'Cluster' && namespace) parameters.at('namespace').forbidden(why);
+    if (scope === 'Namespace' && namespace === undefined) parameters.at('namespace').required(why);
+    else if (scope === 'Namespace') parameters.at('namespace').matches(checkDnsLabel);
+    if (scope === 'Cluster' && namespace !== undefined) parameters.at('namespace').forbidden(why);
   },
   validateUpdate: (object, old) => object.at('spec').at('controller').unchanged(old.spec.controller),
   columns: [

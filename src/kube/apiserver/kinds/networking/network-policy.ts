@@ -4,7 +4,7 @@ import { AGE, NAME, text } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { validateIntOrName, validatePort as validatePortNumber } from '../field-rules.js';
-import { checkCidr, isCidr, isSubrange } from '../ip.js';
+import { checkCidr, cidrWarnings, isCidr, isSubrange } from '../ip.js';
 
 function validatePort(port: Field<NetworkPolicyPort>): void {
   port.at('protocol').oneOf(['TCP', 'UDP', 'SCTP']);
@@ -15,27 +15,32 @@ function validatePort(port: Field<NetworkPolicyPort>): void {
   if (typeof first === 'string') end.invalid('may not be specified when `port` is non-numeric');
   else if (first === undefined) end.invalid('may not be specified when `port` is not specified');
   else if (end.value < first) end.invalid('must be greater than or equal to `port`', first);
-  validatePortNumber(end);
+  else validatePortNumber(end);
 }
 
 function validatePeer(peer: Field<NetworkPolicyPeer>): void {
   const { ipBlock, podSelector, namespaceSelector } = peer.value;
-  if (ipBlock) {
-    if (podSelector || namespaceSelector) peer.forbidden('may not specify both ipBlock and another peer');
-    else validateBlock(peer.at('ipBlock').with(ipBlock));
-  } else if (!podSelector && !namespaceSelector) peer.required('must specify a peer');
-  else {
-    peer.at('podSelector').run(validateLabelSelector);
-    peer.at('namespaceSelector').run(validateLabelSelector);
-  }
+  peer.at('podSelector').run(validateLabelSelector);
+  peer.at('namespaceSelector').run(validateLabelSelector);
+  if (ipBlock) validateBlock(peer.at('ipBlock').with(ipBlock));
+  if (ipBlock && (podSelector || namespaceSelector)) peer.forbidden('may not specify both ipBlock and another peer');
+  if (!ipBlock && !podSelector && !namespaceSelector) peer.required('must specify a peer');
+}
+
+function warnOfPeers(path: string, peers: readonly NetworkPolicyPeer[] = []): string[] {
+  return peers.flatMap(({ ipBlock: { cidr = '', except = [] } = {} }, i) => [
+    ...cidrWarnings(`${path}[${i}].ipBlock.cidr`, cidr),
+    ...except.flatMap((range, j) => cidrWarnings(`${path}[${i}].ipBlock.except[${j}]`, range)),
+  ]);
 }
 
 function validateBlock(block: Field<IPBlock>): void {
   const { cidr } = block.value;
   block.at('cidr').mandatory(checkCidr);
+  if (!isCidr(cidr)) return;
   for (const range of block.at('except').items()) {
     range.matches(checkCidr);
-    if (!isCidr(range.value) || !isCidr(cidr) || isSubrange(range.value, cidr)) continue;
+    if (!isCidr(range.value) || isSubrange(range.value, cidr)) continue;
     range.invalid('must be a strict subset of `cidr`');
   }
 }
@@ -63,6 +68,10 @@ export const networkPolicyKind = defineKind<NetworkPolicy>({
     if (types.items().length > 2) types.invalid('may not specify more than two policyTypes');
     else for (const type of types.items()) type.oneOf(['Ingress', 'Egress']);
   },
+  warnings: ({ spec: { ingress = [], egress = [] } }) => [
+    ...ingress.flatMap(({ from }, i) => warnOfPeers(`spec.ingress[${i}].from`, from)),
+    ...egress.flatMap(({ to }, i) => warnOfPeers(`spec.egress[${i}].to`, to)),
+  ],
   columns: [
     NAME,
     text('Pod-Selector', 'Which pods it is for.', ({ spec }) => labelSelectorCell(spec.podSelector)),

@@ -10,11 +10,19 @@ export const runtimeClassKind = defineKind<RuntimeClass>({
   group: 'node.k8s.io',
   kind: 'RuntimeClass',
   namespaced: false,
+  allowCreateOnUpdate: true,
   allowUnconditionalUpdate: false,
   validate(object) {
     object.at('handler').matches(checkDnsLabel);
     object.at('scheduling').at('nodeSelector').run(validateLabels);
-    validateTolerations(object.at('scheduling').at('tolerations'));
+    const tolerations = object.at('scheduling').at('tolerations');
+    // Kubernetes says the name twice.
+    validateTolerations(tolerations.as('scheduling.tolerations.tolerations'));
+    const seen = new Set();
+    for (const each of tolerations.items()) {
+      const { key = '', operator = '', value = '', effect = '' } = each.value;
+      each.once(seen, [key, operator, value, effect].join(' '));
+    }
     // Kubernetes reports the overhead under another name.
     for (const [name, amount] of object.at('overhead').at('podFixed').as('overhead.limits').entries()) {
       amount.with(name).matches(checkContainerResourceName);

@@ -42,6 +42,10 @@ export const clusterRoleKind = defineKind<ClusterRole>({
     const selectors = role.at('aggregationRule').at('clusterRoleSelectors');
     if (!role.value.aggregationRule) return;
     selectors.notEmpty('at least one clusterRoleSelector required if aggregationRule is non-nil');
-    for (const selector of selectors.items()) selector.run(validateLabelSelector);
+    for (const selector of selectors.items()) {
+      const { errorCount } = selector;
+      selector.run(validateLabelSelector);
+      if (selector.errorCount > errorCount) selector.invalid('invalid label selector.', null);
+    }
   },
 });

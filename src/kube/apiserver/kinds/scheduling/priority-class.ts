@@ -21,7 +21,7 @@ export const priorityClassKind = defineKind<PriorityClass>({
   validate(object) {
     const { value, globalDefault } = object.value;
     const name = nameOf(object.value);
-    object.at('preemptionPolicy').oneOf(['PreemptLowerPriority', 'Never']);
+    object.at('preemptionPolicy').mandatoryOneOf(['PreemptLowerPriority', 'Never']);
     if (!name.startsWith(SYSTEM_PREFIX)) {
       const why = `maximum allowed value of a user defined priority is ${USER_MAX}`;
       if (value > USER_MAX) object.at('value').forbidden(why);

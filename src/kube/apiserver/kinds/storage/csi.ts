@@ -2,40 +2,68 @@
 import type {
   CSIDriver,
   CSINode,
+  CSINodeDriver,
   CSIStorageCapacity,
   StorageTokenRequest,
   VolumeAttachment,
 } from '../../../api/api-types.js';
 import { equalJson } from '../../../api/json-value.js';
-import { checkDnsSubdomain } from '../../../api/names.js';
+import { checkDnsSubdomain, checkQualifiedName } from '../../../api/names.js';
 import { validateLabelSelector } from '../../../api/selectors/label-selector.js';
-import { AGE, flag, integer, NAME, text, UNSET } from '../columns.js';
+import { AGE, CREATED_AT, flag, integer, NAME, text, UNSET } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { IMMUTABLE } from '../field.js';
 import { validateNotNegative } from '../quantities.js';
 
+const DRIVER_BYTES_MAX = 63;
+const NODE_ID_BYTES_MAX = 256;
+const ERROR_BYTES_MAX = 1024;
+const METADATA_BYTES_MAX = 256 * 1024;
+
 /** Driver names are compared in lower case. */
-function checkDriver(name: string): string[] {
-  return checkDnsSubdomain(name.toLowerCase());
+function validateDriver(name: Field<string>): void {
+  name.mandatory();
+  name.matches((text) => checkDnsSubdomain(text.toLowerCase()));
+  if (name.value.length > DRIVER_BYTES_MAX) name.tooLong(DRIVER_BYTES_MAX);
 }
 
-const group = 'storage.k8s.io';
+const common = { group: 'storage.k8s.io', allowUnconditionalUpdate: false };
+const ofCluster = { ...common, namespaced: false, deleteReturnsObject: true };
 
 export const volumeAttachmentKind = defineKind<VolumeAttachment>({
-  group,
+  ...ofCluster,
   kind: 'VolumeAttachment',
-  namespaced: false,
   validate(object) {
     const spec = object.at('spec');
-    spec.at('attacher').mandatory(checkDriver);
-    spec.at('nodeName').mandatory(checkDnsSubdomain);
-    const { inlineVolumeSpec, persistentVolumeName } = spec.value.source;
+    spec.at('attacher').mandatory();
+    spec.at('nodeName').matches(checkDnsSubdomain);
+    const source = spec.at('source');
+    const { inlineVolumeSpec, persistentVolumeName } = source.value;
     const why = 'must specify exactly one of inlineVolumeSpec and persistentVolumeName';
-    if (!inlineVolumeSpec && !persistentVolumeName) spec.at('source').required(why);
-    if (inlineVolumeSpec && persistentVolumeName) spec.at('source').forbidden(why);
+    if (persistentVolumeName === undefined && !inlineVolumeSpec) source.required(why);
+    else if (persistentVolumeName !== undefined && inlineVolumeSpec) source.forbidden(why);
+    else if (!inlineVolumeSpec) source.at('persistentVolumeName').mandatory();
+  },
+  validateCreate(object) {
+    validateDriver(object.at('spec').at('attacher'));
+    const volume = object.at('spec').at('source').at('persistentVolumeName');
+    if (volume.value !== undefined) volume.matches(checkDnsSubdomain);
   },
   validateUpdate: (object, old) => object.at('spec').unchanged(old.spec),
+  // Codes of errors belong to a feature that is off, as in Kubernetes by default.
+  prepareForStatusUpdate({ status }) {
+    for (const error of [status.attachError, status.detachError]) delete error?.errorCode;
+  },
+  validateStatusUpdate(object) {
+    const status = object.at('status');
+    const texts = Object.entries(status.value.attachmentMetadata ?? {}).flat();
+    if (Buffer.byteLength(texts.join('')) > METADATA_BYTES_MAX)
+      status.at('attachmentMetadata').tooLong(METADATA_BYTES_MAX);
+    for (const message of [status.at('attachError').at('message'), status.at('detachError').at('message')]) {
+      if (Buffer.byteLength(message.value ?? '') > ERROR_BYTES_MAX) message.tooLong(ERROR_BYTES_MAX);
+    }
+  },
   columns: [
     NAME,
     text('Attacher', 'Who attaches it.', ({ spec }) => spec.attacher),
@@ -46,24 +74,34 @@ export const volumeAttachmentKind = defineKind<VolumeAttachment>({
   ],
 });
 
+const withKeys = (driver: CSINodeDriver) => ({ ...driver, topologyKeys: driver.topologyKeys ?? [] });
+
 export const csiNodeKind = defineKind<CSINode>({
-  group,
+  ...ofCluster,
   kind: 'CSINode',
-  namespaced: false,
   validate(object) {
     const names = new Set();
     for (const driver of object.at('spec').at('drivers').items()) {
       driver.at('allocatable').notNegative('count');
-      driver.at('name').mandatory(checkDriver);
-      driver.at('nodeID').mandatory();
+      validateDriver(driver.at('name'));
       driver.at('name').once(names);
+      driver
+        .at('nodeID')
+        .mandatory((id) => (id.length > NODE_ID_BYTES_MAX ? [`must be ${NODE_ID_BYTES_MAX} characters or less`] : []));
+      const keys = new Set();
+      // Kubernetes reports the keys at their driver.
+      for (const key of (driver.value.topologyKeys ?? []).map((text) => driver.with(text))) {
+        key.mandatory();
+        key.matches(checkQualifiedName);
+        key.once(keys);
+      }
     }
   },
   validateUpdate(object, old) {
     const drivers = object.at('spec').at('drivers');
     for (const driver of drivers.value ?? []) {
       const before = old.spec.drivers?.find(({ name }) => name === driver.name);
-      if (before !== undefined && !equalJson(driver, before)) drivers.invalid(IMMUTABLE, driver);
+      if (before !== undefined && !equalJson(withKeys(driver), withKeys(before))) drivers.invalid(IMMUTABLE, driver);
     }
   },
   columns: [NAME, integer('Drivers', 'How many it has.', ({ spec }) => spec.drivers?.length ?? 0), AGE],
@@ -79,15 +117,25 @@ function validateTokenRequests(requests: Field<StorageTokenRequest[] | undefined
     if (seconds.value !== undefined && seconds.value < TOKEN_SECONDS_MIN) {
       seconds.invalid('may not specify a duration less than 10 minutes');
     }
+    if (seconds.value !== undefined && seconds.value > 2 ** 32)
+      seconds.invalid('may not specify a duration larger than 2^32 seconds');
   }
 }
 
 export const csiDriverKind = defineKind<CSIDriver>({
-  group,
+  ...ofCluster,
   kind: 'CSIDriver',
-  namespaced: false,
   setDefaults({ spec }) {
     if (!spec.volumeLifecycleModes?.length) spec.volumeLifecycleModes = ['Persistent'];
+  },
+  // Kubernetes counts the changes of this kind from 0. The period belongs to a feature that is off by default.
+  hasGeneration: true,
+  prepareForCreate({ metadata, spec }) {
+    delete metadata.generation;
+    delete spec.nodeAllocatableUpdatePeriodSeconds;
+  },
+  prepareForUpdate({ spec }) {
+    delete spec.nodeAllocatableUpdatePeriodSeconds;
   },
   validate(object) {
     const spec = object.at('spec');
@@ -121,7 +169,7 @@ export const csiDriverKind = defineKind<CSIDriver>({
 });
 
 export const csiStorageCapacityKind = defineKind<CSIStorageCapacity>({
-  group,
+  ...common,
   kind: 'CSIStorageCapacity',
   validate(object) {
     object.at('storageClassName').matches(checkDnsSubdomain);
@@ -132,9 +180,5 @@ export const csiStorageCapacityKind = defineKind<CSIStorageCapacity>({
     object.at('nodeTopology').unchanged(old.nodeTopology);
     object.at('storageClassName').unchanged(old.storageClassName);
   },
-  columns: [
-    NAME,
-    text('StorageClassName', 'For which class.', ({ storageClassName }) => storageClassName),
-    text('Capacity', 'How much there is.', ({ capacity }) => capacity ?? UNSET),
-  ],
+  columns: [NAME, CREATED_AT],
 });

@@ -5,10 +5,12 @@ import { AGE, flag, NAME, nameOrDefault, text, UNSET } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 
+const PARAMETERS_MAX = 512;
 const PARAMETERS_BYTES_MAX = 256 * 1024;
 
 function validateParameters(parameters: Field<Record<string, string> | undefined>): void {
   const entries = Object.entries(parameters.value ?? {});
+  if (entries.length > PARAMETERS_MAX) return parameters.tooLong(PARAMETERS_MAX);
   if (entries.some(([key]) => key === '')) parameters.invalid('field can not be empty.', '');
   const bytes = entries.reduce((sum, [key, value]) => sum + Buffer.byteLength(key) + Buffer.byteLength(value), 0);
   if (bytes > PARAMETERS_BYTES_MAX) parameters.tooLong(PARAMETERS_BYTES_MAX);
@@ -30,12 +32,20 @@ export const storageClassKind = defineKind<StorageClass>({
   kind: 'StorageClass',
   shortNames: ['sc'],
   namespaced: false,
+  deleteReturnsObject: true,
   validate(object) {
     object.at('provisioner').mandatory((name) => checkQualifiedName(name.toLowerCase()));
-    object.at('reclaimPolicy').mandatoryOneOf(['Delete', 'Retain']);
-    object.at('volumeBindingMode').mandatoryOneOf(['Immediate', 'WaitForFirstConsumer']);
+    if (object.value.reclaimPolicy) object.at('reclaimPolicy').oneOf(['Delete', 'Retain']);
+    object.at('volumeBindingMode').oneOf(['Immediate', 'WaitForFirstConsumer']);
     validateParameters(object.at('parameters'));
-    for (const term of object.at('allowedTopologies').items()) validateTopology(term);
+    // Kubernetes takes an empty term for a duplicate.
+    const terms = new Set(['[]']);
+    for (const term of object.at('allowedTopologies').items()) {
+      validateTopology(term);
+      const { matchLabelExpressions: all = [] } = term.value;
+      const meaning = new Map(all.map(({ key, values }) => [key, [...new Set(values)].sort()]));
+      term.at('matchLabelExpressions').once(terms, JSON.stringify([...meaning].sort()));
+    }
   },
   validateUpdate(object, old) {
     object.at('volumeBindingMode').unchanged(old.volumeBindingMode);

@@ -1,5 +1,7 @@
 /** Addresses at which a Service is reached, by its spec. Source: core/v1 ServiceSpec. */
+
 import type { Service } from '../../../api/api-types.js';
+import { canonicalIp } from '../../../apiserver/kinds/index.js';
 
 export interface LocalNode {
   readonly name: string;
@@ -40,7 +42,8 @@ export function frontendsOf(service: Service, nodes: readonly LocalNode[]): read
       add({ ip: HOST, port: nodePort, isOwn: true, scope: outside(names) });
       for (const { name, address } of nodes) add({ ip: address, port: nodePort, isOwn: false, scope: outside([name]) });
     }
-    for (const ip of [...externalIPs, ...balancers]) add({ ip, port, isOwn: false, scope: outside(names) });
+    for (const ip of [...externalIPs, ...balancers].flatMap((text) => canonicalIp(text) ?? []))
+      add({ ip, port, isOwn: false, scope: outside(names) });
   }
   return [...found.values()];
 }

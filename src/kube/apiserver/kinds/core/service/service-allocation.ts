@@ -1,14 +1,17 @@
 /** Allocates addresses and node ports for Services, and releases them. */
+
 import { isIPv4 } from 'node:net';
 import { internalError } from '../../../../api/api-error.js';
 import type { Service } from '../../../../api/api-types.js';
 import type { FieldError } from '../../../../api/field-error.js';
 import { invalid, invalidObject } from '../../../../api/field-error.js';
+import { errorsOf } from '../../field.js';
 import type { IpRange } from '../../ip.js';
 import { ipv4ToNumber, numberToIpv4 } from '../../ip.js';
 import type { KindHooks, ObjectReader, Undo } from '../../kind.js';
 import type { Allocator, Holder, ServiceAllocators } from './allocations.js';
-import { needsAddress, needsHealthPort, needsNodePorts } from './service-defaults.js';
+import { isExternal, needsAddress, needsHealthPort, needsNodePorts } from './service-defaults.js';
+import { validateAddresses } from './service-validation.js';
 
 export interface PortRange {
   readonly first: number;
@@ -38,7 +41,9 @@ export function addressesOf({ spec }: Service, range: IpRange): string[] {
   return (clusterIPs.length > 0 ? clusterIPs : [clusterIP]).filter((ip) => isIPv4(ip) && contains(range, ip));
 }
 
-export function nodePortsOf({ spec: { ports = [], healthCheckNodePort = 0 } }: Service): number[] {
+export function nodePortsOf({ spec }: Service): number[] {
+  const { ports = [], healthCheckNodePort = 0 } = spec;
+  if (!isExternal(spec)) return [];
   const numbers = [...ports.map(({ nodePort = 0 }) => nodePort), healthCheckNodePort];
   return [...new Set(numbers.filter((port) => port > 0))];
 }
@@ -52,18 +57,21 @@ function contains(range: IpRange, ip: string): boolean {
 class Claims {
   readonly #allocators: ServiceAllocators;
   readonly #holder: Holder;
-  readonly #dryRun: boolean;
+  readonly dryRun: boolean;
+  /** A dry run stores nothing, and must not draw an item twice. */
+  readonly #claimed = new Set<string>();
   readonly #done: (() => Promise<void>)[] = [];
 
   constructor(allocators: ServiceAllocators, holder: Holder, dryRun: boolean) {
     this.#allocators = allocators;
     this.#holder = holder;
-    this.#dryRun = dryRun;
+    this.dryRun = dryRun;
   }
 
   async #claim(allocator: Allocator, item: string): Promise<boolean> {
-    if (!(await allocator.claim(item, this.#holder, this.#dryRun))) return false;
-    if (!this.#dryRun) this.#done.push(() => allocator.release(item, this.#holder));
+    if (this.#claimed.has(item) || !(await allocator.claim(item, this.#holder, this.dryRun))) return false;
+    this.#claimed.add(item);
+    if (!this.dryRun) this.#done.push(() => allocator.release(item, this.#holder));
     return true;
   }
 
@@ -105,8 +113,8 @@ class Claims {
 }
 
 /** Error for a requested address or port that cannot be allocated. */
-function refused(service: Service, error: FieldError): Error {
-  return invalidObject('', 'Service', service.metadata.name ?? '', [error]);
+function refused(service: Service, ...errors: FieldError[]): Error {
+  return invalidObject('', 'Service', service.metadata.name ?? '', errors);
 }
 
 export class ServiceAllocation implements KindHooks<Service> {
@@ -149,6 +157,8 @@ export class ServiceAllocation implements KindHooks<Service> {
   }
 
   async #allocate(service: Service, old: Service | null, dryRun: boolean): Promise<Undo | undefined> {
+    const errors = errorsOf(service, (field) => validateAddresses(field.at('spec')), old ?? undefined);
+    if (errors.length > 0) throw refused(service, ...errors);
     const claims = new Claims(this.#allocators, holderOf(service), dryRun);
     try {
       await this.#allocateAddress(service, old, claims);
@@ -164,20 +174,16 @@ export class ServiceAllocation implements KindHooks<Service> {
     const { spec } = service;
     const { clusterIPs: wanted = [] } = spec;
     const range = this.#ranges.addresses;
-    if (!needsAddress(spec)) return;
+    // An address that is set may not change, as validation will say.
+    if (!needsAddress(spec) || old?.spec.clusterIP) return;
     if (!spec.clusterIP) {
-      // clusterIPs without clusterIP is invalid, and validation will refuse it.
-      if (wanted.length > 0) return;
       const value = await claims.any('addresses', range, STATIC_ADDRESSES_MAX, this.#random);
       if (value === undefined) throw internalError('failed to allocate a serviceIP: range is full');
       spec.clusterIP = numberToIpv4(value);
       spec.clusterIPs = [spec.clusterIP];
       return;
     }
-    const held = new Set(old === null ? [] : addressesOf(old, range));
     for (const ip of wanted.length > 0 ? wanted : [spec.clusterIP]) {
-      // Validation, which follows, refuses invalid addresses.
-      if (!isIPv4(ip) || held.has(ip)) continue;
       const fail = (why: string) =>
         refused(service, invalid('spec.clusterIPs', wanted, `failed to allocate IP ${ip}: ${why}`));
       if (!contains(range, ip)) {
@@ -190,38 +196,46 @@ export class ServiceAllocation implements KindHooks<Service> {
   async #allocatePorts(service: Service, old: Service | null, claims: Claims): Promise<void> {
     const { spec } = service;
     const { ports = [] } = spec;
-    const mine = new Set(old === null ? [] : nodePortsOf(old));
-    /** Claims the port that is asked for, or any. @returns undefined if none is needed */
-    const allocate = async (asked: number | undefined, field: string, isNeeded: boolean) => {
-      if (asked && mine.has(asked)) return asked;
-      if (asked) await this.#claimPort(service, asked, field, claims);
-      else if (!isNeeded) return undefined;
-      const port = asked || (await claims.any('ports', this.#ranges.nodePorts, STATIC_PORTS_MAX, this.#random));
-      if (port === undefined) throw internalError('failed to allocate a nodePort: range is full');
-      mine.add(port);
-      return port;
-    };
-    const isNeeded = needsNodePorts(spec);
-    // Explicitly requested ports first, or a random one could take them.
-    for (const isAsked of [true, false]) {
-      for (const [i, port] of ports.entries()) {
-        if (Boolean(port.nodePort) !== isAsked) continue;
-        const twin = ports.find((other) => other !== port && other.port === port.port && other.nodePort);
-        const isShared = !isAsked && isNeeded && twin !== undefined && twin.protocol !== port.protocol;
-        const given = isShared ? twin.nodePort : await allocate(port.nodePort, `spec.ports[${i}].nodePort`, isNeeded);
-        if (given !== undefined) port.nodePort = given;
-      }
+    if (!isExternal(spec)) return;
+    /** Node ports of the Service, each with the port that it was claimed for. */
+    const mine = new Map(old === null ? [] : nodePortsOf(old).map((nodePort) => [nodePort, 0]));
+    for (const [i, { port, nodePort }] of ports.entries()) {
+      // Ports of a new Service share a node port only if their numbers are equal.
+      if (
+        !nodePort ||
+        mine.get(nodePort) === port ||
+        (old !== null && mine.has(nodePort) && nodePort !== old.spec.healthCheckNodePort)
+      )
+        continue;
+      const why = await this.#claimPort(nodePort, mine, claims);
+      if (why) throw refused(service, invalid(`spec.ports[${i}].nodePort`, nodePort, why));
+      mine.set(nodePort, port);
     }
-    const health = await allocate(spec.healthCheckNodePort, 'spec.healthCheckNodePort', needsHealthPort(spec));
-    if (health !== undefined) spec.healthCheckNodePort = health;
+    const needsHealth = needsHealthPort(spec) && !(old !== null && needsHealthPort(old.spec));
+    const health = spec.healthCheckNodePort;
+    const why = needsHealth && health && (await this.#claimPort(health, mine, claims));
+    if (why) throw internalError(`failed to allocate requested HealthCheck NodePort ${health}: ${why}`);
+    // Requested ports came first, or a random one could have taken them.
+    for (const port of needsNodePorts(spec) ? ports : []) {
+      port.nodePort ||=
+        ports.find((twin) => twin.port === port.port && twin.protocol !== port.protocol && twin.nodePort)?.nodePort ??
+        (await this.#anyPort(claims));
+    }
+    if (needsHealth) spec.healthCheckNodePort ||= await this.#anyPort(claims);
   }
 
-  async #claimPort(service: Service, port: number, field: string, claims: Claims): Promise<void> {
+  async #anyPort(claims: Claims): Promise<number> {
+    const port = await claims.any('ports', this.#ranges.nodePorts, STATIC_PORTS_MAX, this.#random);
+    if (port === undefined) throw internalError('failed to allocate a nodePort: range is full');
+    return port;
+  }
+
+  /** @returns why the port cannot be had. As in Kubernetes, a dry run does not look at the range. */
+  async #claimPort(port: number, mine: ReadonlyMap<number, number>, claims: Claims): Promise<string | undefined> {
     const { first, last } = this.#ranges.nodePorts;
-    if (port < first || port > last) {
-      const why = `provided port is not in the valid range. The range of valid ports is ${first}-${last}`;
-      throw refused(service, invalid(field, port, why));
+    if (!claims.dryRun && (port < first || port > last)) {
+      return `provided port is not in the valid range. The range of valid ports is ${first}-${last}`;
     }
-    if (!(await claims.port(port))) throw refused(service, invalid(field, port, 'provided port is already allocated'));
+    return !mine.has(port) && (await claims.port(port)) ? undefined : 'provided port is already allocated';
   }
 }

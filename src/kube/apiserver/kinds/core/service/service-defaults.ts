@@ -4,6 +4,7 @@ import { equalJson } from '../../../../api/json-value.js';
 
 const AFFINITY_SECONDS = 10800;
 export const HEADLESS = 'None';
+export const TRAFFIC_POLICIES = ['Cluster', 'Local'];
 
 export function isExternalName({ type }: ServiceSpec): boolean {
   return type === 'ExternalName';
@@ -49,22 +50,24 @@ export function setServiceDefaults({ spec, status }: Service): void {
   for (const port of spec.ports ?? []) port.targetPort ||= port.port;
   if (isReachable(spec)) spec.externalTrafficPolicy ||= 'Cluster';
   if (spec.type === 'LoadBalancer') spec.allocateLoadBalancerNodePorts ??= true;
-  if (!isExternalName(spec)) spec.internalTrafficPolicy ||= 'Cluster';
+  if (!isExternalName(spec)) spec.internalTrafficPolicy ??= 'Cluster';
+  else if (TRAFFIC_POLICIES.includes(spec.internalTrafficPolicy ?? '')) delete spec.internalTrafficPolicy;
   for (const entry of status.loadBalancer.ingress ?? []) if (entry.ip) entry.ipMode ??= 'VIP';
 }
 
 /** Sets fields of a new Service that the client left out. */
 export function complete({ spec }: Service): void {
-  if (isExternalName(spec)) delete spec.internalTrafficPolicy;
   if (spec.clusterIP && !spec.clusterIPs?.length) spec.clusterIPs = [spec.clusterIP];
-  setFamilies(spec, 'SingleStack');
+  setFamilies(spec, {});
 }
 
-/** @param otherwise default of ipFamilyPolicy */
-function setFamilies(spec: ServiceSpec, otherwise: string): void {
+function setFamilies(spec: ServiceSpec, was: ServiceSpec): void {
   if (isExternalName(spec)) return;
   const free = isFreeOfFamilies(spec);
-  spec.ipFamilyPolicy ||= free && otherwise === 'SingleStack' ? 'RequireDualStack' : otherwise;
+  spec.ipFamilyPolicy ??= was.ipFamilyPolicy ?? (free ? 'RequireDualStack' : 'SingleStack');
+  if (spec.ipFamilyPolicy === 'SingleStack' && spec.ipFamilies && equalJson(spec.ipFamilies, was.ipFamilies)) {
+    spec.ipFamilies = spec.ipFamilies.slice(0, 1);
+  }
   if (!spec.ipFamilies?.length) spec.ipFamilies = ['IPv4'];
   if (!free || spec.ipFamilyPolicy === 'SingleStack' || spec.ipFamilies.length > 1) return;
   spec.ipFamilies = [...spec.ipFamilies, spec.ipFamilies[0] === 'IPv4' ? 'IPv6' : 'IPv4'];
@@ -82,7 +85,7 @@ export function carryOver({ spec, status }: Service, { spec: was }: Service): vo
     spec.healthCheckNodePort = was.healthCheckNodePort;
   }
   dropFormer(spec, was);
-  setFamilies(spec, was.ipFamilyPolicy ?? 'SingleStack');
+  setFamilies(spec, was);
   if (spec.type !== 'LoadBalancer') status.loadBalancer = {};
 }
 
@@ -92,9 +95,9 @@ function carryAddress(spec: ServiceSpec, was: ServiceSpec): void {
     if (!spec.clusterIP) delete spec.clusterIPs;
     else spec.clusterIPs = spec.clusterIP === was.clusterIP && was.clusterIPs ? [...was.clusterIPs] : [spec.clusterIP];
   }
-  if (isExternalName(was) || isExternalName(spec) || spec.clusterIP || spec.clusterIPs !== undefined) return;
+  if (isExternalName(was) || isExternalName(spec) || spec.clusterIP) return;
   if (was.clusterIP !== undefined) spec.clusterIP = was.clusterIP;
-  if (was.clusterIPs !== undefined) spec.clusterIPs = [...was.clusterIPs];
+  if (was.clusterIPs !== undefined) spec.clusterIPs ??= [...was.clusterIPs];
 }
 
 /** A node port belongs to the port's name: all else about the port may change. */
@@ -114,11 +117,12 @@ function dropFormer(spec: ServiceSpec, was: ServiceSpec): void {
     for (const field of fields) if (equalJson(spec[field], was[field])) delete spec[field];
   };
   if (isExternalName(spec) && !isExternalName(was)) {
-    drop('clusterIP', 'clusterIPs', 'ipFamilies', 'ipFamilyPolicy', 'internalTrafficPolicy');
+    drop('clusterIP', 'clusterIPs', 'ipFamilies', 'ipFamilyPolicy');
   }
-  if (needsNodePorts(was) && !isExternal(spec)) {
-    const former = new Set(was.ports?.map((port) => port.nodePort));
-    for (const port of spec.ports ?? []) if (former.has(port.nodePort)) delete port.nodePort;
+  const { ports = [] } = spec;
+  const former = new Set(was.ports?.map((port) => port.nodePort));
+  if (isExternal(was) && !isExternal(spec) && ports.every(({ nodePort }) => !nodePort || former.has(nodePort))) {
+    for (const port of ports) delete port.nodePort;
   }
   if (isReachable(was) && !isReachable(spec)) drop('externalTrafficPolicy');
   if (needsHealthPort(was) && !needsHealthPort(spec)) drop('healthCheckNodePort');

@@ -1,10 +1,11 @@
 /** Validates Services. Whether an address or port is free is only known when it is claimed. */
+import { isIP } from 'node:net';
 import type { Service, ServiceSpec } from '../../../../api/api-types.js';
 import { checkDnsLabel, checkDnsSubdomain, checkQualifiedName, validateLabels } from '../../../../api/names.js';
 import { endpointIpCheck, validateBalancerAddresses } from '../../address-rules.js';
 import type { Field } from '../../field.js';
-import { PROTOCOLS, validateIntOrName, validatePort } from '../../field-rules.js';
-import { checkCidr, checkIp } from '../../ip.js';
+import { ifSet, matches, PROTOCOLS, validateIntOrName, validatePort } from '../../field-rules.js';
+import { checkCanonicalIp, checkCidr, cidrWarnings, ipWarnings, isSix } from '../../ip.js';
 import {
   HEADLESS,
   isExternal,
@@ -13,9 +14,13 @@ import {
   isReachable,
   needsAddress,
   needsHealthPort,
+  TRAFFIC_POLICIES,
 } from './service-defaults.js';
 
 const TYPES = ['ClusterIP', 'ExternalName', 'LoadBalancer', 'NodePort'];
+const HINTS = 'service.kubernetes.io/topology-aware-hints';
+const TOPOLOGY_MODE = 'service.kubernetes.io/topology-mode';
+const validateName = ifSet<string>(matches(checkQualifiedName));
 const DAY_SECONDS = 86400;
 const ONLY_BALANCERS = "may only be used when `type` is 'LoadBalancer'";
 
@@ -27,13 +32,24 @@ export function validateService(service: Field<Service>): void {
   spec.at('sessionAffinity').mandatoryOneOf(['ClientIP', 'None']);
   if (spec.value.sessionAffinity === 'ClientIP') validateAffinity(spec);
   validateAddresses(spec);
+  if (spec.value.clusterIP === HEADLESS && isExternal(spec.value)) {
+    spec.as('spec.clusterIPs[0]').invalid(`may not be set to 'None' for ${spec.value.type} services`, HEADLESS);
+  }
   if (isExternalName(spec.value)) {
-    spec.at('externalName').mandatory((name) => checkDnsSubdomain(name.replace(/\.$/, '')));
+    spec.at('externalName').with(spec.value.externalName?.replace(/\.$/, '')).mandatory(checkDnsSubdomain);
+    for (const property of ['clusterIPs', 'ipFamilies', 'ipFamilyPolicy'] as const) {
+      if (spec.value[property] !== undefined) spec.at(property).forbidden('may not be set for ExternalName services');
+    }
   }
   for (const ip of spec.at('externalIPs').items()) ip.matches(endpointIpCheck(false));
   validatePolicies(spec);
   validateBalancer(spec);
   validateSourceAnnotation(service);
+  const annotations = service.at('metadata').at('annotations');
+  const [hints, mode] = [annotations.entry(HINTS), annotations.entry(TOPOLOGY_MODE)];
+  if (hints.value !== undefined && mode.value !== undefined && hints.value !== mode.value) {
+    mode.invalid(`must match annotations[${HINTS}] when both are specified`);
+  }
 }
 
 function validatePorts(spec: Field<ServiceSpec>): void {
@@ -51,8 +67,8 @@ function validatePorts(spec: Field<ServiceSpec>): void {
     validatePort(field.at('port'));
     field.at('protocol').mandatoryOneOf(PROTOCOLS);
     validateIntOrName(field.at('targetPort'));
-    field.at('appProtocol').optional(checkQualifiedName);
-    if (nodePort && !isExternal(spec.value)) {
+    validateName(field.at('appProtocol'));
+    if (nodePort && spec.value.type === 'ClusterIP') {
       field.at('nodePort').forbidden(`may not be used when \`type\` is '${spec.value.type}'`);
     }
     if (pairs.has(`${protocol}/${port}`)) field.duplicate({ protocol, port });
@@ -72,14 +88,10 @@ function validateAffinity(spec: Field<ServiceSpec>): void {
   }
 }
 
-function validateAddresses(spec: Field<ServiceSpec>): void {
-  const { clusterIP, clusterIPs: addresses = [], type } = spec.value;
-  if (isExternalName(spec.value)) {
-    for (const property of ['clusterIPs', 'ipFamilies', 'ipFamilyPolicy'] as const) {
-      if (spec.value[property]?.length) spec.at(property).forbidden('may not be set for ExternalName services');
-    }
-    return;
-  }
+/** Validates cluster IPs and their families, which must be right before anything is allocated. */
+export function validateAddresses(spec: Field<ServiceSpec>): void {
+  const { clusterIP, clusterIPs: addresses = [], ipFamilies = [] } = spec.value;
+  if (isExternalName(spec.value)) return;
   const { errorCount } = spec;
   const field = spec.at('clusterIPs');
   const [first] = addresses;
@@ -87,14 +99,18 @@ function validateAddresses(spec: Field<ServiceSpec>): void {
     if (addresses.length > 0) field.invalid('must be empty when `clusterIP` is not specified');
   } else if (addresses.length === 0) field.required();
   else if (first !== clusterIP) field.invalid('first value must match `clusterIP`');
-  if (first === HEADLESS && isExternal(spec.value)) {
-    field.items()[0]!.invalid(`may not be set to 'None' for ${type} services`);
-  }
   if (first === HEADLESS && addresses.length > 1) field.invalid("'None' must be the first and only value");
   if (addresses.length > 2) field.invalid('may only hold up to 2 values');
   field.items().forEach((address, i) => {
-    if (i > 0 || address.value !== HEADLESS) address.matches(checkIp);
+    if (i > 0 || address.value !== HEADLESS) address.matches(checkCanonicalIp);
+    const family = isIP(address.value) && `IPv${isIP(address.value)}`;
+    if (family === 'IPv6') address.invalid('IPv6 is not configured on this cluster', addresses);
+    else if (family && ipFamilies[i] === 'IPv6')
+      address.invalid(`expected an IPv6 value as indicated by \`ipFamilies[${i}]\``);
   });
+  if (addresses.length > 1 && addresses.every((each) => isIP(each)) && new Set(addresses.map(isSix)).size === 1) {
+    field.invalid('may specify no more than one IP for each IP family');
+  }
   spec.at('ipFamilyPolicy').oneOf(['PreferDualStack', 'RequireDualStack', 'SingleStack']);
   const families = new Set();
   for (const family of spec.at('ipFamilies').items()) {
@@ -109,10 +125,6 @@ function validateStack(spec: Field<ServiceSpec>): void {
   const { clusterIPs: addresses = [], ipFamilies: families = [], ipFamilyPolicy } = spec.value;
   const { errorCount } = spec;
   const policy = spec.at('ipFamilyPolicy');
-  const isSix = (address: string | undefined) => address?.includes(':');
-  if (addresses.length > 1 && isSix(addresses[0]) === isSix(addresses[1])) {
-    spec.at('clusterIPs').invalid('may specify no more than one IP for each IP family');
-  }
   if (ipFamilyPolicy === 'SingleStack') {
     const why = "must be 'RequireDualStack' or 'PreferDualStack' when multiple";
     if (addresses.length > 1) policy.invalid(`${why} cluster IPs are specified`);
@@ -125,19 +137,15 @@ function validateStack(spec: Field<ServiceSpec>): void {
   for (const family of spec.at('ipFamilies').items()) {
     if (family.value === 'IPv6') family.invalid('not configured on this cluster');
   }
-  for (const address of spec.at('clusterIPs').items()) {
-    if (isSix(address.value)) address.invalid('IPv6 is not configured on this cluster', addresses);
-  }
 }
 
 function validatePolicies(spec: Field<ServiceSpec>): void {
-  const policies = ['Cluster', 'Local'];
   const outside = spec.at('externalTrafficPolicy');
   const health = spec.at('healthCheckNodePort');
-  if (isReachable(spec.value)) outside.mandatoryOneOf(policies);
+  if (isReachable(spec.value)) outside.mandatoryOneOf(TRAFFIC_POLICIES);
   else if (outside.value) outside.invalid('may only be set for externally-accessible services');
-  spec.at('internalTrafficPolicy').oneOf(policies);
-  spec.at('trafficDistribution').oneOf(['PreferClose']);
+  spec.at('internalTrafficPolicy').oneOf(TRAFFIC_POLICIES);
+  spec.at('trafficDistribution').oneOf(['PreferClose', 'PreferSameZone', 'PreferSameNode']);
   if (!health.value) return;
   if (needsHealthPort(spec.value)) validatePort(health);
   else health.invalid("may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'");
@@ -147,13 +155,10 @@ function validateBalancer(spec: Field<ServiceSpec>): void {
   const { type, loadBalancerSourceRanges: ranges = [], loadBalancerClass } = spec.value;
   // Kubernetes spells this field so.
   const field = spec.at('loadBalancerSourceRanges').as('spec.LoadBalancerSourceRanges');
-  if (type === 'LoadBalancer') {
-    spec.at('loadBalancerClass').optional(checkQualifiedName);
-    for (const range of field.items()) range.matches((text) => checkCidr(text.trim()));
-    return;
-  }
+  for (const range of field.items()) range.matches((text) => checkCidr(text.trim()));
+  if (type === 'LoadBalancer') return validateName(spec.at('loadBalancerClass'));
   if (ranges.length > 0) field.forbidden(ONLY_BALANCERS);
-  if (loadBalancerClass) spec.at('loadBalancerClass').forbidden(ONLY_BALANCERS);
+  if (loadBalancerClass !== undefined) spec.at('loadBalancerClass').forbidden(ONLY_BALANCERS);
   const allocate = spec.at('allocateLoadBalancerNodePorts');
   if (allocate.value !== undefined) allocate.forbidden(ONLY_BALANCERS);
 }
@@ -190,14 +195,29 @@ export function validateServiceUpdate(spec: Field<ServiceSpec>, then: ServiceSpe
 export function validateServiceStatus(service: Field<Service>): void {
   const ingress = service.at('status').at('loadBalancer').at('ingress');
   if (ingress.value?.length && service.value.spec.type !== 'LoadBalancer') {
-    ingress.forbidden("may only be used when `spec.type` is 'LoadBalancer'");
-  } else validateBalancerAddresses(ingress);
+    return ingress.forbidden("may only be used when `spec.type` is 'LoadBalancer'");
+  }
+  validateBalancerAddresses(ingress);
+  for (const entry of ingress.items()) {
+    const mode = entry.at('ipMode');
+    if (mode.value !== undefined && !entry.value.ip) mode.forbidden('may not be specified when `ip` is not set');
+    else mode.oneOf(['Proxy', 'VIP']);
+  }
 }
 
-export function warnOfService({ spec }: Service): string[] {
-  const { externalIPs = [], externalName } = spec;
-  if (isExternalName(spec)) {
-    return externalIPs.length > 0 ? ['spec.externalIPs is ignored when spec.type is "ExternalName"'] : [];
-  }
-  return externalName ? ['spec.externalName is ignored when spec.type is not "ExternalName"'] : [];
+export function warnOfService({ metadata, spec }: Service): string[] {
+  const { externalIPs = [], externalName, loadBalancerIP, loadBalancerSourceRanges = [] } = spec;
+  const isHeadless = spec.type === 'ClusterIP' && spec.clusterIP === HEADLESS;
+  return [
+    metadata.annotations?.[HINTS] !== undefined &&
+      `annotation ${HINTS} is deprecated, please use ${TOPOLOGY_MODE} instead`,
+    isHeadless && loadBalancerIP && 'spec.loadBalancerIP is ignored for headless services',
+    isHeadless && externalIPs.length > 0 && 'spec.externalIPs is ignored for headless services',
+    isHeadless && spec.sessionAffinity !== 'None' && 'spec.SessionAffinity is ignored for headless services',
+    ...externalIPs.flatMap((ip, i) => ipWarnings(`spec.externalIPs[${i}]`, ip)),
+    ...ipWarnings('spec.loadBalancerIP', loadBalancerIP),
+    ...loadBalancerSourceRanges.flatMap((range, i) => cidrWarnings(`spec.loadBalancerSourceRanges[${i}]`, range)),
+    isExternalName(spec) && externalIPs.length > 0 && 'spec.externalIPs is ignored when spec.type is "ExternalName"',
+    !isExternalName(spec) && externalName && 'spec.externalName is ignored when spec.type is not "ExternalName"',
+  ].filter((text): text is string => Boolean(text));
 }

@@ -1,4 +1,5 @@
 import type { Service } from '../../../../api/api-types.js';
+import { balancerWarnings } from '../../address-rules.js';
 import { AGE, labelsText, NAME, NONE, selectorColumn, text } from '../../columns.js';
 import { defineKind } from '../../define.js';
 import type { KindSettings } from '../../kind.js';
@@ -32,6 +33,7 @@ export function serviceKind({ serviceHooks: hooks }: KindSettings) {
       },
     ],
     nameRule: 'dns-1035-label',
+    allowCreateOnUpdate: true,
     deleteReturnsObject: true,
     setDefaults: setServiceDefaults,
     prepareForCreate: complete,
@@ -40,6 +42,7 @@ export function serviceKind({ serviceHooks: hooks }: KindSettings) {
     validateUpdate: (object, old) => validateServiceUpdate(object.at('spec'), old.spec),
     validateStatusUpdate: validateServiceStatus,
     warnings: warnOfService,
+    statusWarnings: balancerWarnings,
     ...(hooks && { hooks }),
     fieldSelectors: {
       'spec.clusterIP': ({ spec }) => spec.clusterIP ?? '',
