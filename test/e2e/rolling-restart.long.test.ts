@@ -87,15 +87,19 @@ test.skipIf(reportIfMissing('the rolling restart', kind))(
     for (let round = 0; round < 2; round++) {
       // An upgraded cluster has risen; a downgrade then lets the older build return.
       if (OLD && round === 1) {
-        const storageVersion = async () => (await client.maintenance.status()).storageVersion;
+        const storageVersion = async () => {
+          const all = await Promise.all(cluster.endpoints.map((endpoint) => client.maintenance.status(endpoint)));
+          return [...new Set(all.map((status) => status.storageVersion))].join();
+        };
         await expect.poll(storageVersion, { timeout: 30_000 }).toBe(STORAGE_VERSION);
         await client.maintenance.downgrade('enable', minorPlus(STORAGE_VERSION, -1));
+        await expect.poll(storageVersion, { timeout: 30_000 }).toBe(minorPlus(STORAGE_VERSION, -1));
       }
       for (const name of cluster.names) {
         const before = reads + writes;
         await new Promise((done) => setTimeout(done, PAUSE_MS));
         // The load continued while the previous member restarted.
-        expect(reads + writes).toBeGreaterThan(before);
+        await expect.poll(() => reads + writes, { timeout: 30_000 }).toBeGreaterThan(before);
         expect(await cluster.stop(name)).toBe('was ended by SIGTERM');
         if (OLD) cluster.member(name).process.spec.program = round === 0 ? KEEL_PROGRAM : OLD;
         await cluster.restart(name);

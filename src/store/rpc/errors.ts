@@ -119,6 +119,11 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
   ERR_DOWNGRADE_VERSION_FORMAT: etcd(Code.INVALID_ARGUMENT, 'wrong downgrade target version format'),
   ERR_DOWNGRADE_TARGET: etcd(Code.INVALID_ARGUMENT, 'invalid downgrade target version'),
   ERR_DOWNGRADE_IN_PROCESS: etcd(Code.FAILED_PRECONDITION, 'cluster has a downgrade job in progress'),
+  ERR_DOWNGRADE_OLDER_KEEL: {
+    code: Code.FAILED_PRECONDITION,
+    message:
+      'keel: a member is a Keel that reports 3.6, which cannot read the start or end of a downgrade; upgrade it first',
+  },
   ERR_DOWNGRADE_REFUSED: {
     code: Code.FAILED_PRECONDITION,
     message:

@@ -17,7 +17,7 @@ export interface VersionMonitorParts {
   readonly log: Logger;
   readonly raft: Raft;
   readonly backend: { readonly appliedIndex: number };
-  readonly hub: Pick<PeerHub, 'versionOf' | 'activeSince'>;
+  readonly hub: Pick<PeerHub, 'versionOf' | 'activeSince' | 'runsEtcd'>;
   readonly membership: Pick<Membership, 'all' | 'removed'>;
   readonly clusterVersion: ClusterVersion;
   readonly proposer: { propose(kind: number, body: Buffer, done: Completion<unknown>): void };
@@ -75,6 +75,12 @@ export class VersionMonitor {
     this.#parts.proposer.propose(InternalKind.DOWNGRADE_INFO_SET, body, done);
   }
 
+  /** Whether a member was last seen as a Keel that reports 3.6. It would end at an entry of `setDowngrade`, at every start. */
+  hasOlderKeel(): boolean {
+    const { hub, membership } = this.#parts;
+    return membership.all().some(({ id }) => !hub.runsEtcd(id) && compareVersions(hub.versionOf(id) ?? '', '3.7') < 0);
+  }
+
   /** Highest version that all members and the flag allow; null while a member is away, which may return as another. */
   highest(): string | null {
     const versions = this.#versions();
@@ -112,12 +118,12 @@ export class VersionMonitor {
   }
 
   /**
-   * Whether a member runs the target of the downgrade, and so holds the version down by itself. etcd waits for all members,
+   * Whether an etcd runs the target of the downgrade, and so holds the version down by itself. etcd waits for all members,
    * but lets no other join meanwhile, and an etcd takes the place of a Keel only by joining.
    */
   #isDowngraded(): boolean {
     const { decided, downgradeTo } = this.#parts.clusterVersion;
-    if (downgradeTo === null || decided !== downgradeTo) return false;
+    if (downgradeTo === null || decided !== downgradeTo || this.hasOlderKeel()) return false;
     return this.#versions().some((version) => version !== null && compareVersions(version, downgradeTo) === 0);
   }
 

@@ -11,6 +11,7 @@ export interface DowngradeParts {
   /** maintenance/version-monitor.ts */
   readonly versions: {
     highest(): string | null;
+    hasOlderKeel(): boolean;
     setVersion(version: string, done: Completion<unknown>): void;
     setDowngrade(target: string | null, done: Completion<unknown>): void;
   };
@@ -33,6 +34,7 @@ export function downgrade(
     const answer = (): void => done.ok(minorPlus(decided ?? '', 0).slice(0, -2));
     if (action === DowngradeAction.CANCEL) {
       if (downgradeTo === null) return answer();
+      if (versions.hasOlderKeel()) return done.fail(refusal('ERR_DOWNGRADE_OLDER_KEEL'));
       const before = minorPlus(downgradeTo, 1);
       const raise = (): void => {
         const highest = versions.highest();
@@ -44,6 +46,7 @@ export function downgrade(
     }
     const refused = downgradeRefusal(version, decided) ?? (downgradeTo === null ? null : 'ERR_DOWNGRADE_IN_PROCESS');
     if (refused !== null) return done.fail(refusal(refused));
+    if (versions.hasOlderKeel()) return done.fail(refusal('ERR_DOWNGRADE_OLDER_KEEL'));
     if (action === DowngradeAction.VALIDATE) return answer();
     const target = minorPlus(version, 0);
     const lower = (): void => versions.setVersion(target, then(answer));

@@ -101,12 +101,29 @@ describe('a downgrade', () => {
     expect(memberOf(joined).status().downgradeInfo?.enabled).toBe(true);
   });
 
-  test('ends when a member runs the target', () => {
+  test.each([
+    ['ends when an etcd of the target is a member', true],
+    ['goes on beside a Keel of the target, which cannot read its end', false],
+  ])('%s', (_, isEtcd) => {
     const cluster = new Serving();
     expect(downgrade(cluster, ENABLE, '3.6')).toBe('ok');
     peersRun(cluster, '3.6.14');
+    vi.spyOn(memberOf(cluster.lead).inside.hub, 'runsEtcd').mockReturnValue(isEtcd);
     expect(versionOf(cluster)).toBe('3.6.0');
-    expect(memberOf(cluster.follower).status().downgradeInfo?.enabled).toBe(false);
+    expect(memberOf(cluster.follower).status().downgradeInfo?.enabled).toBe(!isEtcd);
+  });
+
+  test('is neither enabled nor cancelled beside a Keel that reports 3.6', () => {
+    const cluster = new Serving();
+    const besideOlder = (action: number, version?: string): string => {
+      const spy = vi.spyOn(memberOf(cluster.follower).inside.hub, 'versionOf').mockReturnValue('3.6.14');
+      const outcome = downgrade(cluster, action, version);
+      spy.mockRestore();
+      return outcome;
+    };
+    expect(besideOlder(ENABLE, '3.6')).toBe('ERR_DOWNGRADE_OLDER_KEEL');
+    expect(downgrade(cluster, ENABLE, '3.6')).toBe('ok');
+    expect(besideOlder(CANCEL)).toBe('ERR_DOWNGRADE_OLDER_KEEL');
   });
 
   test('below 3.5 is refused', () => {
