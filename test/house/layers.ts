@@ -60,7 +60,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   'prom-client': ['store/gateway', 'kube'],
   re2js: ['kube'],
   protobufjs: ['store/embed'],
-  ws: ['kube'],
+  ws: ['kube', 'store/gateway'],
   yaml: ['cli', 'kube'],
 };
 

@@ -29,10 +29,17 @@ export interface ExchangeListener {
   onClose(): void;
 }
 
+/** Rules of a body, for a transport that collects whole messages before it delivers them. */
+export interface BodyRules {
+  /** The first message is the whole body. */
+  readonly isSingle: boolean;
+  readonly budget: { readonly bytesMax: number; take(bytes: number): boolean; give(bytes: number): void };
+}
+
 /** Request with its body, and an answer in pieces. */
 export interface HttpExchange extends HttpRequest {
   /** Sets the listener, before anything is read or written. Without one the body is dropped. */
-  listen(listener: ExchangeListener): void;
+  listen(listener: ExchangeListener, body: BodyRules): void;
   /** Requests a piece of the body: one `onData` or `onEnd` follows, never within this call. */
   read(): void;
   respond(status: number, headers: Readonly<Record<string, string>>): void;

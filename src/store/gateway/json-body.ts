@@ -28,7 +28,7 @@ export class BodyCollector implements ExchangeListener {
   }
 
   start(): void {
-    this.#call.exchange.listen(this);
+    this.#call.exchange.listen(this, { isSingle: true, budget: this.#call.context.bodies });
     this.#call.exchange.read();
   }
 

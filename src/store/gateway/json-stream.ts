@@ -47,7 +47,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   /** Starts a call whose body is a stream of requests. */
   open(): void {
     const { exchange, context } = this.#call;
-    exchange.listen(this);
+    exchange.listen(this, { isSingle: false, budget: context.bodies });
     this.#firstTimer = new BodyTimer(context.timers, () => this.#hangUp(408, '408 Request Timeout'));
     this.#begin();
   }

@@ -2,10 +2,11 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { TLSSocket } from 'node:tls';
 import { remoteOf } from '../../base/util/addresses.js';
 import type { ExchangeListener, HttpExchange } from './http.js';
 import { httpError, WRITE_BYTES } from './http.js';
+import type { Target } from './node-request.js';
+import { Incoming, NodeRequest } from './node-request.js';
 import type { Pages } from './site.js';
 import { parseTarget } from './target.js';
 
@@ -45,6 +46,7 @@ export function httpServerOf(site: Pages, times: HttpTimes = TIMES, onError: OnE
     exchange.guarded(() => site.handle(exchange));
   };
   const options = {
+    IncomingMessage: Incoming,
     requireHostHeader: false,
     maxHeaderSize: HEADER_BYTES_MAX,
     headersTimeout: times.headMs,
@@ -56,6 +58,19 @@ export function httpServerOf(site: Pages, times: HttpTimes = TIMES, onError: OnE
   const server = createServer(options, serve);
   // A client with `Expect: 100-continue` gets its 100 only when the body is wanted.
   server.on('checkContinue', serve);
+  server.on('upgrade', (incoming: IncomingMessage, socket: Socket, head: Buffer) => {
+    socket.on('error', () => socket.destroy());
+    const target = parseTarget(incoming.url ?? '/');
+    if (target === null) return hangUpWith(socket, '400 Bad Request');
+    import('./web-socket.js')
+      .then(({ WebSocketExchange }) => {
+        site.handle(new WebSocketExchange(incoming, head, target, { stallMs: times.stallMs ?? 60_000, onError }));
+      })
+      .catch((err: Error) => {
+        socket.destroy();
+        onError(err, remoteOf(socket));
+      });
+  });
   server.on('clientError', (err: NodeJS.ErrnoException, socket) => {
     // The bytes are not HTTP, so there is no answer, as with etcd's multiplexer.
     if (err.code === 'HPE_INVALID_METHOD' || !socket.writable) return void socket.destroy();
@@ -78,10 +93,7 @@ function hangUpWith(socket: Duplex, status: string, why = ''): void {
   setTimeout(() => socket.destroy(), REST_MS).unref();
 }
 
-class NodeExchange implements HttpExchange {
-  readonly method: string;
-  readonly path: string;
-  readonly query: URLSearchParams;
+class NodeExchange extends NodeRequest implements HttpExchange {
   readonly #in: IncomingMessage;
   readonly #out: ServerResponse;
   readonly #stallMs: number;
@@ -93,46 +105,14 @@ class NodeExchange implements HttpExchange {
   #hangsUp = false;
   #ended = false;
 
-  constructor(
-    incoming: IncomingMessage,
-    outgoing: ServerResponse,
-    target: { path: string; query: string },
-    stallMs: number,
-    onError: OnError,
-  ) {
+  constructor(incoming: IncomingMessage, outgoing: ServerResponse, target: Target, stallMs: number, onError: OnError) {
+    super(incoming, target);
     this.#stallMs = stallMs;
     this.#onError = onError;
     this.#in = incoming;
     this.#out = outgoing;
-    this.method = incoming.method ?? 'GET';
-    this.path = target.path;
-    this.query = new URLSearchParams(target.query);
     // Like Go, announces that the connection is kept only to HTTP/1.0 clients.
     if (incoming.httpVersion === '1.1' && outgoing.shouldKeepAlive) outgoing.removeHeader('Connection');
-  }
-
-  get host(): string {
-    return this.#in.headers.host ?? '';
-  }
-
-  get remote(): string {
-    return remoteOf(this.#in.socket);
-  }
-
-  get secure(): boolean {
-    return (this.#in.socket as Socket & Partial<TLSSocket>).encrypted === true;
-  }
-
-  get certificateName(): string {
-    const socket = this.#in.socket as Socket & Partial<TLSSocket>;
-    if (socket.authorized !== true) return '';
-    const name = socket.getPeerCertificate?.().subject?.CN;
-    return Array.isArray(name) ? (name[0] ?? '') : (name ?? '');
-  }
-
-  header(name: string): string | undefined {
-    const value = this.#in.headers[name];
-    return Array.isArray(value) ? value[0] : value;
   }
 
   listen(listener: ExchangeListener): void {

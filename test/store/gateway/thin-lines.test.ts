@@ -3,9 +3,12 @@ import type { AddressInfo } from 'node:net';
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { BodyTimer } from '../../../src/store/gateway/body-timer.js';
+import { BodyBudget } from '../../../src/store/gateway/gateway-context.js';
 import type { HttpExchange } from '../../../src/store/gateway/index.js';
 import { httpServerOf } from '../../../src/store/gateway/node-http.js';
 import { FakeTimers } from '../rpc/support/fake.js';
+
+const BODY = { isSingle: true, budget: new BodyBudget(1) };
 
 test('a request body may take minutes on a low-bandwidth link, but must not trickle', () => {
   const timers = new FakeTimers();
@@ -33,7 +36,7 @@ test('a large answer over HTTP/1.1 arrives whole, and its connection is closed i
   const body = Buffer.alloc(40_000_001, 'abc');
   let onClose = (): void => {};
   const port = await serve((exchange) => {
-    exchange.listen({ onData: () => {}, onEnd: () => {}, onDrain: () => {}, onClose: () => onClose() });
+    exchange.listen({ onData: () => {}, onEnd: () => {}, onDrain: () => {}, onClose: () => onClose() }, BODY);
     exchange.respond(200, { 'Content-Length': String(exchange.path === '/all' ? body.length : 200_001) });
     exchange.end(exchange.path === '/all' ? body : body.subarray(0, 200_001));
   });
@@ -55,7 +58,7 @@ test('an exception while a request is served over HTTP/1.1 is answered with 500,
   };
   const port = await serve((exchange) => {
     if (exchange.method === 'GET') fail();
-    exchange.listen({ onData: fail, onEnd: fail, onDrain: () => {}, onClose: () => {} });
+    exchange.listen({ onData: fail, onEnd: fail, onDrain: () => {}, onClose: () => {} }, BODY);
     exchange.read();
   }, errors);
   const statuses = [];

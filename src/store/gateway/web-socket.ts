@@ -1,0 +1,181 @@
+import type { IncomingMessage } from 'node:http';
+import { STATUS_CODES } from 'node:http';
+import type { Socket } from 'node:net';
+import type { WebSocket } from 'ws';
+import { WebSocketServer } from 'ws';
+import type { BodyRules, ExchangeListener, HttpExchange } from './http.js';
+import type { Target } from './node-request.js';
+import { NodeRequest } from './node-request.js';
+
+const NEWLINE = Buffer.from('\n');
+/** Codes of a close frame (RFC 6455 section 7.4, and IANA's registry). */
+const NORMAL = 1000;
+const TRY_AGAIN_LATER = 1013;
+/** Bytes before the payload of a client's ping or pong. */
+const CONTROL_HEAD_BYTES = 6;
+
+interface Options {
+  /** Time after which a client that reads nothing of a complete answer is disconnected. */
+  readonly stallMs: number;
+  readonly onError: (err: Error, remote: string) => void;
+}
+
+/**
+ * A WebSocket as a POST to the gateway, as in etcd: the client's messages are the body, and each line of the answer is a
+ * message. The handshake happens in `listen`, so a request that the site refuses gets an ordinary HTTP answer.
+ */
+export class WebSocketExchange extends NodeRequest implements HttpExchange {
+  readonly #in: IncomingMessage;
+  readonly #socket: Socket;
+  readonly #options: Options;
+  #ws: WebSocket | null = null;
+  #listener: ExchangeListener | null = null;
+  /** Messages that the listener has not asked for yet; null is the end of the body. */
+  readonly #unread: (Buffer | null)[] = [];
+  #wanted = false;
+  #isMidLine = false;
+  #ended = false;
+
+  /** @param head bytes that followed the request */
+  constructor(incoming: IncomingMessage, head: Buffer, target: Target, options: Options) {
+    super(incoming, target, 'POST');
+    this.#in = incoming;
+    this.#socket = incoming.socket;
+    this.#options = options;
+    if (head.length > 0) this.#socket.unshift(head);
+  }
+
+  /** Browsers cannot set headers, so a token may also be the subprotocols `Bearer, <token>`, or the cookie `token`. */
+  override header(name: string): string | undefined {
+    if (name !== 'authorization') return super.header(name);
+    const token =
+      /(?:^|;)\s*token=([^;\s]+)/.exec(super.header('cookie') ?? '') ??
+      /^Bearer,\s*(\S+)$/.exec(super.header('sec-websocket-protocol') ?? '');
+    return token?.[1] ?? super.header(name);
+  }
+
+  listen(listener: ExchangeListener, rules: BodyRules): void {
+    const socket = this.#socket;
+    this.#listener = listener;
+    socket.on('drain', () => this.#guarded(() => this.#listener?.onDrain()));
+    if (socket.destroyed) queueMicrotask(this.#over);
+    else socket.on('close', this.#over);
+    const server = new WebSocketServer({
+      noServer: true,
+      clientTracking: false,
+      autoPong: false,
+      maxPayload: rules.budget.bytesMax,
+      handleProtocols: (offered) => offered.has('Bearer') && 'Bearer',
+    });
+    server.handleUpgrade(this.#in, socket, Buffer.alloc(0), (ws) => this.#opened(ws, rules));
+    // The handshake was invalid, and ws has answered it.
+    this.#ended = this.#ws === null;
+  }
+
+  #opened(ws: WebSocket, { isSingle, budget }: BodyRules): void {
+    this.#ws = ws;
+    // Bytes of the incomplete message that ws holds count towards the budget of all bodies.
+    let held = 0;
+    const release = (bytes: number): void => {
+      budget.give(Math.min(held, bytes));
+      held -= Math.min(held, bytes);
+    };
+    this.#socket.prependListener('data', ({ length }: Buffer) => {
+      if (budget.take(length)) held += length;
+      else {
+        ws.close(TRY_AGAIN_LATER);
+        this.#socket.destroy();
+      }
+    });
+    this.#socket.on('close', () => release(held));
+    let isComplete = false;
+    ws.on('message', (message: Buffer) => {
+      release(held);
+      if (isComplete || this.#ended) return;
+      isComplete = isSingle;
+      this.#unread.push(message, isSingle ? null : NEWLINE);
+      if (!isSingle) ws.pause();
+      this.#give();
+    });
+    let isPonging = false;
+    ws.on('ping', (data) => {
+      release(CONTROL_HEAD_BYTES + data.length);
+      // Pongs go one at a time, so that they do not pile up for a client that does not read.
+      if (!isPonging) ws.pong(data, false, () => (isPonging = false));
+      isPonging = true;
+    });
+    ws.on('pong', (data) => release(CONTROL_HEAD_BYTES + data.length));
+    // ws has sent the reason, such as a message that is too large.
+    ws.on('error', this.#over);
+  }
+
+  read(): void {
+    this.#wanted = true;
+    queueMicrotask(() => this.#give());
+  }
+
+  #give(): void {
+    if (!this.#wanted) return;
+    const next = this.#unread.shift();
+    if (next === undefined) return this.#ws?.resume();
+    this.#wanted = false;
+    this.#guarded(() => (next === null ? this.#listener?.onEnd() : this.#listener?.onData(next)));
+  }
+
+  respond(status: number, headers: Readonly<Record<string, string>>): void {
+    if (this.#ws !== null || this.#ended) return;
+    const lines = Object.entries({ ...headers, Connection: 'close' }).map(([name, value]) => `${name}: ${value}\r\n`);
+    this.#socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${lines.join('')}\r\n`);
+  }
+
+  /** @param bytes a line, or a piece of one, which becomes a fragment of a message */
+  write(bytes: string | Buffer): boolean {
+    if (this.#ended) return true;
+    const buffer = typeof bytes === 'string' ? Buffer.from(bytes) : bytes;
+    const fin = buffer.at(-1) === NEWLINE[0];
+    this.#isMidLine = !fin;
+    this.#ws?.send(fin ? buffer.subarray(0, -1) : buffer, { binary: false, fin });
+    return !this.#socket.writableNeedDrain;
+  }
+
+  end(last: string | Buffer = ''): void {
+    if (this.#ended) return;
+    const [ws, socket] = [this.#ws, this.#socket];
+    socket.setTimeout(this.#options.stallMs, () => socket.destroy());
+    if (ws === null) socket.resume().end(last, () => socket.destroy());
+    else {
+      const text = last.toString().replace(/\n$/, '');
+      if (text !== '' || this.#isMidLine) ws.send(text);
+      // A close has a time limit, which must not run while the answer crosses a thin line.
+      socket.write('', () => {
+        ws.resume();
+        ws.close(NORMAL);
+        this.#over();
+      });
+    }
+    this.#ended = true;
+  }
+
+  /** Every answer closes the connection. */
+  hangUp(): void {}
+
+  abort(): void {
+    this.#socket.destroy();
+  }
+
+  readonly #over = (): void => {
+    const listener = this.#listener;
+    this.#listener = null;
+    this.#ended = true;
+    listener?.onClose();
+  };
+
+  #guarded(work: () => void): void {
+    try {
+      work();
+    } catch (err) {
+      this.#options.onError(err as Error, this.remote);
+      this.abort();
+    }
+  }
+}
