@@ -14,7 +14,8 @@ const PORT_MAX = 65_535;
  * @throws TypeError with the expected form
  */
 export function parseEndpoint(endpoint: string, tls = false): Target {
-  const text = endpoint.trim();
+  // A missing host means this machine, as in Go.
+  const text = endpoint.trim().replace(/^(https?:\/\/)?(?=:\d+$)/i, '$1localhost');
   const unix = /^(unixs?):(?:\/\/)?(.+)$/i.exec(text);
   if (unix !== null) return { target: `unix:${unix[2]}`, secure: unix[1]!.length === 5 ? true : null };
   const [all, scheme, host, port] = URL_PARTS.exec(text) ?? [];

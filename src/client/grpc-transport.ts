@@ -296,21 +296,20 @@ class GrpcUnary implements Call, Waiting {
   start(): void {
     const { timeoutMs, metadata } = this.#options;
     const { channel } = this.#connection;
-    const call = channel.client.makeUnaryRequest(
-      this.#path,
-      identity,
-      identity,
-      this.#request,
-      this.#connection.metadata(metadata),
-      timeoutMs > 0 ? { deadline: this.#startedAt + timeoutMs } : {},
-      (err, reply) => {
-        channel.callEnded(this.#request.length);
-        if (this.#over) return;
-        this.#over = true;
-        if (err === null) this.#done(OK, reply ?? EMPTY);
-        else this.#done(this.#connection.status(err), null);
-      },
-    );
+    const headers = this.#connection.metadata(metadata);
+    const options = timeoutMs > 0 ? { deadline: this.#startedAt + timeoutMs } : {};
+    const done = (err: Pick<StatusObject, 'code' | 'details'> | null, reply?: Buffer): void => {
+      channel.callEnded(this.#request.length);
+      if (this.#over) return;
+      this.#over = true;
+      if (err === null) this.#done(OK, reply ?? EMPTY);
+      else this.#done(this.#connection.status(err), null);
+    };
+    const { client } = channel;
+    const call: Call & NodeJS.EventEmitter =
+      this.#path === KEEP_ALIVE
+        ? askOnce(client.makeBidiStreamRequest(this.#path, identity, identity, headers, options), this.#request, done)
+        : client.makeUnaryRequest(this.#path, identity, identity, this.#request, headers, options, done);
     channel.callStarted(this.#request.length);
     this.#call = call.on('metadata', () => (this.#answeredBy = channel));
   }
@@ -333,6 +332,27 @@ class GrpcUnary implements Call, Waiting {
     this.#connection.forget(this);
     this.#call?.cancel();
   }
+}
+
+const KEEP_ALIVE = '/etcdserverpb.Lease/LeaseKeepAlive';
+
+/** Sends one request on a stream, and ends it only after the answer: etcd's grpc-proxy drops the answers of an ended stream. */
+function askOnce(
+  stream: ClientDuplexStream<Buffer, Buffer>,
+  request: Buffer,
+  done: (err: StatusObject | null, reply?: Buffer) => void,
+): ClientDuplexStream<Buffer, Buffer> {
+  let reply: Buffer | undefined;
+  stream.write(request);
+  return stream
+    .on('data', (message: Buffer) => {
+      if (reply !== undefined) return;
+      reply = message;
+      stream.end();
+      done(null, reply);
+    })
+    .on('error', () => {})
+    .on('status', (status: StatusObject) => reply === undefined && done(status));
 }
 
 class GrpcStream implements Stream, Waiting {

@@ -37,6 +37,8 @@ export interface KeelClientOptions {
   readonly balance?: Balance;
   /** User of the cluster, if authentication is enabled. */
   readonly auth?: { readonly name: string; readonly password: string };
+  /** Token that was issued elsewhere, such as a JWT, in place of `auth`. It is not renewed. */
+  readonly token?: string;
   /** For https endpoints. */
   readonly tls?: TlsOptions;
   /**
@@ -61,6 +63,7 @@ const checkOptions = optionCheck<KeelClientOptions>(
     maxReceiveBytes: true,
     balance: true,
     auth: { name: true, password: true },
+    token: true,
     tls: { ca: true, cert: true, key: true, insecureSkipVerify: true },
     watchProgressIntervalMs: true,
     env: true,
@@ -171,6 +174,9 @@ function callerFor(options: KeelClientOptions): Caller {
   if (endpoints.length === 0 || options.dialer === undefined) checkEndpoints(endpoints, options.tls !== undefined);
   if (options.auth !== undefined)
     checked(AuthenticateRequest, { name: options.auth.name, password: options.auth.password });
+  const { token } = options;
+  if (token !== undefined && options.auth !== undefined) throw new TypeError('give either auth or token');
+  if (token !== undefined && !/^[!-~]+$/.test(token)) throw new TypeError('token must be ASCII text without spaces');
   const requestTimeoutMs = options.requestTimeoutMs ?? 10_000;
   const dialTimeoutMs = options.dialTimeoutMs ?? 2000;
   const dialer =
@@ -187,6 +193,7 @@ function callerFor(options: KeelClientOptions): Caller {
     endpoints,
     balance: options.balance ?? 'round-robin',
     credentials: options.auth ?? null,
+    ...(token === undefined ? {} : { token }),
     authTimeoutMs: Math.max(dialTimeoutMs + 3000, requestTimeoutMs || 10_000),
     progressRequestMs: options.watchProgressIntervalMs ?? 0,
   });

@@ -19,6 +19,8 @@ export interface CoreOptions {
   readonly endpoints: readonly string[];
   readonly balance: Balance;
   readonly credentials: { readonly name: string; readonly password: string } | null;
+  /** Sent with every call, if there are no credentials. */
+  readonly token?: string;
   /** Timeout of the Authenticate call. */
   readonly authTimeoutMs: number;
   /** See WatchMuxOptions. */
@@ -73,6 +75,7 @@ export class ClientCore {
               (status, reply) => done(status, reply === null ? '' : AuthenticateResponse.decode(reply).token),
             );
           },
+      options.token,
     );
     this.#link = { env, endpoints: this.endpoints, tokens, closed: false };
     this.leases = new LeaseKeeper(this.#link);

@@ -21,7 +21,9 @@ export class TokenSource {
   /** The server answered "authentication is not enabled": send no token. */
   #off = false;
 
-  constructor(authenticate: Authenticate | null) {
+  /** @param token for a client that cannot authenticate */
+  constructor(authenticate: Authenticate | null, token: string | null = null) {
+    this.#token = token;
     this.#authenticate = authenticate;
   }
 
