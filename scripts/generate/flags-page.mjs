@@ -13,7 +13,7 @@ export async function flagsPage() {
   const usage = helpOf();
   const others = [...usage.matchAll(/^ {2}keel ([a-z-]+)/gm)]
     .map(([, command]) => command)
-    .filter((command) => !['server', 'kube', 'version'].includes(command));
+    .filter((command) => !['server', 'kube', 'completion', 'version'].includes(command));
   return page('flags', {
     keel: fenced(usage),
     server: flagGroups(serverFlags),

@@ -10,6 +10,7 @@ Usage:
   keel ui [URL...]       the page of a member, for a running etcd
   keel envtest DIR       programs with which envtest runs tests of operators on Keel
   keel sim [flags]       the simulator: production code under every fault, from one seed
+  keel completion SHELL  print the completion script for bash, zsh, fish or powershell
   keel version           print the version
 
 Use "keel server --help", "keel cluster --help" and "keel kube --help" for more.
@@ -17,7 +18,8 @@ Use "keel server --help", "keel cluster --help" and "keel kube --help" for more.
 
 let words = process.argv.slice(2);
 // "keel help server" and "keel server help" are "keel server --help".
-if (words.length === 2 && words.includes('help')) words = [...words.filter((word) => word !== 'help'), '--help'];
+if (words.length === 2 && words.includes('help') && !words[0]?.startsWith('__'))
+  words = [...words.filter((word) => word !== 'help'), '--help'];
 const [command, ...rest] = words;
 if (command === undefined || command === 'server' || command.startsWith('-')) {
   if (command === '-h' || command === '--help') process.stdout.write(USAGE);
@@ -43,6 +45,14 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
 } else if (command === 'version') {
   const { serverCommand } = await import('./keel/server.js');
   await serverCommand(['--version']);
+} else if (['completion', '__complete', '__completeNoDesc'].includes(command)) {
+  const { completionCommand } = await import('./keel/completion.js');
+  await completionCommand(words, USAGE);
+} else if (command === 'gateway' || command === 'grpc-proxy') {
+  process.stderr.write(
+    `Error: keel has no ${command}, since etcd's own works in front of Keel: run "etcd ${command} start --endpoints HOST:2379,..."\n`,
+  );
+  process.exitCode = 1;
 } else if (command === 'help') {
   process.stdout.write(USAGE);
 } else if (command === 'sim') {
@@ -50,9 +60,6 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
   const { fileURLToPath } = await import('node:url');
   process.argv = [process.execPath, fileURLToPath(new URL('../sim/main.js', import.meta.url)), ...rest];
   await import(new URL('../sim/main.js', import.meta.url).href);
-} else if (['gateway', 'grpc-proxy'].includes(command)) {
-  process.stderr.write(`Error: "keel ${command}" is not built yet\n`);
-  process.exitCode = 1;
 } else {
   process.stderr.write(await unknown(command));
   process.exitCode = 1;
@@ -64,6 +71,6 @@ async function unknown(word: string): Promise<string> {
   const isClients = ROOT.commands?.some(({ name }) => name === word);
   const meant = isClients
     ? `\nDid you mean keelctl ${word}?`
-    : didYouMean(word, ['server', 'cluster', 'kube', 'bench', 'ui', 'envtest', 'sim', 'version', 'help']);
+    : didYouMean(word, ['server', 'cluster', 'kube', 'bench', 'ui', 'envtest', 'sim', 'completion', 'version', 'help']);
   return `Error: unknown command "${word}"${meant}\nUse "keel --help" for the commands there are.\n`;
 }

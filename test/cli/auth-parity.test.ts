@@ -1,10 +1,10 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { TestMember } from '../store/rpc/support/member.js';
 import { startTestMember } from '../store/rpc/support/member.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult, CtlRun } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
-import { needs } from '../support/tiers.js';
+import { describeNewestEtcd } from '../support/stores.js';
 
 /**
  * auth, user and role, and what a user may do: the real etcdctl against Keel, keelctl against Keel, and both beside the
@@ -13,17 +13,9 @@ import { needs } from '../support/tiers.js';
 interface Line {
   readonly args: string;
   readonly stdin?: string;
-  /** Output of 3.6 where it differs from 3.5. */
-  readonly as36?: (out: string) => string;
   /** Asks on a terminal; without one etcdctl's helper complains in its own words. */
   readonly keelOnly?: string;
 }
-
-const rootPermission = (out: string): string =>
-  out.replace(
-    'KV Read:\nKV Write:\n',
-    'KV Read:\n\t[, <open ended> (prefix )\nKV Write:\n\t[, <open ended> (prefix )\n',
-  );
 
 const LINES: Line[] = [
   { args: 'auth enable x' },
@@ -141,7 +133,7 @@ const LINES: Line[] = [
   { args: '--user alice:q del a --prefix' },
   { args: '--user alice:q txn', stdin: 'mod("a") = "0"\n\nput x y\n\nget a\n\n' },
   { args: '--user alice:q txn', stdin: 'mod("a") = "0"\n\nget a\n\n\n' },
-  { args: '--user alice:q lease grant 100', as36: (out) => out },
+  { args: '--user alice:q lease grant 100' },
   { args: '--user alice:q user get alice' },
   { args: '--user alice:q user get root' },
   { args: '--user alice:q role get r1' },
@@ -149,7 +141,7 @@ const LINES: Line[] = [
   { args: '--user alice:q auth status' },
   { args: '--user alice:q member add n --peer-urls=http://127.0.0.1:9' },
   { args: '--user root:r auth status' },
-  { args: '--user root:r role get root', as36: rootPermission },
+  { args: '--user root:r role get root' },
   { args: '--user root:r user delete root' },
   { args: '--user root:r role delete root' },
   { args: '--user root:r auth disable' },
@@ -157,7 +149,7 @@ const LINES: Line[] = [
   { args: 'get x' },
 ];
 
-describe("keelctl auth, user and role behave like etcdctl's", needs('etcd', 'etcdctl'), () => {
+describeNewestEtcd("keelctl auth, user and role behave like etcdctl's", () => {
   let theirs: Cluster;
   const ours: TestMember[] = [];
 
@@ -197,13 +189,13 @@ describe("keelctl auth, user and role behave like etcdctl's", needs('etcd', 'etc
       runEtcdctl(run(ours[0]!.endpoint)),
       runKeelctl(run(ours[1]!.endpoint)),
     ]);
-    const expected = mask(etcdOnEtcd, line.as36);
+    const expected = mask(etcdOnEtcd);
     expect(mask(etcdOnKeel), 'etcdctl against Keel').toEqual(expected);
     expect(mask(keelOnKeel), 'keelctl against Keel').toEqual(expected);
   });
 });
 
-function mask(r: CtlResult, as36: (out: string) => string = (out) => out): CtlResult {
+function mask(r: CtlResult): CtlResult {
   const text = (from: string): string =>
     from
       .split('\n')
@@ -213,6 +205,6 @@ function mask(r: CtlResult, as36: (out: string) => string = (out) => out): CtlRe
       .replace(/"(ClusterID|MemberID|RaftTerm)" : \d+/g, '"$1" : N')
       .replace(/lease [0-9a-f]{16}/g, 'lease HEX');
   // A protobuf's header has random ids, in which any byte may occur. Its second byte is its length.
-  const out = r.out.startsWith('\n') ? r.out.slice(2 + r.out.charCodeAt(1)) : text(as36(r.out));
+  const out = r.out.startsWith('\n') ? r.out.slice(2 + r.out.charCodeAt(1)) : text(r.out);
   return { code: r.code, out, err: text(r.err) };
 }

@@ -1,12 +1,12 @@
-/** The scripts of `keelctl completion`, in the shells that this machine has. */
+/** The scripts of `keelctl completion` and `keel completion`, in the shells that this machine has. */
 import { execFileSync } from 'node:child_process';
-import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { findProgram, KEEL_PROGRAM, onPath } from '../support/binaries.js';
 import { runKeelctl } from '../support/ctl.js';
-import { needs } from '../support/tiers.js';
+import { extended, needs } from '../support/tiers.js';
 
 const program = join(dirname(KEEL_PROGRAM), 'keelctl.js');
 
@@ -35,18 +35,19 @@ describe.skipIf(missing !== undefined)(`completion in bash${missing === undefine
   let folder: string;
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'completion-'));
-    const shim = join(folder, 'keelctl');
-    writeFileSync(shim, `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`);
-    chmodSync(shim, 0o755);
+    for (const [name, file] of Object.entries({ keelctl: program, keel: KEEL_PROGRAM })) {
+      writeFileSync(join(folder, name), `#!/bin/sh\nexec '${process.execPath}' '${file}' "$@"\n`, { mode: 0o755 });
+    }
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
   /** Completions that bash offers for a line with the cursor at its end. */
   const offered = (line: string, verb = ''): string[] => {
+    const [name] = line.split(' ');
     const script = `
-      eval "$(keelctl completion bash ${verb})"
+      eval "$(${name} completion bash ${verb})"
       COMP_LINE=$1 COMP_POINT=\${#1}
-      _keelctl_complete
+      _${name}_complete
       printf '%s\\n' "\${COMPREPLY[@]}"`;
     const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
     const out = execFileSync('bash', ['-c', script, 'bash', line], { env, encoding: 'utf8' });
@@ -56,11 +57,21 @@ describe.skipIf(missing !== undefined)(`completion in bash${missing === undefine
   test('inserts a single candidate', () => expect(offered('keelctl lease gr')).toEqual(['grant']));
   test('lists several candidates with descriptions', () =>
     expect(offered('keelctl --endpoints 127.0.0.1:1 l')).toEqual([
-      'lease  (Lease related commands)',
+      'lease  (Lease related commands. Use `keelctl lease --help` to see subcommands)',
       'lock   (Acquires a named lock)',
     ]));
   test('lists several candidates without descriptions', () =>
     expect(offered('keelctl l', '--no-descriptions')).toEqual(['lease', 'lock']));
   test('completes flags', () => expect(offered('keelctl get --cons')).toEqual(['--consistency']));
+  test('completes the values of a flag', () => expect(offered('keelctl get --order D')).toEqual(['DESCEND']));
+  test.each([
+    ['keel k', 'kube'],
+    ['keel server --name a --wal', '--wal-dir'],
+    ['keel --initial-cluster-state e', 'existing'],
+    ['keel kube --secure', '--secure-port'],
+    ['keel cluster --config x rest', 'restart'],
+    ['keel cluster up --t', '--tls'],
+    ['keel completion z', 'zsh'],
+  ])('completes "%s" to %s', extended, (line, word) => expect(offered(line)).toEqual([word]));
   test('offers nothing for arguments', () => expect(offered('keelctl get key ')).toEqual([]));
 });

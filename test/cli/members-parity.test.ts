@@ -1,12 +1,12 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import type { StoreKind } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 import { sleep } from '../support/member-process.js';
 import { forget, newcomer } from '../support/newcomer.js';
-import { storesNamed } from '../support/stores.js';
-import { needs } from '../support/tiers.js';
+import { describeNewestEtcd, storesNamed } from '../support/stores.js';
+import { utf8 } from './parity/mask.js';
 
 /**
  * Covers what the lines of parity.test.ts, on one member, cannot show: a learner that is promoted, leadership that moves, and
@@ -17,7 +17,7 @@ const PROGRAMS = { etcdctl: runEtcdctl, keelctl: runKeelctl } as const;
 const LEARNER_HEALTH = 'endpoint health --cluster -w fields';
 type Program = keyof typeof PROGRAMS;
 
-describe(`keelctl and etcdctl on three members of ${kinds}`, needs('etcd', 'etcdctl'), () => {
+describeNewestEtcd(`keelctl and etcdctl on three members of ${kinds}`, () => {
   const clusters = new Map<StoreKind, Cluster>();
   beforeAll(async () => {
     await Promise.all(kinds.map(async (kind) => clusters.set(kind, await Cluster.start({ kind, size: 3 }))));
@@ -31,67 +31,32 @@ describe(`keelctl and etcdctl on three members of ${kinds}`, needs('etcd', 'etcd
         return { kind, etcdctl: await story(cluster, 'etcdctl'), keelctl: await story(cluster, 'keelctl') };
       }),
     );
-    for (const { kind, etcdctl, keelctl } of told) expect(keelctl, `keelctl on ${kind}`).toEqual(etcdctl.map(as36));
+    for (const { kind, etcdctl, keelctl } of told) expect(keelctl, `keelctl on ${kind}`).toEqual(etcdctl);
     const comparable = told.map(({ etcdctl }) => etcdctl.filter((line) => !line.startsWith(LEARNER_HEALTH)));
     for (const lines of comparable) expect(lines).toEqual(comparable[0]);
   });
 });
 
-/** Columns of `endpoint status` in 3.6. */
-const STATUS_36 = [
-  ...['ENDPOINT', 'ID', 'VERSION', 'STORAGE VERSION', 'DB SIZE', 'IN USE', 'PERCENTAGE NOT IN USE', 'QUOTA'],
-  ...['IS LEADER', 'IS LEARNER', 'RAFT TERM', 'RAFT INDEX', 'RAFT APPLIED INDEX', 'ERRORS'],
-  ...['DOWNGRADE TARGET VERSION', 'DOWNGRADE ENABLED'],
-];
-/** Positions of the columns that 3.5 does not have. */
-const SINCE_36 = new Set([3, 5, 6, 7, 14, 15]);
-
-describe(`endpoint status of ${kinds}`, needs('etcd', 'etcdctl'), () => {
-  it.each(kinds)('of %s has the columns of etcd 3.5 and 3.6', { timeout: 30_000 }, async (kind) => {
+describeNewestEtcd(`endpoint status of ${kinds}`, () => {
+  it.each(kinds)('of %s is printed alike by keelctl and etcdctl', async (kind) => {
     const cluster = await Cluster.start({ kind, size: 3 });
     try {
-      const of = async (program: Program, format: string): Promise<string[][]> => {
+      for (const format of ['simple', 'table', 'fields', 'json']) {
         const args = ['--endpoints', cluster.endpoints.join(','), 'endpoint', 'status', '-w', format];
-        const { out } = await PROGRAMS[program]({ args });
-        const lines = out.split('\n').filter((line) => line !== '' && !line.startsWith('+'));
-        return lines.map((line) =>
-          format === 'simple'
-            ? line.split(', ')
-            : line
-                .slice(2, -2)
-                .split(' | ')
-                .map((cell) => cell.trim()),
-        );
-      };
-      for (const format of ['simple', 'table']) {
         // A cluster that has just begun agrees on its version, and its log grows by that.
-        let [ours, theirs] = [await of('keelctl', format), await of('etcdctl', format)];
-        for (let before = ''; before !== JSON.stringify(ours); ) {
-          before = JSON.stringify(ours);
-          theirs = await of('etcdctl', format);
-          ours = await of('keelctl', format);
-        }
-        if (format === 'table') expect(ours[0]).toEqual(STATUS_36);
-        for (const row of ours) expect(row).toHaveLength(STATUS_36.length);
-        expect(ours.map((row) => row.filter((_, i) => !SINCE_36.has(i)))).toEqual(theirs);
-        expect(ours.slice(-3).map((row) => row.slice(6, 8).join())).toEqual(kind === 'keel' ? QUOTAS : NO_QUOTAS);
+        await vi.waitFor(
+          async () => {
+            const ours = await runKeelctl({ args });
+            expect(ours).toEqual({ ...(await runEtcdctl({ args })), code: 0 });
+          },
+          { timeout: 30_000 },
+        );
       }
     } finally {
       await cluster.dispose();
     }
   });
 });
-const QUOTAS = Array.from({ length: 3 }, () => expect.stringMatching(/^\d+%,2\.1 GB$/));
-const NO_QUOTAS = Array.from({ length: 3 }, () => expect.stringMatching(/^\d+%,0 B$/));
-
-/** Output of 3.6 where it differs from 3.5. */
-function as36(line: string): string {
-  if (line.startsWith('member add')) return line.replace(' added to', ' added as learner to');
-  if (line.startsWith('endpoint hashkv -w table')) {
-    return line.replace(/^\|ENDPOINT\|HASH\|$/m, '|ENDPOINT|HASH|HASH REVISION|').replace(/^(\|EP\|N\|)$/gm, '$1R|');
-  }
-  return line.startsWith('endpoint hashkv') ? line.replace(/^EP, N$/gm, 'EP, N, R') : line;
-}
 
 async function story(cluster: Cluster, program: Program): Promise<string[]> {
   const lines: string[] = [];
@@ -106,7 +71,7 @@ async function story(cluster: Cluster, program: Program): Promise<string[]> {
     return PROGRAMS[program]({ args: ['--endpoints', at, ...words] });
   };
   const tell = (args: string, result: CtlResult): CtlResult => {
-    lines.push(mask(`${args}: ${result.code} ${inOrder(mask(result.out))}${inOrder(mask(result.err))}`));
+    lines.push(mask(`${args}: ${result.code} ${inOrder(mask(utf8(result.out)))}${inOrder(mask(utf8(result.err)))}`));
     return result;
   };
   const say = async (args: string, endpoints = founders) => tell(args, await ask(args, endpoints));
@@ -129,12 +94,12 @@ async function story(cluster: Cluster, program: Program): Promise<string[]> {
   names.ID = /Member +(\w+) added/.exec(added.out)?.[1] ?? '';
   await fresh.join(founders.map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`));
   await say('member list');
-  // etcd 3.5 answers Unavailable here, and etcdctl retries a hundred times.
+  // etcd answers Unavailable here, and etcdctl retries a hundred times.
   if (cluster.kind === 'keel') await say(LEARNER_HEALTH);
   await until('member promote {ID}');
   await say('member promote {ID}');
   await say('member list -w table');
-  await say('endpoint health --cluster -w table');
+  await until('endpoint health --cluster -w table');
   const leader = await cluster.leader();
   const others = founders.filter(({ name }) => name !== leader);
   await say('move-leader {ID}', others);
@@ -157,14 +122,12 @@ async function story(cluster: Cluster, program: Program): Promise<string[]> {
       masked = masked.replaceAll(endpoint, 'EP').replaceAll(`127.0.0.1:${peerPort}`, 'PEER');
     }
     return masked
-      .replace(/^\+[-+]+\+$/gm, '+--+')
-      .replace(/^\|.*\|$/gm, (row) => row.replace(/ *\| */g, '|'))
-      .replace(/\d+(\.\d+)?(ms|µs|Âµs|s)\b/g, 'TOOK')
-      .replace(/took = TOOK/g, 'took TOOK')
-      .replace(/\. took TOOK/g, '')
+      .replace(/─+/g, '─')
+      .replace(/ *│ */g, '|')
+      .replace(/\d+(\.\d+)?(ms|µs|s)\b/g, 'TOOK')
       .replace(/ *\b[0-9a-f]{13,16}\b/g, ' HEX')
-      .replace(/^EP, \d+(, \d+)?$/gm, (_, revision) => (revision === undefined ? 'EP, N' : 'EP, N, R'))
-      .replace(/^\|EP\|\d+(\|\d+)?\|$/gm, (_, revision) => (revision === undefined ? '|EP|N|' : '|EP|N|R|'));
+      .replace(/^EP, \d+, \d+$/gm, 'EP, N, R')
+      .replace(/^\|EP\|\d+\|\d+\|$/gm, '|EP|N|R|');
   }
 }
 

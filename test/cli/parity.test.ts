@@ -1,8 +1,7 @@
 /**
  * The same command lines (parity/lines.ts) through the real etcdctl and through keelctl, against Keel and against a real
  * etcd, each pair of a program and a store on a cluster of its own: stdout, stderr and exit code must be equal once ids,
- * times and the program's name are masked. etcdctl here is one of 3.5; where 3.6 prints otherwise, the line carries
- * `as36`, which turns the one into the other.
+ * times and the program's name are masked. etcd and etcdctl are those of 3.7.
  *
  *             on Keel          on etcd
  *   etcdctl   a        ==      b         the store cannot be told from etcd
@@ -14,14 +13,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import type { StoreKind } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 import { TESTS_ALL } from '../support/slow.js';
-import { storesNamed } from '../support/stores.js';
-import { needs } from '../support/tiers.js';
+import { describeNewestEtcd, storesNamed } from '../support/stores.js';
 import type { Line } from './parity/lines.js';
 import { LINES } from './parity/lines.js';
 import { inOrder, mask, split } from './parity/mask.js';
@@ -37,7 +35,7 @@ interface Seat {
 
 const kinds = storesNamed();
 
-describe(`etcdctl and keelctl on ${kinds}`, needs('etcd', 'etcdctl'), () => {
+describeNewestEtcd(`etcdctl and keelctl on ${kinds}`, () => {
   const seats: Seat[] = [];
 
   beforeAll(async () => {
@@ -68,10 +66,9 @@ describe(`etcdctl and keelctl on ${kinds}`, needs('etcd', 'etcdctl'), () => {
       const results = await Promise.all(seats.map((seat) => runLine(line, seat)));
       const of = (program: Seat['program'], kind: StoreKind) =>
         results[seats.findIndex((seat) => seat.program === program && seat.kind === kind)]!;
-      const as36 = line.as36 ?? ((r: CtlResult) => r);
       const shown = (r: CtlResult) => (line.anyOrder ? inOrder(r) : r);
       for (const { kind } of seats.filter(({ program }) => program === 'keelctl')) {
-        expect(shown(of('keelctl', kind)), `keelctl on ${kind}`).toEqual(shown(as36(of('etcdctl', kind), kind)));
+        expect(shown(of('keelctl', kind)), `keelctl on ${kind}`).toEqual(line.ours ?? shown(of('etcdctl', kind)));
       }
       if (kinds.length > 1) {
         expect(shown(of('etcdctl', 'keel')), 'etcdctl on keel').toEqual(shown(of('etcdctl', 'etcd')));
@@ -92,6 +89,7 @@ async function runLine(line: Line, seat: Seat): Promise<CtlResult> {
     ...(line.stdin === undefined ? {} : { stdin: line.stdin }),
     ...(line.env === undefined ? {} : { env: line.env }),
     ...(line.interrupt === undefined ? {} : { interrupt: line.interrupt }),
+    ...(line.until === undefined ? {} : { interrupt: stored(endpoint, line.until) }),
   });
   if (line.capture) captured[line.capture.name] = line.capture.from.exec(result.out)?.[1] ?? '';
   const masked = mask(result, cluster, captured);
@@ -100,4 +98,9 @@ async function runLine(line: Line, seat: Seat): Promise<CtlResult> {
     return line.hide === undefined ? named : named.replace(line.hide, 'HIDDEN');
   };
   return { code: masked.code, out: hide(masked.out), err: hide(masked.err) };
+}
+
+function stored(endpoint: string, { prefix, has }: NonNullable<Line['until']>): Promise<void> {
+  const args = ['--endpoints', endpoint, 'get', '--prefix', prefix];
+  return vi.waitFor(async () => expect((await runKeelctl({ args })).out).toContain(has), { timeout: 30_000 });
 }

@@ -106,7 +106,14 @@ describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
       expect(run).toEqual({ out: 'PUT\nw\n1\nPUT\nw\n1\nw\n2\nDELETE\nw\n2\nw\n\n', err: '', signal: 'SIGINT' });
       const json = await until(['watch', 'w', '--rev', String(header.revision), '-w', 'json'], /\n/);
       const printed = JSON.parse(json.out);
-      expect(Object.keys(printed)).toEqual(['Header', 'Events', 'CompactRevision', 'Canceled', 'Created']);
+      expect(Object.keys(printed)).toEqual([
+        'Header',
+        'Events',
+        'CompactRevision',
+        'Canceled',
+        'Created',
+        'CancelReason',
+      ]);
       expect(printed.Events[2].type).toBe(1);
     });
 

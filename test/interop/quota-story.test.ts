@@ -56,7 +56,7 @@ describe.each(programs)('the quota alarm, driven by %s', (program, run, needed) 
         "del a: 0 0
       ",
         "get a: 0 ",
-        "alarm list: 0 memberID:<id> alarm:NOSPACE 
+        "alarm list: 0 memberID:<id> alarm:NOSPACE
       ",
         "endpoint health: 1 <endpoint> is unhealthy: failed to commit proposal: Active Alarm(s): NOSPACE 
       Error: unhealthy cluster
@@ -69,7 +69,7 @@ describe.each(programs)('the quota alarm, driven by %s', (program, run, needed) 
       ",
         "put k v: 1 Error: etcdserver: mvcc: database space exceeded
       ",
-        "alarm disarm: 0 memberID:<id> alarm:NOSPACE 
+        "alarm disarm: 0 memberID:<id> alarm:NOSPACE
       ",
         "alarm disarm: 0 ",
         "alarm list: 0 ",
@@ -100,9 +100,9 @@ async function story(ctl: Ctl): Promise<string[]> {
   const told: string[] = [];
   const say = async (args: string[], stdin?: string): Promise<CtlResult> => {
     const result = await ctl(args, stdin);
-    told.push(
-      `${mask(args.join(' ').replace(VALUE, '<value>'))}: ${result.code} ${mask(result.out)}${mask(result.err)}`,
-    );
+    // etcdctl 3.5 ends an alarm with a space.
+    const out = result.out.replace(/(alarm:\w+) $/gm, '$1');
+    told.push(`${mask(args.join(' ').replace(VALUE, '<value>'))}: ${result.code} ${mask(out)}${mask(result.err)}`);
     return result;
   };
   let full = false;

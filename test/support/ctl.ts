@@ -9,6 +9,8 @@ export interface CtlRun {
   args: readonly string[];
   stdin?: string | Buffer;
   env?: Record<string, string>;
+  /** Whether stderr of keelctl counts as a terminal. */
+  isTerminal?: boolean;
   /** Sends SIGINT when the output matches, after this many ms, or when the promise resolves. */
   interrupt?: RegExp | number | Promise<unknown>;
 }
@@ -43,6 +45,7 @@ export async function runKeelctl(run: CtlRun): Promise<CtlResult> {
       shown();
     },
     err: (text) => void err.push(Buffer.from(text)),
+    isTerminal: run.isTerminal ?? false,
     readAll: async () => stdin,
     async *lines() {
       yield* stdin.toString('utf8').match(/[^\n]*\n|[^\n]+/g) ?? [];

@@ -6,7 +6,7 @@ import type { CtlResult } from './ctl.js';
 import { runProgram } from './ctl.js';
 
 /** keelutl inside this process. */
-export async function runKeelutl(args: readonly string[]): Promise<CtlResult> {
+export async function runKeelutl(args: readonly string[], isTerminal = false): Promise<CtlResult> {
   const out: Buffer[] = [];
   const err: Buffer[] = [];
   const io: Io = {
@@ -15,6 +15,7 @@ export async function runKeelutl(args: readonly string[]): Promise<CtlResult> {
     readAll: async () => Buffer.alloc(0),
     async *lines() {},
     env: {},
+    isTerminal,
   };
   const code = await runUtility(UTILITY, args, io);
   return { code, out: Buffer.concat(out).toString('latin1'), err: Buffer.concat(err).toString('latin1') };

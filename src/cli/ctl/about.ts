@@ -1,5 +1,7 @@
+import { ETCD_VERSION } from '../../base/util/versions.js';
+
 /** Name in help and errors. */
 export const PROGRAM = 'keelctl';
 /** etcdctl version with the same commands, flags, output and exit codes. */
-export const VERSION = '3.6.14';
-export const API_VERSION = '3.6';
+export const VERSION = ETCD_VERSION;
+export const API_VERSION = VERSION.replace(/\.\d+$/, '');

@@ -10,15 +10,17 @@ export interface Command {
   /** Usage from the command's name on: `get [options] <key> [range_end]`. */
   readonly use: string;
   readonly short: string;
-  /** Leave out `[flags]` in the usage line. */
-  readonly bareUse?: boolean;
-  /** Shells do not complete its arguments with file names. */
-  readonly completesNothing?: boolean;
+  /** The only values of its argument, for completion. */
+  readonly choices?: readonly string[];
   readonly long?: string;
   readonly flags?: readonly FlagSpec[];
   /** Flags of this command and all its subcommands. */
   readonly persistent?: readonly FlagSpec[];
+  /** Help leaves out the root's persistent flags, which the command `options` lists. */
+  readonly hidesFlags?: boolean;
   readonly commands?: readonly Command[];
+  /** The same commands under the titles that help gives them. */
+  readonly groups?: Readonly<Record<string, readonly Command[]>>;
   readonly run?: (context: Context, args: string[]) => Promise<void>;
 }
 
@@ -32,6 +34,12 @@ export function leafOf(path: Path): Command {
 /** @returns the full name, such as `keelctl lease grant` */
 export function pathName(path: Path): string {
   return path.map((c) => c.name).join(' ');
+}
+
+/** @returns the line that describes a subcommand of `path` in a list */
+export function summaryOf(path: Path, { name, short, commands = [] }: Command): string {
+  const hasMore = leafOf(path).groups !== undefined && commands.length > 1;
+  return hasMore ? `${short}. Use \`${pathName(path)} ${name} --help\` to see subcommands` : short;
 }
 
 /** Persistent flags of the parent commands. */

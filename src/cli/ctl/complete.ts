@@ -1,7 +1,8 @@
 import type { Command, Path } from './command.js';
-import { allFlags, findCommand, inheritedFlags, leafOf, localFlags, match } from './command.js';
+import { allFlags, findCommand, inheritedFlags, leafOf, localFlags, match, summaryOf } from './command.js';
 import type { FlagSpec } from './flags.js';
-import { FlagError, Flags, flag, HelpRequested, takesNext } from './flags.js';
+import { FlagError, Flags, HelpRequested, takesNext } from './flags.js';
+import { byName, helpFlag } from './help.js';
 import type { Io } from './io.js';
 
 /** Directives for the shell, with the numbers of cobra, etcdctl's command library. */
@@ -19,7 +20,8 @@ const NAMES: Readonly<Record<number, string>> = {
  */
 export function complete(root: Command, words: readonly string[], describe: boolean, io: Io): number {
   const { candidates, directive } = candidatesOf(root, words.slice(0, -1), words.at(-1) ?? '', io);
-  for (const [word, text] of candidates) io.out(describe ? `${word}\t${text.split('\n')[0]}\n` : `${word}\n`);
+  for (const [word, text] of candidates)
+    io.out(describe && text !== '' ? `${word}\t${text.split('\n')[0]}\n` : `${word}\n`);
   io.out(`:${directive}\n`);
   io.err(`Completion ended with directive: ${NAMES[directive]}\n`);
   return 0;
@@ -40,32 +42,37 @@ function candidatesOf(
     return none;
   }
   const leaf = leafOf(path);
-  if (leaf.name === 'help') return { candidates: subcommands(topic(root, rest), word), directive: NO_FILES };
+  if (leaf.name === 'help') return { candidates: subcommands([topic(root, rest)], word), directive: NO_FILES };
   const last = rest.at(-1);
-  const isValue =
-    last?.startsWith('-') === true && !rest.includes('--') && isKnown(path, last) && takesNext(allFlags(path), last);
-  if (isValue || (word.startsWith('-') && word.includes('='))) return none;
+  const open =
+    last !== undefined && !rest.includes('--') && takesNext(allFlags(path), last) ? flagOf(path, last) : undefined;
+  if (open !== undefined) return { candidates: values(open.choices, word), directive: DEFAULT };
+  if (word.startsWith('-') && word.includes('=')) return none;
   const given = parse(path, rest, io);
   if (word.startsWith('-')) return { candidates: flagNames(path, word, given?.flags), directive: NO_FILES };
   if (leaf.commands === undefined || given === null || given.args.length > 0) {
-    return { candidates: [], directive: leaf.completesNothing ? NO_FILES : DEFAULT };
+    const choices = given?.args.length === 0 ? leaf.choices : undefined;
+    return choices === undefined ? none : { candidates: values(choices, word), directive: NO_FILES };
   }
-  return { candidates: subcommands(leaf, word), directive: NO_FILES };
+  return { candidates: subcommands(path, word), directive: NO_FILES };
 }
 
-function isKnown(path: Path, word: string): boolean {
-  return allFlags(path).some(({ name, short }) => word === `--${name}` || word === `-${short}`);
+function flagOf(path: Path, word: string): FlagSpec | undefined {
+  return allFlags(path).find(({ name, short }) => word === `--${name}` || word === `-${short}`);
+}
+
+function values(choices: readonly string[] | undefined, word: string): Candidates {
+  return (choices ?? []).filter((choice) => choice.startsWith(word)).map((choice) => [choice, '']);
 }
 
 function topic(root: Command, words: readonly string[]): Command {
   return words.reduce((at, word) => match(at.commands ?? [], word) ?? at, root);
 }
 
-function subcommands({ commands = [] }: Command, word: string): Candidates {
-  return commands
+function subcommands(path: Path, word: string): Candidates {
+  return byName(leafOf(path).commands ?? [])
     .filter((command) => command.name.startsWith(word))
-    .map((command) => [command.name, command.short] as const)
-    .sort(([a], [b]) => (a < b ? -1 : 1));
+    .map((command) => [command.name, summaryOf(path, command)]);
 }
 
 /** @returns null for an invalid command line */
@@ -84,9 +91,8 @@ function parse(path: Path, rest: readonly string[], io: Io): { flags: Flags; arg
 
 /** @returns inherited flags first, without those already set, except lists */
 function flagNames(path: Path, word: string, given: Flags | undefined): Candidates {
-  const help = flag('help', 'bool', 'false', `help for ${leafOf(path).name}`, 'h');
-  const sorted = (specs: readonly FlagSpec[]) => [...specs].sort((a, b) => (a.name < b.name ? -1 : 1));
-  return [...sorted(inheritedFlags(path)), ...sorted([...localFlags(path), help])]
+  const help = helpFlag(leafOf(path));
+  return [...byName(inheritedFlags(path)), ...byName([...localFlags(path), help])]
     .filter((spec) => spec === help || spec.type === 'strings' || given?.changed(spec.name) !== true)
     .flatMap((spec) =>
       [`--${spec.name}`, ...(spec.short === undefined ? [] : [`-${spec.short}`])].map((n) => [n, spec.usage] as const),

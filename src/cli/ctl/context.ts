@@ -1,6 +1,7 @@
 import { readAuthorities, readPair } from '../../base/env/tls/files.js';
 import { TlsError } from '../../base/env/tls/settings.js';
 import { GRPC_CODE_NAMES } from '../../base/go/grpc-codes.js';
+import { findSrvUrls } from '../../base/util/srv.js';
 import type { KeelClientOptions } from '../../client/index.js';
 import { KeelClient, KeelError } from '../../client/index.js';
 import { badArgs, Exit, Fail } from './fail.js';
@@ -19,6 +20,7 @@ export class Context {
   readonly rawArgs: readonly string[];
   #client: KeelClient | null = null;
   #printer: Printer | null = null;
+  #discovered: string[] = [];
 
   constructor(flags: Flags, io: Io, dash: number, rawArgs: readonly string[]) {
     this.flags = flags;
@@ -28,7 +30,22 @@ export class Context {
   }
 
   get endpoints(): string[] {
-    return this.flags.strings('endpoints');
+    return this.#discovered.length > 0 ? this.#discovered : this.flags.strings('endpoints');
+  }
+
+  /** Looks up the endpoints of --discovery-srv, if it is given. */
+  async discover(): Promise<void> {
+    const { flags, io } = this;
+    const domain = flags.string('discovery-srv');
+    if (domain === '') return;
+    const urls = await findSrvUrls('etcd-client', flags.string('discovery-srv-name'), domain);
+    const ignored = flags.bool('insecure-discovery') ? [] : urls.filter((url) => url.startsWith('http:'));
+    for (const url of ignored) io.err(`ignoring discovered insecure endpoint "${url}"\n`);
+    this.#discovered = urls.filter((url) => !ignored.includes(url));
+    // etcdctl goes on with the default endpoint, which may be another cluster.
+    if (this.#discovered.length === 0 && !flags.changed('endpoints')) {
+      throw new Fail(Exit.BAD_CONNECTION, `--insecure-discovery=false: ${domain} lists no endpoint with TLS`);
+    }
   }
 
   get timeoutMs(): number {
@@ -45,7 +62,7 @@ export class Context {
   async askCredentials(): Promise<void> {
     const { flags } = this;
     const user = flags.string('user');
-    if (user === '' || user.includes(':') || flags.changed('password')) return;
+    if (user === '' || user.includes(':') || flags.changed('password') || flags.string('auth-jwt-token') !== '') return;
     const spec = flags.specs.find(({ name }) => name === 'password');
     if (spec !== undefined) flags.set(spec, await askPassword(this.io, 'Password: '));
   }
@@ -65,11 +82,10 @@ export class Context {
     const prefix = other?.prefix ?? '';
     // Creates the printer, so that an invalid format fails before anything is sent.
     void this.printer;
-    if (flags.string('discovery-srv') !== '')
-      throw new Fail(Exit.BAD_FEATURE, '--discovery-srv is not supported: use --endpoints');
     const endpoints = other === undefined ? this.endpoints : [other.endpoint];
     if (endpoints.length === 0) throw new Fail(Exit.BAD_CONNECTION, 'etcdclient: no available endpoints');
-    const auth = credentials(flags, prefix);
+    const token = other === undefined ? flags.string('auth-jwt-token') : '';
+    const auth = token === '' ? credentials(flags, prefix) : null;
     const tls = tlsOptions(flags, prefix);
     return {
       endpoints,
@@ -81,6 +97,7 @@ export class Context {
       ...(flags.int('max-request-bytes') > 0 ? { maxRequestBytes: flags.int('max-request-bytes') } : {}),
       ...(flags.int('max-recv-bytes') > 0 ? { maxReceiveBytes: flags.int('max-recv-bytes') } : {}),
       ...(auth === null ? {} : { auth }),
+      ...(token === '' ? {} : { token }),
       ...(tls === null ? {} : { tls }),
     };
   }

@@ -12,11 +12,18 @@ export interface FlagSpec {
   /** Default, as written on a command line; `strings` are separated by commas. */
   readonly value: string;
   readonly usage: string;
+  /** Values that a shell offers. */
+  readonly choices?: readonly string[];
 }
 
 export function flag(name: string, type: FlagType, value: string, usage: string, short?: string): FlagSpec {
   return short === undefined ? { name, type, value, usage } : { name, short, type, value, usage };
 }
+
+export const WRITE_OUT: FlagSpec = {
+  ...flag('write-out', 'string', 'simple', 'set the output format (fields, json, protobuf, simple, table)', 'w'),
+  choices: ['fields', 'json', 'protobuf', 'simple', 'table'],
+};
 
 /** Invalid command line. Texts are those of pflag, etcdctl's flag library. */
 export class FlagError extends Error {}

@@ -1,17 +1,22 @@
 import type { FlagSpec, Flags } from './flags.js';
-import { flag } from './flags.js';
+import { flag, WRITE_OUT } from './flags.js';
 
 /** Flags of all commands. */
 export const GLOBAL_FLAGS: readonly FlagSpec[] = [
   flag('endpoints', 'strings', '127.0.0.1:2379', 'gRPC endpoints'),
   flag('debug', 'bool', 'false', 'enable client-side debug logging'),
-  flag('write-out', 'string', 'simple', 'set the output format (fields, json, protobuf, simple, table)', 'w'),
+  WRITE_OUT,
   flag('hex', 'bool', 'false', 'print byte strings as hex encoded strings'),
   flag('dial-timeout', 'duration', '2s', 'dial timeout for client connections'),
   flag('command-timeout', 'duration', '5s', 'timeout for short running command (excluding dial timeout)'),
   flag('keepalive-time', 'duration', '2s', 'keepalive time for client connections'),
   flag('keepalive-timeout', 'duration', '6s', 'keepalive timeout for client connections'),
-  flag('max-request-bytes', 'int', '0', 'client-side request send limit in bytes (if 0, it defaults to 2.0 MiB)'),
+  flag(
+    'max-request-bytes',
+    'int',
+    '0',
+    'client-side request send limit in bytes (if 0, it defaults to 2.0 MiB (2 * 1024 * 1024).)',
+  ),
   flag(
     'max-recv-bytes',
     'int',
@@ -29,6 +34,12 @@ export const GLOBAL_FLAGS: readonly FlagSpec[] = [
   flag('cert', 'string', '', 'identify secure client using this TLS certificate file'),
   flag('key', 'string', '', 'identify secure client using this TLS key file'),
   flag('cacert', 'string', '', 'verify certificates of TLS-enabled secure servers using this CA bundle'),
+  flag(
+    'auth-jwt-token',
+    'string',
+    '',
+    'JWT token used for authentication (if this option is used, --user and --password should not be set)',
+  ),
   flag('user', 'string', '', 'username[:password] for authentication (prompt if password is not supplied)'),
   flag(
     'password',

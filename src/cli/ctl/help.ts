@@ -1,67 +1,69 @@
-import { API_VERSION, PROGRAM, VERSION } from './about.js';
+/** Help in the layout of cobra, the command library of etcdctl and etcdutl. */
 import type { Command, Path } from './command.js';
-import { inheritedFlags, leafOf, localFlags, pathName } from './command.js';
+import { inheritedFlags, leafOf, localFlags, pathName, summaryOf } from './command.js';
 import type { FlagSpec } from './flags.js';
+import { flag } from './flags.js';
 
-const TAB = 8;
+const NAME_WIDTH_MIN = 11;
 
-/** @returns the help of a command in etcdctl's layout */
+/** @returns keelctl's help: the description, the usage, and where the global flags are listed */
 export function helpText(path: Path): string {
+  const { long, short } = leafOf(path);
+  const options = `Use "${path[0]!.name} options" for a list of global command-line options (applies to all commands).`;
+  return `${long ?? short}\n\n${usageText(path)}${options}\n`;
+}
+
+/** @returns the usage line of a command, its subcommands and its flags */
+export function usageText(path: Path): string {
   const leaf = leafOf(path);
-  const isRoot = path.length === 1;
-  const lines: string[] = ['NAME:', `\t${path.length > 1 ? pathName(path.slice(1)) : PROGRAM} - ${leaf.short}`, ''];
+  const root = path[0]!;
   const above = path.slice(0, -1).map((c) => c.name);
-  lines.push('USAGE:', `\t${[...above, leaf.use].join(' ')}${leaf.bareUse ? '' : ' [flags]'}`, '');
-  if (isRoot) lines.push('VERSION:', `\t${VERSION}`, '');
+  const use = leaf.commands === undefined ? [...above, leaf.use, '[flags]'].join(' ') : `${pathName(path)} [command]`;
+  const hidden = root.hidesFlags ? (root.persistent ?? []) : [];
+  const isShown = (spec: FlagSpec): boolean => !hidden.includes(spec);
+  const own = leaf === root && root.hidesFlags ? [] : [...localFlags(path), helpFlag(leaf)];
+  const sections: [title: string, lines: readonly string[]][] = [
+    ['Usage:', [`  ${use}`]],
+    ...commandSections(path),
+    ['Flags:', flagLines(own)],
+    ['Global Flags:', flagLines(inheritedFlags(path).filter(isShown))],
+  ];
+  const texts = sections.filter(([, lines]) => lines.length > 0).map(([title, lines]) => [title, ...lines].join('\n'));
   if (leaf.commands !== undefined) {
-    lines.push('API VERSION:', `\t${API_VERSION}`, '', '', 'COMMANDS:');
-    lines.push(...columns(runnable(leaf, isRoot).map(([name, c]) => [`\t${name}`, c.short])), '');
+    texts.push(`Use "${pathName(path)} [command] --help" for more information about a command.`);
   }
-  if (leaf.long !== undefined) {
-    lines.push('DESCRIPTION:', ...leaf.long.split('\n').map((line) => `\t${line}`), '');
-  }
-  const help: FlagSpec = {
-    name: 'help',
-    short: 'h',
-    type: 'bool',
-    value: 'false',
-    usage: `help for ${isRoot ? PROGRAM : leaf.name}`,
-  };
-  lines.push('OPTIONS:', ...flagLines([...localFlags(path), help]), '');
-  const inherited = inheritedFlags(path);
-  if (inherited.length > 0) lines.push('GLOBAL OPTIONS:', ...flagLines(inherited), '');
-  return `${lines.join('\n')}\n`;
+  return `${texts.join('\n\n')}\n`;
 }
 
-/** @returns the subcommands by name; for the root, those of each group in place of the group */
-function runnable(command: Command, deep: boolean): [string, Command][] {
-  const found: [string, Command][] = [];
-  for (const c of command.commands ?? []) {
-    if (c.commands === undefined) found.push([c.name, c]);
-    else if (deep) for (const sub of c.commands) found.push([`${c.name} ${sub.name}`, sub]);
-    else found.push([c.name, c]);
-  }
-  return found.sort((a, b) => (a[0] < b[0] ? -1 : 1));
+export function helpFlag({ name }: Command): FlagSpec {
+  return flag('help', 'bool', 'false', `help for ${name}`, 'h');
 }
 
-function flagLines(specs: readonly FlagSpec[]): string[] {
-  const sorted = [...specs].sort((a, b) => (a.name < b.name ? -1 : 1));
-  return columns(
-    sorted.map((s) => {
-      const short = s.short === undefined ? '    ' : `-${s.short}, `;
-      const value = s.type === 'strings' ? `=[${s.value}]` : `=${s.type === 'string' ? `"${s.value}"` : s.value}`;
-      return [`  ${short}--${s.name}${s.type === 'bool' ? `[${value}]` : value}`, s.usage];
-    }),
-  );
+function commandSections(path: Path): [string, string[]][] {
+  const { commands = [], groups = { 'Available Commands:': commands } } = leafOf(path);
+  const width = Math.max(NAME_WIDTH_MIN, ...commands.map((c) => c.name.length));
+  return Object.entries(groups).map(([title, members]) => [
+    title,
+    byName(members).map((c) => `  ${c.name.padEnd(width)} ${summaryOf(path, c)}`),
+  ]);
 }
 
-/** Formats two columns, separated by tabs. */
-function columns(rows: readonly (readonly [string, string])[]): string[] {
-  const indent = rows[0]?.[0].startsWith('\t') ? 1 : 0;
-  const width = Math.max(0, ...rows.map(([first]) => first.length - indent));
-  const stop = Math.ceil((width + 1) / TAB) * TAB;
-  return rows.map(([first, second]) => {
-    const tabs = Math.ceil((stop - (first.length - indent)) / TAB);
-    return `${first}${'\t'.repeat(Math.max(1, tabs))}${second}`;
+export function flagLines(specs: readonly FlagSpec[]): string[] {
+  const heads = byName(specs).map((spec) => {
+    const short = spec.short === undefined ? '    ' : `-${spec.short}, `;
+    const kind = spec.type === 'bool' ? '' : ` ${spec.type}`;
+    return [`  ${short}--${spec.name}${kind}`, `${spec.usage}${defaultOf(spec)}`] as const;
   });
+  const width = Math.max(...heads.map(([head]) => head.length)) + 3;
+  return heads.map(([head, usage]) => head.padEnd(width) + usage);
+}
+
+function defaultOf({ type, value }: FlagSpec): string {
+  if (type === 'string') return value === '' ? '' : ` (default "${value}")`;
+  if (value === '' || value === '0' || value === 'false') return '';
+  return ` (default ${type === 'strings' ? `[${value}]` : value})`;
+}
+
+export function byName<T extends { readonly name: string }>(list: readonly T[]): T[] {
+  return [...list].sort((a, b) => (a.name < b.name ? -1 : 1));
 }

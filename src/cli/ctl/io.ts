@@ -1,4 +1,5 @@
 import { writeSync } from 'node:fs';
+import { isatty } from 'node:tty';
 import { STOP_SIGNALS } from '../stop-signals.js';
 import { textOf } from './raw-text.js';
 
@@ -6,6 +7,8 @@ import { textOf } from './raw-text.js';
 export interface Io {
   out(data: string | Buffer): void;
   err(text: string): void;
+  /** Whether `err` writes to a terminal. */
+  readonly isTerminal?: boolean;
   /** Reads all of standard input. */
   readAll(): Promise<Buffer>;
   /** Reads a line without echo. Defined only if standard input is a terminal. */
@@ -21,6 +24,7 @@ export function processIo(): Io {
   return {
     out: (data) => writeAll(1, data),
     err: (text) => writeAll(2, text),
+    isTerminal: isatty(2),
     env: process.env,
     async readAll() {
       const chunks: Buffer[] = [];

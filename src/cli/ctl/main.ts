@@ -4,7 +4,7 @@ import { Context, errorText } from './context.js';
 import { Exit, Fail } from './fail.js';
 import { FlagError, Flags, HelpRequested } from './flags.js';
 import { applyEnv } from './globals.js';
-import { helpText } from './help.js';
+import { byName, helpText, usageText } from './help.js';
 import type { Io } from './io.js';
 
 /** Runs a command line. @returns the exit code */
@@ -15,7 +15,7 @@ export async function runCommandLine(root: Command, argv: readonly string[], io:
   }
   const found = findCommand(root, argv);
   const { path } = found;
-  if (leafOf(path).name === 'help') return help(root, found.rest, io);
+  if (leafOf(path).name === 'help' && !wantsHelp(found.rest)) return help(root, found.rest, io);
   if (found.unknown !== null && !wantsHelp(found.rest)) return unknownCommand([root], found.unknown, io);
   const flags = new Flags(allFlags(path));
   let parsed: { args: string[]; dash: number };
@@ -34,10 +34,14 @@ export async function runCommandLine(root: Command, argv: readonly string[], io:
   if (!maybeApplyEnv(flags, path, io)) return Exit.ERROR;
   const context = new Context(flags, io, parsed.dash, found.rest);
   try {
-    if (!OFFLINE.includes(path[1]?.name ?? '')) await context.askCredentials();
+    if (!OFFLINE.includes(path[1]?.name ?? '')) {
+      await context.discover();
+      await context.askCredentials();
+    }
     await leaf.run(context, parsed.args);
     return Exit.OK;
   } catch (err) {
+    if (err instanceof FlagError) return usageProblem(err, path, io);
     const fail = err instanceof Fail ? err : new Fail(Exit.ERROR, errorText(err));
     if (fail.text !== null) io.err(`Error: ${fail.text}\n`);
     return LOGIN_FAILED.includes(fail.text ?? '') ? Exit.BAD_CONNECTION : fail.exitCode;
@@ -47,7 +51,7 @@ export async function runCommandLine(root: Command, argv: readonly string[], io:
 }
 
 /** Commands that do not connect, and need no password. */
-const OFFLINE: readonly string[] = ['version', 'completion'];
+const OFFLINE: readonly string[] = ['version', 'completion', 'options'];
 
 /** Login errors. etcdctl exits as for a failed connection, because it logs in when it connects. */
 const LOGIN_FAILED: readonly string[] = [
@@ -66,8 +70,7 @@ function help(root: Command, words: string[], io: Io): number {
     return Exit.OK;
   }
   const topics = new Flags(allFlags([root])).parse(words).args;
-  io.err(`Unknown help topic [${topics.map((w) => `\`${w}\``).join(' ')}]\n`);
-  io.out(helpText([root]));
+  io.err(`Unknown help topic [${topics.map((w) => `\`${w}\``).join(' ')}]\n${usageText([root])}`);
   return Exit.OK;
 }
 
@@ -77,10 +80,7 @@ function usageProblem(err: unknown, path: Path, io: Io): number {
     return Exit.OK;
   }
   if (!(err instanceof FlagError)) throw err;
-  // etcdctl prints the error twice, before and after the usage.
-  io.err(`Error: ${err.message}\n`);
-  io.out(helpText(path));
-  io.err(`\nError: ${err.message}\n`);
+  io.err(`Error: ${err.message}\n${usageText(path)}\n`);
   return Exit.ERROR;
 }
 
@@ -96,7 +96,7 @@ function unknownCommand(path: Path, word: string, io: Io): number {
   const meant = moved === undefined ? suggestions(leafOf(path).commands ?? [], word) : [moved];
   let text = `unknown command ${JSON.stringify(word)} for "${name}"`;
   if (meant.length > 0) text += `\n\nDid you mean this?\n${meant.map((m) => `\t${m}\n`).join('')}`;
-  io.err(`Error: ${text}\nRun '${name} --help' for usage.\nError: ${text}\n`);
+  io.err(`Error: ${text}\nRun '${name} --help' for usage.\n`);
   return Exit.ERROR;
 }
 
@@ -116,7 +116,7 @@ function maybeApplyEnv(flags: Flags, path: Path, io: Io): boolean {
     if (level === 'fatal') return false;
   }
   if (flags.bool('debug')) {
-    for (const spec of [...inheritedFlags(path)].sort((a, b) => (a.name < b.name ? -1 : 1))) {
+    for (const spec of byName(inheritedFlags(path))) {
       const value = valueText(flags, spec.name, spec.type);
       io.err(`ETCDCTL_${spec.name.toUpperCase().replaceAll('-', '_')}=${value}\n`);
     }

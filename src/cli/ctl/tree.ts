@@ -1,7 +1,7 @@
 import { API_VERSION, PROGRAM, VERSION } from './about.js';
 import type { Command } from './command.js';
 import { AUTH } from './commands/auth.js';
-import { COMPLETION } from './commands/completion.js';
+import { completionOf } from './commands/completion.js';
 import { DOWNGRADE } from './commands/downgrade.js';
 import { DEFRAG, ENDPOINT } from './commands/endpoint.js';
 import { COMPACTION, DEL, GET, PUT } from './commands/kv.js';
@@ -14,6 +14,7 @@ import { TXN } from './commands/txn.js';
 import { USER } from './commands/user.js';
 import { WATCH } from './commands/watch.js';
 import { GLOBAL_FLAGS } from './globals.js';
+import { flagLines } from './help.js';
 
 const VERSION_COMMAND: Command = {
   name: 'version',
@@ -26,36 +27,29 @@ const VERSION_COMMAND: Command = {
 
 const HELP: Command = { name: 'help', use: 'help [command]', short: 'Help about any command' };
 
+const OPTIONS: Command = {
+  name: 'options',
+  use: 'options',
+  short: 'Show the global command-line flags',
+  run: async ({ io }) =>
+    io.out(`The following options can be passed to any command:\n\n${flagLines(GLOBAL_FLAGS).join('\n')}\n`),
+};
+
+const GROUPS = {
+  'Key-value commands': [GET, PUT, DEL, TXN, COMPACTION, WATCH, LEASE],
+  'Cluster maintenance commands': [ALARM, DEFRAG, DOWNGRADE, ENDPOINT, MOVE_LEADER, MEMBER, SNAPSHOT],
+  'Concurrency commands': [LOCK, ELECT],
+  'Authentication commands': [AUTH, USER, ROLE],
+  'Utility commands': [VERSION_COMMAND, MAKE_MIRROR, CHECK, completionOf(PROGRAM), OPTIONS, HELP],
+};
+
 /** All commands. */
 export const ROOT: Command = {
   name: PROGRAM,
   use: PROGRAM,
   short: 'A command line client for Keel and any etcd v3.',
   persistent: GLOBAL_FLAGS,
-  commands: [
-    GET,
-    PUT,
-    DEL,
-    TXN,
-    COMPACTION,
-    ALARM,
-    DEFRAG,
-    DOWNGRADE,
-    ENDPOINT,
-    MOVE_LEADER,
-    WATCH,
-    VERSION_COMMAND,
-    LEASE,
-    MEMBER,
-    SNAPSHOT,
-    MAKE_MIRROR,
-    LOCK,
-    ELECT,
-    CHECK,
-    COMPLETION,
-    AUTH,
-    USER,
-    ROLE,
-    HELP,
-  ],
+  hidesFlags: true,
+  commands: Object.values(GROUPS).flat(),
+  groups: GROUPS,
 };

@@ -12,7 +12,7 @@ import { serverFlags } from './server-flags.js';
 /** Simulated nodes of the API beside the cluster, so that a first deployment runs. */
 const KUBE_NODES = 3;
 
-const USAGE = `Usage:
+export const USAGE = `Usage:
 
   keel cluster up              start the members of cluster.config.json; Ctrl-C stops them
   keel cluster status          leader, term, revision and lag of the running cluster

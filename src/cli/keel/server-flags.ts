@@ -44,8 +44,8 @@ export const SHORT_USAGE = `Usage:
   keel server --config-file
     Path to the server configuration file. Note that if a configuration file is provided, other command line flags and environment variables will be ignored.
 
-  keel gateway, keel grpc-proxy
-    Not built.
+  etcd gateway, etcd grpc-proxy
+    These proxies of etcd work in front of Keel.
 `;
 
 /** Returns the text of --help, in etcd's groups and without the flags that etcd hides. */

@@ -11,7 +11,8 @@ import { log } from './log.js';
 import { withStore } from './stopped-store.js';
 
 /** Runs `defrag`: frees the space of deleted rows in a stopped member's store. */
-export async function runDefrag({ flags, io }: Context): Promise<void> {
+export async function runDefrag(context: Context): Promise<void> {
+  const { flags, io } = context;
   if (!flags.changed('data-dir')) throw new FlagError('required flag(s) "data-dir" not set');
   const dataDir = flags.string('data-dir');
   const path = join(dataDir, 'member', 'keel');
@@ -20,7 +21,7 @@ export async function runDefrag({ flags, io }: Context): Promise<void> {
       throw new Error('it holds an etcd database, which keelutl cannot lock; use "etcdutl defrag"');
     }
     await withEnv((env) =>
-      withStore(env, dataDir, async (backend) => {
+      withStore(env, context, dataDir, async (backend) => {
         const start = performance.now();
         const before = backend.size;
         const sizes = () => ({

@@ -39,10 +39,12 @@ export class DatabaseFile implements RandomRead {
   }
 
   /** @returns the SHA-256 in the trailer, and that of the content */
-  checksums(): { stored: Buffer; actual: Buffer } {
+  checksums(onProgress: (bytes: number) => void): { stored: Buffer; actual: Buffer } {
     const hash = new Sha256();
-    for (let at = 0; at < this.size; at += CHUNK_BYTES)
+    for (let at = 0; at < this.size; at += CHUNK_BYTES) {
+      onProgress(at);
       hash.update(this.read(at, Math.min(CHUNK_BYTES, this.size - at)));
+    }
     return { stored: this.read(this.size, TRAILER_BYTES), actual: hash.digest() };
   }
 

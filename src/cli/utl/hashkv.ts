@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import type { RealEnv } from '../../base/env/real-env.js';
 import type { OfflineRows } from '../../store/mvcc/index.js';
 import { hashRows } from '../../store/mvcc/index.js';
@@ -23,9 +24,12 @@ export async function runHashKv(context: Context, args: string[]): Promise<void>
   if (args.length !== 1) throw new FlagError(`accepts 1 arg(s), received ${args.length}`);
   const printer = new Printer(context.flags.string('write-out'), false, context.io);
   const path = args[0]!;
+  if (!existsSync(path)) throw new Fail(Exit.ERROR, `stat ${path}: no such file or directory`);
   const revision = context.flags.int('rev');
   const hash = await withEnv((env) =>
-    isFolder(path) ? withStore(env, path, (backend) => hashOf(backend, revision)) : hashOfFile(env, path, revision),
+    isFolder(path)
+      ? withStore(env, context, path, (backend) => hashOf(backend, revision))
+      : hashOfFile(env, path, revision),
   );
   printer.print(HASH, hash);
 }

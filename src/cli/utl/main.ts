@@ -3,8 +3,8 @@ import { allFlags, findCommand, leafOf, suggestions } from '../ctl/command.js';
 import { Context } from '../ctl/context.js';
 import { Exit, Fail } from '../ctl/fail.js';
 import { FlagError, Flags, HelpRequested } from '../ctl/flags.js';
+import { usageText } from '../ctl/help.js';
 import type { Io } from '../ctl/io.js';
-import { usageText } from './help.js';
 
 /** Runs a command line of keelutl, with help and errors as in etcdutl. @returns the exit code */
 export async function runUtility(root: Command, argv: readonly string[], io: Io): Promise<number> {

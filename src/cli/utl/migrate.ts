@@ -11,7 +11,8 @@ import { withStore } from './stopped-store.js';
  * Runs `migrate`. A data folder has the same format at every version, and its storage version follows the cluster's, which
  * only the log can lower. So this checks that the folder is ready for the target, and changes nothing.
  */
-export async function runMigrate({ flags, io }: Context): Promise<void> {
+export async function runMigrate(context: Context): Promise<void> {
+  const { flags, io } = context;
   const missing = ['data-dir', 'target-version'].filter((name) => !flags.changed(name));
   if (missing.length > 0) {
     throw new FlagError(`required flag(s) ${missing.map((name) => `"${name}"`).join(', ')} not set`);
@@ -23,7 +24,7 @@ export async function runMigrate({ flags, io }: Context): Promise<void> {
     throw badArgs(`target version ${JSON.stringify(target)} not supported. Minimal "3.5"`);
   }
   const decided = await withEnv((env) =>
-    withStore(env, flags.string('data-dir'), async (backend) =>
+    withStore(env, context, flags.string('data-dir'), async (backend) =>
       backend.get(Bucket.cluster, Buffer.from('clusterVersion')),
     ),
   );

@@ -9,6 +9,8 @@ import { memberDefaults } from '../../store/embed/start-options.js';
 import { BboltReader } from '../../store/storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
+import { formatBytes } from '../ctl/format-bytes.js';
+import { Progress } from '../ctl/progress.js';
 import { done, withEnv } from './env.js';
 import { DatabaseFile } from './file.js';
 import { log } from './log.js';
@@ -33,10 +35,16 @@ export async function runRestore(context: Context, args: string[]): Promise<void
     };
     log(io, 'info', 'restoring snapshot', where);
     const file = new DatabaseFile(path);
+    const progress = new Progress(io);
     try {
       if (file.bytes === 0) throw new Fail(Exit.ERROR, `seek ${path}: invalid argument`);
-      if (!flags.bool('skip-hash-check')) mustMatch(file);
-      const restored = await done<Restored>((cb) => restoreMember(env, options, new BboltReader(file), cb));
+      if (!flags.bool('skip-hash-check')) mustMatch(file, progress);
+      const onProgress: RestoreOptions['onProgress'] = (step, bytes, total) =>
+        progress.show(step === 'check' ? 'Checking' : 'Restoring', bytes, total, formatBytes);
+      const restored = await done<Restored>((cb) =>
+        restoreMember(env, { ...options, onProgress }, new BboltReader(file), cb),
+      );
+      progress.clear();
       for (const bucket of restored.skipped) log(io, 'warn', "skipped a bucket that is not etcd's", { bucket });
       if (bump > 0) log(io, 'info', 'marked revision compacted', { revision: restored.revision });
       for (const member of restored.members) {
@@ -49,6 +57,7 @@ export async function runRestore(context: Context, args: string[]): Promise<void
       }
       log(io, 'info', 'restored snapshot', where);
     } finally {
+      progress.clear();
       file.close();
     }
   });
@@ -124,9 +133,9 @@ function mustAgree(name: string, members: readonly InitialMember[], advertised: 
 }
 
 /** @throws Fail with etcdutl's text */
-function mustMatch(file: DatabaseFile): void {
+function mustMatch(file: DatabaseFile, progress: Progress): void {
   if (!file.hasTrailer) throw new Fail(Exit.ERROR, 'snapshot missing hash but --skip-hash-check=false');
-  const { stored, actual } = file.checksums();
+  const { stored, actual } = file.checksums((bytes) => progress.show('Verifying', bytes, file.size, formatBytes));
   if (stored.equals(actual)) return;
   throw new Fail(Exit.ERROR, `expected sha256 [${[...stored].join(' ')}], got [${[...actual].join(' ')}]`);
 }

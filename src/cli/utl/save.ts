@@ -5,6 +5,7 @@ import { openClientSnapshot } from '../../index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
+import { Progress } from '../ctl/progress.js';
 import { done, withEnv } from './env.js';
 import { reason } from './file.js';
 import { log } from './log.js';
@@ -18,13 +19,15 @@ export async function runSave(context: Context, args: string[]): Promise<void> {
   if (dataDir === '') throw badArgs('--data-dir is required; for a running member, use `keelctl snapshot save`');
   const path = args[0]!;
   await withEnv((env) =>
-    withStore(env, dataDir, async (backend) => {
+    withStore(env, context, dataDir, async (backend) => {
       const file = await done<SnapshotFile>((cb) =>
         openClientSnapshot(backend, env.timers, { ok: (f) => cb(null, f), fail: (err) => cb(err, null) }),
       );
+      const progress = new Progress(io);
       try {
-        await write(path, file);
+        await write(path, file, progress);
       } finally {
+        progress.clear();
         file.close();
       }
       log(io, 'info', 'saved', { path, size: formatBytes(file.size), 'applied-index': file.index });
@@ -34,7 +37,7 @@ export async function runSave(context: Context, args: string[]): Promise<void> {
 }
 
 /** Writes to <file>.part, and renames it when it is complete and synced. */
-async function write(path: string, file: SnapshotFile): Promise<void> {
+async function write(path: string, file: SnapshotFile, progress: Progress): Promise<void> {
   const part = `${path}.part`;
   let fd: number;
   try {
@@ -44,12 +47,14 @@ async function write(path: string, file: SnapshotFile): Promise<void> {
   }
   try {
     const hash = new Sha256();
-    for (;;) {
+    for (let size = 0; ; ) {
+      progress.show('Saving', size, file.size, formatBytes);
       const pages = await done<Buffer[] | null>((cb) => file.next(cb));
       if (pages === null) break;
       for (const page of pages) {
         hash.update(page);
         writeAll(fd, page);
+        size += page.length;
       }
     }
     writeAll(fd, hash.digest());

@@ -1,7 +1,7 @@
 import { API_VERSION, VERSION } from '../ctl/about.js';
 import type { Command } from '../ctl/command.js';
 import { completionOf } from '../ctl/commands/completion.js';
-import { flag } from '../ctl/flags.js';
+import { flag, WRITE_OUT } from '../ctl/flags.js';
 import { DEFRAG_FLAGS, HASHKV_FLAGS, MIGRATE_FLAGS, RESTORE_FLAGS, SAVE_FLAGS } from './flags.js';
 
 const PROGRAM = 'keelutl';
@@ -41,7 +41,8 @@ export const UTILITY: Command = {
   use: PROGRAM,
   short: 'An administrative command line tool for keel and etcd3.',
   persistent: [
-    flag('write-out', 'string', 'simple', 'set the output format (fields, json, protobuf, simple, table)', 'w'),
+    WRITE_OUT,
+    flag('timeout', 'duration', '10s', 'time to wait to obtain a file lock on db file, 0 to block indefinitely'),
   ],
   commands: [
     SNAPSHOT,

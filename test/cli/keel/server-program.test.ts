@@ -101,9 +101,9 @@ describe.skipIf(!keelBuilt())('keel server', () => {
     expect(stdout).toContain("\nClustering:\n  --initial-advertise-peer-urls 'http://localhost:2380'\n");
   });
 
-  test.each(['gateway', 'grpc-proxy'])('keel %s fails, as it is not built', (command) => {
+  test.each(['gateway', 'grpc-proxy'])("keel %s fails, and points to etcd's own", (command) => {
     const { status, first } = run([process.execPath, KEEL_PROGRAM], [command, 'start']);
-    expect({ status, first }).toEqual({ status: 1, first: `Error: "keel ${command}" is not built yet` });
+    expect({ status, first }).toEqual({ status: 1, first: expect.stringContaining(`run "etcd ${command} start`) });
   });
 
   const etcd = etcdBinary();

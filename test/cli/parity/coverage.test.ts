@@ -13,16 +13,10 @@ import { split } from './mask.js';
 const ELSEWHERE: Readonly<Record<string, string>> = {
   'check perf': 'parity.long.test.ts: it takes a minute',
   'check datascale': 'parity.long.test.ts: it puts ten thousand keys',
-  'completion bash': 'completion.test.ts: the script is our own, what it asks is etcdctl’s (__complete above)',
-  'completion fish': 'completion.test.ts',
-  'completion powershell': 'completion.test.ts',
-  'completion zsh': 'completion.test.ts',
   'auth disable': 'auth-parity.test.ts',
   'auth enable': 'auth-parity.test.ts',
   'auth status': 'auth-parity.test.ts',
 };
-/** No etcdctl of 3.5 has these: there is nothing to compare with. */
-const SINCE_36 = ['downgrade'];
 const FAMILIES_ELSEWHERE: Readonly<Record<string, string>> = {
   role: 'auth-parity.test.ts',
   user: 'auth-parity.test.ts',
@@ -54,7 +48,7 @@ function calls(): Map<string, number> {
 test('every keelctl command is compared with etcdctl', () => {
   const counted = calls();
   const table = leaves(ROOT)
-    .filter((name) => name !== 'help' && !SINCE_36.includes(name.split(' ')[0]!))
+    .filter((name) => name !== 'help')
     .map((name) => {
       const elsewhere = ELSEWHERE[name] ?? FAMILIES_ELSEWHERE[name.split(' ')[0]!];
       return { name, lines: counted.get(name) ?? 0, elsewhere };

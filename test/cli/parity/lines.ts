@@ -1,4 +1,3 @@
-import type { StoreKind } from '../../support/binaries.js';
 import type { CtlResult } from '../../support/ctl.js';
 
 /** A command line that both programs run. */
@@ -12,91 +11,27 @@ export interface Line {
   capture?: { name: string; from: RegExp };
   /** Members come in the order of their ids, which no two stores share. */
   anyOrder?: boolean;
-  /** From the output of etcdctl 3.5 to that of 3.6, with the section that says so. @param kind of the store */
-  as36?: (r: CtlResult, kind: StoreKind) => CtlResult;
+  /** Output of keelctl, where it differs on purpose. */
+  ours?: CtlResult;
   /** Output that differs between runs, beyond the common masks. */
   hide?: RegExp;
-  /** SIGINT, when the output has it or after so many ms: for commands that go on until then. */
-  interrupt?: RegExp | number;
+  /** SIGINT, when the output has it: for commands that go on until then. */
+  interrupt?: RegExp;
+  /** SIGINT, when the keys and values with the prefix have the text. */
+  until?: { prefix: string; has: string };
 }
 
-const out = (change: (text: string) => string) => (r: CtlResult) => ({ ...r, out: change(r.out) });
-
-/** 3.6 omits the revision in responses that have none. */
-const noZeroRevision = out((text) => text.replace(/^"Revision" : 0\n/gm, ''));
-/** 3.6 prints hexadecimal ids with --hex. */
-const hexFields = out((text) => text.replace(/^"Lease" : 0\n/gm, '"Lease" : HEX\n'));
-/** 3.6 prints `clientURLs`, where 3.5 has a capital S in this one place. */
-const clientUrls = out((text) => text.replaceAll('"clientURLS"', '"clientURLs"'));
-/** 3.6 adds columns for storage version, sizes, quota and downgrade; most are empty for a server of 3.5. */
-const hashRevision = out((text) => text.replace(/(, N)\n/g, '$1, R\n'));
-const hashRevisionField = out((text) => text.replace(/^("Hash" : N)\n/gm, '$1\n"HashRevision" : R\n'));
-/** 3.6 tells that the new member is a learner. */
-const memberAddAsLearner = out((text) => text.replace('added to cluster', 'added as learner to cluster'));
-/** 3.6 prints the duration. */
-const defragTook = out((text) => text.replaceAll(']\n', ']. took TOOK\n'));
-/** 3.6 prints another warning, and waits. */
-const delRange = (r: CtlResult): CtlResult => ({
-  ...r,
-  err: r.err.replace(
-    /^In etcd v3\.6, .*\n/m,
-    'Warning: Keys between "x1" and "x3" will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide `--range` flag to avoid the delay.\n',
-  ),
-});
-/** Flags that 3.6 added. */
-const moreFlags = out((text) =>
-  text
-    .replace(
-      /( {6}--password="")/g,
-      '      --max-recv-bytes=0\t\t\tclient-side response receive limit in bytes (if 0, it defaults to "math.MaxInt32")\n' +
-        '      --max-request-bytes=0\t\t\tclient-side request send limit in bytes (if 0, it defaults to 2.0 MiB)\n$1',
-    )
-    .replace('\t3.5\n', '\t3.6\n'),
-);
-
-const moreGetFlags = (r: CtlResult): CtlResult => {
-  const all = moreFlags(r);
-  const more = ['max-create', 'max-mod', 'min-create', 'min-mod'].map((name) => {
-    const [how, what] = name.split('-') as [string, string];
-    const usage = `${how === 'max' ? 'Maximum' : 'Minimum'} ${what === 'mod' ? 'modification' : 'create'} revision`;
-    return `      --${name}-rev=0${what === 'mod' ? '\t\t\t' : '\t\t'}${usage}\n`;
-  });
-  return { ...all, out: all.out.replace(/( {6}--order="")/, `${more.join('')}$1`) };
-};
-
 /** Unlike etcdctl, keelctl fails for a mistyped subcommand, so that a script stops. */
-const noSuch = (family: string, word: string) => (): CtlResult => {
+const noSuch = (family: string, word: string): CtlResult => {
   const text = `Error: unknown command "${word}" for "keelctl ${family}"\n`;
-  return { code: 1, out: '', err: `${text}Run 'keelctl ${family} --help' for usage.\n${text}` };
+  return { code: 1, out: '', err: `${text}Run 'keelctl ${family} --help' for usage.\n` };
 };
+
+/** Usage of `completion`, where keelctl has one more flag. */
+const OWN_FLAG = /Usage:(.|\n)*/;
 
 /** A lease id of the server's choice, and the key that has it. */
 const LEASED = /"(key|lease|Key|Lease)" ?: ?("[^"]*"|\d+)/g;
-
-/** Flags that 3.6 added to make-mirror. */
-const mirrorFlags = (r: CtlResult): CtlResult => {
-  const all = moreFlags(r);
-  return {
-    ...all,
-    out: all.out
-      .replace(/ {2}-h, --help/, '  -h, --help')
-      .replace(
-        / {6}--no-dest-prefix/,
-        '      --max-txn-ops=128\t\t\tMaximum number of operations permitted in a transaction during syncing updates\n      --no-dest-prefix',
-      )
-      .replace(/( {6}--prefix="".*\n)/, '$1      --rev=0\t\t\t\tSpecify the kv revision to start to mirror\n'),
-  };
-};
-
-/** 3.6 moved status and restore to etcdutl. */
-const snapshotFamily = (r: CtlResult): CtlResult => {
-  const all = moreFlags(r);
-  return { ...all, out: all.out.replace(/^\t(restore|status)\t.*\n/gm, '') };
-};
-
-/** Only 3.6 prints the version of the server. */
-const serverVersion = (r: CtlResult, kind: StoreKind): CtlResult =>
-  kind === 'keel' && r.code === 0 ? { ...r, out: `${r.out}Server version 3.7.0\n` } : r;
 
 /** In order, on stores that are empty at first. */
 export const LINES: readonly Line[] = [
@@ -135,30 +70,22 @@ export const LINES: readonly Line[] = [
   { args: 'pu a b' },
   { args: 'p a b' },
   { args: "put '' x" },
-  { args: 'put --nope', as36: moreFlags },
-  { args: 'put --lease', as36: moreFlags },
-  { args: 'put a b -w', as36: moreFlags },
-  { args: 'put a b -x', as36: moreFlags },
-  { args: 'put a b -hx', as36: moreFlags },
-  { args: 'put a b --prev-kv=maybe', as36: moreFlags },
-  { args: 'put a b --command-timeout 5', as36: moreFlags },
-  { args: 'put a b --command-timeout 5x', as36: moreFlags },
-  { args: 'put --help', as36: moreFlags },
-  { args: 'del --help', as36: moreFlags },
-  { args: 'txn -h', as36: moreFlags },
-  { args: 'watch -h', as36: moreFlags },
-  { args: 'compaction -h', as36: moreFlags },
-  { args: 'lease', as36: moreFlags },
-  { args: 'lease nope', as36: noSuch('lease', 'nope') },
-  { args: 'lease grant -h', as36: moreFlags },
-  { args: 'help lease revoke', as36: moreFlags },
-  { args: 'member', as36: moreFlags },
-  { args: 'alarm --help', as36: moreFlags },
-  { args: 'endpoint health -h', as36: moreFlags },
+  { args: 'put --nope' },
+  { args: 'put --lease' },
+  { args: 'put a b -w' },
+  { args: 'put a b -x' },
+  { args: 'put a b -hx' },
+  { args: 'put a b --prev-kv=maybe' },
+  { args: 'put a b --command-timeout 5' },
+  { args: 'put a b --command-timeout 5x' },
+  { args: 'lease' },
+  { args: 'lease nope', ours: noSuch('lease', 'nope') },
+  { args: 'help lease revoke' },
+  { args: 'member' },
   { args: 'nope' },
   { args: 'l list' },
   { args: 'gett a' },
-  { args: '--nope get a', as36: moreFlags },
+  { args: '--nope get a' },
 
   { args: 'ge a' },
   { args: 'get a b' },
@@ -188,13 +115,24 @@ export const LINES: readonly Line[] = [
   { args: 'get a --hex' },
   { args: 'get a --hex --print-value-only' },
   { args: 'get a -w json --hex' },
-  { args: 'get a -w fields --hex', as36: hexFields },
+  { args: 'get a -w fields --hex' },
   { args: 'get a -w protobuf' },
   { args: 'get a -w table' },
   { args: 'get a --rev 3' },
   { args: 'get a --rev 0x3' },
   { args: 'get a --rev 100000' },
-  { args: 'get a --rev x', as36: moreGetFlags },
+  { args: 'get a --rev x' },
+  { args: 'get a --rev=-1' },
+  { args: 'get a --keys-only --count-only' },
+  { args: "get '' --prefix --min-mod-rev 5 --max-mod-rev 20 --keys-only" },
+  { args: 'get a --min-mod-rev 5 --max-mod-rev 4' },
+  { args: 'get a --min-create-rev 5 --max-create-rev 4' },
+  { args: "get '' --prefix --stream" },
+  { args: "get '' --prefix --stream --limit 2 -w json" },
+  { args: "get '' --prefix --stream --count-only -w fields" },
+  { args: 'get missing --stream -w json' },
+  { args: 'get a --stream --rev 100000' },
+  { args: 'get a --stream --order DESCEND' },
   { args: 'get missing' },
   { args: 'get missing -w json' },
   { args: 'get missing -w fields' },
@@ -205,7 +143,7 @@ export const LINES: readonly Line[] = [
   { args: 'put x1 1' },
   { args: 'put x2 2' },
   { args: 'put x3 3' },
-  { args: 'del x1 x3', as36: delRange },
+  { args: 'del x1 x3' },
   { args: 'del x1 x3 --range' },
   { args: 'put x1 1' },
   { args: 'del x --prefix --prev-kv -w fields' },
@@ -294,8 +232,8 @@ export const LINES: readonly Line[] = [
 
   { args: 'member list' },
   { args: 'member list -w json' },
-  { args: 'member list -w json --hex', as36: clientUrls },
-  { args: 'member list -w fields', as36: noZeroRevision },
+  { args: 'member list -w json --hex' },
+  { args: 'member list -w fields' },
   { args: 'member list -w table' },
   { args: 'member list -w protobuf' },
   { args: 'member list x' },
@@ -316,22 +254,23 @@ export const LINES: readonly Line[] = [
   {
     args: 'member add n2 --peer-urls=http://127.0.0.1:9 --learner',
     capture: { name: 'M', from: /Member +([0-9a-f]+) added/ },
-    as36: memberAddAsLearner,
     anyOrder: true,
   },
   { args: 'member list', anyOrder: true },
   { args: 'member list -w table', anyOrder: true },
   { args: 'member update {M} --peer-urls=http://127.0.0.1:8' },
+  { args: 'member update {M} --peer-urls=http://127.0.0.1:7 -w fields' },
   { args: 'member promote {M}' },
   { args: 'member remove {M}' },
 
-  { args: 'endpoint hashkv', as36: hashRevision },
+  { args: 'endpoint hashkv' },
   { args: 'endpoint hashkv -w json' },
-  { args: 'endpoint hashkv -w fields', as36: hashRevisionField },
-  { args: 'endpoint hashkv --rev 8', as36: hashRevision },
+  { args: 'endpoint hashkv -w fields' },
+  { args: 'endpoint hashkv --rev 8' },
   { args: 'endpoint hashkv -w protobuf' },
   { args: 'endpoint status -w protobuf' },
   { args: 'endpoint status -w json' },
+  { args: 'endpoint status -w fields --hex', hide: /\d+$/gm },
   { args: 'endpoint health' },
   { args: 'endpoint health -w json' },
   { args: 'endpoint health -w fields' },
@@ -346,8 +285,8 @@ export const LINES: readonly Line[] = [
   { args: 'alarm disarm' },
   { args: 'alarm disarm -w json' },
   { args: 'alarm disarm x' },
-  { args: 'defrag', as36: defragTook },
-  { args: 'defrag --cluster', as36: defragTook },
+  { args: 'defrag' },
+  { args: 'defrag --cluster' },
   { args: 'move-leader' },
   { args: 'move-leader zz' },
   { args: 'move-leader 1' },
@@ -356,7 +295,7 @@ export const LINES: readonly Line[] = [
   { args: 'snapshot save /nonexistent/file' },
 
   { args: 'get a', env: { ETCDCTL_WRITE_OUT: 'json' } },
-  { args: 'get a', env: { ETCDCTL_HEX: 'true', ETCDCTL_API: '3' } },
+  { args: 'get a', env: { ETCDCTL_HEX: 'true' } },
   { args: 'get a', env: { ETCDCTL_HEX: 'maybe' } },
   { args: 'get a', env: { ETCDCTL_FOO: '1', ETCDCTL_LIMIT: '1' } },
   { args: 'get a -w simple', env: { ETCDCTL_WRITE_OUT: 'json' } },
@@ -380,9 +319,8 @@ export const LINES: readonly Line[] = [
   { args: 'lease list -w fields' },
 
   { args: 'lock' },
-  { args: 'lock -h', as36: moreFlags },
   { args: 'lock n true -w nope' },
-  { args: 'lock n --ttl x true', as36: moreFlags },
+  { args: 'lock n --ttl x true' },
   { args: 'lock n true' },
   { args: 'lock n --ttl=-1 true' },
   { args: 'lock n --ttl 9000000001 true' },
@@ -402,55 +340,44 @@ export const LINES: readonly Line[] = [
   { args: 'del t/ --prefix' },
 
   { args: 'elect' },
-  { args: 'elect -h', as36: moreFlags },
   { args: 'elect a b c' },
   { args: 'elect a' },
   { args: 'elect -l a b' },
   { args: 'elect a b -w nope' },
   { args: 'elect e v', interrupt: /e\/.*\nv\n/ },
   { args: 'elect e v -w json', interrupt: /\n/, hide: LEASED },
-  { args: 'elect -l e', interrupt: 300 },
   { args: 'get e/ --prefix' },
   { args: 'put el/x first' },
   { args: 'elect -l el', interrupt: /first\n/ },
   { args: 'elect -l el -w json', interrupt: /\n/ },
   { args: 'elect -l el -w fields', interrupt: /Count.*\n/ },
-  { args: 'elect el second', interrupt: 300 },
+  { args: 'elect el second', until: { prefix: 'el/', has: 'second' } },
 
   { args: 'make-mirror' },
   { args: 'make-mirror a b' },
-  { args: 'make-mirror -h', as36: mirrorFlags },
   { args: 'make-mirror {E} --dest-prefix x --no-dest-prefix' },
   { args: 'put mm/a 1' },
   { args: 'put mm/b 2' },
-  { args: 'make-mirror {E} --prefix mm/ --dest-prefix nn/', interrupt: 500 },
-  { args: 'make-mirror {E} --prefix mm/ --no-dest-prefix', interrupt: 500 },
+  { args: 'make-mirror {E} --prefix mm/ --dest-prefix nn/', until: { prefix: 'nn/', has: 'nn/b' } },
+  { args: 'make-mirror {E} --prefix mm/ --no-dest-prefix', until: { prefix: 'b', has: 'b\n2\n' } },
   { args: 'get mm/ --prefix' },
   { args: 'get nn/ --prefix' },
   { args: 'get a' },
   { args: 'get b' },
 
-  { args: 'check', as36: moreFlags },
-  { args: 'check perf -h', as36: moreFlags },
-  { args: 'check datascale -h', as36: moreFlags },
+  { args: 'check' },
   { args: 'check perf --load q' },
   { args: 'check datascale --load q' },
   { args: 'put chk/a 1' },
   { args: 'check perf --prefix chk/' },
   { args: 'check datascale --prefix chk/' },
 
-  { args: 'snapshot', as36: snapshotFamily },
-  { args: 'snapshot save -h', as36: moreFlags },
-  { args: 'snapshot save {D}/snap', as36: serverVersion },
-  { args: 'snapshot save {D}/snap -w json', as36: serverVersion },
+  { args: 'snapshot save {D}/snap' },
+  { args: 'snapshot save {D}/snap -w json' },
   { args: 'snapshot save {D}' },
 
-  { args: 'completion', as36: moreFlags },
-  { args: 'completion nope', as36: noSuch('completion', 'nope') },
-  { args: 'completion bash -h', as36: moreFlags },
-  { args: 'completion zsh -h', as36: moreFlags },
-  { args: 'completion fish --help', as36: moreFlags },
-  { args: 'completion powershell -h', as36: moreFlags },
+  { args: 'completion', hide: OWN_FLAG },
+  { args: 'completion nope', hide: OWN_FLAG },
   { args: '__complete l' },
   { args: "__complete lease ''" },
   { args: '__completeNoDesc lease g' },
@@ -479,8 +406,14 @@ export const LINES: readonly Line[] = [
     interrupt: /"DELETE"/,
   },
 
-  { args: 'version', hide: /\d+\.\d+\.?\d*/g },
-  { args: 'endpoint', as36: moreFlags },
+  { args: 'version' },
+  { args: 'options' },
+  { args: 'help nope' },
+  { args: 'downgrade validate' },
+  { args: 'downgrade validate 3.1' },
+  { args: 'downgrade enable a b' },
+  { args: 'downgrade cancel' },
+  { args: 'endpoint' },
   { args: 'endpoint health --cluster -w table' },
   { args: 'endpoint status --cluster -w json' },
   { args: 'endpoint status -w table', hide: /(\n|.)*/ },

@@ -6,6 +6,11 @@ export function split(text: string): string[] {
   return (text.match(/'[^']*'|\S+/g) ?? []).map((w) => (w.startsWith("'") ? w.slice(1, -1) : w));
 }
 
+/** Decodes the bytes of a CtlResult. */
+export function utf8(latin1: string): string {
+  return Buffer.from(latin1, 'latin1').toString('utf8');
+}
+
 /** Lines, and members of a list, in the order of the alphabet. */
 export function inOrder(r: CtlResult): CtlResult {
   const list = (text: string) => text.split(',').sort().join(',');
@@ -17,7 +22,7 @@ export function inOrder(r: CtlResult): CtlResult {
 export function mask(r: CtlResult, cluster: Cluster, captured: Record<string, string>): CtlResult {
   const member = cluster.members[0]!;
   const text = (from: string): string => {
-    let to = from
+    let to = utf8(from)
       .split('\n')
       .filter(
         (line) => !/"(etcd-client|client)","caller"|"caller":"(snapshot|cli\/ctl\/commands\/maintenance)/.test(line),
@@ -39,19 +44,16 @@ export function mask(r: CtlResult, cluster: Cluster, captured: Record<string, st
         .replace(/ *\b[0-9a-f]{13,16}\b/g, ' HEX')
         .replace(/"(ts|caller|stacktrace)":"[^"]*",?/g, '')
         .replace(/,?\}/g, '}')
-        .replace(/\d+(\.\d+)?(ms|µs|Âµs|s)\b/g, 'TOOK')
+        .replace(/\d+(\.\d+)?(ms|µs|s)\b/g, 'TOOK')
         // Boxes are as wide as the ids in them.
-        .replace(/^\+[-+]+\+$/gm, '+--+')
-        .replace(/^\|.*\|$/gm, (row) => row.replace(/ +/g, ' '))
+        .replace(/─+/g, '─')
+        .replace(/^│.*│$/gm, (row) => row.replace(/ +/g, ' '))
         // Lease ids are the server's choice, so no two stores have the same hash.
         .replace(/"hash":\d+/g, '"hash":N')
         .replace(/"Hash" : \d+/g, '"Hash" : N')
         .replace(/"HashRevision" : \d+/g, '"HashRevision" : R')
         .replace(/^(\S+CLIENT, \d+), \d+$/gm, '$1, R')
         .replace(/^(\S+CLIENT), \d+/gm, '$1, N')
-        // etcdctl 3.5 does not read the fields that only a 3.6 server sends.
-        .replace(/,"(hash_revision|dbSizeQuota)":\d+|,"storageVersion":"[^"]*"|,"downgradeInfo":\{[^}]*\}/g, '')
-        .replace(/"version":"\d+\.\d+\.\d+"/g, '"version":"V"')
         .replace(/"(ttl|TTL)":9\d\d/g, '"$1":TTL')
         .replace(/remaining\(\w+\)/g, 'remaining(TTL)')
         .replace(/"TTL" : 9\d\d/g, '"TTL" : TTL')

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { sha256 } from '../../../src/base/util/sha.js';
 import { KeyValue } from '../../../src/base/wire/index.js';
 import { encodeRevision } from '../../../src/store/mvcc/index.js';
@@ -11,23 +11,16 @@ import type { Row } from '../../store/storage/bbolt/support.js';
 import { write } from '../../store/storage/bbolt/support.js';
 import { etcdutlBinary } from '../../support/binaries.js';
 import type { CtlResult } from '../../support/ctl.js';
-import { needs } from '../../support/tiers.js';
+import { describeNewestEtcd } from '../../support/stores.js';
 import { runEtcdutl, runKeelutl } from '../../support/utl.js';
 
-/** Masks with their reasons: differences between etcdutl 3.5 and 3.6, and program names. */
+/** Masks with their reasons: program names, log lines, and one description. */
 const MASKS: readonly (readonly [RegExp, string])[] = [
   // Mask the program's name, and its log lines on stderr.
   [/etcdutl|keelutl/g, '<program>'],
   [/^\d{4}-\d\d-\d\dT\S+\t(info|warn)\t.*\n/gm, ''],
   // bbolt 1.4 adds the file's size.
   [/file size too small \d+/, 'file size too small'],
-  // 3.6 counts the user keys that exist, 3.5 all rows; 3.6 names the storage version.
-  [/"totalKey":\d+/, '"totalKey":N'],
-  [/"Keys" : \d+/, '"Keys" : N'],
-  [/^([0-9a-f]+, \d+), \d+,/m, '$1, N,'],
-  [/,"version":"[^"]*"/, ''],
-  [/"Version" : .*\n/, ''],
-  [/, (3\.6\.0)?$/m, ''],
   [/ [A-Z][A-Za-z ]+ an etcd member snapshot to .* directory/, ' Restores an etcd member snapshot to a directory'],
 ];
 
@@ -36,21 +29,7 @@ function masked({ code, out, err }: CtlResult): CtlResult {
   return { code, out: mask(out), err: mask(err) };
 }
 
-/** The table of 3.5 has no version column, and another count. */
-function maskTable(result: CtlResult): CtlResult {
-  // Borders are drawn one way or the other.
-  const lines = Buffer.from(result.out, 'latin1').toString('utf8').replaceAll('│', '|').split('\n');
-  const cells = lines.map((line) => line.split('|').map((cell) => cell.trim()));
-  return {
-    ...result,
-    out: cells
-      .map((line) => [line[1], line[2], line[4]].join('|'))
-      .filter((l) => !l.startsWith('|'))
-      .join('\n'),
-  };
-}
-
-describe('keelutl beside etcdutl', needs('etcdutl'), () => {
+describeNewestEtcd('keelutl beside etcdutl', () => {
   let dir: string;
   const at = (name: string) => join(dir, name);
 
@@ -75,7 +54,6 @@ describe('keelutl beside etcdutl', needs('etcdutl'), () => {
     writeFileSync(at('empty'), '');
     mkdirSync(at('full'));
     writeFileSync(at('full/x'), 'x');
-    mkdirSync(at('wal'));
   });
 
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
@@ -120,7 +98,8 @@ describe('keelutl beside etcdutl', needs('etcdutl'), () => {
     'snapshot statu @nope',
     'snapshot restore @s.db --data-dir @out1',
     'snapshot restore @s.db --data-dir @full',
-    'snapshot restore @s.db --data-dir @out1 --wal-dir @wal',
+    'snapshot restore @s.db --data-dir @out1 --wal-dir @full',
+    'snapshot restore @s.db --data-dir @out1 --wal-dir @out2',
     'snapshot restore @bare.db --data-dir @out1',
     'snapshot restore @bare.db --data-dir @out1 --skip-hash-check',
     'snapshot restore @flipped.db --data-dir @out1',
@@ -149,6 +128,16 @@ describe('keelutl beside etcdutl', needs('etcdutl'), () => {
     'snapshot restore @s.db --data-dir @out1 --initial-advertise-peer-urls http://foo',
     "snapshot restore @s.db --data-dir @out1 --initial-advertise-peer-urls=''",
     'snapshot restore @s.db --data-dir @out1 --initial-cluster-token t --initial-memory-map-size 1',
+    'snapshot status @s.db -w table',
+    '--timeout 5s snapshot status @s.db',
+    '--timeout 5 snapshot status @s.db',
+    'hashkv',
+    'hashkv -h',
+    'hashkv @nope',
+    'defrag',
+    'defrag -h',
+    'migrate -h',
+    'version',
     'foo',
     'help snapshot status',
   ])('%s', async (line) => {
@@ -163,11 +152,6 @@ describe('keelutl beside etcdutl', needs('etcdutl'), () => {
     'snapshot restore -h',
   ])('%s', async (line) => {
     const [ours, theirs] = (await both(line)).map(masked);
-    expect(ours).toEqual(theirs);
-  });
-
-  it('snapshot status @s.db -w table', async () => {
-    const [ours, theirs] = (await both('snapshot status @s.db -w table')).map(maskTable);
     expect(ours).toEqual(theirs);
   });
 

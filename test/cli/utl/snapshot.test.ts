@@ -69,7 +69,7 @@ describe('keelutl snapshot status', () => {
     const simple = await runKeelutl(['snapshot', 'status', at('s.db')]);
     expect(simple.out).toBe(`${hash.toString(16)}, 6, 2, ${Math.round(totalSize / 1000)} kB, \n`);
     expect((await runKeelutl(['snapshot', 'status', at('s.db'), '-w', 'fields'])).out).toContain('"Keys" : 2\n');
-    expect((await runKeelutl(['snapshot', 'status', at('s.db'), '-w', 'table'])).out).toContain('| TOTAL KEYS |');
+    expect((await runKeelutl(['snapshot', 'status', at('s.db'), '-w', 'table'])).out).toContain(' TOTAL KEYS ');
   });
 
   it('tells how a file is damaged', async () => {

@@ -6,6 +6,7 @@ import { memoryLogger } from '../../../src/base/util/log.js';
 import { findSrvUrls } from '../../../src/base/util/srv.js';
 import type { StartOptions } from '../../../src/index.js';
 import { Authority } from '../../support/certificates.js';
+import { runKeelctl } from '../../support/ctl.js';
 import { NameServer } from '../../support/name-server.js';
 import { freePorts } from '../../support/ports.js';
 import { ctl, useMembers } from './members.js';
@@ -41,6 +42,25 @@ describe('SRV records', () => {
     dns.known.set('_etcd-client-ssl-b._tcp.store.ns.test', ['a.test:1']);
     dns.known.set('_etcd-client-b._tcp.store.ns.test', ['b.test:2', 'b.test:2', '.:0']);
     expect(await findSrvUrls('etcd-client', 'b', 'store')).toEqual(['https://a.test:1', 'http://b.test:2']);
+  });
+});
+
+test('keelctl --discovery-srv calls the members of the records, and none without TLS if told so', async () => {
+  const member = await start('a');
+  await ctl(member, 'put', 'k', 'v');
+  const address = `a.keel.test:${new URL(member.clientUrls[0]!).port}`;
+  dns.known.set('a.keel.test', ['127.0.0.1']).set('_etcd-client._tcp.keel.test', [address]);
+  const run = (line: string) => runKeelctl({ args: line.split(' ') });
+  expect(await run('-d keel.test get k')).toEqual({ code: 0, out: 'k\nv\n', err: '' });
+  expect((await run('-d keel.test endpoint hashkv')).out).toContain(`http://${address}, `);
+  expect(await run('-d keel.test --insecure-discovery=false get k')).toEqual({
+    code: 2,
+    out: '',
+    err: `ignoring discovered insecure endpoint "http://${address}"\nError: --insecure-discovery=false: keel.test lists no endpoint with TLS\n`,
+  });
+  expect(await run('-d keel.test --discovery-srv-name x get k')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('lookup _etcd-client-x._tcp.keel.test: no such host'),
   });
 });
 

@@ -12,7 +12,7 @@ import type { Io } from '../io.js';
 import * as output from '../printers/kv.js';
 import { bytesOf } from '../raw-text.js';
 import { parseLeaseId } from './ids.js';
-import { call } from './rpc.js';
+import { call, callStream } from './rpc.js';
 
 const OPEN_END = '\0';
 
@@ -48,7 +48,7 @@ export function getRequest(flags: Flags, args: readonly string[]): wire.RangeReq
   if (consistency === 's') request.serializable = true;
   else if (consistency !== 'l') throw new Fail(Exit.BAD_FEATURE, `unknown consistency flag ${quote(consistency)}`);
   request.limit = flags.int('limit');
-  request.revision = flags.int('rev');
+  request.revision = Math.max(0, flags.int('rev'));
   const order = flags.string('order');
   if (order !== '') {
     const known = SORT_ORDER[order.toUpperCase()];
@@ -67,11 +67,27 @@ export function getRequest(flags: Flags, args: readonly string[]): wire.RangeReq
   else if (request.sortOrder === 0 && request.sortTarget !== 0) request.sortOrder = 1;
   request.keysOnly = flags.bool('keys-only');
   request.countOnly = flags.bool('count-only');
-  request.minCreateRevision = flags.int('min-create-rev');
-  request.maxCreateRevision = flags.int('max-create-rev');
-  request.minModRevision = flags.int('min-mod-rev');
-  request.maxModRevision = flags.int('max-mod-rev');
+  if (request.keysOnly && request.countOnly) {
+    throw badArgs('`--keys-only` and `--count-only` cannot be set at the same time, choose one');
+  }
+  [request.minCreateRevision, request.maxCreateRevision] = bounds(flags, 'Create');
+  [request.minModRevision, request.maxModRevision] = bounds(flags, 'Mod');
   return request;
+}
+
+/** @returns the lowest and the highest revision of a filter, 0 for none. @throws Fail (4) */
+function bounds(flags: Flags, kind: 'Create' | 'Mod'): [number, number] {
+  const bound = (end: string): number => Math.max(0, flags.int(`${end}-${kind.toLowerCase()}-rev`));
+  const [min, max] = [bound('min'), bound('max')];
+  if (max > 0 && min > max) throw new Fail(Exit.BAD_FEATURE, `getMin${kind}Rev(=${min}) > getMax${kind}Rev(=${max})`);
+  return [min, max];
+}
+
+/** Reads a range with KV.RangeStream, and joins its chunks. The last one has the header and the count. */
+async function streamRange(context: Context, request: wire.RangeRequest): Promise<wire.RangeResponse> {
+  const chunks = await callStream(context, wire.KV.RangeStream, request);
+  const parts = chunks.flatMap(({ rangeResponse }) => rangeResponse ?? []);
+  return { ...(parts.at(-1) ?? wire.RangeResponse.make()), kvs: parts.flatMap(({ kvs }) => kvs) };
 }
 
 async function runGet(context: Context, args: string[]): Promise<void> {
@@ -82,7 +98,9 @@ async function runGet(context: Context, args: string[]): Promise<void> {
   if (flags.bool('print-value-only') && format !== 'simple') {
     throw badArgs('print-value-only is only for `--write-out=simple`');
   }
-  const reply = await orFail(call(context, wire.KV.Range, request, 'read'));
+  const reply = await orFail(
+    flags.bool('stream') ? streamRange(context, request) : call(context, wire.KV.Range, request, 'read'),
+  );
   context.printer.print(flags.bool('print-value-only') ? output.VALUES : output.RANGE, reply);
 }
 
@@ -149,9 +167,15 @@ export const GET: Command = {
   use: 'get [options] <key> [range_end]',
   short: 'Gets the key or a range of keys',
   flags: [
-    flag('consistency', 'string', 'l', 'Linearizable(l) or Serializable(s)'),
-    flag('order', 'string', '', 'Order of results; ASCEND or DESCEND (ASCEND by default)'),
-    flag('sort-by', 'string', '', 'Sort target; CREATE, KEY, MODIFY, VALUE, or VERSION'),
+    { ...flag('consistency', 'string', 'l', 'Linearizable(l) or Serializable(s)'), choices: ['l', 's'] },
+    {
+      ...flag('order', 'string', '', 'Order of results; ASCEND or DESCEND (ASCEND by default)'),
+      choices: Object.keys(SORT_ORDER),
+    },
+    {
+      ...flag('sort-by', 'string', '', 'Sort target; CREATE, KEY, MODIFY, VALUE, or VERSION'),
+      choices: Object.keys(SORT_TARGET),
+    },
     flag('limit', 'int', '0', 'Maximum number of results'),
     flag('prefix', 'bool', 'false', 'Get keys with matching prefix'),
     flag('from-key', 'bool', 'false', 'Get keys that are greater than or equal to the given key using byte compare'),
@@ -163,6 +187,7 @@ export const GET: Command = {
     flag('max-create-rev', 'int', '0', 'Maximum create revision'),
     flag('min-mod-rev', 'int', '0', 'Minimum modification revision'),
     flag('max-mod-rev', 'int', '0', 'Maximum modification revision'),
+    flag('stream', 'bool', 'false', 'Use the RangeStream RPC'),
   ],
   run: runGet,
 };

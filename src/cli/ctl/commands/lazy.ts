@@ -76,12 +76,15 @@ export const MAKE_MIRROR: Command = {
 
 function checkFlags(what: string, prefix: string) {
   return [
-    flag(
-      'load',
-      'string',
-      's',
-      `The ${what} check's workload model. Accepted workloads: s(small), m(medium), l(large), xl(xLarge)`,
-    ),
+    {
+      ...flag(
+        'load',
+        'string',
+        's',
+        `The ${what} check's workload model. Accepted workloads: s(small), m(medium), l(large), xl(xLarge)`,
+      ),
+      choices: ['small', 'medium', 'large', 'xLarge'],
+    },
     flag('prefix', 'string', prefix, `The prefix for writing the ${what} check's keys.`),
     flag('auto-compact', 'bool', 'false', 'Compact storage with last revision after test is finished.'),
     flag('auto-defrag', 'bool', 'false', 'Defragment storage after test is finished.'),

@@ -10,6 +10,7 @@ import { badArgs, Exit, Fail } from '../fail.js';
 import { formatBytes } from '../format-bytes.js';
 import type { Output } from '../printers/output.js';
 import { memberId } from '../printers/output.js';
+import { Progress } from '../progress.js';
 import { call } from './rpc.js';
 
 const { Maintenance } = wire;
@@ -37,8 +38,7 @@ export const ALARM_NAMES: readonly string[] = Object.keys(wire.AlarmType);
 
 const ALARMS: Output<wire.AlarmResponse> = {
   codec: wire.AlarmResponse,
-  // The trailing space is part of Go's text format of protobuf.
-  simple: ({ alarms }) => alarms.map((a) => `memberID:${a.memberId} alarm:${nameOf(a)} \n`).join(''),
+  simple: ({ alarms }) => alarms.map((a) => `memberID:${a.memberId} alarm:${nameOf(a)}\n`).join(''),
   fields: ({ alarms }) => alarms.flatMap((a) => [['MemberID', memberId(a.memberId)], ['AlarmType', nameOf(a)], '']),
 };
 
@@ -81,7 +81,7 @@ export const MOVE_LEADER: Command = {
 
 /** Writes to <file>.part, and renames it when it is complete and synced. */
 async function runSnapshotSave(context: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw badArgs('snapshot save expects one argument');
+  if (args.length !== 1) throw badArgs('snapshot save expects one argument <filename>');
   const path = args[0]!;
   const { endpoints } = context;
   if (endpoints.length !== 1) {
@@ -101,12 +101,14 @@ async function runSnapshotSave(context: Context, args: string[]): Promise<void> 
     : undefined;
   let size = 0;
   let version = '';
+  const progress = new Progress(context.io);
   try {
     const stream = context.client.maintenance.snapshot(endpoints[0]!, { signal: timeout.signal });
     log('fetching snapshot', { endpoint: endpoints[0]! });
     for await (const chunk of stream) {
       for (let rest = chunk.blob; rest.length > 0; ) rest = rest.subarray(writeSync(fd, rest));
       size += chunk.blob.length;
+      progress.show('Saving', size, size + chunk.remainingBytes, formatBytes);
       version = chunk.version === '' ? version : chunk.version;
     }
     if (size % 512 !== 32) throw new Fail(Exit.INTERRUPTED, `sha256 checksum not found [bytes: ${size}]`);
@@ -118,6 +120,7 @@ async function runSnapshotSave(context: Context, args: string[]): Promise<void> 
     throw new Fail(Exit.INTERRUPTED, timeout.signal.aborted ? 'context deadline exceeded' : errorText(err));
   } finally {
     clearTimeout(timer);
+    progress.clear();
   }
   closeSync(fd);
   const took = formatDurationMs(performance.now() - start);

@@ -58,20 +58,20 @@ function memberIdOf(args: readonly string[]): bigint {
 async function runRemove(context: Context, args: string[]): Promise<void> {
   const id = memberIdOf(args);
   const reply = await orFail(call(context, Cluster.MemberRemove, { id }, 'write'));
-  context.printer.print(changed(id, 'removed from', true), reply);
+  context.printer.print(changed(id, 'removed from'), reply);
 }
 
 async function runUpdate(context: Context, args: string[]): Promise<void> {
   const id = memberIdOf(args);
   const peerUrls = peerUrlsOf(context);
   const reply = await orFail(call(context, Cluster.MemberUpdate, { id, peerUrls }, 'write'));
-  context.printer.print(changed(id, 'updated in', true), reply);
+  context.printer.print(changed(id, 'updated in'), reply);
 }
 
 async function runPromote(context: Context, args: string[]): Promise<void> {
   const id = memberIdOf(args);
   const reply = await orFail(call(context, Cluster.MemberPromote, { id }, 'write'));
-  context.printer.print(changed(id, 'promoted in', false), reply);
+  context.printer.print(changed(id, 'promoted in'), reply);
 }
 
 async function runList(context: Context): Promise<void> {
@@ -95,8 +95,8 @@ function added(how: string): Output<wire.MemberAddResponse> {
 }
 
 /** Output of a change of one member. All their replies have the same fields. */
-function changed(id: bigint, how: string, hexIds: boolean): Output<wire.MemberListResponse> {
-  return { codec: wire.MemberListResponse, simple: ({ header }) => memberLine(id, how, header), hexIds };
+function changed(id: bigint, how: string): Output<wire.MemberListResponse> {
+  return { codec: wire.MemberListResponse, simple: ({ header }) => memberLine(id, how, header), hexIds: true };
 }
 
 function memberLine(id: bigint, how: string, header: wire.ResponseHeader | null): string {

@@ -76,7 +76,7 @@ function roleText(role: string, perms: readonly wire.Permission[]): Buffer {
 function rangeLine({ key, rangeEnd }: wire.Permission): string {
   if (rangeEnd === '') return `\t${key}\n`;
   const range = rangeEnd === OPEN_END ? `[${key}, <open ended>` : `[${key}, ${rangeEnd})`;
-  return `\t${range}${bytePrefixEnd(key) === rangeEnd ? ` (prefix ${key})` : ''}\n`;
+  return `\t${range}${key !== '' && bytePrefixEnd(key) === rangeEnd ? ` (prefix ${key})` : ''}\n`;
 }
 
 async function runList(context: Context, args: string[]): Promise<void> {

@@ -1,7 +1,9 @@
+import { setLongTimeout } from '../../../base/util/timeout.js';
 import type * as wire from '../../../base/wire/index.js';
 import { KeelError } from '../../../client/index.js';
 import type { Context } from '../context.js';
 import { statusText } from '../context.js';
+import { Exit, Fail } from '../fail.js';
 
 export interface CallSettings {
   /** The only endpoint to ask. */
@@ -24,6 +26,27 @@ export function call<Req, Res>(
     context,
     caller.call(rpc.path, rpc.request.encode(request), rpc.response, repeat, {}, endpoint),
   );
+}
+
+/** Calls an rpc whose answer is a stream, and collects it within --command-timeout. */
+export function callStream<Req, Res>(
+  context: Context,
+  rpc: wire.Rpc<Req, Res>,
+  request: wire.Input<Req>,
+): Promise<Res[]> {
+  let timer: NodeJS.Timeout | undefined;
+  return new Promise<Res[]>((resolve, reject) => {
+    const replies: Res[] = [];
+    const stream = context.client.caller.core.stream(rpc.path, rpc.request.encode(request), null, {
+      message: (reply) => void replies.push(rpc.response.decode(reply)),
+      end: (status) => (status.code === 0 ? resolve(replies) : reject(KeelError.fromStatus(status))),
+    });
+    if (context.timeoutMs === 0) return;
+    timer = setLongTimeout(() => {
+      reject(new Fail(Exit.ERROR, 'context deadline exceeded'));
+      stream.cancel();
+    }, context.timeoutMs);
+  }).finally(() => clearTimeout(timer));
 }
 
 /** Logs the last failure before a "context deadline exceeded", which does not tell the cause. etcdctl logs it too. */

@@ -3,7 +3,7 @@ import * as wire from '../../../base/wire/index.js';
 import { formatBytes } from '../format-bytes.js';
 import { jsonList, jsonMessage, jsonObject } from './json.js';
 import type { Output } from './output.js';
-import { headerFields, memberId } from './output.js';
+import { headerFields } from './output.js';
 
 export interface Health {
   readonly endpoint: string;
@@ -69,10 +69,9 @@ export const STATUS: Output<readonly EndpointStatus[]> = {
       ['DBSize', status.dbSize],
       ['DBSizeInUse', status.dbSizeInUse],
       ['DBSizeQuota', status.dbSizeQuota],
-      ['Leader', memberId(status.leader)],
+      ['Leader', status.leader],
       ['IsLearner', status.isLearner],
       ['RaftIndex', status.raftIndex],
-      ['RaftTerm', status.raftTerm],
       ['RaftAppliedIndex', status.raftAppliedIndex],
       ['Errors', `[${status.errors.join(' ')}]`],
       ['Endpoint', quote(endpoint)],

@@ -76,7 +76,8 @@ export function jsonObject(fields: JsonFields): Json {
 }
 
 export function jsonList(items: readonly Json[]): Json {
-  return new Json(jsonText(items));
+  // Go prints a list that nothing was added to as null.
+  return new Json(items.length === 0 ? 'null' : jsonText(items));
 }
 
 function jsonText(v: unknown): string {

@@ -56,13 +56,14 @@ export const WATCH: Output<wire.WatchResponse> = {
   fields: ({ events }) =>
     events.flatMap((e) => [['Type', typeOf(e)], ...kvFields('Prev', e.prevKv), ...kvFields('', e.kv)]),
   // A struct of etcd's client, not the message.
-  json: ({ header, events, compactRevision, canceled }) =>
+  json: ({ header, events, compactRevision, canceled, cancelReason }) =>
     jsonObject([
       ['Header', jsonMessage(wire.ResponseHeader, header ?? wire.makeResponseHeader())],
       ['Events', events.length === 0 ? null : events.map((e) => jsonMessage(wire.Event, e))],
       ['CompactRevision', compactRevision],
       ['Canceled', canceled],
       ['Created', false],
+      ['CancelReason', cancelReason],
     ]),
 };
 

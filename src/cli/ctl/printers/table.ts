@@ -4,11 +4,12 @@ import type { Rows } from './output.js';
 export function tableText({ header, rows }: Rows): string {
   const titles = header.map((title) => title.toUpperCase().replaceAll('_', ' '));
   const widths = titles.map((title, i) => Math.max(title.length, ...rows.map((row) => row[i]!.length)));
-  const border = `+${widths.map((width) => '-'.repeat(width + 2)).join('+')}+\n`;
-  const line = (cells: readonly string[]): string => `|${cells.map((cell) => ` ${cell} `).join('|')}|\n`;
+  const border = ([left, middle, right]: string): string =>
+    `${left}${widths.map((width) => '─'.repeat(width + 2)).join(middle)}${right}\n`;
+  const line = (cells: readonly string[]): string => `│ ${cells.join(' │ ')} │\n`;
   const top = line(titles.map((title, i) => centre(title, widths[i]!)));
-  const body = rows.map((row) => line(row.map((cell, i) => cell.padStart(widths[i]!))));
-  return border + top + border + body.join('') + border;
+  const body = rows.map((row) => line(row.map((cell, i) => cell.padStart(widths[i]!)))).join('');
+  return border('┌┬┐') + top + (body && border('├┼┤')) + body + border('└┴┘');
 }
 
 function centre(text: string, width: number): string {

@@ -34,6 +34,8 @@ export interface RestoreOptions {
    * cluster is told that it was compacted. 0: no bump, no mark.
    */
   readonly bumpRevision: number;
+  /** Called for each row, first while the file is checked and then while it is written. */
+  readonly onProgress?: (step: 'check' | 'write', bytes: number, total: number) => void;
 }
 
 export interface Restored {
@@ -123,6 +125,8 @@ interface Plan extends Restored {
   readonly boot: Bootstrap;
   readonly confState: { readonly voters: bigint[]; readonly learners: bigint[] };
   readonly bump: number;
+  /** Reports the bytes of the rows that are written. */
+  readonly onWritten: (bytes: number) => void;
 }
 
 /** @throws ConfigError, BboltError */
@@ -135,11 +139,14 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
   mustBeKnownVersion(status.version, STORAGE_VERSION);
   const skipped: string[] = [];
   let isUsed = false;
+  let total = 0;
   for (const bucket of reader.buckets()) {
     if (bucketNumber(bucket.name) === 0) skipped.push(bucket.name);
     else {
       for (const [key, value] of bucket.rows()) {
         mustBeReadable(bucket.name, key, value);
+        total += key.length + value.length;
+        options.onProgress?.('check', total, status.totalSize);
         isUsed ||= bucket.name === 'key' || bucket.name === 'members';
       }
     }
@@ -159,6 +166,7 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
     boot,
     confState: { voters: members.map((member) => member.id), learners: [] },
     bump: bumpRevision,
+    onWritten: (bytes) => options.onProgress?.('write', bytes, total),
   };
 }
 
@@ -197,7 +205,7 @@ function writeRows(env: Env, making: string, plan: Plan, reader: BboltReader, cb
       isOver = true;
       backend.close(() => cb(err));
     };
-    const rows = wantedRows(reader);
+    const rows = wantedRows(reader, plan);
     const slice = (): void => {
       if (isOver) return;
       try {
@@ -241,13 +249,16 @@ function putSlice(backend: StoredBackend, rows: Generator<readonly [Bucket, Buff
   return true;
 }
 
-function* wantedRows(reader: BboltReader): Generator<readonly [Bucket, Buffer, Buffer]> {
+function* wantedRows(reader: BboltReader, plan: Plan): Generator<readonly [Bucket, Buffer, Buffer]> {
+  let bytes = 0;
   for (const bucket of reader.buckets()) {
     const number = bucketNumber(bucket.name);
     if (number === 0 || OWN_BUCKETS.has(bucket.name)) continue;
     for (const [key, value] of bucket.rows()) {
       if (bucket.name === 'meta' && OWN_META.has(key.toString('latin1'))) continue;
       yield [number as Bucket, key, value];
+      bytes += key.length + value.length;
+      plan.onWritten(bytes);
     }
   }
 }

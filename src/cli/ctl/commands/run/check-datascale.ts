@@ -9,8 +9,8 @@ import { Names } from '../../../../base/util/name-lookup.js';
 import { PROGRAM } from '../../about.js';
 import type { Context } from '../../context.js';
 import { Exit, Fail } from '../../fail.js';
+import { Progress } from '../../progress.js';
 import { cleanUp, loadOf, mustBeUnused, putMany, reportErrors } from './check.js';
-import { ProgressBar } from './progress-bar.js';
 
 /** `limit` is the number of key-value pairs. */
 const LOADS = {
@@ -35,7 +35,8 @@ export async function runCheckDatascale(context: Context): Promise<void> {
   io.out(
     `Start data scale check for work load [${limit} key-value pairs, ${pairBytes} bytes per key-value, ${clients} concurrent clients].\n`,
   );
-  const bar = new ProgressBar(io, limit);
+  const progress = new Progress(io);
+  let written = 0;
   let left = limit;
   const half = pairBytes / 2;
   const load = { clients, prefix, keyBytes: half, valueBytes: half };
@@ -43,9 +44,9 @@ export async function runCheckDatascale(context: Context): Promise<void> {
     context,
     load,
     () => left-- > 0,
-    () => bar.increment(),
+    () => progress.show('Keys', ++written, limit),
   );
-  bar.finish();
+  progress.clear();
   const after = await memoryOf(context, endpoint, 'after');
   await cleanUp(context, prefix);
   if (!reportErrors(context, stats)) throw new Fail(Exit.ERROR, null);

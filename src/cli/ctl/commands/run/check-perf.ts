@@ -1,8 +1,9 @@
 import { PROGRAM } from '../../about.js';
 import type { Context } from '../../context.js';
 import { Exit, Fail } from '../../fail.js';
+import { Progress } from '../../progress.js';
 import { cleanUp, loadOf, mustBeUnused, putMany, reportErrors } from './check.js';
-import { ProgressBar } from './progress-bar.js';
+import { interruption } from './interruption.js';
 
 /** `limit` is the number of writes per second. */
 const LOADS = {
@@ -19,28 +20,23 @@ const RATE_MIN = 0.9;
 const SLOWEST_MAX = 0.5;
 const STDDEV_MAX = 0.1;
 
-/** Checks whether the cluster sustains a rate of writes for a minute. */
+/** Checks whether the cluster sustains a rate of writes for a minute. An interrupt ends the minute early. */
 export async function runCheckPerf(context: Context): Promise<void> {
   const { limit, clients, seconds } = loadOf(context, LOADS);
   const prefix = context.flags.string('prefix');
   await mustBeUnused(context, prefix, (keys) => `'${PROGRAM} del --prefix ${keys}'`);
-  const bar = new ProgressBar(context.io, seconds);
-  let left = seconds;
-  const tick = (): void => {
-    if (left-- > 0) bar.increment();
-  };
-  const ticks = setInterval(tick, 1000);
+  const { signal } = interruption(context.io);
+  const progress = new Progress(context.io);
+  const start = performance.now();
   const pace = new Pace(limit, seconds);
   const load = { clients, prefix, keyBytes: KEY_BYTES, valueBytes: VALUE_BYTES };
   const stats = await putMany(
     context,
     load,
-    () => pace.next(),
-    () => {},
+    () => !signal.aborted && pace.next(),
+    () => progress.show('Seconds', Math.floor((performance.now() - start) / 1000), seconds),
   );
-  clearInterval(ticks);
-  while (left > 0) tick();
-  bar.finish();
+  progress.clear();
   await cleanUp(context, prefix);
 
   const { io } = context;

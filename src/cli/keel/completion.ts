@@ -1,0 +1,43 @@
+import type { Command } from '../ctl/command.js';
+import { completionOf } from '../ctl/commands/completion.js';
+import type { FlagSpec } from '../ctl/flags.js';
+import { flag } from '../ctl/flags.js';
+import { processIo } from '../ctl/io.js';
+import { runUtility } from '../utl/main.js';
+import type { Flag } from './flag-set.js';
+import { kubeFlags } from './kube-flags.js';
+import { currentFlags } from './server-flags.js';
+
+/**
+ * `keel completion`, and the hidden commands that its scripts call. Sets the process's exit status.
+ * @param usage the program's help. Commands, and flags without a table, are taken from the texts of help.
+ */
+export async function completionCommand(words: readonly string[], usage: string): Promise<void> {
+  const cluster = words[1] === 'cluster' ? (await import('./cluster.js')).USAGE : '';
+  const clusterFlags = [...cluster.matchAll(/^ {2}--([a-z]+)( [A-Z]+)? {2,}(.*)/gm)].map(([, name, value, text]) =>
+    flag(name!, value === undefined ? 'bool' : 'string', 'false', text!),
+  );
+  const details: Readonly<Record<string, Partial<Command>>> = {
+    server: { flags: specsOf(currentFlags) },
+    kube: { flags: specsOf(kubeFlags) },
+    cluster: { commands: commandsIn(cluster, 'keel cluster'), persistent: clusterFlags },
+    ui: { flags: [flag('port', 'string', '', 'Port of the page.')] },
+    completion: completionOf('keel'),
+  };
+  const commands = commandsIn(usage, 'keel').map((command) => ({ ...command, ...details[command.name] }));
+  const root: Command = { name: 'keel', use: 'keel', short: '', flags: specsOf(currentFlags), commands };
+  process.exitCode = await runUtility(root, words, processIo());
+}
+
+/** Reads lines such as `  keel ui [URL...]   the page of a member`. */
+function commandsIn(usage: string, parent: string): Command[] {
+  const lines = usage.matchAll(new RegExp(`^ {2}${parent} ([a-z-]+).*? {2,}(.*)`, 'gm'));
+  return [...lines].map(([, name = '', short = '']) => ({ name, use: name, short }));
+}
+
+function specsOf(flags: readonly Flag[]): FlagSpec[] {
+  return flags.map(({ name, kind, initial, help, choices = [] }) => ({
+    ...flag(name, kind === 'bool' ? 'bool' : 'string', initial, help),
+    choices,
+  }));
+}
