@@ -135,7 +135,8 @@ export class WatchRound {
     // At the end, the last revision is sent together with those before it.
     if (!isLast) this.#flush(0, 0);
     this.#advance(last);
-    this.#next();
+    if (this.#members.size === 0) this.#finish(false);
+    else this.#next();
   }
 
   #finish(atEnd: boolean): void {

@@ -3,8 +3,8 @@ import type { Pointer } from './pointer.js';
 import { decodePointer } from './pointer.js';
 import type { Epoch, ValueFolder } from './value-folder.js';
 
-/** Bytes of values from which one step of a scan takes no further row. */
-const SCAN_BYTES = 2 << 20;
+/** Bytes of values from which one step of a scan takes no further row. A watcher whose stream fills drops the rest. */
+const SCAN_BYTES = 512 << 10;
 
 type ValuesCallback = Parameters<KvStore['getMany']>[1];
 
