@@ -3,7 +3,7 @@ export { checkTxn, isTxnReadonly, isTxnSerializable } from './check-txn.js';
 export { FINISHED_COMPACT } from './compactor.js';
 export type { CheckpointWalk } from './keys/checkpoint.js';
 export { hashRows, type OfflineRows } from './offline.js';
-export { hasFilter } from './read-range.js';
+export { assemble, fetchLimit, hasFilter } from './read-range.js';
 export { encodeRevision, isVoidDeletion, mainOf } from './revision.js';
 export { type MvccStore, openMvcc, type StoreTraffic } from './store.js';
 export type * from './types.js';

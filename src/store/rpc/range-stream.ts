@@ -10,7 +10,7 @@ import {
   WireError,
 } from '../../base/wire/index.js';
 import type { RangeResult } from '../mvcc/index.js';
-import { checkRange, hasFilter } from '../mvcc/index.js';
+import { assemble, checkRange, fetchLimit, hasFilter } from '../mvcc/index.js';
 import type { CallContext, MemberApi, ServerError } from '../server/index.js';
 import type { Audit } from './audit.js';
 import type { StreamCall, StreamHandlers } from './call.js';
@@ -36,6 +36,8 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   /** Rest of the range, with the rest of the limit. */
   #rest!: RangeRequest;
   #keysOnly = false;
+  /** Request with a sort target and no order. Its range must fit one page, as pages cannot be sorted one by one. */
+  #sorted: RangeRequest | null = null;
   /** Revision of the store at the first page. */
   #revision = 0;
   /** Keys sent, and keys counted beyond the limit. */
@@ -77,7 +79,9 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     }
     // The store would hold a page of bare keys whole, and streams only rows as they are stored.
     this.#keysOnly = request.keysOnly;
-    this.#rest = { ...request, keysOnly: false };
+    if (request.sortTarget !== SortTarget.KEY && !request.countOnly) this.#sorted = request;
+    const limit = this.#sorted === null ? request.limit : 0;
+    this.#rest = { ...request, keysOnly: false, sortTarget: SortTarget.KEY, limit };
     const refused = refusalOf(request);
     if (refused !== null) return this.#refuse(refused);
     this.#member.range(this.#rest, this, this);
@@ -100,6 +104,10 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   ok(page: RangeResult): void {
     const { large } = page;
     if (this.isOver) return large?.close();
+    if (this.#sorted !== null && (page.more || page.next !== undefined)) {
+      large?.close();
+      return this.#refuse(SORTED);
+    }
     this.#note(OK);
     if (large === undefined) return this.#take(page, page.kvs);
     large.next((err, rows) => {
@@ -125,6 +133,12 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   }
 
   #take(page: RangeResult, rows: readonly Buffer[]): void {
+    if (this.#sorted !== null) {
+      const fetched = rows.slice(0, fetchLimit(this.#sorted) || undefined);
+      const { kvs, more } = assemble(this.#sorted, fetched, page.count, page.revision);
+      this.#call.send(encodeRangeChunk(headerOf(this.#member, page.revision), kvs, more, page.count));
+      return this.#call.end(OK);
+    }
     const rest = this.#rest;
     this.#revision ||= page.revision;
     this.#count += rest.countOnly ? page.count : rows.length;
@@ -155,6 +169,8 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
 function refusalOf(request: RangeRequest): Status | null {
   const refused = checkRange(request);
   if (refused !== null) return CHECK_STATUS[refused];
-  if (request.sortTarget !== SortTarget.KEY || request.sortOrder === SortOrder.DESCEND) return SORTED;
+  const { sortOrder, sortTarget } = request;
+  if (sortOrder === SortOrder.DESCEND || (sortOrder === SortOrder.ASCEND && sortTarget !== SortTarget.KEY))
+    return SORTED;
   return hasFilter(request) ? FILTERED : null;
 }

@@ -59,6 +59,19 @@ describe('KV.RangeStream', () => {
     await fc.assert(property, { numRuns: 80, seed: defaultSeed() });
   });
 
+  test.each<GetOptions>([{}, { limit: 15 }, { keysOnly: true }, { countOnly: true }, { sortTarget: 'mod' }])(
+    'sorts a range of one chunk by a target without an order, as Range does: %j',
+    async (more) => {
+      const options = { rangeEnd: keyOf(150), sortTarget: 'value', ...more } as const;
+      const chunks = await chunksOf(keyOf(90), options);
+      expect(chunks.map(told)).toEqual([told(await client.get(keyOf(90), options))]);
+    },
+  );
+
+  test.each(['k', 'large'])('refuses to sort the prefix %s, which has several chunks', async (prefix) => {
+    await expect(chunksOf(prefix, { prefix: true, sortTarget: 'value' })).rejects.toThrow('custom sort orders');
+  });
+
   test('keeps chunks of large values below the 4 MiB that clients take', async () => {
     const sizes = (await chunksOf('large', { prefix: true })).map(({ kvs }) => kvs.length);
     expect(sizes).toEqual(Array(30).fill(2));

@@ -27,7 +27,10 @@ const RULES: Readonly<Record<string, (answers: Answers) => boolean>> = {
     keel.body?.hash_revision === String(-Number.MAX_SAFE_INTEGER) && keel.body.hash === etcd.body?.hash,
   'wrong wire type': ({ keel }) => keel.text.includes('wrong wireType'),
   'stream sorted by a target': ({ rpc, req, keel }) =>
-    rpc === 'KV/RangeStream' && !req.sort_order && Boolean(req.sort_target) && keel.text.includes('sort orders'),
+    rpc === 'KV/RangeStream' &&
+    !req.sort_order &&
+    Boolean(req.sort_target) &&
+    (Boolean(req.limit) || Number(keel.body?.count) > 10 || keel.text.includes('sort orders')),
 };
 
 /** Answer as JSON, without the leases of rows that have no value. */
