@@ -42,6 +42,9 @@ export function readOutcomes(log: string): Outcome[] {
     const { result, output } = tests.get(name) ?? { result: 'failed', output: '' };
     tests.set(name, { result: RESULTS[word!] ?? result, output: output + part });
   }
+  // A panic ends the last test, though it may be printed under the name of another.
+  const last = [...tests.values()].at(-1);
+  if (last !== undefined) last.output += /^panic: .*/ms.exec(log)?.[0] ?? '';
   return [...tests].flatMap(([name, { result, output }]) => {
     const below = [...tests].filter(([other]) => other.startsWith(`${name}/`)).map(([, test]) => test.result);
     if (below.length > 0 && (result !== 'failed' || below.includes('failed'))) return [];
