@@ -37,8 +37,7 @@ function messageOf(tokens: string[]): Message {
 /** Undefined for a protobuf message. */
 function valueIn(message: Message): Value | undefined {
   const [kind, [inner] = []] = Object.entries(message)[0] ?? [];
-  if (kind === 'list_value')
-    return (inner!.values ? [...(inner as Message).values!] : []).map((item) => valueIn(item) ?? null);
+  if (kind === 'list_value') return ((inner as Message).values ?? []).map((item) => valueIn(item) ?? null);
   if (kind === 'map_value') {
     const map = new ComputedMap();
     for (const { key, value } of (inner as Message).entries ?? [])
