@@ -132,6 +132,13 @@ export const kubeFlags: readonly Flag[] = [
   text('api-audiences', '', ACCESS, 'Comma list of accepted audiences of tokens. Default: the issuer.'),
   text('enable-admission-plugins', '', ADMISSION, 'Comma list of plug-ins to enable besides the default ones.'),
   text('disable-admission-plugins', '', ADMISSION, 'Comma list of plug-ins to disable.'),
+  text('feature-gates', '', ADMISSION, 'Comma list of NAME=true. Only MutatingAdmissionPolicy has an effect.'),
+  text(
+    'runtime-config',
+    '',
+    ADMISSION,
+    'Comma list of VERSION=true. Only admissionregistration.k8s.io/v1beta1 has an effect.',
+  ),
   text(
     'controllers',
     '*',
@@ -206,8 +213,6 @@ export const kubeFlags: readonly Flag[] = [
 /** Flags of kube-apiserver that are accepted without effect, since programs that start one pass them. */
 const INERT: readonly (readonly [why: string, kind: Flag['kind'], ...names: string[]])[] = [
   ['privileged containers are allowed', 'bool', 'allow-privileged'],
-  ['there are no feature gates', 'string', 'feature-gates'],
-  ['all versions are served', 'string', 'runtime-config'],
   ['--log-level chooses the lines', 'string', 'v', 'vmodule', 'logging-format'],
   ['requests are not audited', 'string', 'audit-log-path', 'audit-policy-file', 'audit-log-format'],
   ['requests are not audited', 'uint', 'audit-log-maxage', 'audit-log-maxbackup', 'audit-log-maxsize'],

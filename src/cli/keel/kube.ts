@@ -114,6 +114,10 @@ function settingsOf({ values, given: told }: Parsed): Settings {
       ...(audiences.length === 0 ? {} : { audiences }),
       enableAdmission: list('enable-admission-plugins'),
       disableAdmission: list('disable-admission-plugins'),
+      ...(isOn(list('feature-gates'), 'MutatingAdmissionPolicy', 'AllBeta') &&
+        isOn(list('runtime-config'), 'admissionregistration.k8s.io/v1beta1', 'api/beta', 'api/all') && {
+          mutatingPolicies: true,
+        }),
       ui: values.get('ui') as boolean,
       maxInflight: values.get('max-requests-inflight') as number,
       maxMutatingInflight: values.get('max-mutating-requests-inflight') as number,
@@ -127,6 +131,16 @@ function settingsOf({ values, given: told }: Parsed): Settings {
       ...given('images', text('images')),
     },
   };
+}
+
+/** Reads a list of `NAME=true`. @param names the first one that the list has decides */
+function isOn(settings: readonly string[], ...names: string[]): boolean {
+  const values = new Map(
+    settings
+      .map((setting) => setting.split('=').map((part) => part.trim()) as [string, string?])
+      .map(([name, value = 'true']) => [name, value]),
+  );
+  return /^(true|t|1)$/i.test(names.map((name) => values.get(name)).find((value) => value !== undefined) ?? '');
 }
 
 const PEM_BLOCK = /-----BEGIN [^-]+-----[^-]+-----END [^-]+-----/g;

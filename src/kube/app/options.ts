@@ -70,6 +70,8 @@ export interface KubeOptions {
   /** Admission plug-ins to enable besides the default ones, and to disable. */
   readonly enableAdmission?: readonly string[];
   readonly disableAdmission?: readonly string[];
+  /** Serves MutatingAdmissionPolicies, in admissionregistration.k8s.io/v1beta1. Default false. */
+  readonly mutatingPolicies?: boolean;
   /** --ui: a page for browsers at /ui/. Default true. */
   readonly ui?: boolean;
   /** Limits of requests in flight. Default 400 and 200; 0: no limit. */

@@ -161,7 +161,12 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
   const now = Date.now;
   const ranges = { serviceCidr: site.serviceCidr, ...given({ nodePorts: options.nodePorts }) };
   const allocators = storedAllocators(registry, now);
-  const kinds = builtinKinds({ ...ranges, allocators, extensions: extensionKinds });
+  const kinds = builtinKinds({
+    ...ranges,
+    allocators,
+    extensions: extensionKinds,
+    mutatingPolicies: options.mutatingPolicies === true,
+  });
   // The resources need admission, whose plug-ins read through the resources: it gets them below.
   const admission = new AdmissionChain();
   const resources = openResources({ registry, kinds, admission, now });

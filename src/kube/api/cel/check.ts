@@ -9,6 +9,7 @@ import type { Overload } from './functions/overload.js';
 import { patternFailure } from './functions/strings.js';
 import { looping, macroOf } from './macros.js';
 import type { Call, Collection, Expr, Fold, Name, Select } from './parse.js';
+import { isObjectType, JSON_PATCH, PatchValue, patchType } from './patches.js';
 import type { Step } from './run.js';
 import type { Issue } from './syntax-error.js';
 import type { CelType } from './types.js';
@@ -105,6 +106,10 @@ export class Checker {
     return new Map(
       [...this.#facts].map(([expr, fact]) => [expr, { ...fact, type: this.#types.apply(fact.type, DYN) }]),
     );
+  }
+
+  get #mayPatch(): boolean {
+    return this.#declared.has(JSON_PATCH.kind);
   }
 
   #report(at: number, message: string): CelType {
@@ -207,13 +212,14 @@ export class Checker {
     if (type.fields !== undefined) {
       return fieldOf(type, field)?.type ?? this.#report(at, `undefined field '${field}'`);
     }
-    if (isOpen(type)) return DYN;
+    if (isOpen(type) || isObjectType(type)) return DYN;
     return this.#report(at, `type '${formatType(type)}' does not support field selection`);
   }
 
   #call(expr: Call): Checked {
     const { name, target, args } = expr;
-    const prefix = target === undefined ? undefined : this.#qualified(target);
+    const named = target === undefined ? undefined : this.#qualified(target);
+    const prefix = named === 'jsonpatch' && !this.#mayPatch ? undefined : named;
     const whole = functions.get(prefix === undefined ? name.replace(/^\./, '') : `${prefix}.${name}`);
     const isMethod = target !== undefined && (prefix === undefined || whole === undefined);
     const isFormatted = this.#isFormatted;
@@ -352,17 +358,21 @@ export class Checker {
     return { type: result, step };
   }
 
-  #map({ items }: Collection): Checked {
+  #map(expr: Collection): Checked {
+    const { items, typeName } = expr;
+    const object = typeName !== undefined && this.#mayPatch ? patchType(typeName) : undefined;
+    if (typeName !== undefined && object === undefined) return this.#undeclared(expr, typeName);
     let [keyType, valueType]: (CelType | undefined)[] = [];
     const entries = items.map(({ key, value, optional }) => {
       const entry = { key: this.#check(key!), value: this.#check(value), optional };
       keyType = this.#join(keyType, entry.key, false, key!);
-      valueType = this.#join(valueType, entry.value, optional, value);
+      valueType = this.#join(object ? undefined : valueType, entry.value, optional, value);
+      if (object) this.#expect(this.#fieldType(object, String(entry.key.constant), key!.at), valueType, value);
       return entry;
     });
     const step: Step = (run) => {
       run.meter.spend(MAP_COST);
-      const map = new ComputedMap();
+      const map = typeName === undefined ? new ComputedMap() : new PatchValue(typeName);
       for (const entry of entries) {
         const key = entry.key.step(run);
         const value = present(entry.value.step(run), entry.optional);
@@ -372,7 +382,7 @@ export class Checker {
       }
       return map;
     };
-    return { type: mapOf(keyType ?? this.#types.fresh(), valueType ?? this.#types.fresh()), step };
+    return { type: object ?? mapOf(keyType ?? this.#types.fresh(), valueType ?? this.#types.fresh()), step };
   }
 
   /** Checks expressions in which these variables have a value. */

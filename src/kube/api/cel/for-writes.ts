@@ -88,7 +88,7 @@ export function compileVariables(
     } catch (error) {
       if (!(error instanceof CompileError)) throw error;
       problems.set(i, error.message);
-      properties.set(name, { name, type: DYN });
+      if (expression.trim() !== '') properties.set(name, { name, type: DYN });
     }
   }
   return { types, programs, problems };

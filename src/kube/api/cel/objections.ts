@@ -14,7 +14,7 @@ type Facts = ReadonlyMap<Expr, Fact>;
 /** @param mayBind allows `cel.bind` */
 export function objections(facts: Facts, mayBind: boolean): Issue[] {
   return [...facts].flatMap(([expr, { type, isFormatted, overloads }]): Issue[] => {
-    if (expr.op === 'list' || expr.op === 'map') return isFormatted ? [] : mixedItems(expr, facts);
+    if (expr.op === 'list' || expr.op === 'map') return isFormatted || expr.typeName ? [] : mixedItems(expr, facts);
     if (expr.op === 'call' && expr.name === 'format') return wrongFormat(expr, facts);
     if (expr.op === 'call' && expr.name === 'duration' && overloads?.every(({ params }) => params[0] === INT)) {
       return [{ at: expr.at, message: "found no matching overload for 'duration' applied to '(int)'" }];

@@ -42,6 +42,8 @@ export interface Item extends Position {
 export interface Collection extends Position {
   readonly op: 'list' | 'map';
   readonly items: readonly Item[];
+  /** Type of an object, whose keys are the names of its fields: `Object{a: 1}`. */
+  readonly typeName?: string;
 }
 /** Macro that names variables for its last arguments: `range.all(x, x > 0)`. */
 export interface Fold extends Position {
@@ -91,6 +93,12 @@ export function parse(text: string, issues: Issue[]): Expr {
     throw new SyntaxIssue(0, `expression code point size exceeds limit: size: ${text.length}, limit ${LENGTH_MAX}`);
   }
   return new Parser(tokensOf(text, issues)).whole();
+}
+
+function dottedName(expr: Expr): string | undefined {
+  if (expr.op !== 'select') return expr.op === 'name' ? expr.name : undefined;
+  const prefix = expr.how === 'get' ? dottedName(expr.of) : undefined;
+  return prefix && `${prefix}.${expr.field}`;
 }
 
 class Parser {
@@ -217,7 +225,10 @@ class Parser {
     for (;;) {
       const { at } = this.#token;
       if (this.#take('.') !== undefined) of = this.#select(of, at);
-      else if (this.#take('[') !== undefined) {
+      else if (this.#is('{') && dottedName(of) !== undefined) {
+        this.#next++;
+        of = this.#collection('map', at, '}', dottedName(of));
+      } else if (this.#take('[') !== undefined) {
         const name = this.#take('?') === undefined ? '_[_]' : '_[?_]';
         of = this.#call(at, name, [of, this.#expr()]);
         if (!this.#is(']')) this.#refuse("']'");
@@ -308,18 +319,25 @@ class Parser {
     return this.#made({ ...tested, at: open.at, how: 'test' }, [tested]);
   }
 
-  #collection(op: 'list' | 'map', at: number, end: string): Collection {
+  #fieldName(): Literal {
+    const { at, kind, text } = this.#token;
+    if (kind !== 'name') this.#refuse('IDENTIFIER');
+    this.#next++;
+    return this.#literal(at, text);
+  }
+
+  #collection(op: 'list' | 'map', at: number, end: string, typeName?: string): Collection {
     const items: Item[] = [];
     while (!this.#is(end)) {
       const optional = this.#take('?') !== undefined;
-      const first = this.#expr();
+      const first = typeName === undefined ? this.#expr() : this.#fieldName();
       if (op === 'list') items.push({ at: first.at, value: first, optional });
       else items.push({ at: this.#expect(':').at, key: first, value: this.#expr(), optional });
       if (this.#take(',') === undefined && !this.#is(end)) this.#refuse(`{'${end}', ','}`);
     }
     this.#next++;
     return this.#made(
-      { op, at, items },
+      { op, at, items, ...(typeName && { typeName }) },
       items.flatMap(({ key, value }) => (key === undefined ? [value] : [key, value])),
     );
   }

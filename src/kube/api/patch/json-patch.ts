@@ -80,8 +80,13 @@ export function applyJsonPatch(document: JsonObject, operations: readonly JsonVa
   return runSync(jsonPatchSteps(document, operations));
 }
 
+const REFUSED = 'the server rejected our request due to an error in our request';
+
+/** A `test` operation found another value. */
+export class PatchTestFailed extends ApiError {}
+
 function refused(): ApiError {
-  return new ApiError(422, 'Invalid', 'the server rejected our request due to an error in our request', {});
+  return new ApiError(422, 'Invalid', REFUSED, {});
 }
 
 function applyOperation(root: JsonValue, operation: JsonObject, work: PatchCost): JsonValue {
@@ -120,11 +125,12 @@ function applyOperation(root: JsonValue, operation: JsonObject, work: PatchCost)
     case 'test': {
       const wanted = operation.value ?? null;
       if (path === '') {
-        if (!equalJson(root, wanted)) throw refused();
+        if (!equalJson(root, wanted)) throw new PatchTestFailed(422, 'Invalid', REFUSED, {});
         return root;
       }
       const place = find(root, path);
-      if (place === undefined || !equalJson(read(place) ?? null, wanted)) throw refused();
+      if (place === undefined) throw refused();
+      if (!equalJson(read(place) ?? null, wanted)) throw new PatchTestFailed(422, 'Invalid', REFUSED, {});
       return root;
     }
     default:

@@ -52,6 +52,20 @@ const TYPE_META: ReadonlyMap<string, Schema> = new Map<string, Schema>([
   ['kind', { type: 'string' }],
 ]);
 
+const NO_FIELDS: ReadonlyMap<string, Schema> = new Map();
+/** Any value is kept, but no object in it has known fields. */
+export const UNDESCRIBED: Schema = { type: 'any', properties: () => NO_FIELDS };
+const UNDESCRIBED_LIST: Schema = { type: 'array', items: UNDESCRIBED };
+
+/** Whether a custom resource has a list or object where its schema describes something else. */
+function isMisshapen(schema: Schema, value: JsonValue): boolean {
+  if (typeof value !== 'object' || value === null || schema.preserveUnknown) return false;
+  if (schema === UNDESCRIBED) return Array.isArray(value);
+  return (
+    schema.source !== undefined && schema.type !== 'any' && schema.type !== (Array.isArray(value) ? 'array' : 'object')
+  );
+}
+
 class Walk {
   readonly unknown: string[] = [];
   readonly #root: Schema;
@@ -65,16 +79,34 @@ class Walk {
 
   /** @param typed whether the value is inside a built-in struct */
   take(schema: Schema, value: JsonValue, typed: boolean): JsonValue | undefined {
+    if (!typed && isMisshapen(schema, value)) return this.#undescribed(value);
     switch (schema.type) {
       case 'object':
         return this.#object(schema, value, typed);
       case 'array':
         return this.#array(schema, value, typed);
       case 'any':
-        return schema.properties !== undefined && isJsonObject(value) ? this.#object(schema, value, typed) : value;
+        return schema.properties === undefined ? value : this.#objectOrOther(schema, value, typed);
       default:
         return typed ? this.#scalar(schema, value) : value;
     }
+  }
+
+  /** Schemas within a definition's `items` and `additionalProperties` lose unknown fields without a word, as in Go. */
+  #objectOrOther(schema: Schema, value: JsonValue, typed: boolean): JsonValue {
+    if (!isJsonObject(value)) {
+      if (typed && this.#path.at(-1) === 'additionalProperties' && typeof value !== 'boolean')
+        throw new TypeMismatchError('boolean or JSON schema expected');
+      return value;
+    }
+    const { length } = this.unknown;
+    const fitted = this.#object(schema, value, typed);
+    if (typed) this.unknown.length = length;
+    return fitted;
+  }
+
+  #undescribed(value: JsonValue): JsonValue {
+    return Array.isArray(value) ? this.#array(UNDESCRIBED_LIST, value, false) : this.#object(UNDESCRIBED, value, false);
   }
 
   #object(schema: Schema, value: JsonValue, typed: boolean): JsonValue {

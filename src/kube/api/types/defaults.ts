@@ -43,7 +43,7 @@ admissionregistration.v1/MutatingWebhook admissionregistration.v1/ValidatingWebh
 admissionregistration.v1/MutatingWebhook: reinvocationPolicy=Never
 admissionregistration.v1/Rule: scope=*
 admissionregistration.v1/ServiceReference apiregistration.v1/ServiceReference: port=443
-admissionregistration.v1/ValidatingAdmissionPolicySpec: failurePolicy=Fail
+admissionregistration.v1/ValidatingAdmissionPolicySpec admissionregistration.v1/MutatingAdmissionPolicySpec: failurePolicy=Fail
 admissionregistration.v1/MatchResources: matchPolicy=Equivalent namespaceSelector={} objectSelector={}
 `;
 

@@ -10,6 +10,7 @@ import { defaultIngressClass, defaultStorageClass } from './default-class.js';
 import { defaultTolerationSeconds } from './default-toleration-seconds.js';
 import type { Authorizes } from './expressions.js';
 import { limitRanger } from './limit-ranger.js';
+import { MutatingPolicies } from './mutating-policies.js';
 import { mutatingWebhooks } from './mutating-webhooks.js';
 import { NamespaceLifecycle } from './namespace-lifecycle.js';
 import { NodeRestriction } from './node-restriction.js';
@@ -22,6 +23,7 @@ import { storageProtection } from './storage-protection.js';
 import { taintNodes } from './taint-nodes.js';
 import { ValidatingPolicies } from './validating-policies.js';
 import { validatingWebhooks } from './validating-webhooks.js';
+import { REGISTRATION_GROUP } from './webhook.js';
 import type { ServiceResolver } from './webhook-client.js';
 import { WebhookReviewer } from './webhook-review.js';
 
@@ -61,6 +63,7 @@ export const ADMISSION_PLUGINS: readonly string[] = [
   'DefaultIngressClass',
   'PersistentVolumeClaimResize',
   'RuntimeClass',
+  'MutatingAdmissionPolicy',
   'MutatingAdmissionWebhook',
   'NodeRestriction',
   'PodSecurity',
@@ -77,7 +80,10 @@ export const ADMISSION_PLUGINS: readonly string[] = [
 export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions): () => void {
   const { kinds, resources, cached, live, authorizer, guards = [], services, disabled = [], now = Date.now } = options;
   const enabled = ({ name }: AdmissionPlugin) => !disabled.includes(name);
-  const mutating = [
+  const tools = { objects: cached, authorizer };
+  const policies = new MutatingPolicies(tools, kinds);
+  const hasPolicies = kinds.findResource(REGISTRATION_GROUP, 'mutatingadmissionpolicies') !== undefined;
+  const mutating: AdmissionPlugin[] = [
     csrRequestor,
     new NamespaceLifecycle(cached, live, now),
     limitRanger(cached),
@@ -90,11 +96,19 @@ export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions):
     defaultIngressClass(cached),
     claimResize(cached),
     runtimeClass(cached, live),
+    ...(hasPolicies ? [policies] : []),
   ].filter(enabled);
   const reviewer = new WebhookReviewer(services);
-  const tools = { objects: cached, authorizer };
+  const webhooks = mutatingWebhooks(reviewer, tools, kinds, mutating, (request) => policies.wasApplied(request));
+  // Webhooks begin the second run that policies ask for. Without them this does.
+  const again: AdmissionPlugin = {
+    name: policies.name,
+    async admit(request) {
+      for (const plugin of policies.wasApplied(request) ? mutating : []) await plugin.admit?.(request);
+    },
+  };
   const last = [
-    mutatingWebhooks(reviewer, tools, kinds, mutating),
+    enabled(webhooks) ? webhooks : again,
     new NodeRestriction(cached),
     podSecurity(cached, live),
     ...guards,

@@ -18,23 +18,24 @@ import type { WebhookReviewer } from './webhook-review.js';
 /**
  * @param again earlier plug-ins, run once more after webhooks changed the object: an added container needs its token,
  * its limits ...
+ * @param wasChanged tells whether one of those asks for that second run
  */
 export function mutatingWebhooks(
   reviewer: WebhookReviewer,
   tools: ExpressionTools,
   kinds: Kinds,
   again: readonly AdmissionPlugin[],
+  wasChanged: (request: AdmissionRequest) => boolean = () => false,
 ) {
   return {
     name: 'MutatingAdmissionWebhook',
     async admit(request) {
-      if (isExempt(request)) return;
-      const hooks = await webhooksOf(tools.objects, 'mutatingwebhookconfigurations');
-      if (hooks.length === 0) return;
+      const hooks = isExempt(request) ? [] : await webhooksOf(tools.objects, 'mutatingwebhookconfigurations');
+      let changed = wasChanged(request);
+      if (hooks.length === 0 && !changed) return;
       /** Webhooks called before a later change. */
       const stale = new Set<Webhook>();
       const asked: Webhook[] = [];
-      let changed = false;
       for (const hook of hooks) {
         const kind = await matchesRequest(hook, request, tools, kinds);
         if (kind === null) continue;

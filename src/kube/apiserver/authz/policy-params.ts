@@ -1,5 +1,5 @@
 /**
- * Requires the right to read the parameters of a ValidatingAdmissionPolicy from the authors of the policy and of its
+ * Requires the right to read the parameters of an admission policy from the authors of the policy and of its
  * bindings: the server reads them on their behalf, and messages can print them. Error texts are those of
  * kube-apiserver, which checks only changes of the reference. A changed expression can print them just as well.
  */
@@ -15,8 +15,6 @@ import type { AdmissionPlugin, AdmissionRequest } from '../rest/admission.js';
 import type { Authorizer } from './authorizer.js';
 
 const GROUP = 'admissionregistration.k8s.io';
-const POLICIES = 'validatingadmissionpolicies';
-const BINDINGS = 'validatingadmissionpolicybindings';
 
 type ParamKind = ValidatingAdmissionPolicy['spec']['paramKind'];
 
@@ -26,8 +24,9 @@ export function policyParamsGuard(authorizer: Authorizer, kinds: Kinds, objects:
     async validate(request) {
       const { kind, object, oldObject } = request;
       if (kind.group !== GROUP || object === null || equalJson(object.spec, oldObject?.spec)) return;
-      if (kind.plural === POLICIES) await checkPolicy(request, object as ValidatingAdmissionPolicy);
-      if (kind.plural === BINDINGS) await checkBinding(request, object as ValidatingAdmissionPolicyBinding);
+      if (kind.kind.endsWith('AdmissionPolicy')) await checkPolicy(request, object as ValidatingAdmissionPolicy);
+      if (kind.kind.endsWith('AdmissionPolicyBinding'))
+        await checkBinding(request, object as ValidatingAdmissionPolicyBinding);
     },
   };
 
@@ -44,7 +43,12 @@ export function policyParamsGuard(authorizer: Authorizer, kinds: Kinds, objects:
   async function checkBinding(request: AdmissionRequest, { spec }: ValidatingAdmissionPolicyBinding) {
     if (spec.paramRef === undefined) return;
     const { name = '', namespace = '' } = spec.paramRef;
-    const policy = await objects.get(GROUP, POLICIES, '', spec.policyName ?? '');
+    const policy = await objects.get(
+      GROUP,
+      request.kind.plural.replace('policybindings', 'policies'),
+      '',
+      spec.policyName ?? '',
+    );
     const verb = name === '' ? 'list' : 'get';
     if (await may(request, verb, { ...resourceOf(policy?.spec.paramKind), namespace, name })) return;
     refuse(request, 'spec.paramRef', `does not have "${verb}" permission on the object referenced by paramRef`);

@@ -199,9 +199,10 @@ export class ApiServices {
   }
 }
 
-/** Prefers autoscaling/v2 to v1. Other built-in groups have one version. */
+/** Prefers autoscaling/v2 to v1, and stable versions to a beta. */
 function versionPriority(group: string, version: string): number {
   if (group === '') return 1;
+  if (version.includes('beta')) return 12;
   return group === 'autoscaling' && version === 'v2' ? 30 : 15;
 }
 

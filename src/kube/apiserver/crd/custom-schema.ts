@@ -2,14 +2,13 @@
 import type { JSONSchemaProps } from '../../api/api-types.js';
 import { isJsonObject } from '../../api/json-value.js';
 import type { JsonObject } from '../../api/object.js';
+import { UNDESCRIBED } from '../../api/schema/conform.js';
 import type { Schema, SchemaType } from '../../api/schema/schema.js';
 import { schemaOf } from '../../api/types/index.js';
 
 const STRING: Schema = { type: 'string' };
 const ANYTHING: Schema = { type: 'any', preserveUnknown: true };
 const NO_FIELDS: ReadonlyMap<string, Schema> = new Map();
-/** Value under `additionalProperties: true`: any is kept, but an object has no known fields. */
-const UNDESCRIBED: Schema = { type: 'any', properties: () => NO_FIELDS };
 const TYPES: ReadonlySet<string> = new Set(['object', 'array', 'string', 'integer', 'number', 'boolean']);
 
 /** Fields that every object has, even if its schema does not name them. */

@@ -23,6 +23,7 @@ import type { WatchedKindOptions } from '../rest/watched-kind.js';
 import { WatchedKind } from '../rest/watched-kind.js';
 import { customKinds, storageDirOf } from './custom-kind.js';
 import type { Definition, NewCondition } from './definition.js';
+import { approvalConditions } from './definition.js';
 import { definitionKind } from './definition-kind.js';
 import { decideNames, namesTakenByOthers } from './definition-names.js';
 
@@ -125,7 +126,11 @@ export class DefinitionController {
     if (definition.metadata.deletionTimestamp !== undefined) return this.#terminate(definition);
     const taken = namesTakenByOthers(definition, this.#others, this.definitions.list());
     const { acceptedNames, conditions } = decideNames(definition, taken);
-    const current = await this.#setStatus(definition, conditions, acceptedNames);
+    const current = await this.#setStatus(
+      definition,
+      [...approvalConditions(definition), ...conditions],
+      acceptedNames,
+    );
     if (hasCondition(current, 'Established')) this.#serve(current, false);
     return undefined;
   }

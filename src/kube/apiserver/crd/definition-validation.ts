@@ -18,6 +18,7 @@ import {
 } from '../kinds/admissionregistration/webhook-address.js';
 import type { Field } from '../kinds/field.js';
 import type { Definition } from './definition.js';
+import { APPROVAL, isProtected } from './definition.js';
 import { fieldAt } from './field-path.js';
 
 const COLUMN_TYPES = ['boolean', 'date', 'integer', 'number', 'string'];
@@ -26,7 +27,6 @@ const SELECTABLE_TYPES = ['boolean', 'integer', 'string'];
 const SELECTABLE_MAX = 8;
 const WARNING_BYTES_MAX = 256;
 const NO_DOT = 'must be a simple json path starting with .';
-const APPROVAL = 'api-approved.kubernetes.io';
 
 export function validateDefinitionName(definition: Field<Definition>): void {
   const { group = '', names } = definition.value.spec;
@@ -62,8 +62,9 @@ function validateStoredVersions(
   versions: readonly CustomResourceDefinitionVersion[],
 ): void {
   if (!field.value?.length) return field.invalid('must have at least one stored version');
+  const left = new Set(field.value);
   for (const { name, storage } of versions) {
-    if (storage && !field.value.includes(name)) field.invalid(`must have the storage version ${name}`);
+    if (!left.delete(name) && storage) field.invalid(`must have the storage version ${name}`);
   }
   for (const stored of field.items()) {
     const name = stored.value;
@@ -112,7 +113,7 @@ function validateGroup(group: Field<string>, approval: Field<string | undefined>
   const wrong = checkDnsSubdomain(group.value);
   if (wrong.length > 0) group.invalid(wrong.join(','));
   else if (!group.value.includes('.')) group.invalid('should be a domain with at least one dot');
-  if (!/(^|\.)(k8s|kubernetes)\.io$/.test(group.value)) return;
+  if (!isProtected(group.value)) return;
   const see = 'see https://github.com/kubernetes/enhancements/pull/1111';
   const must = `protected groups must have approval annotation "${APPROVAL}"`;
   if (!approval.value) return approval.required(`${must}, ${see}`);

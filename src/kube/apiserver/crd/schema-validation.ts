@@ -6,10 +6,10 @@ import { ERRORS_MAX, invalid, notAmong } from '../../api/field-error.js';
 import { isKnownFormat } from '../../api/formats.js';
 import { equalJson } from '../../api/json-value.js';
 import type { JsonValue } from '../../api/object.js';
+import { conform, TypeMismatchError } from '../../api/schema/conform.js';
 import type { Schema } from '../../api/schema/schema.js';
 import { runYielding, yieldIfBusy } from '../../util/turn.js';
 import { errorsOf } from '../kinds/field.js';
-import { pruned } from './custom-defaults.js';
 import { compileRules, RuleCheck } from './custom-rules.js';
 import { schemaFrom } from './custom-schema.js';
 import { isRepetition, validateCustom } from './custom-validation.js';
@@ -112,7 +112,7 @@ async function defaultErrors(root: Schema, rootPath: string): Promise<FieldError
   const { errors } = rules;
   const check = async (schema: Schema, path: string): Promise<void> => {
     const value = schema.default as JsonValue;
-    if (pruned(schema, value) !== value) errors.push(invalid(path, value, 'must not have unknown fields'));
+    if (hasUnknownFields(schema, value)) errors.push(invalid(path, value, 'must not have unknown fields'));
     const misfits = validateCustom(
       schema === root ? { ...root.source, 'x-kubernetes-embedded-resource': true } : schema.source!,
       value,
@@ -134,6 +134,17 @@ async function defaultErrors(root: Schema, rootPath: string): Promise<FieldError
   };
   await walk(root, rootPath);
   return errors;
+}
+
+function hasUnknownFields(schema: Schema, value: JsonValue): boolean {
+  try {
+    // In a list, since a value at the top would count as a whole object.
+    return conform({ type: 'array', items: schema }, [value]).unknown.some((path) => !/\bmetadata\./.test(path));
+  } catch (error) {
+    // Wrong metadata is reported with the other faults.
+    if (error instanceof TypeMismatchError) return false;
+    throw error;
+  }
 }
 
 /** Warns of new string formats that nothing checks. */

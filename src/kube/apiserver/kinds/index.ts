@@ -1,6 +1,7 @@
 /** Built-in kinds, and the registry that serves them. */
 import { assert } from '../../../base/util/assert.js';
 import { compareGroups, compareVersions } from '../../api/discovery/served-kind.js';
+import { mutatingPolicyKinds } from './admissionregistration/mutating-policy.js';
 import * as builtin from './builtin.js';
 import type { ServiceAllocators } from './core/service/allocations.js';
 import type { PortRange, ServiceRanges } from './core/service/service-allocation.js';
@@ -35,6 +36,8 @@ export interface KindOptions {
   readonly random?: () => number;
   /** Replacements for built-in kinds with hooks that this module cannot import (`extensionKinds` of kube/crd). */
   readonly extensions?: readonly Kind[];
+  /** Serves MutatingAdmissionPolicies and their bindings. Default false. */
+  readonly mutatingPolicies?: boolean;
 }
 
 /** @throws Error if a range is invalid */
@@ -54,8 +57,8 @@ export function builtinKindList(options: KindOptions = {}): readonly Kind[] {
     serviceHooks: allocators && new ServiceAllocation(allocators, ranges, options.random ?? Math.random),
     loopback: isLoopback(ranges.addresses),
   };
-  const { extensions = [] } = options;
-  return Object.values(builtin)
+  const { extensions = [], mutatingPolicies = false } = options;
+  return [...Object.values(builtin), ...(mutatingPolicies ? mutatingPolicyKinds : [])]
     .map((kind): Kind => (typeof kind === 'function' ? kind(settings) : kind))
     .map((kind) => extensions.find((other) => compareKinds(kind, other) === 0) ?? kind)
     .sort(compareKinds);

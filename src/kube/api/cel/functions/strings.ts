@@ -168,6 +168,7 @@ export const strings: readonly Overload[][] = [
     'strings.quote(string) string',
     (text: string) => `"${text.replace(/["\\\p{Cc}]/gu, (char) => QUOTES[char] ?? char)}"`,
   ),
+  fn('jsonpatch.escapeKey(string) string', (key: string) => key.replaceAll('~', '~0').replaceAll('/', '~1')),
   fn('(list(string)).join() string', join, PAID),
   fn('(list(string)).join(string) string', join, PAID),
 ];

@@ -11,7 +11,9 @@ import type {
 import type { CelType } from '../../../api/cel/index.js';
 import { BOOL, compileVariables, DYN, escapedName, NULL, STRING } from '../../../api/cel/index.js';
 import { checkDnsSubdomain, checkPathSegment, checkQualifiedName } from '../../../api/names.js';
+import type { KubeObject } from '../../../api/object.js';
 import { labelSelectorCell, validateLabelSelector } from '../../../api/selectors/label-selector.js';
+import type { CellColumn } from '../columns.js';
 import { AGE, integer, NAME, text, UNSET } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
@@ -26,6 +28,28 @@ const EMPTY = 'validations or auditAnnotations must contain at least one item';
 
 type PolicySpec = Omit<ValidatingAdmissionPolicy['spec'], 'validations' | 'auditAnnotations'>;
 type BindingSpec = Omit<ValidatingAdmissionPolicyBinding['spec'], 'validationActions'>;
+
+export const POLICY_TRAITS = {
+  group: 'admissionregistration.k8s.io',
+  namespaced: false,
+  categories: ['api-extensions'],
+  hasGeneration: true,
+  allowUnconditionalUpdate: false,
+} as const;
+export const PARAM_KIND = text(
+  'ParamKind',
+  'Kind of its parameters.',
+  ({ spec: { paramKind: kind } }: KubeObject & { spec: PolicySpec }) =>
+    kind === undefined ? UNSET : `${kind.apiVersion}/${kind.kind}`,
+);
+export const BINDING_COLUMNS: readonly CellColumn<KubeObject & { spec: BindingSpec }>[] = [
+  NAME,
+  text('PolicyName', 'Policy that it puts in force.', ({ spec }) => spec.policyName ?? ''),
+  text('ParamRef', 'Where its parameters are.', ({ spec: { paramRef: ref } }) =>
+    ref === undefined ? UNSET : ref.name ? `${ref.namespace || '*'}/${ref.name}` : labelSelectorCell(ref.selector),
+  ),
+  AGE,
+];
 
 function validateMatch(resources: Field<MatchResources | undefined>): void {
   resources.at('matchPolicy').oneOf(['Equivalent', 'Exact']);
@@ -62,7 +86,7 @@ function validateParamKind(kind: Field<ParamKind | undefined>): void {
  * Validates what all policies have.
  * @returns the variables of their expressions, besides the usual ones
  */
-function validatePolicy(spec: Field<PolicySpec>): Readonly<Record<string, CelType>> {
+export function validatePolicy(spec: Field<PolicySpec>): Readonly<Record<string, CelType>> {
   const { paramKind, matchConstraints, variables = [] } = spec.value;
   spec.at('failurePolicy').oneOf(['Fail', 'Ignore']);
   validateParamKind(spec.at('paramKind'));
@@ -99,12 +123,8 @@ function validateValidation(validation: Field<Validation>, more: Readonly<Record
 }
 
 export const validatingPolicyKind = defineKind<ValidatingAdmissionPolicy>({
-  group: 'admissionregistration.k8s.io',
+  ...POLICY_TRAITS,
   kind: 'ValidatingAdmissionPolicy',
-  namespaced: false,
-  categories: ['api-extensions'],
-  hasGeneration: true,
-  allowUnconditionalUpdate: false,
   validate(object) {
     const spec = object.at('spec');
     const { validations = [], auditAnnotations = [] } = spec.value;
@@ -138,9 +158,7 @@ export const validatingPolicyKind = defineKind<ValidatingAdmissionPolicy>({
   columns: [
     NAME,
     integer('Validations', 'How many it has.', ({ spec }) => spec.validations?.length ?? 0),
-    text('ParamKind', 'Kind of its parameters.', ({ spec: { paramKind: kind } }) =>
-      kind === undefined ? UNSET : `${kind.apiVersion}/${kind.kind}`,
-    ),
+    PARAM_KIND,
     AGE,
   ],
 });
@@ -158,19 +176,15 @@ function validateParamRef(ref: Field<ParamRef | undefined>): void {
   ref.at('parameterNotFoundAction').mandatoryOneOf(['Deny', 'Allow']);
 }
 
-function validateBinding(spec: Field<BindingSpec>): void {
+export function validateBinding(spec: Field<BindingSpec>): void {
   spec.at('policyName').mandatory(checkDnsSubdomain);
   validateParamRef(spec.at('paramRef'));
   validateMatch(spec.at('matchResources'));
 }
 
 export const validatingPolicyBindingKind = defineKind<ValidatingAdmissionPolicyBinding>({
-  group: 'admissionregistration.k8s.io',
+  ...POLICY_TRAITS,
   kind: 'ValidatingAdmissionPolicyBinding',
-  namespaced: false,
-  categories: ['api-extensions'],
-  hasGeneration: true,
-  allowUnconditionalUpdate: false,
   validate(object) {
     const spec = object.at('spec');
     validateBinding(spec);
@@ -186,12 +200,5 @@ export const validatingPolicyBindingKind = defineKind<ValidatingAdmissionPolicyB
     }
     actions.notEmpty('at least one validation action is required');
   },
-  columns: [
-    NAME,
-    text('PolicyName', 'Policy that it puts in force.', ({ spec }) => spec.policyName ?? ''),
-    text('ParamRef', 'Where its parameters are.', ({ spec: { paramRef: ref } }) =>
-      ref === undefined ? UNSET : ref.name ? `${ref.namespace || '*'}/${ref.name}` : labelSelectorCell(ref.selector),
-    ),
-    AGE,
-  ],
+  columns: BINDING_COLUMNS,
 });
