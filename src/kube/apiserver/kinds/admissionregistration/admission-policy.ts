@@ -17,6 +17,7 @@ import type { CellColumn } from '../columns.js';
 import { AGE, integer, NAME, text, UNSET } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
+import { validateConditions } from '../field-rules.js';
 import { checkKind, checkName } from './webhook-address.js';
 import { validateExpression, validateMatchConditions, validateRule } from './webhook-configuration.js';
 
@@ -149,6 +150,7 @@ export const validatingPolicyKind = defineKind<ValidatingAdmissionPolicy>({
     }
   },
   validateStatusUpdate(object) {
+    validateConditions(object.at('status').at('conditions'));
     for (const warning of object.at('status').at('typeChecking').at('expressionWarnings').items()) {
       warning.at('warning').mandatory();
       if (!warning.value.fieldRef.trim()) warning.at('fieldRef').required();
