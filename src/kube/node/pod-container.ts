@@ -103,7 +103,8 @@ export class PodContainer {
       started: this.started,
       restartCount: this.#restarts,
       // A resize takes effect at once.
-      ...(requests && { allocatedResources: requests, resources: { requests, ...(limits && { limits }) } }),
+      ...(requests && { allocatedResources: requests }),
+      resources: { ...(requests && { requests }), ...(limits && { limits }) },
       state: this.state,
       lastState: this.#lastState,
     };

@@ -85,5 +85,10 @@ function isDue({ pod, status, sent, version }: Entry): boolean {
 /** Clears the previous reasons and messages: a patch keeps fields that it does not name. */
 function patchOf({ conditions = [], ...status }: PodStatus): JsonObject {
   const cleared = { reason: null, message: null, lastProbeTime: null };
-  return { ...(status as JsonObject), conditions: conditions.map((one) => ({ ...cleared, ...one })) };
+  const patch = { ...status } as JsonObject;
+  // A patch would add a new address to the former one, and a pod has only one of each family.
+  for (const list of ['podIPs', 'hostIPs'] as const) {
+    if (status[list]) patch[list] = [...status[list].map(({ ip }) => ({ ip })), { $patch: 'replace' }];
+  }
+  return { ...patch, conditions: conditions.map((one) => ({ ...cleared, ...one })) };
 }

@@ -18,6 +18,7 @@ core.v1/ServiceAccountTokenProjection: expirationSeconds=3600
 core.v1/HostPathVolumeSource: type=
 core.v1/ISCSIVolumeSource core.v1/ISCSIPersistentVolumeSource: iscsiInterface=default
 core.v1/RBDVolumeSource core.v1/RBDPersistentVolumeSource: pool=rbd user=admin keyring=/etc/ceph/keyring
+core.v1/ScaleIOVolumeSource core.v1/ScaleIOPersistentVolumeSource: storageMode=ThinProvisioned fsType=xfs
 core.v1/AzureDiskVolumeSource: cachingMode=ReadWrite kind=Shared fsType=ext4 readOnly=false
 core.v1/PersistentVolumeClaimSpec: volumeMode=Filesystem
 core.v1/NamespaceStatus: phase=Active
@@ -31,6 +32,7 @@ apps.v1/DaemonSetSpec: revisionHistoryLimit=10
 apps.v1/StatefulSetSpec: replicas=1 podManagementPolicy=OrderedReady revisionHistoryLimit=10 persistentVolumeClaimRetentionPolicy={}
 apps.v1/StatefulSetPersistentVolumeClaimRetentionPolicy: whenDeleted=Retain whenScaled=Retain
 batch.v1/CronJobSpec: concurrencyPolicy=Allow suspend=false successfulJobsHistoryLimit=3 failedJobsHistoryLimit=1
+batch.v1/PodFailurePolicyOnPodConditionsPattern: status=True
 autoscaling.v1/HorizontalPodAutoscalerSpec autoscaling.v2/HorizontalPodAutoscalerSpec: minReplicas=1
 discovery.v1/EndpointPort: protocol=TCP name=
 networking.v1/IngressClassParametersReference: scope=Cluster

@@ -14,6 +14,14 @@ export function changedFields(field: string, then: unknown, now: unknown): strin
   return shown.map((line) => `\n  ${line}`).join('');
 }
 
+/** Reverts the changes of these fields, which an update may make. */
+export function putBack<T extends object>(now: T, then: T, ...fields: (keyof T)[]): void {
+  for (const field of fields) {
+    if (then[field] === undefined) delete now[field];
+    else now[field] = then[field];
+  }
+}
+
 function* changes(field: string, then: unknown, now: unknown): Generator<string> {
   if (equalJson(then, now)) return;
   if (Array.isArray(then) && Array.isArray(now) && then.length === now.length) {

@@ -13,7 +13,7 @@ export type Rules<T> = { readonly [K in keyof T]?: Rule<T[K]> };
 type TextRule = Rule<string | undefined>;
 
 /** Makes the rule of a struct, which may be absent. @param across relates several fields */
-export function struct<T>(table: Rules<T>, across?: Rule<T>): Rule<T | undefined> {
+export function struct<T>(table: Rules<NoInfer<T>>, across?: Rule<NoInfer<T>>): Rule<T | undefined> {
   const rules = Object.entries(table) as [keyof NonNullable<T> & string, Rule<unknown>][];
   return (field) => {
     if (field.value === undefined) return;
@@ -25,6 +25,24 @@ export function struct<T>(table: Rules<T>, across?: Rule<T>): Rule<T | undefined
 export function each<I>(rule: Rule<I>): Rule<readonly I[] | undefined> {
   return (list) => {
     for (const item of list.items()) rule(item);
+  };
+}
+
+/**
+ * Makes the rule of a struct that has exactly one of some fields. The first that is set, in the order of the table, is
+ * validated, and the others are refused.
+ * @param seconds rules in place of that refusal
+ */
+export function exactlyOne<T>(table: Rules<T>, what: string, seconds: Rules<NoInfer<T>> = {}): Rule<T> {
+  const names = Object.keys(table) as (keyof NonNullable<T> & keyof T & string)[];
+  return (holder) => {
+    const given = names.filter((name) => holder.value[name]);
+    if (given.length === 0) holder.required(`must specify a ${what}`);
+    for (const [i, name] of given.entries()) {
+      const rule = (i === 0 ? table : seconds)[name] as Rule<unknown> | undefined;
+      if (rule) rule(holder.at(name));
+      else holder.at(name).forbidden(`may not specify more than 1 ${what}`);
+    }
   };
 }
 
@@ -133,9 +151,9 @@ export function validateHundredAtMost(amount: IntOrPercent): void {
   }
 }
 
-/** Zero as a number or a percentage. */
+/** Zero as a number or a percentage. A text that is no number counts as zero. */
 export function isZero(value: number | string | undefined): boolean {
-  return value === 0 || (typeof value === 'string' && /^0+%$/.test(value));
+  return typeof value === 'string' ? !/^(\d+%|[-+]?\d+)$/.test(value) || Number.parseInt(value, 10) === 0 : !value;
 }
 
 const REASON_BYTES_MAX = 1024;

@@ -142,6 +142,11 @@ export class Field<T = unknown> {
     this.#errors.push(tooLong(this.path, bytesMax));
   }
 
+  /** Adds a warning, inside `warningsOf`. */
+  warn(message: string): void {
+    this.#errors.push({ type: 'FieldValueInvalid', field: this.path, message });
+  }
+
   /** Requires an item in a list. */
   notEmpty(this: Field<readonly unknown[] | null | undefined>, detail?: string): void {
     if (!this.value?.length) this.required(detail);
@@ -216,6 +221,11 @@ export function errorsOf<T>(object: T, validate: (field: Field<T>) => void, old?
   return errors.length === 0 || old === undefined
     ? errors
     : collect(object, validate, notAmong(collect(old, validate)));
+}
+
+/** Returns the warnings about an object, each after its path, within the limits of errors. */
+export function warningsOf<T>(object: T, warn: (field: Field<T>) => void): string[] {
+  return collect(object, warn).map(({ field, message }) => (field === '' ? message : `${field}: ${message}`));
 }
 
 function collect<T>(object: T, validate: (field: Field<T>) => void, counts?: (error: FieldError) => boolean) {

@@ -101,11 +101,13 @@ export interface Kind<T extends KubeObject = KubeObject> extends ServedKind {
   /** Sets defaults. Must be idempotent: also runs on objects from the store. */
   setDefaults?(object: T): void;
   /** Runs on create, after defaults. Drops or sets fields that clients may not choose (status, phase). */
-  prepareForCreate?(object: T): void;
+  prepareForCreate?(object: T, warn?: (text: string) => void): void;
   /** Runs on updates of the main path. `object` already has the old status if hasStatus. */
   prepareForUpdate?(object: T, old: T): void;
   /** Runs on all paths that write a part of the status. @param now RFC 3339 */
   prepareForStatusUpdate?(object: T, old: T, now: string): void;
+  /** Runs on paths that write a part of the spec, before defaults and before managers are recorded. */
+  preparePart?(object: T, old: T, subresource: string): void;
   /** Validates all but the metadata, which has been checked already. @param old for rules that a change alone can break */
   validate?(object: T, old?: T): FieldError[];
   /** Additional validation of new objects. */

@@ -25,6 +25,12 @@ export function isWhole(quantity: string | undefined): boolean {
   return nanosOf(quantity) % NANO === 0n;
 }
 
+/** `100m` of memory was probably meant as 100Mi. */
+export function warnOfFraction(bytes: Field<string | undefined>): void {
+  if (bytes.value === undefined || isWhole(bytes.value)) return;
+  bytes.warn(`fractional byte value "${bytes.value}" is invalid, must be an integer`);
+}
+
 export function validateNotNegative(quantity: Field<string | undefined>): void {
   if (nanosOf(quantity.value) < 0n) quantity.invalid(NOT_NEGATIVE);
 }

@@ -15,9 +15,13 @@ export function isHugePages(name: string): boolean {
   return name.startsWith('hugepages-');
 }
 
+export function isNative(name: string): boolean {
+  return !name.includes('/') || name.includes('kubernetes.io/');
+}
+
 /** Extended resources come in whole units and cannot be overcommitted. */
 export function isExtended(name: string): boolean {
-  return name.includes('/') && !/(^|\.)kubernetes\.io\//.test(name);
+  return !isNative(name) && !name.startsWith('requests.') && checkQualifiedName(`requests.${name}`).length === 0;
 }
 
 /** Checks common to all resource names. */
@@ -30,6 +34,7 @@ export function checkResourceName(name: string): string[] {
 
 export function checkContainerResourceName(name: string): string[] {
   const errors = checkResourceName(name);
+  if (!isNative(name) && !isExtended(name)) return [...errors, "doesn't follow extended resource name standard"];
   if (name.includes('/') || OF_CONTAINERS.includes(name) || isHugePages(name)) return errors;
   return [...errors, 'must be a standard resource for containers'];
 }

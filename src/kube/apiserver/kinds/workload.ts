@@ -9,15 +9,28 @@ import {
 } from '../../api/selectors/label-selector.js';
 import { validatePodTemplate } from './core/pod/pod-validation.js';
 import type { Field } from './field.js';
+import type { GatedFields } from './gated-fields.js';
+import { dropGated, dropGatedOfTemplate } from './gated-fields.js';
 import type { ScalePaths } from './kind.js';
 
 interface WorkloadSpec {
-  readonly selector: LabelSelector;
+  readonly selector?: LabelSelector;
   readonly template: PodTemplateSpec;
 }
 
 interface Workload extends KubeObject {
   spec: WorkloadSpec;
+}
+
+/** Prepares a new or changed object that has `spec.template`. */
+export function dropGatedOfWorkload(object: KubeObject, old?: KubeObject): void {
+  dropGatedOfTemplate(object.spec.template, old?.spec.template);
+}
+
+const GATED_STATUS: GatedFields<KubeObject> = { terminatingReplicas: ({ status }) => [status] };
+
+export function dropGatedOfStatus(object: KubeObject, old: KubeObject): void {
+  dropGated(GATED_STATUS, object, old);
 }
 
 function isEmptySelector({ matchLabels = {}, matchExpressions = [] }: LabelSelector): boolean {
@@ -29,52 +42,66 @@ export function notSelected(template: Field<PodTemplateSpec | undefined>): void 
   template.at('metadata').at('labels').invalid('`selector` does not match template `labels`');
 }
 
-/** Validates spec.selector of apps/v1: required, not empty, and matching the template's labels. */
-export function validateSelectorAndTemplate(spec: Field<WorkloadSpec>, kind: string): void {
+/**
+ * Validates spec.selector, which must match the template's labels. An absent one matches nothing.
+ * @param kind its name in the error for an empty selector, which Jobs may have
+ * @returns false if the selector cannot be read
+ */
+export function validateSelector(spec: Field<WorkloadSpec>, kind?: string): boolean {
   const { selector, template } = spec.value;
   const field = spec.at('selector');
   const { errorCount } = spec;
-  if (!selector) {
-    field.required();
-    notSelected(spec.at('template'));
-  } else {
-    field.run(validateLabelSelector);
-    // An invalid selector matches nothing, so the template is not checked.
-    if (spec.errorCount > errorCount) return field.invalid('invalid label selector');
-    if (isEmptySelector(selector)) field.invalid(`empty selector is invalid for ${kind}`);
-    else if (!matchesLabels(labelSelectorOf(selector), template.metadata.labels)) notSelected(spec.at('template'));
-  }
-  validateAlwaysTemplate(spec.at('template'));
+  field.run(validateLabelSelector);
+  if (spec.errorCount > errorCount) return false;
+  if (!selector && kind !== 'daemonset') field.required();
+  if (kind && selector && isEmptySelector(selector)) field.invalid(`empty selector is invalid for ${kind}`);
+  if (!matchesLabels(labelSelectorOf(selector), template.metadata.labels)) notSelected(spec.at('template'));
+  return true;
 }
 
-/** Same for DaemonSets, for which Kubernetes reports a missing selector as a mismatch with the template. */
-export function validateDaemonSelectorAndTemplate(spec: Field<WorkloadSpec>): void {
-  const { selector, template } = spec.value;
-  const { errorCount } = spec;
-  spec.at('selector').run(validateLabelSelector);
-  if (spec.errorCount === errorCount && !matchesLabels(labelSelectorOf(selector), template.metadata.labels)) {
-    notSelected(spec.at('template'));
-  }
-  if (selector && isEmptySelector(selector)) {
-    spec.at('selector').invalid('empty selector is invalid for daemonset');
-  }
-  validateAlwaysTemplate(spec.at('template'));
+/** Validates the selector and the template of Deployments and ReplicaSets. */
+export function validateReplicaSpec(spec: Field<WorkloadSpec>): void {
+  if (validateSelector(spec, 'deployment')) validateAlwaysTemplate(spec.at('template'), 'ReplicaSet');
+  else spec.at('selector').invalid('invalid label selector');
 }
 
 /** Validates the type of an update strategy. Kubernetes reports an unsupported type for the whole strategy. */
 export function validateStrategyType(strategy: Field<{ type?: string }>, types: readonly string[]): void {
-  const { type } = strategy.value;
-  if (!type) strategy.at('type').required();
-  else if (!types.includes(type)) strategy.notSupported(types);
+  if (!types.includes(strategy.value.type ?? '')) strategy.notSupported(types);
 }
 
-/** Validates a template whose pods must have restartPolicy Always. */
-export function validateAlwaysTemplate(template: Field<PodTemplateSpec>): void {
+/** Validates a template whose pods run without end. */
+export function validateAlwaysTemplate(template: Field<PodTemplateSpec>, kind: string): void {
   validatePodTemplate(template);
+  validateEndless(template, kind);
+}
+
+export function validateEndless(template: Field<PodTemplateSpec>, kind: string): void {
   const spec = template.at('spec');
   spec.at('restartPolicy').oneOf(['Always']);
   if (spec.value.activeDeadlineSeconds === undefined) return;
-  spec.at('activeDeadlineSeconds').forbidden('activeDeadlineSeconds in this workload is not Supported');
+  spec.at('activeDeadlineSeconds').forbidden(`activeDeadlineSeconds in ${kind} is not Supported`);
+}
+
+/** Counts of pods that are among `status.replicas`. */
+const SHARES = ['fullyLabeledReplicas', 'readyReplicas', 'currentReplicas', 'updatedReplicas', 'availableReplicas'];
+
+/** Validates the status of any of these kinds: each of its numbers counts something. */
+export function validateWorkloadStatus(object: Field<KubeObject>, old: KubeObject): void {
+  const status: Field<Record<string, number | undefined>> = object.with(object.value).at('status');
+  const { replicas = 0, readyReplicas = 0, availableReplicas = 0, collisionCount } = status.value;
+  status.notNegative(...Object.keys(status.value));
+  for (const name of SHARES) {
+    if (status.value[name]! > replicas) status.at(name).invalid('cannot be greater than status.replicas');
+  }
+  if (availableReplicas > readyReplicas) {
+    const ready = object.value.kind === 'StatefulSet' ? 'status.readyReplicas' : 'readyReplicas';
+    status.at('availableReplicas').invalid(`cannot be greater than ${ready}`, availableReplicas);
+  }
+  const before = old.status.collisionCount;
+  if (before !== undefined && (collisionCount === undefined || collisionCount < before)) {
+    status.at('collisionCount').invalid('cannot be decremented', collisionCount ?? 0);
+  }
 }
 
 /** Paths for /scale of apps/v1 kinds. */

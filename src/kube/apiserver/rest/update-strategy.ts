@@ -98,6 +98,7 @@ function partStrategy(
       oldWith(old, sent, kind.plural === 'pods' ? ALL_METADATA : [], (next) => {
         const target = (next[part] ??= {});
         for (const field of fields) setOwn(target, field, sent[part]?.[field]);
+        kind.preparePart?.(next, old, subresource);
       }),
     prepare: (object, old, now) => part === 'status' && kind.prepareForStatusUpdate?.(object, old, now),
     validate: (object, old) => [

@@ -89,7 +89,7 @@ export async function runCreate(tools: WriteTools, write: WriteCase, object: Kub
   const managers = write.managedFields ?? (await track(tools, write, object, null));
   await yieldIfBusy();
   setManagers(object, managers);
-  kind.prepareForCreate?.(object);
+  kind.prepareForCreate?.(object, (text) => context.warn(text));
   const identity = { ...object.metadata };
   const request = admissionRequest(tools, 'CREATE', write, object, null);
   await admission.admit(request);

@@ -157,7 +157,7 @@ export class JobSync {
     const status = {
       ...old,
       active,
-      ready: pods.filter((pod) => isActive(pod) && isReady(pod)).length,
+      ready: pods.filter((pod) => isActive(pod) && isReady(pod)).slice(0, active).length,
       terminating: pods.filter((pod) => isTerminating(pod) && !isFinished(pod)).length,
       succeeded: sum.counted.succeeded,
       failed: sum.counted.failed,
@@ -165,10 +165,14 @@ export class JobSync {
     };
     if (isIndexed(job)) {
       status.completedIndexes = String(sum.completed);
+      // The count may fall only while the Job can be scaled.
+      if (job.spec.completions !== job.spec.parallelism)
+        status.succeeded = Math.max(status.succeeded, old.succeeded ?? 0);
       if (job.spec.backoffLimitPerIndex !== undefined) status.failedIndexes = String(sum.failedIndexes);
     }
     if (outcome !== null) {
       const { type, reason, message } = outcome;
+      status.startTime ??= timeText(now);
       const interim = type === 'Failed' ? 'FailureTarget' : 'SuccessCriteriaMet';
       conditions = withProbe(conditions, { type: interim, status: 'True', reason, message }, now);
       const isSettled =
@@ -177,7 +181,7 @@ export class JobSync {
         pods.every(isFinished);
       if (isSettled) {
         conditions = withProbe(conditions, { type, status: 'True', reason, message }, now);
-        if (type === 'Complete') status.completionTime = timeText(now);
+        if (type === 'Complete') status.completionTime = timeText(Math.max(now, Date.parse(status.startTime)));
       }
     } else if (suspend) {
       const paused = { type: 'Suspended', status: 'True', reason: 'JobSuspended', message: 'Job suspended' };

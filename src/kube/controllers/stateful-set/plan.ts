@@ -1,6 +1,6 @@
 /** Plans the next steps of a StatefulSet as values. Uses neither client nor clock (Kubernetes StatefulSet). */
 import type { Pod, StatefulSet } from '../../api/api-types.js';
-import { isAvailable, isFinished, isReady, isRunningAndReady, isTerminating, podPhase } from '../pods.js';
+import { isAvailable, isFinished, isRunningAndReady, isTerminating, podPhase } from '../pods.js';
 import { REVISION_HASH } from '../revisions/history.js';
 import { ordinalOf, startOf } from './identity.js';
 
@@ -117,7 +117,8 @@ export function setStatus({ set, pods, current, update, now }: PlanInput, collis
     observedGeneration: set.metadata.generation ?? 0,
     replicas: mine.length,
     readyReplicas: mine.filter((pod) => isRunningAndReady(pod)).length,
-    availableReplicas: mine.filter((pod) => isReady(pod) && isAvailable(pod, set.spec.minReadySeconds, now)).length,
+    availableReplicas: mine.filter((pod) => isRunningAndReady(pod) && isAvailable(pod, set.spec.minReadySeconds, now))
+      .length,
     currentReplicas: mine.filter((pod) => isOf(pod, current)).length,
     updatedReplicas: mine.filter((pod) => isOf(pod, update)).length,
     currentRevision: current,

@@ -423,7 +423,10 @@ describe('kinds with two versions in one storage', () => {
     expect(Object.keys(older.metadata.annotations ?? {})).toHaveLength(2);
     const back = v1.toStored!(older);
     expect(back.metadata).toEqual(object.metadata);
-    expect(back.spec).toEqual({ ...object.spec, metrics: [metrics[1], metrics[0]] });
+    expect(back.spec).toEqual(object.spec);
+    expect(older.metadata.annotations?.['autoscaling.alpha.kubernetes.io/metrics']).toBe(
+      '[{"type":"Resource","resource":{"name":"memory","targetAverageValue":"1Gi"}}]',
+    );
   });
 
   test('an autoscaler without metrics targets CPU', () => {

@@ -11,6 +11,7 @@ const pod = (containers: any[], initContainers: any[] = []): any => ({
   kind: 'Pod',
   metadata: { name: 'p' },
   spec: { containers, initContainers },
+  status: {},
 });
 
 const told = (now: any, then: any): string[] =>
@@ -19,22 +20,16 @@ const told = (now: any, then: any): string[] =>
 const BEFORE = container(sized('1', '1Gi'));
 const less = { ...sized('1', '1Gi'), limits: { cpu: '1', memory: '1Gi' } };
 
-test('a resize may change cpu and memory, and lower memory limits only with RestartContainer', () => {
+test('a resize may change cpu and memory, and lower limits', () => {
   expect(told(pod([container(sized('500m', '2Gi'))]), pod([BEFORE]))).toEqual([]);
-  const resizePolicy = [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }];
-  const wide = container({ ...sized('500m', '1Gi'), limits: { cpu: '2', memory: '3Gi' } }, { resizePolicy });
-  expect(told(pod([container(sized('500m', '1Gi'), { resizePolicy })]), pod([wide]))).toEqual([]);
+  expect(told(pod([container({ ...less, requests: { cpu: '500m', memory: '1Gi' } })]), pod([BEFORE]))).toEqual([]);
   const sidecar = { restartPolicy: 'Always' };
   const init = (cpu: string) => [container(sized(cpu, '1Gi'), sidecar)];
   expect(told(pod([BEFORE], init('2')), pod([BEFORE], init('1')))).toEqual([]);
 });
 
-// Texts of a kube-apiserver 1.33.
+// Texts of a kube-apiserver 1.34.
 test.each([
-  [
-    pod([container({ ...less, requests: { cpu: '500m', memory: '1Gi' } })]),
-    'spec.containers[0].resources.limits[memory]: Forbidden: memory limits cannot be decreased unless resizePolicy is RestartContainer',
-  ],
   [
     pod([container({ requests: { cpu: '1', memory: '1Gi' } })]),
     'spec.containers[0].resources.limits: Forbidden: resource limits cannot be removed',

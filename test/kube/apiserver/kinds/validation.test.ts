@@ -285,7 +285,7 @@ const CASES: Record<string, readonly [Body, readonly Case[]]> = {
       // What the claim templates make can be mounted.
       [
         {
-          'spec.volumeClaimTemplates': [{ metadata: { name: 'd' }, spec: {} }],
+          'spec.volumeClaimTemplates': [{ metadata: { name: 'd' }, ...CLAIM }],
           'spec.template.spec.containers.0.volumeMounts': [
             { name: 'd', mountPath: '/d' },
             { name: 'x', mountPath: '/x' },
@@ -322,7 +322,11 @@ const CASES: Record<string, readonly [Body, readonly Case[]]> = {
         { 'spec.completionMode': 'Indexed', 'spec.parallelism': 2 },
         'spec.completions: Required value: when completion mode is Indexed',
       ],
-      [{ 'spec.manualSelector': true }, 'spec.selector: Required value'],
+      [
+        { 'spec.manualSelector': true },
+        'spec.selector: Required value',
+        'spec.template.metadata.labels: Invalid value: null: `selector` does not match template `labels`',
+      ],
     ],
   ],
   CronJob: [
@@ -463,7 +467,11 @@ const CASES: Record<string, readonly [Body, readonly Case[]]> = {
       [{}],
       [{ 'spec.hostPath': undefined }, 'spec: Required value: must specify a volume type'],
       [{ 'spec.nfs': { server: 's', path: '/x' } }, 'spec.nfs: Forbidden: may not specify more than 1 volume type'],
-      [{ 'spec.capacity': {} }, 'spec.capacity: Required value'],
+      [
+        { 'spec.capacity': {} },
+        'spec.capacity: Required value',
+        'spec.capacity: Unsupported value: {}: supported values: "storage"',
+      ],
     ],
   ],
   Ingress: [
@@ -497,7 +505,11 @@ const CASES: Record<string, readonly [Body, readonly Case[]]> = {
     HPA,
     [
       [{}],
-      [{ 'spec.minReplicas': 0 }, 'spec.minReplicas: Invalid value: 0: must be greater than or equal to 1'],
+      [
+        { 'spec.minReplicas': 0 },
+        'spec.minReplicas: Invalid value: 0: must be greater than or equal to 1',
+        'spec.metrics: Forbidden: must specify at least one Object or External metric to support scaling to zero replicas',
+      ],
       [{ 'spec.minReplicas': 9 }, 'spec.maxReplicas: Invalid value: 5: must be greater than or equal to `minReplicas`'],
       [{ 'spec.scaleTargetRef.kind': '' }, 'spec.scaleTargetRef.kind: Required value'],
       [
@@ -524,7 +536,10 @@ const CASES: Record<string, readonly [Body, readonly Case[]]> = {
     { spec: { minAvailable: 1 } },
     [
       [{}],
-      [{ 'spec.maxUnavailable': 1 }, 'spec: Invalid value: "": minAvailable and maxUnavailable cannot be both set'],
+      [
+        { 'spec.maxUnavailable': 1 },
+        'spec: Invalid value: {"minAvailable":1,"maxUnavailable":1}: minAvailable and maxUnavailable cannot be both set',
+      ],
       [{ 'spec.minAvailable': '120%' }, 'spec.minAvailable: Invalid value: "120%": must not be greater than 100%'],
     ],
   ],

@@ -24,7 +24,7 @@ test.each<[Record<string, unknown>, ...string[]]>([
     `${c}.ports[2]: duplicate port definition with ${c}.ports[0]`,
   ],
   [
-    { [`${C}.ports`]: [{ containerPort: 80, hostPort: 1 }, { containerPort: 80, hostPort: 2 }, { containerPort: 80 }] },
+    { [`${C}.ports`]: [{ containerPort: 80, hostPort: 1 }, { containerPort: 81, hostPort: 2 }, { containerPort: 80 }] },
     `${c}.ports[2]: overlapping port definition with ${c}.ports[0]`,
   ],
   [{ 'spec.imagePullSecrets': [{}] }, 'spec.imagePullSecrets[0].name: invalid empty name ""'],

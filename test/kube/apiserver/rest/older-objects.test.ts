@@ -8,7 +8,7 @@ import type { WriteContext } from '../../../../src/kube/apiserver/rest/resource.
 import { ALICE } from '../../support/fake-cluster.js';
 import type { TestStore } from '../../support/store.js';
 import { startStore, TestRegistry } from '../../support/store.js';
-import { CONTAINER, kindOf, stored, WORKLOAD, withPaths } from '../kinds/samples.js';
+import { CLAIM, CONTAINER, HPA, JOB, kindOf, POD, STATEFUL, stored, WORKLOAD, withPaths } from '../kinds/samples.js';
 
 const context: WriteContext = {
   user: ALICE,
@@ -72,4 +72,26 @@ test('an object with faults in its metadata can lose its finalizer and go', asyn
   await map.delete();
   await map.update({ 'metadata.finalizers': undefined });
   await expect(map.get()).rejects.toMatchObject({ code: 404 });
+});
+
+test.each([
+  ['Pod', POD, { 'spec.resourceClaims': [{ name: 'No Name' }], 'status.podIP': 'nowhere' }],
+  ['Job', JOB, { 'spec.selector.matchLabels.app': 'a', 'status.conditions': [{ type: 'Complete', status: 'True' }] }],
+  ['StatefulSet', STATEFUL, { 'spec.volumeClaimTemplates': [{ metadata: { name: 'd' } }], 'status.readyReplicas': 2 }],
+  ['PersistentVolumeClaim', CLAIM, { 'spec.volumeAttributesClassName': 'No Name', 'status.capacity.storage': '-1' }],
+  ['HorizontalPodAutoscaler', HPA, { 'spec.scaleTargetRef.apiVersion': undefined, 'status.desiredReplicas': -1 }],
+])('a %s with faults in its spec and status can be changed on both paths, and deleted', async (kind, body, faults) => {
+  const object = await plant(kind, 'older', withPaths(body, faults));
+  await object.update({ 'metadata.labels.team': 'a' });
+  const changed = await object.update({ 'metadata.annotations.seen': 'yes' }, 'status');
+  expect(changed.metadata).toMatchObject({ labels: { team: 'a' }, annotations: { seen: 'yes' } });
+  expect(await object.delete()).toMatchObject({ done: true });
+});
+
+test('a stored field behind a feature gate stays, and another one is dropped', async () => {
+  const path = 'spec.template.spec';
+  const deployment = await plant('Deployment', 'gated', withPaths(WORKLOAD, { [`${path}.hostnameOverride`]: 'a' }));
+  const { spec } = await deployment.update({ [`${CONTAINERS}.0.lifecycle.stopSignal`]: 'SIGINT' });
+  expect(spec.template.spec.hostnameOverride).toBe('a');
+  expect(spec.template.spec.containers[0]).not.toHaveProperty('lifecycle');
 });

@@ -61,6 +61,9 @@ async function bind(parts: ServerParts, exchange: Exchange, pods: Kind, name: st
         throw conflict(BINDINGS, name, `pod ${name} is being deleted, cannot be assigned to a host`);
       }
       if (bound !== '') throw conflict(BINDINGS, name, `pod ${name} is already assigned to node "${bound}"`);
+      if (pod.spec.schedulingGates?.length) {
+        throw conflict(BINDINGS, name, `pod ${name} has non-empty .spec.schedulingGates`);
+      }
       pod.spec = { ...pod.spec, nodeName: node };
       if (metadata.annotations !== undefined) {
         pod.metadata.annotations = { ...pod.metadata.annotations, ...metadata.annotations };

@@ -1,4 +1,5 @@
 import type { ControllerRevision } from '../../../api/api-types.js';
+import { isJsonObject } from '../../../api/json-value.js';
 import { parseApiVersion } from '../../../api/object.js';
 import { AGE, NAME, NONE, text } from '../columns.js';
 import { defineKind } from '../define.js';
@@ -14,9 +15,11 @@ function controllerText({ metadata }: ControllerRevision): string {
 export const controllerRevisionKind = defineKind<ControllerRevision>({
   group: 'apps',
   kind: 'ControllerRevision',
-  validate(object) {
-    object.notNegative('revision');
-    if ((object.value.data ?? null) === null) object.at('data').required('data is mandatory');
+  validate: (object) => object.notNegative('revision'),
+  validateCreate(object) {
+    const data = object.at('data');
+    if ((data.value ?? null) === null) data.required('data is mandatory');
+    else if (!isJsonObject(data.value)) data.required('data must be a valid JSON object');
   },
   validateUpdate: (object, old) => object.at('data').unchanged(old.data),
   columns: [

@@ -6,7 +6,13 @@ import { templateWarnings } from '../core/pod/pod-warnings.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { isZero, validateHundredAtMost, validateIntOrPercent } from '../field-rules.js';
-import { validateDaemonSelectorAndTemplate, validateStrategyType } from '../workload.js';
+import {
+  dropGatedOfWorkload,
+  validateAlwaysTemplate,
+  validateSelector,
+  validateStrategyType,
+  validateWorkloadStatus,
+} from '../workload.js';
 
 const TEMPLATE_GENERATION = 'deprecated.daemonset.template.generation';
 
@@ -19,11 +25,6 @@ function setTemplateGeneration({ metadata }: DaemonSet, generation: number): voi
   metadata.annotations[TEMPLATE_GENERATION] = String(generation);
 }
 
-/** A text that is no percentage counts as zero. */
-function isNothing(amount: number | string | undefined): boolean {
-  return isZero(amount) || (typeof amount === 'string' && !/^[0-9]+%$/.test(amount));
-}
-
 function validateStrategy(strategy: Field<DaemonSetUpdateStrategy>): void {
   validateStrategyType(strategy, ['RollingUpdate', 'OnDelete']);
   const { type, rollingUpdate } = strategy.value;
@@ -34,8 +35,8 @@ function validateStrategy(strategy: Field<DaemonSetUpdateStrategy>): void {
     validateIntOrPercent(amount);
     validateHundredAtMost(amount);
   }
-  const hasSurge = !isNothing(surge.value ?? 0);
-  if (isNothing(unavailable.value)) {
+  const hasSurge = !isZero(surge.value);
+  if (isZero(unavailable.value)) {
     if (!hasSurge) unavailable.required('cannot be 0 when maxSurge is 0');
   } else if (hasSurge) surge.invalid('may not be set when maxUnavailable is non-zero');
 }
@@ -55,20 +56,27 @@ export const daemonSetKind = defineKind<DaemonSet>({
     setTemplateDefaults(spec.template);
   },
   prepareForCreate(object) {
+    dropGatedOfWorkload(object);
     if (templateGeneration(object) < 1) setTemplateGeneration(object, 1);
   },
   prepareForUpdate(object, old) {
+    dropGatedOfWorkload(object, old);
     const changed = !equalJson(object.spec.template, old.spec.template);
     setTemplateGeneration(object, templateGeneration(old) + (changed ? 1 : 0));
   },
   validate(object) {
     const spec = object.at('spec');
     spec.notNegative('minReadySeconds', 'revisionHistoryLimit');
-    validateDaemonSelectorAndTemplate(spec);
+    validateSelector(spec, 'daemonset');
+    validateAlwaysTemplate(spec.at('template'), 'DaemonSet');
     validateStrategy(spec.at('updateStrategy'));
   },
   validateUpdate: (object, old) => object.at('spec').at('selector').unchanged(old.spec.selector),
-  warnings: (object, old) => templateWarnings(object, old, object.spec.template),
+  validateStatusUpdate: validateWorkloadStatus,
+  warnings: (object, old) =>
+    old && equalJson(object.spec.template, old.spec.template)
+      ? []
+      : templateWarnings(object, old, object.spec.template),
   columns: [
     NAME,
     integer('Desired', 'Nodes that should have a pod of it.', ({ status }) => status.desiredNumberScheduled),

@@ -1,11 +1,18 @@
 import type { Deployment, DeploymentStrategy } from '../../../api/api-types.js';
 import { AGE, NAME, SELECTOR, text, WORKLOAD_COLUMNS } from '../columns.js';
 import { setTemplateDefaults } from '../core/pod/pod-defaults.js';
-import { templateWarnings } from '../core/pod/pod-warnings.js';
+import { nameWarnings, templateWarnings } from '../core/pod/pod-warnings.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { isZero, validateHundredAtMost, validateIntOrPercent } from '../field-rules.js';
-import { SCALE, validateSelectorAndTemplate, validateStrategyType } from '../workload.js';
+import {
+  dropGatedOfStatus,
+  dropGatedOfWorkload,
+  SCALE,
+  validateReplicaSpec,
+  validateStrategyType,
+  validateWorkloadStatus,
+} from '../workload.js';
 
 function validateStrategy(strategy: Field<DeploymentStrategy>): void {
   validateStrategyType(strategy, ['Recreate', 'RollingUpdate']);
@@ -40,10 +47,13 @@ export const deploymentKind = defineKind<Deployment>({
     }
     setTemplateDefaults(spec.template);
   },
+  prepareForCreate: (object) => dropGatedOfWorkload(object),
+  prepareForUpdate: dropGatedOfWorkload,
+  prepareForStatusUpdate: dropGatedOfStatus,
   validate(object) {
     const spec = object.at('spec');
     spec.notNegative('replicas', 'minReadySeconds', 'revisionHistoryLimit', 'progressDeadlineSeconds');
-    validateSelectorAndTemplate(spec, 'deployment');
+    validateReplicaSpec(spec);
     validateStrategy(spec.at('strategy'));
     const deadline = spec.at('progressDeadlineSeconds');
     if (deadline.value !== undefined && deadline.value <= (spec.value.minReadySeconds ?? 0)) {
@@ -51,7 +61,8 @@ export const deploymentKind = defineKind<Deployment>({
     }
   },
   validateUpdate: (object, old) => object.at('spec').at('selector').unchanged(old.spec.selector),
-  warnings: (object, old) => templateWarnings(object, old, object.spec.template),
+  validateStatusUpdate: validateWorkloadStatus,
+  warnings: (object, old) => [...nameWarnings(object, old), ...templateWarnings(object, old, object.spec.template)],
   columns: [
     NAME,
     text('Ready', 'Pods that are ready, of those asked for.', ({ spec, status }) => {

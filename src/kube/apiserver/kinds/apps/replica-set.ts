@@ -2,9 +2,15 @@ import type { ReplicaSet, ReplicationController } from '../../../api/api-types.j
 import type { CellColumn } from '../columns.js';
 import { AGE, integer, NAME, SELECTOR, WORKLOAD_COLUMNS } from '../columns.js';
 import { setTemplateDefaults } from '../core/pod/pod-defaults.js';
-import { templateWarnings } from '../core/pod/pod-warnings.js';
+import { nameWarnings, templateWarnings } from '../core/pod/pod-warnings.js';
 import { defineKind } from '../define.js';
-import { SCALE, validateSelectorAndTemplate } from '../workload.js';
+import {
+  dropGatedOfStatus,
+  dropGatedOfWorkload,
+  SCALE,
+  validateReplicaSpec,
+  validateWorkloadStatus,
+} from '../workload.js';
 
 /** Shared with ReplicationControllers. */
 export const REPLICA_COLUMNS: readonly CellColumn<ReplicaSet | ReplicationController>[] = [
@@ -24,15 +30,23 @@ export const replicaSetKind = defineKind<ReplicaSet>({
   hasGeneration: true,
   scale: SCALE,
   setDefaults: ({ spec }) => setTemplateDefaults(spec.template),
+  prepareForCreate(object) {
+    // A Deployment that an earlier release stored may have such fields. It would not recognise a ReplicaSet without
+    // them, and make new ones without end.
+    const isOfDeployment = object.metadata.ownerReferences?.some(
+      (owner) => owner.controller && owner.kind === 'Deployment',
+    );
+    if (!isOfDeployment) dropGatedOfWorkload(object);
+  },
+  prepareForUpdate: dropGatedOfWorkload,
+  prepareForStatusUpdate: dropGatedOfStatus,
   validate(object) {
     object.at('spec').notNegative('replicas', 'minReadySeconds');
-    validateSelectorAndTemplate(object.at('spec'), 'deployment');
+    validateReplicaSpec(object.at('spec'));
   },
   validateUpdate: (object, old) => object.at('spec').at('selector').unchanged(old.spec.selector),
-  validateStatusUpdate(object) {
-    object.at('status').notNegative('replicas', 'fullyLabeledReplicas', 'readyReplicas', 'availableReplicas');
-  },
-  warnings: (object, old) => templateWarnings(object, old, object.spec.template),
+  validateStatusUpdate: validateWorkloadStatus,
+  warnings: (object, old) => [...nameWarnings(object, old), ...templateWarnings(object, old, object.spec.template)],
   fieldSelectors: { 'status.replicas': ({ status }) => String(status.replicas) },
   columns: [...REPLICA_COLUMNS, SELECTOR],
 });

@@ -1,13 +1,22 @@
-import type { StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy } from '../../../api/api-types.js';
+import type {
+  PodTemplateSpec,
+  StatefulSet,
+  StatefulSetSpec,
+  StatefulSetUpdateStrategy,
+} from '../../../api/api-types.js';
 import { equalJson } from '../../../api/json-value.js';
 import { checkDnsLabel } from '../../../api/names.js';
 import { AGE, NAME, text, WORKLOAD_COLUMNS } from '../columns.js';
 import { setTemplateDefaults } from '../core/pod/pod-defaults.js';
+import { validatePodTemplate } from '../core/pod/pod-validation.js';
 import { templateWarnings } from '../core/pod/pod-warnings.js';
+import { validateClaimSpec, warnOfClaimSpec } from '../core/volume-claim-rules.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
-import { validateHundredAtMost, validateIntOrPercent } from '../field-rules.js';
-import { SCALE, validateSelectorAndTemplate } from '../workload.js';
+import { warningsOf } from '../field.js';
+import type { GatedFields } from '../gated-fields.js';
+import { dropGated } from '../gated-fields.js';
+import { dropGatedOfWorkload, SCALE, validateEndless, validateSelector, validateWorkloadStatus } from '../workload.js';
 
 const FORBIDDEN =
   "updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', 'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' are forbidden";
@@ -30,20 +39,24 @@ function validateStrategy(strategy: Field<StatefulSetUpdateStrategy>): void {
   if (type === 'OnDelete' && rollingUpdate) rolling.invalid("only allowed for updateStrategy 'RollingUpdate'");
   if (type !== 'RollingUpdate') return;
   rolling.notNegative('partition');
-  validateIntOrPercent(rolling.at('maxUnavailable'));
-  validateHundredAtMost(rolling.at('maxUnavailable'));
 }
 
 /**
- * Spec with the volumes that the controller adds to each pod: one per claim template, which replaces a volume of the
- * same name.
+ * Template as the controller completes it for each pod: with a host name, and with one volume per claim template, which
+ * replaces a volume of the same name.
  */
-function withClaimVolumes(spec: StatefulSetSpec): StatefulSetSpec {
-  const claims = (spec.volumeClaimTemplates ?? []).map((claim) => claim.metadata.name);
-  const { template } = spec;
-  const others = (template.spec.volumes ?? []).filter(({ name }) => !claims.includes(name));
-  const volumes = [...others, ...claims.map((name = '') => ({ name, persistentVolumeClaim: { claimName: name } }))];
-  return { ...spec, template: { ...template, spec: { ...template.spec, volumes } } };
+function templateOfPods({ template, volumeClaimTemplates = [] }: StatefulSetSpec): PodTemplateSpec {
+  const claims = new Set(volumeClaimTemplates.map((claim) => claim.metadata.name ?? ''));
+  const others = (template.spec.volumes ?? []).filter(({ name }) => !claims.has(name));
+  const volumes = [...[...claims].map((name) => ({ name, persistentVolumeClaim: { claimName: name } })), ...others];
+  return { ...template, spec: { ...template.spec, volumes, hostname: '', subdomain: '' } };
+}
+
+const GATED: GatedFields<StatefulSet> = { maxUnavailable: ({ spec }) => [spec.updateStrategy.rollingUpdate] };
+
+function prepare(object: StatefulSet, old?: StatefulSet): void {
+  dropGated(GATED, object, old);
+  dropGatedOfWorkload(object, old);
 }
 
 export const statefulSetKind = defineKind<StatefulSet>({
@@ -67,10 +80,11 @@ export const statefulSetKind = defineKind<StatefulSet>({
       claim.kind = 'PersistentVolumeClaim';
     }
   },
+  prepareForCreate: (object) => prepare(object),
+  prepareForUpdate: prepare,
   validate(object) {
     const spec = object.at('spec');
     spec.notNegative('replicas', 'minReadySeconds');
-    spec.at('serviceName').optional(checkDnsLabel);
     spec.at('ordinals').notNegative('start');
     const policy = spec.at('podManagementPolicy');
     if (policy.value !== 'OrderedReady' && policy.value !== 'Parallel') {
@@ -80,18 +94,33 @@ export const statefulSetKind = defineKind<StatefulSet>({
     const retention = spec.at('persistentVolumeClaimRetentionPolicy');
     retention.at('whenDeleted').mandatoryOneOf(['Retain', 'Delete']);
     retention.at('whenScaled').mandatoryOneOf(['Retain', 'Delete']);
-    validateSelectorAndTemplate(spec.with(withClaimVolumes(spec.value)), 'statefulset');
+    if (validateSelector(spec, 'statefulset'))
+      validatePodTemplate(spec.at('template').with(templateOfPods(spec.value)));
+    else spec.at('selector').invalid('');
+    validateEndless(spec.at('template'), 'StatefulSet');
+  },
+  validateCreate(object) {
+    const spec = object.at('spec');
+    spec.at('serviceName').optional(checkDnsLabel);
+    for (const claim of spec.at('volumeClaimTemplates').items()) validateClaimSpec(claim.at('spec'));
   },
   validateUpdate(object, old) {
     const spec = object.at('spec');
     if (!equalJson({ ...spec.value, ...MUTABLE }, { ...old.spec, ...MUTABLE })) spec.forbidden(FORBIDDEN);
   },
-  warnings(object, old) {
-    const warnings = templateWarnings(object, old, object.spec.template);
-    if (object.spec.revisionHistoryLimit! >= 0) return warnings;
-    const why = 'a negative value retains all historical revisions; a value >= 0 is recommended';
-    return [...warnings, `spec.revisionHistoryLimit: ${why}`];
-  },
+  validateStatusUpdate: validateWorkloadStatus,
+  warnings: (object, old) => [
+    ...templateWarnings(object, old, object.spec.template),
+    ...warningsOf(object, (field) => {
+      // Kubernetes has its own paths here.
+      for (const claim of field.at('spec').at('volumeClaimTemplates').items()) {
+        warnOfClaimSpec(old ? claim.at('spec').named('Spec') : claim.with(claim.value.spec));
+      }
+      const limit = field.at('spec').at('revisionHistoryLimit');
+      if (limit.value! < 0)
+        limit.warn('a negative value retains all historical revisions; a value >= 0 is recommended');
+    }),
+  ],
   columns: [
     NAME,
     text('Ready', 'Pods that are ready, of those asked for.', ({ spec, status }) => {

@@ -9,8 +9,18 @@ import type {
 } from '../../../api/api-types.js';
 import { AGE, NAME, NONE, text, UNKNOWN } from '../columns.js';
 import { defineKind } from '../define.js';
+import type { Field } from '../field.js';
 import { errorsOf } from '../field.js';
-import { cpuTarget, hpaToV1, hpaToV2, METRICS } from './hpa-conversion.js';
+import type { GatedFields } from '../gated-fields.js';
+import { dropGated } from '../gated-fields.js';
+import {
+  cpuTarget,
+  hpaToV1,
+  hpaToV2,
+  SPEC_ANNOTATIONS,
+  STATUS_ANNOTATIONS,
+  takeAnnotations,
+} from './hpa-conversion.js';
 import type { MetricType } from './hpa-validation.js';
 import { METRIC_FIELDS, validateHpaSpec } from './hpa-validation.js';
 
@@ -55,6 +65,19 @@ function targetsText({ spec: { metrics = [] }, status: { currentMetrics = [] } }
   return `${shown.join(', ') || NONE}${more > 0 ? ` + ${more} more...` : ''}`;
 }
 
+const GATED: GatedFields<HorizontalPodAutoscaler> = {
+  tolerance: ({ spec: { behavior } }) => [behavior?.scaleUp, behavior?.scaleDown],
+};
+
+function validateStatus(object: Field<HorizontalPodAutoscaler | AutoscalingV1HorizontalPodAutoscaler>): void {
+  object.at('status').notNegative('currentReplicas', 'desiredReplicas');
+}
+
+/** An autoscaler without metrics watches the CPU. The field has no manager, unlike a default. */
+function fillCpuTarget(object: AutoscalingV1HorizontalPodAutoscaler): void {
+  if (!hpaToV2(object).spec.metrics) object.spec.targetCPUUtilizationPercentage = CPU_PERCENT;
+}
+
 const common = {
   group: 'autoscaling',
   kind: 'HorizontalPodAutoscaler',
@@ -65,11 +88,16 @@ const common = {
 export const hpaKind = defineKind<HorizontalPodAutoscaler>({
   ...common,
   version: 'v2',
-  setDefaults({ spec }) {
+  setDefaults(object) {
+    const { spec } = object;
+    takeAnnotations(object, [...SPEC_ANNOTATIONS, ...STATUS_ANNOTATIONS]);
     if (!spec.metrics?.length) spec.metrics = [cpuTarget(CPU_PERCENT)];
     if (spec.behavior) setRulesDefaults(spec.behavior);
   },
+  prepareForCreate: (object) => dropGated(GATED, object, undefined),
+  prepareForUpdate: (object, old) => dropGated(GATED, object, old),
   validate: (object) => validateHpaSpec(object.at('spec')),
+  validateStatusUpdate: validateStatus,
   columns: [
     NAME,
     text('Reference', 'What it scales.', ({ spec }) => `${spec.scaleTargetRef.kind}/${spec.scaleTargetRef.name}`),
@@ -87,9 +115,17 @@ export const hpaV1Kind = defineKind<AutoscalingV1HorizontalPodAutoscaler>({
   storedApiVersion: 'autoscaling/v2',
   toStored: hpaToV2,
   fromStored: hpaToV1,
-  setDefaults({ metadata, spec }) {
-    if (!metadata.annotations?.[METRICS]) spec.targetCPUUtilizationPercentage ??= CPU_PERCENT;
+  // Annotations hold parts of the spec and of the status, and each path may write only its own.
+  prepareForCreate(object) {
+    takeAnnotations(object, STATUS_ANNOTATIONS);
+    fillCpuTarget(object);
   },
+  prepareForUpdate(object, old) {
+    takeAnnotations(object, STATUS_ANNOTATIONS, old);
+    fillCpuTarget(object);
+  },
+  prepareForStatusUpdate: (object, old) => takeAnnotations(object, SPEC_ANNOTATIONS, old),
+  validateStatusUpdate: validateStatus,
   validate: (object) => object.run((v1) => errorsOf(hpaToV2(v1), (v2) => validateHpaSpec(v2.at('spec')))),
   columns: hpaKind.columns!,
   cells: (object, now) => hpaKind.cells!(hpaToV2(object), now),

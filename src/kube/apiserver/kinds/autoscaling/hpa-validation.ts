@@ -1,40 +1,19 @@
 /** Validates HorizontalPodAutoscalers in their v2 form. */
 import type {
+  CrossVersionObjectReference,
   HorizontalPodAutoscalerSpec,
   HPAScalingRules,
   MetricIdentifier,
   MetricSpec,
   MetricTarget,
 } from '../../../api/api-types.js';
+import { getOwn } from '../../../api/json-value.js';
 import { checkDnsLabel, checkPathSegment } from '../../../api/names.js';
 import type { Field } from '../field.js';
+import type { Rule, Rules } from '../field-rules.js';
+import { all, each, ifSet, mandatory, oneOf, optional, struct } from '../field-rules.js';
 import { nanosOf } from '../quantities.js';
 import { checkContainerResourceName } from '../resource-names.js';
-
-export function validateHpaSpec(spec: Field<HorizontalPodAutoscalerSpec>): void {
-  const { metrics = [], minReplicas, maxReplicas } = spec.value;
-  const mayRest = metrics.some(({ type }) => type === 'Object' || type === 'External');
-  const least = mayRest ? 0 : 1;
-  const max = spec.at('maxReplicas');
-  if (minReplicas !== undefined && minReplicas < least) {
-    spec.at('minReplicas').invalid(`must be greater than or equal to ${least}`);
-  }
-  if (maxReplicas < 1) max.invalid('must be greater than 0');
-  if (minReplicas !== undefined && maxReplicas < minReplicas) {
-    max.invalid('must be greater than or equal to `minReplicas`');
-  }
-  validateReference(spec.at('scaleTargetRef'));
-  for (const metric of spec.at('metrics').items()) validateMetric(metric);
-  for (const field of ['scaleUp', 'scaleDown'] as const) {
-    const rules = spec.at('behavior').at(field);
-    if (rules.value) validateRules(rules.with(rules.value));
-  }
-}
-
-function validateReference(reference: Field<{ kind: string; name: string } | undefined>): void {
-  reference.at('kind').mandatory(checkPathSegment);
-  reference.at('name').mandatory(checkPathSegment);
-}
 
 /** Field of each metric type. */
 export const METRIC_FIELDS = {
@@ -46,73 +25,128 @@ export const METRIC_FIELDS = {
 } as const;
 export type MetricType = keyof typeof METRIC_FIELDS;
 
-function validateMetric(metric: Field<MetricSpec>): void {
-  if (!metric.value.type) return metric.at('type').required('must specify a metric source type');
-  metric.at('type').oneOf(Object.keys(METRIC_FIELDS));
-  if (!Object.hasOwn(METRIC_FIELDS, metric.value.type)) return;
-  const type = metric.value.type as MetricType;
-  const own = METRIC_FIELDS[type];
-  for (const field of Object.values(METRIC_FIELDS)) {
-    if (field === own || !metric.value[field]) continue;
-    metric.at(field).forbidden('must populate the given metric source only');
-  }
-  const source = metric.at(own);
-  if (!source.value) return source.required('must populate information for the given metric source');
-  if (type === 'Resource') metric.at('resource').at('name').mandatory(undefined, NO_RESOURCE);
-  else if (type === 'ContainerResource') {
-    const resource = metric.at('containerResource');
-    resource.at('name').mandatory(checkContainerResourceName, NO_RESOURCE);
-    resource.at('container').mandatory(checkDnsLabel, 'must specify a container');
-  } else {
-    const named: Field<{ metric: MetricIdentifier } | undefined> = metric.at(METRIC_FIELDS[type]);
-    named.at('metric').at('name').mandatory(checkPathSegment, 'must specify a metric name');
-  }
-  if (type === 'Object') validateReference(metric.at('object').at('describedObject'));
-  validateTarget(source.at('target').with(source.value.target), type);
-}
-
-const NO_RESOURCE = 'must specify a resource name';
-const TARGET_TYPES = ['Utilization', 'Value', 'AverageValue'];
-
-function validateTarget(target: Field<MetricTarget>, metric: MetricType): void {
-  const { type, value, averageValue, averageUtilization } = target.value;
-  if (!type) target.at('type').required('must specify a metric target type');
-  if (!TARGET_TYPES.includes(type)) {
-    target.at('type').invalid('must be either Utilization, Value, or AverageValue');
-  }
-  if (averageUtilization !== undefined && averageUtilization < 1) {
-    target.at('averageUtilization').invalid('must be greater than 0');
-  }
-  for (const field of ['value', 'averageValue'] as const) {
-    const amount = target.at(field);
-    if (amount.value !== undefined && nanosOf(amount.value) <= 0n) amount.invalid('must be positive');
-  }
-  const average = target.at('averageValue');
-  if (metric === 'Resource' || metric === 'ContainerResource') {
-    if (averageUtilization === undefined && averageValue === undefined) {
-      const why = 'must set either a target raw value or a target utilization';
-      target.at('averageUtilization').required(why);
-    } else if (averageUtilization !== undefined && averageValue !== undefined) {
-      average.forbidden('may not set both a target raw value and a target utilization');
-    }
-  } else if (averageValue === undefined) {
-    if (metric === 'Pods') average.required('must specify a positive target averageValue');
-    else if (value === undefined) average.required('must set either a target value or averageValue');
-  }
-}
-
 const WINDOW_SECONDS_MAX = 3600;
 const PERIOD_SECONDS_MAX = 1800;
+const NO_RESOURCE = 'must specify a resource name';
 
-function validateRules(rules: Field<HPAScalingRules>): void {
-  rules.at('stabilizationWindowSeconds').inRange(0, WINDOW_SECONDS_MAX);
-  rules.at('selectPolicy').oneOf(['Disabled', 'Max', 'Min']);
-  rules.at('policies').notEmpty('must specify at least one Policy');
-  for (const policy of rules.at('policies').items()) {
-    policy.at('type').oneOf(['Percent', 'Pods']);
-    if (policy.value.value <= 0) policy.at('value').invalid('must be greater than zero');
-    const period = policy.at('periodSeconds');
-    if (period.value <= 0) period.invalid('must be greater than zero');
-    if (period.value > PERIOD_SECONDS_MAX) period.invalid(`must be less than or equal to ${PERIOD_SECONDS_MAX}`);
+function bound(isRight: (value: number) => boolean, why: string): Rule<number | undefined> {
+  return ifSet((number) => (isRight(number.value) ? undefined : number.invalid(why)));
+}
+const atMost = (most: number) => bound((value) => value <= most, `must be less than or equal to ${most}`);
+const positive = (zero: '0' | 'zero') => bound((value) => value > 0, `must be greater than ${zero}`);
+const POSITIVE_AMOUNT = optional((amount) => (nanosOf(amount) > 0n ? [] : ['must be positive']));
+
+const REFERENCE = struct<CrossVersionObjectReference>({
+  kind: mandatory(checkPathSegment),
+  name: mandatory(checkPathSegment),
+  apiVersion: optional((text) => (text.split('/').length > 2 ? [`unexpected GroupVersion string: ${text}`] : [])),
+});
+const METRIC = struct<MetricIdentifier>({ name: mandatory(checkPathSegment, 'must specify a metric name') });
+
+type Amount = 'value' | 'averageValue' | 'averageUtilization';
+/** A field at which an error is reported, and its text. */
+type Refusal = readonly [Amount, string];
+
+/** Makes the rule of a target that needs one of some amounts. @param both absent if it may have them all */
+function target(amounts: readonly Amount[], none: Refusal, both?: Refusal): Rule<MetricTarget> {
+  const rules: Rules<MetricTarget> = {
+    type(type) {
+      type.mandatory(undefined, 'must specify a metric target type');
+      if (['Utilization', 'Value', 'AverageValue'].includes(type.value)) return;
+      type.invalid('must be either Utilization, Value, or AverageValue');
+    },
+    value: POSITIVE_AMOUNT,
+    averageValue: POSITIVE_AMOUNT,
+    averageUtilization: positive('0'),
+  };
+  return struct(rules, (field) => {
+    const given = amounts.filter((name) => field.value[name] !== undefined).length;
+    if (given === 0) field.at(none[0]).required(none[1]);
+    if (given > 1 && both) field.at(both[0]).forbidden(both[1]);
+  });
+}
+
+const RESOURCE_TARGET = target(
+  ['averageUtilization', 'averageValue'],
+  ['averageUtilization', 'must set either a target raw value or a target utilization'],
+  ['averageValue', 'may not set both a target raw value and a target utilization'],
+);
+
+/** In the order in which Kubernetes looks for the source. It validates only the first. */
+const SOURCES: Rules<MetricSpec> = {
+  object: struct({
+    describedObject: REFERENCE,
+    metric: METRIC,
+    target: target(['value', 'averageValue'], ['averageValue', 'must set either a target value or averageValue']),
+  }),
+  external: struct({
+    metric: METRIC,
+    target: target(
+      ['value', 'averageValue'],
+      ['averageValue', 'must set either a target value for metric or a per-pod target'],
+      ['value', 'may not set both a target value for metric and a per-pod target'],
+    ),
+  }),
+  pods: struct({
+    metric: METRIC,
+    target: target(['averageValue'], ['averageValue', 'must specify a positive target averageValue']),
+  }),
+  resource: struct({ name: mandatory(undefined, NO_RESOURCE), target: RESOURCE_TARGET }),
+  containerResource: struct({
+    name: mandatory(checkContainerResourceName, NO_RESOURCE),
+    container: mandatory(checkDnsLabel, 'must specify a container'),
+    target: RESOURCE_TARGET,
+  }),
+};
+
+function validateMetric(metric: Field<MetricSpec>): void {
+  const own = getOwn(METRIC_FIELDS, metric.value.type);
+  const given = (Object.keys(SOURCES) as (keyof MetricSpec)[]).filter((name) => metric.value[name]);
+  metric.at('type').mandatory(undefined, 'must specify a metric source type');
+  metric.at('type').oneOf(Object.keys(METRIC_FIELDS));
+  if (given[0]) (SOURCES[given[0]] as Rule<unknown>)(metric.at(given[0]));
+  if (own && !metric.value[own]) metric.at(own).required('must populate information for the given metric source');
+  for (const name of given.length > 1 ? given : []) {
+    if (name !== own) metric.at(name).forbidden('must populate the given metric source only');
   }
 }
+
+const SCALING = struct<HPAScalingRules>(
+  {
+    stabilizationWindowSeconds: all(
+      bound((seconds) => seconds >= 0, 'must be greater than or equal to zero'),
+      atMost(WINDOW_SECONDS_MAX),
+    ),
+    selectPolicy: oneOf('Disabled', 'Max', 'Min'),
+    policies: each(
+      struct({
+        type: oneOf('Percent', 'Pods'),
+        value: positive('zero'),
+        periodSeconds: all(positive('zero'), atMost(PERIOD_SECONDS_MAX)),
+      }),
+    ),
+  },
+  (rules) => rules.at('policies').notEmpty('must specify at least one Policy'),
+);
+
+export const validateHpaSpec = struct<HorizontalPodAutoscalerSpec>(
+  {
+    minReplicas: bound((count) => count >= 1, 'must be greater than or equal to 1'),
+    maxReplicas: positive('0'),
+    scaleTargetRef: REFERENCE,
+    metrics: each(validateMetric),
+    behavior: struct({ scaleUp: SCALING, scaleDown: SCALING }),
+  },
+  (spec) => {
+    const { metrics = [], minReplicas, maxReplicas, scaleTargetRef } = spec.value;
+    const { apiVersion = '', kind } = scaleTargetRef;
+    if (maxReplicas < minReplicas!) spec.at('maxReplicas').invalid('must be greater than or equal to `minReplicas`');
+    if (kind !== 'ReplicationController' && /^\/?[^/]*$/.test(apiVersion)) {
+      spec.at('scaleTargetRef').at('apiVersion').invalid('apiVersion must specify API group', apiVersion);
+    }
+    if (minReplicas === 0 && !metrics.some(({ type }) => type === 'Object' || type === 'External')) {
+      const why = 'must specify at least one Object or External metric to support scaling to zero replicas';
+      spec.at('metrics').forbidden(why);
+    }
+  },
+);

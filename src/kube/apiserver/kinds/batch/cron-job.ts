@@ -3,11 +3,11 @@ import type { CronJob, CronJobSpec } from '../../../api/api-types.js';
 import { labelSelectorCell } from '../../../api/selectors/label-selector.js';
 import { AGE, containerColumns, integer, NAME, NONE, selectorColumn, text, wide } from '../columns.js';
 import { setTemplateDefaults } from '../core/pod/pod-defaults.js';
-import { templateWarnings } from '../core/pod/pod-warnings.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
+import { dropGatedOfTemplate } from '../gated-fields.js';
 import { checkSchedule } from './cron-schedule.js';
-import { validateJobSpec } from './job-template.js';
+import { jobWarnings, validateJobSpec } from './job-template.js';
 
 /** Job names are eleven characters longer, and names of their pods longer again. */
 const NAME_LENGTH_MAX = 52;
@@ -16,7 +16,7 @@ const ZONES = 'https://www.iana.org/time-zones';
 function validateSchedule(spec: Field<CronJobSpec>): void {
   const schedule = spec.at('schedule');
   schedule.mandatory(checkSchedule);
-  if (/TZ=/.test(schedule.value)) {
+  if (schedule.value.includes('TZ')) {
     schedule.invalid('cannot use TZ or CRON_TZ in schedule, use timeZone field instead');
   }
   const zone = spec.at('timeZone');
@@ -26,10 +26,18 @@ function validateSchedule(spec: Field<CronJobSpec>): void {
   if (timeZone.toLowerCase() === 'local') {
     return zone.invalid(`timeZone must be an explicit time zone as defined in ${ZONES}`);
   }
+  if (!isZone(timeZone)) zone.invalid(`unknown time zone ${timeZone}`);
+}
+
+/** Intl also takes offsets, any case of letters and abbreviations of its own, which the zone database lacks. */
+function isZone(timeZone: string): boolean {
+  if (!timeZone.split('/').every((part) => /^[A-Z][-+.\w]{0,13}$/.test(part))) return false;
+  if (timeZone.length === 3 && !/^([CEMW]ET|[EHM]ST|GMT|PRC|RO[CK]|UCT|UTC)$/.test(timeZone)) return false;
   try {
-    new Intl.DateTimeFormat('en', { timeZone });
+    const known = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
+    return known === timeZone || known.toLowerCase() !== timeZone.toLowerCase();
   } catch {
-    zone.invalid(`unknown time zone ${timeZone}`);
+    return false;
   }
 }
 
@@ -43,6 +51,9 @@ export const cronJobKind = defineKind<CronJob>({
     // All other defaults are set when a Job is created.
     setTemplateDefaults(spec.jobTemplate.spec.template);
   },
+  prepareForCreate: ({ spec }) => dropGatedOfTemplate(spec.jobTemplate.spec.template),
+  prepareForUpdate: ({ spec }, old) =>
+    dropGatedOfTemplate(spec.jobTemplate.spec.template, old.spec.jobTemplate.spec.template),
   validate(object) {
     const spec = object.at('spec');
     const job = spec.at('jobTemplate').at('spec');
@@ -50,14 +61,14 @@ export const cronJobKind = defineKind<CronJob>({
     spec.notNegative('startingDeadlineSeconds', 'successfulJobsHistoryLimit', 'failedJobsHistoryLimit');
     spec.at('concurrencyPolicy').mandatoryOneOf(['Allow', 'Forbid', 'Replace']);
     validateJobSpec(job);
+    if (job.value.selector) job.at('selector').invalid('`selector` will be auto-generated');
     if (job.value.manualSelector) job.at('manualSelector').notSupported(['nil', 'false']);
   },
   validateCreate(object) {
     const name = object.at('metadata').at('name');
     if ((name.value ?? '').length > NAME_LENGTH_MAX) name.invalid(`must be no more than ${NAME_LENGTH_MAX} characters`);
   },
-  warnings: (object, old) =>
-    templateWarnings(object, old, object.spec.jobTemplate.spec.template, 'spec.jobTemplate.spec.template'),
+  warnings: (object, old) => jobWarnings(object, old, object.spec.jobTemplate.spec, 'spec.jobTemplate.spec'),
   columns: [
     NAME,
     text('Schedule', 'When it is due.', ({ spec }) => spec.schedule),

@@ -5,15 +5,22 @@ import type {
   PodFailurePolicyRule,
   SuccessPolicyRule,
 } from '../../../api/api-types.js';
-import { checkQualifiedName } from '../../../api/names.js';
-import { validateLabelSelector } from '../../../api/selectors/label-selector.js';
+import { checkDnsSubdomain, checkQualifiedName } from '../../../api/names.js';
+import type { KubeObject } from '../../../api/object.js';
 import { setTemplateDefaults } from '../core/pod/pod-defaults.js';
 import { validatePodTemplate } from '../core/pod/pod-validation.js';
+import { nameWarnings, templateWarnings } from '../core/pod/pod-warnings.js';
 import type { Field } from '../field.js';
+import { readIndexes } from './job-indexes.js';
 
 const BACKOFF_LIMIT = 6;
 const BACKOFF_LIMIT_PER_INDEX = 2147483647;
 const INDEXES_MAX = 100_000;
+/** Limit of parallel and of failed indexes in a Job that has more than INDEXES_MAX, whose lists must fit its status. */
+const SCATTERED_MAX = 10_000;
+const RULES_MAX = 20;
+const MANAGER_BYTES_MAX = 63;
+const INDEX_LIST_BYTES_MAX = 64 * 1024;
 
 export function setJobSpecDefaults(spec: JobSpec): void {
   if (spec.completions === undefined && spec.parallelism === undefined) spec.completions = 1;
@@ -22,14 +29,11 @@ export function setJobSpecDefaults(spec: JobSpec): void {
   spec.completionMode ??= 'NonIndexed';
   spec.suspend ??= false;
   spec.podReplacementPolicy ??= spec.podFailurePolicy ? 'Failed' : 'TerminatingOrFailed';
-  for (const rule of spec.podFailurePolicy?.rules ?? []) {
-    for (const pattern of rule.onPodConditions ?? []) pattern.status ||= 'True';
-  }
   setTemplateDefaults(spec.template);
 }
 
 export function validateJobSpec(spec: Field<JobSpec>): void {
-  const { podFailurePolicy, template } = spec.value;
+  const { podFailurePolicy, managedBy } = spec.value;
   spec.notNegative(
     'parallelism',
     'completions',
@@ -41,9 +45,13 @@ export function validateJobSpec(spec: Field<JobSpec>): void {
   );
   validateIndexes(spec);
   spec.at('podReplacementPolicy').oneOf(podFailurePolicy ? ['Failed'] : ['Failed', 'TerminatingOrFailed']);
-  spec.at('managedBy').optional(checkQualifiedName);
-  spec.at('selector').run(validateLabelSelector);
-  for (const rule of spec.at('podFailurePolicy').at('rules').items()) validateFailureRule(rule, spec.value);
+  if (managedBy !== undefined) spec.at('managedBy').mandatory(checkManager);
+  if (Buffer.byteLength(managedBy ?? '') > MANAGER_BYTES_MAX) spec.at('managedBy').tooLong(MANAGER_BYTES_MAX);
+  const rules = spec.at('podFailurePolicy').at('rules');
+  const { containers, initContainers = [] } = spec.value.template.spec;
+  const names = new Set([...(containers ?? []), ...initContainers].map(({ name }) => name));
+  rules.atMost(RULES_MAX);
+  for (const rule of rules.items()) validateFailureRule(rule, spec.value, names);
   validateSuccessPolicy(spec);
   validatePodTemplate(spec.at('template'));
   const policy = spec.at('template').at('spec').at('restartPolicy');
@@ -54,30 +62,60 @@ export function validateJobSpec(spec: Field<JobSpec>): void {
     }
     // Always is the default of pods, so the author probably set nothing: report it as missing.
   } else if (value === 'Always') policy.required('valid values: "OnFailure", "Never"');
-  else if (template) policy.notSupported(['OnFailure', 'Never']);
+  else policy.notSupported(['OnFailure', 'Never']);
+}
+
+/** @param path path of the Job's spec in the object */
+export function jobWarnings(object: KubeObject, old: KubeObject | null, spec: JobSpec, path: string): string[] {
+  const { completionMode, completions = 0, parallelism = 0 } = spec;
+  const isLarge = completionMode === 'Indexed' && completions > INDEXES_MAX && parallelism > SCATTERED_MAX;
+  const why =
+    'In Indexed Jobs with a number of completions higher than 10^5 and a parallelism higher than 10^4, Kubernetes might not be able to track completedIndexes when a big number of indexes fail';
+  return [
+    ...nameWarnings(object, old),
+    ...(isLarge && old?.metadata.generation !== object.metadata.generation ? [`${path}: ${why}`] : []),
+    ...templateWarnings(object, old, spec.template, `${path}.template`),
+  ];
+}
+
+const URL_PATH = /^[A-Za-z0-9/\-._~%!$&'()*+,;=:]+$/;
+
+function checkManager(name: string): string[] {
+  const slash = name.indexOf('/');
+  if (slash < 1 || slash === name.length - 1) return ['must be a domain-prefixed path (such as "acme.io/foo")'];
+  const path = URL_PATH.test(name.slice(slash + 1))
+    ? []
+    : [`Invalid path (regex used for validation is '${URL_PATH.source}')`];
+  return [...checkDnsSubdomain(name.slice(0, slash)), ...path];
 }
 
 function validateIndexes(spec: Field<JobSpec>): void {
-  const { completionMode, completions = 0, parallelism = 0, backoffLimitPerIndex, maxFailedIndexes } = spec.value;
+  const { completionMode = 'NonIndexed', completions, backoffLimitPerIndex, maxFailedIndexes } = spec.value;
   spec.at('completionMode').oneOf(['NonIndexed', 'Indexed']);
-  if (completionMode === 'NonIndexed') {
-    for (const property of ['backoffLimitPerIndex', 'maxFailedIndexes', 'successPolicy'] as const) {
-      if (spec.value[property] !== undefined) spec.at(property).invalid('requires indexed completion mode');
-    }
-  }
-  if (completionMode !== 'Indexed') return;
-  if (spec.value.completions === undefined) spec.at('completions').required('when completion mode is Indexed');
-  const most = `must be less than or equal to ${INDEXES_MAX}`;
-  if (parallelism > INDEXES_MAX) spec.at('parallelism').invalid(`${most} when completion mode is Indexed`);
-  if (maxFailedIndexes === undefined) return;
-  if (backoffLimitPerIndex === undefined) {
+  if (maxFailedIndexes !== undefined && backoffLimitPerIndex === undefined) {
     spec.at('backoffLimitPerIndex').required('when maxFailedIndexes is specified');
   }
-  const failed = spec.at('maxFailedIndexes');
-  if (spec.value.completions !== undefined && maxFailedIndexes > completions) {
-    failed.invalid('must be less than or equal to completions');
+  if (completionMode !== 'Indexed') {
+    const counts = completionMode === 'NonIndexed' ? (['backoffLimitPerIndex', 'maxFailedIndexes'] as const) : [];
+    for (const name of [...counts, 'successPolicy'] as const) {
+      if (spec.value[name] !== undefined) spec.at(name).invalid('requires indexed completion mode');
+    }
+    return;
   }
-  if (maxFailedIndexes > INDEXES_MAX) failed.invalid(most);
+  const limit = (name: 'parallelism' | 'maxFailedIndexes', most: number | undefined, text = String(most)) => {
+    if (spec.value[name]! > most!) spec.at(name).invalid(`must be less than or equal to ${text}`);
+  };
+  if (completions === undefined) spec.at('completions').required('when completion mode is Indexed');
+  limit('parallelism', INDEXES_MAX, `${INDEXES_MAX} when completion mode is Indexed`);
+  limit('maxFailedIndexes', completions, 'completions');
+  limit('maxFailedIndexes', INDEXES_MAX);
+  if ((completions ?? 0) <= INDEXES_MAX || backoffLimitPerIndex === undefined) return;
+  if (maxFailedIndexes === undefined) {
+    spec.at('maxFailedIndexes').required(`must be specified when completions is above ${INDEXES_MAX}`);
+  }
+  const text = `${SCATTERED_MAX} when completions are above ${INDEXES_MAX} and used with backoff limit per index`;
+  limit('parallelism', SCATTERED_MAX, text);
+  limit('maxFailedIndexes', SCATTERED_MAX, text);
 }
 
 const ACTIONS = ['Count', 'FailIndex', 'FailJob', 'Ignore'];
@@ -88,7 +126,11 @@ function validateChoice(choice: Field<string>, values: readonly string[]): void 
   else choice.required(`valid values: [${values.map((v) => JSON.stringify(v)).join(' ')}]`);
 }
 
-function validateFailureRule(rule: Field<PodFailurePolicyRule>, { template, backoffLimitPerIndex }: JobSpec): void {
+function validateFailureRule(
+  rule: Field<PodFailurePolicyRule>,
+  { backoffLimitPerIndex }: JobSpec,
+  containers: ReadonlySet<string>,
+): void {
   const { action, onExitCodes, onPodConditions = [] } = rule.value;
   validateChoice(rule.at('action'), ACTIONS);
   if (action === 'FailIndex' && backoffLimitPerIndex === undefined) {
@@ -96,14 +138,10 @@ function validateFailureRule(rule: Field<PodFailurePolicyRule>, { template, back
   }
   if (Boolean(onExitCodes) === onPodConditions.length > 0) {
     const word = onExitCodes ? 'both OnExitCodes and OnPodConditions is not supported' : ONE_REQUIRED;
-    // The value would not help.
-    rule.run((_, field) => [{ type: 'FieldValueInvalid', field, message: `Invalid value: specifying ${word}` }]);
+    rule.invalidAsIs(`specifying ${word}`);
   }
-  if (onExitCodes) {
-    const { containers = [], initContainers = [] } = template.spec;
-    const names = [...containers, ...initContainers].map((container) => container.name);
-    validateExitCodes(rule.at('onExitCodes').with(onExitCodes), names);
-  }
+  if (onExitCodes) validateExitCodes(rule.at('onExitCodes').with(onExitCodes), containers);
+  rule.at('onPodConditions').atMost(RULES_MAX);
   for (const pattern of rule.at('onPodConditions').items()) {
     pattern.at('type').matches(checkQualifiedName);
     validateChoice(pattern.at('status'), ['False', 'True', 'Unknown']);
@@ -113,10 +151,13 @@ function validateFailureRule(rule: Field<PodFailurePolicyRule>, { template, back
 const ONE_REQUIRED = 'one of OnExitCodes and OnPodConditions is required';
 const EXIT_CODES_MAX = 255;
 
-function validateExitCodes(codes: Field<PodFailurePolicyOnExitCodesRequirement>, containers: readonly string[]): void {
+function validateExitCodes(
+  codes: Field<PodFailurePolicyOnExitCodesRequirement>,
+  containers: ReadonlySet<string>,
+): void {
   const { operator, containerName } = codes.value;
   validateChoice(codes.at('operator'), ['In', 'NotIn']);
-  if (containerName !== undefined && !containers.includes(containerName)) {
+  if (containerName !== undefined && !containers.has(containerName)) {
     const why = 'must be one of the container or initContainer names in the pod template';
     codes.at('containerName').invalid(why);
   }
@@ -137,6 +178,7 @@ function validateSuccessPolicy(spec: Field<JobSpec>): void {
   if (!successPolicy || completionMode !== 'Indexed') return;
   const rules = spec.at('successPolicy').at('rules');
   rules.notEmpty('at least one rules must be specified when the successPolicy is specified');
+  rules.atMost(RULES_MAX);
   for (const rule of rules.items()) validateSuccessRule(rule, completions);
 }
 
@@ -145,10 +187,12 @@ function validateSuccessRule(rule: Field<SuccessPolicyRule>, completions: number
   if (count === undefined && indexes === undefined) {
     return rule.required('at least one of succeededCount or succeededIndexes must be specified');
   }
-  const read = indexes === undefined ? 0 : countIndexes(indexes, completions);
+  if (Buffer.byteLength(indexes ?? '') > INDEX_LIST_BYTES_MAX)
+    rule.at('succeededIndexes').tooLong(INDEX_LIST_BYTES_MAX);
+  const read = readIndexes(indexes ?? '', completions);
   if (typeof read === 'string') rule.at('succeededIndexes').invalid(`error parsing succeededIndexes: ${read}`);
   if (count === undefined) return;
-  const counted = typeof read === 'number' ? read : 0;
+  const counted = typeof read === 'string' ? 0 : read.reduce((sum, [first, last]) => sum + last - first + 1, 0);
   rule.notNegative('succeededCount');
   const refuse = (most: number, what: string) => {
     if (count > most)
@@ -156,24 +200,4 @@ function validateSuccessRule(rule: Field<SuccessPolicyRule>, completions: number
   };
   refuse(completions, 'specified completions');
   if (indexes !== undefined) refuse(counted, 'indexes in the specified succeededIndexes field');
-}
-
-/** Number of indexes in `1,3-5,7`, or the text of an error. */
-function countIndexes(text: string, completions: number): number | string {
-  let count = 0;
-  let last = -1;
-  for (const part of text === '' ? [] : text.split(',')) {
-    const [from = '', to = from, ...more] = part.split('-');
-    if (more.length > 0)
-      return `the fragment ${JSON.stringify(part)} violates the requirement that an index interval can have at most two parts separated by '-'`;
-    for (const end of [from, to]) {
-      if (!/^\d+$/.test(end)) return `cannot convert string to integer for index: ${JSON.stringify(end)}`;
-      if (Number(end) >= completions) return `too large index: ${JSON.stringify(end)}`;
-    }
-    if (Number(from) <= last) return `non-increasing order, previous: ${last}, current: ${from}`;
-    if (Number(to) < Number(from)) return `non-increasing order, previous: ${from}, current: ${to}`;
-    count += Number(to) - Number(from) + 1;
-    last = Number(to);
-  }
-  return count;
 }

@@ -3,19 +3,22 @@ import type { Job } from '../../../api/api-types.js';
 import { hasCondition } from '../../../api/conditions.js';
 import { equalJson } from '../../../api/json-value.js';
 import { checkDnsLabel } from '../../../api/names.js';
-import { labelSelectorOf, matchesLabels } from '../../../api/selectors/label-selector.js';
+import { labelSelectorOf, matchesLabels, validateLabelSelector } from '../../../api/selectors/label-selector.js';
 import { AGE, NAME, SELECTOR, text, WORKLOAD_COLUMNS } from '../columns.js';
-import { templateWarnings } from '../core/pod/pod-warnings.js';
+import { withNodeAffinityOf } from '../core/pod/scheduling-validation.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { IMMUTABLE } from '../field.js';
-import { notSelected } from '../workload.js';
-import { setJobSpecDefaults, validateJobSpec } from './job-template.js';
+import { dropGatedOfWorkload, validateSelector } from '../workload.js';
+import { validateJobStatus } from './job-status.js';
+import { jobWarnings, setJobSpecDefaults, validateJobSpec } from './job-template.js';
 
 const UID_LABEL = 'batch.kubernetes.io/controller-uid';
-const NAME_LABEL = 'batch.kubernetes.io/job-name';
-const OLD_UID_LABEL = 'controller-uid';
-const OLD_NAME_LABEL = 'job-name';
+
+/** Labels that tell the pods of a Job, each also under its older name. */
+function generatedLabels({ metadata: { name = '', uid = '' } }: Job): Record<string, string> {
+  return { 'controller-uid': uid, 'job-name': name, [UID_LABEL]: uid, 'batch.kubernetes.io/job-name': name };
+}
 
 function statusText(job: Job): string {
   if (hasCondition(job, 'Complete')) return 'Complete';
@@ -35,27 +38,57 @@ function durationText({ status }: Job, now: number): string {
   return Number.isNaN(start) ? '' : humanDuration((Number.isNaN(end) ? now : end) - start);
 }
 
-function validateSelector(job: Field<Job>): void {
-  const { metadata, spec } = job.value;
-  const { selector, template, manualSelector } = spec;
-  const { labels } = template.metadata;
-  const field = job.at('spec').at('selector');
-  if (!selector) field.required();
-  else if (!matchesLabels(labelSelectorOf(selector), labels)) notSelected(job.at('spec').at('template'));
-  if (manualSelector || metadata.uid === undefined) return;
-  if (selector?.matchLabels?.[UID_LABEL] !== metadata.uid && labels?.[OLD_UID_LABEL] !== metadata.uid) {
-    field.invalid('`selector` not auto-generated', selector ?? {});
+function validateGeneratedSelector(job: Field<Job>): void {
+  const { selector, manualSelector } = job.value.spec;
+  if (manualSelector || !selector) return;
+  const labels = job.at('spec').at('template').at('metadata').at('labels');
+  const generated = generatedLabels(job.value);
+  for (const [key, value] of Object.entries(generated)) {
+    const label = labels.entry(key);
+    if (label.value === undefined) label.required(`must be '${value}'`);
+    else if (label.value !== value) label.invalid(`must be '${value}'`, labels.value);
   }
+  if (validateLabelSelector(selector, '').length > 0 || matchesLabels(labelSelectorOf(selector), generated)) return;
+  job.at('spec').at('selector').invalid('`selector` not auto-generated');
+}
+
+/** Pods of an Indexed Job get host names that end in their index. */
+function validateHostNames(job: Field<Job>): void {
+  const { completionMode, completions = 0 } = job.value.spec;
+  if (completionMode !== 'Indexed' || completions <= 0) return;
+  const host = `${job.value.metadata.name ?? ''}-${completions - 1}`;
+  if (checkDnsLabel(host).length === 0) return;
+  job.at('metadata').at('name').invalid(`will not able to create pod with invalid DNS label: ${host}`);
 }
 
 /** The scheduling of a suspended Job may change until it has started, for queueing systems. */
-function templateChanged({ spec: { template: now } }: Job, { spec, status }: Job): boolean {
-  if (!spec.suspend || status.startTime) return !equalJson(now, spec.template);
-  const free = { nodeSelector: undefined, tolerations: undefined, affinity: undefined, schedulingGates: undefined };
-  return !equalJson({ ...now.spec, ...free }, { ...spec.template.spec, ...free });
+function templateChanged(
+  { spec: { template: now } }: Job,
+  { spec: { template: then, suspend }, status }: Job,
+): boolean {
+  if (!suspend || status.startTime) return !equalJson(now, then);
+  const marks = { labels: undefined, annotations: undefined };
+  const free = { nodeSelector: undefined, tolerations: undefined, schedulingGates: undefined };
+  return !equalJson(
+    [
+      { ...now.metadata, ...marks },
+      { ...withNodeAffinityOf(now.spec, then.spec), ...free },
+    ],
+    [
+      { ...then.metadata, ...marks },
+      { ...then.spec, ...free },
+    ],
+  );
 }
 
-const LASTING = ['selector', 'completionMode', 'podFailurePolicy', 'backoffLimitPerIndex', 'managedBy'] as const;
+const LASTING = [
+  'selector',
+  'completionMode',
+  'podFailurePolicy',
+  'backoffLimitPerIndex',
+  'managedBy',
+  'successPolicy',
+] as const;
 
 export const jobKind = defineKind<Job>({
   group: 'batch',
@@ -68,51 +101,40 @@ export const jobKind = defineKind<Job>({
   setDefaults({ metadata, spec }) {
     setJobSpecDefaults(spec);
     spec.manualSelector ??= false;
-    // The template's labels include the generated ones that select the pods.
+    // One map for both, so that the Job also gets the labels that are generated for its pods.
     const { labels } = spec.template.metadata;
-    if (spec.selector && labels && Object.keys(metadata.labels ?? {}).length === 0) metadata.labels = { ...labels };
+    if (labels && Object.keys(metadata.labels ?? {}).length === 0) metadata.labels = labels;
   },
   /** The Job's uid is in its selector, so that no two Jobs share pods. */
-  prepareForCreate({ metadata: { name = '', uid = '' }, spec }) {
+  prepareForCreate(job) {
+    const { metadata, spec } = job;
+    dropGatedOfWorkload(job);
     if (spec.manualSelector) return;
-    const { metadata } = spec.template;
-    metadata.labels ??= {};
-    for (const label of [UID_LABEL, OLD_UID_LABEL]) metadata.labels[label] = uid;
-    for (const label of [NAME_LABEL, OLD_NAME_LABEL]) metadata.labels[label] = name;
+    const labels = (spec.template.metadata.labels ??= {});
+    for (const [key, value] of Object.entries(generatedLabels(job))) labels[key] ??= value;
     spec.selector ??= {};
     spec.selector.matchLabels ??= {};
-    spec.selector.matchLabels[UID_LABEL] ??= uid;
+    spec.selector.matchLabels[UID_LABEL] ??= metadata.uid ?? '';
   },
+  prepareForUpdate: dropGatedOfWorkload,
   validate(job) {
-    validateSelector(job);
+    validateGeneratedSelector(job);
     validateJobSpec(job.at('spec'));
-  },
-  validateCreate(job) {
-    const { completionMode, completions = 0 } = job.value.spec;
-    if (completionMode !== 'Indexed' || completions <= 0) return;
-    // Pods get host names that end in their index.
-    const host = `${job.value.metadata.name ?? ''}-${completions - 1}`;
-    if (checkDnsLabel(host).length === 0) return;
-    job.at('metadata').at('name').invalid(`will not able to create pod with invalid DNS label: ${host}`);
+    validateSelector(job.at('spec'));
+    validateHostNames(job);
   },
   validateUpdate(job, old) {
     const spec = job.at('spec');
     const { completionMode, completions, parallelism } = spec.value;
-    if (completionMode !== 'Indexed' || completions !== parallelism) {
-      const inTandem = old.spec.completionMode === 'Indexed';
-      const why = inTandem ? 'can only be modified in tandem with spec.parallelism' : IMMUTABLE;
-      spec.at('completions').unchanged(old.spec.completions, why);
+    if (completionMode !== 'Indexed') spec.at('completions').unchanged(old.spec.completions);
+    else if (completions !== undefined && completions !== parallelism) {
+      spec.at('completions').unchanged(old.spec.completions, 'can only be modified in tandem with spec.parallelism');
     }
     for (const property of LASTING) spec.at(property).unchanged(old.spec[property]);
     if (templateChanged(job.value, old)) spec.at('template').invalid(IMMUTABLE);
   },
-  validateStatusUpdate(job, old) {
-    for (const type of ['Complete', 'Failed']) {
-      if (!hasCondition(old, type) || hasCondition(job.value, type)) continue;
-      job.at('status').at('conditions').forbidden(`cannot remove the ${type} condition of a finished job`);
-    }
-  },
-  warnings: (job, old) => templateWarnings(job, old, job.spec.template),
+  validateStatusUpdate: validateJobStatus,
+  warnings: (job, old) => jobWarnings(job, old, job.spec, 'spec'),
   fieldSelectors: { 'status.successful': ({ status }) => String(status.succeeded ?? 0) },
   columns: [
     NAME,

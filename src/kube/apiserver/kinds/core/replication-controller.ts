@@ -1,11 +1,18 @@
 import type { ReplicationController } from '../../../api/api-types.js';
-import { labelSelectorOfMap, matchesLabels, printLabelSelector } from '../../../api/selectors/label-selector.js';
+import { getOwn } from '../../../api/json-value.js';
+import { labelSelectorOfMap, printLabelSelector } from '../../../api/selectors/label-selector.js';
 import { REPLICA_COLUMNS } from '../apps/replica-set.js';
 import { labelsText, selectorColumn } from '../columns.js';
 import { defineKind } from '../define.js';
-import { notSelected, SCALE, validateAlwaysTemplate } from '../workload.js';
+import {
+  dropGatedOfWorkload,
+  notSelected,
+  SCALE,
+  validateAlwaysTemplate,
+  validateWorkloadStatus,
+} from '../workload.js';
 import { setTemplateDefaults } from './pod/pod-defaults.js';
-import { templateWarnings } from './pod/pod-warnings.js';
+import { nameWarnings, templateWarnings } from './pod/pod-warnings.js';
 
 const isEmpty = (map: object = {}) => Object.keys(map).length === 0;
 
@@ -26,18 +33,25 @@ export const replicationControllerKind = defineKind<ReplicationController>({
     }
     setTemplateDefaults(spec.template);
   },
+  prepareForCreate: (object) => dropGatedOfWorkload(object),
+  prepareForUpdate: dropGatedOfWorkload,
   validate(object) {
     const spec = object.at('spec');
     const { selector, template } = spec.value;
     spec.notNegative('replicas', 'minReadySeconds');
     if (isEmpty(selector)) spec.at('selector').required();
     if (!template) return spec.at('template').required();
-    if (spec.errorCount === 0 && !matchesLabels(labelSelectorOfMap(selector), template.metadata.labels)) {
+    if (Object.entries(selector ?? {}).some(([key, value]) => getOwn(template.metadata.labels, key) !== value)) {
       notSelected(spec.at('template'));
     }
-    validateAlwaysTemplate(spec.at('template').with(template));
+    validateAlwaysTemplate(spec.at('template').with(template), 'ReplicationController');
   },
-  warnings: (object, old) => templateWarnings(object, old, object.spec.template),
+  validateStatusUpdate: validateWorkloadStatus,
+  // An update is warned of the template that it replaces, as in Kubernetes.
+  warnings: (object, old) => [
+    ...nameWarnings(object, old),
+    ...templateWarnings(object, old, (old ?? object).spec.template),
+  ],
   fieldSelectors: { 'status.replicas': ({ status }) => String(status.replicas) },
   columns: [...REPLICA_COLUMNS, selectorColumn(({ spec }) => labelsText(spec.selector))],
 });

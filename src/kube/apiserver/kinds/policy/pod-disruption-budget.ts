@@ -2,7 +2,7 @@ import type { PodDisruptionBudget } from '../../../api/api-types.js';
 import { validateLabelSelector } from '../../../api/selectors/label-selector.js';
 import { AGE, integer, NAME, text } from '../columns.js';
 import { defineKind } from '../define.js';
-import { validateHundredAtMost, validateIntOrPercent } from '../field-rules.js';
+import { validateConditions, validateHundredAtMost, validateIntOrPercent } from '../field-rules.js';
 
 export const podDisruptionBudgetKind = defineKind<PodDisruptionBudget>({
   group: 'policy',
@@ -15,7 +15,7 @@ export const podDisruptionBudgetKind = defineKind<PodDisruptionBudget>({
     const spec = object.at('spec');
     const { minAvailable, maxUnavailable } = spec.value;
     if (minAvailable !== undefined && maxUnavailable !== undefined) {
-      spec.invalid('minAvailable and maxUnavailable cannot be both set', '');
+      spec.invalid('minAvailable and maxUnavailable cannot be both set');
     }
     for (const field of ['minAvailable', 'maxUnavailable'] as const) {
       validateIntOrPercent(spec.at(field));
@@ -23,6 +23,11 @@ export const podDisruptionBudgetKind = defineKind<PodDisruptionBudget>({
     }
     spec.at('unhealthyPodEvictionPolicy').oneOf(['AlwaysAllow', 'IfHealthyBudget']);
     spec.at('selector').run(validateLabelSelector);
+  },
+  validateStatusUpdate(object) {
+    const status = object.at('status');
+    validateConditions(status.at('conditions'));
+    status.notNegative('disruptionsAllowed', 'currentHealthy', 'desiredHealthy', 'expectedPods');
   },
   columns: [
     NAME,

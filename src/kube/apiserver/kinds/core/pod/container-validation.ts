@@ -1,65 +1,81 @@
-/**
- * Validates a single container: names, image, ports, environment, mounts, resources. Lists of containers are checked in
- * pod-validation.
- */
-import type { Container, ContainerPort, EphemeralContainer, Volume, VolumeDevice } from '../../../../api/api-types.js';
+/** Validates the containers of a pod: names, images, ports, environment, mounts, resources. */
+import type { Container, ContainerPort, EphemeralContainer, PodSpec, VolumeMount } from '../../../../api/api-types.js';
 import { checkDnsLabel } from '../../../../api/names.js';
 import type { Field } from '../../field.js';
-import { checkPortName, PROTOCOLS, validatePort } from '../../field-rules.js';
-import { checkLocalPath } from '../../local-path.js';
-import { validateEnvironment } from './environment-validation.js';
-import { validateLifecycle, validateProbe } from './probe-validation.js';
+import {
+  checkPortName,
+  mandatory,
+  mandatoryOneOf,
+  PROTOCOLS,
+  REQUIRED,
+  struct,
+  validatePort,
+} from '../../field-rules.js';
+import { checkLocalPath, checkNoBacksteps } from '../../local-path.js';
+import { validateEnvFrom, validateVariables } from './environment-validation.js';
+import { PROBES, validateLife } from './probe-validation.js';
 import { validateResizePolicy, validateResources } from './resource-validation.js';
 import { validateSecurityContext } from './security-validation.js';
+import type { Volumes } from './volume-validation.js';
 
-export type ContainerRole = 'container' | 'init' | 'ephemeral';
-/** Volumes of the pod by name, for mounts. */
-export type Volumes = ReadonlyMap<string, Volume>;
-type AnyContainer = Field<Container | EphemeralContainer>;
+const ROLES = ['containers', 'initContainers', 'ephemeralContainers'] as const;
+const NOT_EPHEMERAL = 'cannot be set for an Ephemeral Container';
 
-export function validateContainer(container: AnyContainer, role: ContainerRole, volumes: Volumes): void {
-  container.at('name').mandatory(checkDnsLabel);
-  const image = container.at('image');
-  if (!image.value) image.required();
-  else if (image.value !== image.value.trim()) image.invalid('must not have leading or trailing whitespace');
-  container.at('imagePullPolicy').mandatoryOneOf(['Always', 'IfNotPresent', 'Never']);
-  container.at('terminationMessagePolicy').oneOf(['File', 'FallbackToLogsOnError']);
-  validatePorts(container.at('ports'));
-  validateEnvironment(container);
-  validateMounts(container, volumes);
-  validateResources(container.at('resources'));
-  validateResizePolicy(container.at('resizePolicy'));
-  validateSecurityContext(container.at('securityContext'));
-  if (role === 'ephemeral') validateEphemeral(container);
-  else validateLife(container, role);
-}
+const CONTAINER = struct<Container>({
+  name: mandatory(checkDnsLabel),
+  image: REQUIRED,
+  terminationMessagePolicy: mandatoryOneOf('File', 'FallbackToLogsOnError'),
+  ports: validatePorts,
+  env: validateVariables,
+  envFrom: validateEnvFrom,
+  imagePullPolicy: mandatoryOneOf('Always', 'IfNotPresent', 'Never'),
+  securityContext: validateSecurityContext,
+});
 
-const PROBES = ['livenessProbe', 'readinessProbe', 'startupProbe'] as const;
-
-/**
- * Validates restart policy, lifecycle hooks and probes. Of the init containers only sidecars (restartPolicy Always)
- * have hooks and probes.
- */
-function validateLife(container: AnyContainer, role: ContainerRole): void {
-  const policy = container.at('restartPolicy');
-  if (policy.value && role === 'init') policy.oneOf(['Always']);
-  if (policy.value && role === 'container') policy.forbidden('may not be set for non-init containers');
-  for (const name of ['lifecycle', ...PROBES] as const) {
-    const field = container.at(name);
-    if (field.value === undefined) continue;
-    if (role === 'init' && policy.value !== 'Always') {
-      field.forbidden('may not be set for init containers without restartPolicy=Always');
-    } else if (name === 'lifecycle') validateLifecycle(field.with(container.value.lifecycle!));
-    else validateProbe(field.with(container.value[name]!), name);
+/** @param isPod false for templates */
+export function validateContainers(spec: Field<PodSpec>, volumes: Volumes, isPod: boolean): void {
+  const { resourceClaims = [], restartPolicy, terminationGracePeriodSeconds } = spec.value;
+  const claims = new Set(resourceClaims.map(({ name }) => name).filter(Boolean));
+  const names = new Set<string>();
+  let targets = names;
+  spec.at('containers').notEmpty();
+  for (const role of ROLES) {
+    if (role === 'ephemeralContainers') targets = new Set(names);
+    for (const container of spec.at(role).items() as Field<EphemeralContainer>[]) {
+      const { name, image = '' } = container.value;
+      CONTAINER(container);
+      validateMounts(container, volumes);
+      validateResources(container.at('resources'), claims);
+      validateResizePolicy(container.at('resizePolicy'), restartPolicy);
+      if (name || role !== 'initContainers' || names.has(name)) container.at('name').once(names);
+      if ((isPod || role === 'ephemeralContainers') && image !== image.trim()) {
+        container.at('image').invalid('must not have leading or trailing whitespace');
+      }
+      if (role === 'ephemeralContainers') validateEphemeral(container, targets);
+      else if (role === 'containers' || container.value.restartPolicy === 'Always') {
+        validateLife(container, terminationGracePeriodSeconds ?? 0);
+      } else forbidLife(container, 'may not be set for init containers without restartPolicy=Always');
+    }
   }
+  validateHostPorts(spec);
 }
 
-function validateEphemeral(container: AnyContainer): void {
-  const why = 'cannot be set for an Ephemeral Container';
-  if (container.value.ports?.length) container.at('ports').forbidden(why);
-  for (const name of [...PROBES, 'lifecycle'] as const) if (container.value[name]) container.at(name).forbidden(why);
-  const { limits, requests } = container.value.resources;
-  if (limits || requests) container.at('resources').forbidden(why);
+function forbidLife(container: Field<Container>, why: string): void {
+  for (const name of ['lifecycle', ...PROBES] as const) if (container.value[name]) container.at(name).forbidden(why);
+}
+
+/** @param targets names of the other containers */
+function validateEphemeral(container: Field<EphemeralContainer>, targets: ReadonlySet<string>): void {
+  const target = container.at('targetContainerName');
+  if (target.value && !targets.has(target.value)) target.notFound();
+  for (const name of ['ports', 'resources', 'resizePolicy'] as const) {
+    if (Object.keys(container.value[name] ?? {}).length > 0) container.at(name).forbidden(NOT_EPHEMERAL);
+  }
+  forbidLife(container, NOT_EPHEMERAL);
+  for (const mount of container.at('volumeMounts').items()) {
+    for (const name of ['subPath', 'subPathExpr'] as const)
+      if (mount.value[name]) mount.at(name).forbidden(NOT_EPHEMERAL);
+  }
 }
 
 function validatePorts(ports: Field<ContainerPort[] | undefined>): void {
@@ -77,55 +93,92 @@ function validatePorts(ports: Field<ContainerPort[] | undefined>): void {
   }
 }
 
-function validateMounts(container: AnyContainer, volumes: Volumes): void {
-  const paths = new Set<string>();
-  // Kubernetes reports errors inside a mount without its index.
-  const whole = container.at('volumeMounts');
-  for (const mount of whole.items()) {
-    const { name, mountPath } = mount.value;
-    if (!name) mount.at('name').required();
-    if (!volumes.has(name)) mount.at('name').notFound();
-    mount.at('mountPath').mandatory();
-    if (paths.has(mountPath)) mount.at('mountPath').invalid('must be unique');
-    paths.add(mountPath);
-    const loose = whole.with(mount.value);
-    loose.at('subPath').optional(checkLocalPath);
-    if (mount.value.subPathExpr) {
-      const expression = loose.at('subPathExpr');
-      if (mount.value.subPath) expression.invalid('subPathExpr and subPath are mutually exclusive');
-      expression.optional(checkLocalPath);
+/** Host ports must be unique among containers that run together. With hostNetwork they equal the container's port. */
+function validateHostPorts(spec: Field<PodSpec>): void {
+  const taken = new Set();
+  const take = (port: Field<ContainerPort>, among: Set<unknown>) => {
+    const { hostPort, protocol, hostIP = '' } = port.value;
+    if (hostPort) port.at('hostPort').once(among, `${protocol}/${hostIP}/${hostPort}`);
+  };
+  for (const container of spec.at('containers').items()) {
+    for (const port of container.at('ports').items()) {
+      take(port, taken);
+      const { hostPort, containerPort } = port.value;
+      if (!spec.value.hostNetwork || !hostPort || hostPort === containerPort) continue;
+      port.at('hostPort').invalid('must match `containerPort` when `hostNetwork` is true');
     }
-    loose.at('mountPropagation').oneOf(['Bidirectional', 'HostToContainer', 'None']);
-    loose.at('recursiveReadOnly').oneOf(['Disabled', 'Enabled', 'IfPossible']);
   }
-  validateDevices(container.at('volumeDevices'), volumes, paths);
+  for (const { ports } of spec.value.initContainers ?? []) {
+    const own = new Set();
+    // Kubernetes reports each of them as the first.
+    const [first] = spec.at('initContainers').with([{ ports }]).items();
+    for (const port of first!.at('ports').items()) take(port, own);
+  }
 }
 
-/** @param mounted paths of the container's volume mounts */
-function validateDevices(
-  devices: Field<VolumeDevice[] | undefined>,
-  volumes: Volumes,
-  mounted: ReadonlySet<string>,
-): void {
+function validateMounts(container: Field<Container>, volumes: Volumes): void {
+  const { volumeMounts = [], volumeDevices = [], securityContext } = container.value;
+  if (volumeMounts.length + volumeDevices.length === 0) return;
+  const mounted = new Map(volumeMounts.map(({ name, mountPath }) => [name, mountPath]));
+  const devices = new Map(volumeDevices.map(({ name, devicePath }) => [name, devicePath]));
+  const validateMount = placeRule(volumes, devices, 'volumeDevices');
+  for (const mount of container.at('volumeMounts').items()) {
+    validateMount(mount.at('name'), mount.at('mountPath'));
+    if (mount.value.subPath && mount.value.subPathExpr) {
+      mount.at('subPathExpr').invalid('subPathExpr and subPath are mutually exclusive');
+    }
+    // Kubernetes reports these without the index of the mount.
+    validateMountOptions(container.at('volumeMounts').with(mount.value), securityContext?.privileged === true);
+  }
+  const validateDevice = placeRule(volumes, mounted, 'volumeMounts');
   const names = new Set<string>();
-  const paths = new Set<string>();
-  for (const device of devices.items()) {
+  for (const device of container.at('volumeDevices').items()) {
     const name = device.at('name');
     const path = device.at('devicePath');
     const volume = volumes.get(name.value);
-    name.mandatory();
+    validateDevice(name, path);
     if (names.has(name.value)) name.invalid('must be unique');
-    if (volume === undefined) name.notFound();
-    else if (!volume.persistentVolumeClaim && !volume.ephemeral) {
+    if (name.value) names.add(name.value);
+    if (volume && !volume.persistentVolumeClaim && !volume.ephemeral) {
       name.invalid('can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode');
     }
+    if (checkNoBacksteps(path.value).length > 0) path.invalid("can not contain backsteps ('..')");
+  }
+}
+
+/**
+ * Makes the rule for the volumes and paths of one container's mounts, or of its devices.
+ * @param others path by volume in the other one of these lists
+ */
+function placeRule(volumes: Volumes, others: ReadonlyMap<string, string>, otherList: string) {
+  const paths = new Set<string>();
+  const otherPaths = new Set(others.values());
+  return (name: Field<string>, path: Field<string>): void => {
+    name.mandatory();
+    if (!volumes.has(name.value)) name.notFound();
     path.mandatory();
-    if (path.value) {
-      if (paths.has(path.value)) path.invalid('must be unique');
-      if (path.value.includes('..')) path.invalid("can not contain backsteps ('..')");
-      if (mounted.has(path.value)) path.invalid('must not already exist in volumeMounts');
-    }
-    names.add(name.value);
+    if (paths.has(path.value)) path.invalid('must be unique');
     paths.add(path.value);
+    if (others.has(name.value)) name.invalid(`must not already exist in ${otherList}`);
+    if (otherPaths.has(path.value)) path.invalid(`must not already exist as a path in ${otherList}`);
+  };
+}
+
+function validateMountOptions(mount: Field<VolumeMount>, isPrivileged: boolean): void {
+  const { readOnly, mountPropagation = 'None' } = mount.value;
+  const recursive = mount.at('recursiveReadOnly');
+  mount.at('subPath').optional(checkLocalPath);
+  mount.at('subPathExpr').optional(checkLocalPath);
+  mount.at('mountPropagation').oneOf(['Bidirectional', 'HostToContainer', 'None']);
+  if (mountPropagation === 'Bidirectional' && !isPrivileged) {
+    mount
+      .at('mountPropagation')
+      .forbidden('Bidirectional mount propagation is available only to privileged containers');
+  }
+  recursive.oneOf(['Disabled', 'Enabled', 'IfPossible']);
+  if (recursive.value !== 'Enabled' && recursive.value !== 'IfPossible') return;
+  if (!readOnly) recursive.forbidden('may only be specified when readOnly is true');
+  if (mountPropagation !== 'None') {
+    recursive.forbidden('may only be specified when mountPropagation is None or not specified');
   }
 }

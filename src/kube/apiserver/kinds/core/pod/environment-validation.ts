@@ -1,14 +1,8 @@
 /** Validates a container's environment: variables and their sources. */
-import type {
-  Container,
-  EnvFromSource,
-  EnvVar,
-  ObjectFieldSelector,
-  ResourceFieldSelector,
-} from '../../../../api/api-types.js';
-import { checkDnsSubdomain, checkQualifiedName } from '../../../../api/names.js';
+import type { EnvFromSource, EnvVar, ObjectFieldSelector, ResourceFieldSelector } from '../../../../api/api-types.js';
+import { checkDnsSubdomain, checkName, checkQualifiedName } from '../../../../api/names.js';
 import type { Field } from '../../field.js';
-import { checkConfigKey } from '../../field-rules.js';
+import { checkConfigKey, each, ifSet, mandatory, matches, struct } from '../../field-rules.js';
 import { nanosOf } from '../../quantities.js';
 
 const FIELD_PATHS = [
@@ -34,7 +28,7 @@ const VOLUME_FIELD_PATHS = [
   'metadata.namespace',
   'metadata.uid',
 ];
-const RESOURCE = /^(limits|requests)\.(cpu|memory|ephemeral-storage|hugepages-.+)$/;
+const RESOURCE = /^(?:limits|requests)\.(cpu$|memory$|ephemeral-storage$|hugepages-)/;
 const RESOURCES = [
   'limits.cpu',
   'limits.ephemeral-storage',
@@ -45,46 +39,51 @@ const RESOURCES = [
 ];
 
 /** Any printable ASCII character except `=`. */
-export function checkVariableName(name: string): string[] {
+function checkVariableName(name: string): string[] {
   if (/^[ -<>-~]+$/.test(name)) return [];
-  const rule = "a valid environment variable name must consist only of printable ASCII characters other than '='";
-  return [
-    `${rule} (e.g. 'my.env-name',  or 'MY_ENV.NAME',  or 'MyEnvName1', regex used for validation is '^[ -<>-~]+$')`,
-  ];
-}
-
-export function validateEnvironment(container: Field<Pick<Container, 'env' | 'envFrom'>>): void {
-  for (const variable of container.at('env').items()) {
-    variable.at('name').mandatory(checkVariableName);
-    if (variable.value.valueFrom) validateSource(variable);
-  }
-  for (const source of container.at('envFrom').items()) validateSourceOfMany(source, container.at('envFrom'));
+  return ["a valid environment variable name must consist only of printable ASCII characters other than '='"];
 }
 
 const ONE_ONLY = 'may not have more than one field specified at a time';
+const KEY_SELECTOR = struct<{ name?: string; key: string }>({
+  name: matches(checkDnsSubdomain),
+  key: mandatory(checkConfigKey),
+});
 
-/** @param whole list of all sources, for which Kubernetes reports some errors */
-function validateSourceOfMany(source: Field<EnvFromSource>, whole: Field): void {
-  source.at('prefix').optional(checkVariableName);
-  const [given, other] = (['configMapRef', 'secretRef'] as const).filter((field) => source.value[field]);
-  if (other !== undefined) whole.invalid(ONE_ONLY, '');
-  else if (given === undefined) whole.invalid('must specify one of: `configMapRef` or `secretRef`', '');
-  else source.at(given).at('name').mandatory(checkDnsSubdomain);
-}
+export const validateVariables = each(
+  struct<EnvVar>(
+    {
+      name: mandatory(checkVariableName),
+      valueFrom: struct({
+        fieldRef: ifSet((ref) => validateFieldRef(ref, FIELD_PATHS)),
+        resourceFieldRef: ifSet(validateResourceRef),
+        configMapKeyRef: KEY_SELECTOR,
+        secretKeyRef: KEY_SELECTOR,
+      }),
+    },
+    (variable) => {
+      if (!variable.value.valueFrom) return;
+      const source = variable.at('valueFrom');
+      const given = Object.keys(variable.value.valueFrom).length;
+      if (given === 0) {
+        source.invalid('must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef` or `secretKeyRef`', '');
+      } else if (variable.value.value) source.invalid('may not be specified when `value` is not empty', '');
+      else if (given > 1) source.invalid(ONE_ONLY, '');
+    },
+  ),
+);
 
-function validateSource(variable: Field<EnvVar>): void {
-  const source = variable.at('valueFrom');
-  const given = Object.values(source.value ?? {}).filter((value) => value !== undefined);
-  if (given.length === 0) {
-    source.invalid('must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef` or `secretKeyRef`', '');
-  } else if (variable.value.value) source.invalid('may not be specified when `value` is not empty', '');
-  else if (given.length > 1) source.invalid(ONE_ONLY, '');
-  if (source.value?.fieldRef) validateFieldRef(source.at('fieldRef'), FIELD_PATHS);
-  if (source.value?.resourceFieldRef) validateResourceRef(source.at('resourceFieldRef'));
-  for (const field of ['configMapKeyRef', 'secretKeyRef'] as const) {
-    if (!source.value?.[field]) continue;
-    source.at(field).at('name').matches(checkDnsSubdomain);
-    source.at(field).at('key').mandatory(checkConfigKey);
+/** Kubernetes lets these names end in a hyphen. */
+const WHOLE_SOURCE = struct<{ name?: string }>({ name: mandatory((name) => checkName('dns-subdomain', name, true)) });
+
+export function validateEnvFrom(sources: Field<EnvFromSource[] | undefined>): void {
+  for (const source of sources.items()) {
+    const { configMapRef, secretRef } = source.value;
+    source.at('prefix').optional(checkVariableName);
+    WHOLE_SOURCE(source.at('configMapRef'));
+    WHOLE_SOURCE(source.at('secretRef'));
+    if (configMapRef && secretRef) sources.invalid(ONE_ONLY, '');
+    if (!configMapRef && !secretRef) sources.invalid('must specify one of: `configMapRef` or `secretRef`', '');
   }
 }
 
@@ -96,30 +95,32 @@ export function validateVolumeFieldRef(ref: Field<ObjectFieldSelector | undefine
 function validateFieldRef(ref: Field<ObjectFieldSelector | undefined>, known: readonly string[]): void {
   const { apiVersion, fieldPath = '' } = ref.value ?? {};
   const path = ref.at('fieldPath');
-  const subscript = /^(metadata\.(?:labels|annotations))\['(.*)'\]$/.exec(fieldPath);
-  const why = 'error converting fieldPath:';
+  const open = fieldPath.endsWith("']") ? fieldPath.indexOf("['") : -1;
+  const map = fieldPath.slice(0, Math.max(open, 0));
+  const key = fieldPath.slice(open + 2, -2);
+  const label = fieldPath === 'spec.host' ? 'spec.nodeName' : fieldPath;
+  const refuse = (why: string) => path.invalid(`error converting fieldPath: ${why}`);
   if (!apiVersion) ref.at('apiVersion').required();
   else if (fieldPath === '') path.required();
-  else if (subscript !== null) {
-    const [, map, key = ''] = subscript;
-    for (const e of checkQualifiedName(map === 'metadata.annotations' ? key.toLowerCase() : key)) path.invalid(e);
-  } else if (apiVersion !== 'v1') path.invalid(`${why} unsupported pod version: ${apiVersion}`);
-  else if (!POD_FIELDS.includes(fieldPath)) path.invalid(`${why} field label not supported: ${fieldPath}`);
-  else path.oneOf(known);
+  else if (apiVersion !== 'v1') refuse(`unsupported pod version: ${apiVersion}`);
+  else if (map === 'metadata.labels') ref.with(key).matches(checkQualifiedName);
+  else if (map === 'metadata.annotations') ref.with(key.toLowerCase()).matches(checkQualifiedName);
+  else if (map !== '') refuse(`field label does not support subscript: ${fieldPath}`);
+  else if (!POD_FIELDS.includes(label)) refuse(`field label not supported: ${fieldPath}`);
+  else path.with(label).oneOf(known);
 }
 
-const DIVISORS: Readonly<Record<string, readonly string[]>> = {
-  cpu: ['1m', '1'],
-  memory: ['1', '1k', '1M', '1G', '1T', '1P', '1E', '1Ki', '1Mi', '1Gi', '1Ti', '1Pi', '1Ei'],
-};
+const BYTE_DIVISORS = ['1', '1k', '1M', '1G', '1T', '1P', '1E', '1Ki', '1Mi', '1Gi', '1Ti', '1Pi', '1Ei'];
 
-export function validateResourceRef(ref: Field<ResourceFieldSelector | undefined>): void {
-  const { resource = '', divisor = '0' } = ref.value ?? {};
-  if (resource === '') return ref.at('resource').required();
-  if (!RESOURCE.test(resource)) return ref.at('resource').notSupported(RESOURCES);
-  const name = resource.endsWith('.cpu') ? 'cpu' : 'memory';
-  const divisors = DIVISORS[name]!;
-  if (nanosOf(divisor) === 0n || divisors.includes(divisor)) return;
-  const list = `${divisors.slice(0, -1).join(', ')} and ${divisors.at(-1)}`;
-  ref.at('divisor').invalid(`only divisor's values ${list} are supported with the ${name} resource`, resource);
+/** @param inVolume the container is not known, as it is for a variable */
+export function validateResourceRef(ref: Field<ResourceFieldSelector | undefined>, inVolume = false): void {
+  const { containerName, resource = '', divisor = '0' } = ref.value ?? {};
+  const name = RESOURCE.exec(resource)?.[1];
+  if (inVolume && !containerName) ref.at('containerName').required();
+  else if (name === undefined) ref.at('resource').mandatoryOneOf(RESOURCES);
+  const divisors = name === 'cpu' ? ['1m', '1'] : BYTE_DIVISORS;
+  if (name === undefined || nanosOf(divisor) === 0n || divisors.includes(divisor)) return;
+  const list = divisors.join(name === 'cpu' ? ' and ' : ', ');
+  const called = name === 'ephemeral-storage' ? 'local ephemeral storage' : name.replace(/-$/, '');
+  ref.at('divisor').invalid(`only divisor's values ${list} are supported with the ${called} resource`, resource);
 }

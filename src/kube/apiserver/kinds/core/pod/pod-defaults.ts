@@ -1,45 +1,87 @@
 /** Defaults of pods and pod templates that depend on other fields. They only set absent ones, so they are idempotent. */
-import type { PodSpec, PodTemplateSpec, Volume } from '../../../../api/api-types.js';
+import type { Pod, PodSpec, PodTemplateSpec, ResourceRequirements, Volume } from '../../../../api/api-types.js';
 import { getOwn } from '../../../../api/json-value.js';
+import { containersTotal, isPodLevel } from '../../../../api/pod-resources.js';
+import { listOf } from '../../../../api/resource-amounts.js';
+import { isHugePages } from '../../resource-names.js';
+import { containersOf } from './containers.js';
 
-/** Sets the defaults of a controller's `spec.template`. */
+/** Older clients announced init containers in these annotations. */
+const INIT_ANNOTATION = /^pod\.(alpha|beta)\.kubernetes\.io\/init-container(s|-statuses)$/;
+
+/** Sets the defaults of a controller's `spec.template`, which pods have too. */
 export function setTemplateDefaults(template: PodTemplateSpec | undefined): void {
-  if (template) setPodSpecDefaults(template.spec);
-}
-
-/** Defaults common to pods and templates. */
-function setPodSpecDefaults(spec: PodSpec): void {
+  if (!template) return;
+  const { metadata, spec } = template;
+  for (const name in metadata.annotations) {
+    if (!INIT_ANNOTATION.test(name)) continue;
+    delete metadata.annotations[name];
+    if (Object.keys(metadata.annotations).length === 0) delete (metadata as PodTemplateSpec['metadata']).annotations;
+  }
   // `serviceAccount` is the deprecated name of the field, kept equal for older clients.
   if (spec.serviceAccountName) spec.serviceAccount = spec.serviceAccountName;
   else if (spec.serviceAccount) spec.serviceAccountName = spec.serviceAccount;
-  const { initContainers = [], containers = [], ephemeralContainers = [] } = spec;
-  for (const container of [...initContainers, ...containers, ...ephemeralContainers]) {
+  for (const container of containersOf(spec)) {
     container.imagePullPolicy ||= isLatest(container.image ?? '') ? 'Always' : 'IfNotPresent';
   }
   for (const volume of spec.volumes ?? []) if (volumeSources(volume).length === 0) volume.emptyDir = {};
 }
 
 /** Defaults of pods only. Templates keep these fields absent, so that later defaults apply to their pods. */
-export function setPodDefaults(spec: PodSpec): void {
-  setPodSpecDefaults(spec);
+export function setPodDefaults(pod: Pod): void {
+  setTemplateDefaults(pod);
+  const { spec, status } = pod;
   spec.enableServiceLinks ??= true;
   if (spec.terminationGracePeriodSeconds! < 0) spec.terminationGracePeriodSeconds = 1;
-  const { initContainers = [], containers = [] } = spec;
-  for (const { resources, ports = [] } of [...initContainers, ...containers]) {
-    for (const [name, quantity] of Object.entries(resources.limits ?? {})) {
-      resources.requests ??= {};
-      resources.requests[name] = getOwn(resources.requests, name) ?? quantity;
-    }
-    if (spec.hostNetwork) for (const port of ports) port.hostPort ||= port.containerPort;
+  for (const { resources, ports = [] } of [...(spec.initContainers ?? []), ...(spec.containers ?? [])]) {
+    fill(resources, 'requests', resources.limits);
+    if (spec.hostNetwork) for (const port of ports) if (port.containerPort) port.hostPort ||= port.containerPort;
+  }
+  if (spec.resources) setPodResourceDefaults(spec, spec.resources);
+  // `podIP` decides if the two differ: older clients know only it.
+  const first = status.podIPs?.[0]?.ip;
+  if (status.podIP && status.podIP !== first) status.podIPs = [{ ip: status.podIP }];
+  else if (first) status.podIP = first;
+}
+
+/** Adds the amounts that a list lacks. */
+function fill(
+  resources: ResourceRequirements,
+  part: 'requests' | 'limits',
+  amounts: Readonly<Record<string, string>> = {},
+  wanted?: (name: string) => boolean,
+): void {
+  for (const [name, amount] of Object.entries(amounts)) {
+    if (wanted?.(name) === false) continue;
+    const list = (resources[part] ??= {});
+    list[name] = getOwn(list, name) ?? amount;
   }
 }
 
-/** Without tag and digest an image means `latest`. */
+/** A pod with limits of its own requests what its containers do, or else these limits. */
+function setPodResourceDefaults(spec: PodSpec, own: ResourceRequirements): void {
+  if (!own.limits && !own.requests) return;
+  const isOpen = (name: string) => isHugePages(name) && getOwn(own.requests, name) === undefined;
+  fill(own, 'limits', listOf(containersTotal(spec, 'limits')), isOpen);
+  if (!own.limits) return;
+  fill(own, 'requests', listOf(containersTotal(spec, 'requests')), (name) => name === 'cpu' || name === 'memory');
+  fill(own, 'requests', own.limits, isPodLevel);
+}
+
+const REGISTRY = /^([a-z0-9][-a-z0-9.]*|\[[a-f0-9:]+\])(:\d+)?$/i;
+const PATH_PART = /^[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*$/;
+const DIGEST = /^(sha256:[a-f0-9]{64}|sha384:[a-f0-9]{96}|sha512:[a-f0-9]{128})$/;
+const PATH_LENGTH_MAX = 255;
+
+/** Without tag and digest an image means `latest`. A text that is no image reference has no tag. */
 function isLatest(image: string): boolean {
-  const [name = '', digest] = image.split('@');
-  const last = name.slice(name.lastIndexOf('/') + 1);
-  const colon = last.indexOf(':');
-  return colon < 0 ? digest === undefined : last.slice(colon + 1) === 'latest';
+  const [named = '', digest, ...more] = image.split('@');
+  const name = named.replace(/:latest$/, '');
+  if (digest !== undefined && (name === named || more.length > 0 || !DIGEST.test(digest))) return false;
+  const parts = name.split('/');
+  if (parts.length > 1 && /[.:A-Z]/.test(parts[0]!) && REGISTRY.test(parts[0]!)) parts.shift();
+  const isShort = parts.join('/').length <= PATH_LENGTH_MAX - (name.includes('/') ? 0 : 'library/'.length);
+  return isShort && parts.every((part) => PATH_PART.test(part)) && !/^[a-f0-9]{64}$/.test(image);
 }
 
 /** Names of a volume's sources: all its fields except `name`. */

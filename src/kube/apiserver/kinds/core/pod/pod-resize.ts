@@ -1,57 +1,79 @@
-/** Validation of pods/resize: changes of requests and limits of running containers. */
-import type { Container, PodSpec } from '../../../../api/api-types.js';
-import { equalJson } from '../../../../api/json-value.js';
+/** Rules of pods/resize: changes of requests and limits of running containers. */
+import type { Container, Pod, PodSpec } from '../../../../api/api-types.js';
+import { copyJson, equalJson, getOwn } from '../../../../api/json-value.js';
+import { putBack } from '../../changed-fields.js';
 import type { Field } from '../../field.js';
-import { nanosOf } from '../../quantities.js';
+import { MIRROR } from './pod-annotations.js';
 import { qosClassOf } from './qos-class.js';
 
-const FIELDS = ['containers', 'initContainers'] as const;
-const RESIZABLE = ['cpu', 'memory'];
+const LISTS = ['containers', 'initContainers'] as const;
+const PARTS = ['requests', 'limits'] as const;
 
-export function validatePodResize(spec: Field<PodSpec>, then: PodSpec): void {
-  const resized = FIELDS.find((field) => (spec.value[field]?.length ?? 0) !== (then[field]?.length ?? 0));
-  if (resized !== undefined) return spec.at(resized).forbidden('containers may not be added or removed on resize');
-  for (const field of FIELDS) {
-    for (const [i, container] of spec.at(field).items().entries()) {
-      const before = then[field]![i]!;
+/** Reverts all changes of the containers but those of their resources. Other containers are left to be refused. */
+export function keepResizeOnly(spec: PodSpec, then: PodSpec): void {
+  for (const list of LISTS) {
+    const [now = [], before = []] = [spec[list], then[list]];
+    if (now.length !== before.length || now.some(({ name }, i) => name !== before[i]!.name)) continue;
+    for (const [i, sent] of now.entries()) {
+      now[i] = copyJson(before[i]!);
+      putBack(now[i], sent, 'resources', 'resizePolicy');
+    }
+  }
+}
+
+function whyNotResizable({ metadata, spec }: Pod): string | undefined {
+  if (spec.resources?.requests || spec.resources?.limits) return 'pods with pod-level resources cannot be resized';
+  if (metadata.annotations?.[MIRROR] !== undefined) return 'static pods cannot be resized';
+  return spec.os?.name === 'windows' ? 'windows pods cannot be resized' : undefined;
+}
+
+export function validatePodResize(pod: Field<Pod>, old: Pod): void {
+  const why = whyNotResizable(old);
+  if (why !== undefined) return pod.as('[]').forbidden(why);
+  const spec = pod.at('spec');
+  const qos = qosClassOf(old.spec);
+  if (qosClassOf(spec.value) !== qos) spec.invalid('Pod QOS Class may not change as a result of resizing', qos);
+  const running = old.status.containerStatuses?.find(({ state }) => state.running);
+  if (running && !running.resources) spec.forbidden('Pod running on node without support for resize');
+  const { errorCount } = spec;
+  for (const list of LISTS) {
+    const containers = spec.at(list).items();
+    if (containers.length !== (old.spec[list]?.length ?? 0)) {
+      spec.at(list).forbidden(`${list} may not be added or removed on resize`);
+      continue;
+    }
+    for (const [i, container] of containers.entries()) {
+      if (container.value.name === old.spec[list]![i]!.name) continue;
+      container.at('name').forbidden(`${list} may not be renamed or reordered on resize`);
+    }
+  }
+  if (spec.errorCount > errorCount) return;
+  for (const list of LISTS) {
+    for (const [i, container] of spec.at(list).items().entries()) {
+      const before = old.spec[list]![i]!;
       if (equalJson(container.value, before)) continue;
-      if (field === 'initContainers' && container.value.restartPolicy !== 'Always') {
+      if (list === 'initContainers' && before.restartPolicy !== 'Always') {
         spec.forbidden('resources for non-sidecar init containers are immutable');
-      } else validateContainer(container, before, spec);
+        continue;
+      }
+      validateNothingRemoved(container, before);
+      if (equalJson(fixedPart(container.value), fixedPart(before))) continue;
+      spec.forbidden(
+        `only cpu and memory resources ${list === 'containers' ? '' : 'for sidecar containers '}are mutable`,
+      );
     }
-  }
-  const qos = qosClassOf(then);
-  if (qosClassOf(spec.value) !== qos) {
-    spec.invalid('Pod QOS Class may not change as a result of resizing', qos);
   }
 }
 
-function validateContainer(container: Field<Container>, then: Container, spec: Field): void {
-  const resources = container.at('resources');
-  const { requests, limits, ...others } = resources.value;
-  const before = then.resources;
-  for (const [part, amounts = {}] of [
-    ['requests', requests],
-    ['limits', limits],
-  ] as const) {
-    if (RESIZABLE.some((name) => before[part]?.[name] !== undefined && amounts[name] === undefined)) {
-      resources.at(part).forbidden(`resource ${part} cannot be removed`);
-    }
-  }
-  const rest = { ...others, requests: withoutResizable(requests), limits: withoutResizable(limits) };
-  const was = { ...before, requests: withoutResizable(before.requests), limits: withoutResizable(before.limits) };
-  if (!equalJson({ ...container.value, resources: rest }, { ...then, resources: was })) {
-    spec.forbidden('only cpu and memory resources are mutable');
-  }
-  const restarts = then.resizePolicy?.some(
-    (policy) => policy.resourceName === 'memory' && policy.restartPolicy === 'RestartContainer',
-  );
-  if (!restarts && limits?.memory !== undefined && nanosOf(limits.memory) < nanosOf(before.limits?.memory)) {
-    const why = 'memory limits cannot be decreased unless resizePolicy is RestartContainer';
-    resources.at('limits').entry('memory').forbidden(why);
+function validateNothingRemoved(container: Field<Container>, before: Container): void {
+  for (const part of PARTS) {
+    const amounts = container.at('resources').at(part);
+    if (Object.keys(before.resources[part] ?? {}).every((name) => getOwn(amounts.value, name) !== undefined)) continue;
+    amounts.forbidden(`resource ${part} cannot be removed`);
   }
 }
 
-function withoutResizable(amounts: Readonly<Record<string, string>> = {}): Record<string, string> {
-  return Object.fromEntries(Object.entries(amounts).filter(([name]) => !RESIZABLE.includes(name)));
+function fixedPart({ resources, ...rest }: Container) {
+  const others = PARTS.map((part) => ({ ...resources[part], cpu: undefined, memory: undefined }));
+  return [rest, others, resources.claims ?? []];
 }

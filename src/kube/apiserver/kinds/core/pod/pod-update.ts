@@ -1,32 +1,75 @@
 /** Validation of pod updates, which may change very little. */
-import type { EphemeralContainer, PodSpec, Toleration } from '../../../../api/api-types.js';
-import { copyJson, equalJson } from '../../../../api/json-value.js';
-import { changedFields } from '../../changed-fields.js';
+import type { NodeSelectorTerm, Pod, PodSpec, Toleration } from '../../../../api/api-types.js';
+import { copyJson, equalJson, getOwn, jsonKey } from '../../../../api/json-value.js';
+import { changedFields, putBack } from '../../changed-fields.js';
 import type { Field } from '../../field.js';
+import { MIRROR, validateAnnotationsUpdate } from './pod-annotations.js';
+import { HARD, withNodeAffinityOf } from './scheduling-validation.js';
 
 const ONLY =
   'pod updates may not change fields other than `spec.containers[*].image`,`spec.initContainers[*].image`,`spec.activeDeadlineSeconds`,`spec.tolerations` (only additions to existing tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it was previously negative)';
 
-export function validatePodUpdate(spec: Field<PodSpec>, then: PodSpec): void {
+export function validatePodUpdate(pod: Field<Pod>, { metadata, spec: then }: Pod): void {
+  const spec = pod.at('spec');
   const now = spec.value;
-  const { errorCount } = spec;
+  validateAnnotationsUpdate(pod.at('metadata').at('annotations'), metadata.annotations);
+  if (equalJson(now, then)) return;
   for (const field of ['containers', 'initContainers'] as const) {
     if ((now[field]?.length ?? 0) === (then[field]?.length ?? 0)) continue;
     return spec.at(field).forbidden('pod updates may not add or remove containers');
   }
-  validateDeadline(spec.at('activeDeadlineSeconds'), then.activeDeadlineSeconds);
-  const gates = new Set(then.schedulingGates?.map((gate) => gate.name));
-  for (const gate of spec.at('schedulingGates').items()) {
-    const { name } = gate.value;
-    if (gates.has(name)) continue;
-    gate.at('name').forbidden(`only deletion is allowed, but found new scheduling gate '${name}'`);
+  const deadline = spec.at('activeDeadlineSeconds');
+  if (deadline.value! < 0 || deadline.value! >= 2 ** 31) return deadline.inRange(0);
+  if (deadline.value! > then.activeDeadlineSeconds!) {
+    return deadline.invalid('must be less than or equal to previous value');
   }
-  if (then.tolerations?.some((t) => !now.tolerations?.some((n) => sameToleration(n, t)))) {
+  if (deadline.value === undefined && then.activeDeadlineSeconds !== undefined) {
+    deadline.invalid('must not update from a positive integer to nil value');
+  }
+  const tolerations = new Set(now.tolerations?.map(tolerationKey));
+  if (then.tolerations?.some((toleration) => !tolerations.has(tolerationKey(toleration)))) {
     spec.at('tolerations').forbidden('existing toleration can not be modified except its tolerationSeconds');
   }
-  if (spec.errorCount > errorCount) return;
+  const gates = new Set(then.schedulingGates?.map((gate) => gate.name));
+  for (const [name, gate] of new Map(
+    spec
+      .at('schedulingGates')
+      .items()
+      .map((each) => [each.value.name, each]),
+  )) {
+    if (!gates.has(name))
+      gate.at('name').forbidden(`only deletion is allowed, but found new scheduling gate '${name}'`);
+  }
+  if (gates.size > 0) validateNarrowing(spec, then);
   const changed = changedFields('spec', then, withoutMutable(now, then));
   if (changed !== '') spec.forbidden(`${ONLY}${changed}`);
+}
+
+const tolerationKey = (toleration: Toleration) => jsonKey({ ...toleration, tolerationSeconds: undefined });
+
+/** While a pod has scheduling gates, its choice of nodes may still get smaller. */
+function validateNarrowing(spec: Field<PodSpec>, then: PodSpec): void {
+  const selector = spec.at('nodeSelector');
+  if (Object.entries(then.nodeSelector ?? {}).some(([key, value]) => getOwn(selector.value, key) !== value)) {
+    selector.invalid('only additions to spec.nodeSelector are allowed (no mutations or deletions)');
+  }
+  const before = then.affinity?.nodeAffinity?.[HARD]?.nodeSelectorTerms ?? [];
+  const terms = spec.at('affinity').at('nodeAffinity').at(HARD).at('nodeSelectorTerms');
+  if (before.length === 0) return;
+  if (terms.value?.length !== before.length) {
+    return terms.invalid('no additions/deletions to non-empty NodeSelectorTerms list are allowed');
+  }
+  for (const [i, term] of terms.items().entries()) {
+    if (!onlyAdds(term.value, before[i]!)) term.invalid('only additions are allowed (no mutations or deletions)');
+  }
+}
+
+function onlyAdds(now: NodeSelectorTerm, then: NodeSelectorTerm): boolean {
+  // An empty term matches no node, so any requirement widens it.
+  if (Object.keys(then).length === 0) return equalJson(now, then);
+  return (['matchExpressions', 'matchFields'] as const).every((list) =>
+    (then[list] ?? []).every((requirement, i) => equalJson(requirement, now[list]?.[i])),
+  );
 }
 
 /** New spec with all allowed changes reverted. */
@@ -38,41 +81,23 @@ function withoutMutable(now: PodSpec, then: PodSpec): PodSpec {
     });
   }
   putBack(spec, then, 'activeDeadlineSeconds', 'tolerations', 'schedulingGates');
-  if (then.terminationGracePeriodSeconds! < 0 && spec.terminationGracePeriodSeconds === 1) {
-    putBack(spec, then, 'terminationGracePeriodSeconds');
+  if (!then.schedulingGates?.length) return spec;
+  putBack(spec, then, 'nodeSelector');
+  return withNodeAffinityOf(spec, then);
+}
+
+/** Validates pods/ephemeralcontainers: existing ones are immutable. */
+export function validateEphemeralContainersUpdate(pod: Field<Pod>, old: Pod): void {
+  if (old.metadata.annotations?.[MIRROR] !== undefined) {
+    return pod.as('[]').forbidden('static pods do not support ephemeral containers');
   }
-  // While a pod has scheduling gates, its placement may still be narrowed.
-  if (then.schedulingGates?.length) putBack(spec, then, 'nodeSelector', 'affinity');
-  return spec;
-}
-
-function putBack<T extends object>(now: T, then: T, ...fields: (keyof T)[]): void {
-  for (const field of fields) {
-    if (then[field] === undefined) delete now[field];
-    else now[field] = then[field];
-  }
-}
-
-function sameToleration(a: Toleration, b: Toleration): boolean {
-  return equalJson({ ...a, tolerationSeconds: undefined }, { ...b, tolerationSeconds: undefined });
-}
-
-function validateDeadline(now: Field<number | undefined>, then: number | undefined): void {
-  if (then === undefined) return;
-  if (now.value === undefined) now.invalid('must not update from a positive integer to nil value');
-  else if (now.value > then) now.invalid('must be less than or equal to previous value');
-}
-
-/** Validates pods/ephemeralcontainers: existing ones and the rest of the pod are immutable. */
-export function validateEphemeralContainersUpdate(
-  containers: Field<EphemeralContainer[] | undefined>,
-  then: readonly EphemeralContainer[] = [],
-): void {
-  for (const container of then) {
-    const next = containers.value?.find((c) => c.name === container.name);
-    const refuse = (what: string) =>
-      containers.forbidden(`existing ephemeral containers "${container.name}" may not be ${what}`);
-    if (next === undefined) refuse('removed');
-    else if (!equalJson(next, container)) refuse('changed');
+  const containers = pod.at('spec').at('ephemeralContainers');
+  const byName = new Map(containers.value?.map((container) => [container.name, container]));
+  for (const container of old.spec.ephemeralContainers ?? []) {
+    const next = byName.get(container.name);
+    if (equalJson(next, container)) continue;
+    containers.forbidden(
+      `existing ephemeral containers "${container.name}" may not be ${next ? 'changed' : 'removed'}`,
+    );
   }
 }

@@ -2,22 +2,40 @@
  * Warnings about pods that are valid but probably wrong. Clients print them: `Warning: spec.nodeSelector[...]:
  * deprecated ...`.
  */
-import type { ContainerPort, EnvVar, Pod, PodSpec, PodTemplateSpec, Volume } from '../../../../api/api-types.js';
-import { checkDnsLabel } from '../../../../api/names.js';
+import type {
+  ContainerPort,
+  EnvVar,
+  NodeSelectorTerm,
+  Pod,
+  PodSpec,
+  PodTemplateSpec,
+  Volume,
+} from '../../../../api/api-types.js';
+import { getOwn } from '../../../../api/json-value.js';
+import { checkDnsLabel, checkLabelValue } from '../../../../api/names.js';
 import type { KubeObject } from '../../../../api/object.js';
 import { nameOf } from '../../columns.js';
-import { Field } from '../../field.js';
-import { isWhole } from '../../quantities.js';
+import type { Field } from '../../field.js';
+import { warningsOf } from '../../field.js';
+import { ipWarnings } from '../../ip.js';
+import { warnOfFraction } from '../../quantities.js';
+import { warnOfClaimSpec } from '../volume-claim-rules.js';
+import { containerFields } from './containers.js';
+import { warnOfAnnotations } from './pod-annotations.js';
+import { HARD, podTerms, SOFT } from './scheduling-validation.js';
 
-const OLD_LABELS: Readonly<Record<string, readonly [since: string, now: string]>> = {
-  'beta.kubernetes.io/arch': ['v1.14', 'kubernetes.io/arch'],
-  'beta.kubernetes.io/os': ['v1.14', 'kubernetes.io/os'],
-  'beta.kubernetes.io/instance-type': ['v1.17', 'node.kubernetes.io/instance-type'],
-  'failure-domain.beta.kubernetes.io/region': ['v1.17', 'topology.kubernetes.io/region'],
-  'failure-domain.beta.kubernetes.io/zone': ['v1.17', 'topology.kubernetes.io/zone'],
+const OLD_LABELS: Readonly<Record<string, string>> = {
+  'beta.kubernetes.io/arch': 'deprecated since v1.14; use "kubernetes.io/arch" instead',
+  'beta.kubernetes.io/os': 'deprecated since v1.14; use "kubernetes.io/os" instead',
+  'beta.kubernetes.io/instance-type': 'deprecated since v1.17; use "node.kubernetes.io/instance-type" instead',
+  'failure-domain.beta.kubernetes.io/region': 'deprecated since v1.17; use "topology.kubernetes.io/region" instead',
+  'failure-domain.beta.kubernetes.io/zone': 'deprecated since v1.17; use "topology.kubernetes.io/zone" instead',
+  'app.kubernetes.io/created-by': 'deprecated since v1.9',
+  'scheduler.alpha.kubernetes.io/preferAvoidPods': 'deprecated since v1.22; use Taints and Tolerations instead',
+  'node-role.kubernetes.io/master': 'use "node-role.kubernetes.io/control-plane" instead',
 };
 /** Volume sources that Kubernetes can no longer mount. */
-export const OLD_VOLUMES: Readonly<Record<string, string>> = {
+const OLD_VOLUMES: Readonly<Record<string, string>> = {
   cephfs: 'deprecated in v1.28, non-functional in v1.31+',
   flocker: 'deprecated in v1.22, non-functional in v1.25+',
   gitRepo: 'deprecated in v1.11, and disabled by default in v1.33+',
@@ -28,16 +46,24 @@ export const OLD_VOLUMES: Readonly<Record<string, string>> = {
   scaleIO: 'deprecated in v1.16, non-functional in v1.22+',
   storageos: 'deprecated in v1.22, non-functional in v1.25+',
 };
-const CRITICAL = 'scheduler.alpha.kubernetes.io/critical-pod';
-const APP_ARMOR = 'container.apparmor.security.beta.kubernetes.io/';
-const HARD = 'requiredDuringSchedulingIgnoredDuringExecution';
-const SOFT = 'preferredDuringSchedulingIgnoredDuringExecution';
+/** Each path or port is compared with so many earlier ones at most, which keeps the time linear. */
+const COMPARED_MAX = 100;
 
-type Warn = (field: Field, why: string) => void;
+/** Says why a label of nodes should no longer be used. */
+export function oldLabelWarning(key: string): string | undefined {
+  return getOwn(OLD_LABELS, key);
+}
 
 /** Warnings for a new pod. */
 export function podWarnings(pod: Pod, old: Pod | null): string[] {
-  return old === null ? [...nameWarnings(pod, "the Pod's hostname"), ...specWarnings(new Field(pod, []))] : [];
+  if (old !== null) return [];
+  return [...nameWarnings(pod, null, "the Pod's hostname"), ...warningsOf(pod, (field) => warnOfPod(field, true))];
+}
+
+export function podStatusWarnings(pod: Pod): string[] {
+  return (['podIPs', 'hostIPs'] as const).flatMap((list) =>
+    (pod.status[list] ?? []).flatMap(({ ip }, i) => ipWarnings(`status.${list}[${i}].ip`, ip)),
+  );
 }
 
 /**
@@ -51,140 +77,174 @@ export function templateWarnings(
   path = 'spec.template',
 ): string[] {
   if (!template || (old !== null && old.metadata.generation === object.metadata.generation)) return [];
-  const warnings = specWarnings(new Field(template, []).as(path));
-  if (template.spec.terminationGracePeriodSeconds! < 0) {
-    const why = 'must be >= 0; negative values are invalid and will be treated as 1';
-    warnings.push(`${path}.spec.terminationGracePeriodSeconds: ${why}`);
-  }
-  return old === null ? [...nameWarnings(object, 'Pod names and hostnames'), ...warnings] : warnings;
+  return warningsOf(template, (field) => warnOfPod(field.as(path), false));
 }
 
-function nameWarnings(object: KubeObject, use: string): string[] {
-  const wrong = checkDnsLabel(nameOf(object));
+/** Warns of a new object whose name makes no host name. */
+export function nameWarnings(object: KubeObject, old: KubeObject | null, use = 'Pod names and hostnames'): string[] {
+  const wrong = old === null ? checkDnsLabel(nameOf(object)) : [];
   if (wrong.length === 0) return [];
   const why = 'which can result in surprising behavior; a DNS label is recommended';
   return [`metadata.name: this is used in ${use}, ${why}: [${wrong.join(' ')}]`];
 }
 
-function specWarnings(template: Field<PodTemplateSpec>): string[] {
-  const warnings: string[] = [];
-  const warn: Warn = (field, why) => warnings.push(`${field.path}: ${why}`);
+function warnOfPod(template: Field<PodTemplateSpec>, isPod: boolean): void {
   const spec = template.at('spec');
   const secrets = spec.at('imagePullSecrets').items();
-  warnOfPlace(spec, warn);
-  for (const volume of spec.at('volumes').items()) warnOfVolume(volume, warn);
-  warnOfRepeated(spec.at('hostAliases').items(), 'ip', warn);
-  for (const secret of secrets) if (!secret.value.name) warn(secret.at('name'), 'invalid empty name ""');
-  warnOfRepeated(secrets, 'name', warn);
-  warnOfFractions(spec.at('overhead'), warn);
-  for (const [name, annotation] of template.at('metadata').at('annotations').entries()) {
-    if (name === CRITICAL) warn(annotation, 'non-functional in v1.16+; use the "priorityClassName" field instead');
-    else if (name.startsWith(APP_ARMOR)) {
-      warn(annotation, 'deprecated since v1.30; use the "appArmorProfile" field instead');
-    }
+  const aliases = spec
+    .at('hostAliases')
+    .items()
+    .map((alias) => alias.at('ip'));
+  warnOfPlace(spec);
+  warnOfAnnotations(template, isPod);
+  for (const volume of spec.at('volumes').items()) {
+    warnOfSource(volume);
+    warnOfClaimSpec(volume.at('ephemeral').at('volumeClaimTemplate').at('spec'));
+    warnOfOverlaps(volume.as(''));
   }
-  warnOfContainers(spec, warn);
-  return warnings;
+  warnOfRepeated(aliases, 'ip');
+  warnOfRepeated(
+    secrets.map((secret) => secret.at('name')),
+    'name',
+  );
+  for (const secret of secrets) if (!secret.value.name) secret.at('name').warn('invalid empty name ""');
+  warnOfBytes(spec.at('overhead'));
+  warnOfContainers(spec);
+  const grace = spec.at('terminationGracePeriodSeconds');
+  if (grace.value! < 0) grace.warn('must be >= 0; negative values are invalid and will be treated as 1');
+  for (const ip of [...spec.at('dnsConfig').at('nameservers').items(), ...aliases]) {
+    for (const text of ipWarnings(ip.path, ip.value)) ip.as('').warn(text);
+  }
 }
 
-/** @param word put before the warning */
-function warnOfLabel(name: string, field: Field, word: string, warn: Warn): void {
-  const label = Object.hasOwn(OLD_LABELS, name) ? OLD_LABELS[name] : undefined;
-  if (label !== undefined) warn(field, `${word}deprecated since ${label[0]}; use "${label[1]}" instead`);
+function warnOfKey(key: Field<string>): void {
+  const why = oldLabelWarning(key.value);
+  if (why !== undefined) key.warn(`${key.value} is ${why}`);
+}
+
+/** Deprecated labels, and values that only a preferred term may have. Also for PersistentVolumes. */
+export function warnOfNodeTerm(term: Field<NodeSelectorTerm>): void {
+  for (const requirement of term.at('matchExpressions').items()) {
+    warnOfKey(requirement.at('key'));
+    for (const value of requirement.at('values').items()) {
+      for (const why of checkLabelValue(value.value)) value.warn(`${value.value} is invalid, ${why}`);
+    }
+  }
 }
 
 /** Deprecated node labels, and selectors that match nothing. */
-function warnOfPlace(spec: Field<PodSpec>, warn: Warn): void {
-  for (const [name, value] of spec.at('nodeSelector').entries()) warnOfLabel(name, value, '', warn);
-  const affinity = spec.at('affinity');
-  const node = affinity.at('nodeAffinity');
-  const soft = node.at(SOFT).items();
-  const terms = [...node.at(HARD).at('nodeSelectorTerms').items(), ...soft.map((term) => term.at('preference'))];
-  for (const key of terms.flatMap((term) => term.at('matchExpressions').items()).map((one) => one.at('key'))) {
-    warnOfLabel(key.value, key, `${key.value} is `, warn);
+function warnOfPlace(spec: Field<PodSpec>): void {
+  for (const [name, value] of spec.at('nodeSelector').entries()) {
+    const why = oldLabelWarning(name);
+    if (why !== undefined) value.warn(why);
   }
-  const selects = (selector: Field) => {
-    if (!selector.value) warn(selector, 'a null labelSelector results in matching no pod');
-  };
-  for (const constraint of spec.at('topologySpreadConstraints').items()) {
-    const key = constraint.at('topologyKey');
-    warnOfLabel(key.value, key, `${key.value} is `, warn);
-    selects(constraint.at('labelSelector'));
-  }
-  for (const property of ['podAffinity', 'podAntiAffinity'] as const) {
-    for (const term of affinity.at(property).at(HARD).items()) selects(term.at('labelSelector'));
-    for (const term of affinity.at(property).at(SOFT).items()) selects(term.at('podAffinityTerm').at('labelSelector'));
+  const node = spec.at('affinity').at('nodeAffinity');
+  for (const term of node.at(HARD).at('nodeSelectorTerms').items()) warnOfNodeTerm(term);
+  for (const term of node.at(SOFT).items()) warnOfNodeTerm(term.at('preference'));
+  const constraints = spec.at('topologySpreadConstraints').items();
+  for (const constraint of constraints) warnOfKey(constraint.at('topologyKey'));
+  for (const term of [...constraints, ...podTerms(spec.at('affinity'))] as Field<{ labelSelector?: object }>[]) {
+    if (!term.value.labelSelector) term.at('labelSelector').warn('a null labelSelector results in matching no pod');
   }
 }
 
-function warnOfVolume(volume: Field<Volume>, warn: Warn): void {
-  for (const source of Object.keys(volume.value)) {
-    if (!Object.hasOwn(OLD_VOLUMES, source)) continue;
+/** @param holder a volume, or the spec of a PersistentVolume */
+export function warnOfSource(holder: Field<object>): void {
+  for (const source of Object.keys(holder.value)) {
+    const why = getOwn(OLD_VOLUMES, source);
     // Kubernetes spells one of them in its own way.
-    warn(volume.as(`${volume.path}.${source === 'storageos' ? 'storageOS' : source}`), OLD_VOLUMES[source]!);
+    if (why !== undefined) holder.below(source === 'storageos' ? 'storageOS' : source, true).warn(why);
   }
-  const claim = volume.at('ephemeral').at('volumeClaimTemplate').at('spec');
-  warnOfFractions(claim.at('resources').at('requests'), warn);
 }
 
-/** Repeated values of a field in a list. */
-function warnOfRepeated<K extends string>(
-  items: readonly Field<{ [name in K]?: string }>[],
-  name: K,
-  warn: Warn,
-): void {
+/** Files of a volume that are the same, or lie in each other. */
+function warnOfOverlaps(volume: Field<Volume>): void {
+  const { name, configMap, secret, downwardAPI, projected } = volume.value;
+  const earlier: { path: string; text: string }[] = [];
+  const add = (items: readonly { path: string }[] = [], what: () => string) => {
+    for (const item of items) {
+      const path = `${item.path.slice(0, item.path.search(/[^/]\/*$/) + 1)}/`;
+      const text = JSON.stringify(path.slice(0, -1)) + (projected ? ` (${what()})` : '');
+      for (const other of earlier) {
+        if (!path.startsWith(other.path) && !other.path.startsWith(path)) continue;
+        volume.warn(
+          `volume "${name}" (${projected ? 'Projected' : what()}): overlapping paths: ${text} with ${other.text}`,
+        );
+      }
+      if (earlier.length < COMPARED_MAX) earlier.push({ path, text });
+    }
+  };
+  add(configMap?.items, () => `ConfigMap ${JSON.stringify(configMap?.name)}`);
+  add(secret?.items, () => `Secret ${JSON.stringify(secret?.secretName)}`);
+  add(downwardAPI?.items, () => 'DownwardAPI');
+  for (const source of projected?.sources ?? []) {
+    if (Object.keys(source).length === 0) volume.warn(`volume "${name}" (Projected) has no sources provided`);
+    add(source.configMap?.items, () => `ConfigMap ${JSON.stringify(source.configMap?.name?.slice(0, 253))}`);
+    add(source.secret?.items, () => `Secret ${JSON.stringify(source.secret?.name?.slice(0, 253))}`);
+    add(source.downwardAPI?.items, () => 'DownwardAPI');
+    add(source.serviceAccountToken && [source.serviceAccountToken], () => 'ServiceAccountToken');
+  }
+}
+
+function warnOfRepeated(texts: readonly Field<string | undefined>[], what: string): void {
   const seen = new Set<string>();
-  for (const item of items) {
-    const value = item.value[name];
-    if (value && seen.has(value)) warn(item.as(`${item.path}.${name}`), `duplicate ${name} ${JSON.stringify(value)}`);
-    if (value) seen.add(value);
+  for (const text of texts) {
+    const { value = '' } = text;
+    if (seen.has(value)) text.warn(`duplicate ${what} ${JSON.stringify(value)}`);
+    seen.add(value);
   }
 }
 
-/** Fractional bytes: `100m` of memory was probably meant as 100Mi. */
-function warnOfFractions(amounts: Field<Record<string, string> | undefined>, warn: Warn): void {
-  for (const [name, { value }] of amounts.entries()) {
-    if (!['memory', 'ephemeral-storage', 'storage'].includes(name) || isWhole(value)) continue;
-    warn(amounts.entry(name), `fractional byte value "${value}" is invalid, must be an integer`);
-  }
+function warnOfBytes(amounts: Field<Record<string, string> | undefined>): void {
+  if (amounts.value) for (const name of ['memory', 'ephemeral-storage']) warnOfFraction(amounts.entry(name));
 }
 
-function warnOfContainers(spec: Field<PodSpec>, warn: Warn): void {
-  const ports: Field<ContainerPort>[] = [];
-  for (const container of [...spec.at('initContainers').items(), ...spec.at('containers').items()]) {
-    warnOfFractions(container.at('resources').at('limits'), warn);
-    warnOfFractions(container.at('resources').at('requests'), warn);
-    warnOfVariables(container.at('env'), warn);
+function warnOfContainers(spec: Field<PodSpec>): void {
+  const byNumber = new Map<string, Field<ContainerPort>[]>();
+  const byName = new Map<string, Field<ContainerPort>>();
+  for (const container of containerFields(spec)) {
+    warnOfBytes(container.at('resources').at('limits'));
+    warnOfBytes(container.at('resources').at('requests'));
+    warnOfVariables(container.at('env'));
     for (const port of container.at('ports').items()) {
-      warnOfPort(port, ports, warn);
-      ports.push(port);
+      const { name = '', containerPort, protocol } = port.value;
+      const earlier = byNumber.get(`${containerPort}/${protocol}`) ?? [];
+      warnOfPort(port, earlier);
+      if (earlier.length < COMPARED_MAX) byNumber.set(`${containerPort}/${protocol}`, [...earlier, port]);
+      const first = byName.get(name)?.path;
+      if (first !== undefined) {
+        port.warn(
+          `duplicate port name "${name}" with ${first}, services and probes that select ports by name will use ${first}`,
+        );
+      } else if (name !== '') byName.set(name, port);
     }
   }
 }
 
-/** Repeated variables, unless the later one includes the value of the earlier. */
-function warnOfVariables(env: Field<EnvVar[] | undefined>, warn: Warn): void {
+/** Repeated variables, unless the later one adds to the value of the earlier. */
+function warnOfVariables(env: Field<EnvVar[] | undefined>): void {
   const names = new Set<string>();
   for (const variable of env.items()) {
     const { name, value = '' } = variable.value;
-    if (names.has(name) && !value.includes(`$(${name})`)) {
-      warn(variable, `hides previous definition of "${name}", which may be dropped when using apply`);
+    if (names.has(name) && (value === `$(${name})` || !value.includes(`$(${name})`))) {
+      variable.warn(`hides previous definition of ${JSON.stringify(name)}, which may be dropped when using apply`);
     }
     names.add(name);
   }
 }
 
-function warnOfPort(port: Field<ContainerPort>, before: readonly Field<ContainerPort>[], warn: Warn): void {
+/** @param earlier ports with the same number and protocol */
+function warnOfPort(port: Field<ContainerPort>, earlier: readonly Field<ContainerPort>[]): void {
   const { name = '', containerPort, protocol, hostPort = 0, hostIP = '' } = port.value;
   if (hostIP !== '' && !hostPort) {
     const text = `{Name:${name} HostPort:0 ContainerPort:${containerPort} Protocol:${protocol} HostIP:${hostIP}}`;
-    warn(port, `hostIP set without hostPort: ${text}`);
+    port.warn(`hostIP set without hostPort: ${text}`);
   }
-  for (const other of before) {
-    const { hostPort: otherPort = 0, hostIP: otherIP = '', ...same } = other.value;
-    if (same.containerPort !== containerPort || same.protocol !== protocol) continue;
-    const isSame = otherPort === hostPort && otherIP === hostIP;
-    if (!isSame && otherPort && hostPort) continue;
-    return warn(port, `${isSame ? 'duplicate' : 'overlapping'} port definition with ${other.path}`);
+  for (const other of earlier) {
+    const { hostPort: otherPort = 0, hostIP: otherIP = '' } = other.value;
+    const warn = (what: string) => port.warn(`${what} port definition with ${other.path}`);
+    if (otherPort === hostPort && otherIP === hostIP) warn('duplicate');
+    else if (!otherPort || !hostPort) warn('overlapping');
+    else if (otherPort === hostPort && (otherIP === '' || hostIP === '')) warn('dangerously ambiguous');
   }
 }

@@ -2,14 +2,18 @@ import type { Pod } from '../../../../api/api-types.js';
 import { hasCondition } from '../../../../api/conditions.js';
 import { AGE, age, NAME, NONE, nameOf, text, wide } from '../../columns.js';
 import { defineKind } from '../../define.js';
+import { dropGatedOfPod } from '../../gated-fields.js';
 import type { RowCondition, Subresource } from '../../kind.js';
+import { adoptAppArmorAnnotations } from './pod-annotations.js';
 import { setPodDefaults } from './pod-defaults.js';
-import { validatePodResize } from './pod-resize.js';
+import { keepResizeOnly, validatePodResize } from './pod-resize.js';
 import { isTerminal, summarizePod } from './pod-status.js';
+import { preparePodStatus, validatePodStatus } from './pod-status-validation.js';
 import { validateEphemeralContainersUpdate, validatePodUpdate } from './pod-update.js';
-import { validateNewPodSpec, validatePodSpec } from './pod-validation.js';
-import { podWarnings } from './pod-warnings.js';
+import { validateNewPod, validatePod } from './pod-validation.js';
+import { podStatusWarnings, podWarnings } from './pod-warnings.js';
 import { qosClassOf } from './qos-class.js';
+import { applyLabelKeys } from './scheduling-validation.js';
 
 const V1 = { group: '', version: 'v1' } as const;
 
@@ -30,6 +34,8 @@ const SUBRESOURCES: readonly Subresource[] = [
 ];
 
 const GRACE_SECONDS = 30;
+const NO_OVERRIDE =
+  'spec.hostnameOverride: dropped, as by a cluster without the feature gate HostnameOverride; use spec.hostname';
 
 function rowConditions({ status: { phase } }: Pod): RowCondition[] {
   const message = phase === 'Succeeded' ? 'The pod has completed successfully.' : 'The pod failed.';
@@ -51,32 +57,40 @@ export const podKind = defineKind<Pod>({
   hasGeneration: true,
   subresources: SUBRESOURCES,
   deleteReturnsObject: true,
-  setDefaults({ metadata, spec, status }) {
-    setPodDefaults(spec);
+  setDefaults(pod) {
+    const { metadata, spec, status } = pod;
+    setPodDefaults(pod);
     // Not in prepareForCreate: admission may still change requests and limits, and defaults run again after it.
     const isNew = status.qosClass !== undefined && metadata.resourceVersion === undefined;
     if (isNew) status.qosClass = qosClassOf(spec);
   },
-  prepareForCreate(pod) {
-    pod.status = { phase: 'Pending', qosClass: qosClassOf(pod.spec) };
-    if (pod.spec.schedulingGates?.length) {
-      const message = 'Scheduling is blocked due to non-empty scheduling gates';
-      pod.status.conditions = [{ type: 'PodScheduled', status: 'False', reason: 'SchedulingGated', message }];
-    }
+  prepareForCreate(pod, warn) {
+    const { metadata, spec } = pod;
+    const overrides = spec.hostnameOverride !== undefined;
+    dropGatedOfPod(spec);
+    if (overrides) warn?.(NO_OVERRIDE);
+    applyLabelKeys(pod);
+    adoptAppArmorAnnotations(pod, warn);
+    pod.status = { phase: 'Pending', qosClass: qosClassOf(spec) };
+    if (!spec.schedulingGates?.length) return;
+    const message = 'Scheduling is blocked due to non-empty scheduling gates';
+    const since = metadata.creationTimestamp && { lastTransitionTime: metadata.creationTimestamp };
+    pod.status.conditions = [{ type: 'PodScheduled', status: 'False', reason: 'SchedulingGated', message, ...since }];
   },
-  prepareForStatusUpdate({ status }, old) {
-    status.qosClass = old.status.qosClass ?? qosClassOf(old.spec);
+  prepareForUpdate: (pod, old) => dropGatedOfPod(pod.spec, old.spec),
+  prepareForStatusUpdate: preparePodStatus,
+  preparePart(pod, old, subresource) {
+    if (subresource === 'resize') keepResizeOnly(pod.spec, old.spec);
+    dropGatedOfPod(pod.spec, old.spec);
   },
-  validate: (pod) => validatePodSpec(pod.at('spec')),
-  validateCreate: (pod) => validateNewPodSpec(pod.at('spec')),
-  validateUpdate: (pod, old) => validatePodUpdate(pod.at('spec'), old.spec),
-  validatePartUpdate(pod, old, subresource) {
-    const spec = pod.at('spec');
-    if (subresource === 'resize') validatePodResize(spec, old.spec);
-    if (subresource !== 'ephemeralcontainers') return;
-    validateEphemeralContainersUpdate(spec.at('ephemeralContainers'), old.spec.ephemeralContainers);
-  },
+  validate: validatePod,
+  validateCreate: validateNewPod,
+  validateUpdate: validatePodUpdate,
+  validateStatusUpdate: validatePodStatus,
+  validatePartUpdate: (pod, old, subresource) =>
+    subresource === 'resize' ? validatePodResize(pod, old) : validateEphemeralContainersUpdate(pod, old),
   warnings: podWarnings,
+  statusWarnings: podStatusWarnings,
   // An unscheduled pod has no processes to wait for and is deleted at once.
   graceSeconds({ spec, status }, asked) {
     if (!spec.nodeName || isTerminal(status)) return 0;

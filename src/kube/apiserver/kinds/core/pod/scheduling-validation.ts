@@ -5,18 +5,20 @@ import type {
   NodeSelector,
   NodeSelectorRequirement,
   NodeSelectorTerm,
-  PodAffinity,
+  Pod,
   PodAffinityTerm,
+  PodSpec,
   Toleration,
   TopologySpreadConstraint,
 } from '../../../../api/api-types.js';
+import { equalJson, getOwn } from '../../../../api/json-value.js';
 import { checkDnsLabel, checkDnsSubdomain, checkLabelValue, checkQualifiedName } from '../../../../api/names.js';
 import { validateLabelSelector, validateRequirement } from '../../../../api/selectors/label-selector.js';
-import type { Field } from '../../field.js';
+import { Field } from '../../field.js';
 
 export const TAINT_EFFECTS = ['NoSchedule', 'PreferNoSchedule', 'NoExecute'];
-const HARD = 'requiredDuringSchedulingIgnoredDuringExecution';
-const SOFT = 'preferredDuringSchedulingIgnoredDuringExecution';
+export const HARD = 'requiredDuringSchedulingIgnoredDuringExecution';
+export const SOFT = 'preferredDuringSchedulingIgnoredDuringExecution';
 
 export function validateTolerations(tolerations: Field<Toleration[] | undefined>): void {
   for (const toleration of tolerations.items()) validateToleration(toleration);
@@ -37,7 +39,7 @@ function validateToleration(toleration: Field<Toleration>): void {
   if (operator === 'Equal') field.with(value).matches(checkLabelValue);
   else if (operator !== 'Exists') field.notSupported(['Equal', 'Exists']);
   else if (value) field.invalid("value must be empty when `operator` is 'Exists'", value);
-  toleration.at('effect').oneOf(TAINT_EFFECTS);
+  if (effect) toleration.at('effect').oneOf(TAINT_EFFECTS);
 }
 
 export function validateAffinity(affinity: Field<Affinity | undefined>): void {
@@ -45,10 +47,47 @@ export function validateAffinity(affinity: Field<Affinity | undefined>): void {
   if (node.value?.[HARD]) validateNodeSelector(node.at(HARD).with(node.value[HARD]));
   for (const term of node.at(SOFT).items()) {
     validateWeight(term.at('weight'));
-    validateNodeSelectorTerm(term.at('preference'));
+    validateNodeSelectorTerm(term.at('preference'), true);
   }
-  validatePodAffinity(affinity.at('podAffinity'));
-  validatePodAffinity(affinity.at('podAntiAffinity'));
+  for (const side of SIDES) for (const term of affinity.at(side).at(SOFT).items()) validateWeight(term.at('weight'));
+  for (const term of podTerms(affinity)) validatePodTerm(term);
+}
+
+const SIDES = ['podAffinity', 'podAntiAffinity'] as const;
+
+/** All terms that select other pods. */
+export function podTerms(affinity: Field<Affinity | undefined>): Field<PodAffinityTerm>[] {
+  return SIDES.flatMap((side) => [
+    ...affinity.at(side).at(HARD).items(),
+    ...affinity
+      .at(side)
+      .at(SOFT)
+      .items()
+      .map((term) => term.at('podAffinityTerm')),
+  ]);
+}
+
+/** Adds a new pod's own values of `matchLabelKeys` and `mismatchLabelKeys` to the selectors beside them. */
+export function applyLabelKeys({ metadata, spec }: Pod): void {
+  const terms = podTerms(new Field(spec.affinity, [])).map(({ value }) => value);
+  for (const term of [...terms, ...(spec.topologySpreadConstraints ?? [])] as PodAffinityTerm[]) {
+    for (const [operator, keys = []] of [
+      ['In', term.matchLabelKeys],
+      ['NotIn', term.mismatchLabelKeys],
+    ] as const) {
+      for (const key of keys) {
+        const value = getOwn(metadata.labels, key);
+        if (value === undefined || !term.labelSelector) continue;
+        (term.labelSelector.matchExpressions ??= []).push({ key, operator, values: [value] });
+      }
+    }
+  }
+}
+
+/** Copies a spec with the node affinity of another one, to see whether anything else differs. */
+export function withNodeAffinityOf(spec: PodSpec, other: PodSpec): PodSpec {
+  const affinity = { ...spec.affinity, nodeAffinity: other.affinity?.nodeAffinity };
+  return { ...spec, affinity: equalJson(affinity, other.affinity ?? {}) ? other.affinity : affinity } as PodSpec;
 }
 
 function validateWeight(weight: Field<number>): void {
@@ -62,9 +101,12 @@ export function validateNodeSelector(selector: Field<NodeSelector>): void {
   for (const term of terms.items()) validateNodeSelectorTerm(term);
 }
 
-function validateNodeSelectorTerm(term: Field<NodeSelectorTerm>): void {
+/** @param isPreferred its values need not be those of labels */
+function validateNodeSelectorTerm(term: Field<NodeSelectorTerm>, isPreferred = false): void {
   for (const requirement of term.at('matchExpressions').items()) {
-    requirement.run((value, path) => validateRequirement(value, path, true));
+    const { value } = requirement;
+    const checked = isPreferred ? { ...value, values: value.values?.map(() => '') ?? [] } : value;
+    requirement.run((_, path) => validateRequirement(checked, path, true));
   }
   for (const requirement of term.at('matchFields').items()) validateFieldRequirement(requirement);
 }
@@ -81,38 +123,54 @@ function validateFieldRequirement(requirement: Field<NodeSelectorRequirement>): 
   else for (const value of requirement.at('values').items()) value.matches(checkDnsSubdomain);
 }
 
-function validatePodAffinity(affinity: Field<PodAffinity | undefined>): void {
-  for (const term of affinity.at(HARD).items()) validatePodTerm(term);
-  for (const term of affinity.at(SOFT).items()) {
-    validateWeight(term.at('weight'));
-    validatePodTerm(term.at('podAffinityTerm'));
-  }
-}
-
 function validatePodTerm(term: Field<PodAffinityTerm>): void {
   term.at('labelSelector').run(validateLabelSelector);
   term.at('namespaceSelector').run(validateLabelSelector);
   // Kubernetes reports names without their index.
   for (const name of term.value.namespaces ?? []) {
-    for (const why of checkDnsLabel(name)) term.as(`${term.path}.namespace`).invalid(why, name);
+    for (const why of checkDnsLabel(name)) term.below('namespace', name).invalid(why);
   }
   term.at('topologyKey').mandatory(undefined, 'can not be empty');
   term.at('topologyKey').matches(checkQualifiedName);
-  validateLabelKeys(term.at('matchLabelKeys'), term.value.labelSelector);
-  validateLabelKeys(term.at('mismatchLabelKeys'), term.value.labelSelector);
+  validateLabelKeys(term);
 }
 
-/** Validates matchLabelKeys and the like, which add the pod's own label values to a selector. */
-function validateLabelKeys(keys: Field<string[] | undefined>, selector: LabelSelector | undefined): void {
-  if (!keys.value?.length) return;
-  if (!selector) keys.forbidden('must not be specified when labelSelector is not set');
-  else for (const key of keys.items()) key.matches(checkQualifiedName);
+interface KeyedTerm {
+  readonly labelSelector?: LabelSelector;
+  readonly matchLabelKeys?: string[];
+  readonly mismatchLabelKeys?: string[];
+}
+
+function validateLabelKeys(term: Field<KeyedTerm>): void {
+  const { labelSelector, matchLabelKeys = [], mismatchLabelKeys } = term.value;
+  for (const keys of [term.at('matchLabelKeys'), term.at('mismatchLabelKeys')]) {
+    if (!keys.value?.length) continue;
+    if (!labelSelector) keys.forbidden('must not be specified when labelSelector is not set');
+    else for (const key of keys.items()) key.matches(checkQualifiedName);
+  }
+  // The selector of a pod has each of these keys once, from applyLabelKeys. Kubernetes reports a second at the term.
+  const places = new Map(
+    term
+      .with(matchLabelKeys)
+      .items()
+      .map((key) => [key.value, key]),
+  );
+  const selected = new Set(Object.keys(labelSelector?.matchLabels ?? {}));
+  for (const { key } of labelSelector?.matchExpressions ?? []) {
+    if (selected.has(key)) places.get(key)?.invalid('exists in both matchLabelKeys and labelSelector');
+    selected.add(key);
+  }
+  const mismatched = new Set(mismatchLabelKeys);
+  for (const key of term.at('matchLabelKeys').items()) {
+    if (mismatched.has(key.value)) key.invalid('exists in both matchLabelKeys and mismatchLabelKeys');
+  }
 }
 
 export function validateTopologySpread(constraints: Field<TopologySpreadConstraint[] | undefined>): void {
   const pairs = (constraints.value ?? []).map((c) => `{${c.topologyKey}, ${c.whenUnsatisfiable}}`);
+  const lastOf = new Map(pairs.map((pair, i) => [pair, i]));
   constraints.items().forEach((constraint, i) => {
-    const { maxSkew, whenUnsatisfiable: action, minDomains, labelSelector } = constraint.value;
+    const { maxSkew, whenUnsatisfiable: action, minDomains } = constraint.value;
     if (maxSkew <= 0) constraint.at('maxSkew').invalid('must be greater than zero');
     constraint.at('topologyKey').mandatory(undefined, 'can not be empty');
     constraint.at('whenUnsatisfiable').oneOf(['DoNotSchedule', 'ScheduleAnyway']);
@@ -123,12 +181,10 @@ export function validateTopologySpread(constraints: Field<TopologySpreadConstrai
         field.invalid(`can only use minDomains if whenUnsatisfiable=DoNotSchedule, not ${action}`);
       }
     }
-    if (pairs.includes(pairs[i]!, i + 1)) {
-      constraint.as(`${constraint.path}.{topologyKey, whenUnsatisfiable}`).duplicate(pairs[i]);
-    }
+    if (lastOf.get(pairs[i]!) !== i) constraint.below('{topologyKey, whenUnsatisfiable}', pairs[i]).duplicate();
     constraint.at('nodeAffinityPolicy').oneOf(['Honor', 'Ignore']);
     constraint.at('nodeTaintsPolicy').oneOf(['Honor', 'Ignore']);
-    validateLabelKeys(constraint.at('matchLabelKeys'), labelSelector);
+    validateLabelKeys(constraint);
     constraint.at('labelSelector').run(validateLabelSelector);
   });
 }

@@ -1,189 +1,176 @@
 /** Validates a pod's volumes: exactly one source each, and the source itself. */
 import type {
   DownwardAPIVolumeFile,
-  HostPathVolumeSource,
   KeyToPath,
-  NFSVolumeSource,
-  PersistentVolumeSpec,
-  ServiceAccountTokenProjection,
+  PersistentVolumeClaimTemplate,
+  ProjectedVolumeSource,
   Volume,
   VolumeProjection,
 } from '../../../../api/api-types.js';
-import { checkDnsLabel, checkDnsSubdomain } from '../../../../api/names.js';
+import { checkDnsLabel, checkDnsSubdomain, validateAnnotations, validateLabels } from '../../../../api/names.js';
 import type { Field } from '../../field.js';
-import { checkLocalPath, checkNoBacksteps } from '../../local-path.js';
+import type { Rules } from '../../field-rules.js';
+import { each, exactlyOne, ifSet, mandatory, REQUIRED, struct } from '../../field-rules.js';
+import { checkLocalPath } from '../../local-path.js';
 import { nanosOf } from '../../quantities.js';
-import type { Volumes } from './container-validation.js';
+import { validateClaimSpec } from '../volume-claim-rules.js';
+import {
+  hasLongPortal,
+  ISCSI,
+  LONG_PORTAL,
+  MISSPELLED,
+  NAMED_SECRET,
+  PERSISTENT_SOURCES,
+  STORAGE_OS,
+  validateDriverName,
+} from '../volume-sources.js';
 import { validateResourceRef, validateVolumeFieldRef } from './environment-validation.js';
-import { volumeSources } from './pod-defaults.js';
 
 const MODE_MAX = 0o777;
 const TOKEN_SECONDS_MIN = 600;
-const HOST_PATH_TYPES = [
-  '',
-  'BlockDevice',
-  'CharDevice',
-  'Directory',
-  'DirectoryOrCreate',
-  'File',
-  'FileOrCreate',
-  'Socket',
-];
 
-/** @returns the valid volumes by name, for mounts */
-export function validateVolumes(volumes: Field<Volume[] | undefined>): Volumes {
+/** The valid volumes of a pod by name, for mounts. */
+export type Volumes = ReadonlyMap<string, Volume>;
+
+/** @param podName absent in templates. Claims of ephemeral volumes are named after it */
+export function validateVolumes(volumes: Field<Volume[] | undefined>, podName?: string): Volumes {
   const good = new Map<string, Volume>();
+  const claims = new Set(volumes.value?.filter(({ ephemeral }) => ephemeral).map(({ name }) => `${podName}-${name}`));
   for (const volume of volumes.items()) {
     const { errorCount } = volume;
-    const { name } = volume.value;
-    validateSources(volume, volumeSources(volume.value), SOURCES);
-    if (volumeSources(volume.value).length === 0) volume.required('must specify a volume type');
-    volume.at('name').mandatory(checkDnsLabel);
-    if (good.has(name)) volume.at('name').duplicate();
-    if (volume.errorCount === errorCount) good.set(name, volume.value);
+    const { ephemeral, iscsi, persistentVolumeClaim } = volume.value;
+    const name = volume.at('name');
+    validateSource(volume);
+    if (hasLongPortal(name.value, iscsi)) name.invalid(LONG_PORTAL);
+    if (ephemeral && podName && name.value) {
+      const claim = `${podName}-${name.value}`;
+      for (const why of checkDnsSubdomain(claim)) name.invalid(`PVC name ${JSON.stringify(claim)}: ${why}`);
+    }
+    name.mandatory(checkDnsLabel);
+    if (good.has(name.value)) name.duplicate();
+    if (volume.errorCount === errorCount) good.set(name.value, volume.value);
+    if (podName && persistentVolumeClaim && claims.has(persistentVolumeClaim.claimName)) {
+      const why = 'must not reference a PVC that gets created for an ephemeral volume';
+      volume.at('persistentVolumeClaim').at('claimName').invalid(why);
+    }
   }
   return good;
 }
-
-/** Checks of the fields of T. */
-type Checks<T> = { readonly [K in keyof T]?: (source: Field<NonNullable<T[K]>>) => void };
-
-/** Validates the only source of a volume. @param names fields that are sources */
-export function validateSources<T>(holder: Field<T>, names: readonly string[], checks: Checks<T>): void {
-  names.forEach((name, i) => {
-    const source = holder.at(name as keyof NonNullable<T> & string);
-    if (i > 0) source.forbidden('may not specify more than 1 volume type');
-    // A source has the type that the check of its name takes.
-    else (checks as Readonly<Record<string, (source: Field) => void>>)[name]?.(source);
-  });
-}
-
-/** Requires fields of a source that has no other rules. */
-function needs<K extends string>(...names: readonly K[]): (source: Field<Readonly<Record<K, string>>>) => void {
-  return (source) => {
-    for (const name of names) (source as Field<Readonly<Record<string, string>>>).at(name).mandatory();
-  };
-}
-
-const needsMonitors = (source: Field<{ monitors: string[] }>) => source.at('monitors').notEmpty();
-
-/** Sources that PersistentVolumes have too. */
-export const COMMON_SOURCES = {
-  awsElasticBlockStore: needs('volumeID'),
-  azureDisk: needs('diskName', 'diskURI'),
-  azureFile: needs('secretName', 'shareName'),
-  cephfs: needsMonitors,
-  cinder: needs('volumeID'),
-  csi: (source: Field<{ driver: string }>) =>
-    source.at('driver').mandatory((name) => checkDnsSubdomain(name.toLowerCase())),
-  flexVolume: needs('driver'),
-  gcePersistentDisk: needs('pdName'),
-  glusterfs: needs('endpoints', 'path'),
-  hostPath(source: Field<HostPathVolumeSource>) {
-    source.at('path').mandatory(checkNoBacksteps);
-    source.at('type').oneOf(HOST_PATH_TYPES);
-  },
-  iscsi: needs('targetPortal', 'iqn'),
-  nfs(source: Field<NFSVolumeSource>) {
-    source.at('server').mandatory();
-    source.at('path').mandatory((path) => (path.startsWith('/') ? [] : ['must be an absolute path']));
-  },
-  portworxVolume: needs('volumeID'),
-  rbd(source: Field<{ monitors: string[]; image: string }>) {
-    needsMonitors(source);
-    source.at('image').mandatory();
-  },
-  vsphereVolume: needs('volumePath'),
-} satisfies Checks<Volume> & Checks<PersistentVolumeSpec>;
-
-const SOURCES: Checks<Volume> = {
-  ...COMMON_SOURCES,
-  emptyDir(source) {
-    const limit = source.at('sizeLimit');
-    if (nanosOf(limit.value) < 0n) limit.forbidden('SizeLimit field must be a valid resource quantity');
-  },
-  secret(source) {
-    source.at('secretName').mandatory();
-    validateFiles(source);
-  },
-  configMap(source) {
-    source.at('name').mandatory();
-    validateFiles(source);
-  },
-  persistentVolumeClaim: needs('claimName'),
-  downwardAPI(source) {
-    validateMode(source.at('defaultMode'));
-    validateDownward(source.at('items'));
-  },
-  projected(source) {
-    validateMode(source.at('defaultMode'));
-    for (const projection of source.at('sources').items()) {
-      const names = Object.entries(projection.value).flatMap(([name, value]) => (value ? [name] : []));
-      if (names.length === 0) projection.required('must specify a projected volume type');
-      validateSources(projection, names, PROJECTIONS);
-    }
-  },
-  ephemeral(source) {
-    if (!source.value.volumeClaimTemplate) source.at('volumeClaimTemplate').required();
-  },
-};
-
-const PROJECTIONS: Checks<VolumeProjection> = {
-  secret(source) {
-    source.at('name').mandatory();
-    validateFiles(source);
-  },
-  configMap(source) {
-    source.at('name').mandatory();
-    validateFiles(source);
-  },
-  downwardAPI: (source) => validateDownward(source.at('items')),
-  serviceAccountToken: validateToken,
-  clusterTrustBundle: (source) => source.at('name').optional(checkDnsSubdomain),
-};
 
 function validateMode(mode: Field<number | undefined>): void {
   if (mode.value === undefined || (mode.value >= 0 && mode.value <= MODE_MAX)) return;
   mode.invalid('must be a number between 0 and 0777 (octal), both inclusive');
 }
 
-/** Validates the items of Secret and ConfigMap volumes. */
-function validateFiles(source: Field<{ items?: KeyToPath[]; defaultMode?: number }>): void {
-  validateMode(source.at('defaultMode'));
-  for (const item of source.at('items').items()) {
-    item.at('key').mandatory();
-    item.at('path').mandatory(checkFilePath);
-    validateMode(item.at('mode'));
-  }
-}
-
+/** Names that begin with `..` are the kubelet's own. */
 function checkFilePath(path: string): string[] {
-  const errors = checkLocalPath(path);
-  return errors.length === 0 && path.startsWith('..') ? ["must not start with '..'"] : errors;
+  const isReserved = path.startsWith('..') && !path.startsWith('../');
+  return [...checkLocalPath(path), ...(isReserved ? ["must not start with '..'"] : [])];
 }
 
-function validateDownward(files: Field<DownwardAPIVolumeFile[] | undefined>): void {
-  for (const file of files.items()) {
-    file.at('path').mandatory(checkFilePath);
-    validateMode(file.at('mode'));
-    const { fieldRef, resourceFieldRef } = file.value;
-    if (fieldRef) {
-      validateVolumeFieldRef(file.at('fieldRef'));
-      if (resourceFieldRef)
-        file.invalid('fieldRef and resourceFieldRef can not be specified simultaneously', 'resource');
-    } else if (resourceFieldRef) {
-      const ref = file.at('resourceFieldRef');
-      // Optional in variables, whose container is known.
-      if (resourceFieldRef.containerName) validateResourceRef(ref);
-      else ref.at('containerName').required();
-    } else file.required('one of fieldRef and resourceFieldRef is required');
+const FILE = { path: mandatory(checkFilePath), mode: validateMode };
+const KEYS = each(struct<KeyToPath>({ key: REQUIRED, ...FILE }));
+
+const DOWNWARD_FILE = struct<DownwardAPIVolumeFile>(FILE, (file) => {
+  const { fieldRef, resourceFieldRef } = file.value;
+  if (fieldRef) validateVolumeFieldRef(file.at('fieldRef'));
+  else if (resourceFieldRef) validateResourceRef(file.at('resourceFieldRef'), true);
+  else file.required('one of fieldRef and resourceFieldRef is required');
+  if (fieldRef && resourceFieldRef) {
+    file.invalid('fieldRef and resourceFieldRef can not be specified simultaneously', 'resource');
+  }
+});
+
+/** Kubernetes reports the errors of an item at the source. */
+function validateDownward(source: Field<{ items?: DownwardAPIVolumeFile[] }>): void {
+  for (const file of source.value.items ?? []) DOWNWARD_FILE(source.with(file));
+}
+
+const PROJECTION = struct<VolumeProjection>({
+  secret: struct({ name: REQUIRED, items: KEYS }),
+  configMap: struct({ name: REQUIRED, items: KEYS }),
+  downwardAPI: ifSet(validateDownward),
+  serviceAccountToken: struct({
+    expirationSeconds(seconds) {
+      if (seconds.value! < TOKEN_SECONDS_MIN) seconds.invalid('may not specify a duration less than 10 minutes');
+      if (seconds.value! > 2 ** 32) seconds.invalid('may not specify a duration larger than 2^32 seconds');
+    },
+  }),
+});
+
+function validateProjections(projected: Field<ProjectedVolumeSource>): void {
+  const paths = new Set<string>();
+  for (const projection of projected.at('sources').items()) {
+    PROJECTION(projection);
+    const { secret, configMap, downwardAPI, serviceAccountToken } = projection.value;
+    for (const source of [secret, configMap, downwardAPI] as const) {
+      for (const { path } of source?.items ?? []) {
+        if (paths.has(path)) projected.invalid('conflicting duplicate paths', (source as typeof secret)?.name ?? path);
+        if (path) paths.add(path);
+      }
+    }
+    if (serviceAccountToken) FILE.path(projected.below('path', serviceAccountToken.path));
+    if (Object.keys(projection.value).length > 1) {
+      projection.forbidden('may not specify more than 1 volume type per source');
+    }
   }
 }
 
-function validateToken(token: Field<ServiceAccountTokenProjection>): void {
-  token.at('path').mandatory(checkFilePath);
-  const seconds = token.at('expirationSeconds');
-  const { value = TOKEN_SECONDS_MIN } = seconds;
-  if (value < TOKEN_SECONDS_MIN) seconds.invalid('may not specify a duration less than 10 minutes');
-  if (value > 2 ** 32) seconds.invalid('may not specify a duration larger than 2^32 seconds');
-}
+const CLAIM_TEMPLATE = struct<PersistentVolumeClaimTemplate>({
+  metadata(metadata) {
+    const { labels: _, annotations: __, ...others } = metadata.value;
+    metadata.at('annotations').run(validateAnnotations);
+    metadata.at('labels').run(validateLabels);
+    for (const [name, value] of Object.entries(others)) {
+      if (value !== null) metadata.below(name === 'uid' ? 'uID' : name, value).forbidden('cannot be set');
+    }
+  },
+  spec: validateClaimSpec,
+});
+
+/** The sources of pods differ from those of PersistentVolumes only in lacking fields. */
+const shared = PERSISTENT_SOURCES as Required<Rules<Volume>>;
+
+/** In the order in which Kubernetes looks for the source. */
+const SOURCES: Rules<Volume> = {
+  emptyDir: struct({
+    sizeLimit(limit) {
+      if (nanosOf(limit.value) < 0n) limit.forbidden('SizeLimit field must be a valid resource quantity');
+    },
+  }),
+  hostPath: shared.hostPath,
+  gitRepo: struct({ repository: REQUIRED, directory: (directory) => directory.optional(checkLocalPath) }),
+  gcePersistentDisk: shared.gcePersistentDisk,
+  awsElasticBlockStore: shared.awsElasticBlockStore,
+  secret: struct({ secretName: REQUIRED, defaultMode: validateMode, items: KEYS }),
+  nfs: shared.nfs,
+  iscsi: ISCSI,
+  glusterfs: shared.glusterfs,
+  flocker: shared.flocker,
+  persistentVolumeClaim: struct({ claimName: REQUIRED }),
+  rbd: shared.rbd,
+  cinder: struct({ volumeID: REQUIRED, secretRef: NAMED_SECRET }),
+  cephfs: shared.cephfs,
+  quobyte: shared.quobyte,
+  downwardAPI: struct({ defaultMode: validateMode }, validateDownward),
+  fc: shared.fc,
+  flexVolume: shared.flexVolume,
+  configMap: struct({ name: REQUIRED, defaultMode: validateMode, items: KEYS }),
+  azureFile: shared.azureFile,
+  vsphereVolume: shared.vsphereVolume,
+  photonPersistentDisk: shared.photonPersistentDisk,
+  portworxVolume: shared.portworxVolume,
+  azureDisk: shared.azureDisk,
+  storageos: struct({ ...STORAGE_OS, secretRef: NAMED_SECRET }),
+  projected: struct({ defaultMode: validateMode }, validateProjections),
+  scaleIO: shared.scaleIO,
+  csi: struct({ driver: validateDriverName, nodePublishSecretRef: NAMED_SECRET }, (source) =>
+    source.below('name', source.value.nodePublishSecretRef?.name).optional(checkDnsSubdomain),
+  ),
+  ephemeral: struct({
+    volumeClaimTemplate: (template) => (template.value ? CLAIM_TEMPLATE(template) : template.required()),
+  }),
+  // Only objects of earlier releases have one.
+  image: struct({}),
+};
+const validateSource = exactlyOne(SOURCES, 'volume type', MISSPELLED);
