@@ -137,7 +137,7 @@ describe('membership changes, compared with a real etcd', needs('etcd', 'etcdctl
     await Promise.all([ours?.dispose(), theirs?.dispose()]);
   });
 
-  it('give the same output with etcdctl and keelctl', { timeout: 60_000 }, async () => {
+  it('give the same output with etcdctl and keelctl', async () => {
     const [etcdctlOurs, etcdctlTheirs] = await Promise.all([script(ours, runEtcdctl), script(theirs, runEtcdctl)]);
     expect(etcdctlOurs).toEqual(etcdctlTheirs);
     // A removed id may not return, and the same URLs give the same id within one second.
