@@ -85,4 +85,13 @@ export const KNOWN: readonly Known[] = [
     reason:
       'Templates have `creationTimestamp: null`, as before Kubernetes 1.34: stored revisions of workloads have it too.',
   },
+  {
+    line: /^ResourceSlice .*=> object: .metadata.generation |^ResourceClaim .*\.shareID\b.*=> (object|managed): /,
+    reason:
+      'kube-apiserver compares alpha fields of devices with the stored object before it drops them. Keel drops them first.',
+  },
+  {
+    line: /^ResourceClaim .*\.adminAccess = true .*=> causes: lacks /,
+    reason: 'Admin access that the namespace does not allow is refused before the rest is validated.',
+  },
 ];

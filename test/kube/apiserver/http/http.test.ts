@@ -33,6 +33,11 @@ describe('non-resource endpoints', () => {
     expect((await api.call('GET /readyz/nope')).status).toBe(404);
   });
 
+  test('a timeout that is no duration is refused', async () => {
+    expect((await api.call('GET /version?timeout=soon')).status).toBe(400);
+    expect((await api.call('GET /version?timeout=32s')).status).toBe(200);
+  });
+
   test('/version, / and /metrics are served', async () => {
     expect((await api.call('GET /version')).json).toMatchObject({
       major: '1',

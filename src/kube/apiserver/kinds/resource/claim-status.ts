@@ -11,7 +11,7 @@ import type {
 import { equalJson } from '../../../api/json-value.js';
 import { validateNodeSelector } from '../core/pod/scheduling-validation.js';
 import type { Field } from '../field.js';
-import { each, ifSet, mandatoryOneOf, matches, REQUIRED, struct } from '../field-rules.js';
+import { each, ifSet, mandatoryOneOf, matches, REQUIRED, struct, validateConditions } from '../field-rules.js';
 import { isCidr } from '../ip.js';
 import { requestReference } from './claim-spec.js';
 import {
@@ -59,7 +59,10 @@ const checkAddress = (text: string): string[] =>
 
 const REPORT = struct<AllocatedDeviceStatus>({
   ...DEVICE_ID,
-  conditions: (conditions) => conditions.atMost(CONDITIONS_MAX),
+  conditions: (conditions) => {
+    conditions.atMost(CONDITIONS_MAX);
+    validateConditions(conditions);
+  },
   data: ifSet(validateOpaque),
   networkData: struct<NetworkDeviceData>({
     interfaceName: bytesAtMost(256),
