@@ -21,6 +21,9 @@ const SCALARS: Readonly<Record<ScalarType, Schema>> = {
   y: { type: 'string', format: 'byte' },
 };
 
+/** Lists that get their default only if absent: an empty one is kept, to be refused. */
+const EMPTY_IS_A_VALUE = new Set(['autoscaling.v2/HPAScalingRules.policies']);
+
 const schemas = new Map<string, Schema>();
 
 /**
@@ -101,7 +104,7 @@ function fieldSchema(message: Message, field: Field): Schema {
     ...(byDefault === undefined ? {} : { default: byDefault }),
     ...(description === undefined ? {} : { description }),
     ...(field.always ? { always: true } : {}),
-    ...(field.presence ? { presence: true } : {}),
+    ...(field.presence || EMPTY_IS_A_VALUE.has(`${message.ref}.${field.name}`) ? { presence: true } : {}),
     ...(field.mergeKey === undefined ? {} : { patchMergeKey: field.mergeKey }),
     ...(field.mergeSet ? { patchMerge: true } : {}),
     ...(field.retainKeys ? { retainKeys: true } : {}),

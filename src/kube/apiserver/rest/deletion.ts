@@ -62,13 +62,15 @@ export function stepDeletion(kind: Kind, object: KubeObject, options: DeleteOpti
   }
   setFinalizers(kind, object, options);
   const grace = kind.graceSeconds?.(object, options.gracePeriodSeconds) ?? 0;
-  if (grace <= 0 && !hasFinalizers(kind, object)) return 'remove';
+  const isOver = grace <= 0 && !hasFinalizers(kind, object);
+  // A kind with a grace period answers with the marked object, even if that period is zero.
+  if (isOver && kind.graceSeconds === undefined) return 'remove';
   metadata.deletionTimestamp = timeText(now + secondsToMs(notNegative(grace)));
   // Namespaces and definitions wait for their content, not for a period.
   if (!isNamespace(kind) && last === undefined) metadata.deletionGracePeriodSeconds = notNegative(grace);
   if (metadata.generation !== undefined && metadata.generation > 0) metadata.generation++;
   if (isNamespace(kind)) object.status = { ...object.status, phase: 'Terminating' };
-  return 'change';
+  return isOver ? 'remove' : 'change';
 }
 
 /** Handles a repeated delete, which may only shorten the grace period. */

@@ -176,7 +176,7 @@ export class GenericResource implements Resource {
       const object = copyJson(old);
       const what = stepDeletion(this.kind, object, options, this.#tools.now());
       removed = what === 'remove';
-      last = old;
+      last = this.kind.graceSeconds === undefined ? old : object;
       if (what === 'pending') return { unchanged: true };
       return removed ? { remove: true } : { object: this.#view.stored(object) };
     };
@@ -185,7 +185,10 @@ export class GenericResource implements Resource {
     const stored = await this.#orUndo(undos, this.#store.update(namespace, name, step, settings));
     undos.keep();
     if (removed && !context.dryRun) await this.kind.hooks?.afterDelete?.(last!, this.#tools.objects);
-    return { object: this.#view.of(stored), done: removed };
+    const object = this.#view.of(stored);
+    if (!removed || this.kind.graceSeconds === undefined) return { object, done: removed };
+    const { resourceVersion: _, ...marks } = last!.metadata;
+    return { object: { ...object, metadata: { ...object.metadata, ...marks } }, done: true };
   }
 
   async deleteCollection(context: WriteContext, options: DeleteOptions, list: ListOptions): Promise<ObjectList> {

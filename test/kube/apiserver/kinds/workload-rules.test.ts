@@ -1,5 +1,6 @@
 /** Rules of pods and workloads that relate several fields or two versions, which single spoiled fields do not reach. */
 import { expect, test } from 'vitest';
+import { acceptObject } from '../../../../src/kube/api/encoding/accept.js';
 import type { FieldError } from '../../../../src/kube/api/field-error.js';
 import { podRequests } from '../../../../src/kube/api/pod-resources.js';
 import { listOf } from '../../../../src/kube/api/resource-amounts.js';
@@ -132,4 +133,16 @@ test("a Deployment's ReplicaSet keeps a gated field of its template, and another
   expect(created('ReplicaSet', { ...body, metadata: { ownerReferences } }).spec.template.spec.hostnameOverride).toBe(
     'a',
   );
+});
+
+test('a request of zero beside a limit makes a pod Burstable', () => {
+  const resources = { requests: { cpu: '0' }, limits: { cpu: '1', memory: '1Gi' } };
+  expect(created('Pod', { spec: { containers: [{ ...CONTAINER, resources }] } }).status.qosClass).toBe('Burstable');
+});
+
+test('an empty list of scaling policies is refused, and gets no default', () => {
+  const name = 'autoscaling/v2 HorizontalPodAutoscaler';
+  const value = withPaths(HPA, { 'spec.behavior.scaleDown.policies': [] });
+  const sent = acceptObject({ value, duplicates: [] }, kindOf(name), 'Strict', () => {});
+  expect(pathsOf(refusals(name, sent))).toEqual(['spec.behavior.scaleDown.policies']);
 });

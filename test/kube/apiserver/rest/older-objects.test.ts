@@ -88,6 +88,12 @@ test.each([
   expect(await object.delete()).toMatchObject({ done: true });
 });
 
+test('the deletion of a pod without a node answers with the marked pod', async () => {
+  const { object, done } = await (await plant('Pod', 'unbound', POD)).delete();
+  expect(done).toBe(true);
+  expect(object.metadata).toMatchObject({ deletionGracePeriodSeconds: 0, deletionTimestamp: expect.any(String) });
+});
+
 test('a stored field behind a feature gate stays, and another one is dropped', async () => {
   const path = 'spec.template.spec';
   const deployment = await plant('Deployment', 'gated', withPaths(WORKLOAD, { [`${path}.hostnameOverride`]: 'a' }));

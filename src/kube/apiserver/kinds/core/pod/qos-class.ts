@@ -27,6 +27,8 @@ export function qosClassOf(pod: Containers): 'Guaranteed' | 'Burstable' | 'BestE
     addAll(requests, resources.requests);
     addAll(limits, resources.limits);
     if (COUNTED.some((name) => nanosOf(resources.limits?.[name]) <= 0n)) allLimited = false;
+    // A request of zero is below its limit, while an absent one defaults to it.
+    if (COUNTED.some((name) => resources.requests?.[name] === '0')) allLimited = false;
   }
   if (requests.size === 0 && limits.size === 0) return 'BestEffort';
   const equal = [...limits].every(([name, nanos]) => (requests.get(name) ?? nanos) === nanos);
