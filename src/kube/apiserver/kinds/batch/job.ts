@@ -101,7 +101,7 @@ export const jobKind = defineKind<Job>({
   setDefaults({ metadata, spec }) {
     setJobSpecDefaults(spec);
     spec.manualSelector ??= false;
-    // One map for both, so that the Job also gets the labels that are generated for its pods.
+    // The map is shared, so that the Job also gets the labels that are generated for its pods.
     const { labels } = spec.template.metadata;
     if (labels && Object.keys(metadata.labels ?? {}).length === 0) metadata.labels = labels;
   },
