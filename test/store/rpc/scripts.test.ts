@@ -7,6 +7,7 @@ import { REPO_ROOT } from '../../support/binaries.js';
 import { Cluster } from '../../support/cluster.js';
 import { needs } from '../../support/tiers.js';
 import { startTestMember } from './support/member.js';
+import type { Step } from './support/script.js';
 import { readScript, runScript, scriptPath, writeScript } from './support/script.js';
 
 /** Runs each script against a new member and, if available, a real etcd. */

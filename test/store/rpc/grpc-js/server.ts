@@ -127,7 +127,7 @@ class TakenCall {
       case 'stream':
         return this.#call.start(new GrpcJsStream(this.#call, this.#router, route));
       default:
-        this.#refuse(route === undefined ? this.#router.unknown(this.#path) : route.status);
+        this.#refuse(this.#router.unknown(this.#path));
     }
   }
 
