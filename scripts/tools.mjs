@@ -1,6 +1,7 @@
 /**
  * `npm run tools [-- NAME...]`: installs the real programs that tests compare Keel with. Each goes into NAME/bin of the
  * cache, which is .tools/ or the folder in KEEL_TOOLS. A tool that is there at its pinned version is left alone.
+ * Optional tools, which CI does not need, are installed only by name.
  *   --system  also installs the missing SYSTEM_PACKAGES with apt-get, outside the cache; needs root
  */
 import { execFile } from 'node:child_process';
@@ -17,6 +18,8 @@ const TOOLS = {
   kubernetes: { version: '1.34.3', install: fromConda('kubernetes-server', 'kubernetes-client') },
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
+  containers: { version: 'debian', install: unpackContainers, isOptional: true },
+  coredns: { version: '1.8.4', install: fromConda('coredns'), isOptional: true },
 };
 
 /** Debian's names. */
@@ -34,7 +37,8 @@ if (unknown !== undefined) {
 }
 
 const system = args.includes('--system') ? attempt('system packages', installSystemPackages) : undefined;
-for (const name of named.length > 0 ? named : Object.keys(TOOLS)) await attempt(name, () => install(name));
+const usual = Object.keys(TOOLS).filter((name) => !TOOLS[name].isOptional);
+for (const name of named.length > 0 ? named : usual) await attempt(name, () => install(name));
 await system;
 if (system === undefined && named.length === 0) {
   say(`some tests also need the system's ${SYSTEM_PACKAGES.join(', ')}; on Debian, as root: npm run tools -- --system`);
@@ -81,7 +85,8 @@ function fromConda(...packages) {
 /** Debian's binaries take seconds where a build takes minutes. */
 async function installOldEtcd(dir, version) {
   try {
-    await unpackDebianEtcd(dir);
+    await unpackDebian(dir, DEBIAN_SUITE, ['etcd-server', 'etcd-client'], ['usr/bin']);
+    await run(join(dir, 'bin', 'etcd'), ['--version']);
   } catch (error) {
     say(`Debian's etcd is not available, so it is built with Go: ${error.message}`);
     rmSync(dir, { recursive: true, force: true });
@@ -89,8 +94,15 @@ async function installOldEtcd(dir, version) {
   }
 }
 
+/** These link to the system's libraries, so they come from the machine's own release. */
+function unpackContainers(dir) {
+  const suite = /^VERSION_CODENAME=(\w+)/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1];
+  const packages = ['containerd', 'runc', 'containernetworking-plugins', 'busybox-static'];
+  return unpackDebian(dir, suite, packages, ['bin', 'usr/bin', 'usr/sbin', 'usr/lib/cni']);
+}
+
 /** Uses the machine's own mirror and keys, with package lists of its own. Installs nothing into the system. */
-async function unpackDebianEtcd(dir) {
+async function unpackDebian(dir, suite, packages, folders) {
   const sources = ['/etc/apt/sources.list.d/debian.sources', '/etc/apt/sources.list'].filter(existsSync);
   const text = sources.map((file) => readFileSync(file, 'utf8')).join('\n');
   const mirror = /^(?:URIs:|deb(?: +\[.*?\])?) +(\S+)/m.exec(text)?.[1];
@@ -98,7 +110,7 @@ async function unpackDebianEtcd(dir) {
   const work = join(dir, 'apt');
   for (const folder of ['lists/partial', 'cache/archives/partial']) mkdirSync(join(work, folder), { recursive: true });
   const keyring = '/usr/share/keyrings/debian-archive-keyring.gpg';
-  writeFileSync(join(work, 'sources.list'), `deb [signed-by=${keyring}] ${mirror} ${DEBIAN_SUITE} main\n`);
+  writeFileSync(join(work, 'sources.list'), `deb [signed-by=${keyring}] ${mirror} ${suite} main\n`);
   const options = [
     `Dir::Etc::sourcelist=${join(work, 'sources.list')}`,
     'Dir::Etc::sourceparts=-',
@@ -107,11 +119,11 @@ async function unpackDebianEtcd(dir) {
     `Dir::Cache=${join(work, 'cache')}`,
   ].flatMap((option) => ['-o', option]);
   await run('apt-get', ['-qq', ...options, 'update']);
-  await run('apt-get', ['-qq', ...options, 'download', 'etcd-server', 'etcd-client'], work);
+  await run('apt-get', ['-qq', ...options, 'download', ...packages], work);
   for (const file of readdirSync(work)) if (file.endsWith('.deb')) await run('dpkg', ['-x', file, '.'], work);
-  cpSync(join(work, 'usr', 'bin'), join(dir, 'bin'), { recursive: true });
+  const found = folders.map((folder) => join(work, folder)).filter(existsSync);
+  for (const folder of found) cpSync(folder, join(dir, 'bin'), { recursive: true, dereference: true });
   rmSync(work, { recursive: true });
-  await run(join(dir, 'bin', 'etcd'), ['--version']);
 }
 
 /** `go install` refuses etcd's modules for their `replace` lines, so an empty module requires them. */

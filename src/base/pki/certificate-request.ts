@@ -1,9 +1,10 @@
 /** Parses certificate requests, PKCS #10 (RFC 2986). Approval and signing both use this parser, so they see the same request. */
 import { verify } from 'node:crypto';
+import { addressText } from '../util/addresses.js';
 import { isBase64 } from '../util/base64.js';
 import type { Element } from './der.js';
 import { der, oid, readAll, readElement, Tag } from './der.js';
-import { publicKeyOf } from './x509/parse.js';
+import { NameKind, publicKeyOf } from './x509/parse.js';
 
 export interface SubjectAttribute {
   /** OID, DER. */
@@ -16,11 +17,19 @@ export interface CertificateRequest {
   readonly subject: readonly SubjectAttribute[];
   /** Organizations of the subject: the groups of a Kubernetes user. */
   readonly organizations: readonly string[];
+  readonly commonNames: readonly string[];
+  /** Requested names and IP addresses (subjectAltName). */
+  readonly hosts: readonly string[];
+  /** Whether subjectAltName has anything else, such as an email address or a malformed name. */
+  readonly hasOtherNames: boolean;
   /** SubjectPublicKeyInfo, DER. The request is signed with its key. */
   readonly publicKey: Buffer;
 }
 
 const ORGANIZATION = oid('2.5.4.10');
+const COMMON_NAME = oid('2.5.4.3');
+const EXTENSION_REQUEST = oid('1.2.840.113549.1.9.14');
+const ALT_NAMES = oid('2.5.29.17');
 const BLOCK = /^-----BEGIN CERTIFICATE REQUEST-----[ \t\r]*\n([A-Za-z0-9+/=\s]*)^-----END CERTIFICATE REQUEST-----/m;
 
 /** Hash functions by the OID of the signature; null if the key determines it (Ed25519). */
@@ -51,12 +60,36 @@ export function parseCertificateRequest(pem: string): CertificateRequest {
   const whole = readElement(bytes, 0);
   if (whole.end !== bytes.length) throw new Error('asn1: syntax error: trailing data');
   const [info, algorithm, signature] = exactly(whole, Tag.SEQUENCE, 3);
-  const [, subject, publicKey] = exactly(info!, Tag.SEQUENCE, 3, 4);
+  const [, subject, publicKey, requested] = exactly(info!, Tag.SEQUENCE, 3, 4);
   const spki = encoded(publicKey!);
   verifySignature(encoded(info!), algorithm!, signature!, spki);
   const attributes = exactly(subject!, Tag.SEQUENCE).flatMap((set) => exactly(set, Tag.SET).map(attributeOf));
-  const organizations = attributes.filter(({ type }) => type.equals(ORGANIZATION)).map(({ text: name }) => name);
-  return { subject: attributes, organizations, publicKey: spki };
+  const textsOf = (id: Buffer): string[] => attributes.filter(({ type }) => type.equals(id)).map((one) => one.text);
+  const names = altNamesIn(requested).map(hostOf);
+  return {
+    subject: attributes,
+    organizations: textsOf(ORGANIZATION),
+    commonNames: textsOf(COMMON_NAME),
+    hosts: names.filter((name) => name !== undefined),
+    hasOtherNames: names.includes(undefined),
+    publicKey: spki,
+  };
+}
+
+/** @param attributes of the request, among them the extensions that it asks for (RFC 2985 section 5.4.2) */
+function altNamesIn(attributes: Element | undefined): Element[] {
+  // Attributes and extensions both begin with their identifier and end with their value.
+  const valuesOf = (list: Element[], id: Buffer): Element[] =>
+    list.map((item) => readAll(item.body)).flatMap((parts) => (parts[0]?.raw.equals(id) ? parts.slice(-1) : []));
+  const inside = ({ body }: Element): Element[] => readAll(body).flatMap((list) => exactly(list, Tag.SEQUENCE));
+  const extensions = valuesOf(readAll(attributes?.body ?? Buffer.alloc(0)), EXTENSION_REQUEST).flatMap(inside);
+  return valuesOf(extensions, ALT_NAMES).flatMap(inside);
+}
+
+function hostOf({ tag, body }: Element): string | undefined {
+  if (tag === NameKind.IP) return body.length === 4 || body.length === 16 ? addressText(body) : undefined;
+  const name = body.toString('latin1');
+  return tag === NameKind.DNS && /^[\w*.-]+$/.test(name) ? name : undefined;
 }
 
 function verifySignature(info: Buffer, algorithm: Element, signature: Element, spki: Buffer): void {

@@ -4,6 +4,7 @@ const STORE = 'Store';
 const SERVING = 'Serving';
 const CLUSTER = 'Cluster';
 const ACCESS = 'Authentication and authorization';
+const KUBELETS = 'Kubelets on other machines';
 const ADMISSION = 'Admission';
 const LOOPS = 'Controllers';
 const OTHER = 'Other';
@@ -36,6 +37,12 @@ export const kubeFlags: readonly Flag[] = [
   text('etcd-user', '', STORE, 'User of the store as name:password, if it has authentication enabled.'),
   text('etcd-prefix', '/registry', STORE, 'Prefix of all keys in the store.'),
   duration('etcd-compaction-interval', '5m0s', STORE, 'Interval of compactions of the store; 0 disables them.'),
+  text(
+    'encryption-provider-config',
+    '',
+    STORE,
+    'EncryptionConfiguration with the resources to encrypt in the store, and their keys: aesgcm, aescbc or identity.',
+  ),
   text(
     'embedded-client-url',
     '',
@@ -130,6 +137,40 @@ export const kubeFlags: readonly Flag[] = [
     'Further keys or certificates, PEM, whose service-account tokens are accepted.',
   ),
   text('api-audiences', '', ACCESS, 'Comma list of accepted audiences of tokens. Default: the issuer.'),
+  {
+    name: 'enable-bootstrap-token-auth',
+    kind: 'bool',
+    initial: 'true',
+    group: KUBELETS,
+    help: 'Accept bootstrap tokens, with which machines join.',
+  },
+  text('kubelet-client-certificate', '', KUBELETS, 'Client certificate for kubelets, PEM. Default: a generated one.'),
+  text('kubelet-client-key', '', KUBELETS, 'Key of --kubelet-client-certificate, PEM.'),
+  text(
+    'kubelet-certificate-authority',
+    '',
+    KUBELETS,
+    'CA certificate of the serving certificates of kubelets, PEM; kubelets that join then ask for one. Default: they are not verified.',
+  ),
+  text(
+    'kubelet-preferred-address-types',
+    'InternalIP,ExternalIP,Hostname,InternalDNS,ExternalDNS',
+    KUBELETS,
+    'Comma list of the types of addresses at which kubelets are called, best first.',
+  ),
+  {
+    name: 'approve-kubelet-serving-certificates',
+    kind: 'bool',
+    initial: 'false',
+    group: KUBELETS,
+    help: "Approve a node's request for a serving certificate with its own name and addresses, without a person.",
+  },
+  duration(
+    'cluster-signing-duration',
+    '8760h0m0s',
+    KUBELETS,
+    'Longest validity of requested certificates. Kubelets renew theirs in time.',
+  ),
   text('enable-admission-plugins', '', ADMISSION, 'Comma list of plug-ins to enable besides the default ones.'),
   text('disable-admission-plugins', '', ADMISSION, 'Comma list of plug-ins to disable.'),
   text('feature-gates', '', ADMISSION, 'Comma list of NAME=true. Only MutatingAdmissionPolicy has an effect.'),
@@ -221,8 +262,6 @@ const INERT: readonly (readonly [why: string, kind: Flag['kind'], ...names: stri
   ['objects are stored as JSON in an etcd v3', 'string', 'storage-backend', 'storage-media-type'],
   ['caches are always on', 'bool', 'watch-cache'],
   ['endpoints of Services are always called directly', 'bool', 'enable-aggregator-routing'],
-  ['kubelets run in this process', 'string', 'kubelet-client-certificate', 'kubelet-client-key'],
-  ['kubelets run in this process', 'string', 'kubelet-preferred-address-types', 'kubelet-certificate-authority'],
 ];
 
 /** All flags that `keel kube` takes. */
@@ -234,20 +273,31 @@ export const acceptedKubeFlags: readonly Flag[] = [
   }),
 ];
 
-const HEAD = `Usage:
+const JOIN = 'Flags';
 
-  keel kube [flags]    start a Kubernetes API on an etcd v3; it writes a kubeconfig for kubectl
+/** Flags of `keel kube join-command`. */
+export const joinFlags: readonly Flag[] = [
+  duration('ttl', '24h0m0s', JOIN, 'Time after which the token expires. Nodes that have joined stay.'),
+  text('data-dir', 'default.kube', JOIN, 'Folder of the running server, which holds its kubeconfig.'),
+  text('kubeconfig', '', JOIN, 'Kubeconfig of an administrator. Default: the one in --data-dir, else that of kubectl.'),
+];
 
-`;
+const SERVE_LINE =
+  '  keel kube [flags]                 start a Kubernetes API on an etcd v3; it writes a kubeconfig for kubectl';
+const JOIN_LINE =
+  '  keel kube join-command [flags]    print the "kubeadm join" line for another machine, with a new token';
 
-export function kubeUsage(): string {
-  const lines: string[] = [];
-  for (const group of new Set(kubeFlags.map((flag) => flag.group))) {
+export const kubeUsage = (): string => usageOf([SERVE_LINE, JOIN_LINE], kubeFlags);
+export const joinUsage = (): string => usageOf([JOIN_LINE], joinFlags);
+
+function usageOf(commands: readonly string[], flags: readonly Flag[]): string {
+  const lines = ['Usage:', '', ...commands, ''];
+  for (const group of new Set(flags.map((flag) => flag.group))) {
     lines.push(`${group}:`);
-    for (const flag of kubeFlags) {
+    for (const flag of flags) {
       if (flag.group === group) lines.push(`  --${flag.name} '${flag.initial}'`, `    ${flag.help}`);
     }
     lines.push('');
   }
-  return `${HEAD}${lines.join('\n')}`;
+  return lines.join('\n');
 }

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { tuneHeap } from '../../base/env/heap.js';
 import { JsonLogger } from '../../base/env/json-logger.js';
 import type { LogLevel } from '../../base/util/log.js';
@@ -11,6 +11,7 @@ import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
 import type { Parsed } from './flag-set.js';
 import { FlagError, parseLine, UsageError } from './flag-set.js';
 import { acceptedKubeFlags, kubeUsage } from './kube-flags.js';
+import { printJoinCommand } from './kube-join.js';
 import type { EmbeddedStore } from './kube-store.js';
 import { startEmbeddedStore } from './kube-store.js';
 
@@ -21,6 +22,7 @@ const controllerProgram = new URL('./kube-controllers.js', import.meta.url);
 
 /** `keel kube …`. Sets the process's exit status; returns when it has stopped. */
 export async function kubeCommand(args: readonly string[]): Promise<void> {
+  if (args[0] === 'join-command') return printJoinCommand(args.slice(1));
   if (args.some((arg) => arg === '-h' || arg === '--help')) return void process.stdout.write(kubeUsage());
   let settings: Settings;
   try {
@@ -63,6 +65,17 @@ function settingsOf({ values, given: told }: Parsed): Settings {
   };
   pair('tls-cert-file', 'tls-private-key-file');
   pair('etcd-certfile', 'etcd-keyfile');
+  pair('kubelet-client-certificate', 'kubelet-client-key');
+  const signingMs = values.get('cluster-signing-duration') as number;
+  if (signingMs <= 0) throw new KubeConfigError('--cluster-signing-duration must be greater than 0');
+  const encryptionConfig = file('encryption-provider-config');
+  // The cluster's own authority does not exist before the first start.
+  const isOwnCa = resolve(text('kubelet-certificate-authority')) === resolve(text('data-dir'), 'pki', 'ca.crt');
+  const kubeletCa = isOwnCa || file('kubelet-certificate-authority');
+  if (typeof kubeletCa === 'string' && !kubeletCa.includes('-----BEGIN CERTIFICATE-----')) {
+    throw new KubeConfigError('--kubelet-certificate-authority: the file holds no certificate in PEM');
+  }
+  const addressTypes = list('kubelet-preferred-address-types');
   const storeTls = {
     ...bufferOf('ca', file('etcd-cafile')),
     ...bufferOf('cert', file('etcd-certfile')),
@@ -106,6 +119,15 @@ function settingsOf({ values, given: told }: Parsed): Settings {
       ...given('clientCa', file('client-ca-file')),
       ...given('serverCert', fromCertDir('tls-cert-file', 'apiserver.crt')),
       ...given('serverKey', fromCertDir('tls-private-key-file', 'apiserver.key')),
+      // An empty file is refused later; dropped here, it would leave Secrets plain.
+      ...(encryptionConfig === undefined ? {} : { encryptionConfig }),
+      bootstrapTokens: values.get('enable-bootstrap-token-auth') as boolean,
+      ...given('kubeletCert', file('kubelet-client-certificate')),
+      ...given('kubeletKey', file('kubelet-client-key')),
+      ...(kubeletCa === undefined ? {} : { kubeletCa }),
+      ...(addressTypes.length === 0 ? {} : { kubeletAddressTypes: addressTypes }),
+      approvesServing: values.get('approve-kubelet-serving-certificates') as boolean,
+      signingMs,
       authorization: authorizationOf(list('authorization-mode')),
       anonymous: values.get('anonymous-auth') as boolean,
       issuer: text('service-account-issuer'),
@@ -190,7 +212,7 @@ function bufferOf<K extends string>(name: K, text: string | undefined): { [P in 
 
 function read(flag: string, path: string): string {
   try {
-    return flag === 'token-auth-file' ? readText(path) : String(readPem(path));
+    return ['token-auth-file', 'encryption-provider-config'].includes(flag) ? readText(path) : String(readPem(path));
   } catch (err) {
     throw new KubeConfigError(`--${flag}: ${(err as Error).message}`);
   }

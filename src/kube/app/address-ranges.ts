@@ -7,6 +7,7 @@ import { createServer } from 'node:net';
 import type { Logger } from '../../base/util/log.js';
 import type { KeelClient } from '../../client/index.js';
 import { numberToIpv4, parseIpv4Range } from '../apiserver/kinds/index.js';
+import type { EncryptionOf } from '../apiserver/registry/index.js';
 import { DEFAULT_PREFIX, decodeStored } from '../apiserver/registry/index.js';
 import type { KubeOptions } from './options.js';
 import { KubeConfigError } from './options.js';
@@ -35,10 +36,15 @@ const PAIRS = 8;
 const CLAIM_PORT = 10_260;
 
 /** @throws KubeConfigError, see localRanges */
-export async function addressRanges(client: KeelClient, options: KubeOptions): Promise<AddressRanges> {
+export async function addressRanges(
+  client: KeelClient,
+  options: KubeOptions,
+  encryptionOf?: EncryptionOf,
+): Promise<AddressRanges> {
   if (options.node !== 'process') return usualRanges(options);
-  const { kvs } = await client.get(`${options.prefix ?? DEFAULT_PREFIX}/services/specs/default/kubernetes`);
-  const service = kvs[0] === undefined ? undefined : decodeStored(kvs[0].value, kvs[0].modRevision);
+  const key = `${options.prefix ?? DEFAULT_PREFIX}/services/specs/default/kubernetes`;
+  const [kv] = (await client.get(key)).kvs;
+  const service = kv && decodeStored(encryptionOf?.('', 'services').decrypt(kv.value, key) ?? kv.value, kv.modRevision);
   return localRanges({ ...options, kubernetesIp: service?.spec?.clusterIP });
 }
 

@@ -39,18 +39,17 @@ export function serverHosts(bind: string, serviceIp: string, more: readonly (str
   return [...new Set(hosts)];
 }
 
-/** Whether the address is one of this machine's, including those that other machines use. */
-export function isOwnAddress(ip: string): boolean {
-  const plain = ip.replace(/^::ffff:/i, '').replace(/%.*$/, '');
-  const all = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
-  return plain.startsWith('127.') || all.some((one) => one.address === plain);
-}
-
 function machineAddresses(): string[] {
   return Object.values(networkInterfaces())
     .flatMap((list) => list ?? [])
     .filter((one) => !one.internal && !one.address.startsWith('fe80:'))
     .map((one) => one.address);
+}
+
+/** Tenth address of the Services' range, where clusters have their DNS. */
+export function dnsIp(serviceCidr: string): string {
+  const { first = 0, last = 0 } = parseIpv4Range(serviceCidr) ?? {};
+  return numberToIpv4(Math.min(first + 9, last));
 }
 
 /** First usable address of a range: that of the Service `kubernetes`. @throws KubeConfigError */

@@ -1,13 +1,16 @@
 /** Parts of the server's process that use it over HTTPS like any client: controllers, DNS, ingress and nodes. */
 
+import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type { KeyAndCertificate } from '../../base/pki/certificate.js';
 import { given } from '../../base/util/given.js';
-import { isLoopback, numberToIpv4, parseIpv4Range } from '../apiserver/kinds/index.js';
+import { isLoopback, parseIpv4Range } from '../apiserver/kinds/index.js';
+import type { JoinSettings } from '../controllers/joining/kubeadm-objects.js';
 import type { ApiClientOptions } from '../kit/index.js';
 import { PodNetwork, processName } from '../node/index.js';
 import { claimRange } from './address-ranges.js';
+import { dnsIp } from './addresses.js';
 import { startControllerThread } from './controller-thread.js';
 import { controllersFor, selectControllers, startControllers } from './controllers.js';
 import type { RunningNames } from './names.js';
@@ -24,6 +27,10 @@ export interface ComponentOptions {
   readonly serve: (connection: Duplex) => void;
   /** `host:port` as other servers reach it. */
   readonly advertised: string;
+  /** `host:port` as machines that join reach it. */
+  readonly endpoint: string;
+  /** Names and addresses in the server's certificate. */
+  readonly serverHosts: readonly string[];
   readonly serviceCidr: string;
   readonly clusterCidr: string;
   /** False if another process of this machine has pods in that range. */
@@ -34,9 +41,6 @@ export interface ComponentOptions {
 }
 
 export type RunningComponents = Pick<RunningKube, 'dns' | 'ingress' | 'stop'>;
-
-/** Offset of the cluster's DNS, the tenth address of the Services' range, from the first. */
-const DNS_OFFSET = 9;
 
 /** @throws KubeConfigError if a port is not available; nothing is left running then */
 export async function startComponents(beside: ComponentOptions): Promise<RunningComponents> {
@@ -55,14 +59,32 @@ export async function startComponents(beside: ComponentOptions): Promise<Running
 }
 
 /** @returns undefined if no controllers are wanted */
-function controllersOf({ options, client, serve, clusterCidr, ca }: ComponentOptions) {
+function controllersOf(beside: ComponentOptions) {
+  const { options, client, serve, clusterCidr, ca, serverHosts } = beside;
   const { controllers: selection = [], controllerProgram: program, nodeGraceMs, leaderElection, log } = options;
-  const settings = { clusterCidr, nodeGraceMs, ca };
+  const { approvesServing, signingMs } = options;
+  const settings = {
+    clusterCidr,
+    nodeGraceMs,
+    ca,
+    approvesServing,
+    signingMs,
+    serverHosts,
+    join: joinSettings(beside),
+  };
   const controllers = selectControllers(selection, controllersFor(settings));
   if (controllers.length === 0) return undefined;
   if (program === undefined) return startControllers({ client, controllers, log, ...leaderElection });
   const job = { server: client.server, selection, settings, leaderElection };
   return startControllerThread({ program, job, serve, log });
+}
+
+function joinSettings({ options, endpoint, serviceCidr, clusterCidr, ca }: ComponentOptions): JoinSettings {
+  const { serverCert, kubeletCa, approvesServing = false } = options;
+  const requestsServing = approvesServing || kubeletCa !== undefined;
+  // Kubelets trust these for clients too, so the authorities in the chain of a given certificate are left out.
+  const own = serverCert === undefined ? '' : new X509Certificate(serverCert).toString();
+  return { endpoint, ca: ca.cert + own, serviceCidr, clusterCidr, dnsIp: dnsIp(serviceCidr), requestsServing };
 }
 
 /** Starts DNS and ingress, if Services have addresses of this machine. */
@@ -72,7 +94,7 @@ async function namesOf({ options, client, serviceCidr, ca }: ComponentOptions): 
   return startNames({
     client,
     log: options.log,
-    dnsIp: numberToIpv4(Math.min(range.first + DNS_OFFSET, range.last)),
+    dnsIp: dnsIp(serviceCidr),
     ingressHttpPorts: options.ingressHttpPorts ?? [],
     ingressHttpsPorts: options.ingressHttpsPorts ?? [],
     ca,

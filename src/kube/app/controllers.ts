@@ -5,7 +5,10 @@ import { hostname } from 'node:os';
 import type { KeyAndCertificate } from '../../base/pki/certificate.js';
 import { given } from '../../base/util/given.js';
 import { parseIpv4Range } from '../apiserver/kinds/ip.js';
-import { certificateSigning } from '../controllers/certificate-signing.js';
+import type { ApprovalSettings } from '../controllers/certificates/approving.js';
+import { certificateApproving } from '../controllers/certificates/approving.js';
+import { startCertificateCleaner } from '../controllers/certificates/cleaner.js';
+import { certificateSigning } from '../controllers/certificates/signing.js';
 import { startClusterRoleAggregation } from '../controllers/cluster-role-aggregation.js';
 import { startCronJobs } from '../controllers/cron-job/index.js';
 import { startDaemonSets } from '../controllers/daemon-set/index.js';
@@ -18,6 +21,9 @@ import { startEphemeralVolumes } from '../controllers/ephemeral-volumes.js';
 import { startGarbageCollector } from '../controllers/garbage-collector/index.js';
 import { startAutoscalers } from '../controllers/horizontal-pod-autoscaler/index.js';
 import { startJobs } from '../controllers/job/index.js';
+import type { JoinSettings } from '../controllers/joining/kubeadm-objects.js';
+import { kubeadmObjects } from '../controllers/joining/kubeadm-objects.js';
+import { startBootstrapSigner, startTokenCleaner } from '../controllers/joining/tokens.js';
 import { startNamespaces } from '../controllers/namespace.js';
 import { publishRootCa, startServiceAccounts } from '../controllers/namespace-content.js';
 import { nodeIpam } from '../controllers/node-ipam.js';
@@ -42,13 +48,16 @@ import type { LeaseTiming } from './options.js';
 import { KubeConfigError } from './options.js';
 
 /** Facts about the cluster that its objects do not tell. */
-export interface ControllerSettings {
+export interface ControllerSettings extends ApprovalSettings {
   /** Range of the pods' addresses. Default 10.244.0.0/16. */
   readonly clusterCidr?: string | undefined;
   /** Time without a heartbeat after which a node is lost, ms. */
   readonly nodeGraceMs?: number | undefined;
   /** Authority of the server's certificate and of those that clients request. */
   readonly ca?: KeyAndCertificate;
+  /** Longest validity of a requested certificate, ms. */
+  readonly signingMs?: number | undefined;
+  readonly join?: JoinSettings;
 }
 
 /**
@@ -88,7 +97,12 @@ export function controllersFor(settings: ControllerSettings): Readonly<Record<st
     'horizontal-pod-autoscaler-controller': startAutoscalers,
     'ttl-after-finished-controller': startTtlAfterFinished,
     'serviceaccount-token-controller': tokenSecrets(ca?.cert ?? ''),
-    'certificatesigningrequest-signing-controller': certificateSigning(ca),
+    'certificatesigningrequest-signing-controller': certificateSigning(ca, settings.signingMs),
+    'certificatesigningrequest-approving-controller': certificateApproving(settings),
+    'certificatesigningrequest-cleaner-controller': startCertificateCleaner,
+    'bootstrap-signer-controller': startBootstrapSigner,
+    'token-cleaner-controller': startTokenCleaner,
+    'kubeadm-objects-controller': kubeadmObjects(settings.join),
   };
 }
 

@@ -1,4 +1,5 @@
 /** Public interface: a Kubernetes API server on an etcd v3, as a value. */
+export { joinCommand } from './join-command.js';
 export {
   type AuthorizationMode,
   KubeConfigError,

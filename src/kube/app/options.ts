@@ -26,6 +26,8 @@ export interface KubeOptions {
   readonly compactionIntervalMs?: number;
   /** Interval of bookmarks for watches that ask for them, ms. Default 1 min. */
   readonly bookmarkIntervalMs?: number;
+  /** Contents of --encryption-provider-config. */
+  readonly encryptionConfig?: string;
   /** Holds `pki/` and the kubeconfig. */
   readonly dataDir: string;
   /** Path of the kubeconfig. Default `<dataDir>/admin.kubeconfig`. */
@@ -56,6 +58,19 @@ export interface KubeOptions {
   /** PEM, both or none. Replaces the generated certificate. */
   readonly serverCert?: string;
   readonly serverKey?: string;
+  /** --enable-bootstrap-token-auth. Default true. */
+  readonly bootstrapTokens?: boolean;
+  /** Client certificate for kubelets: PEM, both or none. Replaces the generated one. */
+  readonly kubeletCert?: string;
+  readonly kubeletKey?: string;
+  /** PEM of the authorities of kubelets' serving certificates; true: our own. Default: these are not verified. */
+  readonly kubeletCa?: string | true;
+  /** --kubelet-preferred-address-types */
+  readonly kubeletAddressTypes?: readonly string[];
+  /** --approve-kubelet-serving-certificates. Default: a person approves them. */
+  readonly approvesServing?: boolean;
+  /** --cluster-signing-duration: longest validity of a requested certificate, ms. Default a year. */
+  readonly signingMs?: number;
   /** Default RBAC. */
   readonly authorization?: AuthorizationMode;
   /** Default true. */

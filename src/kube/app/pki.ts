@@ -9,6 +9,7 @@ import { dirname, join } from 'node:path';
 import type { CertificateSpec, KeyAndCertificate } from '../../base/pki/certificate.js';
 import { makeCertificate } from '../../base/pki/certificate.js';
 import { newTokenKey } from '../apiserver/authn/index.js';
+import { KUBELET_CLIENT } from '../apiserver/authz/index.js';
 
 export interface Pki {
   /** Signs certificates of servers and clients. */
@@ -16,6 +17,8 @@ export interface Pki {
   readonly server: KeyAndCertificate;
   /** Client certificate of group system:masters. */
   readonly admin: KeyAndCertificate;
+  /** Client certificate for kubelets. It may use their API, and nothing else. */
+  readonly kubeletClient: KeyAndCertificate;
   /** Signs proxies whose X-Remote headers are trusted. */
   readonly frontProxyCa: KeyAndCertificate;
   readonly frontProxyClient: KeyAndCertificate;
@@ -77,6 +80,10 @@ function loadOrCreatePki(options: PkiOptions): Pki {
       ...client,
       commonName: 'kubernetes-admin',
       organization: 'system:masters',
+    }),
+    kubeletClient: loadOrCreateCertificate(options, 'apiserver-kubelet-client', {
+      ...client,
+      commonName: KUBELET_CLIENT,
     }),
     frontProxyClient: loadOrCreateCertificate(options, 'front-proxy-client', {
       ...client,

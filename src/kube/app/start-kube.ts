@@ -2,6 +2,7 @@
 
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { createSecureContext } from 'node:tls';
 import { given } from '../../base/util/given.js';
 import type { Logger } from '../../base/util/log.js';
 import type { KeelClient } from '../../client/index.js';
@@ -21,16 +22,17 @@ import {
 } from '../apiserver/authz/index.js';
 import { OWNER_GUARD, ownerGuard } from '../apiserver/authz/owner-references.js';
 import { ApiServices, DefinitionController, extensionKinds } from '../apiserver/crd/index.js';
-import { openServer, ServiceAddresses, TargetDialer, TargetPolicy } from '../apiserver/http/index.js';
+import { ADDRESS_TYPES, openServer, ServiceAddresses, TargetDialer, TargetPolicy } from '../apiserver/http/index.js';
 import type { Kind } from '../apiserver/kinds/index.js';
 import { builtinKinds, serviceRanges, storedAllocators } from '../apiserver/kinds/index.js';
-import type { ObjectStore, Registry } from '../apiserver/registry/index.js';
-import { openRegistry } from '../apiserver/registry/index.js';
+import type { EncryptionOf, ObjectStore, Registry } from '../apiserver/registry/index.js';
+import { openRegistry, parseEncryptionConfig } from '../apiserver/registry/index.js';
 import { liveReader } from '../apiserver/rest/live-reader.js';
 import { storeSpecOf } from '../apiserver/rest/object-view.js';
 import { openResources } from '../apiserver/rest/open-resources.js';
+import { isOwnAddress } from '../util/own-address.js';
 import { addressRanges } from './address-ranges.js';
-import { advertisedAddress, firstServiceIp, isOwnAddress, localHost, serverHosts } from './addresses.js';
+import { advertisedAddress, firstServiceIp, localHost, serverHosts } from './addresses.js';
 import { checkPlugins, webhookServices } from './admissions.js';
 import { startAllocationRepairs } from './allocation-repairs.js';
 import { bootstrap, ensureDefaultAccounts } from './bootstrap.js';
@@ -75,6 +77,8 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
   checkPlugins(options);
   const selected = new Map(selectControllers(controllers, controllersFor(options)));
   if (serviceCidr !== undefined) firstServiceIp(serviceCidr);
+  checkKubeletAccess(options);
+  const encryptionOf = encryptionIn(options);
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });
   const steps: Parameters<OnClose>[0][] = [];
   const onClose: OnClose = (step) => void steps.push(step);
@@ -82,8 +86,8 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
     for (const step of steps.splice(0).reverse()) await step();
   };
   try {
-    const store = await openStore(options, onClose);
-    const site = await openSite(options, store.client, onClose);
+    const store = await openStore(options, encryptionOf, onClose);
+    const site = await openSite(options, store.client, encryptionOf, onClose);
     const access = await openAccess(options, store.registry, site, onClose);
     const api = await openApi(options, store, site, access, onClose);
     if (selected.has('serviceaccount-controller')) {
@@ -101,6 +105,8 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
       client: { server: url, connect: () => api.server.connect(ADMIN) },
       serve: (connection) => api.server.serve(connection, ADMIN),
       advertised: api.advertised(),
+      endpoint: `${options.externalHostname ?? localHost(site.address)}:${api.port}`,
+      serverHosts: site.hosts,
       serviceCidr: site.serviceCidr,
       clusterCidr: site.clusterCidr,
       ownsCidr: site.ownsCidr,
@@ -125,7 +131,31 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
   }
 }
 
-async function openStore(options: KubeOptions, onClose: OnClose) {
+/** @throws KubeConfigError */
+function encryptionIn({ encryptionConfig }: KubeOptions): EncryptionOf | undefined {
+  try {
+    return encryptionConfig === undefined ? undefined : parseEncryptionConfig(encryptionConfig);
+  } catch (err) {
+    throw new KubeConfigError(`--encryption-provider-config: ${(err as Error).message}`);
+  }
+}
+
+/** @throws KubeConfigError */
+function checkKubeletAccess({ kubeletAddressTypes = [], kubeletCert: cert, kubeletKey: key }: KubeOptions): void {
+  const unknown = kubeletAddressTypes.find((type) => !ADDRESS_TYPES.includes(type));
+  if (unknown !== undefined) {
+    throw new KubeConfigError(
+      `--kubelet-preferred-address-types: "${unknown}" is unknown; there are ${ADDRESS_TYPES.join(', ')}`,
+    );
+  }
+  try {
+    if (cert !== undefined) createSecureContext({ cert, key });
+  } catch (err) {
+    throw new KubeConfigError(`--kubelet-client-certificate and --kubelet-client-key: ${(err as Error).message}`);
+  }
+}
+
+async function openStore(options: KubeOptions, encryptionOf: EncryptionOf | undefined, onClose: OnClose) {
   const { storeTls: tls, storeDialer: dialer, storeAuth: auth, log: logger } = options;
   const client = new TimedClient({
     endpoints: options.endpoints,
@@ -134,30 +164,38 @@ async function openStore(options: KubeOptions, onClose: OnClose) {
   });
   onClose(() => client.close());
   const { prefix, compactionIntervalMs, bookmarkIntervalMs } = options;
-  const registry = openRegistry(client, { ...given({ prefix, compactionIntervalMs, bookmarkIntervalMs }), logger });
+  const registry = openRegistry(client, {
+    ...given({ prefix, compactionIntervalMs, bookmarkIntervalMs, encryptionOf }),
+    logger,
+  });
   onClose(() => registry.stop());
   await reachable(registry, logger);
   return { client, registry };
 }
 
 /** Finds the addresses of the cluster and of this server, and its certificates. */
-async function openSite(options: KubeOptions, client: KeelClient, onClose: OnClose) {
+async function openSite(
+  options: KubeOptions,
+  client: KeelClient,
+  encryptionOf: EncryptionOf | undefined,
+  onClose: OnClose,
+) {
   const { bindAddress = '127.0.0.1', externalHostname, dataDir } = options;
-  const { release, ownsCidr, serviceCidr, clusterCidr } = await addressRanges(client, options);
+  const { release, ownsCidr, serviceCidr, clusterCidr } = await addressRanges(client, options, encryptionOf);
   onClose(release);
   if (options.node === 'process') await checkProcessNode(clusterCidr, options.images);
   const serviceIp = firstServiceIp(serviceCidr);
   const address = advertisedAddress(bindAddress, options.advertiseAddress);
   const hosts = serverHosts(bindAddress, serviceIp, [externalHostname, address]);
   const pki = openPki({ dir: join(dataDir, 'pki'), hosts, now: Date.now() });
-  return { bindAddress, address, ownsCidr, serviceCidr, clusterCidr, serviceIp, pki };
+  return { bindAddress, address, hosts, ownsCidr, serviceCidr, clusterCidr, serviceIp, pki };
 }
 
 type Site = Awaited<ReturnType<typeof openSite>>;
 
 /** Opens the resources of all kinds, and what decides on requests for them: authentication, authorisation, admission. */
 async function openAccess(options: KubeOptions, registry: Registry, site: Site, onClose: OnClose) {
-  const { tokenFile, audiences, anonymous = true, issuer = DEFAULT_ISSUER } = options;
+  const { tokenFile, bootstrapTokens, audiences, anonymous = true, issuer = DEFAULT_ISSUER } = options;
   const now = Date.now;
   const ranges = { serviceCidr: site.serviceCidr, ...given({ nodePorts: options.nodePorts }) };
   const allocators = storedAllocators(registry, now);
@@ -178,7 +216,7 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
   const roles = rbac === null ? null : new RbacAuthorizer(rbac);
   const authorizer = roles === null ? ALWAYS : new NodeAuthorizer(cached, roles);
   const tokenKeys = await TokenKeys.of(options.tokenKey ?? site.pki.tokenKey, options.acceptedTokenKeys);
-  const tokens = { keys: tokenKeys, issuer, ...given({ audiences, tokenFile }) };
+  const tokens = { keys: tokenKeys, issuer, ...given({ audiences, tokenFile, bootstrapTokens }) };
   const authentication = makeAuthentication({ ...tokens, objects, anonymous });
 
   const localAgents = new LocalAgents();
@@ -265,6 +303,12 @@ async function openApi(
       { name: 'poststarthook/rbac', readyOnly: true, check: async () => mustBe(rbac?.synced ?? true) },
     ],
     services,
+    kubeletAccess: {
+      cert: options.kubeletCert ?? pki.kubeletClient.cert,
+      key: options.kubeletKey ?? pki.kubeletClient.key,
+      ca: options.kubeletCa === true ? pki.ca.cert : options.kubeletCa,
+      addressTypes: options.kubeletAddressTypes,
+    },
     proxyCert: pki.frontProxyClient.cert,
     proxyKey: pki.frontProxyClient.key,
     advertised,

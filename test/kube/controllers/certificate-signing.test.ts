@@ -2,7 +2,6 @@ import { generateKeyPairSync } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import { signRequest } from '../../../src/base/pki/signing-request.js';
-import { usageProblem } from '../../../src/kube/controllers/certificate-signing.js';
 import { fromKubeconfig, HttpApiClient, PODS, SIGNING_REQUESTS } from '../../../src/kube/kit/index.js';
 import { KubeWorld } from '../../support/kube-world.js';
 import { base64Of, certificateRequest, REQUEST_KEY } from '../support/certificate-request.js';
@@ -47,7 +46,8 @@ test('the client signer refuses server usages', async () => {
   expect(certificate).toBeUndefined();
   const message = 'invalid usage for client certificate: server auth';
   expect(conditions[1]).toMatchObject({ type: 'Failed', reason: 'SignerValidationFailure', message });
-  expect(usageProblem(['digital signature'])).toBe('missing required usage for client certificate: client auth');
+  const lacking = await approved('no-usage', ['digital signature']);
+  expect(lacking.conditions[1].message).toBe('missing required usage for client certificate: client auth');
 });
 
 test('no certificate is issued for a key that the requester does not hold', () => {

@@ -4,13 +4,16 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { forbidden, notFound } from '../../api/api-error.js';
+import type { CertificateSigningRequest } from '../../api/api-types.js';
 import type { KubeObject, OwnerReference } from '../../api/object.js';
 import { claimsOf } from '../../api/pod-claims.js';
 import { nodeOf } from '../authn/index.js';
 import { NODE_LEASES } from '../authz/node.js';
 import { referencesIn } from '../authz/pod-references.js';
+import { certificateRequestOf } from '../kinds/certificates/certificate-signing-request.js';
 import type { ObjectReader } from '../kinds/kind.js';
 import type { AdmissionPlugin, AdmissionRequest } from '../rest/admission.js';
+import { noteAddresses, UNVERIFIED_ADDRESSES } from './node-addresses.js';
 import { isMirror } from './pod.js';
 
 /** Reason of a refusal; null if allowed. */
@@ -32,6 +35,7 @@ const KUBELET_LABELS = new Set([
 ]);
 const KUBELET_DOMAINS = ['kubelet.kubernetes.io', 'node.kubernetes.io'];
 const RESTRICTED_DOMAIN = 'node-restriction.kubernetes.io';
+const KUBELET_SIGNERS = ['kubernetes.io/kube-apiserver-client-kubelet', 'kubernetes.io/kubelet-serving'];
 /** Fields of a claim's status that a kubelet writes after resizing its volume. */
 const RESIZED = ['allocatedResourceStatuses', 'allocatedResources', 'capacity', 'conditions'];
 
@@ -41,6 +45,12 @@ export class NodeRestriction implements AdmissionPlugin {
 
   constructor(objects: ObjectReader) {
     this.#objects = objects;
+  }
+
+  async admit(request: AdmissionRequest): Promise<void> {
+    const { kind, user } = request;
+    if (kind.plural === 'nodes' && kind.group === '' && nodeOf(user) !== null)
+      await noteAddresses(request, this.#objects);
   }
 
   async validate(request: AdmissionRequest): Promise<void> {
@@ -71,6 +81,11 @@ export class NodeRestriction implements AdmissionPlugin {
         return name === node ? null : 'can only access node lease with the same name as the requesting node';
       case 'storage.k8s.io/csinodes':
         return name === node ? null : 'can only access CSINode with the same name as the requesting node';
+      case 'certificates.k8s.io/certificatesigningrequests':
+        return operation === 'CREATE' ? judgeSigningRequest(node, request.object as CertificateSigningRequest) : null;
+      case 'resource.k8s.io/resourceslices':
+        if ((request.oldObject ?? request.object)?.spec?.nodeName === node) return null;
+        return 'can only access ResourceSlice with the same NodeName as the requesting node';
       default:
         return null;
     }
@@ -163,6 +178,12 @@ function judgeNode(node: string, name: string, { operation, object, oldObject }:
   if (name !== node) return `node "${node}" is not allowed to modify node "${name}"`;
   if (object === null) return null;
   const labels: Labels = object.metadata.labels ?? {};
+  // Keel's annotations decide where the server sends requests for the node.
+  const [now, before] = [object.metadata.annotations ?? {}, oldObject?.metadata.annotations ?? {}];
+  const ours = Object.keys({ ...before, ...now }).find(
+    (key) => key.startsWith('node.keel/') && key !== UNVERIFIED_ADDRESSES && now[key] !== before[key],
+  );
+  if (ours !== undefined) return `node "${node}" is not allowed to modify the annotation ${ours}`;
   if (operation === 'CREATE') {
     const bad = forbiddenLabels(labels, {});
     return bad === '' ? null : `node "${node}" is not allowed to set the following labels: ${bad}`;
@@ -177,6 +198,14 @@ function judgeNode(node: string, name: string, { operation, object, oldObject }:
   }
   const bad = forbiddenLabels(labels, oldObject?.metadata.labels ?? {});
   return bad === '' ? null : `is not allowed to modify labels: ${bad}`;
+}
+
+function judgeSigningRequest(node: string, request: CertificateSigningRequest): Refusal {
+  if (!KUBELET_SIGNERS.includes(request.spec.signerName)) return null;
+  const own = `system:node:${node}`;
+  return isDeepStrictEqual(certificateRequestOf(request).commonNames, [own])
+    ? null
+    : `can only create a node CSR with CN=${own}`;
 }
 
 /** Lists changed labels that a kubelet may not set. */

@@ -7,6 +7,7 @@ import type { VirtualHandlers } from '../rest/virtual.js';
 import type { Credentials } from './authenticator.js';
 import type { TokenAuthenticator } from './bearer.js';
 import { bearer } from './bearer.js';
+import { bootstrapTokens } from './bootstrap-tokens.js';
 import { clientCertificate, frontProxy } from './certificates.js';
 import { anonymousUser, firstAccepted, withAuthenticated } from './chain.js';
 import { selfSubjectReview, tokenReviewHandler } from './reviews.js';
@@ -37,6 +38,8 @@ export interface AuthenticationOptions {
   readonly objects: ObjectReader;
   /** Contents of --token-auth-file. */
   readonly tokenFile?: string;
+  /** Accept bootstrap tokens. Default true. */
+  readonly bootstrapTokens?: boolean;
   /** Accepted common names of front proxies. Default: any whose certificate the front-proxy authority signed. */
   readonly proxyNames?: readonly string[];
   /** Default true. */
@@ -61,6 +64,7 @@ export function makeAuthentication(options: AuthenticationOptions): Authenticati
   const accounts = new ServiceAccountTokens({ keys, issuer, objects, now });
   const authorities: readonly TokenAuthenticator[] = [
     ...(options.tokenFile === undefined ? [] : [tokenFile(options.tokenFile, undefined, audiences)]),
+    ...(options.bootstrapTokens === false ? [] : [bootstrapTokens(objects, audiences, now)]),
     (token, wanted) => accounts.token(token, wanted),
   ];
   const tokens: TokenAuthenticator = (token, wanted) => firstAccepted(authorities, (ask) => ask(token, wanted));

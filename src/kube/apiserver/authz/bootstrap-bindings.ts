@@ -7,6 +7,9 @@ import type { RuleLine } from './bootstrap-roles.js';
 import { controllerNames, rbacObject, rulesOf } from './bootstrap-roles.js';
 import { RBAC_GROUP } from './rbac-source.js';
 
+/** User of the server's own certificate for kubelets. They ask the server what this user may do. */
+export const KUBELET_CLIENT = 'kube-apiserver-kubelet-client';
+
 /** Name of the role, then its subjects: `group:name`, `user:name`, `account:namespace/name`. */
 const CLUSTER_BINDINGS: readonly (readonly [role: string, ...who: string[]])[] = [
   ['cluster-admin', 'group:system:masters'],
@@ -17,6 +20,8 @@ const CLUSTER_BINDINGS: readonly (readonly [role: string, ...who: string[]])[] =
   ['system:service-account-issuer-discovery', 'group:system:serviceaccounts'],
   // Bound to nobody: the Node authorizer applies this role.
   ['system:node'],
+  ['system:certificates.k8s.io:certificatesigningrequests:selfnodeclient', 'group:system:nodes'],
+  ['system:kubelet-api-admin', `user:${KUBELET_CLIENT}`],
   ['system:node-proxier', 'user:system:kube-proxy'],
   ['system:kube-scheduler', 'user:system:kube-scheduler'],
   ['system:volume-scheduler', 'user:system:kube-scheduler'],

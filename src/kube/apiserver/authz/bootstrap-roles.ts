@@ -97,6 +97,13 @@ const PLAIN: Readonly<Record<string, readonly RuleLine[]>> = {
     '* | core | nodes/configz nodes/healthz nodes/log nodes/metrics nodes/pods nodes/proxy nodes/stats',
   ],
   'system:node-bootstrapper': ['create get list watch | certificates.k8s.io | certificatesigningrequests'],
+  // Nobody sends requests to these subresources: the controller that approves certificates asks for the permission.
+  ...Object.fromEntries(
+    ['nodeclient', 'selfnodeclient'].map((name) => [
+      `system:certificates.k8s.io:certificatesigningrequests:${name}`,
+      [`create | certificates.k8s.io | certificatesigningrequests/${name}`],
+    ]),
+  ),
   'system:node-proxier': [
     'list watch | core | endpoints services',
     'get list watch | core | nodes',

@@ -1,6 +1,7 @@
 /** Public entry of authorization. */
 export type { Authorizer, Decision } from './authorizer.js';
 export { bootstrapRbac } from './bootstrap.js';
+export { KUBELET_CLIENT } from './bootstrap-bindings.js';
 export { RbacEscalation } from './escalation.js';
 export { forbiddenFor, mustBeAllowed } from './forbidden.js';
 export { NodeAuthorizer } from './node.js';

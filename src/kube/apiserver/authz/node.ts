@@ -4,15 +4,12 @@
  */
 
 import type { PolicyRule } from '../../api/api-types.js';
-import type { KubeObject } from '../../api/object.js';
-import { claimsOf } from '../../api/pod-claims.js';
 import type { Attributes, UserInfo } from '../../api/request.js';
-import { isMirror } from '../admission/pod.js';
+import type { CachedReader } from '../admission/cached-reader.js';
 import { nodeOf } from '../authn/node.js';
-import type { ObjectReader } from '../kinds/kind.js';
 import type { Authorizer, Decision } from './authorizer.js';
 import { bootstrapClusterRoles } from './bootstrap-roles.js';
-import { referencesIn } from './pod-references.js';
+import { NodeIndex } from './node-index.js';
 import { ruleAllows } from './rule.js';
 
 export const NODE_LEASES = 'kube-node-lease';
@@ -21,7 +18,8 @@ export const NODE_LEASES = 'kube-node-lease';
 type Refusal = string | null;
 
 export class NodeAuthorizer implements Authorizer {
-  readonly #objects: ObjectReader;
+  readonly #objects: CachedReader;
+  readonly #index: NodeIndex;
   readonly #others: Authorizer;
   readonly #rules: readonly PolicyRule[];
 
@@ -29,8 +27,9 @@ export class NodeAuthorizer implements Authorizer {
    * @param objects reads from memory
    * @param others decides for all other users, and for requests that a node may not make as a node
    */
-  constructor(objects: ObjectReader, others: Authorizer) {
+  constructor(objects: CachedReader, others: Authorizer) {
     this.#objects = objects;
+    this.#index = new NodeIndex(objects);
     this.#others = others;
     this.#rules = bootstrapClusterRoles().find(({ metadata }) => metadata.name === 'system:node')?.rules ?? [];
   }
@@ -55,7 +54,7 @@ export class NodeAuthorizer implements Authorizer {
     const { isResource, group, resource, subresource, verb, name, namespace } = asked;
     const related = async (): Promise<Refusal> => {
       if (name === '') return 'No Object name found';
-      if (await this.#isRelated(node, resource, namespace, name)) return null;
+      if (await this.#isRelated(node, asked)) return null;
       return `no relationship found between node '${node}' and this object`;
     };
     switch (isResource ? `${group}/${resource}` : '') {
@@ -70,9 +69,18 @@ export class NodeAuthorizer implements Authorizer {
         }
         return onlyGet(asked) ?? related();
       case '/persistentvolumes':
+      case 'resource.k8s.io/resourceclaims':
       case 'storage.k8s.io/volumeattachments':
         return onlyGet(asked) ?? related();
+      case 'resource.k8s.io/resourceslices':
+        if (subresource !== '') return 'cannot authorize ResourceSlice subresources';
+        if (verb === 'create') return null;
+        if (!['list', 'watch', 'deletecollection'].includes(verb)) return related();
+        return selectsNode(node, asked)
+          ? null
+          : 'can only list/watch/deletecollection resourceslices with nodeName field selector';
       case '/serviceaccounts':
+        if (verb === 'get' && subresource === '') return related();
         if (verb !== 'create' || name === '') return 'can only create tokens for individual service accounts';
         return subresource === 'token' ? related() : 'can only create token subresource of serviceaccount';
       case 'coordination.k8s.io/leases':
@@ -89,15 +97,14 @@ export class NodeAuthorizer implements Authorizer {
     }
   }
 
-  async #judgePods(node: string, { verb, subresource, name, fields }: Attributes, related: () => Promise<Refusal>) {
+  async #judgePods(node: string, asked: Attributes, related: () => Promise<Refusal>) {
+    const { verb, subresource, name } = asked;
     switch (`${verb} ${subresource}`) {
       case 'get ':
         return related();
       case 'list ':
       case 'watch ':
-        if (fields?.some(({ field, value, negated }) => field === 'spec.nodeName' && value === node && !negated)) {
-          return null;
-        }
+        if (selectsNode(node, asked)) return null;
         return name === '' ? 'can only list/watch pods with spec.nodeName field selector' : related();
       case 'create ':
       case 'delete ':
@@ -110,60 +117,16 @@ export class NodeAuthorizer implements Authorizer {
     }
   }
 
-  async #isRelated(node: string, plural: string, namespace: string, name: string): Promise<boolean> {
-    switch (plural) {
-      case 'volumeattachments': {
-        const attachment = await this.#objects.get('storage.k8s.io', plural, '', name);
-        return attachment?.spec?.nodeName === node;
-      }
-      case 'persistentvolumes': {
-        const volume = await this.#objects.get('', plural, '', name);
-        return volume !== null && this.#holdsVolume(node, volume);
-      }
-      case 'pods':
-        return (await this.#podsOf(node, namespace)).some((pod) => pod.metadata.name === name);
+  async #isRelated(node: string, { group, resource, namespace, name }: Attributes): Promise<boolean> {
+    if (resource !== 'volumeattachments' && resource !== 'resourceslices') {
+      return this.#index.isRelated(node, resource, namespace, name);
     }
-    // Mirror pods are created by the node itself, so they must not give it access to anything.
-    const pods = (await this.#podsOf(node, namespace)).filter((pod) => !isMirror(pod));
-    switch (plural) {
-      case 'serviceaccounts':
-        return pods.some(({ spec }) => spec?.serviceAccountName === name);
-      case 'persistentvolumeclaims':
-        return pods.some((pod) => claimsOf(pod).includes(name));
-      case 'configmaps':
-        return pods.some((pod) => names(pod, plural, name));
-      case 'secrets':
-        return pods.some((pod) => names(pod, plural, name)) || this.#holdsSecretOfVolume(node, namespace, name);
-      default:
-        return false;
-    }
-  }
-
-  async #holdsSecretOfVolume(node: string, namespace: string, name: string): Promise<boolean> {
-    for (const volume of await this.#objects.list('', 'persistentvolumes', '')) {
-      const home: string = volume.spec?.claimRef?.namespace ?? '';
-      if (names(volume, 'secrets', name, home, namespace) && (await this.#holdsVolume(node, volume))) return true;
-    }
-    return false;
-  }
-
-  /** Follows the volume's own claimRef: a claim could name any volume. */
-  async #holdsVolume(node: string, { spec }: KubeObject): Promise<boolean> {
-    const { namespace = '', name = '' } = spec?.claimRef ?? {};
-    return name !== '' && this.#isRelated(node, 'persistentvolumeclaims', namespace, name);
-  }
-
-  async #podsOf(node: string, namespace: string): Promise<KubeObject[]> {
-    if (namespace === '') return [];
-    return (await this.#objects.list('', 'pods', namespace)).filter(({ spec }) => spec?.nodeName === node);
+    return (await this.#objects.get(group, resource, '', name))?.spec?.nodeName === node;
   }
 }
 
-function names({ spec }: KubeObject, plural: string, name: string, home = '', namespace = home): boolean {
-  for (const one of referencesIn(spec)) {
-    if (one.plural === plural && one.name === name && (one.namespace || home) === namespace) return true;
-  }
-  return false;
+function selectsNode(node: string, { fields = [] }: Attributes): boolean {
+  return fields.some(({ field, value, negated }) => field === 'spec.nodeName' && value === node && !negated);
 }
 
 function onlyGet({ verb, subresource }: Attributes): Refusal {

@@ -7,6 +7,9 @@ import { Aggregation } from './aggregation.js';
 import type { ApiServerOptions } from './api-server.js';
 import { ApiServer } from './api-server.js';
 import type { Exchange } from './exchange.js';
+import type { KubeletAccess } from './kubelets/kubelet-client.js';
+import { KubeletClient } from './kubelets/kubelet-client.js';
+import { KubeletUsage } from './kubelets/kubelet-usage.js';
 import type { ListenerOptions } from './listener.js';
 import { Listener } from './listener.js';
 import type { NodeAgents } from './node-agents.js';
@@ -27,6 +30,7 @@ import { ResourceMetrics } from './resource-metrics.js';
 import { bindingHandler } from './subresources/binding.js';
 import { evictionHandler } from './subresources/eviction.js';
 import { logHandler } from './subresources/log.js';
+import type { NodeAccess } from './subresources/pod-agent.js';
 import { portForwardHandler } from './subresources/port-forward.js';
 import { proxyHandler } from './subresources/proxy.js';
 import { runHandler } from './subresources/run.js';
@@ -34,11 +38,11 @@ import { scaleHandler } from './subresources/scale.js';
 import { Subresources } from './subresources/subresource.js';
 import { virtualSubresource } from './subresources/virtual.js';
 
-export type * from './node-agents.js';
+export { ADDRESS_TYPES } from './kubelets/kubelet-client.js';
+export * from './node-agents.js';
 export type { HealthCheck } from './pages/health.js';
 export { KUBERNETES_VERSION } from './pages/version.js';
 export type { ServerParts } from './parts.js';
-export { NODE_SERVER } from './peers.js';
 export { guarded, lookupBy, outsideOnly } from './proxy/address-guard.js';
 export { endToEnd, headOf, joinSockets, requestHeaders } from './proxy/hops.js';
 export { ServiceAddresses } from './proxy/service-address.js';
@@ -62,6 +66,7 @@ export interface ServerOptions extends ApiServerOptions, ListenerOptions {
    */
   readonly peerCa: string;
   readonly peerName?: string | undefined;
+  readonly kubeletAccess: KubeletAccess;
   /** Agents of local nodes. Default: none. */
   readonly agents?: NodeAgents;
   /** Interval of checks of aggregated servers, in ms. Default 30 s. */
@@ -92,7 +97,9 @@ export function openServer(options: ServerOptions): OpenServer {
     ...(options.probeMs === undefined ? {} : { roundMs: options.probeMs }),
   });
   const peers = new Peers({ ...options, agents });
-  const usage = new ResourceMetrics(agents, peers, parts.now, options.services);
+  const kubelets = new KubeletClient(options.dialer, options.kubeletAccess);
+  const measured = new KubeletUsage(kubelets, () => peers.nodes());
+  const usage = new ResourceMetrics(parts, agents, measured, peers, options.services);
   const pages = new PageSet({
     kinds: parts.kinds,
     health: new HealthPages(options.checks, parts.now),
@@ -101,7 +108,7 @@ export function openServer(options: ServerOptions): OpenServer {
     metrics,
     tokens: new TokenPages(options.tokenKeys, options.issuer),
   });
-  const subresources = subresourcesOf(options, agents, peers);
+  const subresources = subresourcesOf(options, { agents, kubelets }, peers);
   const remote = new Aggregation(options);
   const aggregation = {
     serve: async (exchange: Exchange) => (await usage.serve(exchange)) || (await remote.serve(exchange)),
@@ -128,16 +135,16 @@ export function openServer(options: ServerOptions): OpenServer {
 const NO_AGENTS: NodeAgents = { find: () => undefined, all: () => [], closing: new AbortController().signal };
 
 /** Handlers of the subresources that are more than a part of their object. */
-function subresourcesOf({ parts, ...targets }: ServerOptions, agents: NodeAgents, peers: Peers): Subresources {
+function subresourcesOf({ parts, ...targets }: ServerOptions, nodes: NodeAccess, peers: Peers): Subresources {
   const all = new Subresources()
     .add('*', 'scale', scaleHandler(parts))
     .add('/pods', 'binding', bindingHandler(parts))
     .add('/pods', 'eviction', evictionHandler(parts))
-    .add('/pods', 'log', peers.beside(logHandler(parts, agents)))
-    .add('/pods', 'exec', peers.beside(runHandler(parts, agents)))
-    .add('/pods', 'attach', peers.beside(runHandler(parts, agents)))
-    .add('/pods', 'portforward', peers.beside(portForwardHandler(parts, agents)));
-  const proxy = proxyHandler(parts, targets, agents);
+    .add('/pods', 'log', peers.beside(logHandler(parts, nodes)))
+    .add('/pods', 'exec', peers.beside(runHandler(parts, nodes)))
+    .add('/pods', 'attach', peers.beside(runHandler(parts, nodes)))
+    .add('/pods', 'portforward', peers.beside(portForwardHandler(parts, nodes)));
+  const proxy = proxyHandler(parts, { ...targets, kubelets: nodes.kubelets }, nodes.agents);
   all.add('/pods', 'proxy', proxy).add('/services', 'proxy', proxy).add('/nodes', 'proxy', peers.beside(proxy));
   for (const [name, handler] of parts.virtual) {
     const match = /^([^/]*)\/([^/]+)\/([^/]+)$/.exec(name);

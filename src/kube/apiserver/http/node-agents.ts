@@ -2,6 +2,9 @@
 import type { Duplex, Readable, Writable } from 'node:stream';
 import type { Pod } from '../../api/api-types.js';
 
+/** Node annotation with the URL of the API server in whose process the kubelet runs, `https://10.0.0.5:6443`. */
+export const NODE_SERVER = 'node.keel/server';
+
 export interface AgentLogQuery {
   readonly container: string;
   readonly previous: boolean;

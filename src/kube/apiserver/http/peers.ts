@@ -8,6 +8,7 @@
  */
 import type { OutgoingHttpHeaders } from 'node:http';
 import { ApiError, internalError } from '../../api/api-error.js';
+import type { Node } from '../../api/api-types.js';
 import type { KubeObject } from '../../api/object.js';
 import type { Kind } from '../kinds/kind.js';
 import { SERVER_USER } from '../rest/server-user.js';
@@ -15,14 +16,13 @@ import { WatchedKind } from '../rest/watched-kind.js';
 import { remoteHeaders } from './aggregation.js';
 import type { Exchange } from './exchange.js';
 import type { NodeAgents } from './node-agents.js';
+import { NODE_SERVER } from './node-agents.js';
 import type { ServerParts } from './parts.js';
 import { askJson } from './proxy/ask-json.js';
 import type { ProxyTarget } from './proxy/reverse-proxy.js';
 import { proxyRequest } from './proxy/reverse-proxy.js';
 import type { SubresourceHandler } from './subresources/subresource.js';
 
-/** Node annotation with the URL of the API server in whose process the kubelet runs, `https://10.0.0.5:6443`. */
-export const NODE_SERVER = 'node.keel/server';
 /** Marks forwarded requests, which are never forwarded again. Same name as in kube-apiserver. */
 const REROUTED = 'x-kubernetes-apiserver-rerouted';
 
@@ -56,6 +56,11 @@ export class Peers {
 
   stop(): void {
     this.#nodes.stop();
+  }
+
+  /** All nodes of the cluster, from memory. */
+  nodes(): Iterable<Node> {
+    return this.#nodes.list() as Iterable<Node>;
   }
 
   /** Other servers, each once. */
@@ -119,6 +124,6 @@ export class Peers {
 }
 
 /** Any client may send this header. It only stops the request from being forwarded. */
-function wasRerouted({ request }: Exchange): boolean {
+export function wasRerouted({ request }: Exchange): boolean {
   return request.headers[REROUTED] !== undefined;
 }

@@ -1,19 +1,24 @@
 /**
- * metrics.k8s.io/v1beta1: resource usage of nodes and pods, as their agents report it. Served here unless an APIService
- * names another server for it.
+ * metrics.k8s.io/v1beta1: resource usage of nodes and pods, as their agents and kubelets report it. Served here unless
+ * an APIService names another server for it.
  */
 
 import { methodNotAllowed, notFound, unknownResource } from '../../api/api-error.js';
+import type { Pod } from '../../api/api-types.js';
 import type { RemoteVersion } from '../../api/discovery/discovery.js';
 import type { KubeObject } from '../../api/object.js';
 import type { RequestInfo } from '../../api/request.js';
 import { parseSelection } from '../../api/selectors/selectors.js';
 import { timeText } from '../../api/time-text.js';
 import type { ApiServices } from '../crd/index.js';
+import { liveReader } from '../rest/live-reader.js';
 import type { Exchange } from './exchange.js';
+import type { KubeletUsage } from './kubelets/kubelet-usage.js';
 import type { AgentPodUsage, AgentUsage, NodeAgents } from './node-agents.js';
 import type { RemoteVersions } from './pages/discovery.js';
+import type { ServerParts } from './parts.js';
 import type { Peers } from './peers.js';
+import { wasRerouted } from './peers.js';
 import { respond } from './respond.js';
 
 const GROUP = 'metrics.k8s.io';
@@ -36,13 +41,21 @@ type Measured = Pick<KubeObject, 'kind' | 'apiVersion' | 'metadata'>;
 export class ResourceMetrics {
   readonly #agents: NodeAgents;
   readonly #peers: Peers;
-  readonly #now: () => number;
+  readonly #parts: ServerParts;
+  readonly #kubelets: KubeletUsage;
   readonly #services: Pick<ApiServices, 'remote'>;
 
-  constructor(agents: NodeAgents, peers: Peers, now: () => number, services: Pick<ApiServices, 'remote'>) {
+  constructor(
+    parts: ServerParts,
+    agents: NodeAgents,
+    kubelets: KubeletUsage,
+    peers: Peers,
+    services: Pick<ApiServices, 'remote'>,
+  ) {
     this.#agents = agents;
     this.#peers = peers;
-    this.#now = now;
+    this.#parts = parts;
+    this.#kubelets = kubelets;
     this.#services = services;
   }
 
@@ -66,7 +79,7 @@ export class ResourceMetrics {
     if (info.group !== GROUP || info.version !== VERSION || info.resource === '' || !this.#isOurs()) return false;
     if (info.resource !== 'nodes' && info.resource !== 'pods') return false;
     mustBeServed(info);
-    const own: readonly Measured[] = info.resource === 'nodes' ? this.#nodes() : this.#pods(info.namespace);
+    const own: readonly Measured[] = await (info.resource === 'nodes' ? this.#nodes(exchange) : this.#pods(exchange));
     const within = info.namespace === '' ? '' : `/namespaces/${info.namespace}`;
     const others = await this.#peers.items(exchange, `/apis/${API_VERSION}${within}/${info.resource}`);
     const items = [...own, ...others];
@@ -92,29 +105,44 @@ export class ResourceMetrics {
   }
 
   #hasNodes(): boolean {
-    return this.#agents.all().length > 0 || this.#peers.others().length > 0;
+    return this.#agents.all().length > 0 || this.#peers.others().length > 0 || this.#kubelets.hasNodes;
   }
 
-  #nodes() {
+  /** The server that a client asks calls the kubelets itself, so its peers leave them out. */
+  #asksKubelets(exchange: Exchange): boolean {
+    return !wasRerouted(exchange) && this.#kubelets.hasNodes;
+  }
+
+  async #nodes(exchange: Exchange) {
     const timestamp = this.#time();
-    return this.#agents.all().map((agent) => ({
+    const real = this.#asksKubelets(exchange) ? await this.#kubelets.nodes(exchange.info.name) : [];
+    const all = [
+      ...this.#agents.all().map((agent) => {
+        return { name: agent.node, labels: { 'kubernetes.io/hostname': agent.node }, usage: agent.nodeUsage() };
+      }),
+      ...real.map(({ node: { metadata }, usage }) => ({
+        name: metadata.name ?? '',
+        labels: metadata.labels ?? {},
+        usage,
+      })),
+    ];
+    return all.map(({ name, labels, usage }) => ({
       kind: 'NodeMetrics',
       apiVersion: API_VERSION,
-      metadata: {
-        name: agent.node,
-        labels: { 'kubernetes.io/hostname': agent.node } as Record<string, string>,
-        creationTimestamp: timestamp,
-      },
+      metadata: { name, labels, creationTimestamp: timestamp },
       timestamp,
       window: WINDOW,
-      usage: usageText(agent.nodeUsage()),
+      usage: usageText(usage),
     }));
   }
 
-  #pods(namespace: string) {
+  async #pods(exchange: Exchange) {
+    const { namespace } = exchange.info;
     const timestamp = this.#time();
     const used: AgentPodUsage[] = this.#agents.all().flatMap((agent) => [...agent.podUsage()]);
-    return used
+    const { kinds, resources } = this.#parts;
+    const pods = this.#asksKubelets(exchange) ? await liveReader(kinds, resources).list('', 'pods', namespace) : [];
+    return [...used, ...(await this.#kubelets.pods(pods as Pod[]))]
       .filter(({ pod }) => namespace === '' || pod.metadata.namespace === namespace)
       .map(({ pod, containers }) => ({
         kind: 'PodMetrics',
@@ -132,7 +160,7 @@ export class ResourceMetrics {
   }
 
   #time(): string {
-    return timeText(this.#now());
+    return timeText(this.#parts.now());
   }
 }
 

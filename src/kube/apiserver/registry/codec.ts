@@ -1,6 +1,10 @@
+import { decodeProtobuf } from '../../api/encoding/protobuf.js';
 import { jsonText, parseWhole } from '../../api/encoding/whole-json.js';
 import { equalJson } from '../../api/json-value.js';
 import type { KubeObject, ObjectMeta } from '../../api/object.js';
+import { parseApiVersion } from '../../api/object.js';
+import { conform } from '../../api/schema/conform.js';
+import { schemaOfKind } from '../../api/types/index.js';
 
 /** Stored form: JSON with apiVersion and kind first, without resourceVersion and selfLink. */
 export function encodeStored(object: KubeObject): Buffer {
@@ -26,10 +30,12 @@ export function markComplete(object: KubeObject): KubeObject {
 /**
  * @param revision mod revision of the key, which becomes the resourceVersion
  * @param setDefaults of the stored version; objects written by an older build may lack some
- * @throws SyntaxError or TypeError if the bytes are no stored object
+ * @throws Error if the bytes are no stored object
  */
 export function decodeStored(value: Buffer, revision: number, setDefaults?: SetDefaults): KubeObject {
-  const object = parseWhole(value.toString('utf8')) as KubeObject;
+  const object = (
+    value.toString('latin1', 0, 4) === 'k8s\0' ? fromProtobuf(value) : parseWhole(value.toString('utf8'))
+  ) as KubeObject;
   if (
     typeof object !== 'object' ||
     object === null ||
@@ -42,6 +48,14 @@ export function decodeStored(value: Buffer, revision: number, setDefaults?: SetD
   if (setDefaults === undefined) return object;
   setDefaults(object);
   return markComplete(object);
+}
+
+/** A kube-apiserver stores built-in kinds as protobuf, unless it is told otherwise. */
+function fromProtobuf(value: Buffer): unknown {
+  const object = decodeProtobuf(value);
+  const { group, version } = parseApiVersion(String(object.apiVersion));
+  const schema = schemaOfKind(group, version, String(object.kind));
+  return schema === undefined ? object : conform(schema, object).value;
 }
 
 /** Copies the object with another resourceVersion. */

@@ -2,6 +2,8 @@
 export { decodeStored, encodeStored, isComplete, markComplete, withResourceVersion } from './codec.js';
 export { COMPACT_KEY } from './compactor.js';
 export { EncodedObject } from './encoded-object.js';
+export type { EncryptionOf } from './encryption.js';
+export { parseEncryptionConfig } from './encryption-config.js';
 export type {
   EventType,
   ListOptions,

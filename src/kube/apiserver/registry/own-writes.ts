@@ -1,4 +1,3 @@
-import type { KeyValue } from '../../../client/index.js';
 import type { KubeObject } from '../../api/object.js';
 import { withResourceVersion } from './codec.js';
 import { EncodedObject } from './encoded-object.js';
@@ -50,7 +49,7 @@ export class OwnWrites {
   }
 
   /** @returns the object of an event, if it is the one that was written here */
-  take(key: string, { value, modRevision }: KeyValue): EncodedObject | undefined {
+  take(key: string, value: Buffer, modRevision: number): EncodedObject | undefined {
     const writes = this.#pending.get(key) ?? [];
     const found = writes.findIndex((write) => write.value.equals(value));
     if (found < 0) return undefined;

@@ -5,6 +5,7 @@ import type { KubeObject } from '../../api/object.js';
 import type { KubeClock } from '../../util/clock.js';
 import { joinTurn, yieldIfBusy } from '../../util/turn.js';
 import { encodeStored, sameStored, withResourceVersion } from './codec.js';
+import type { Encryption } from './encryption.js';
 import type { KeyPrefix, Scope } from './key-prefix.js';
 import { KeyQueue } from './key-queue.js';
 import { ListPages, listOf } from './list-pages.js';
@@ -41,6 +42,8 @@ interface CurrentState {
   readonly revision: number;
   /** Read by quorum since the update began. Otherwise possibly stale. */
   readonly fresh: boolean;
+  /** Stored under another key or provider than the current one: written even if nothing changes. */
+  readonly needsRewrite?: boolean;
 }
 
 /** Result of a put: the object with its new revision, or the row that another writer left. */
@@ -51,6 +54,7 @@ export interface PrefixStoreParts {
   readonly spec: StoreSpec;
   readonly keyPrefix: KeyPrefix;
   readonly cache: WatchCache;
+  readonly encryption: Encryption;
   readonly leases: TtlLeases;
   readonly clock: KubeClock;
   /**
@@ -65,6 +69,7 @@ export class PrefixStore implements ObjectStore {
   readonly #spec: StoreSpec;
   readonly #keyPrefix: KeyPrefix;
   readonly #cache: WatchCache;
+  readonly #encryption: Encryption;
   readonly #leases: TtlLeases;
   readonly #freshnessWaitMs: number;
   readonly #reader: ObjectReader;
@@ -76,6 +81,7 @@ export class PrefixStore implements ObjectStore {
     this.#spec = parts.spec;
     this.#keyPrefix = parts.keyPrefix;
     this.#cache = parts.cache;
+    this.#encryption = parts.encryption;
     this.#leases = parts.leases;
     this.#freshnessWaitMs = parts.freshnessWaitMs;
     this.#reader = new ObjectReader(parts.client, parts.cache, parts.clock, parts.freshnessWaitMs);
@@ -236,7 +242,10 @@ export class PrefixStore implements ObjectStore {
   }
 
   #currentOf(kv: KeyValue | null): CurrentState {
-    return { object: kv === null ? null : this.#reader.decode(kv).object, revision: kv?.modRevision ?? 0, fresh: true };
+    if (kv === null) return { object: null, revision: 0, fresh: true };
+    const { object } = this.#reader.decode(kv);
+    const needsRewrite = this.#encryption.isStale(kv.value, kv.key.toString('utf8'));
+    return { object, revision: kv.modRevision, fresh: true, needsRewrite };
   }
 
   async #attempt(
@@ -273,9 +282,9 @@ export class PrefixStore implements ObjectStore {
   ): Promise<{ object: KubeObject } | { current: CurrentState }> {
     if ('remove' in updated) return this.#remove(key, name, current, options);
     const { object } = current;
-    const next = 'object' in updated ? updated.object : null;
+    const next = 'object' in updated ? updated.object : current.needsRewrite ? object : null;
     await yieldIfBusy();
-    if (next === null || (object !== null && sameStored(next, object))) {
+    if (next === null || (object !== null && !current.needsRewrite && sameStored(next, object))) {
       if (object === null) throw notFound(this.#spec, name);
       return current.fresh ? { object } : this.#stillThere(key, current);
     }
@@ -290,7 +299,9 @@ export class PrefixStore implements ObjectStore {
   /** Confirms with the store that an object which needs no write is current. */
   async #stillThere(key: string, current: CurrentState): Promise<{ object: KubeObject } | { current: CurrentState }> {
     const now = await this.#read(key);
-    return now.revision === current.revision && now.object !== null ? { object: now.object } : { current: now };
+    return now.revision === current.revision && now.object !== null && !now.needsRewrite
+      ? { object: now.object }
+      : { current: now };
   }
 
   async #remove(
@@ -335,7 +346,7 @@ export class PrefixStore implements ObjectStore {
     try {
       const result = await this.#client.txn({
         compare: [Compare.modRevision(key, '=', seen)],
-        success: [Op.put(key, value, { lease })],
+        success: [Op.put(key, this.#encryption.encrypt(value, key), { lease })],
         failure: [Op.get(key)],
       });
       joinTurn();

@@ -4,6 +4,8 @@ import type { KeelClient } from '../../../client/index.js';
 import type { KubeClock } from '../../util/clock.js';
 import { REAL_CLOCK } from '../../util/clock.js';
 import { Compactor } from './compactor.js';
+import type { EncryptionOf } from './encryption.js';
+import { Encryption } from './encryption.js';
 import type { RingLimits } from './event-ring.js';
 import { KeyPrefix } from './key-prefix.js';
 import type { ObjectStore, Registry, StoreSpec } from './object-store.js';
@@ -23,6 +25,8 @@ export interface RegistryOptions {
   readonly freshnessWaitMs?: number;
   /** Limits of the recent events kept for each prefix. */
   readonly ring?: Partial<RingLimits>;
+  /** Default: nothing is encrypted. */
+  readonly encryptionOf?: EncryptionOf;
   readonly logger?: Logger;
   /** For tests. */
   readonly clock?: KubeClock;
@@ -36,6 +40,7 @@ const HEALTH_TIMEOUT_MS = 2000;
 interface OpenPrefix {
   readonly keyPrefix: KeyPrefix;
   readonly cache: WatchCache;
+  readonly encryption: Encryption;
   readonly stores: Map<string, ObjectStore>;
 }
 
@@ -102,12 +107,28 @@ class PrefixRegistry implements Registry {
     const keyPrefix = new KeyPrefix(this.#prefix, spec.dir, spec.namespaced);
     const ring = { ...RING, ...this.#options.ring };
     const bookmarkIntervalMs = this.#options.bookmarkIntervalMs ?? 60_000;
-    const cache = new WatchCache(this.#client, keyPrefix, spec, this.#clock, { ring, bookmarkIntervalMs }, this.#log);
-    return { keyPrefix, cache, stores: new Map() };
+    const encryption = this.#options.encryptionOf?.(spec.group, spec.plural) ?? Encryption.NONE;
+    const cache = new WatchCache(
+      this.#client,
+      keyPrefix,
+      { ...spec, encryption },
+      this.#clock,
+      { ring, bookmarkIntervalMs },
+      this.#log,
+    );
+    return { keyPrefix, cache, encryption, stores: new Map() };
   }
 
-  #openStore(spec: StoreSpec, { keyPrefix, cache }: OpenPrefix): ObjectStore {
-    const parts = { client: this.#client, spec, keyPrefix, cache, leases: this.#leases, clock: this.#clock };
+  #openStore(spec: StoreSpec, { keyPrefix, cache, encryption }: OpenPrefix): ObjectStore {
+    const parts = {
+      client: this.#client,
+      spec,
+      keyPrefix,
+      cache,
+      encryption,
+      leases: this.#leases,
+      clock: this.#clock,
+    };
     return new PrefixStore({ ...parts, freshnessWaitMs: this.#options.freshnessWaitMs ?? 3000 });
   }
 }

@@ -10,6 +10,7 @@ import type { WatcherHost, WatcherSpec } from './cache-watcher.js';
 import { CacheWatcher } from './cache-watcher.js';
 import { decodeStored } from './codec.js';
 import { EncodedObject } from './encoded-object.js';
+import type { Encryption } from './encryption.js';
 import type { RingLimits } from './event-ring.js';
 import { CacheEvent, EventRing } from './event-ring.js';
 import type { KeyPrefix, Scope } from './key-prefix.js';
@@ -30,7 +31,7 @@ export interface WatchCacheOptions {
 }
 
 /** Objects of a prefix: the apiVersion and kind that bookmarks carry, and the defaults. */
-export type CachedKind = Pick<StoreSpec, 'apiVersion' | 'kind' | 'setDefaults'>;
+export type CachedKind = Pick<StoreSpec, 'apiVersion' | 'kind' | 'setDefaults'> & { readonly encryption: Encryption };
 
 /** Pause before a prefix is read again after a failure. */
 const RETRY_MIN_MS = 50;
@@ -156,9 +157,9 @@ export class WatchCache implements WatcherHost {
     return entry.createRevision === kv.createRevision && entry.bytes === kv.value.length ? entry.encoded : undefined;
   }
 
-  /** @throws SyntaxError or TypeError if the value is no stored object */
-  decode(kv: KeyValue): EncodedObject {
-    return EncodedObject.of(decodeStored(kv.value, kv.modRevision, this.#kind.setDefaults));
+  /** @throws Error if the value is no stored object */
+  decode(kv: KeyValue, plain = this.#kind.encryption.decrypt(kv.value, kv.key.toString('utf8'))): EncodedObject {
+    return EncodedObject.of(decodeStored(plain, kv.modRevision, this.#kind.setDefaults));
   }
 
   /** Objects in the order of their keys, from `start` up to the end of the scope. */
@@ -351,7 +352,8 @@ export class WatchCache implements WatcherHost {
     if (at === null) return null;
     try {
       const { modRevision: revision, createRevision } = kv;
-      const encoded = this.#ownObject(key, kv) ?? this.decode(kv);
+      const plain = this.#kind.encryption.decrypt(kv.value, key);
+      const encoded = this.#ownObject(key, plain, revision) ?? this.decode(kv, plain);
       return { key, ...at, revision, createRevision, encoded, bytes: kv.value.length };
     } catch (err) {
       this.#lacksSome = true;
@@ -360,8 +362,8 @@ export class WatchCache implements WatcherHost {
     }
   }
 
-  #ownObject(key: string, kv: KeyValue): EncodedObject | undefined {
-    const object = this.#own.take(key, kv);
+  #ownObject(key: string, value: Buffer, revision: number): EncodedObject | undefined {
+    const object = this.#own.take(key, value, revision);
     const lacksDefaults = object !== undefined && this.#kind.setDefaults !== undefined && !object.isComplete;
     return lacksDefaults ? undefined : object;
   }

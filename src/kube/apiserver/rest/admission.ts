@@ -14,6 +14,8 @@ export interface AdmissionRequest {
   readonly namespace: string;
   readonly name: string;
   readonly user: UserInfo;
+  /** IP address of the client; absent within this process. */
+  readonly sourceAddress?: string | undefined;
   readonly dryRun: boolean;
   /** The options object as JSON (CreateOptions, UpdateOptions, DeleteOptions ...). */
   readonly options: Readonly<Record<string, unknown>>;

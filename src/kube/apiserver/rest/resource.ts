@@ -17,6 +17,8 @@ import type {
 
 export interface WriteContext {
   readonly user: UserInfo;
+  /** IP address of the client; absent within this process. */
+  readonly sourceAddress?: string | undefined;
   readonly dryRun: boolean;
   /** At most 128 printable characters. Defaults to the start of the User-Agent. */
   readonly fieldManager: string;

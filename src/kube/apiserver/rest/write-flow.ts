@@ -66,6 +66,7 @@ export function admissionRequest(
     namespace,
     name,
     user,
+    sourceAddress: context.sourceAddress,
     dryRun,
     options: { ...common, ...options },
     object: shown(object),

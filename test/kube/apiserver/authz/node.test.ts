@@ -134,6 +134,22 @@ test('a node can read only the objects that its pods need', async () => {
   }
 });
 
+test('a node loses a Secret with the last of its pods that needs it', async () => {
+  await make(`${HERE}/secrets`, { metadata: { name: 'shared' } });
+  const spec = { nodeName: 'b', containers: [{ ...container, envFrom: [{ secretRef: { name: 'shared' } }] }] };
+  const status = async (path: string) => (await as('b', `GET ${HERE}/${path}`)).status;
+  for (const name of ['first', 'second']) await make(`${HERE}/pods`, { metadata: { name }, spec });
+  await until(async () => (await status('pods/second')) === 200, 'both pods are known');
+  for (const [name, expected] of [
+    ['first', 200],
+    ['second', 403],
+  ] as const) {
+    await api.call(`DELETE ${HERE}/pods/${name}?gracePeriodSeconds=0`);
+    await until(async () => (await status(`pods/${name}`)) === 403, 'the deletion is known');
+    expect(await status('secrets/shared')).toBe(expected);
+  }
+});
+
 test('a node can write its own Node and pods, as a kubelet does', async () => {
   const lease = (name: string) => ({ metadata: { name }, spec: { holderIdentity: name, leaseDurationSeconds: 40 } });
   const labels = { metadata: { labels: { 'node.kubernetes.io/instance-type': 'm', 'example.com/a': 'b' } } };

@@ -10,7 +10,7 @@ const policy = new TargetPolicy({
 
 const node = (runtime: string, podCIDR?: string): Node =>
   ({
-    metadata: { name: 'n' },
+    metadata: { name: 'n', annotations: runtime.startsWith('process') ? { 'node.keel/server': 'https://s' } : {} },
     spec: { podCIDR },
     status: { nodeInfo: { containerRuntimeVersion: runtime } },
   }) as unknown as Node;
@@ -54,6 +54,9 @@ describe('targets that objects make the server dial', () => {
     const beside = node('process://1', '127.244.1.0/24');
     expect(policy.pod(pod('127.244.1.7'), beside, 80)).toMatchObject({ host: '127.244.1.7' });
     expect(() => policy.pod(pod('127.0.0.1'), beside, 80)).toThrow('this machine itself');
+    expect(() => policy.pod(pod('127.0.0.1'), node('containerd://2', '127.0.0.0/24'), 80)).toThrow(
+      'this machine itself',
+    );
     expect(() => policy.pod(pod('10.244.0.9'), node('sim://1'), 80)).toThrow('pod "p" is simulated');
     expect(() => policy.pod(pod('10.244.0.9'), null, 80)).toThrow('on no node that there is');
     expect(() => policy.node(node('sim://1'), '172.18.0.1', 10250)).toThrow('node "n" is simulated');

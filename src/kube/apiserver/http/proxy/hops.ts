@@ -1,6 +1,7 @@
 /** Header and socket handling shared by all proxies. */
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { finished } from 'node:stream';
 
 /** Headers for a single connection (RFC 9110 section 7.6.1). */
 const HOP_BY_HOP = [
@@ -46,16 +47,26 @@ interface Side {
   readonly head: Buffer;
 }
 
-/** Forwards both directions until one socket ends. */
+/** Time for a peer to close its side after our last byte, in ms. */
+const LINGER_MS = 5000;
+
+/** Forwards both directions until one socket ends. After a clean end the other still gets all that was sent to it. */
 export function joinSockets(near: Side, far: Side, onEnd: () => void): void {
   if (far.head.length > 0) near.socket.write(far.head);
   if (near.head.length > 0) far.socket.write(near.head);
-  const end = (): void => {
-    near.socket.destroy();
-    far.socket.destroy();
-    onEnd();
+  let open = 2;
+  const forward = (from: Duplex, to: Duplex): void => {
+    const closed = (): void => {
+      if (--open === 0) return onEnd();
+      if (!from.readableEnded) return void to.destroy();
+      // Unread input would turn the close into a reset, which discards output that is still on its way.
+      to.unpipe(from).resume();
+      finished(to, { readable: false }, () => setTimeout(() => to.destroy(), LINGER_MS).unref());
+    };
+    from.on('error', () => from.destroy()).pipe(to);
+    if (from.closed) closed();
+    else from.once('close', closed);
   };
-  for (const { socket } of [near, far]) socket.once('error', end).once('close', end);
-  near.socket.pipe(far.socket);
-  far.socket.pipe(near.socket);
+  forward(near.socket, far.socket);
+  forward(far.socket, near.socket);
 }

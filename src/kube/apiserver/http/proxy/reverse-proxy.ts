@@ -15,6 +15,8 @@ export interface ProxyTarget extends DialTarget {
   readonly headers?: OutgoingHttpHeaders;
   /** Prefix for paths of the other server in a Location header and in HTML. */
   readonly locationPrefix?: string;
+  /** Refuse redirects that lead away from the other server: clients follow them with their credentials. */
+  readonly staysThere?: boolean;
 }
 
 const CONNECT_MS = 10_000;
@@ -83,6 +85,9 @@ function open(request: IncomingMessage, target: ProxyTarget, upgrade: boolean, s
 function sendBack(exchange: Exchange, answer: IncomingMessage, target: ProxyTarget): void {
   const headers = endToEnd(answer.headers);
   const { location } = answer.headers;
+  if (target.staysThere && location !== undefined && !/^(?!.*\.\.)\/?[\w.-][\w./-]*(\?.*)?$/.test(location)) {
+    throw new Error(`the redirect to ${JSON.stringify(location)} is not passed on`);
+  }
   if (location?.startsWith('/') && target.locationPrefix !== undefined) {
     headers.location = `${target.locationPrefix}${location}`;
   }

@@ -5,9 +5,12 @@
 import type { TcpNetConnectOpts } from 'node:net';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { canonicalHost } from '../../../../base/util/addresses.js';
 import type { Node, Pod } from '../../../api/api-types.js';
+import { UNVERIFIED_ADDRESSES, verifiedAddresses } from '../../admission/node-addresses.js';
 import type { ObjectReader } from '../../kinds/kind.js';
 import type { NodeAgents } from '../node-agents.js';
+import { NODE_SERVER } from '../node-agents.js';
 import type { AddressRule } from './address-guard.js';
 import { guarded, isLoopbackAddress, isWithin, outsideOnly, rangesOf } from './address-guard.js';
 
@@ -25,9 +28,11 @@ export class TargetPolicy {
   readonly #isOwn: TargetPolicyOptions['isOwn'];
   /** Addresses with nothing of this cluster behind them: packets would leave the machine. */
   readonly #madeUp: ReturnType<typeof rangesOf>;
+  readonly #ranges: ReturnType<typeof rangesOf>;
 
   constructor({ ranges, isOwn }: TargetPolicyOptions) {
     this.#isOwn = isOwn;
+    this.#ranges = rangesOf(...ranges);
     this.#madeUp = rangesOf(...ranges.filter((cidr) => !isLoopbackAddress(cidr.split('/')[0] ?? '')));
   }
 
@@ -38,14 +43,24 @@ export class TargetPolicy {
     mustBeReal(node, name);
     const { podIP: ip = '' } = status;
     if (ip === '') throw new Error(`${name} has no address`);
-    // Servers that share a machine give pods loopback addresses, each from its node's range.
-    const isItsOwn = node.spec.podCIDR !== undefined && isWithin(ip, rangesOf(node.spec.podCIDR));
+    // Servers that share a machine give pods loopback addresses, each from its node's range. A kubelet elsewhere could
+    // register with any range, so only the cluster's counts for it.
+    const isInRange = node.spec.podCIDR !== undefined && isWithin(ip, rangesOf(node.spec.podCIDR));
+    const isItsOwn =
+      isInRange && (isWithin(ip, this.#ranges) || node.metadata.annotations?.[NODE_SERVER] !== undefined);
     return this.#way(ip, port, isItsOwn ? () => undefined : outsideOnly);
   }
 
-  node(node: Node, host: string, port: number): TcpNetConnectOpts {
-    mustBeReal(node, `node ${JSON.stringify(node.metadata.name)}`);
-    return this.address(host, port);
+  /** @param willProve the caller checks by the server's certificate that the address is the node's */
+  node(node: Node, host: string, port: number, willProve = false): TcpNetConnectOpts {
+    const name = `node ${JSON.stringify(node.metadata.name)}`;
+    mustBeReal(node, name);
+    const verified = verifiedAddresses(node);
+    const foreign: AddressRule = (ip) =>
+      willProve || [host, ip].some((one) => verified.includes(canonicalHost(one)))
+        ? undefined
+        : `${name} reports ${host} but does not connect from there; if it is its own, remove it from the annotation ${UNVERIFIED_ADDRESSES}`;
+    return this.#way(host, port, (ip) => outsideOnly(ip) ?? this.#refuseMadeUp(ip) ?? foreign(ip));
   }
 
   /** @param host address or name set by a user, who may not reach this machine */
@@ -93,8 +108,8 @@ export class TargetDialer {
     return connected(this.#policy.pod(pod, node, port));
   }
 
-  async node(node: Node, host: string, port: number): Promise<Duplex> {
-    return connected(this.#policy.node(node, host, port));
+  async node(node: Node, host: string, port: number, willProve = false): Promise<Duplex> {
+    return connected(this.#policy.node(node, host, port, willProve));
   }
 
   async address(host: string, port: number): Promise<Duplex> {

@@ -6,12 +6,15 @@ import type { FieldError } from '../../../api/field-error.js';
 import { forbiddenField, invalid, invalidObject } from '../../../api/field-error.js';
 import type { RequestInfo } from '../../../api/request.js';
 import type { Exchange } from '../exchange.js';
+import { KubeletStreams } from '../kubelets/kubelet-streams.js';
 import { integerOf } from '../list-query.js';
-import type { AgentLogQuery, NodeAgents } from '../node-agents.js';
+import type { AgentLogQuery } from '../node-agents.js';
 import type { ServerParts } from '../parts.js';
+import { isTrue } from '../request-info.js';
 import { respondText } from '../respond.js';
 import { openOutput } from '../streaming/message-output.js';
 import { streamProtocolOf } from '../streaming/stream-protocol.js';
+import type { NodeAccess } from './pod-agent.js';
 import { agentOf } from './pod-agent.js';
 import { containerOf } from './pod-container.js';
 import type { SubresourceHandler } from './subresource.js';
@@ -22,7 +25,7 @@ const BEHIND_BYTES_MAX = 16 * 1024 * 1024;
 const BASE64 = 'base64.binary.k8s.io';
 const SUBPROTOCOLS = ['', 'binary.k8s.io', BASE64];
 
-export function logHandler(parts: ServerParts, agents: NodeAgents): SubresourceHandler {
+export function logHandler(parts: ServerParts, nodes: NodeAccess): SubresourceHandler {
   return async (exchange, kind) => {
     const { info } = exchange;
     const asked = readQuery(info, parts.now());
@@ -31,9 +34,13 @@ export function logHandler(parts: ServerParts, agents: NodeAgents): SubresourceH
     const query = { ...asked, container };
     // An unscheduled pod has an empty log, not an error.
     if (!pod.spec.nodeName) return respondText(exchange, 200, '');
-    const agent = agentOf(agents, pod, info.subresource);
+    const agent = await agentOf(parts, nodes, pod, exchange);
+    if (agent instanceof KubeletStreams) {
+      const isInsecure = isTrue(info.query.get('insecureSkipTLSVerifyBackend'));
+      return agent.log(container, kubeletQuery(info.query, query), isInsecure, () => openLog(exchange));
+    }
     mustHaveRun(pod, container, query.previous);
-    await send(exchange, query, (onLine, signal) => agent.logs(pod, query, onLine, signal), agents.closing);
+    await send(exchange, query, (onLine, signal) => agent.logs(pod, query, onLine, signal), nodes.agents.closing);
   };
 }
 
@@ -92,6 +99,22 @@ function mustHaveRun(pod: Pod, container: string, previous: boolean): void {
   throw badRequest(`container "${container}" in pod "${name}" is ${wants}`);
 }
 
+/** The kubelet gets the client's own numbers and times, which were checked above. */
+function kubeletQuery(sent: URLSearchParams, query: LogQuery): URLSearchParams {
+  const flags = (['follow', 'previous', 'timestamps'] as const).filter((name) => query[name]);
+  const values = ['limitBytes', 'sinceSeconds', 'sinceTime', 'tailLines'].filter((name) => sent.get(name));
+  return new URLSearchParams(
+    Object.fromEntries([...flags.map((name) => [name, 'true']), ...values.map((name) => [name, sent.get(name)])]),
+  );
+}
+
+function openLog(exchange: Exchange): Writable {
+  return openOutput(exchange, { 'Content-Type': 'text/plain' }, () => {
+    const protocol = streamProtocolOf(exchange, 'sec-websocket-protocol', SUBPROTOCOLS);
+    return { protocol, form: protocol === BASE64 ? 'base64' : 'binary' };
+  });
+}
+
 type Reader = (onLine: (line: { at: number; text: string }) => void, signal: AbortSignal) => Promise<void>;
 
 async function send(exchange: Exchange, query: LogQuery, read: Reader, closing: AbortSignal): Promise<void> {
@@ -103,11 +126,7 @@ async function send(exchange: Exchange, query: LogQuery, read: Reader, closing: 
   if (closing.aborted || response.destroyed) end();
   let left = query.limitBytes;
   let output: Writable | undefined;
-  const begin = (): Writable =>
-    (output ??= openOutput(exchange, { 'Content-Type': 'text/plain' }, () => {
-      const protocol = streamProtocolOf(exchange, 'sec-websocket-protocol', SUBPROTOCOLS);
-      return { protocol, form: protocol === BASE64 ? 'base64' : 'binary' };
-    }));
+  const begin = (): Writable => (output ??= openLog(exchange));
   try {
     if (query.follow) begin().once('close', end);
     await read(({ at, text }) => {

@@ -1,27 +1,44 @@
 /** Checks before every connection into a pod: its container, its node and the node's agent. */
 
 import { badRequest, internalError } from '../../../api/api-error.js';
-import type { Pod } from '../../../api/api-types.js';
+import type { Node, Pod } from '../../../api/api-types.js';
 import { mustBeAllowed } from '../../authz/index.js';
 import type { Kind } from '../../kinds/kind.js';
+import { liveReader } from '../../rest/live-reader.js';
 import type { Exchange } from '../exchange.js';
+import type { KubeletClient } from '../kubelets/kubelet-client.js';
+import { hasKubelet } from '../kubelets/kubelet-client.js';
+import { KubeletStreams } from '../kubelets/kubelet-streams.js';
 import type { NodeAgent, NodeAgents } from '../node-agents.js';
 import type { ServerParts } from '../parts.js';
 import { asksForSpdy } from '../streaming/spdy/accept.js';
 import { asksForWebSocket } from '../streaming/web-socket.js';
 import { admitConnection } from './admit.js';
 
+/** Ways to the nodes: agents in this process, and kubelets elsewhere. */
+export interface NodeAccess {
+  readonly agents: NodeAgents;
+  readonly kubelets: KubeletClient;
+}
+
 /**
- * @returns the agent of the pod's node
- * @throws ApiError 400 without a node, 500 without an agent
+ * @returns the agent of the pod's node, or the streams of its kubelet
+ * @throws ApiError 400 without a node, 500 if it has neither
  */
-export function agentOf(agents: NodeAgents, pod: Pod, subresource: string): NodeAgent {
-  const { nodeName: node = '' } = pod.spec;
-  if (node === '') throw badRequest(`pod ${pod.metadata.name} does not have a host assigned`);
-  const agent = agents.find(node);
+export async function agentOf(
+  { kinds, resources }: ServerParts,
+  { agents, kubelets }: NodeAccess,
+  pod: Pod,
+  exchange: Exchange,
+): Promise<NodeAgent | KubeletStreams> {
+  const { nodeName: name = '' } = pod.spec;
+  if (name === '') throw badRequest(`pod ${pod.metadata.name} does not have a host assigned`);
+  const agent = agents.find(name);
   if (agent !== undefined) return agent;
+  const node = (await liveReader(kinds, resources).get('', 'nodes', '', name)) as Node | null;
+  if (node !== null && hasKubelet(node)) return new KubeletStreams(kubelets, node, pod, exchange);
   throw internalError(
-    `error dialing backend: no agent of node ${JSON.stringify(node)} can be reached; ${subresource} needs one`,
+    `error dialing backend: no agent of node ${JSON.stringify(name)} can be reached; ${exchange.info.subresource} needs one`,
   );
 }
 

@@ -4,7 +4,7 @@ import type { WebSocket } from 'ws';
 import { createWebSocketStream } from 'ws';
 import { badRequest } from '../../../api/api-error.js';
 import type { Exchange } from '../exchange.js';
-import type { NodeAgents } from '../node-agents.js';
+import { KubeletStreams } from '../kubelets/kubelet-streams.js';
 import type { ServerParts } from '../parts.js';
 import { ChannelSocket } from '../streaming/channel-socket.js';
 import type { Dial } from '../streaming/forward-port.js';
@@ -12,6 +12,7 @@ import { forwardOverChannels, forwardOverSpdy, portOf } from '../streaming/forwa
 import { acceptSpdy, asksForSpdy } from '../streaming/spdy/accept.js';
 import { streamProtocolOf } from '../streaming/stream-protocol.js';
 import { acceptWebSocket } from '../streaming/web-socket.js';
+import type { NodeAccess } from './pod-agent.js';
 import { agentOf, mustUpgrade, podForStream } from './pod-agent.js';
 import type { SubresourceHandler } from './subresource.js';
 
@@ -25,16 +26,29 @@ const PORTS_MAX = 127;
 const [DONE, GOING_AWAY, PROTOCOL_ERROR] = [1000, 1001, 1002];
 const REASON_CHARS_MAX = 100;
 
-export function portForwardHandler(parts: ServerParts, agents: NodeAgents): SubresourceHandler {
+export function portForwardHandler(parts: ServerParts, nodes: NodeAccess): SubresourceHandler {
   return async (exchange, kind) => {
-    const { info } = exchange;
+    const { agents } = nodes;
     const pod = await podForStream(parts, exchange, kind);
-    const agent = agentOf(agents, pod, info.subresource);
+    const agent = await agentOf(parts, nodes, pod, exchange);
     mustUpgrade(exchange);
+    if (agent instanceof KubeletStreams) return toKubelet(exchange, agent);
     const dial: Dial = (port) => agent.dial(pod, port);
     if (asksForSpdy(exchange)) await overSpdy(exchange, dial, agents.closing);
     else await overWebSocket(exchange, dial, agents.closing);
   };
+}
+
+/** Kubelets know no tunnel, so it ends here. */
+function toKubelet(exchange: Exchange, kubelet: KubeletStreams): Promise<void> {
+  const query = new URLSearchParams();
+  if (!asksForSpdy(exchange)) {
+    if (streamProtocolOf(exchange, 'sec-websocket-protocol', SUBPROTOCOLS) === TUNNEL) {
+      return kubelet.tunnel(PLAIN, () => tunnel(acceptWebSocket(exchange, TUNNEL)));
+    }
+    query.set('port', portsOf(exchange.info.query).join(','));
+  }
+  return kubelet.upgrade('portForward', '', query);
 }
 
 async function overSpdy(exchange: Exchange, dial: Dial, closing: AbortSignal): Promise<void> {

@@ -2,8 +2,11 @@
 
 import { ApiError, badRequest } from '../../../api/api-error.js';
 import type { Container, Node, Pod } from '../../../api/api-types.js';
+import { mustBeAllowed } from '../../authz/index.js';
 import type { Kind } from '../../kinds/kind.js';
 import type { Exchange } from '../exchange.js';
+import type { KubeletClient } from '../kubelets/kubelet-client.js';
+import { hasKubelet, kubeletPort } from '../kubelets/kubelet-client.js';
 import type { NodeAgents } from '../node-agents.js';
 import type { ServerParts } from '../parts.js';
 import type { ProxyTarget } from '../proxy/reverse-proxy.js';
@@ -24,6 +27,7 @@ interface Named {
 export interface ProxyTargets {
   readonly dialer: TargetDialer;
   readonly addresses: ServiceAddresses;
+  readonly kubelets: KubeletClient;
 }
 
 export function proxyHandler(parts: ServerParts, targets: ProxyTargets, agents: NodeAgents): SubresourceHandler {
@@ -42,15 +46,18 @@ export function proxyHandler(parts: ServerParts, targets: ProxyTargets, agents: 
       // Relative links of the page need the slash.
       return void response.writeHead(301, { location: `${path}/${search}`, 'Audit-Id': exchange.auditId }).end();
     }
-    const address = await addressOf(parts, targets, kind, exchange, named);
+    const address =
+      kind.plural === 'nodes'
+        ? await nodeAddress(parts, targets, kind, exchange, named)
+        : withScheme(await addressOf(parts, targets, kind, exchange, named), named);
     const rest = info.rest === '' ? '/' : info.rest;
     const target: ProxyTarget = {
       ...address,
-      secure: named.scheme === '' ? address.secure : named.scheme === 'https',
       path: `${rest}${search}`,
       headers: { 'x-forwarded-uri': info.path },
       // Pods and nodes have certificates of their own making. The API says where they are.
       tls: { rejectUnauthorized: false },
+      staysThere: kind.plural === 'nodes',
       locationPrefix: info.path.slice(0, info.path.length - info.rest.length),
     };
     await proxyRequest(exchange, target);
@@ -69,6 +76,32 @@ function parseName(text: string): Named {
   return { scheme, name, port };
 }
 
+function withScheme(address: Address, { scheme }: Named): Address {
+  return scheme === '' ? address : { ...address, secure: scheme === 'https' };
+}
+
+/** The kubelet's own port is called with our certificate, and no other port is. */
+async function nodeAddress(
+  parts: ServerParts,
+  { dialer, kubelets }: ProxyTargets,
+  kind: Kind,
+  exchange: Exchange,
+  named: Named,
+): Promise<Address> {
+  const node = (await parts.resources.of(kind).get('', named.name)) as Node;
+  const host = kubelets.hostOf(node);
+  const port = named.port === '' ? kubeletPort(node) : Number(named.port);
+  if (host === undefined || !isPort(port))
+    throw unreachable(`no address of node ${JSON.stringify(named.name)} is known`);
+  if (port !== kubeletPort(node) || named.scheme === 'http' || !hasKubelet(node)) {
+    return withScheme({ host, port, secure: named.port === '', dial: () => dialer.node(node, host, port) }, named);
+  }
+  // An upgrade begins with a GET, but runs commands in the node's pods.
+  const { info, user, upgrade } = exchange;
+  if (upgrade !== null) await mustBeAllowed(parts.authorizer, { ...info, verb: 'create', user });
+  return { host, port, secure: false, dial: () => kubelets.connect(node) };
+}
+
 async function addressOf(
   parts: ServerParts,
   { dialer, addresses }: ProxyTargets,
@@ -77,16 +110,7 @@ async function addressOf(
   { name, port }: Named,
 ): Promise<Address> {
   if (kind.plural === 'services') return await addresses.pod(exchange.info.namespace, name, port);
-  const object = await parts.resources.of(kind).get(kind.namespaced ? exchange.info.namespace : '', name);
-  if (kind.plural === 'nodes') {
-    const node = object as Node;
-    const { addresses: known = [], daemonEndpoints } = node.status;
-    const host = (known.find((one) => one.type === 'InternalIP') ?? known[0])?.address;
-    const number = port === '' ? daemonEndpoints.kubeletEndpoint.Port : Number(port);
-    if (host === undefined || !isPort(number)) throw unreachable(`no address of node ${JSON.stringify(name)} is known`);
-    return { host, port: number, secure: port === '', dial: () => dialer.node(node, host, number) };
-  }
-  const pod = object as Pod;
+  const pod = (await parts.resources.of(kind).get(exchange.info.namespace, name)) as Pod;
   const { podIP: host = '' } = pod.status;
   if (host === '') throw badRequest(`pod ${JSON.stringify(name)} has no address yet`);
   const number = port === '' ? firstPort(pod.spec.containers) : portOf(pod.spec.containers, port);

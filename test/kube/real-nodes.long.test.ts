@@ -1,0 +1,311 @@
+/** Two test hosts with containerd and a kubelet join `keel kube` on a third, by the steps of docs/kubernetes/real-nodes.md. */
+import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from '../support/binaries.js';
+import { skipFor } from '../support/tiers.js';
+import { installContainers, PAUSE_IMAGE } from './support/hosts/container-host.js';
+import { Host, hostsProblem, KERNEL_SETTINGS } from './support/hosts/host.js';
+import { buildImage } from './support/hosts/images.js';
+
+const PROGRAMS = [
+  'kubectl',
+  'kubeadm',
+  'kubelet',
+  'kube-proxy',
+  'containerd',
+  'runc',
+  'ptp',
+  'busybox',
+  'coredns',
+] as const;
+const problem = PROGRAMS.map(missingProgram).find(Boolean) ?? hostsProblem();
+const program = (name: (typeof PROGRAMS)[number]): string => findProgram(name) as string;
+
+const KEEL = `${process.execPath} ${KEEL_PROGRAM} kube`;
+const IMAGE = 'images.test/busybox:1';
+const PATIENT = { timeout: 240_000, interval: 500 };
+
+const WEB = `
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: web }
+spec:
+  replicas: 2
+  selector: { matchLabels: { app: web } }
+  template:
+    metadata: { labels: { app: web } }
+    spec:
+      terminationGracePeriodSeconds: 1
+      topologySpreadConstraints:
+      - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, nodeTaintsPolicy: Honor,
+          labelSelector: { matchLabels: { app: web } } }
+      volumes: [{ name: secret, secret: { secretName: password } }]
+      containers:
+      - name: web
+        image: ${IMAGE}
+        command: [sh, -c, 'mkdir /www; hostname > /www/index.html; echo first; echo second; exec httpd -f -p 8080 -h /www']
+        readinessProbe: { tcpSocket: { port: 8080 }, periodSeconds: 2, timeoutSeconds: 10 }
+        volumeMounts: [{ name: secret, mountPath: /secret }]
+---
+{ apiVersion: v1, kind: Service, metadata: { name: web }, spec: { selector: { app: web }, ports: [{ port: 80, targetPort: 8080 }] } }
+`;
+
+describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () => {
+  let dir: string;
+  let control: Host;
+  let nodes: Host[] = [];
+  let line: string;
+  let settings: string[];
+
+  const machineSettings = (): string[] =>
+    [...Object.keys(KERNEL_SETTINGS), 'net/netfilter/nf_conntrack_max'].map((path) =>
+      readFileSync(`/proc/sys/${path}`, 'utf8'),
+    );
+  const kubectl = (words: string): Promise<string> => control.sh(`kubectl ${words}`);
+  const items = async (what: string): Promise<any[]> => JSON.parse(await kubectl(`get ${what} -o json`)).items;
+  const podOn = async ({ name }: Host): Promise<string> =>
+    (await items(`pods -l app=web --field-selector spec.nodeName=${name}`))[0].metadata.name;
+  const joinAs = (host: Host, command: string): Promise<string> =>
+    host.sh(`${command} --ignore-preflight-errors=all`, 400_000);
+
+  async function startKeel(...more: string[]): Promise<void> {
+    const flags = [
+      `--data-dir ${dir}/kube --bind-address 0.0.0.0 --encryption-provider-config ${dir}/encryption.json`,
+      `--kubelet-certificate-authority ${dir}/kube/pki/ca.crt --cluster-signing-duration 4m`,
+    ];
+    control.start('keel', `${KEEL} ${[...flags, ...more].join(' ')}`);
+    await vi.waitFor(() => kubectl('get --raw /readyz'), PATIENT);
+  }
+
+  /** Routes each node's pod range to it, as the manual's simplest network does. */
+  async function addRoutes(): Promise<void> {
+    for (const { metadata, spec } of await items('nodes')) {
+      const owner = nodes.find(({ name }) => name === metadata.name) as Host;
+      for (const host of [control, ...nodes])
+        if (host !== owner) await host.sh(`ip route add ${spec.podCIDR} via ${owner.address}`);
+    }
+  }
+
+  /** kubeadm's own kube-proxy and CoreDNS. @returns the archives of their images */
+  async function installAddons(): Promise<string[]> {
+    const version = JSON.parse(await kubectl('get --raw /version')).gitVersion.replace(/[-+].*/, '');
+    await control.sh(`kubeadm init phase addon all --kubeconfig $KUBECONFIG --control-plane-endpoint ${control.address}:6443 \
+      --pod-network-cidr 10.244.0.0/16 --kubernetes-version ${version} --image-repository images.test`);
+    // The size of the table of connections belongs to the whole machine. This CoreDNS is older than kubeadm's Corefile.
+    await kubectl(`-n kube-system get configmap kube-proxy -o yaml |
+      sed 's/maxPerCore: null/maxPerCore: 0/; s/mode: ""/mode: nftables/' | kubectl replace -f -`);
+    expect(await kubectl('-n kube-system get configmap kube-proxy -o yaml')).toContain('maxPerCore: 0');
+    // kube-proxy must load no kernel modules either.
+    await kubectl(
+      '-n kube-system get daemonset kube-proxy -o yaml | sed "s,path: /lib/modules,path: /run/modules," | kubectl replace -f -',
+    );
+    const Corefile = '.:53 {\n errors\n health\n ready\n kubernetes cluster.local in-addr.arpa\n}\n';
+    await kubectl(`-n kube-system patch configmap coredns -p '${JSON.stringify({ data: { Corefile } })}'`);
+    const imageOf = (what: string) => kubectl(`-n kube-system get ${what} -o jsonpath={..image}`);
+    return [
+      buildImage(dir, {
+        tags: [await imageOf('daemonset/kube-proxy')],
+        programs: { '/usr/local/bin/kube-proxy': program('kube-proxy'), '/bin/nft': onPath('nft') as string },
+      }),
+      buildImage(dir, {
+        tags: [await imageOf('deployment/coredns')],
+        programs: { '/coredns': program('coredns') },
+        config: { Entrypoint: ['/coredns'] },
+      }),
+    ];
+  }
+
+  beforeAll(async () => {
+    settings = machineSettings();
+    dir = mkdtempSync(join(tmpdir(), 'keel-hosts-'));
+    const folders = (['kubectl', 'kubeadm', 'kubelet', 'containerd', 'runc'] as const).map((name) =>
+      dirname(program(name)),
+    );
+    const env = { PATH: [...new Set(folders), process.env.PATH].join(':') };
+    control = await Host.boot(dir, 'control', '192.168.77.1', { ...env, KUBECONFIG: `${dir}/kube/admin.kubeconfig` });
+    for (const [i, name] of ['one', 'two'].entries())
+      nodes.push(await Host.boot(dir, name, `192.168.77.${11 + i}`, env));
+    await control.connect(nodes);
+    const keys = [{ name: 'first', secret: randomBytes(32).toString('base64') }];
+    const resources = [{ resources: ['secrets'], providers: [{ aesgcm: { keys } }] }];
+    const encryption = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration', resources };
+    writeFileSync(join(dir, 'encryption.json'), JSON.stringify(encryption));
+    await startKeel();
+    line = await control.sh(`${KEEL} join-command`);
+    const applets = execFileSync(program('busybox'), ['--list'], { encoding: 'utf8' }).trim().split('\n');
+    const busybox = buildImage(dir, {
+      tags: [IMAGE, PAUSE_IMAGE],
+      programs: { '/busybox': program('busybox') },
+      links: Object.fromEntries(applets.map((name) => [`/bin/${name}`, '/busybox'])),
+      config: { Cmd: ['sleep', '86400'] },
+    });
+    const images = [busybox, ...(await installAddons())];
+    await Promise.all(nodes.map((host) => installContainers(host, images)));
+  }, 600_000);
+
+  beforeEach(({ onTestFailed }) =>
+    onTestFailed(async () => {
+      const logs = [control.log('keel'), ...nodes.map((host) => host.log('kubelet'))];
+      const state = await kubectl('get nodes,pods,csr,events -A -o wide').catch(String);
+      console.error([state, ...logs.map((log) => log.split('\n').slice(-30).join('\n'))].join('\n\n'));
+    }),
+  );
+
+  afterAll(async () => {
+    await Promise.all([control, ...nodes].map((host) => host?.stop()));
+    nodes = [];
+    rmSync(dir, { recursive: true, force: true });
+    expect(machineSettings()).toEqual(settings);
+  }, 120_000);
+
+  test('kubeadm joins nothing with a deleted token', async () => {
+    const deleted = await control.sh(`${KEEL} join-command`);
+    const [, id] = /--token (\w+)\./.exec(deleted) as string[];
+    await control.sh(`kubeadm token delete ${id}`);
+    await expect.poll(() => kubectl('-n kube-public get configmap cluster-info -o yaml'), PATIENT).not.toContain(id);
+    const refused = nodes[0]!.sh(`timeout 10 ${deleted} --skip-phases preflight -v 1 2>&1 || true`);
+    expect(await refused).toContain('could not find a JWS signature');
+  });
+
+  test("both hosts join, by Keel's printed line and by kubeadm's, and become Ready", async () => {
+    const lines = [line, await control.sh('kubeadm token create --print-join-command --kubeconfig $KUBECONFIG')];
+    // kubeadm prints the address in the kubeconfig.
+    lines[1] = lines[1]!.replace('127.0.0.1', control.address);
+    for (const output of await Promise.all(nodes.map((host, i) => joinAs(host, lines[i]!)))) {
+      expect(output).toContain('This node has joined the cluster');
+    }
+    await expect.poll(() => items('nodes'), PATIENT).toHaveLength(2);
+    await kubectl('wait --for condition=Ready nodes --all --timeout 170s');
+    await addRoutes();
+  });
+
+  test('serving certificates wait for a person', async () => {
+    const serving = () => items('csr --field-selector spec.signerName=kubernetes.io/kubelet-serving');
+    await expect.poll(async () => new Set((await serving()).map(({ spec }) => spec.username)).size, PATIENT).toBe(2);
+    expect((await serving()).map(({ status }) => status)).not.toContainEqual(
+      expect.objectContaining({ conditions: expect.anything() }),
+    );
+    await expect(kubectl('get --raw /api/v1/nodes/one/proxy/healthz')).rejects.toThrow();
+    // From here on a loop plays that person, since these certificates last only minutes.
+    control.start(
+      'approver',
+      `sh -c 'while sleep 5; do kubectl get csr | awk "/kubelet-serving.*Pending/ { print \\$1 }" | xargs -r kubectl certificate approve; done'`,
+    );
+    for (const { name } of nodes)
+      await expect.poll(() => kubectl(`get --raw /api/v1/nodes/${name}/proxy/healthz`), PATIENT).toBe('ok');
+  });
+
+  test('a Deployment of a real image rolls out on both, with its Secret', async () => {
+    writeFileSync(join(dir, 'web.yaml'), WEB);
+    for (const name of ['password', 'unused'])
+      await kubectl(`create secret generic ${name} --from-literal word=swordfish`);
+    await kubectl(`apply -f ${dir}/web.yaml`);
+    await kubectl('rollout status deployment/web --timeout 170s');
+    for (const host of nodes) expect(await kubectl(`exec ${await podOn(host)} -- cat /secret/word`)).toBe('swordfish');
+  });
+
+  test('a pod reaches the pod on the other host through a Service by its name, and the API at the Service kubernetes', async () => {
+    // CoreDNS becomes ready only after it has listed the Services at that address, with its account's token.
+    await kubectl('-n kube-system rollout status deployment/coredns --timeout 170s');
+    const [one, two] = [await podOn(nodes[0]!), await podOn(nodes[1]!)];
+    await expect.poll(() => kubectl(`exec ${one} -- wget -qO- http://web`), PATIENT).toBe(two);
+    await kubectl(`exec ${two} -- sh -c 'nc -w 20 kubernetes.default 443 < /dev/null'`);
+    expect(await kubectl(`get --raw /api/v1/namespaces/default/pods/${two}:8080/proxy/`)).toBe(two);
+  });
+
+  test('logs, exec, attach, cp and port-forward reach a container', async () => {
+    const pod = await podOn(nodes[1]!);
+    expect(await kubectl(`logs ${pod}`)).toBe('first\nsecond');
+    expect(await kubectl(`logs ${pod} --tail 1 --timestamps`)).toMatch(/^\d{4}-\S+ second$/);
+    await expect(kubectl(`logs ${pod} --previous`)).rejects.toThrow('(BadRequest): previous terminated container');
+    expect(await control.sh(`echo hello | kubectl exec -i ${pod} -- tr a-z A-Z`)).toBe('HELLO');
+    await expect(kubectl(`exec ${pod} -- sh -c 'exit 7'`)).rejects.toMatchObject({ code: 7 });
+    writeFileSync(join(dir, 'sent'), randomBytes(8 * 1024 * 1024));
+    await control.sh(`cd ${dir}; kubectl cp sent ${pod}:/file; kubectl cp ${pod}:/file back; cmp sent back`);
+
+    await kubectl(
+      `run reader --image ${IMAGE} --restart Never --overrides '{"spec":{"containers":[{"name":"c","image":"${IMAGE}","stdin":true,"command":["sh","-c","read word; echo got $word"]}]}}'`,
+    );
+    await kubectl('wait --for condition=Ready pod/reader --timeout 170s');
+    await control.sh('echo this | kubectl attach -i reader');
+    expect(await kubectl('logs -f reader')).toBe('got this');
+    await kubectl('delete pod reader');
+
+    for (const [port, isTunnel] of [
+      [8001, true],
+      [8002, false],
+    ]) {
+      control.start(
+        `forward${port}`,
+        `env KUBECTL_PORT_FORWARD_WEBSOCKETS=${isTunnel} kubectl port-forward ${pod} ${port}:8080`,
+      );
+      await expect
+        .poll(() => control.sh(`${program('busybox')} wget -qO- http://127.0.0.1:${port}`), PATIENT)
+        .toBe(pod);
+      await control.kill(`forward${port}`);
+    }
+  });
+
+  test('kubectl top shows both nodes and their pods', async () => {
+    await expect.poll(() => kubectl('top nodes --no-headers'), PATIENT).toMatch(/^one +\d+m .*\ntwo +\d+m /);
+    await expect
+      .poll(() => kubectl('top pods -l app=web --no-headers'), PATIENT)
+      .toMatch(/^web-\S+ +\d+m .*\nweb-\S+ +\d+m /);
+  });
+
+  test("a node's certificate reads only what its pods need", async () => {
+    const asNode = (words: string) => nodes[0]!.sh(`kubectl --kubeconfig /etc/kubernetes/kubelet.conf ${words}`);
+    expect(await asNode('get secret password -o name')).toBe('secret/password');
+    for (const what of ['secret unused', 'secrets', 'node two', `pod ${await podOn(nodes[1]!)}`]) {
+      await expect(asNode(`get ${what}`)).rejects.toThrow('Forbidden');
+    }
+  });
+
+  test('pods live on while keel kube is killed and started again', async () => {
+    const containers = async () =>
+      (await items('pods -l app=web')).map(({ status }) => [status.containerStatuses[0].containerID, status.podIP]);
+    const before = await containers();
+    await control.kill('keel');
+    for (const [, ip] of before)
+      expect(await control.sh(`${program('busybox')} wget -qO- http://${ip}:8080`)).toMatch(/^web-/);
+    await startKeel();
+    const since = Date.now();
+    const renewed = async () =>
+      (await items('leases -n kube-node-lease')).map(({ spec }) => Date.parse(spec.renewTime) > since);
+    await expect.poll(renewed, PATIENT).toEqual([true, true]);
+    expect(await containers()).toEqual(before);
+    expect(await kubectl('logs deployment/web')).toBe('first\nsecond');
+  });
+
+  test("a drained node's pods move to the other", async () => {
+    await kubectl('drain two --ignore-daemonsets --timeout 170s');
+    const ready = async () =>
+      (await items('pods -l app=web')).map(({ spec, status }) => [spec.nodeName, status.containerStatuses?.[0].ready]);
+    await expect.poll(ready, PATIENT).toEqual([
+      ['one', true],
+      ['one', true],
+    ]);
+  });
+
+  test('a simulated node runs beside them', async () => {
+    await control.kill('keel');
+    await startKeel('--nodes 1');
+    await expect.poll(() => kubectl('top nodes --no-headers'), PATIENT).toMatch(/^node-\d.*\none .*\ntwo /);
+    expect(await kubectl('taint nodes -l node.keel/runtime keel=simulated:NoSchedule')).toMatch(
+      /^node\/node-\d tainted$/,
+    );
+    expect(await kubectl(`logs ${await podOn(nodes[0]!)}`)).toBe('first\nsecond');
+  });
+
+  test('kubelets renew their client certificates without a token', async () => {
+    const renewers = async () =>
+      (await items('csr --field-selector spec.signerName=kubernetes.io/kube-apiserver-client-kubelet'))
+        .filter(({ status }) => status.certificate)
+        .map(({ spec }) => spec.username);
+    await expect.poll(renewers, PATIENT).toEqual(expect.arrayContaining(['system:node:one', 'system:node:two']));
+  });
+});
