@@ -223,7 +223,7 @@ export class GenericResource implements Resource {
     object.apiVersion = apiVersionOf(kind);
     object.kind = kind.kind;
     const drawn = (object.metadata.name ?? '') === '' && (object.metadata.generateName ?? '') !== '';
-    const hadVersion = Boolean(object.metadata.resourceVersion);
+    const hadVersion = Number(object.metadata.resourceVersion) > 0;
     startMetadata(kind, object, now());
     if (kind.hasStatus && !kind.keepsStatusOnCreate) delete object.status;
     const undos = new UndoList();

@@ -100,7 +100,7 @@ export function checkPatchedIdentity(kind: Kind, { uid, resourceVersion }: Objec
   throw invalidObject(kind.group, kind.kind, name, [invalid('metadata.uid', uid, 'field is immutable')]);
 }
 
-/** Checks uid and resourceVersion of an update. An update without resourceVersion is allowed if the kind allows it. */
+/** Checks uid and resourceVersion of an update. The kind says whether one without a version, or with 0, is allowed. */
 export function checkSentIdentity(kind: Kind, sent: ObjectMeta, old: KubeObject): void {
   const name = old.metadata.name ?? '';
   const { uid, resourceVersion } = old.metadata;
@@ -108,7 +108,7 @@ export function checkSentIdentity(kind: Kind, sent: ObjectMeta, old: KubeObject)
     const why = `Precondition failed: UID in precondition: ${sent.uid}, UID in object meta: ${uid ?? ''}`;
     throw conflict(kind, name, why);
   }
-  if ((sent.resourceVersion ?? '') === '') {
+  if (['', '0'].includes(sent.resourceVersion ?? '')) {
     if (kind.allowUnconditionalUpdate !== false) return;
     // Exact text of Kubernetes, which users search for.
     const message = 'Invalid value: 0x0: must be specified for an update';

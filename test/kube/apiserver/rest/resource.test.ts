@@ -102,6 +102,13 @@ describeBackends('the generic resource', (backendKind) => {
       expect((await refused(of(CONFIG_MAP).get('d', 'a'))).code).toBe(404);
     });
 
+    it("takes the resourceVersion 0 of kubeadm's manifests for none, also in an update", async () => {
+      const sent = () => ({ ...object(CONFIG_MAP, 'a'), metadata: { name: 'a', resourceVersion: '0' } });
+      await of(CONFIG_MAP).create(context(), 'd', sent());
+      await of(CONFIG_MAP).update(context(), 'd', 'a', { ...sent(), data: { a: 'b' } }, '');
+      expect((await of(CONFIG_MAP).get('d', 'a')).data).toEqual({ a: 'b' });
+    });
+
     it('refuses invalid objects', async () => {
       const configMaps = of(CONFIG_MAP);
       const text = async (sent: KubeObject) => {
