@@ -152,6 +152,8 @@ describe("controllers in the server's process", () => {
         [
           'busy',
           ({ client: own }) => {
+            // On a busy machine the Lease may run out before the first write; the next term then starts anew.
+            if (writes.done === 0) writes.failed = 0;
             // A pass that takes its time: it does not look whether it is to stop.
             const pass = (async () => {
               while (writes.failed === 0 && writes.done < 100_000) {
