@@ -26,7 +26,7 @@ export const KNOWN: readonly Known[] = [
       'Go prints some empty lists and pointers as null, and gives them an owner. Keel leaves them out, which clients read alike.',
   },
   {
-    line: /( = (\[\]|\{\}|""|null)|\.(0|app|abc) = absent|,null\]) \(.*=> (managed: |object: .metadata.generation )/,
+    line: /( = (\[\]|\{\}|""|null)|\.(0|app|abc|cpu) = absent|,null\]) \(.*=> (managed: |object: .metadata.generation )/,
     reason:
       'Go tells an empty list or map from none, and counts the one for the other as a change. For Keel they are equal.',
   },
@@ -61,8 +61,8 @@ export const KNOWN: readonly Known[] = [
     reason: 'A local APIService becomes available a moment after its creation, as others do.',
   },
   {
-    line: /^Service (create spec.healthCheckNodePort = (0|absent) .*=> object: .spec.healthCheckNodePort|update of nothing \(balanced\) => causes)/,
-    reason: 'A dry run of kube-apiserver makes up node ports, and does not see that a cluster IP is taken.',
+    line: /^Service update of nothing \(balanced\) => causes/,
+    reason: 'A dry run of kube-apiserver does not see that a cluster IP is taken.',
   },
   {
     line: /^\w+ (update|patch|apply|status) metadata.generateName = .*=> refuses: 422 metadata.generateName/,
@@ -93,5 +93,13 @@ export const KNOWN: readonly Known[] = [
   {
     line: /^ResourceClaim .*\.adminAccess = true .*=> causes: lacks /,
     reason: 'Admin access that the namespace does not allow is refused before the rest is validated.',
+  },
+  {
+    line: /^\w+ (apply again|write back) .*=> object: .isNewVersion is false, not true/,
+    reason: 'kube-apiserver may write an object again only for a new time in its managedFields. Keel does not.',
+  },
+  {
+    line: /^ServiceAccount create secrets\b.*=> managed: .third\/Update\/ is .*, not absent$/,
+    reason: 'kube-apiserver records no owners if an item of a list lacks its key. Keel records the list as one field.',
   },
 ];

@@ -805,3 +805,11 @@ describe('validation of updates', () => {
     expect(updateRefusals(kind, sample, withPaths(sample, fields))).toEqual(refused);
   });
 });
+
+test('a headless Service keeps its second IP family unless it becomes SingleStack', () => {
+  const headless = (more: object) => ({ spec: { clusterIP: 'None', ipFamilies: ['IPv6'], ...more } });
+  expect(updateRefusals('Service', headless({}), headless({}))).toEqual([
+    expect.stringContaining('to release the secondary'),
+  ]);
+  expect(updateRefusals('Service', headless({}), headless({ ipFamilyPolicy: 'SingleStack' }))).toEqual([]);
+});

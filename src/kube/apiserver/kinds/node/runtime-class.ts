@@ -1,6 +1,7 @@
 import type { RuntimeClass } from '../../../api/api-types.js';
 import { checkDnsLabel, validateLabels } from '../../../api/names.js';
 import { AGE, NAME, text } from '../columns.js';
+import { labelWarnings } from '../core/pod/pod-warnings.js';
 import { validateAmount } from '../core/pod/resource-validation.js';
 import { validateTolerations } from '../core/pod/scheduling-validation.js';
 import { defineKind } from '../define.js';
@@ -30,5 +31,7 @@ export const runtimeClassKind = defineKind<RuntimeClass>({
     }
   },
   validateUpdate: (object, old) => object.at('handler').unchanged(old.handler),
+  warnings: ({ scheduling }) =>
+    Object.keys(scheduling?.nodeSelector ?? {}).flatMap((key) => labelWarnings('scheduling.nodeSelector', key)),
   columns: [NAME, text('Handler', 'What the container runtime calls it.', ({ handler }) => handler), AGE],
 });

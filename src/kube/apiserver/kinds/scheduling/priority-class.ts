@@ -21,7 +21,6 @@ export const priorityClassKind = defineKind<PriorityClass>({
   validate(object) {
     const { value, globalDefault } = object.value;
     const name = nameOf(object.value);
-    object.at('preemptionPolicy').mandatoryOneOf(['PreemptLowerPriority', 'Never']);
     if (!name.startsWith(SYSTEM_PREFIX)) {
       const why = `maximum allowed value of a user defined priority is ${USER_MAX}`;
       if (value > USER_MAX) object.at('value').forbidden(why);
@@ -30,6 +29,7 @@ export const priorityClassKind = defineKind<PriorityClass>({
       object.at('metadata').at('name').forbidden(why);
     }
   },
+  validateCreate: (object) => object.at('preemptionPolicy').mandatoryOneOf(['PreemptLowerPriority', 'Never']),
   validateUpdate(object, old) {
     if (object.value.value !== old.value) object.at('value').forbidden('may not be changed in an update.');
     object.at('preemptionPolicy').unchanged(old.preemptionPolicy);

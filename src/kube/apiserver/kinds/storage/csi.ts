@@ -1,9 +1,11 @@
 /** Kinds for storage drivers and the attach controller. */
+
 import type {
   CSIDriver,
   CSINode,
   CSINodeDriver,
   CSIStorageCapacity,
+  PersistentVolumeSpec,
   StorageTokenRequest,
   VolumeAttachment,
 } from '../../../api/api-types.js';
@@ -11,6 +13,8 @@ import { equalJson } from '../../../api/json-value.js';
 import { checkDnsSubdomain, checkQualifiedName } from '../../../api/names.js';
 import { validateLabelSelector } from '../../../api/selectors/label-selector.js';
 import { AGE, CREATED_AT, flag, integer, NAME, text, UNSET } from '../columns.js';
+import { validateVolumeSpec } from '../core/persistent-volume.js';
+import { labelWarnings } from '../core/pod/pod-warnings.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { IMMUTABLE } from '../field.js';
@@ -31,6 +35,22 @@ function validateDriver(name: Field<string>): void {
 const common = { group: 'storage.k8s.io', allowUnconditionalUpdate: false };
 const ofCluster = { ...common, namespaced: false, deleteReturnsObject: true };
 
+/** Validates a volume that a pod names without a claim. */
+function validateInline(spec: Field<PersistentVolumeSpec>): void {
+  const where = 'in the context of inline volumes';
+  validateVolumeSpec(spec);
+  if (!spec.value.csi) spec.at('csi').required(`has to be specified ${where}`);
+  for (const name of ['claimRef', 'capacity', 'nodeAffinity', 'storageClassName'] as const) {
+    if (spec.value[name]) spec.at(name).forbidden(`may not be specified ${where}`);
+  }
+  for (const [name, only] of [
+    ['persistentVolumeReclaimPolicy', 'Retain'],
+    ['volumeMode', 'Filesystem'],
+  ] as const) {
+    if ((spec.value[name] ?? only) !== only) spec.at(name).forbidden(`may only be ${only} ${where}`);
+  }
+}
+
 export const volumeAttachmentKind = defineKind<VolumeAttachment>({
   ...ofCluster,
   kind: 'VolumeAttachment',
@@ -43,7 +63,8 @@ export const volumeAttachmentKind = defineKind<VolumeAttachment>({
     const why = 'must specify exactly one of inlineVolumeSpec and persistentVolumeName';
     if (persistentVolumeName === undefined && !inlineVolumeSpec) source.required(why);
     else if (persistentVolumeName !== undefined && inlineVolumeSpec) source.forbidden(why);
-    else if (!inlineVolumeSpec) source.at('persistentVolumeName').mandatory();
+    else if (inlineVolumeSpec) validateInline(source.at('inlineVolumeSpec').with(inlineVolumeSpec));
+    else source.at('persistentVolumeName').mandatory();
   },
   validateCreate(object) {
     validateDriver(object.at('spec').at('attacher'));
@@ -180,5 +201,11 @@ export const csiStorageCapacityKind = defineKind<CSIStorageCapacity>({
     object.at('nodeTopology').unchanged(old.nodeTopology);
     object.at('storageClassName').unchanged(old.storageClassName);
   },
+  warnings: ({ nodeTopology: { matchExpressions = [], matchLabels = {} } = {} }) => [
+    ...matchExpressions.flatMap(({ key }, i) =>
+      labelWarnings(`nodeTopology.matchExpressions[${i}].key`, key, `${key} is `),
+    ),
+    ...Object.keys(matchLabels).flatMap((key) => labelWarnings(`nodeTopology.matchLabels.${key}`, key)),
+  ],
   columns: [NAME, CREATED_AT],
 });

@@ -2,6 +2,7 @@ import type { StorageClass, TopologySelectorTerm, VolumeAttributesClass } from '
 import { equalJson } from '../../../api/json-value.js';
 import { checkQualifiedName } from '../../../api/names.js';
 import { AGE, flag, NAME, nameOrDefault, text, UNSET } from '../columns.js';
+import { labelWarnings } from '../core/pod/pod-warnings.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 
@@ -54,6 +55,12 @@ export const storageClassKind = defineKind<StorageClass>({
       object.at(field).forbidden(`updates to ${field} are forbidden.`);
     }
   },
+  warnings: ({ allowedTopologies = [] }) =>
+    allowedTopologies.flatMap(({ matchLabelExpressions = [] }, i) =>
+      matchLabelExpressions.flatMap(({ key }, j) =>
+        labelWarnings(`allowedTopologies[${i}].matchLabelExpressions[${j}].key`, key),
+      ),
+    ),
   columns: [
     nameOrDefault('storageclass.kubernetes.io/is-default-class', 'storageclass.beta.kubernetes.io/is-default-class'),
     text('Provisioner', 'Who makes the volumes.', ({ provisioner }) => provisioner),

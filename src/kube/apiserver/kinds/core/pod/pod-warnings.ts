@@ -54,6 +54,12 @@ export function oldLabelWarning(key: string): string | undefined {
   return getOwn(OLD_LABELS, key);
 }
 
+/** Warns of an old label of nodes, for kinds without a pod. @param before put before the warning */
+export function labelWarnings(path: string, key: string, before = ''): string[] {
+  const why = oldLabelWarning(key);
+  return why === undefined ? [] : [`${path}: ${before}${why}`];
+}
+
 /** Warnings for a new pod. */
 export function podWarnings(pod: Pod, old: Pod | null): string[] {
   if (old !== null) return [];

@@ -221,7 +221,12 @@ export class ServiceAllocation implements KindHooks<Service> {
         ports.find((twin) => twin.port === port.port && twin.protocol !== port.protocol && twin.nodePort)?.nodePort ??
         (await this.#anyPort(claims));
     }
-    if (needsHealth) spec.healthCheckNodePort ||= await this.#anyPort(claims);
+    if (!needsHealth || spec.healthCheckNodePort) return;
+    // A dry run of Kubernetes counts on from the requested ports, and so may end beyond the valid ones.
+    const isGuessed = claims.dryRun && old === null && mine.size > 0;
+    spec.healthCheckNodePort = isGuessed
+      ? [...mine.keys()].reduce((a, b) => Math.max(a, b), 0) + 1
+      : await this.#anyPort(claims);
   }
 
   async #anyPort(claims: Claims): Promise<number> {

@@ -68,8 +68,10 @@ function setFamilies(spec: ServiceSpec, was: ServiceSpec): void {
   if (spec.ipFamilyPolicy === 'SingleStack' && spec.ipFamilies && equalJson(spec.ipFamilies, was.ipFamilies)) {
     spec.ipFamilies = spec.ipFamilies.slice(0, 1);
   }
+  // Validation refuses an update that takes the second family away.
+  const isReduced = spec.ipFamilies?.length === 1 && was.ipFamilies?.length === 2;
   if (!spec.ipFamilies?.length) spec.ipFamilies = ['IPv4'];
-  if (!free || spec.ipFamilyPolicy === 'SingleStack' || spec.ipFamilies.length > 1) return;
+  if (!free || isReduced || spec.ipFamilyPolicy === 'SingleStack' || spec.ipFamilies.length > 1) return;
   spec.ipFamilies = [...spec.ipFamilies, spec.ipFamilies[0] === 'IPv4' ? 'IPv6' : 'IPv4'];
 }
 

@@ -181,6 +181,9 @@ function validateSourceAnnotation(service: Field<Service>): void {
 export function validateServiceUpdate(spec: Field<ServiceSpec>, then: ServiceSpec): void {
   const now = spec.value;
   const fixed = 'may not change once set';
+  if (then.ipFamilies?.length === 2 && now.ipFamilies?.length === 1 && now.ipFamilyPolicy !== 'SingleStack') {
+    spec.at('ipFamilyPolicy').invalid("must be 'SingleStack' to release the secondary IP family");
+  }
   if (now.type === 'LoadBalancer' && then.type === 'LoadBalancer') {
     spec.at('loadBalancerClass').unchanged(then.loadBalancerClass, fixed);
   }

@@ -1,0 +1,28 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { noNamespace } from '../fuzz/job.js';
+import { REPO_ROOT } from '../support/binaries.js';
+import { needs, skipFor } from '../support/tiers.js';
+
+/** Kinds whose differences are all on the list. `npm run test:kube-differential` tries the others too. */
+const KINDS = [
+  'ConfigMap|Secret|ServiceAccount|Namespace|Node|LimitRange|ResourceQuota|Event|Lease',
+  'Service|Endpoints|EndpointSlice|Ingress|IngressClass|NetworkPolicy|ServiceCIDR|IPAddress',
+  '.*Role|.*RoleBinding|CertificateSigningRequest|.*Review|FlowSchema|PriorityLevelConfiguration',
+  'PriorityClass|RuntimeClass|StorageClass|CSI.*|VolumeAttachment|APIService|.*WebhookConfiguration',
+  'DeviceClass|ResourceClaimTemplate|ResourceSlice|VolumeAttributesClass|ValidatingAdmissionPolicyBinding|Widget',
+];
+
+const options = { ...skipFor(noNamespace()), ...needs('kube-apiserver', 'etcd'), timeout: 1_800_000 };
+
+test('keel kube answers as a real kube-apiserver when fields are set, left out and spoiled', options, async () => {
+  const args = ['kube-differential', '--seed=1', '--share=0.25', `--kind=${KINDS.join('|')}`];
+  const child = spawn(process.execPath, [join(REPO_ROOT, 'scripts', 'suite.mjs'), ...args]);
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
+  const [status] = await once(child, 'close');
+  expect(status, output).toBe(0);
+  expect(output).toMatch(/ \d{4,} of them accepted by the judge/);
+});
