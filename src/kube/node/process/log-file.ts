@@ -133,10 +133,12 @@ export class LogFile {
   ): Promise<void> {
     this.check();
     const { since = 0, tailLines } = query;
+    // The log may grow during the search for the first line.
+    const size = this.#size;
     const first = this.#marks.findIndex((mark) => mark.at >= since);
     let start = first < 0 ? this.#size : (this.#marks[first] as Mark).from;
     if (start > 0) start = await this.#lineFrom(start);
-    if (tailLines !== undefined) start = Math.max(start, await this.#tail(tailLines));
+    if (tailLines !== undefined) start = Math.max(start, await this.#tail(tailLines, size));
     let parts: Buffer[] = [];
     let lineAt = start;
     let next = start;
@@ -144,7 +146,7 @@ export class LogFile {
       onLine({ at: this.#timeOf(lineAt), text: Buffer.concat(parts).toString('utf8') });
       parts = [];
     };
-    for await (const { from, bytes } of this.#chunks(start, query.follow, signal)) {
+    for await (const { from, bytes } of this.#chunks(start, query.follow, signal, size)) {
       let at = 0;
       if (from !== next) {
         // The front was removed during the read: skip the rest of a partial line.
@@ -169,10 +171,10 @@ export class LogFile {
     for await (const { bytes } of this.#chunks(from, true, signal)) yield bytes;
   }
 
-  async *#chunks(start: number, follow: boolean, signal: AbortSignal): AsyncGenerator<Chunk> {
+  async *#chunks(start: number, follow: boolean, signal: AbortSignal, size = this.#size): AsyncGenerator<Chunk> {
     const file = await open(this.path, 'r');
     // Without `follow`, stop at the present end, however fast the container writes.
-    const end = follow ? Number.POSITIVE_INFINITY : this.#size;
+    const end = follow ? Number.POSITIVE_INFINITY : size;
     let from = start;
     try {
       while (!signal.aborted && from < end) {
@@ -203,19 +205,19 @@ export class LogFile {
     return this.#size;
   }
 
-  /** Offset at which the last `lines` lines begin. An unfinished line counts. */
-  async #tail(lines: number): Promise<number> {
-    if (lines === 0) return this.#size;
+  /** Offset at which the last `lines` lines before `size` begin. An unfinished line counts. */
+  async #tail(lines: number, size: number): Promise<number> {
+    if (lines === 0) return size;
     const file = await open(this.path, 'r');
     try {
       const floor = this.#floor;
       let left = lines;
-      for (let to = this.#size; to > floor; ) {
+      for (let to = size; to > floor; ) {
         const from = Math.max(floor, to - CHUNK_BYTES);
         const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(to - from), 0, to - from, from);
         for (let at = bytesRead - 1; at >= 0; at--) {
           // A newline at the very end closes the last line, and begins none.
-          if (buffer[at] === NEWLINE && from + at + 1 !== this.#size && --left === 0) return from + at + 1;
+          if (buffer[at] === NEWLINE && from + at + 1 !== size && --left === 0) return from + at + 1;
         }
         to = from;
       }

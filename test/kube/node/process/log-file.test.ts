@@ -57,6 +57,15 @@ test('a line has the time of its first byte', async () => {
   log.close();
 });
 
+test('the tail of a log is that of the moment of the request, although the log grows', async () => {
+  const { log, say } = make();
+  say('a\nb\n', 2000);
+  const tail = texts(log, { tailLines: 1 });
+  say('c\n', 3000);
+  expect(await tail).toEqual(['b']);
+  log.close();
+});
+
 test('a later process knows the times of all lines', async () => {
   const { log, say, path, options } = make();
   say('a\n', 2000);
