@@ -131,7 +131,7 @@ export class ListWatchInformer<T extends KubeObject = KubeObject> implements Inf
     while (!signal.aborted) {
       try {
         if (this.#version === '') await this.#list();
-        await this.#watch();
+        if (!signal.aborted) await this.#watch();
         failures = 0;
       } catch (err) {
         if (signal.aborted) return;
