@@ -7,6 +7,7 @@ import type { Kind, Kinds } from '../apiserver/kinds/kind.js';
 import type { ObjectStore } from '../apiserver/registry/index.js';
 import type { Resources } from '../apiserver/rest/resource.js';
 import { serverContext } from '../apiserver/rest/server-user.js';
+import { DEFAULT_ACCOUNT, rootCaMap } from '../controllers/namespace-content.js';
 
 export interface BootstrapOptions {
   readonly kinds: Kinds;
@@ -60,14 +61,24 @@ export async function bootstrap(options: BootstrapOptions): Promise<void> {
   ]);
 }
 
-/** Creates at once what the controller of service accounts would create soon: a pod is refused without it. */
-export async function ensureDefaultAccounts(options: Pick<BootstrapOptions, 'kinds' | 'resources'>): Promise<void> {
-  const account = { apiVersion: 'v1', kind: 'ServiceAccount' };
-  await Promise.all(
-    NAMESPACES.map((namespace) =>
-      ensure(options, '', 'serviceaccounts', { ...account, metadata: { name: 'default', namespace } }),
-    ),
-  );
+/**
+ * Creates at once what controllers would soon put into the first namespaces, since the first pod needs it.
+ * @param ca PEM
+ */
+export async function ensurePodNeeds(
+  options: Pick<BootstrapOptions, 'kinds' | 'resources'>,
+  controllers: ReadonlyMap<string, unknown>,
+  ca: string,
+): Promise<void> {
+  const needs = [
+    ['root-ca-certificate-publisher-controller', 'configmaps', rootCaMap(ca)],
+    ['serviceaccount-controller', 'serviceaccounts', DEFAULT_ACCOUNT],
+  ] as const;
+  for (const [controller, plural, object] of needs) {
+    if (!controllers.has(controller)) continue;
+    const into = (namespace: string) => structuredClone({ ...object, metadata: { ...object.metadata, namespace } });
+    await Promise.all(NAMESPACES.map((namespace) => ensure(options, '', plural, into(namespace))));
+  }
 }
 
 /** Tells servers behind the aggregation layer which client certificates to trust. */

@@ -35,7 +35,7 @@ import { addressRanges } from './address-ranges.js';
 import { advertisedAddress, firstServiceIp, localHost, serverHosts } from './addresses.js';
 import { checkPlugins, webhookServices } from './admissions.js';
 import { startAllocationRepairs } from './allocation-repairs.js';
-import { bootstrap, ensureDefaultAccounts } from './bootstrap.js';
+import { bootstrap, ensurePodNeeds } from './bootstrap.js';
 import { startComponents } from './components.js';
 import { controllersFor, selectControllers } from './controllers.js';
 import { kubeconfig } from './kubeconfig.js';
@@ -90,12 +90,10 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
     const site = await openSite(options, store.client, encryptionOf, onClose);
     const access = await openAccess(options, store.registry, site, onClose);
     const api = await openApi(options, store, site, access, onClose);
-    if (selected.has('serviceaccount-controller')) {
-      // A webhook or quota may refuse them, which must not keep the server from starting.
-      await ensureDefaultAccounts(access).catch((err: Error) =>
-        options.log.warn('the default service accounts could not be created', { error: err.message }),
-      );
-    }
+    // A webhook or quota may refuse these objects, which must not keep the server from starting.
+    await ensurePodNeeds(access, selected, site.pki.ca.cert).catch((err: Error) =>
+      options.log.warn('the default objects of namespaces could not be created', { error: err.message }),
+    );
     const url = `https://${options.externalHostname ?? localHost(site.bindAddress)}:${api.port}`;
     const file = resolve(options.kubeconfig ?? join(dataDir, 'admin.kubeconfig'));
     const { pki } = site;

@@ -17,20 +17,22 @@ import { isTerminating } from './pods.js';
 const CA_DESCRIPTION =
   'The authority that signs the certificate of the API server; pods check the server by it and nothing else.';
 
-export const startServiceAccounts = inEveryNamespace('serviceaccount-controller', SERVICE_ACCOUNTS, {
-  apiVersion: 'v1',
-  kind: 'ServiceAccount',
-  metadata: { name: 'default' },
-});
+export const DEFAULT_ACCOUNT: KubeObject = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'default' } };
+
+export const startServiceAccounts = inEveryNamespace('serviceaccount-controller', SERVICE_ACCOUNTS, DEFAULT_ACCOUNT);
 
 /** @param ca PEM of the authority that signed the server's certificate */
-export function publishRootCa(ca: string): StartController {
-  return inEveryNamespace('root-ca-certificate-publisher-controller', CONFIG_MAPS, {
+export function rootCaMap(ca: string): KubeObject {
+  return {
     apiVersion: 'v1',
     kind: 'ConfigMap',
     metadata: { name: 'kube-root-ca.crt', annotations: { 'kubernetes.io/description': CA_DESCRIPTION } },
     data: { 'ca.crt': ca },
-  });
+  };
+}
+
+export function publishRootCa(ca: string): StartController {
+  return inEveryNamespace('root-ca-certificate-publisher-controller', CONFIG_MAPS, rootCaMap(ca));
 }
 
 /** Creates the object where it is missing, and restores its data. */

@@ -19,10 +19,13 @@ import {
 import { KubeWorld } from '../../support/kube-world.js';
 
 let world: KubeWorld;
-let hadAccount: boolean;
+let atStart: (KubeObject | undefined)[];
 beforeAll(async () => {
   world = await KubeWorld.start([], { plane: { controllers: ['*'], nodes: 1 } });
-  hadAccount = (await world.get(SERVICE_ACCOUNTS, 'default', 'default')) !== undefined;
+  atStart = await Promise.all([
+    world.get(SERVICE_ACCOUNTS, 'default', 'default'),
+    world.get(CONFIG_MAPS, 'default', 'kube-root-ca.crt'),
+  ]);
 });
 afterAll(() => world?.stop());
 
@@ -48,8 +51,8 @@ const event = (name: string, reason: string): Promise<string> =>
 const mounting = (name: string, volume: object, spec: object = {}) =>
   pod(name, { volumeMounts: [{ name: 'v', mountPath: '/v' }] }, { volumes: [{ name: 'v', ...volume }], ...spec });
 
-test('the default service account exists when the server is ready', () => {
-  expect(hadAccount).toBe(true);
+test('the default service account and the root certificate exist when the server is ready', () => {
+  expect(atStart).not.toContain(undefined);
 });
 
 test.each([
