@@ -13,6 +13,7 @@ const KINDS = [
   '.*Role|.*RoleBinding|CertificateSigningRequest|.*Review|FlowSchema|PriorityLevelConfiguration',
   'PriorityClass|RuntimeClass|StorageClass|CSI.*|VolumeAttachment|APIService|.*WebhookConfiguration',
   'DeviceClass|ResourceClaimTemplate|ResourceSlice|VolumeAttributesClass|ValidatingAdmissionPolicyBinding|Widget',
+  'ControllerRevision|PersistentVolumeClaim',
 ];
 
 const options = { ...skipFor(noNamespace()), ...needs('kube-apiserver', 'etcd'), timeout: 1_800_000 };
