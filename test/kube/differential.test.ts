@@ -12,7 +12,7 @@ const KINDS = [
   'Service|Endpoints|EndpointSlice|Ingress|IngressClass|NetworkPolicy|ServiceCIDR|IPAddress',
   '.*Role|.*RoleBinding|CertificateSigningRequest|.*Review|FlowSchema|PriorityLevelConfiguration',
   'PriorityClass|RuntimeClass|StorageClass|CSI.*|VolumeAttachment|APIService|.*WebhookConfiguration',
-  'DeviceClass|ResourceClaimTemplate|ResourceSlice|VolumeAttributesClass|ValidatingAdmissionPolicyBinding|Widget',
+  'DeviceClass|ResourceClaim.*|ResourceSlice|VolumeAttributesClass|ValidatingAdmissionPolicyBinding|Widget',
   'ControllerRevision|PersistentVolumeClaim',
 ];
 

@@ -85,6 +85,13 @@ export function checkCanonicalIp(text: string): string[] {
   return canonical === undefined ? [NO_IP] : mustBe(text, canonical);
 }
 
+/** Checks an address with the length of its network: `10.9.8.7/24`. */
+export function checkInterfaceAddress(text: string): string[] {
+  const range = parseCidr(text);
+  if (range === undefined) return ['must be a valid address in CIDR form, (e.g. 10.9.8.7/24 or 2001:db8::1/64)'];
+  return mustBe(text, `${ipText(range.address)}/${range.length}`);
+}
+
 export function checkCanonicalCidr(text: string): string[] {
   const range = parseCidr(text);
   return range === undefined ? [NO_CIDR] : mustBe(text, range.text);

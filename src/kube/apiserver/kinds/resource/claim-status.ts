@@ -12,7 +12,7 @@ import { equalJson } from '../../../api/json-value.js';
 import { validateNodeSelector } from '../core/pod/scheduling-validation.js';
 import type { Field } from '../field.js';
 import { each, ifSet, mandatoryOneOf, matches, REQUIRED, struct, validateConditions } from '../field-rules.js';
-import { checkCanonicalIp, isCidr } from '../ip.js';
+import { checkInterfaceAddress } from '../ip.js';
 import { requestReference } from './claim-spec.js';
 import {
   bytesAtMost,
@@ -54,11 +54,6 @@ const CONSUMERS = set<ResourceClaimConsumerReference>(
   (consumer) => consumer.at('uid'),
 );
 
-const checkAddress = (text: string): string[] =>
-  isCidr(text)
-    ? checkCanonicalIp(text.split('/')[0]!)
-    : ['must be a valid address in CIDR form, (e.g. 10.9.8.7/24 or 2001:db8::1/64)'];
-
 const REPORT = struct<AllocatedDeviceStatus>({
   ...DEVICE_ID,
   conditions: (conditions) => {
@@ -69,7 +64,7 @@ const REPORT = struct<AllocatedDeviceStatus>({
   networkData: struct<NetworkDeviceData>({
     interfaceName: bytesAtMost(256),
     hardwareAddress: bytesAtMost(128),
-    ips: set<string>(ADDRESSES_MAX, matches(checkAddress)),
+    ips: set<string>(ADDRESSES_MAX, matches(checkInterfaceAddress)),
   }),
 });
 
