@@ -49,7 +49,7 @@ const SERVER = `require('http').createServer(({ url }, answer) =>
 /** Web server with one file. Tests move it to /tmp, so that their probes fail. */
 function site(workingDir: string, file: string, text: string) {
   const script = `echo '${text}' >${file}; exec "$0" -e "$1"`;
-  return { cmd: ['sh', '-c', script, process.execPath, SERVER], workingDir, volumes: [workingDir, '/tmp'] };
+  return { cmd: ['sh', '-c', script, process.execPath, SERVER], workingDir, volumes: [workingDir, '/tmp', '/var/tmp'] };
 }
 
 /** Images that the tests name, as programs of this machine. etcd is Keel. */
