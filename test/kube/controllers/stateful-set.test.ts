@@ -96,7 +96,7 @@ describe('StatefulSet planning', () => {
   });
 
   test('sets the owners of a claim', () => {
-    const claim = {
+    const claim: KubeObject = {
       apiVersion: 'v1',
       kind: 'PersistentVolumeClaim',
       metadata: { name: 'data-db-0' },

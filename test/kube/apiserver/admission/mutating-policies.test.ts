@@ -28,11 +28,19 @@ async function mutated(...specs: object[]): Promise<any> {
   expect(stored.flatMap(({ errors }) => errors)).toEqual([]);
   const objects = Object.assign(new FakeCluster(), {
     list: async (_group: string, plural: string) =>
-      stored.map(({ object }) => object).filter(({ kind }) => kinds.findKind(GROUP, 'v1beta1', kind)!.plural === plural),
+      stored
+        .map(({ object }) => object)
+        .filter(({ kind }) => kinds.findKind(GROUP, 'v1beta1', kind)!.plural === plural),
   });
-  const plugin = new MutatingPolicies({ objects, authorizer: { authorize: async () => ({ allowed: false, reason: '' }) } }, kinds);
+  const plugin = new MutatingPolicies(
+    { objects, authorizer: { authorize: async () => ({ allowed: false, reason: '' }) } },
+    kinds,
+  );
   const spec = { containers: [{ name: 'app', image: 'app:1' }] };
-  const request = admissionRequest({ kind: 'Pod', object: { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'a' }, spec } });
+  const request = admissionRequest({
+    kind: 'Pod',
+    object: { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'a' }, spec },
+  });
   Object.assign(request, { kind: kinds.findKind('', 'v1', 'Pod') });
   await plugin.admit(request);
   if (plugin.wasApplied(request)) await plugin.admit(request);
@@ -56,8 +64,12 @@ test('each JSON patch of a policy sees the one before it, and one whose test fai
   const { metadata } = await mutated({
     mutations: [
       patch('[JSONPatch{op: "add", path: "/metadata/labels", value: {"a": "b"}}]'),
-      patch('[JSONPatch{op: "add", path: "/metadata/labels/" + jsonpatch.escapeKey("x/y"), value: object.metadata.labels.a}]'),
-      patch('[JSONPatch{op: "remove", path: "/metadata/labels"}, JSONPatch{op: "test", path: "/kind", value: "Other"}]'),
+      patch(
+        '[JSONPatch{op: "add", path: "/metadata/labels/" + jsonpatch.escapeKey("x/y"), value: object.metadata.labels.a}]',
+      ),
+      patch(
+        '[JSONPatch{op: "remove", path: "/metadata/labels"}, JSONPatch{op: "test", path: "/kind", value: "Other"}]',
+      ),
     ],
   });
   expect(metadata.labels).toEqual({ a: 'b', 'x/y': 'b' });
@@ -66,9 +78,14 @@ test('each JSON patch of a policy sees the one before it, and one whose test fai
 test('only a mutating policy with IfNeeded runs a second time', async () => {
   const counting = (key: string, reinvocationPolicy: string) => ({
     reinvocationPolicy,
-    mutations: [apply(`Object{metadata: Object.metadata{labels: {"${key}": object.metadata.?labels.${key}.orValue("") + "x"}}}`)],
+    mutations: [
+      apply(`Object{metadata: Object.metadata{labels: {"${key}": object.metadata.?labels.${key}.orValue("") + "x"}}}`),
+    ],
   });
-  expect((await mutated(counting('a', 'IfNeeded'), counting('b', 'Never'))).metadata.labels).toEqual({ a: 'xx', b: 'x' });
+  expect((await mutated(counting('a', 'IfNeeded'), counting('b', 'Never'))).metadata.labels).toEqual({
+    a: 'xx',
+    b: 'x',
+  });
 });
 
 test.each([
@@ -79,7 +96,10 @@ test.each([
   [patch('[JSONPatch{op: "remove", path: "/spec/other"}]'), 403, 'JSON Patch'],
   [patch('[JSONPatch{op: "add", path: "/spec/other", value: 1}]'), 500, 'unknown field "spec.other"'],
 ])('a mutation that fails denies the request: %j', async (mutation, code, message) => {
-  expect(await refused(mutated({ mutations: [mutation] }))).toMatchObject({ code, message: expect.stringContaining(message) });
+  expect(await refused(mutated({ mutations: [mutation] }))).toMatchObject({
+    code,
+    message: expect.stringContaining(message),
+  });
   if (code === 403) await mutated({ mutations: [mutation], failurePolicy: 'Ignore' });
 });
 
@@ -88,7 +108,10 @@ test.each([
   [{ mutations: [apply('{"a": 1}')] }, 'must evaluate to Object but got map(string, int)'],
   [{ mutations: [patch('[JSONPatch{op: 1}]')] }, "expected type 'string' but found 'int'"],
   [{ mutations: [{ ...patch('[]'), patchType: 'ApplyConfiguration' }] }, 'applyConfiguration: Required value'],
-  [{ mutations: [apply('Object{}')], variables: [{ name: 'a', expression: 'Object{}' }] }, "undeclared reference to 'Object'"],
+  [
+    { mutations: [apply('Object{}')], variables: [{ name: 'a', expression: 'Object{}' }] },
+    "undeclared reference to 'Object'",
+  ],
 ])('an invalid mutating policy is refused: %j', (spec, expected) => {
   expect(policy(spec).errors[0]).toContain(expected);
 });

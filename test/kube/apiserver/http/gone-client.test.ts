@@ -100,5 +100,5 @@ test('a followed log ends if its client has disconnected', async () => {
   };
   const parts = { now: () => 0, resources: { of: () => ({ get: async () => pod }) } } as unknown as ServerParts;
   const agents = { find: () => ({ logs }), closing: new AbortController().signal } as unknown as NodeAgents;
-  await logHandler(parts, agents)(exchange, configMapKind);
+  await logHandler(parts, { agents, kubelets: null as never })(exchange, configMapKind);
 });
