@@ -96,7 +96,7 @@ describe('StatefulSet planning', () => {
   });
 
   test('sets the owners of a claim', () => {
-    const claim: KubeObject = {
+    const claim = {
       apiVersion: 'v1',
       kind: 'PersistentVolumeClaim',
       metadata: { name: 'data-db-0' },
@@ -116,7 +116,7 @@ describe('StatefulSet planning', () => {
     expect(kinds('Delete', 'Delete', true)).toEqual(['Pod']);
     const owner = set({ persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' } });
     const wanted = claimOwners(owner, claim, pod, false) ?? [];
-    claim.metadata.ownerReferences = wanted.map((ref) => ({ ...ref, controller: false }));
+    Object.assign(claim.metadata, { ownerReferences: wanted.map((ref) => ({ ...ref, controller: false })) });
     expect(claimOwners(owner, claim, pod, false)).toEqual(wanted);
   });
 
