@@ -12,7 +12,7 @@ const dist = process.argv[2];
 const cli = join(dist, 'cli');
 /** Small modules that commands share in many combinations. Each combination would be a file to load. */
 const HELPERS =
-  /[\\/](go[\\/][\w-]+|own|did-you-mean|page-file|start-options|stop-signals|addresses|failpoints|versions|node-request|thread-program)\.js$/;
+  /[\\/](go[\\/][\w-]+|own|did-you-mean|page-file|start-options|stop-signals|addresses|failpoints|assert|versions|node-request|thread-program)\.js$/;
 const small = { minify: { mangle: false, compress: false, codegen: { removeWhitespace: true } } };
 
 await packPrograms(['keelctl', 'keelutl'], { ...small, chunkFileNames: named('') });

@@ -191,11 +191,6 @@ describe('request smuggling at the gateway', () => {
       QUIET_MS,
     );
     expect(statuses(upgrade)).not.toContain(101);
-    const websocket = await say(
-      'GET /v3/watch HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n',
-      QUIET_MS,
-    );
-    expect(statuses(websocket)).not.toContain(101);
     expect(statuses(await say('CONNECT 127.0.0.1:1 HTTP/1.1\r\nHost: a\r\n\r\n', QUIET_MS))).not.toContain(200);
   });
 

@@ -75,6 +75,7 @@ const ALIASES = {
   'watch-progress-notify-interval': 'watchProgressNotifyMs',
   'warning-unary-request-duration': 'warningUnaryMs',
   'enable-grpc-gateway': 'gateway',
+  'enable-grpc-reflection': 'reflection',
   'enable-pprof': 'profiles',
   metrics: 'extensiveMetrics',
   cors: 'corsOrigins',
