@@ -230,7 +230,7 @@ test('a leader stays leader if all disks hang', () => {
 test('an election takes no longer after many changes of the leader than the first', () => {
   const cluster = new Cluster();
   let totalMs = 0;
-  for (let i = 0; i < 40; i++) {
+  for (let i = 0; i < 400; i++) {
     const { lead } = cluster;
     const start = cluster.nowMs;
     cluster.net.vanish(lead.name);
@@ -239,6 +239,6 @@ test('an election takes no longer after many changes of the leader than the firs
     cluster.net.reappear(lead.name);
     cluster.run(1000);
   }
-  // The first of two timeouts of 1 to 2 s ends after 1.3 s on average.
-  expect(totalMs / 40).toBeLessThan(1400);
+  // The first of two timeouts of 1 to 2 s ends after 1.33 s on average, and split votes add a little. A kept timeout made it 1.49 s.
+  expect(totalMs / 400).toBeLessThan(1430);
 });
