@@ -106,10 +106,12 @@ function fieldText(field, type, ref) {
     name === '' && '^',
     strategies.includes('merge') && `@${field.tags.get('patchMergeKey') ?? '='}`,
     strategies.includes('retainKeys') && '@rk',
+    strategies.includes('replace') && '@replace',
     // Lists without a mark are atomic.
     marker(field, 'listType') === 'map' && `#${markerValues(field, 'listMapKey').join('+')}`,
     marker(field, 'listType') === 'set' && '#set',
     (marker(field, 'mapType') ?? marker(field, 'structType')) === 'atomic' && '#atomic',
+    marker(field, 'structType') === 'granular' && '#granular',
   ];
   // An inlined message has no name in JSON.
   return `${protobuf[1]} ${name || protobuf[2] || type[0].toLowerCase() + type.slice(1)} ${type}${marks.filter(Boolean).join('')}`;

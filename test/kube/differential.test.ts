@@ -13,13 +13,15 @@ const KINDS = [
   '.*Role|.*RoleBinding|CertificateSigningRequest|.*Review|FlowSchema|PriorityLevelConfiguration',
   'PriorityClass|RuntimeClass|StorageClass|CSI.*|VolumeAttachment|APIService|.*WebhookConfiguration',
   'DeviceClass|ResourceClaim.*|ResourceSlice|VolumeAttributesClass|ValidatingAdmissionPolicyBinding|Widget',
-  'ControllerRevision|PersistentVolumeClaim',
+  'ControllerRevision|PersistentVolumeClaim|PersistentVolume|ValidatingAdmissionPolicy',
+  'Pod|PodTemplate|ReplicationController|Deployment|ReplicaSet|StatefulSet|DaemonSet|Job|CronJob',
+  'HorizontalPodAutoscaler|PodDisruptionBudget',
 ];
 
 const options = { ...skipFor(noNamespace()), ...needs('kube-apiserver', 'etcd'), timeout: 1_800_000 };
 
 test('keel kube answers as a real kube-apiserver when fields are set, left out and spoiled', options, async () => {
-  const args = ['kube-differential', '--seed=1', '--share=0.25', `--kind=${KINDS.join('|')}`];
+  const args = ['kube-differential', '--seed=1', '--share=0.1', `--kind=${KINDS.join('|')}`];
   const child = spawn(process.execPath, [join(REPO_ROOT, 'scripts', 'suite.mjs'), ...args]);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));

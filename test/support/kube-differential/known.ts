@@ -21,7 +21,7 @@ export const KNOWN: readonly Known[] = [
       'kube-apiserver answers some faults of the client with 500, such as a patch that does not fit the type. Keel says 4xx.',
   },
   {
-    line: /=> object: \S+ is (absent|\[\]), not null$|=> managed: \S+\.f:(topologyKeys|names|apiGroup|service|secretNamespace|namespaces|sources|currentMetrics|conditions|storedVersions) is absent, not \{\}$/,
+    line: /=> object: \S+ is (absent|\[\]), not null$|=> managed: \S+\.f:(topologyKeys|names|apiGroup|service|secretNamespace|namespaces|sources|currentMetrics|conditions|storedVersions|requestMappings|podFailurePolicy\.(f:rules|\.)) is absent, not \{\}$/,
     reason:
       'Go prints some empty lists and pointers as null, and gives them an owner. Keel leaves them out, which clients read alike.',
   },
@@ -81,7 +81,7 @@ export const KNOWN: readonly Known[] = [
     reason: 'kube-apiserver adds an internal error to the cause that says what is wrong.',
   },
   {
-    line: /=> (object: \S+\.metadata\.creationTimestamp is null|managed: \S+\.f:creationTimestamp is \{\}), not absent$/,
+    line: /=> object: \S+\.metadata\.creationTimestamp is null, not absent$/,
     reason:
       'Templates have `creationTimestamp: null`, as before Kubernetes 1.34: stored revisions of workloads have it too.',
   },
@@ -101,5 +101,13 @@ export const KNOWN: readonly Known[] = [
   {
     line: /^ServiceAccount create secrets\b.*=> managed: .third\/Update\/ is .*, not absent$/,
     reason: 'kube-apiserver records no owners if an item of a list lacks its key. Keel records the list as one field.',
+  },
+  {
+    line: /^Pod create status.qosClass = .*=> object: .status.qosClass /,
+    reason: 'kube-apiserver believes the class that a new pod claims. Keel derives it from the resources of the pod.',
+  },
+  {
+    line: /^HorizontalPodAutoscaler \w+ status\b.*=> managed: .*autoscaling.alpha.kubernetes.io\/current-metrics/,
+    reason: 'In v1 this annotation only shows the status of v2. Keel gives it no owner unless a client wrote it.',
   },
 ];

@@ -137,7 +137,9 @@ function scalar(schema: Schema): OpenApiSchema {
 
 function marksOf(schema: Schema): OpenApiSchema {
   const merges = schema.patchMergeKey !== undefined || schema.patchMerge === true;
-  const strategy = [...(merges ? ['merge'] : []), ...(schema.retainKeys === true ? ['retainKeys'] : [])].join(',');
+  const strategy = [merges && 'merge', schema.retainKeys && 'retainKeys', schema.patchReplace && 'replace']
+    .filter(Boolean)
+    .join(',');
   const keys = schema.listMapKeys;
   const listType = schema.listType ?? (schema.type === 'array' ? 'atomic' : undefined);
   return {
@@ -145,6 +147,7 @@ function marksOf(schema: Schema): OpenApiSchema {
     ...(listType === undefined ? {} : { 'x-kubernetes-list-type': listType }),
     ...(keys === undefined ? {} : { 'x-kubernetes-list-map-keys': keys }),
     ...(schema.mapType === 'atomic' && schema.ref === undefined ? { 'x-kubernetes-map-type': 'atomic' } : {}),
+    ...(schema.mapType === 'granular' && schema.ref !== undefined ? { 'x-kubernetes-map-type': 'granular' } : {}),
     ...(schema.patchMergeKey === undefined ? {} : { 'x-kubernetes-patch-merge-key': schema.patchMergeKey }),
     ...(strategy === '' ? {} : { 'x-kubernetes-patch-strategy': strategy }),
     ...(schema.preserveUnknown === true && schema.source !== undefined

@@ -62,7 +62,7 @@ function mergeObjects(schema: Schema | undefined, original: JsonObject, patch: J
 
 function mergeField(schema: Schema | undefined, result: JsonObject, name: string, wanted: JsonValue): void {
   const current = getOwn(result, name);
-  if (isJsonObject(current) && isJsonObject(wanted)) {
+  if (isJsonObject(current) && isJsonObject(wanted) && schema?.patchReplace !== true) {
     setOwn(result, name, mergeObjects(schema, current, wanted));
   } else if (Array.isArray(current) && Array.isArray(wanted)) {
     setOwn(result, name, mergeLists(schema, current, wanted));

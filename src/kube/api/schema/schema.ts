@@ -60,6 +60,8 @@ export interface Schema {
   /** Strategic merge: merges the list. Without a key it is a set of scalars. */
   readonly patchMerge?: boolean;
   readonly retainKeys?: boolean;
+  /** Strategic merge: a patch replaces the whole struct. */
+  readonly patchReplace?: boolean;
 
   /** Schema of a custom resource for its validation (type, enum, pattern, minimum ...). Absent for built-in types. */
   readonly source?: Readonly<Record<string, unknown>>;

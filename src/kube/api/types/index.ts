@@ -21,8 +21,15 @@ const SCALARS: Readonly<Record<ScalarType, Schema>> = {
   y: { type: 'string', format: 'byte' },
 };
 
-/** Lists that get their default only if absent: an empty one is kept, to be refused. */
-const EMPTY_IS_A_VALUE = new Set(['autoscaling.v2/HPAScalingRules.policies']);
+/** Lists and maps that are kept when empty, since Kubernetes refuses an empty one where it accepts none. */
+const EMPTY_IS_A_VALUE = new Set([
+  'autoscaling.v2/HPAScalingRules.policies',
+  'core.v1/EphemeralContainerCommon.ports',
+  'core.v1/EphemeralContainerCommon.resizePolicy',
+  'core.v1/PodSpec.overhead',
+]);
+/** Resources in which the same holds for `claims`. */
+const WITHOUT_CLAIMS = new Set(['core.v1/EphemeralContainerCommon.resources', 'core.v1/PodSpec.resources']);
 
 const schemas = new Map<string, Schema>();
 
@@ -108,13 +115,22 @@ function fieldSchema(message: Message, field: Field): Schema {
     ...(field.mergeKey === undefined ? {} : { patchMergeKey: field.mergeKey }),
     ...(field.mergeSet ? { patchMerge: true } : {}),
     ...(field.retainKeys ? { retainKeys: true } : {}),
+    ...(field.replace ? { patchReplace: true } : {}),
+    ...(WITHOUT_CLAIMS.has(`${message.ref}.${field.name}`) ? { properties: keepingEmpty(base, 'claims') } : {}),
     ...applyMarks(field),
   };
+}
+
+function keepingEmpty(struct: Schema, name: string): () => ReadonlyMap<string, Schema> {
+  const fields = new Map(struct.properties!());
+  fields.set(name, { ...fields.get(name)!, presence: true });
+  return () => fields;
 }
 
 function applyMarks(field: Field): Partial<Schema> {
   if (field.mapKeys !== undefined) return { listType: 'map', listMapKeys: field.mapKeys };
   if (field.set) return { listType: 'set' };
+  if (field.granular) return { mapType: 'granular' };
   if (!field.atomic) return {};
   return field.repeated ? { listType: 'atomic' } : { mapType: 'atomic' };
 }

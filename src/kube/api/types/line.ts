@@ -6,7 +6,7 @@
  * Types: `s` string, `b` bool, `i` int32, `l` int64, `u` uint32, `U` uint64, `d` double, `y` bytes, `Name` a message of
  * the same group, `group.version/Name` of another one, `{s,T}` a map. Numbers are those of protobuf. Marks: `*`
  * repeated, `?` presence counts, `!` printed even when empty, `~` yet optional in input, `^` inlined,
- * `@key` / `@=` / `@rk` strategic merge, `#k1+k2` / `#set` / `#atomic` server-side apply.
+ * `@key` / `@=` / `@rk` / `@replace` strategic merge, `#k1+k2` / `#set` / `#atomic` / `#granular` server-side apply.
  * `Name(atomic)` is one leaf for server-side apply.
  */
 import { assert } from '../../../base/util/assert.js';
@@ -33,7 +33,10 @@ export interface Field {
   readonly mergeKey: string | undefined;
   readonly mergeSet: boolean;
   readonly retainKeys: boolean;
+  readonly replace: boolean;
   readonly atomic: boolean;
+  /** Merged field by field, although its type is atomic elsewhere. */
+  readonly granular: boolean;
   readonly set: boolean;
   readonly mapKeys: readonly string[] | undefined;
 }
@@ -61,8 +64,8 @@ function parseField(text: string, group: string): Field {
   const [, number, name = '', type = '', tail = ''] = match;
   const marks: readonly string[] = tail.match(MARK) ?? [];
   assert(marks.join('') === tail, () => `marks that are none: ${text}`);
-  const keys = marks.find((mark) => mark.startsWith('#') && mark !== '#set' && mark !== '#atomic');
-  const merge = marks.find((mark) => mark.startsWith('@') && mark !== '@=' && mark !== '@rk');
+  const keys = marks.find((mark) => mark.startsWith('#') && !['#set', '#atomic', '#granular'].includes(mark));
+  const merge = marks.find((mark) => mark.startsWith('@') && !['@=', '@rk', '@replace'].includes(mark));
   return {
     number: Number(number),
     name,
@@ -75,7 +78,9 @@ function parseField(text: string, group: string): Field {
     mergeKey: merge?.slice(1),
     mergeSet: marks.includes('@='),
     retainKeys: marks.includes('@rk'),
+    replace: marks.includes('@replace'),
     atomic: marks.includes('#atomic'),
+    granular: marks.includes('#granular'),
     set: marks.includes('#set'),
     mapKeys: keys?.slice(1).split('+'),
   };

@@ -143,7 +143,7 @@ PersistentVolumeClaimStatus = 1 phase s; 2 accessModes s*; 3 capacity {s,resourc
 PersistentVolumeClaimTemplate = 1 metadata meta.v1/ObjectMeta; 2 spec PersistentVolumeClaimSpec!
 PersistentVolumeClaimVolumeSource = 1 claimName s!; 2 readOnly b
 PersistentVolumeSource = 1 gcePersistentDisk GCEPersistentDiskVolumeSource?; 2 awsElasticBlockStore AWSElasticBlockStoreVolumeSource?; 3 hostPath HostPathVolumeSource?; 4 glusterfs GlusterfsPersistentVolumeSource?; 5 nfs NFSVolumeSource?; 6 rbd RBDPersistentVolumeSource?; 7 iscsi ISCSIPersistentVolumeSource?; 8 cinder CinderPersistentVolumeSource?; 9 cephfs CephFSPersistentVolumeSource?; 10 fc FCVolumeSource?; 11 flocker FlockerVolumeSource?; 12 flexVolume FlexPersistentVolumeSource?; 13 azureFile AzureFilePersistentVolumeSource?; 14 vsphereVolume VsphereVirtualDiskVolumeSource?; 15 quobyte QuobyteVolumeSource?; 16 azureDisk AzureDiskVolumeSource?; 17 photonPersistentDisk PhotonPersistentDiskVolumeSource?; 18 portworxVolume PortworxVolumeSource?; 19 scaleIO ScaleIOPersistentVolumeSource?; 20 local LocalVolumeSource?; 21 storageos StorageOSPersistentVolumeSource?; 22 csi CSIPersistentVolumeSource?
-PersistentVolumeSpec = 1 capacity {s,resource/Quantity}; 2 persistentVolumeSource PersistentVolumeSource^; 3 accessModes s*; 4 claimRef ObjectReference?; 5 persistentVolumeReclaimPolicy s; 6 storageClassName s; 7 mountOptions s*; 8 volumeMode s?; 9 nodeAffinity VolumeNodeAffinity?; 10 volumeAttributesClassName s?
+PersistentVolumeSpec = 1 capacity {s,resource/Quantity}; 2 persistentVolumeSource PersistentVolumeSource^; 3 accessModes s*; 4 claimRef ObjectReference?#granular; 5 persistentVolumeReclaimPolicy s; 6 storageClassName s; 7 mountOptions s*; 8 volumeMode s?; 9 nodeAffinity VolumeNodeAffinity?; 10 volumeAttributesClassName s?
 PersistentVolumeStatus = 1 phase s; 2 message s; 3 reason s; 4 lastPhaseTransitionTime meta.v1/Time?
 PhotonPersistentDiskVolumeSource = 1 pdID s!; 2 fsType s
 Pod = 1 metadata meta.v1/ObjectMeta; 2 spec PodSpec; 3 status PodStatus
@@ -379,7 +379,7 @@ Subject(atomic) = 1 kind s!; 2 apiGroup s; 3 name s!; 4 namespace s
   'policy.v1': `
 Eviction = 1 metadata meta.v1/ObjectMeta; 2 deleteOptions meta.v1/DeleteOptions?
 PodDisruptionBudget = 1 metadata meta.v1/ObjectMeta; 2 spec PodDisruptionBudgetSpec; 3 status PodDisruptionBudgetStatus
-PodDisruptionBudgetSpec = 1 minAvailable intstr/IntOrString?; 2 selector meta.v1/LabelSelector?; 3 maxUnavailable intstr/IntOrString?; 4 unhealthyPodEvictionPolicy s?
+PodDisruptionBudgetSpec = 1 minAvailable intstr/IntOrString?; 2 selector meta.v1/LabelSelector?@replace; 3 maxUnavailable intstr/IntOrString?; 4 unhealthyPodEvictionPolicy s?
 PodDisruptionBudgetStatus = 1 observedGeneration l; 2 disruptedPods {s,meta.v1/Time}; 3 disruptionsAllowed i!; 4 currentHealthy i!; 5 desiredHealthy i!; 6 expectedPods i!; 7 conditions meta.v1/Condition*@type#type
 `,
   'storage.v1': `

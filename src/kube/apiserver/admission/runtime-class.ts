@@ -25,7 +25,8 @@ export function runtimeClass(cached: ObjectReader, live: ObjectReader) {
       const found = (await cached.get(GROUP, PLURAL, '', name)) ?? (await live.get(GROUP, PLURAL, '', name));
       if (found === null) throw refuse(`RuntimeClass "${name}" not found`);
       const overhead = found.overhead?.podFixed;
-      if (spec.overhead !== undefined && !equalJson(spec.overhead, overhead)) {
+      const isOpen = spec.overhead === undefined || (overhead !== undefined && equalJson(spec.overhead, {}));
+      if (!isOpen && !equalJson(spec.overhead, overhead)) {
         throw refuse("Pod's Overhead doesn't match RuntimeClass's defined Overhead");
       }
       if (overhead !== undefined) spec.overhead = copyJson(overhead);

@@ -4,6 +4,7 @@ import { randomInt } from 'node:crypto';
 import { trimEnd } from '../../../base/util/trim-end.js';
 import { forbidden } from '../../api/api-error.js';
 import type { Container } from '../../api/api-types.js';
+import { checkPathSegment } from '../../api/names.js';
 import type { KubeObject } from '../../api/object.js';
 import type { ObjectReader } from '../kinds/kind.js';
 import type { AdmissionPlugin, AdmissionRequest } from '../rest/admission.js';
@@ -58,8 +59,9 @@ export class ServiceAccountPlugin implements AdmissionPlugin {
       if (account !== null) return account;
       if (attempt > 1) await sleep(100);
     }
-    const why = `error looking up service account ${namespace}/${name}: serviceaccount ${JSON.stringify(name)} not found`;
-    throw forbidden(PODS, request.name, why);
+    const [quoted, faults] = [JSON.stringify(name), checkPathSegment(name).join(' ')];
+    const why = faults ? `invalid resource name ${quoted}: [${faults}]` : `serviceaccount ${quoted} not found`;
+    throw forbidden(PODS, request.name, `error looking up service account ${namespace}/${name}: ${why}`);
   }
 
   #mount(pod: KubeObject): void {

@@ -83,16 +83,22 @@ export function validateEndless(template: Field<PodTemplateSpec>, kind: string):
   spec.at('activeDeadlineSeconds').forbidden(`activeDeadlineSeconds in ${kind} is not Supported`);
 }
 
-/** Counts of pods that are among `status.replicas`. */
-const SHARES = ['fullyLabeledReplicas', 'readyReplicas', 'currentReplicas', 'updatedReplicas', 'availableReplicas'];
+/** Counts of pods that are among `status.replicas`, by kind. */
+const SHARES: Readonly<Record<string, readonly string[]>> = {
+  Deployment: ['updatedReplicas', 'readyReplicas', 'availableReplicas'],
+  ReplicaSet: ['fullyLabeledReplicas', 'readyReplicas', 'availableReplicas'],
+  ReplicationController: ['fullyLabeledReplicas', 'readyReplicas', 'availableReplicas'],
+  StatefulSet: ['readyReplicas', 'currentReplicas', 'updatedReplicas', 'availableReplicas'],
+};
 
 /** Validates the status of any of these kinds: each of its numbers counts something. */
 export function validateWorkloadStatus(object: Field<KubeObject>, old: KubeObject): void {
   const status: Field<Record<string, number | undefined>> = object.with(object.value).at('status');
   const { replicas = 0, readyReplicas = 0, availableReplicas = 0, collisionCount } = status.value;
   status.notNegative(...Object.keys(status.value));
-  for (const name of SHARES) {
-    if (status.value[name]! > replicas) status.at(name).invalid('cannot be greater than status.replicas');
+  for (const name of SHARES[object.value.kind ?? ''] ?? []) {
+    const count = status.value[name] ?? 0;
+    if (count > replicas) status.at(name).invalid('cannot be greater than status.replicas', count);
   }
   if (availableReplicas > readyReplicas) {
     const ready = object.value.kind === 'StatefulSet' ? 'status.readyReplicas' : 'readyReplicas';

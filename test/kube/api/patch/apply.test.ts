@@ -69,6 +69,20 @@ const cm = (data: object | undefined, metadata: object = {}): any => ({
 });
 
 describe('server-side apply', () => {
+  it("merges the fields of a volume's claimRef, unlike those of other references", () => {
+    const volumes = schemaOf('core.v1/PersistentVolume');
+    const volume = (claimRef: object) => ({ metadata: { name: 'a' }, spec: { claimRef } });
+    const { object } = apply(volumes, null, volume({ name: 'data' }));
+    const bound = update(volumes, object, ({ spec }) => (spec.claimRef.uid = 'u-1'));
+    expect(apply(volumes, bound, volume({ name: 'data' })).object.spec.claimRef).toEqual({ name: 'data', uid: 'u-1' });
+  });
+
+  it('takes an image pull secret without a name', () => {
+    const config = { metadata: { name: 'a' }, spec: { imagePullSecrets: [{}] } };
+    const { object } = apply(schemaOf('core.v1/Pod'), null, config);
+    expect(owners(object)).toEqual({ m: ['.spec.imagePullSecrets[name=""]'] });
+  });
+
   it("gives the manager the configuration's fields on create", () => {
     const config = {
       apiVersion: 'apps/v1',

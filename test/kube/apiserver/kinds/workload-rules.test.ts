@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { acceptObject } from '../../../../src/kube/api/encoding/accept.js';
 import type { FieldError } from '../../../../src/kube/api/field-error.js';
+import { applyStrategicPatch } from '../../../../src/kube/api/patch/strategic-patch.js';
 import { podRequests } from '../../../../src/kube/api/pod-resources.js';
 import { listOf } from '../../../../src/kube/api/resource-amounts.js';
 import {
@@ -21,6 +22,8 @@ import {
 type Body = Record<string, any>;
 const HARD = 'requiredDuringSchedulingIgnoredDuringExecution';
 const pathsOf = (texts: readonly string[]) => texts.map((text) => text.split(': ')[0]);
+const decoded = (name: string, value: Body) =>
+  acceptObject({ value, duplicates: [] }, kindOf(name), 'Strict', () => {});
 
 function statusRefusals(name: string, body: Body, before: Body, status: Body): string[] {
   const [old, object] = [before, status].map((each) => stored(name, { ...body, status: each }));
@@ -142,7 +145,28 @@ test('a request of zero beside a limit makes a pod Burstable', () => {
 
 test('an empty list of scaling policies is refused, and gets no default', () => {
   const name = 'autoscaling/v2 HorizontalPodAutoscaler';
-  const value = withPaths(HPA, { 'spec.behavior.scaleDown.policies': [] });
-  const sent = acceptObject({ value, duplicates: [] }, kindOf(name), 'Strict', () => {});
+  const sent = decoded(name, withPaths(HPA, { 'spec.behavior.scaleDown.policies': [] }));
   expect(pathsOf(refusals(name, sent))).toEqual(['spec.behavior.scaleDown.policies']);
+});
+
+test('an empty list of claims is refused for a whole pod, and dropped from a container', () => {
+  const withClaims = (path: string) => decoded('Pod', withPaths(POD, { [`${path}.resources.claims`]: [] }));
+  expect(pathsOf(refusals('Pod', withClaims('spec')))).toEqual(['spec.resources.claims']);
+  expect(created('Pod', withClaims('spec.containers.0')).spec.containers[0].resources).toEqual({});
+});
+
+test('an empty overhead is dropped from a template, and is no change of a pod', () => {
+  const sent = decoded('Deployment', withPaths(WORKLOAD, { 'spec.template.spec.overhead': {} }));
+  expect(created('Deployment', sent).spec.template.spec).not.toHaveProperty('overhead');
+  expect(updateRefusals('Pod', POD, decoded('Pod', withPaths(POD, { 'spec.overhead': {} })))).toEqual([]);
+});
+
+test('a strategic patch replaces the whole selector of a PodDisruptionBudget', () => {
+  const selecting = (matchLabels: Body) => ({ spec: { selector: { matchLabels } } });
+  const patched = applyStrategicPatch(
+    kindOf('PodDisruptionBudget').schema,
+    selecting({ a: 'b' }),
+    selecting({ c: 'd' }),
+  );
+  expect(patched).toEqual(selecting({ c: 'd' }));
 });

@@ -222,5 +222,7 @@ export function itemElement(list: Schema, item: JsonValue): string | undefined {
 
 /** Default of a missing key, such as the `protocol` of a port. */
 export function keyDefault(list: Schema, key: string): JsonValue | undefined {
+  // The empty name of such a reference is not printed, so it is no default of the type.
+  if (list.items?.ref === 'core.v1/LocalObjectReference') return '';
   return list.items?.properties?.().get(key)?.default as JsonValue | undefined;
 }

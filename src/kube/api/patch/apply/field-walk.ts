@@ -241,6 +241,8 @@ function wholeOf(schema: Schema | undefined, value: JsonValue): FieldSet {
     for (const name in value as JsonObject) {
       const field = (value as JsonObject)[name];
       if (field === undefined) continue;
+      // The server prints this null in templates; nobody has set it.
+      if (field === null && name === 'creationTimestamp' && schema?.ref === 'meta.v1/ObjectMeta') continue;
       node[`f:${name}`] = wholeOf(schema && fieldSchemaOf(schema, name), field);
       isLeaf = false;
     }

@@ -104,7 +104,7 @@ export function* applyServerSide(request: ApplyRequest): Generator<void, ApplyRe
   }
   const same = isEmptySet(changed) && isEmptySet(removed);
   // An apply without changes keeps its old time, as in Kubernetes.
-  if (!isEmptySet(fields)) kept.push(makeEntry(who, fields, same ? mine?.time : request.now));
+  if (!isEmptySet(fields)) kept.push(makeEntry(who, fields, same && live !== null ? mine?.time : request.now));
   let managedFields = sortedEntries(foldOldest(kept));
   const before = live?.metadata.managedFields ?? [];
   const unchanged = live !== null && same && equalIgnoringTimes(managedFields, before);

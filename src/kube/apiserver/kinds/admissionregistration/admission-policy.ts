@@ -26,6 +26,8 @@ const REASONS = ['Forbidden', 'Invalid', 'RequestEntityTooLarge'];
 const ANNOTATIONS_MAX = 20;
 const ANNOTATION_BYTES_MAX = 5 * 1024;
 const EMPTY = 'validations or auditAnnotations must contain at least one item';
+/** Parts of a JSONPath, one after another: a sign, a filter, indexes or a key, a quoted text, a name or number. */
+const PATH_PARTS = /[ @$]|\[\?\(.*?\)\]|\[(?:[-\d:,* ]*|'[^']*')\]|"[^"]*"|'[^']*'|[\p{L}\d_.+-][^\s.,[\]$@{}]*/guy;
 
 type PolicySpec = Omit<ValidatingAdmissionPolicy['spec'], 'validations' | 'auditAnnotations'>;
 type BindingSpec = Omit<ValidatingAdmissionPolicyBinding['spec'], 'validationActions'>;
@@ -153,8 +155,9 @@ export const validatingPolicyKind = defineKind<ValidatingAdmissionPolicy>({
     validateConditions(object.at('status').at('conditions'));
     for (const warning of object.at('status').at('typeChecking').at('expressionWarnings').items()) {
       warning.at('warning').mandatory();
-      if (!warning.value.fieldRef.trim()) warning.at('fieldRef').required();
-      else if (/^[^\w.[$@'"+-]/.test(warning.value.fieldRef.trim())) warning.at('fieldRef').invalid('invalid JSONPath');
+      const path = warning.value.fieldRef.trim();
+      if (!path) warning.at('fieldRef').required();
+      else if (path.replace(PATH_PARTS, '') !== '') warning.at('fieldRef').invalid('invalid JSONPath');
     }
   },
   columns: [

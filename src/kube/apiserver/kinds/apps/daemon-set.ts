@@ -47,7 +47,10 @@ export const daemonSetKind = defineKind<DaemonSet>({
   shortNames: ['ds'],
   categories: ['all'],
   hasGeneration: true,
-  setDefaults({ spec }) {
+  setDefaults(object) {
+    const { spec } = object;
+    // Set before managers are recorded: a writer who leaves the annotation out owns it, as on a cluster.
+    setTemplateGeneration(object, templateGeneration(object));
     if (spec.updateStrategy.type === 'RollingUpdate') {
       spec.updateStrategy.rollingUpdate ??= {};
       spec.updateStrategy.rollingUpdate.maxUnavailable ??= 1;
@@ -64,6 +67,7 @@ export const daemonSetKind = defineKind<DaemonSet>({
     const changed = !equalJson(object.spec.template, old.spec.template);
     setTemplateGeneration(object, templateGeneration(old) + (changed ? 1 : 0));
   },
+  prepareForStatusUpdate: (object, old) => setTemplateGeneration(object, templateGeneration(old)),
   validate(object) {
     const spec = object.at('spec');
     spec.notNegative('minReadySeconds', 'revisionHistoryLimit');

@@ -73,7 +73,7 @@ function validateStatus(object: Field<HorizontalPodAutoscaler | AutoscalingV1Hor
   object.at('status').notNegative('currentReplicas', 'desiredReplicas');
 }
 
-/** An autoscaler without metrics watches the CPU. The field has no manager, unlike a default. */
+/** An autoscaler without metrics watches the CPU. */
 function fillCpuTarget(object: AutoscalingV1HorizontalPodAutoscaler): void {
   if (!hpaToV2(object).spec.metrics) object.spec.targetCPUUtilizationPercentage = CPU_PERCENT;
 }
@@ -115,6 +115,10 @@ export const hpaV1Kind = defineKind<AutoscalingV1HorizontalPodAutoscaler>({
   storedApiVersion: 'autoscaling/v2',
   toStored: hpaToV2,
   fromStored: hpaToV1,
+  setDefaults(object) {
+    // Not for a stored one: a write of its status may lack the annotation with the other metrics.
+    if (object.metadata.resourceVersion === undefined) fillCpuTarget(object);
+  },
   // Annotations hold parts of the spec and of the status, and each path may write only its own.
   prepareForCreate(object) {
     takeAnnotations(object, STATUS_ANNOTATIONS);

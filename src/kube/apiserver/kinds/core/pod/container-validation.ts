@@ -68,9 +68,10 @@ function forbidLife(container: Field<Container>, why: string): void {
 function validateEphemeral(container: Field<EphemeralContainer>, targets: ReadonlySet<string>): void {
   const target = container.at('targetContainerName');
   if (target.value && !targets.has(target.value)) target.notFound();
-  for (const name of ['ports', 'resources', 'resizePolicy'] as const) {
-    if (Object.keys(container.value[name] ?? {}).length > 0) container.at(name).forbidden(NOT_EPHEMERAL);
+  for (const name of ['ports', 'resizePolicy'] as const) {
+    if (container.value[name]) container.at(name).forbidden(NOT_EPHEMERAL);
   }
+  if (Object.keys(container.value.resources ?? {}).length > 0) container.at('resources').forbidden(NOT_EPHEMERAL);
   forbidLife(container, NOT_EPHEMERAL);
   for (const mount of container.at('volumeMounts').items()) {
     for (const name of ['subPath', 'subPathExpr'] as const)

@@ -12,7 +12,12 @@ const INIT_ANNOTATION = /^pod\.(alpha|beta)\.kubernetes\.io\/init-container(s|-s
 /** Sets the defaults of a controller's `spec.template`, which pods have too. */
 export function setTemplateDefaults(template: PodTemplateSpec | undefined): void {
   if (!template) return;
-  const { metadata, spec } = template;
+  // An empty overhead is kept only in a pod, whose admission refuses it.
+  if (template.spec.overhead && Object.keys(template.spec.overhead).length === 0) delete template.spec.overhead;
+  setSharedDefaults(template);
+}
+
+function setSharedDefaults({ metadata, spec }: PodTemplateSpec): void {
   for (const name in metadata.annotations) {
     if (!INIT_ANNOTATION.test(name)) continue;
     delete metadata.annotations[name];
@@ -29,7 +34,7 @@ export function setTemplateDefaults(template: PodTemplateSpec | undefined): void
 
 /** Defaults of pods only. Templates keep these fields absent, so that later defaults apply to their pods. */
 export function setPodDefaults(pod: Pod): void {
-  setTemplateDefaults(pod);
+  setSharedDefaults(pod);
   const { spec, status } = pod;
   spec.enableServiceLinks ??= true;
   if (spec.terminationGracePeriodSeconds! < 0) spec.terminationGracePeriodSeconds = 1;

@@ -1,5 +1,6 @@
 import type { Pod } from '../../../../api/api-types.js';
 import { hasCondition } from '../../../../api/conditions.js';
+import { putBack } from '../../changed-fields.js';
 import { AGE, age, NAME, NONE, nameOf, text, wide } from '../../columns.js';
 import { defineKind } from '../../define.js';
 import { dropGatedOfPod } from '../../gated-fields.js';
@@ -77,7 +78,10 @@ export const podKind = defineKind<Pod>({
     const since = metadata.creationTimestamp && { lastTransitionTime: metadata.creationTimestamp };
     pod.status.conditions = [{ type: 'PodScheduled', status: 'False', reason: 'SchedulingGated', message, ...since }];
   },
-  prepareForUpdate: (pod, old) => dropGatedOfPod(pod.spec, old.spec),
+  prepareForUpdate({ spec }, old) {
+    dropGatedOfPod(spec, old.spec);
+    if (Object.keys({ ...spec.overhead, ...old.spec.overhead }).length === 0) putBack(spec, old.spec, 'overhead');
+  },
   prepareForStatusUpdate: preparePodStatus,
   preparePart(pod, old, subresource) {
     if (subresource === 'resize') keepResizeOnly(pod.spec, old.spec);
