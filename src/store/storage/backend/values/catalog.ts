@@ -1,4 +1,4 @@
-import type { KvBatch, KvRow } from '../../../../base/util/env.js';
+import type { KvBatch, KvRange, KvRow } from '../../../../base/util/env.js';
 import { PRIVATE_BUCKET } from '../bucket.js';
 import { be64, putSealed } from '../counters.js';
 import { BackendError } from '../errors.js';
@@ -17,7 +17,10 @@ export interface ValueFile {
 }
 
 /** Rows of the catalog: the number of files at `gte`, then one for each file, all JSON. */
-export const CATALOG_ROWS = { gte: Buffer.from([PRIVATE_BUCKET, 0x76]), lt: Buffer.from([PRIVATE_BUCKET, 0x77]) };
+export const CATALOG_ROWS: KvRange = {
+  gte: Buffer.from([PRIVATE_BUCKET, 0x76]),
+  lt: Buffer.from([PRIVATE_BUCKET, 0x77]),
+};
 
 /** @returns the files in the order of their keys @throws BackendError ERR_CORRUPT */
 export function parseCatalog(rows: readonly KvRow[]): ValueFile[] {
