@@ -15,7 +15,7 @@ const KINDS = [
   'DeviceClass|ResourceClaim.*|ResourceSlice|VolumeAttributesClass|ValidatingAdmissionPolicyBinding|Widget',
   'ControllerRevision|PersistentVolumeClaim|PersistentVolume|ValidatingAdmissionPolicy',
   'Pod|PodTemplate|ReplicationController|Deployment|ReplicaSet|StatefulSet|DaemonSet|Job|CronJob',
-  'HorizontalPodAutoscaler|PodDisruptionBudget',
+  'HorizontalPodAutoscaler|PodDisruptionBudget|CustomResourceDefinition',
 ];
 
 const options = { ...skipFor(noNamespace()), ...needs('kube-apiserver', 'etcd'), timeout: 1_800_000 };

@@ -52,6 +52,8 @@ const TYPE_META: ReadonlyMap<string, Schema> = new Map<string, Schema>([
   ['kind', { type: 'string' }],
 ]);
 
+const SCHEMA_OR_BOOLEAN: ReadonlySet<unknown> = new Set(['additionalProperties', 'additionalItems']);
+
 const NO_FIELDS: ReadonlyMap<string, Schema> = new Map();
 /** Any value is kept, but no object in it has known fields. */
 export const UNDESCRIBED: Schema = { type: 'any', properties: () => NO_FIELDS };
@@ -95,7 +97,7 @@ class Walk {
   /** Schemas within a definition's `items` and `additionalProperties` lose unknown fields without a word, as in Go. */
   #objectOrOther(schema: Schema, value: JsonValue, typed: boolean): JsonValue {
     if (!isJsonObject(value)) {
-      if (typed && this.#path.at(-1) === 'additionalProperties' && typeof value !== 'boolean')
+      if (typed && SCHEMA_OR_BOOLEAN.has(this.#path.at(-1)) && typeof value !== 'boolean')
         throw new TypeMismatchError('boolean or JSON schema expected');
       return value;
     }

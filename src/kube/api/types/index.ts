@@ -23,6 +23,7 @@ const SCALARS: Readonly<Record<ScalarType, Schema>> = {
 
 /** Lists and maps that are kept when empty, since Kubernetes refuses an empty one where it accepts none. */
 const EMPTY_IS_A_VALUE = new Set([
+  'apiextensions.v1/JSONSchemaProps.dependencies',
   'autoscaling.v2/HPAScalingRules.policies',
   'core.v1/EphemeralContainerCommon.ports',
   'core.v1/EphemeralContainerCommon.resizePolicy',
