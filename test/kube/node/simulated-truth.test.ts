@@ -158,3 +158,32 @@ test('a deleted namespace keeps its other objects until its pods are gone', asyn
   await world.client.resource(PODS).patch(namespace, 'held', 'merge', { metadata: { finalizers: null } });
   await world.until('its end', async () => (await world.get(NAMESPACES, '', namespace)) === undefined);
 });
+
+test('a simulated pod starts without a Secret that another simulated pod may have been about to create', async () => {
+  const rbac = (plural: string): Gvr => ({ group: 'rbac.authorization.k8s.io', version: 'v1', plural });
+  const metadata = { namespace: 'chart' };
+  await make(NAMESPACES, 'Namespace', 'chart');
+  for (const name of ['maker', 'other']) await make(SERVICE_ACCOUNTS, 'ServiceAccount', name, { metadata });
+  const rules = [{ apiGroups: [''], resources: ['secrets'], verbs: ['create'] }];
+  await make(rbac('roles'), 'Role', 'maker', { metadata, rules });
+  const roleRef = { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: 'maker' };
+  const subjects = [{ kind: 'ServiceAccount', name: 'maker' }];
+  await make(rbac('rolebindings'), 'RoleBinding', 'maker', { metadata, roleRef, subjects });
+  const start = (name: string, serviceAccountName: string, container = {}, volumes: object[] = []) =>
+    make(PODS, 'Pod', name, {
+      metadata,
+      spec: { serviceAccountName, volumes, containers: [{ name: 'c', image: 'x', ...container }] },
+    });
+  const has = (name: string, reason: string) =>
+    world.until(`${reason} of ${name}`, async () =>
+      (await world.list(EVENTS, 'chart')).some((one) => one.involvedObject.name === name && one.reason === reason),
+    );
+  await start('first', 'other');
+  await has('first', 'Started');
+  const uses = { volumeMounts: [{ name: 'v', mountPath: '/v' }], envFrom: [{ secretRef: { name: 'made' } }] };
+  await start('user', 'other', uses, [{ name: 'v', secret: { secretName: 'made' } }]);
+  await has('user', 'FailedMount');
+  await start('job', 'maker');
+  await has('user', 'SecretAssumed');
+  await has('user', 'Started');
+});

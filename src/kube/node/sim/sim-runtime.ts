@@ -23,6 +23,7 @@ import type { SimRules } from './rules.js';
 import { rulesOf, setsReadiness } from './rules.js';
 import { SimContainer } from './sim-container.js';
 import { attachSimulated, runSimulated } from './sim-session.js';
+import { excusingSecrets, noteSecretMaker } from './unmade-secrets.js';
 
 interface SimPod {
   pod: Pod;
@@ -50,7 +51,9 @@ export class SimRuntime implements Runtime {
   async openPod(pod: Pod, ips: PodIps | null): Promise<{ ip: string }> {
     const { containers } = this.#of(pod);
     // Containers that were adopted have their volumes already.
-    if (this.#context !== undefined && containers.size === 0) await checkVolumes(pod, this.#context);
+    const context = this.#context;
+    if (context !== undefined && containers.size === 0)
+      await excusingSecrets(pod, context, (adapt) => checkVolumes(adapt(pod), context));
     return { ip: ips === null ? '' : ips.take(pod.metadata.uid ?? '') };
   }
 
@@ -79,7 +82,14 @@ export class SimRuntime implements Runtime {
 
   async start(request: StartRequest): Promise<RunningContainer> {
     checkNonRoot(request.pod, request.container);
-    if (this.#context !== undefined) await ownVariables({ ...request, hostIp: '' }, this.#context);
+    const context = this.#context;
+    if (context !== undefined) {
+      await excusingSecrets(request.pod, context, (adapt) =>
+        ownVariables({ ...request, container: adapt(request.container), hostIp: '' }, context),
+      );
+      // Without an answer, pods go on waiting for their Secrets.
+      await noteSecretMaker(request.pod, context).catch(() => {});
+    }
     const { startDelayMs } = rulesOf(request.pod, request.container, request.role);
     if (startDelayMs > 0) await sleep(this.#clock, startDelayMs);
     const id = createHash('sha256').update(`${this.#random()}|${this.#clock.now()}`).digest('hex');
