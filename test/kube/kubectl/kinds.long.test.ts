@@ -112,10 +112,11 @@ const BODIES: Readonly<Record<string, Record<string, unknown>>> = {
   EndpointSlice: { addressType: 'IPv4', endpoints: [{ addresses: ['10.1.0.1'] }], ports: [{ port: 80 }] },
 };
 
-/** kubectl sends a list again when the server has filled in its items, and stringData always. */
+/** kubectl sends a list again when the server has filled in its items, and always stringData and a budget's selector. */
 const RESENT = new Set([
   'Endpoints',
   'EndpointSlice',
+  'PodDisruptionBudget',
   'ResourceClaim',
   'ResourceClaimTemplate',
   'Secret',
