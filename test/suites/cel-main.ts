@@ -1,15 +1,13 @@
 /** `npm run test:cel`: rules and schemas of definitions go to `keel kube` and to a real kube-apiserver. */
-import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { parse, parseAllDocuments } from 'yaml';
 import type { JSONSchemaProps, ValidationRule } from '../../src/kube/api/api-types.js';
-import { LOOPBACK_ONLY, noNamespace } from '../fuzz/job.js';
 import { SCHEMA, SELF, tableOf } from '../kube/api/cel/sample.js';
-import { missingProgram } from '../support/binaries.js';
 import { estimatesOf, resultsOf, schemaAnswers } from '../support/cel/answers.js';
 import { runSpecification } from '../support/cel/specification.js';
 import { Server } from '../support/kube-differential/servers.js';
+import { rerunOnLoopback } from './loopback-only.js';
 
 const USAGE = `usage: npm run test:cel -- [OPTIONS] [FILE...]
 
@@ -57,13 +55,8 @@ async function main(): Promise<number> {
     process.stdout.write(USAGE);
     return 0;
   }
-  if (process.env.KEEL_TEST_IN_NAMESPACE === undefined) {
-    const reason = missingProgram('kube-apiserver') ?? missingProgram('etcd') ?? noNamespace();
-    if (reason) throw new Error(reason);
-    const [command, ...args] = [...LOOPBACK_ONLY, ...process.argv];
-    const env = { ...process.env, KEEL_TEST_IN_NAMESPACE: '1' };
-    return spawnSync(command!, args, { stdio: 'inherit', env }).status ?? 2;
-  }
+  const rerunStatus = rerunOnLoopback();
+  if (rerunStatus !== undefined) return rerunStatus;
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(2));
   const servers = await Promise.all([Server.keel(), Server.judge()]);
   let differences = 0;

@@ -1,10 +1,8 @@
 /** `npm run test:kube-differential`: the same requests go to `keel kube` and to a real kube-apiserver. */
-import { spawnSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
-import { LOOPBACK_ONLY, noNamespace } from '../fuzz/job.js';
-import { missingProgram } from '../support/binaries.js';
 import { runKubeDifferential } from '../support/kube-differential/run.js';
 import { subjectsOf } from '../support/kube-differential/subjects.js';
+import { rerunOnLoopback } from './loopback-only.js';
 
 const USAGE = `usage: npm run test:kube-differential -- [OPTIONS] [FILE|FOLDER...]
 
@@ -38,14 +36,8 @@ async function main(): Promise<number> {
     process.stdout.write(USAGE);
     return 0;
   }
-  if (process.env.KEEL_TEST_IN_NAMESPACE === undefined) {
-    const reason = missingProgram('kube-apiserver') ?? missingProgram('etcd') ?? noNamespace();
-    if (reason) throw new Error(reason);
-    const [command, ...args] = [...LOOPBACK_ONLY, ...process.argv];
-    return (
-      spawnSync(command!, args, { stdio: 'inherit', env: { ...process.env, KEEL_TEST_IN_NAMESPACE: '1' } }).status ?? 2
-    );
-  }
+  const rerunStatus = rerunOnLoopback();
+  if (rerunStatus !== undefined) return rerunStatus;
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(2));
   const draw = { seed: Number(values.seed), share: Number(values.share) };
   const subjects = subjectsOf(positionals, new RegExp(`^(${values.kind})$`), draw);

@@ -106,7 +106,7 @@ describe('a random history gives the same results as on a real etcd 3.5', needs(
         console.log(
           JSON.stringify({ before, operation, got, wanted }, (_k, v) => (typeof v === 'bigint' ? String(v) : v)),
         );
-      // Of several faults in one transaction, etcd 3.5 may name another than 3.7, which Keel follows.
+      // A transaction with several faults may fail with another error in etcd 3.5; Keel follows 3.7.
       if (operation.do === 'txn' && [got, wanted].every((text) => AT_APPLY.includes(text as string))) continue;
       expect({ operation, answer: got }).toEqual({ operation, answer: wanted });
     }

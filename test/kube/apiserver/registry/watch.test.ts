@@ -317,7 +317,7 @@ describeBackends('a registry watch', (kind) => {
       const slow = await start({ resourceVersion: rv(a) });
       const quick = await start({ resourceVersion: rv(a) });
       slow.takes = () => false;
-      // One event at a time: a store may send more in one batch than the ring holds, which ends any watch.
+      // Each write waits for its event: a batch larger than the ring would end the quick watch too.
       for (let i = 1; i <= 60; i++) {
         await set('a', String(i));
         await quick.count(i);
