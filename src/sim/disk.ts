@@ -240,15 +240,15 @@ export class SimDisk implements Disk, FileDisk {
           file.sync(cb);
           file.close();
         }),
-      read: (offset, length, cb) =>
+      read: (offset, into, cb) =>
         later(() => {
           let bytes: Buffer;
           try {
-            bytes = this.read(path, offset, length);
+            bytes = this.read(path, offset, into.length);
           } catch (err) {
-            return cb(err as Error, Buffer.alloc(0));
+            return cb(err as Error, 0);
           }
-          cb(null, bytes);
+          cb(null, bytes.copy(into));
         }),
       close: () => {},
     };

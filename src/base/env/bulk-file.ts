@@ -37,18 +37,17 @@ export class RealBulkFile implements BulkFile {
     if (offset === 0) await syncFolderLater(dirname(this.#path));
   }
 
-  read(offset: number, length: number, cb: (err: Error | null, bytes: Buffer) => void): void {
-    const bytes = Buffer.allocUnsafeSlow(length);
+  read(offset: number, into: Buffer, cb: (err: Error | null, bytes: number) => void): void {
     const more = (at: number): void =>
-      fs.read(this.#fd, bytes, at, length - at, offset + at, (err, count) => {
-        if (err !== null) cb(err, bytes.subarray(0, 0));
-        else if (count > 0 && at + count < length) more(at + count);
-        else cb(null, bytes.subarray(0, at + count));
+      fs.read(this.#fd, into, at, into.length - at, offset + at, (err, count) => {
+        if (err !== null) cb(err, 0);
+        else if (count > 0 && at + count < into.length) more(at + count);
+        else cb(null, at + count);
       });
     try {
       if (this.#fd < 0) this.#fd = fs.openSync(this.#path, 'r');
     } catch (err) {
-      return process.nextTick(cb, err as Error, bytes.subarray(0, 0));
+      return process.nextTick(cb, err as Error, 0);
     }
     more(0);
   }

@@ -123,8 +123,8 @@ export interface BulkFile {
    * Do not change the buffers before the callback.
    */
   append(offset: number, chunks: readonly Buffer[], cb: IoCallback): void;
-  /** Reads at most `length` bytes; fewer at the end of the file. */
-  read(offset: number, length: number, cb: (err: Error | null, bytes: Buffer) => void): void;
+  /** Fills `into`, and calls back with the number of bytes: fewer at the end of the file. */
+  read(offset: number, into: Buffer, cb: (err: Error | null, bytes: number) => void): void;
   /** No call may be pending. */
   close(): void;
 }
@@ -184,6 +184,8 @@ export interface KvBatch {
 export interface KvRange {
   readonly gte: Buffer;
   readonly lt: Buffer;
+  /** Allows a scan to overwrite the values of one call of `next` from the second call after it on. */
+  readonly reuse?: boolean;
 }
 
 export type KvRow = readonly [key: Buffer, value: Buffer];

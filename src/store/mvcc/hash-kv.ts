@@ -49,7 +49,8 @@ export class HashKvJob {
     this.#keptAt = space.index.someAt(revision) ? revision : space.compactRev;
     this.#sliceRows = sliceRows;
     this.#cb = cb;
-    this.#cursor = space.backend.scan(Bucket.key, encodeRevision(0, 0, false), encodeRevision(revision + 1, 0, false));
+    const end = encodeRevision(revision + 1, 0, false);
+    this.#cursor = space.backend.scan(Bucket.key, encodeRevision(0, 0, false), end, { reuse: true });
     this.#next();
   }
 

@@ -46,7 +46,7 @@ function hashBuckets(pin: BackendPin, compacted: number, cb: (err: Error | null,
     const bucket = buckets[i];
     if (bucket === undefined) return cb(null, hash);
     hash = crc32c(Buffer.from(bucket.name), hash);
-    const cursor = pin.scan(bucket.number as Bucket, BOTTOM, TOP);
+    const cursor = pin.scan(bucket.number as Bucket, BOTTOM, TOP, { reuse: true });
     const more = (): void =>
       cursor.next(SLICE, (err, rows) => {
         if (err !== null || rows.length === 0) {

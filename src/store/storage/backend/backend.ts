@@ -63,7 +63,7 @@ export interface Backend {
   /** Reads rows as of this call, in the order of `keys`. Does not block. */
   getMany(bucket: Bucket, keys: Buffer[], cb: (err: BackendError | null, values: (Buffer | undefined)[]) => void): void;
   /** Scans rows with gte <= key < lt in key order, as of this call. The caller closes the cursor. */
-  scan(bucket: Bucket, gte: Buffer, lt: Buffer): BackendCursor;
+  scan(bucket: Bucket, gte: Buffer, lt: Buffer, options?: ScanOptions): BackendCursor;
   /** Keeps the rows of a bucket readable as they are at this call, whatever is deleted later. The caller closes the view. */
   view(bucket: Bucket): BackendView;
 
@@ -97,9 +97,17 @@ export interface Backend {
   close(cb?: (err: BackendError | null) => void): void;
 }
 
+export interface ScanOptions {
+  /** Lets the cursor overwrite the values of one call of `next` from the second call after it on. Keys stay valid. */
+  readonly reuse?: boolean;
+}
+
 export interface BackendCursor {
-  /** Reads up to `n` more rows, [key, value]; an empty array is the end. One call at a time. */
-  next(n: number, cb: (err: BackendError | null, rows: KvRow[]) => void): void;
+  /**
+   * Reads up to `n` more rows, [key, value]; an empty array is the end. One call at a time.
+   * `crcs` has the rowCrc of each row, if all of them are known.
+   */
+  next(n: number, cb: (err: BackendError | null, rows: KvRow[], crcs?: readonly number[]) => void): void;
   close(): void;
 }
 
@@ -118,6 +126,6 @@ export interface BackendPin {
   readonly rowCount: number;
   /** Hash of all applied changes; -1 if unknown (state-hash.ts). */
   readonly stateHash: number;
-  scan(bucket: Bucket, gte: Buffer, lt: Buffer): BackendCursor;
+  scan(bucket: Bucket, gte: Buffer, lt: Buffer, options?: ScanOptions): BackendCursor;
   close(): void;
 }

@@ -1,11 +1,12 @@
 import { assert } from '../../../base/util/assert.js';
 import type { KvRow, KvScan, Timers } from '../../../base/util/env.js';
+import { uint32 } from '../../../base/util/uint32.js';
 import type { BackendCursor } from './backend.js';
 import { BackendError } from './errors.js';
 import type { LayerRow } from './layer.js';
-import { unsealed } from './row.js';
+import { CRC_BYTES, unsealed } from './row.js';
 
-type NextCallback = (err: BackendError | null, rows: KvRow[]) => void;
+type NextCallback = Parameters<BackendCursor['next']>[1];
 
 /**
  * Merges a scan of the store with the overlay's rows, both as of the cursor's creation: a snapshot of the store, a copy
@@ -66,6 +67,7 @@ export class MergeCursor implements BackendCursor {
       this.#done(cb, new BackendError('ERR_CLOSED', 'backend: the cursor is closed'), []);
       return;
     }
+    const crcs: number[] = [];
     while (rows.length < n) {
       const over = this.#over[this.#overAt];
       const stored = this.#stored[this.#storedAt];
@@ -88,18 +90,19 @@ export class MergeCursor implements BackendCursor {
       this.#storedAt++;
       try {
         rows.push([key!, unsealed(stored![0], stored![1])]);
+        crcs.push(uint32(stored![1], stored![1].length - CRC_BYTES));
       } catch (err) {
         this.#done(cb, BackendError.from(err, 'backend: scan'), []);
         return;
       }
     }
-    this.#done(cb, null, rows);
+    this.#done(cb, null, rows, crcs.length === rows.length ? crcs : undefined);
   }
 
-  #done(cb: NextCallback, err: BackendError | null, rows: KvRow[]): void {
+  #done(cb: NextCallback, err: BackendError | null, rows: KvRow[], crcs?: number[]): void {
     this.#busy = false;
     if (err !== null && err.code !== 'ERR_CLOSED') this.#onError?.(err);
-    cb(err, rows);
+    cb(err, rows, crcs);
   }
 }
 

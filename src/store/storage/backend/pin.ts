@@ -25,8 +25,10 @@ export function pinStore(
     sizeInUse,
     rowCount,
     stateHash: stateHash ?? UNKNOWN_HASH,
-    scan: (bucket, gte, lt) =>
-      new MergeCursor(snapshot.scan({ gte: rowKey(bucket, gte), lt: rowKey(bucket, lt) }), [], timers, onError),
+    scan: (bucket, gte, lt, options) => {
+      const stored = snapshot.scan({ gte: rowKey(bucket, gte), lt: rowKey(bucket, lt), ...options });
+      return new MergeCursor(stored, [], timers, onError);
+    },
     close: () => snapshot.close(),
   };
 }

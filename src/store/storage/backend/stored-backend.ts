@@ -2,7 +2,7 @@ import { assert, assertSafe } from '../../../base/util/assert.js';
 import type { Disk, Env, KvSnapshot, KvStore, Timers } from '../../../base/util/env.js';
 import type { Histogram } from '../../../base/util/histogram.js';
 import type { Logger } from '../../../base/util/log.js';
-import type { Backend, BackendCursor, BackendPin, BackendView } from './backend.js';
+import type { Backend, BackendCursor, BackendPin, BackendView, ScanOptions } from './backend.js';
 import { Bucket } from './bucket.js';
 import { CONF_STATE } from './counters.js';
 import { MergeCursor } from './cursor.js';
@@ -311,10 +311,10 @@ export class StoredBackend implements Backend {
     });
   }
 
-  scan(bucket: Bucket, gte: Buffer, lt: Buffer): BackendCursor {
+  scan(bucket: Bucket, gte: Buffer, lt: Buffer, options?: ScanOptions): BackendCursor {
     if (this.#closing !== null) throw new BackendError('ERR_CLOSED', 'backend: closed');
     const over = this.#overlay.range(bucket, gte, lt);
-    const stored = this.#store.scan({ gte: rowKey(bucket, gte), lt: rowKey(bucket, lt) });
+    const stored = this.#store.scan({ gte: rowKey(bucket, gte), lt: rowKey(bucket, lt), ...options });
     return new MergeCursor(stored, over, this.#timers, this.#reportDamage);
   }
 

@@ -103,6 +103,19 @@ describe('large rows', () => {
     expect(values).toEqual(asked.map((n) => (n < 100 ? rowOf(n) : undefined)));
   });
 
+  test('are scanned into memory that is used again, and stay valid during the next call', () => {
+    const { backend, world } = new Member().fill(200);
+    const cursor = backend.scan(Bucket.key, ...ALL, { reuse: true });
+    const memory = new Set<ArrayBufferLike>();
+    for (let from = 0, before: KvRow[] = []; from <= 200; from += 5) {
+      const rows: KvRow[] = world.wait((cb) => cursor.next(5, cb));
+      expect(before).toEqual(range(Math.max(0, from - 5), from).map((n) => [keyOf(n), rowOf(n)]));
+      for (const [, value] of rows) if (value.length >= 100) memory.add(value.buffer);
+      before = rows;
+    }
+    expect(memory.size).toBeLessThan(8);
+  });
+
   test('give their disk back after a compaction, and their files grow together', () => {
     const member = new Member().fill(400);
     const kept = range(0, 400).filter((n) => n % 10 === 1);

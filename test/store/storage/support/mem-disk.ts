@@ -107,7 +107,7 @@ export class MemDisk implements Disk {
             cb(null);
           });
         }),
-      read: (offset, length, cb) => this.#later(() => cb(null, this.read(path, offset, length))),
+      read: (offset, into, cb) => this.#later(() => cb(null, this.read(path, offset, into.length).copy(into))),
       close: () => {},
     };
   }

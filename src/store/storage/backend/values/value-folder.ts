@@ -54,19 +54,25 @@ export class ValueFolder {
     return this.#disk.read(this.#path(file), offset, length);
   }
 
-  /** Reads the values of at least one pointer, those that follow each other in a file at once. The caller holds an epoch. */
-  read(pointers: readonly Pointer[], cb: (err: Error | null, values: Buffer[]) => void): void {
+  /**
+   * Reads the values of at least one pointer, those that follow each other in a file at once. The caller holds an epoch.
+   * @param memory room for all values; by default each read gets a new buffer
+   */
+  read(pointers: readonly Pointer[], cb: (err: Error | null, values: Buffer[]) => void, memory?: Buffer): void {
     const values = new Array<Buffer>(pointers.length);
     let failure: Error | null = null;
     let pending = 0;
-    for (let from = 0, to = 0; from < pointers.length; from = to) {
+    for (let from = 0, to = 0, used = 0; from < pointers.length; from = to) {
       const { file, offset } = pointers[from]!;
       let end = offset;
       while (pointers[to]?.file === file && pointers[to]!.offset === end) end += pointers[to++]!.length;
       const [first, stop] = [from, to];
+      const into = memory?.subarray(used, (used += end - offset)) ?? Buffer.allocUnsafeSlow(end - offset);
       pending++;
-      this.#file(file).read(offset, end - offset, (err, bytes) => {
+      this.#file(file).read(offset, into, (err, count) => {
         failure ??= err;
+        // A value that the file's end cuts short fails its checksum.
+        const bytes = count === into.length ? into : into.subarray(0, count);
         for (let i = first, at = 0; i < stop; i++) values[i] = bytes.subarray(at, (at += pointers[i]!.length));
         if (--pending === 0) cb(failure, failure === null ? values : []);
       });

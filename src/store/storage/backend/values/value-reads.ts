@@ -43,15 +43,18 @@ export class ValueScan implements KvScan {
   readonly #epoch: Epoch;
   readonly #scan: KvScan;
   readonly #timers: Timers;
+  /** Memory of the last two steps, the older first; null if each step takes new memory. */
+  readonly #memory: Buffer[] | null;
   /** Rows that the store has given, and that were not passed on. */
   #rest: KvRow[] = [];
   #closed = false;
 
-  constructor(folder: ValueFolder, epoch: Epoch | undefined, scan: KvScan, timers: Timers) {
+  constructor(folder: ValueFolder, epoch: Epoch | undefined, scan: KvScan, timers: Timers, reuse = false) {
     this.#folder = folder;
     this.#epoch = folder.hold(epoch);
     this.#scan = scan;
     this.#timers = timers;
+    this.#memory = reuse ? [] : null;
   }
 
   next(n: number, cb: (err: Error | null, rows: KvRow[]) => void): void {
@@ -74,7 +77,8 @@ export class ValueScan implements KvScan {
   #resolve(rows: KvRow[], n: number, cb: (err: Error | null, rows: KvRow[]) => void): void {
     const found: (Pointer & { at: number })[] = [];
     let at = 0;
-    for (let bytes = 0; at < rows.length && at < n && bytes < SCAN_BYTES; at++) {
+    let bytes = 0;
+    for (; at < rows.length && at < n && bytes < SCAN_BYTES; at++) {
       const pointer = decodePointer(rows[at]![0], rows[at]![1]);
       if (pointer === null) continue;
       found.push({ ...pointer, at });
@@ -82,9 +86,19 @@ export class ValueScan implements KvScan {
     }
     this.#rest = rows.splice(at);
     if (found.length === 0) return cb(null, rows);
-    this.#folder.read(found, (err, values) => {
+    const resolved = (err: Error | null, values: Buffer[]): void => {
       for (const [i, value] of values.entries()) rows[found[i]!.at] = [rows[found[i]!.at]![0], value];
       cb(err, err === null ? rows : []);
-    });
+    };
+    this.#folder.read(found, resolved, this.#memoryFor(bytes));
+  }
+
+  /** Fresh pages cost the kernel more than the read that fills them. */
+  #memoryFor(bytes: number): Buffer | undefined {
+    if (this.#memory === null) return undefined;
+    const old = this.#memory.length === 2 ? this.#memory.shift() : undefined;
+    const memory = old !== undefined && old.length >= bytes ? old : Buffer.allocUnsafeSlow(bytes + (bytes >> 2));
+    this.#memory.push(memory);
+    return memory;
   }
 }

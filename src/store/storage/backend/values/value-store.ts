@@ -77,7 +77,7 @@ export class ValueStore implements KvStore {
   }
 
   scan(range: KvRange): KvScan {
-    return new ValueScan(this.#folder, undefined, this.#store.scan(range), this.#env.timers);
+    return new ValueScan(this.#folder, undefined, this.#store.scan(range), this.#env.timers, range.reuse);
   }
 
   snapshot(): KvSnapshot {
@@ -87,7 +87,7 @@ export class ValueStore implements KvStore {
     let isOpen = true;
     return {
       getMany: (keys, cb) => getValues(folder, epoch, snapshot, keys, cb),
-      scan: (range) => new ValueScan(folder, epoch, snapshot.scan(range), this.#env.timers),
+      scan: (range) => new ValueScan(folder, epoch, snapshot.scan(range), this.#env.timers, range.reuse),
       close: () => {
         if (!isOpen) return;
         isOpen = false;
