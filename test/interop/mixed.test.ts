@@ -116,6 +116,21 @@ describe('a cluster of Keel and etcd', { ...needs('etcd', 'etcdctl'), timeout: 1
     }
   });
 
+  test('an etcd joins a cluster that a Keel leads and whose members were never all there', async () => {
+    const flags = [
+      '--strict-reconfig-check=false',
+      '--election-timeout=50000',
+      '--initial-election-tick-advance=false',
+    ];
+    const keelFlags = ['--election-timeout=1000'];
+    cluster = await MixedCluster.start(['etcd', 'keel'], { flags, keelFlags, oneMissing: true });
+    expect((await cluster.leader()).kind).toBe('keel');
+    await expect.poll(() => cluster!.versions(), { timeout: 10_000 }).toEqual(['3.0.0']);
+    const joined = await cluster.add('m4', 'etcd', { learner: true });
+    await cluster.ctl('put', 'a', 'after');
+    await expect.poll(() => cluster!.ctlAt(joined, 'get', 'a', '--consistency=s')).toBe('a\nafter\n');
+  });
+
   test('a Keel member keeps serving while an etcd peer enables a downgrade', async () => {
     cluster = await MixedCluster.start(['etcd']);
     const keel = await cluster.add('k1', 'keel', { learner: true });

@@ -30,6 +30,8 @@ export interface MixedOptions {
   readonly keelFlags?: readonly string[];
   /** Members speak TLS with each other and with clients, with certificates of this authority. */
   readonly authority?: Authority;
+  /** The first members include one that never starts. */
+  readonly oneMissing?: boolean;
 }
 
 /** Members of Keel and of etcd in one cluster, which are added and removed as a user does it, with etcdctl. */
@@ -57,11 +59,16 @@ export class MixedCluster {
     const cluster = new MixedCluster(options);
     try {
       const members: MixedMember[] = [];
-      const ports = await freePorts(2 * kinds.length);
-      const initial = kinds.map((_, i) => `m${i + 1}=${cluster.#scheme}://127.0.0.1:${ports[2 * i]}`).join();
+      const length = kinds.length + (options.oneMissing ? 1 : 0);
+      const ports = await freePorts(2 * length);
+      const initial = Array.from(
+        { length },
+        (_, i) => `m${i + 1}=${cluster.#scheme}://127.0.0.1:${ports[2 * i]}`,
+      ).join();
       for (const [i, kind] of kinds.entries()) {
         members.push(cluster.#make(`m${i + 1}`, kind, [ports[2 * i]!, ports[2 * i + 1]!], initial, 'new'));
       }
+      if (options.oneMissing) cluster.#make(`m${length}`, 'etcd', ports.slice(-2) as [number, number], initial, 'new');
       for (const { process } of members) process.start();
       await Promise.all(members.map(({ process }) => process.ready(60_000)));
       for (const { name } of members) cluster.#voters.add(name);

@@ -91,8 +91,12 @@ export class VersionMonitor {
   #wanted(): string | null {
     const { decided, downgradeTo } = this.#parts.clusterVersion;
     const highest = this.highest();
-    // An etcd decides on the minimum while it does not know all members.
-    if (decided === null || decided === MIN_CLUSTER_VERSION) return highest;
+    if (decided === null || decided === MIN_CLUSTER_VERSION) {
+      // The minimum is etcd's choice while a member is unknown: no etcd joins a cluster that has no version.
+      const { hub, membership } = this.#parts;
+      const hasEtcd = membership.all().some(({ id }) => hub.runsEtcd(id) && hub.activeSince(id) >= 0);
+      return highest ?? (hasEtcd ? MIN_CLUSTER_VERSION : null);
+    }
     if (downgradeTo !== null) {
       const isKnown = compareVersions(downgradeTo, OLDEST_VERSION) >= 0;
       return isKnown && compareVersions(downgradeTo, decided) < 0 ? downgradeTo : null;
