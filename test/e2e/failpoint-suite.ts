@@ -136,28 +136,18 @@ export class FailpointCluster {
     const leader = await cluster.leader();
     const target = at === 'leader' ? leader : cluster.names.find((name) => name !== leader)!;
     const { process } = cluster.member(target);
-    let over = false;
-    const how = process.exited().then((text) => {
-      over = true;
-      return text;
-    });
     if (by === 'snapshot') {
       await this.#restartBehind(target, `${failpoint}=panic`);
     } else {
-      expect((await this.gofail(target, 'PUT', failpoint, 'panic')).status).toBe(204);
+      // The member may die before its answer has left.
+      const answer = await this.gofail(target, 'PUT', failpoint, 'panic').catch(() => undefined);
+      expect(answer?.status ?? 204).toBe(204);
       if (typeof by === 'function') await by(cluster, target);
     }
-    const exited = by === 'snapshot' ? process.exited() : how;
-    if (by === 'snapshot') {
-      over = false;
-      void exited.then(() => {
-        over = true;
-      });
-    }
     const until = Date.now() + 15_000;
-    while (!over && Date.now() < until) await this.write(target);
-    expect(over, `${failpoint} was not reached at ${target}, logs in ${cluster.dir}`).toBe(true);
-    expect(await exited).toBe('exited with code 2');
+    while (process.running && Date.now() < until) await this.write(target);
+    expect(process.running, `${failpoint} was not reached at ${target}, logs in ${cluster.dir}`).toBe(false);
+    expect(await process.exited()).toBe('exited with code 2');
     expect(process.log()).toMatch(new RegExp(`panic: failpoint panic: \\{\\}\\n\\nfailpoint ${failpoint}\\n$`));
     for (let i = 0; i < 5; i++) await this.write(target);
     await cluster.restart(target);
@@ -204,11 +194,20 @@ export class FailpointCluster {
   /** Kills a member, writes until its log cannot be continued, and starts it with these settings. */
   async #restartBehind(target: string, settings: string): Promise<void> {
     const { process } = this.cluster.member(target);
+    // A leader keeps its log for a member that has just had a snapshot, until the end of its term at most.
     await process.kill9();
-    for (let i = 0; i < SNAPSHOT_COUNT + 4 * CATCH_UP; i++) await this.write(target);
+    await this.#endTerm();
+    const enough = this.acknowledged + 2 * SNAPSHOT_COUNT + 4 * CATCH_UP;
+    while (this.acknowledged < enough) await this.write(target);
     const { env } = process.spec;
     process.spec.env = { ...env, GOFAIL_FAILPOINTS: settings };
     process.start();
     process.spec.env = { ...env };
+  }
+
+  async #endTerm(): Promise<void> {
+    const leader = await this.cluster.leader();
+    await this.cluster.member(leader).process.kill9();
+    await this.cluster.restart(leader);
   }
 }
