@@ -16,8 +16,8 @@ const FIRST_PAGE = 2;
 const TXID = 1n;
 
 /**
- * Exports a pinned backend as a bbolt file in etcd's schema, in slices. Rows are read twice: `measure` finds the place
- * of each page, since the first one names the root and the file's length; `next` then returns the pages in order. Only
+ * Exports a pinned backend as a bbolt file in etcd's schema, in slices. There are two passes: `measure` finds the place
+ * of each tree, since the first one names the root and the file's length; `next` then returns the pages in order. Only
  * one page per level of the current tree is in memory, and nothing is written to disk.
  *
  *   measure ── next ... next (null: the end)        close at any time; the end closes as well
@@ -94,6 +94,7 @@ export class BboltExport {
       this.#pin,
       this.#edits,
       this.#sink((page) => this.#out.push(page)),
+      this.#walk.reserve,
     );
   }
 

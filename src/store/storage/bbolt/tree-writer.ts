@@ -19,10 +19,10 @@ export interface PageSink {
   readonly write: ((page: Buffer) => void) | null;
 }
 
-/** Unfinished page of one level. Leaves use `values`, branches `children` (page ids). */
+/** Unfinished branch of one level. */
 class Level {
   readonly keys: Buffer[] = [];
-  readonly values: Buffer[] = [];
+  /** Page ids. */
   readonly children: number[] = [];
   bytes = HEADER_BYTES;
   /** Whether a page of this level was written already. */
@@ -30,9 +30,61 @@ class Level {
 
   clear(): void {
     this.keys.length = 0;
-    this.values.length = 0;
     this.children.length = 0;
     this.bytes = HEADER_BYTES;
+    this.written = true;
+  }
+}
+
+/** Unfinished leaf, with a copy of its rows. */
+class Leaf {
+  /** Lengths of key and value, row by row. */
+  readonly #lengths: number[] = [];
+  #data = Buffer.alloc(0);
+  #used = 0;
+  written = false;
+
+  get count(): number {
+    return this.#lengths.length / 2;
+  }
+
+  get bytes(): number {
+    return HEADER_BYTES + ELEMENT_BYTES * this.count + this.#used;
+  }
+
+  firstKey(): Buffer {
+    return Buffer.from(this.#data.subarray(0, this.#lengths[0]));
+  }
+
+  add(key: Buffer, value: Buffer): void {
+    const end = this.#used + key.length + value.length;
+    if (end > this.#data.length) this.#data = Buffer.concat([this.#data], 2 * end);
+    this.#data.set(key, this.#used);
+    this.#data.set(value, end - value.length);
+    this.#lengths.push(key.length, value.length);
+    this.#used = end;
+  }
+
+  /** Fills all of `out`. */
+  writeTo(out: Buffer, id: number, flags: number): void {
+    const { count } = this;
+    writeHeader(out, id, PageFlag.leaf, count, overflowOf(out));
+    const start = HEADER_BYTES + ELEMENT_BYTES * count;
+    for (let i = 0, element = HEADER_BYTES, at = start; i < count; i++, element += ELEMENT_BYTES) {
+      const keyBytes = this.#lengths[2 * i]!;
+      const valueBytes = this.#lengths[2 * i + 1]!;
+      out.writeUInt32LE(flags, element);
+      out.writeUInt32LE(at - element, element + 4);
+      out.writeUInt32LE(keyBytes, element + 8);
+      out.writeUInt32LE(valueBytes, element + 12);
+      at += keyBytes + valueBytes;
+    }
+    out.fill(0, start + this.#data.copy(out, start, 0, this.#used));
+  }
+
+  clear(): void {
+    this.#lengths.length = 0;
+    this.#used = 0;
     this.written = true;
   }
 }
@@ -48,31 +100,34 @@ const CHILDREN_MIN = 2;
 export class TreeWriter {
   readonly #sink: PageSink;
   readonly #flags: number;
-  readonly #leaf = new Level();
+  readonly #leafBytesMin: number;
+  readonly #leaf = new Leaf();
   /** Branch levels, from the one above the leaves up. */
   readonly #branches: Level[] = [];
 
-  /** @param flags flags of every element: BUCKET_ELEMENT for a tree of buckets */
-  constructor(sink: PageSink, flags = 0) {
+  /**
+   * @param flags flags of every element: BUCKET_ELEMENT for a tree of buckets
+   * @param leafBytesMin size that every leaf but the last reaches, in overflow pages
+   */
+  constructor(sink: PageSink, flags = 0, leafBytesMin = 0) {
     this.#sink = sink;
     this.#flags = flags;
+    this.#leafBytesMin = leafBytesMin;
   }
 
-  /** Adds a row. Keys ascend. Both buffers must not change until their page is written. */
+  /** Adds a copy of a row. Keys ascend. */
   add(key: Buffer, value: Buffer): void {
     assert(key.length > 0 && key.length <= KEY_BYTES_MAX, () => `bbolt: a key of ${key.length} bytes`);
-    const leaf = this.#leaf;
-    const bytes = ELEMENT_BYTES + key.length + value.length;
-    if (leaf.keys.length > 0 && (leaf.bytes + bytes > PAGE_BYTES || leaf.keys.length === COUNT_MAX)) this.#writeLeaf();
-    leaf.keys.push(key);
-    leaf.values.push(value);
-    leaf.bytes += bytes;
+    const { bytes, count } = this.#leaf;
+    const isFull = bytes >= this.#leafBytesMin && bytes + ELEMENT_BYTES + key.length + value.length > PAGE_BYTES;
+    if (count > 0 && (isFull || count === COUNT_MAX)) this.#writeLeaf();
+    this.#leaf.add(key, value);
   }
 
   /** Ends a tree and returns its value in the tree of buckets. Small trees are inline, as in bbolt. */
-  finishBucket(): Buffer {
+  finishBucket(mayInline = true): Buffer {
     const leaf = this.#leaf;
-    if (leaf.written || leaf.bytes > INLINE_BYTES_MAX) {
+    if (!mayInline || leaf.written || leaf.bytes > INLINE_BYTES_MAX) {
       const out = Buffer.alloc(BUCKET_BYTES);
       const root = this.finish();
       out.writeUInt32LE(root >>> 0, 0);
@@ -80,7 +135,7 @@ export class TreeWriter {
       return out;
     }
     const out = Buffer.alloc(BUCKET_BYTES + leaf.bytes);
-    leafPage(out.subarray(BUCKET_BYTES), 0, leaf, this.#flags);
+    leaf.writeTo(out.subarray(BUCKET_BYTES), 0, this.#flags);
     return out;
   }
 
@@ -88,7 +143,7 @@ export class TreeWriter {
   finish(): number {
     const leaf = this.#leaf;
     if (!leaf.written) return this.#putLeaf();
-    if (leaf.keys.length > 0) this.#writeLeaf();
+    if (leaf.count > 0) this.#writeLeaf();
     for (let i = 0; ; i++) {
       const level = this.#branches[i]!;
       const isTop = !level.written;
@@ -99,19 +154,19 @@ export class TreeWriter {
   }
 
   #writeLeaf(): void {
-    const first = this.#leaf.keys[0]!;
+    const first = this.#leaf.firstKey();
     this.#addChild(0, first, this.#putLeaf());
   }
 
   #putLeaf(): number {
-    const level = this.#leaf;
-    const id = this.#sink.take(level.bytes);
+    const leaf = this.#leaf;
+    const id = this.#sink.take(leaf.bytes);
     if (this.#sink.write !== null) {
-      const page = Buffer.alloc(pageBytes(level.bytes));
-      leafPage(page, id, level, this.#flags);
+      const page = Buffer.allocUnsafeSlow(pageBytes(leaf.bytes));
+      leaf.writeTo(page, id, this.#flags);
       this.#sink.write(page);
     }
-    level.clear();
+    leaf.clear();
     return id;
   }
 
@@ -144,6 +199,16 @@ export class TreeWriter {
   }
 }
 
+/**
+ * Returns the most pages that a tree can take whose keys have at most 200 bytes, such as revisions.
+ * @param bytes of its keys, values and elements
+ */
+export function treePagesMax(bytes: number, leafBytesMin: number): number {
+  const leaves = Math.floor(bytes / (leafBytesMin - HEADER_BYTES)) + 1;
+  const branches = Math.ceil(leaves / 16) + 4;
+  return Math.floor((bytes + HEADER_BYTES * leaves) / PAGE_BYTES) + leaves + branches;
+}
+
 /** Rounds used bytes up to whole pages. */
 export function pageBytes(used: number): number {
   return Math.ceil(used / PAGE_BYTES) * PAGE_BYTES;
@@ -151,23 +216,6 @@ export function pageBytes(used: number): number {
 
 function overflowOf(page: Buffer): number {
   return Math.max(0, Math.ceil(page.length / PAGE_BYTES) - 1);
-}
-
-function leafPage(out: Buffer, id: number, { keys, values }: Level, flags: number): void {
-  writeHeader(out, id, PageFlag.leaf, keys.length, overflowOf(out));
-  let element = HEADER_BYTES;
-  let at = HEADER_BYTES + ELEMENT_BYTES * keys.length;
-  for (let i = 0; i < keys.length; i++) {
-    const key = keys[i]!;
-    const value = values[i]!;
-    out.writeUInt32LE(flags, element);
-    out.writeUInt32LE(at - element, element + 4);
-    out.writeUInt32LE(key.length, element + 8);
-    out.writeUInt32LE(value.length, element + 12);
-    at += key.copy(out, at);
-    at += value.copy(out, at);
-    element += ELEMENT_BYTES;
-  }
 }
 
 function branchPage(out: Buffer, id: number, { keys, children }: Level): void {

@@ -1,10 +1,11 @@
 import type { KvRow } from '../../../base/util/env.js';
-import type { BackendCursor, BackendPin, Bucket } from '../backend/index.js';
-import { BUCKET_NAMES } from '../backend/index.js';
+import type { BackendCursor, BackendPin } from '../backend/index.js';
+import { BUCKET_NAMES, Bucket } from '../backend/index.js';
+import { EMPTY_BYTES, rowBytes } from '../backend/row.js';
 import { BboltError } from './errors.js';
-import { BUCKET_ELEMENT, KEY_BYTES_MAX } from './format.js';
+import { BUCKET_ELEMENT, KEY_BYTES_MAX, PAGE_BYTES } from './format.js';
 import type { PageSink } from './tree-writer.js';
-import { TreeWriter } from './tree-writer.js';
+import { TreeWriter, treePagesMax } from './tree-writer.js';
 
 /** A row that differs in the file: another value, or null to leave it out. */
 export interface RowEdit {
@@ -21,6 +22,10 @@ const SLICE_BYTES = 256 << 10;
 const ROWS_MIN = 4;
 const ROWS_MAX = 512;
 const ROWS_FIRST = 32;
+/** Size of a store from which the first pass does not read the revisions. */
+const ESTIMATE_BYTES = 1 << 20;
+/** Size of the leaves of those revisions. Each wastes less than a page, which makes the estimate close. */
+const LEAF_BYTES = 256 << 10;
 
 const FIRST = Buffer.alloc(1);
 /** Upper bound of all keys, which are revisions, ids or text. */
@@ -34,7 +39,10 @@ const BUCKETS: readonly { name: Buffer; bucket: Bucket }[] = BUCKET_NAMES.map((n
   .slice(1)
   .sort((a, b) => a.name.compare(b.name));
 
-/** Writes all buckets of a pinned backend to a page sink, one slice of rows per step. */
+/**
+ * Writes all buckets of a pinned backend to a page sink, one slice of rows per step. In a large store the first pass leaves
+ * the revisions out, and reserves pages for them by the store's counters; the second fills up with free pages.
+ */
 export class Walk {
   readonly #pin: BackendPin;
   readonly #edits: readonly RowEdit[];
@@ -48,24 +56,37 @@ export class Walk {
   #nextEdit = 0;
   #rowsWanted = ROWS_FIRST;
   #closed = false;
+  /** Size of the store without the rows that were read. */
+  #unreadBytes: number;
+  /** Pages for the revisions that are not written yet. Null in the first pass, and for a small store. */
+  #reserved: number | null;
+  /** Result of the first pass, for the second. */
+  reserve: number | null = null;
   /** Page id of the tree of buckets, once the walk has ended. */
   root = 0;
 
-  constructor(pin: BackendPin, edits: readonly RowEdit[], sink: PageSink) {
+  constructor(pin: BackendPin, edits: readonly RowEdit[], sink: PageSink, reserve: number | null = null) {
     this.#pin = pin;
     this.#edits = edits;
     this.#sink = sink;
+    this.#unreadBytes = pin.sizeInUse - EMPTY_BYTES;
+    this.#reserved = reserve;
     this.#top = new TreeWriter(sink, BUCKET_ELEMENT);
     this.#tree = new TreeWriter(sink);
   }
 
-  /** Handles the next slice and calls back in a later turn. One call at a time; none after the end. */
+  /** Handles the next slice and calls back, possibly at once. One call at a time; none after the end. */
   step(cb: StepCallback): void {
+    if (this.#cursor === null && this.#isEstimated(this.#at) && this.#sink.write === null) this.#end();
+    if (this.#cursor === null && this.#isEstimated(this.#at - 1) && this.#reserved)
+      return this.#pad(this.#reserved, cb);
     if (this.#cursor === null) this.#begin();
     (this.#cursor as unknown as BackendCursor).next(this.#rowsWanted, (err, rows) => {
       if (this.#closed) return cb(new BboltError('ERR_CLOSED', 'snapshot: closed'), false);
       if (err !== null) return cb(BboltError.from(err), false);
-      if (rows.length === 0) return cb(null, this.#end());
+      const isOver = rows.length === 0 && this.#end();
+      if ((this.#reserved ?? 0) < 0) return cb(uncounted(), false);
+      if (rows.length === 0) return cb(null, isOver);
       const long = rows.find(([key]) => key.length > KEY_BYTES_MAX);
       if (long !== undefined) return cb(tooLong(BUCKETS[this.#at]!.name, long[0]), false);
       this.#take(rows);
@@ -78,10 +99,27 @@ export class Walk {
     this.#cursor?.close();
   }
 
+  #isEstimated(at: number): boolean {
+    return BUCKETS[at]?.bucket === Bucket.key && this.#pin.sizeInUse >= ESTIMATE_BYTES;
+  }
+
+  #pad(pages: number, cb: StepCallback): void {
+    const zeros = Buffer.alloc(Math.min(pages * PAGE_BYTES, SLICE_BYTES));
+    this.#takeReserved(zeros.length);
+    this.#sink.write!(zeros);
+    cb(null, false);
+  }
+
+  readonly #takeReserved = (bytes: number): number => {
+    this.#reserved! -= Math.ceil(bytes / PAGE_BYTES);
+    return this.#sink.take(bytes);
+  };
+
   #begin(): void {
     const { bucket } = BUCKETS[this.#at]!;
-    this.#cursor = this.#pin.scan(bucket, FIRST, LAST);
-    this.#tree = new TreeWriter(this.#sink);
+    this.#cursor = this.#pin.scan(bucket, FIRST, LAST, { reuse: true });
+    if (this.#isEstimated(this.#at))
+      this.#tree = new TreeWriter({ take: this.#takeReserved, write: this.#sink.write }, 0, LEAF_BYTES);
     this.#bucketEdits = this.#edits.filter((e) => e.bucket === bucket).sort((a, b) => a.key.compare(b.key));
     this.#nextEdit = 0;
     this.#rowsWanted = ROWS_FIRST;
@@ -90,10 +128,11 @@ export class Walk {
   #take(rows: KvRow[]): void {
     let bytes = 0;
     for (const [key, value] of rows) {
-      bytes += key.length + value.length;
+      bytes += rowBytes(key.length, value.length);
       if (this.#nextEdit < this.#bucketEdits.length && this.#edited(key)) continue;
       this.#tree.add(key, value);
     }
+    this.#unreadBytes -= bytes;
     const fitting = Math.floor((SLICE_BYTES * rows.length) / (bytes + 1));
     this.#rowsWanted = Math.max(ROWS_MIN, Math.min(ROWS_MAX, fitting));
   }
@@ -121,12 +160,23 @@ export class Walk {
     }
     this.#cursor?.close();
     this.#cursor = null;
-    this.#top.add(BUCKETS[this.#at]!.name, this.#tree.finishBucket());
+    // Both passes must give the tree of buckets a row of the same length.
+    this.#top.add(BUCKETS[this.#at]!.name, this.#tree.finishBucket(!this.#isEstimated(this.#at)));
+    this.#tree = new TreeWriter(this.#sink);
     this.#at++;
     if (this.#at < BUCKETS.length) return false;
+    if (this.#sink.write === null && this.#pin.sizeInUse >= ESTIMATE_BYTES) {
+      this.reserve = treePagesMax(Math.max(0, this.#unreadBytes), LEAF_BYTES);
+      // The empty tree in place of the revisions has taken one page.
+      this.#sink.take((this.reserve - 1) * PAGE_BYTES);
+    }
     this.root = this.#top.finish();
     return true;
   }
+}
+
+function uncounted(): BboltError {
+  return new BboltError('ERR_CORRUPT', 'snapshot: the store has more rows than it has counted');
 }
 
 /** Older versions took names of any length for users and roles. */

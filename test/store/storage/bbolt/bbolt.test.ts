@@ -56,6 +56,27 @@ describe('a bbolt file', () => {
     expect(readerOf(file).size).toBe(file.length);
   });
 
+  const many = (bucket: string, count: number, bytes: number): Row[] =>
+    Array.from({ length: count }, (_, i) => [bucket, Buffer.from(`${i}`.padStart(17, '0')), Buffer.alloc(bytes, i)]);
+
+  it.each([
+    [0, 0],
+    [1, 10],
+    [30_000, 20],
+    [300, 16_384],
+    // Each row is a leaf that just needs one more page.
+    [100, (256 << 10) - 48],
+  ])('of a large store with %i revisions of %i bytes has them all, and few free pages', async (count, bytes) => {
+    const rows = [...many('key', count, bytes), ...many('lease', 300, 4000), ...many('alarm', 1, 900)];
+    const file = await write(rows);
+    expect(digest(readAll(file))).toBe(digest(sorted(rows)));
+    expect(file.length).toBeLessThan(1.02 * count * (bytes + 33) + 320 * 4096);
+  });
+
+  it('fails if a large store has more rows than it has counted', async () => {
+    await expect(write(many('key', 300, 16_384), [], 1 << 20)).rejects.toMatchObject({ code: 'ERR_CORRUPT' });
+  });
+
   it('has all ten buckets if they are empty', async () => {
     const file = await write([]);
     expect(

@@ -28,10 +28,14 @@ export async function backendOf(rows: readonly Row[]): Promise<MemoryBackend> {
 }
 
 /** A backend's rows as a file. */
-export async function write(rows: readonly Row[], edits: readonly RowEdit[] = []): Promise<Buffer> {
+export async function write(rows: readonly Row[], edits: readonly RowEdit[] = [], uncounted = 0): Promise<Buffer> {
   const backend = await backendOf(rows);
   const file = await new Promise<BboltExport>((resolve, reject) =>
-    backend.pin((err, pin) => (pin === null ? reject(err) : resolve(new BboltExport(pin, timers, edits)))),
+    backend.pin((err, pin) =>
+      pin === null
+        ? reject(err)
+        : resolve(new BboltExport({ ...pin, sizeInUse: pin.sizeInUse - uncounted }, timers, edits)),
+    ),
   );
   await new Promise<void>((resolve, reject) => file.measure((err) => (err === null ? resolve() : reject(err))));
   const out: Buffer[] = [];

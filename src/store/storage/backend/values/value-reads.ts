@@ -5,6 +5,7 @@ import type { Epoch, ValueFolder } from './value-folder.js';
 
 /** Bytes of values from which one step of a scan takes no further row. A watcher whose stream fills drops the rest. */
 const SCAN_BYTES = 512 << 10;
+const ROWS_AHEAD = 256;
 
 type ValuesCallback = Parameters<KvStore['getMany']>[1];
 
@@ -63,8 +64,10 @@ export class ValueScan implements KvScan {
       this.#folder.release(this.#epoch);
       cb(err, rows);
     };
+    // A reader that reuses memory reads on to the end, and pointers are small.
+    const wanted = this.#memory === null ? n : Math.max(n, ROWS_AHEAD);
     if (this.#rest.length > 0) this.#timers.defer(() => this.#resolve(this.#rest, n, done));
-    else this.#scan.next(n, (err, rows) => (err === null ? this.#resolve(rows, n, done) : done(err, [])));
+    else this.#scan.next(wanted, (err, rows) => (err === null ? this.#resolve(rows, n, done) : done(err, [])));
   }
 
   close(): void {
