@@ -4,7 +4,7 @@ import type { RandomRead } from '../../store/storage/bbolt/index.js';
 
 const TRAILER_BYTES = 32;
 const SECTOR_BYTES = 512;
-const CHUNK_BYTES = 1 << 20;
+const CHUNK_BYTES = 256 << 10;
 
 /** An open database or snapshot file. */
 export class DatabaseFile implements RandomRead {
@@ -27,11 +27,12 @@ export class DatabaseFile implements RandomRead {
     return this.bytes % SECTOR_BYTES === TRAILER_BYTES;
   }
 
-  read(offset: number, length: number): Buffer {
-    const buf = Buffer.allocUnsafe(Math.max(0, Math.min(length, this.bytes - offset)));
+  read(offset: number, length: number, memory?: Buffer): Buffer {
+    const wanted = Math.max(0, Math.min(length, this.bytes - offset));
+    const buf = memory ?? Buffer.allocUnsafe(wanted);
     let at = 0;
-    while (at < buf.length) {
-      const got = readSync(this.#fd, buf, at, buf.length - at, offset + at);
+    while (at < wanted) {
+      const got = readSync(this.#fd, buf, at, wanted - at, offset + at);
       if (got === 0) break;
       at += got;
     }
@@ -41,9 +42,10 @@ export class DatabaseFile implements RandomRead {
   /** @returns the SHA-256 in the trailer, and that of the content */
   checksums(onProgress: (bytes: number) => void): { stored: Buffer; actual: Buffer } {
     const hash = new Sha256();
+    const memory = Buffer.allocUnsafe(CHUNK_BYTES);
     for (let at = 0; at < this.size; at += CHUNK_BYTES) {
       onProgress(at);
-      hash.update(this.read(at, Math.min(CHUNK_BYTES, this.size - at)));
+      hash.update(this.read(at, Math.min(CHUNK_BYTES, this.size - at), memory));
     }
     return { stored: this.read(this.size, TRAILER_BYTES), actual: hash.digest() };
   }

@@ -79,6 +79,8 @@ export interface PeerError extends Error {
 export interface SnapshotSource {
   /** Calls back with the next chunk, or null at the end. */
   next(cb: (err: Error | null, chunk: Buffer | null) => void): void;
+  /** Gives back a chunk that the receiver has stored. */
+  recycle?(chunk: Buffer): void;
   close(): void;
 }
 

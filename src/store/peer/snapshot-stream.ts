@@ -22,8 +22,8 @@ export function sendSnapshotStream(
   { to, addresses, source }: { to: bigint; addresses: readonly string[]; source: SnapshotSource },
   cb: (err: Error | null) => void,
 ): (why: Error) => void {
-  /** Lengths of the unacknowledged chunks. */
-  const inFlight = new RingBuffer<number>();
+  /** Unacknowledged chunks. */
+  const inFlight = new RingBuffer<Buffer>();
   let inFlightBytes = 0;
   let reading = false;
   let ended = false;
@@ -47,7 +47,7 @@ export function sendSnapshotStream(
         channel.write(FrameType.ChunkEnd, []);
         return;
       }
-      inFlight.push(chunk.length);
+      inFlight.push(chunk);
       inFlightBytes += chunk.length;
       channel.write(FrameType.Chunk, [chunk]);
       pull();
@@ -58,7 +58,10 @@ export function sendSnapshotStream(
     onWelcome: pull,
     onFrame: (type, payload) => {
       if (type === FrameType.ChunkTaken) {
-        inFlightBytes -= inFlight.shift() ?? 0;
+        const chunk = inFlight.shift();
+        if (chunk === undefined) return;
+        inFlightBytes -= chunk.length;
+        source.recycle?.(chunk);
         pull();
       } else if (type === FrameType.ChunkDone) {
         const why = unpack(payload);

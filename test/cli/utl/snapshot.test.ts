@@ -180,7 +180,8 @@ describe('keelutl snapshot restore', () => {
       return /"cluster":"(\w+)"/.exec(readFileSync(at(`${data}/member/keel/KEEL`), 'latin1'))![1]!;
     };
     const first = await clusterOf(ROWS, 'a');
-    expect(await clusterOf(ROWS, 'b')).toBe(first);
+    // Members that different releases restore must agree.
+    expect([first, await clusterOf(ROWS, 'b')]).toEqual(['7e7f02b5656deab7', first]);
     expect(await clusterOf([...ROWS, kv('d', 7, 1, 7, 'later')], 'c')).not.toBe(first);
   });
 

@@ -3,13 +3,7 @@ import fc from 'fast-check';
 import type { StoredBackend } from '../../../src/store/storage/backend/index.js';
 import { BUCKET_MAX, openBackend } from '../../../src/store/storage/backend/index.js';
 import { EMPTY_BYTES, rowBytes } from '../../../src/store/storage/backend/row.js';
-import {
-  ChunkType,
-  ChunkWriter,
-  encodeHeader,
-  encodeTotals,
-  pushRow,
-} from '../../../src/store/storage/snapshot/format.js';
+import { ChunkType, ChunkWriter, encodeHeader, encodeTotals } from '../../../src/store/storage/snapshot/format.js';
 import type { SnapshotHeader } from '../../../src/store/storage/snapshot/index.js';
 import { SnapshotError, SnapshotImport } from '../../../src/store/storage/snapshot/index.js';
 import { SimWorld } from '../../store/storage/support/sim-world.js';
@@ -34,9 +28,9 @@ const snapshots = fc
     const [magic, version, json] = encodeHeader({ ...position, ...counts, confState: Buffer.from('{"voters":[1]}') });
     const header = otherJson ?? JSON.stringify({ ...JSON.parse(json!.toString()), ...odd });
     const chunks = [rows.slice(0, 3), rows.slice(3)].map((some) => {
-      const payload: Buffer[] = [];
-      for (const { bucket, key, value } of some) pushRow(payload, bucket, key, value);
-      return part(ChunkType.rows, ...payload);
+      const writer = new ChunkWriter(1 << 16);
+      for (const { bucket, key, value } of some) writer.addRow(bucket, key, value, 0);
+      return part(ChunkType.rows, writer.endRows()?.subarray(5, -4) ?? '');
     });
     const totals = encodeTotals({ rows: rows.length, bytes: sum((key, value) => key + value) });
     return joinParts([part(ChunkType.header, magic!, version!, header), ...chunks, part(ChunkType.end, ...totals)]);

@@ -1,13 +1,15 @@
 import { dirname } from 'node:path';
-import type { Env } from '../../../base/util/env.js';
+import { crc32c } from '../../../base/util/crc32c.js';
+import type { Env, IoCallback } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
 import { STORAGE_VERSION } from '../../../base/util/versions.js';
 import { ConfChange, entryWire } from '../../../base/wire/index.js';
 import { encodeRevision } from '../../mvcc/index.js';
-import type { StoredBackend } from '../../storage/backend/index.js';
-import { Bucket, openBackend } from '../../storage/backend/index.js';
+import type { StoreBuilder, StoredBackend } from '../../storage/backend/index.js';
+import { Bucket, buildBackend } from '../../storage/backend/index.js';
+import { continueCrc, rowCrc } from '../../storage/backend/row.js';
 import type { BboltReader } from '../../storage/bbolt/index.js';
-import { bucketNumber, fileStatus, mustBeKnownVersion, mustBeReadable } from '../../storage/bbolt/index.js';
+import { bucketNumber, checkFile, mustBeKnownVersion, mustBeReadable } from '../../storage/bbolt/index.js';
 import { fsyncIfAllowed, segmentsAmong, Wal } from '../../storage/wal/index.js';
 import type { InitialMember, MemberConfig } from '../config.js';
 import { ConfigError, memberDefaults } from '../config.js';
@@ -55,8 +57,7 @@ const OWN_META = new Set(['consistent_index', 'term', 'confState', 'storageVersi
 const OWN_BUCKETS = new Set(['members', 'members_removed', 'cluster']);
 const SCHEDULED_COMPACT = Buffer.from('scheduledCompactRev');
 
-/** Maximum number and bytes of rows put in one turn. */
-const SLICE_ROWS = 1000;
+/** Bytes of rows from which no further one is put in a turn. */
 const SLICE_BYTES = 1 << 20;
 
 /**
@@ -95,13 +96,14 @@ export function restoreMember(env: Env, options: RestoreOptions, reader: BboltRe
   };
   try {
     env.disk.removeTree(making);
-    env.disk.mkdirp(making);
+    env.disk.mkdirp(`${making}/keel`);
   } catch (err) {
     return env.timers.defer(() => fail(err as Error));
   }
-  writeRows(env, making, plan, reader, (rowsError) => {
+  writeRows(env, making, plan, reader, (rowsError, clusterId) => {
     if (rowsError !== null) return fail(rowsError);
-    writeLog(env, log, `${home}/wal.synced`, plan, (logError) => {
+    const restored = { ...plan, clusterId };
+    writeLog(env, log, `${home}/wal.synced`, restored, (logError) => {
       if (logError !== null) return fail(logError);
       try {
         noteLogFolder(env.disk, options, home);
@@ -116,12 +118,12 @@ export function restoreMember(env: Env, options: RestoreOptions, reader: BboltRe
       } catch (err) {
         return fail(err as Error);
       }
-      cb(null, plan);
+      cb(null, restored);
     });
   });
 }
 
-interface Plan extends Restored {
+interface Plan extends Omit<Restored, 'clusterId'> {
   readonly boot: Bootstrap;
   readonly confState: { readonly voters: bigint[]; readonly learners: bigint[] };
   readonly bump: number;
@@ -135,22 +137,22 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
   const names = { name, dataDir, initialCluster, initialClusterToken, advertisePeerUrls };
   const config: MemberConfig = { ...memberDefaults(name), ...names };
   const boot = bootstrapNew(config);
-  const status = fileStatus(reader);
-  mustBeKnownVersion(status.version, STORAGE_VERSION);
-  const skipped: string[] = [];
   let isUsed = false;
   let total = 0;
-  for (const bucket of reader.buckets()) {
-    if (bucketNumber(bucket.name) === 0) skipped.push(bucket.name);
-    else {
-      for (const [key, value] of bucket.rows()) {
-        mustBeReadable(bucket.name, key, value);
-        total += key.length + value.length;
-        options.onProgress?.('check', total, status.totalSize);
-        isUsed ||= bucket.name === 'key' || bucket.name === 'members';
-      }
+  let unreadable: unknown = null;
+  const status = checkFile(reader, (bucket, key, value) => {
+    total += key.length + value.length;
+    options.onProgress?.('check', total, reader.size);
+    isUsed ||= bucket === 'key' || bucket === 'members';
+    try {
+      if (bucket !== 'key') mustBeReadable(bucket, key, value);
+    } catch (err) {
+      unreadable ??= err;
     }
-  }
+  });
+  // A newer version explains rows that cannot be read.
+  mustBeKnownVersion(status.version, STORAGE_VERSION);
+  if (unreadable !== null) throw unreadable;
   if (!isUsed) {
     throw new ConfigError('the file has neither keys nor members: it was saved from an etcd that never served');
   }
@@ -159,10 +161,9 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
   const members = boot.entries.map((entry) => MemberRecord.parse(ConfChange.decode(entry.data).context.toString()));
   return {
     memberId: boot.memberId,
-    clusterId: clusterIdOf([...members.map(({ id }) => id), BigInt(status.hash), BigInt(revision)]),
     members,
     revision,
-    skipped,
+    skipped: reader.buckets().flatMap((bucket) => (bucketNumber(bucket.name) === 0 ? [bucket.name] : [])),
     boot,
     confState: { voters: members.map((member) => member.id), learners: [] },
     bump: bumpRevision,
@@ -195,72 +196,65 @@ function notEmpty(dataDir: string): ConfigError {
   return new ConfigError(`data-dir ${JSON.stringify(dataDir)} not empty or could not be read`);
 }
 
-function writeRows(env: Env, making: string, plan: Plan, reader: BboltReader, cb: (err: Error | null) => void): void {
-  const owner = { memberId: plan.memberId, clusterId: plan.clusterId };
-  openBackend(env, `${making}/keel`, { owner }, (openError, backend) => {
-    if (openError !== null || backend === null) return cb(openError);
-    let isOver = false;
-    const fail = (err: Error): void => {
-      if (isOver) return;
-      isOver = true;
-      backend.close(() => cb(err));
-    };
-    const rows = wantedRows(reader, plan);
+/** Calls back with the cluster's id, which depends on all rows. */
+function writeRows(
+  env: Env,
+  making: string,
+  plan: Plan,
+  reader: BboltReader,
+  cb: (err: Error | null, clusterId: bigint) => void,
+): void {
+  let clusterId = 0n;
+  const fill = (builder: StoreBuilder, done: IoCallback): void => {
+    const slices = copyRows(reader, builder, plan);
     const slice = (): void => {
-      if (isOver) return;
+      let next: IteratorResult<void, number>;
       try {
-        if (backend.full) {
-          backend.onDrain = () => {
-            backend.onDrain = null;
-            slice();
-          };
-          return;
-        }
-        if (putSlice(backend, rows)) return env.timers.defer(slice);
-        putClusterRows(backend, plan);
+        next = slices.next();
       } catch (err) {
-        return fail(err as Error);
+        return done(err as Error);
       }
-      backend.flush((flushError) => {
-        if (flushError !== null || isOver) return fail(flushError ?? new Error('restore: closed'));
-        isOver = true;
-        backend.close((closeError) => cb(closeError));
-      });
+      if (!next.done) return builder.whenRoom((err) => (err === null ? env.timers.defer(slice) : done(err)));
+      clusterId = clusterIdOf([...plan.members.map(({ id }) => id), BigInt(next.value), BigInt(plan.revision)]);
+      done(null);
     };
-    backend.onError = fail;
-    env.timers.defer(slice);
+    slice();
+  };
+  buildBackend(env, `${making}/keel`, fill, (buildError, backend) => {
+    if (buildError !== null || backend === null) return cb(buildError, clusterId);
+    const close = (err: Error | null): void => backend.close((closeError) => cb(err ?? closeError, clusterId));
+    try {
+      backend.adopt({ memberId: plan.memberId, clusterId });
+      putClusterRows(backend, plan);
+    } catch (err) {
+      return close(err as Error);
+    }
+    backend.flush(close);
   });
 }
 
-/** @returns whether more rows may follow */
-function putSlice(backend: StoredBackend, rows: Generator<readonly [Bucket, Buffer, Buffer]>): boolean {
-  for (let count = 0, bytes = 0; count < SLICE_ROWS && bytes < SLICE_BYTES; count++) {
-    const next = rows.next();
-    if (next.done) {
-      backend.endLocal();
-      return false;
-    }
-    const [bucket, key, value] = next.value;
-    // Copy, since the reader's buffers are views that keep whole pages in memory.
-    backend.put(bucket, Buffer.from(key), Buffer.from(value), -1);
-    bytes += key.length + value.length;
-  }
-  backend.endLocal();
-  return true;
-}
-
-function* wantedRows(reader: BboltReader, plan: Plan): Generator<readonly [Bucket, Buffer, Buffer]> {
+/** Copies the rows that the new cluster keeps, and yields after each slice. @returns the file's hash, as in its status */
+function* copyRows(reader: BboltReader, builder: StoreBuilder, plan: Plan): Generator<void, number> {
+  let hash = 0;
   let bytes = 0;
+  let sliceEnd = SLICE_BYTES;
   for (const bucket of reader.buckets()) {
+    hash = crc32c(Buffer.from(bucket.name), hash);
     const number = bucketNumber(bucket.name);
-    if (number === 0 || OWN_BUCKETS.has(bucket.name)) continue;
-    for (const [key, value] of bucket.rows()) {
-      if (bucket.name === 'meta' && OWN_META.has(key.toString('latin1'))) continue;
-      yield [number as Bucket, key, value];
+    const isKept = number !== 0 && !OWN_BUCKETS.has(bucket.name);
+    for (const [key, value] of bucket.rows(true)) {
+      const crc = rowCrc(number, key, value);
+      hash = continueCrc(hash, number, crc, key.length + value.length);
+      if (isKept && !(number === Bucket.meta && OWN_META.has(key.toString('latin1'))))
+        builder.put(number, key, value, crc);
       bytes += key.length + value.length;
       plan.onWritten(bytes);
+      if (bytes < sliceEnd) continue;
+      sliceEnd = bytes + SLICE_BYTES;
+      yield;
     }
   }
+  return hash;
 }
 
 /** Puts the new cluster's own rows: members, the bumped revision, configuration and applied index. */
@@ -279,7 +273,13 @@ function putClusterRows(backend: StoredBackend, plan: Plan): void {
   backend.setApplied(last.index, last.term);
 }
 
-function writeLog(env: Env, dir: string, markFile: string, plan: Plan, cb: (err: Error | null) => void): void {
+function writeLog(
+  env: Env,
+  dir: string,
+  markFile: string,
+  plan: Plan & Restored,
+  cb: (err: Error | null) => void,
+): void {
   const { entries } = plan.boot;
   let wal: Wal;
   try {

@@ -5,6 +5,7 @@ export { BackendError } from './errors.js';
 export type { Owner } from './keel-file.js';
 export { readKeelFile } from './keel-file.js';
 export { MemoryBackend } from './memory-backend.js';
-export { openBackend } from './open.js';
+export { buildBackend, openBackend } from './open.js';
 export type { BackendOptions } from './options.js';
+export type { StoreBuilder } from './store-builder.js';
 export type { StoredBackend } from './stored-backend.js';

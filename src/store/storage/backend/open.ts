@@ -1,9 +1,10 @@
-import type { Env } from '../../../base/util/env.js';
+import type { Env, IoCallback } from '../../../base/util/env.js';
 import { BackendError } from './errors.js';
 import { checkOwner, readKeelFile, removeLeftovers, writeKeelFile } from './keel-file.js';
-import { loadStore } from './load.js';
+import { loadStore, openStore } from './load.js';
 import type { BackendOptions } from './options.js';
 import { backendOptions } from './options.js';
+import { StoreBuilder } from './store-builder.js';
 import { StoredBackend } from './stored-backend.js';
 
 type OpenCallback = (err: BackendError | null, backend: StoredBackend | null) => void;
@@ -48,5 +49,33 @@ export function openBackend(env: Env, dir: string, partial: Partial<BackendOptio
     } catch (e) {
       loaded.store.close(() => cb(BackendError.from(e, `backend: ${dir}`), null));
     }
+  });
+}
+
+/**
+ * Creates a backend in a new folder, with the rows that `fill` puts. Nothing is applied to it, and it has no file KEEL until
+ * its `adopt`.
+ */
+export function buildBackend(
+  env: Env,
+  dir: string,
+  fill: (builder: StoreBuilder, done: IoCallback) => void,
+  cb: (err: Error | null, backend: StoredBackend | null) => void,
+): void {
+  const options = backendOptions();
+  openStore(env, `${dir}/${FIRST_STORE}`, { ...options, create: true }, (openError, store) => {
+    if (openError !== null || store === null) return cb(BackendError.from(openError, `backend: ${dir}`), null);
+    const fail = (err: Error): void => store.close(() => cb(err, null));
+    const builder = new StoreBuilder(store);
+    fill(builder, (fillError) => {
+      if (fillError !== null) return fail(fillError);
+      builder.finish({ index: 0, term: 0, stateHash: 0 }, (err, counters) => {
+        if (err !== null) return fail(err);
+        cb(
+          null,
+          new StoredBackend(env, dir, FIRST_STORE, undefined, { store, counters, confState: undefined }, options),
+        );
+      });
+    });
   });
 }

@@ -1,4 +1,4 @@
-import { crc32c, update } from '../../../base/util/crc32c.js';
+import { combine, crc32c, update } from '../../../base/util/crc32c.js';
 import { BUCKET_MAX, BUCKET_NAMES } from './bucket.js';
 import { BackendError } from './errors.js';
 
@@ -38,6 +38,12 @@ const BUCKET_CRCS = Array.from({ length: BUCKET_MAX + 1 }, (_, bucket) => crc32c
  */
 export function rowCrc(bucket: number, key: Buffer, value: Buffer): number {
   return update(update(BUCKET_CRCS[bucket]!, key, 0, key.length), value, 0, value.length);
+}
+
+/** Continues a running checksum over a row's key and value, of `bytes` together, given its rowCrc. Reads neither. */
+export function continueCrc(running: number, bucket: number, crc: number, bytes: number): number {
+  // The checksum is linear, so the share of the bucket's byte cancels out.
+  return combine(running ^ BUCKET_CRCS[bucket]!, crc, bytes);
 }
 
 /** Returns the first row key after a bucket. */

@@ -9,5 +9,5 @@ export type { FileBucket, RandomRead } from './reader.js';
 export { BboltReader } from './reader.js';
 export { bucketNumber, mustBeKnownVersion, mustBeReadable, revisionOf } from './schema.js';
 export type { FileStatus } from './status.js';
-export { fileStatus } from './status.js';
+export { checkFile, fileStatus } from './status.js';
 export type { RowEdit } from './walk.js';

@@ -17,13 +17,17 @@ import {
 /** A file with random access. `read` returns fewer bytes at its end. */
 export interface RandomRead {
   readonly size: number;
-  read(offset: number, length: number): Buffer;
+  /** @param memory at least `length` bytes, of which the result may be a view */
+  read(offset: number, length: number, memory?: Buffer): Buffer;
 }
 
 export interface FileBucket {
   readonly name: string;
-  /** Iterates over the rows in key order, from the start at each call. Buffers are views of a page that stay valid. */
-  rows(): Generator<readonly [key: Buffer, value: Buffer]>;
+  /**
+   * Iterates over the rows in key order, from the start at each call. Buffers are views of a page that stay valid.
+   * @param reuse lets the next row overwrite them
+   */
+  rows(reuse?: boolean): Generator<readonly [key: Buffer, value: Buffer]>;
 }
 
 const PAGE_BYTES_MIN = 1024;
@@ -66,10 +70,11 @@ export class BboltReader {
   buckets(): FileBucket[] {
     const pages = new PageSet(this.#pages);
     const found: FileBucket[] = [];
-    for (const [name, value, isBucket] of this.#tree(this.#meta.root, pages)) {
+    for (const [name, value, isBucket] of this.#tree(this.#meta.root, pages, null)) {
       if (!isBucket) throw corrupt(`a row ${printable(name)} outside of a bucket`);
       if (value.length < BUCKET_BYTES) throw corrupt(`bucket ${printable(name)} is cut`);
-      found.push({ name: name.toString(), rows: () => this.#rows(value, new PageSet(this.#pages)) });
+      const rows = (reuse = false) => this.#rows(value, new PageSet(this.#pages), reuse ? new LeafMemory() : null);
+      found.push({ name: name.toString(), rows });
     }
     return found;
   }
@@ -77,22 +82,25 @@ export class BboltReader {
   /**
    * Reads the whole file and checks that every page is valid, that none is used twice, and that free pages are not in
    * use.
+   * @param each called with every row, whose buffers the next overwrites
    * @throws BboltError ERR_CORRUPT, ERR_FORMAT
    */
-  check(): void {
+  check(each: (bucket: string, key: Buffer, value: Buffer) => void = () => {}): void {
     const pages = new PageSet(this.#pages);
-    for (const [name, value, isBucket] of this.#tree(this.#meta.root, pages)) {
+    const memory = new LeafMemory();
+    for (const [name, value, isBucket] of this.#tree(this.#meta.root, pages, null)) {
       if (!isBucket) throw corrupt(`a row ${printable(name)} outside of a bucket`);
       if (value.length < BUCKET_BYTES) throw corrupt(`bucket ${printable(name)} is cut`);
-      for (const _row of this.#rows(value, pages));
+      const bucket = name.toString();
+      for (const row of this.#rows(value, pages, memory)) each(bucket, row[0], row[1]);
     }
     this.#checkFreelist(pages);
   }
 
-  *#rows(bucket: Buffer, pages: PageSet): Generator<readonly [Buffer, Buffer]> {
+  *#rows(bucket: Buffer, pages: PageSet, memory: LeafMemory | null): Generator<readonly [Buffer, Buffer]> {
     const root = readU64(bucket, 0);
     const elements =
-      root === 0 ? this.#leaf(bucket.subarray(BUCKET_BYTES), 'inline', null, null) : this.#tree(root, pages);
+      root === 0 ? this.#leaf(bucket.subarray(BUCKET_BYTES), 'inline', null, null) : this.#tree(root, pages, memory);
     for (const [key, value, isBucket] of elements) {
       if (isBucket) throw new BboltError('ERR_FORMAT', `a bucket within a bucket: ${printable(key)}; etcd has none`);
       yield [key, value];
@@ -100,20 +108,21 @@ export class BboltReader {
   }
 
   /** @param pages collects the pages that were read */
-  #tree(root: number, pages: PageSet): Generator<readonly [Buffer, Buffer, boolean]> {
-    return this.#node(root, pages, null, null, 0);
+  #tree(root: number, pages: PageSet, memory: LeafMemory | null): Generator<readonly [Buffer, Buffer, boolean]> {
+    return this.#node(root, pages, memory, null, null, 0);
   }
 
   /** Reads a subtree whose keys must have from <= key < to, where these are given. */
   *#node(
     id: number,
     pages: PageSet,
+    memory: LeafMemory | null,
     from: Buffer | null,
     to: Buffer | null,
     depth: number,
   ): Generator<readonly [Buffer, Buffer, boolean]> {
     if (depth > DEPTH_MAX) throw corrupt(`page ${id}: the tree is too deep`);
-    const page = this.#page(id, pages);
+    const page = this.#page(id, pages, memory);
     const flags = page.readUInt16LE(8);
     if (flags === PageFlag.leaf) {
       yield* this.#leaf(page, id, from, to);
@@ -129,7 +138,7 @@ export class BboltReader {
       const child = readU64(page, HEADER_BYTES + ELEMENT_BYTES * i + 8);
       const next: Buffer | null = i + 1 < count ? branchKey(page, id, i + 1) : null;
       if (next !== null) inOrder(id, key, next, to, false);
-      yield* this.#node(child, pages, key, next ?? to, depth + 1);
+      yield* this.#node(child, pages, memory, key, next ?? to, depth + 1);
       if (next !== null) key = next;
     }
   }
@@ -160,10 +169,10 @@ export class BboltReader {
   }
 
   /** Reads a page and its overflow pages. */
-  #page(id: number, pages: PageSet): Buffer {
+  #page(id: number, pages: PageSet, memory: LeafMemory | null = null): Buffer {
     const { pageBytes } = this.#meta;
     if (!(id >= 2 && id < this.#pages)) throw corrupt(`page ${id}: out of bounds: ${this.#pages}`);
-    const header = this.#file.read(id * pageBytes, HEADER_BYTES);
+    const header = this.#file.read(id * pageBytes, pageBytes, memory?.of(pageBytes));
     if (header.length < HEADER_BYTES) throw corrupt(`page ${id}: the file is cut`);
     if (readU64(header, 0) !== id) throw corrupt(`page ${id}: it says that it is page ${readU64(header, 0)}`);
     const overflow = header.readUInt32LE(12);
@@ -172,7 +181,9 @@ export class BboltReader {
       if (!pages.add(i)) throw corrupt(`page ${i}: multiple references`);
     }
     const length = (overflow + 1) * pageBytes;
-    const page = this.#file.read(id * pageBytes, length);
+    // A branch is still in use while its leaves are read.
+    const own = header.readUInt16LE(8) === PageFlag.leaf ? memory : null;
+    const page = overflow === 0 && own === memory ? header : this.#file.read(id * pageBytes, length, own?.of(length));
     if (page.length < length) throw corrupt(`page ${id}: the file is cut`);
     return page;
   }
@@ -253,6 +264,16 @@ function inOrder(id: number | 'inline', from: Buffer | null, key: Buffer, to: Bu
   const isAbove = order < 0 || (orEqual && order === 0);
   if (!isAbove || (to !== null && key.compare(to) >= 0))
     throw corrupt(`page ${id}: key ${printable(key)} out of order`);
+}
+
+/** Memory for one leaf after the other. */
+class LeafMemory {
+  #buffer = Buffer.alloc(0);
+
+  of(bytes: number): Buffer {
+    if (this.#buffer.length < bytes) this.#buffer = Buffer.allocUnsafeSlow(bytes);
+    return this.#buffer;
+  }
 }
 
 /** Set of page ids, one bit for each page of the file. */

@@ -23,30 +23,50 @@ export interface FileStatus {
  * @throws BboltError
  */
 export function fileStatus(reader: BboltReader): FileStatus {
+  const live = new Set<string>();
+  const { revision, version } = checkFile(reader, (_bucket, _key, _value, kv) => {
+    if (kv === null) return;
+    if (kv.version > 0) live.add(kv.key);
+    else live.delete(kv.key);
+  });
+  let hash = 0;
+  for (const bucket of reader.buckets()) {
+    hash = crc32c(Buffer.from(bucket.name), hash);
+    for (const [key, value] of bucket.rows(true)) hash = crc32c(value, crc32c(key, hash));
+  }
+  return { hash, revision, totalKey: live.size, totalSize: reader.size, version };
+}
+
+/**
+ * Checks a file's pages and revisions in one pass.
+ * @param each called with every row, whose buffers the next overwrites; `kv` is null outside of the bucket `key`
+ * @throws BboltError for a damaged page, else for the first damaged revision
+ */
+export function checkFile(
+  reader: BboltReader,
+  each: (bucket: string, key: Buffer, value: Buffer, kv: { key: string; version: number } | null) => void,
+): Pick<FileStatus, 'revision' | 'version'> {
+  let revision = 0;
+  let version = '';
+  let failure: unknown = null;
   try {
-    reader.check();
+    reader.check((bucket, key, value) => {
+      if (failure !== null) return;
+      try {
+        if (bucket === 'meta' && key.equals(STORAGE_VERSION)) version = value.toString();
+        if (bucket === 'key') revision = revisionOf(key).main;
+        each(bucket, key, value, bucket === 'key' ? keyValueOf(key, value) : null);
+      } catch (err) {
+        failure = err;
+      }
+    });
   } catch (err) {
     if (!(err instanceof BboltError)) throw err;
     const text = `snapshot file integrity check failed. 1 errors found.\n${err.message}`;
     throw new BboltError(err.code, text, err);
   }
-  let hash = 0;
-  let revision = 0;
-  let version = '';
-  const live = new Set<string>();
-  for (const bucket of reader.buckets()) {
-    hash = crc32c(Buffer.from(bucket.name), hash);
-    for (const [key, value] of bucket.rows()) {
-      hash = crc32c(value, crc32c(key, hash));
-      if (bucket.name === 'meta' && key.equals(STORAGE_VERSION)) version = value.toString();
-      if (bucket.name !== 'key') continue;
-      revision = revisionOf(key).main;
-      const kv = keyValueOf(key, value);
-      if (kv.version > 0) live.add(kv.key);
-      else live.delete(kv.key);
-    }
-  }
-  return { hash, revision, totalKey: live.size, totalSize: reader.size, version };
+  if (failure !== null) throw failure;
+  return { revision, version };
 }
 
 const STORAGE_VERSION = Buffer.from('storageVersion');

@@ -2,13 +2,13 @@ import { assert } from '../../../base/util/assert.js';
 import type { KvRow, Timers } from '../../../base/util/env.js';
 import type { BackendCursor, BackendPin, Bucket } from '../backend/index.js';
 import { BUCKET_MAX } from '../backend/index.js';
-import { EMPTY_BYTES, rowBytes } from '../backend/row.js';
+import { EMPTY_BYTES, rowBytes, rowCrc } from '../backend/row.js';
 import { SnapshotError } from './errors.js';
-import { ChunkType, ChunkWriter, corrupt, encodeHeader, encodeTotals, pushRow } from './format.js';
+import { ChunkType, ChunkWriter, corrupt, encodeHeader, encodeTotals } from './format.js';
 
 type ChunkCallback = (err: SnapshotError | null, chunk: Buffer | null) => void;
 
-/** Bytes from which a chunk is sent. A single large row may make it longer. */
+/** Size of a chunk of rows. A single large row may make it longer. */
 const CHUNK_BYTES = 256 << 10;
 const ROWS_AT_ONCE = 512;
 
@@ -32,12 +32,12 @@ export function exportSnapshot(pin: BackendPin, timers: Timers, chunkBytes: numb
 export class SnapshotExport {
   readonly #pin: BackendPin;
   readonly #timers: Timers;
-  readonly #chunkBytes: number;
-  readonly #writer = new ChunkWriter();
+  readonly #writer: ChunkWriter;
   #state: 'header' | 'rows' | 'over' = 'header';
   #bucket = 0;
   #cursor: BackendCursor | null = null;
   #rows: KvRow[] = [];
+  #crcs: readonly number[] | undefined;
   #at = 0;
   #rowsTotal = 0;
   #bytesTotal = 0;
@@ -49,7 +49,7 @@ export class SnapshotExport {
   constructor(pin: BackendPin, timers: Timers, chunkBytes: number) {
     this.#pin = pin;
     this.#timers = timers;
-    this.#chunkBytes = chunkBytes;
+    this.#writer = new ChunkWriter(chunkBytes);
   }
 
   /** Returns the next chunk, or null at the end. One call at a time. */
@@ -65,6 +65,11 @@ export class SnapshotExport {
     );
   }
 
+  /** Takes back the memory of a chunk that nobody reads any more. */
+  recycle(chunk: Buffer): void {
+    this.#writer.recycle(chunk);
+  }
+
   /** Closes the pin. Idempotent; the end of the stream calls it too. */
   close(): void {
     if (this.#closed) return;
@@ -76,37 +81,39 @@ export class SnapshotExport {
   #make(cb: ChunkCallback): void {
     if (this.#state === 'over') return cb(null, null);
     if (this.#closed) return cb(new SnapshotError('ERR_ABORTED', 'snapshot: closed'), null);
-    if (this.#state === 'rows') return this.#fill([], 0, cb);
+    if (this.#state === 'rows') return this.#fill(cb);
     this.#state = 'rows';
     cb(null, this.#writer.chunk(ChunkType.header, encodeHeader(this.#pin)));
   }
 
-  #fill(payload: Buffer[], bytes: number, cb: ChunkCallback): void {
-    while (this.#at < this.#rows.length && bytes < this.#chunkBytes) {
-      const [key, value] = this.#rows[this.#at++]!;
-      bytes += pushRow(payload, this.#bucket, key, value);
+  #fill(cb: ChunkCallback): void {
+    for (; this.#at < this.#rows.length; this.#at++) {
+      const [key, value] = this.#rows[this.#at]!;
+      const crc = this.#crcs?.[this.#at] ?? rowCrc(this.#bucket, key, value);
+      if (!this.#writer.addRow(this.#bucket, key, value, crc)) return cb(null, this.#writer.endRows());
       this.#rowsTotal++;
       this.#bytesTotal += key.length + value.length;
       this.#size += rowBytes(key.length, value.length);
     }
-    if (bytes >= this.#chunkBytes) return cb(null, this.#writer.chunk(ChunkType.rows, payload));
-    if (this.#cursor === null && this.#bucket === BUCKET_MAX) return this.#finish(payload, cb);
-    this.#cursor ??= this.#pin.scan(++this.#bucket as Bucket, FIRST, LAST);
-    this.#cursor.next(ROWS_AT_ONCE, (err, rows) => {
+    if (this.#cursor === null && this.#bucket === BUCKET_MAX) return this.#finish(cb);
+    this.#cursor ??= this.#pin.scan(++this.#bucket as Bucket, FIRST, LAST, { reuse: true });
+    this.#cursor.next(ROWS_AT_ONCE, (err, rows, crcs) => {
       if (this.#closed) return cb(new SnapshotError('ERR_ABORTED', 'snapshot: closed'), null);
       if (err !== null) return cb(SnapshotError.from(err), null);
       this.#rows = rows;
+      this.#crcs = crcs;
       this.#at = 0;
       if (rows.length === 0) {
         this.#cursor?.close();
         this.#cursor = null;
       }
-      this.#fill(payload, bytes, cb);
+      this.#fill(cb);
     });
   }
 
-  #finish(payload: Buffer[], cb: ChunkCallback): void {
-    if (payload.length > 0) return cb(null, this.#writer.chunk(ChunkType.rows, payload));
+  #finish(cb: ChunkCallback): void {
+    const last = this.#writer.endRows();
+    if (last !== null) return cb(null, last);
     const { rowCount, sizeInUse } = this.#pin;
     if (this.#rowsTotal !== rowCount || this.#size !== sizeInUse) {
       const found = `${this.#rowsTotal} rows and size ${this.#size}`;

@@ -1,4 +1,7 @@
 import { update } from '../../../base/util/crc32c.js';
+import { putUint32, uint32 } from '../../../base/util/uint32.js';
+import { BUCKET_MAX } from '../backend/index.js';
+import { continueCrc, rowCrc } from '../backend/row.js';
 import { SnapshotError } from './errors.js';
 
 /*
@@ -11,7 +14,7 @@ import { SnapshotError } from './errors.js';
  *   'E'  once, last      rows u64, bytes u64 (sum of key and value lengths)
  *
  * The checksum continues from chunk to chunk, so that a missing, repeated or misplaced chunk fails like a damaged one.
- * Rows are sorted by bucket, then by key.
+ * Both ends derive it from the checksums that the rows have in their stores. Rows are sorted by bucket, then by key.
  */
 export const VERSION = 1;
 const MAGIC = Buffer.from('KEELSNAP');
@@ -39,10 +42,70 @@ export interface SnapshotTotals {
   readonly bytes: number;
 }
 
+export interface ChunkRow {
+  readonly bucket: number;
+  readonly key: Buffer;
+  readonly value: Buffer;
+  /** Its rowCrc. */
+  readonly crc: number;
+}
+
 /** Encodes chunks with a running checksum. */
 export class ChunkWriter {
   #crc = 0;
   #number = 0;
+  readonly #rowChunkBytes: number;
+  /** Unfinished chunk of rows, and its used bytes. */
+  #rows: Buffer | null = null;
+  #used = 0;
+  readonly #spare: Buffer[] = [];
+
+  /** @param rowChunkBytes size of a chunk of rows, unless a single row is larger */
+  constructor(rowChunkBytes = 0) {
+    this.#rowChunkBytes = rowChunkBytes;
+  }
+
+  /**
+   * Copies a row into the unfinished chunk.
+   * @param crc its rowCrc
+   * @returns false if it does not fit: `endRows` makes room
+   */
+  addRow(bucket: number, key: Buffer, value: Buffer, crc: number): boolean {
+    const bytes = ROW_BYTES + key.length + value.length;
+    const out = this.#rows ?? this.#beginRows(HEAD_BYTES + bytes + CRC_BYTES);
+    const at = this.#used;
+    if (at + bytes + CRC_BYTES > out.length) return false;
+    out[at] = bucket;
+    putUint32(out, putUint32(out, at + 1, key.length), value.length);
+    out.set(key, at + ROW_BYTES);
+    out.set(value, at + ROW_BYTES + key.length);
+    this.#crc = continueCrc(update(this.#crc, out, at, at + ROW_BYTES), bucket, crc, bytes - ROW_BYTES);
+    this.#used += bytes;
+    return true;
+  }
+
+  #beginRows(bytesMin: number): Buffer {
+    const spare = bytesMin <= this.#rowChunkBytes ? this.#spare.pop() : undefined;
+    const out = spare ?? Buffer.allocUnsafeSlow(Math.max(bytesMin, this.#rowChunkBytes));
+    out[0] = ChunkType.rows;
+    this.#used = putUint32(out, 1, this.#number++);
+    this.#crc = update(this.#crc, out, 0, HEAD_BYTES);
+    this.#rows = out;
+    return out;
+  }
+
+  /** @returns the chunk with the rows since the last call; null if there are none */
+  endRows(): Buffer | null {
+    const out = this.#rows;
+    this.#rows = null;
+    return out?.subarray(0, putUint32(out, this.#used, this.#crc)) ?? null;
+  }
+
+  /** Takes back the memory of a chunk that nobody reads any more. */
+  recycle(chunk: Buffer): void {
+    if (chunk[0] === ChunkType.rows && chunk.buffer.byteLength === this.#rowChunkBytes)
+      this.#spare.push(Buffer.from(chunk.buffer));
+  }
 
   chunk(type: ChunkType, payload: readonly Buffer[]): Buffer {
     let length = HEAD_BYTES + CRC_BYTES;
@@ -64,18 +127,37 @@ export class ChunkReader {
   #number = 0;
 
   /**
-   * @returns the chunk's type and a view of its payload
+   * @returns the chunk's type and views of its payload and of the rows in that
    * @throws SnapshotError ERR_CORRUPT
    */
-  read(chunk: Buffer): { type: number; payload: Buffer } {
+  read(chunk: Buffer): { type: number; payload: Buffer; rows: ChunkRow[] } {
     const end = chunk.length - CRC_BYTES;
     if (end < HEAD_BYTES) throw corrupt(`chunk ${this.#number} has ${chunk.length} bytes`);
-    this.#crc = update(this.#crc, chunk, 0, end);
+    const rows: ChunkRow[] = [];
+    this.#crc = update(this.#crc, chunk, 0, chunk[0] === ChunkType.rows ? HEAD_BYTES : end);
+    for (let at = HEAD_BYTES; chunk[0] === ChunkType.rows && at < end; ) at = this.#readRow(chunk, at, end, rows);
     if (this.#crc !== chunk.readUInt32BE(end)) throw corrupt(`chunk ${this.#number} fails its checksum`);
     const number = chunk.readUInt32BE(1);
     if (number !== this.#number) throw corrupt(`chunk ${number} where ${this.#number} should be`);
     this.#number++;
-    return { type: chunk[0]!, payload: chunk.subarray(HEAD_BYTES, end) };
+    return { type: chunk[0]!, payload: chunk.subarray(HEAD_BYTES, end), rows };
+  }
+
+  /** @returns the end of the row */
+  #readRow(chunk: Buffer, at: number, end: number, into: ChunkRow[]): number {
+    const keyAt = at + ROW_BYTES;
+    if (keyAt > end) throw corrupt('a row is cut');
+    const bucket = chunk[at]!;
+    const valueAt = keyAt + uint32(chunk, at + 1);
+    const rowEnd = valueAt + uint32(chunk, at + 5);
+    if (rowEnd > end) throw corrupt('a row is cut');
+    if (bucket < 1 || bucket > BUCKET_MAX || valueAt === keyAt) throw corrupt(`a row of bucket ${bucket}`);
+    const key = chunk.subarray(keyAt, valueAt);
+    const value = chunk.subarray(valueAt, rowEnd);
+    const crc = rowCrc(bucket, key, value);
+    this.#crc = continueCrc(update(this.#crc, chunk, at, keyAt), bucket, crc, rowEnd - keyAt);
+    into.push({ bucket, key, value, crc });
+    return rowEnd;
   }
 }
 
@@ -123,33 +205,6 @@ export function decodeHeader(payload: Buffer): SnapshotHeader {
     rowCount,
     stateHash,
   };
-}
-
-/** Appends a row to a payload without copying its bytes. @returns the row's bytes */
-export function pushRow(into: Buffer[], bucket: number, key: Buffer, value: Buffer): number {
-  const head = Buffer.allocUnsafe(ROW_BYTES);
-  head[0] = bucket;
-  head.writeUInt32BE(key.length, 1);
-  head.writeUInt32BE(value.length, 5);
-  into.push(head, key, value);
-  return ROW_BYTES + key.length + value.length;
-}
-
-/**
- * Calls `each` with views of every row of a payload.
- * @throws SnapshotError ERR_CORRUPT if lengths do not fit
- */
-export function readRows(payload: Buffer, each: (bucket: number, key: Buffer, value: Buffer) => void): void {
-  let at = 0;
-  while (at < payload.length) {
-    if (payload.length - at < ROW_BYTES) throw corrupt('a row is cut');
-    const key = at + ROW_BYTES;
-    const value = key + payload.readUInt32BE(at + 1);
-    const end = value + payload.readUInt32BE(at + 5);
-    if (end > payload.length) throw corrupt('a row is cut');
-    each(payload[at]!, payload.subarray(key, value), payload.subarray(value, end));
-    at = end;
-  }
 }
 
 export function encodeTotals({ rows, bytes }: SnapshotTotals): Buffer[] {

@@ -1,18 +1,13 @@
 import { assert } from '../../../base/util/assert.js';
-import type { Env, IoCallback, KvBatch, KvStore } from '../../../base/util/env.js';
-import { FORMAT, putCounters } from '../backend/counters.js';
+import type { Env, IoCallback } from '../../../base/util/env.js';
 import type { StoredBackend } from '../backend/index.js';
-import { BUCKET_MAX } from '../backend/index.js';
-import { EMPTY_BYTES, RowWriter, rowBytes } from '../backend/row.js';
+import { StoreBuilder } from '../backend/store-builder.js';
 import { SnapshotError } from './errors.js';
-import type { SnapshotHeader } from './format.js';
-import { ChunkReader, ChunkType, corrupt, decodeHeader, decodeTotals, readRows } from './format.js';
+import type { ChunkRow, SnapshotHeader } from './format.js';
+import { ChunkReader, ChunkType, corrupt, decodeHeader, decodeTotals } from './format.js';
 
 type Done = (err: Error | null) => void;
 type EndCallback = (err: SnapshotError | null, header: SnapshotHeader | null) => void;
-
-/** Bytes of rows in one batch, each of which costs an fsync. */
-const BATCH_BYTES = 4 << 20;
 
 /**
  * Receives a snapshot into a new store beside the backend's, which stays in use. `end` checks that everything arrived
@@ -28,18 +23,13 @@ export class SnapshotImport {
   readonly #backend: StoredBackend;
   readonly #path: string;
   readonly #reader = new ChunkReader();
-  readonly #writer = new RowWriter();
   #jobs: ((done: Done) => void)[] = [];
   #working = false;
-  #store: KvStore | null = null;
-  #batch: KvBatch | null = null;
-  #batchBytes = 0;
+  #builder: StoreBuilder | null = null;
   #header: SnapshotHeader | null = null;
-  /** Key of the last row, to check the order. */
-  #last = Buffer.alloc(0);
-  #rows = 0;
+  /** Last row, to check the order. */
+  #last: Pick<ChunkRow, 'bucket' | 'key'> = { bucket: 0, key: Buffer.alloc(0) };
   #bytes = 0;
-  #size = EMPTY_BYTES;
   #ended = false;
   #failure: SnapshotError | null = null;
   #state: 'open' | 'complete' | 'installed' | 'aborted' = 'open';
@@ -121,7 +111,7 @@ export class SnapshotImport {
 
   #take(chunk: Buffer, done: Done): void {
     if (this.#ended) throw corrupt('a chunk behind the end marker');
-    const { type, payload } = this.#reader.read(chunk);
+    const { type, payload, rows } = this.#reader.read(chunk);
     if (this.#header === null) {
       if (type !== ChunkType.header) throw corrupt('the first chunk is not a header');
       this.#header = decodeHeader(payload);
@@ -129,8 +119,8 @@ export class SnapshotImport {
     }
     switch (type) {
       case ChunkType.rows:
-        readRows(payload, (bucket, key, value) => this.#row(bucket, key, value));
-        return this.#batchBytes < BATCH_BYTES ? done(null) : this.#flush(done);
+        this.#putRows(rows);
+        return this.#builder!.whenRoom(done);
       case ChunkType.end: {
         const totals = decodeTotals(payload);
         this.#checkTotals(totals.rows, totals.bytes);
@@ -144,66 +134,49 @@ export class SnapshotImport {
 
   #open(done: Done): void {
     this.#backend.createSide(this.#path, (err, store) => {
-      this.#store = store;
+      if (store !== null) this.#builder = new StoreBuilder(store);
       done(err);
     });
   }
 
-  #row(bucket: number, key: Buffer, value: Buffer): void {
-    if (bucket < 1 || bucket > BUCKET_MAX || key.length === 0) throw corrupt(`a row of bucket ${bucket}`);
-    this.#writer.set(bucket, key.toString('latin1'), value);
-    if (this.#last.compare(this.#writer.key) >= 0) throw corrupt(`rows out of order at ${key.toString('hex')}`);
-    this.#last = Buffer.from(this.#writer.key);
-    this.#batch ??= this.#store!.newBatch();
-    this.#batch.put(this.#writer.key, this.#writer.value);
-    this.#batchBytes += key.length + value.length;
-    this.#rows++;
-    this.#bytes += key.length + value.length;
-    this.#size += rowBytes(key.length, value.length);
+  #putRows(rows: readonly ChunkRow[]): void {
+    let last = this.#last;
+    for (const row of rows) {
+      const { bucket, key, value, crc } = row;
+      if ((last.bucket - bucket || last.key.compare(key)) >= 0)
+        throw corrupt(`rows out of order at ${key.toString('hex')}`);
+      this.#builder!.put(bucket, key, value, crc);
+      this.#bytes += key.length + value.length;
+      last = row;
+    }
+    this.#last = { bucket: last.bucket, key: Buffer.from(last.key) };
   }
 
   #checkTotals(rows: number, bytes: number): void {
     const { rowCount, sizeInUse } = this.#header!;
-    if (rows !== this.#rows || bytes !== this.#bytes || rowCount !== this.#rows || sizeInUse !== this.#size) {
-      const got = `${this.#rows} rows of ${this.#bytes} bytes, size ${this.#size}`;
+    const built = this.#builder!;
+    if (rows !== built.rowCount || bytes !== this.#bytes || rowCount !== rows || sizeInUse !== built.sizeInUse) {
+      const got = `${built.rowCount} rows of ${this.#bytes} bytes, size ${built.sizeInUse}`;
       throw corrupt(`${got}; promised were ${rows} of ${bytes} and ${rowCount}, size ${sizeInUse}`);
     }
   }
 
-  /** Writes the batch, always synced: LevelDB may lose an unsynced batch and keep a later synced one. */
-  #flush(cb: IoCallback): void {
-    const batch = this.#batch;
-    this.#batch = null;
-    this.#batchBytes = 0;
-    if (batch === null) cb(null);
-    else batch.write({ sync: true }, cb);
-  }
-
-  /** Writes the counters last: replaceWith accepts no store without them. */
   #complete(done: Done): void {
     const header = this.#header;
     if (header === null || !this.#ended) throw new SnapshotError('ERR_INCOMPLETE', 'snapshot: it ended too soon');
-    const { index, term, rowCount, sizeInUse, stateHash } = header;
-    this.#flush((err) => {
+    this.#builder!.finish(header, (err) => {
       if (err !== null) return done(err);
-      this.#batch = this.#store!.newBatch();
-      const sizes = { sizeInUse, size: sizeInUse, rowCount };
-      const counters = { format: FORMAT, flush: 1, window: 1, index, term, ...sizes, stateHash };
-      putCounters(this.#batch, counters, 1);
-      this.#flush((flushErr) => {
-        if (flushErr !== null) return done(flushErr);
-        this.#closeStore((closeErr) => {
-          if (closeErr === null && this.#state === 'open') this.#state = 'complete';
-          done(closeErr);
-        });
+      this.#closeStore((closeErr) => {
+        if (closeErr === null && this.#state === 'open') this.#state = 'complete';
+        done(closeErr);
       });
     });
   }
 
   #closeStore(cb: IoCallback): void {
-    const store = this.#store;
-    this.#store = null;
-    if (store === null) cb(null);
+    const store = this.#builder?.store;
+    this.#builder = null;
+    if (store === undefined) cb(null);
     else store.close(cb);
   }
 }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { crc32c } from '../../../../src/base/util/crc32c.js';
 import type { BackendOptions, BackendPin, StoredBackend } from '../../../../src/store/storage/backend/index.js';
 import { Bucket, MemoryBackend, openBackend } from '../../../../src/store/storage/backend/index.js';
 import { decodeHeader } from '../../../../src/store/storage/snapshot/format.js';
@@ -146,6 +147,42 @@ describe('a snapshot', () => {
     feed(to, rows, chunksOf(from, source));
     to.wait<void>((cb) => rows.install(cb));
     expect(target.get(Bucket.lease, b('k000004'))?.equals(Buffer.alloc(1_500_000, 4))).toBe(true);
+  });
+
+  test('has the plain checksum of its bytes at the end of each chunk', () => {
+    const from = new SimWorld(1);
+    let crc = 0;
+    for (const chunk of chunksOf(from, donor(from, 30, 5000), 12_000)) {
+      crc = crc32c(chunk.subarray(0, -4), crc);
+      expect(chunk.readUInt32BE(chunk.length - 4)).toBe(crc);
+    }
+  });
+
+  test('of many batches arrives unchanged, while both ends use their memory again', () => {
+    const from = new SimWorld(1);
+    const source = open(from);
+    const rowOf = (i: number) => Buffer.alloc(90_000 + i, i);
+    const keys = Array.from({ length: 400 }, (_, i) => b(`k${1000 + i}`));
+    for (const [i, key] of keys.entries()) source.put(Bucket.key, key, rowOf(i));
+    source.setApplied(7, 3);
+    from.wait<void>((cb) => source.flush(cb));
+    const pin = from.wait<BackendPin>((cb) => source.pin(cb));
+    const stream = exportSnapshot(pin, from.env.timers);
+    const to = new SimWorld(2);
+    const target = open(to);
+    const rows = new SnapshotImport(to.env, target);
+    const memory = new Set<ArrayBufferLike>();
+    for (;;) {
+      const chunk = from.wait<Buffer | null>((cb) => stream.next(cb));
+      if (chunk === null) break;
+      to.wait<void>((cb) => rows.write(chunk, cb));
+      stream.recycle(chunk);
+      memory.add(chunk.buffer);
+    }
+    to.wait<SnapshotHeader>((cb) => rows.end(cb));
+    to.wait<void>((cb) => rows.install(cb));
+    expect(keys.filter((key, i) => !target.get(Bucket.key, key)?.equals(rowOf(i)))).toEqual([]);
+    expect(memory.size).toBeLessThan(5);
   });
 
   test('can be taken of a MemoryBackend', async () => {
@@ -358,7 +395,7 @@ test('a power cut during an import or install leaves the old state at some appli
       });
     });
     // Applies go on until raft would hand the snapshot over; 6 is below its index.
-    const cutAt = to.now + to.rng.below(12_000);
+    const cutAt = to.now + to.rng.below(15_000);
     while (to.now < cutAt && to.step()) if (!installing && applied < 6 && to.rng.chance(1, 9)) apply();
     to.crash();
     const again = open(to);

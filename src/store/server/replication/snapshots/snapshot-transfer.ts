@@ -96,9 +96,8 @@ export class SnapshotTransfer {
               first = false;
               this.#env.timers.defer(() => cb(null, termChunk(term)));
             },
-            close: () => {
-              rows.close();
-            },
+            recycle: (chunk) => rows.recycle(chunk),
+            close: () => rows.close(),
           },
           report,
         );

@@ -1,0 +1,102 @@
+import type { IoCallback, KvBatch, KvStore } from '../../../base/util/env.js';
+import { putUint32 } from '../../../base/util/uint32.js';
+import type { Counters } from './counters.js';
+import { FORMAT, NOWHERE_GTE, NOWHERE_LT, putCounters } from './counters.js';
+import { CRC_BYTES, EMPTY_BYTES, rowBytes } from './row.js';
+
+/** Bytes of rows in one batch, each of which costs up to three fsyncs. */
+const BATCH_BYTES = 8 << 20;
+const MEMORY_BYTES_FIRST = 16 << 10;
+
+/**
+ * Fills an empty store with the rows of a snapshot, each key once. One batch is filled while the one before is written; the
+ * two take turns in the same memory.
+ */
+export class StoreBuilder {
+  rowCount = 0;
+  sizeInUse = EMPTY_BYTES;
+  readonly store: KvStore;
+  #batch: KvBatch | null = null;
+  #batchBytes = 0;
+  #memory = Buffer.allocUnsafeSlow(MEMORY_BYTES_FIRST);
+  #used = 0;
+  /** Memory of the batch that is being written. */
+  #otherMemory = Buffer.allocUnsafeSlow(MEMORY_BYTES_FIRST);
+  #isWriting = false;
+  #onWritten: (() => void) | null = null;
+  #failure: Error | null = null;
+
+  constructor(store: KvStore) {
+    this.store = store;
+  }
+
+  /** Adds a copy of a row. @param crc its rowCrc */
+  put(bucket: number, key: Buffer, value: Buffer, crc: number): void {
+    const bytes = 1 + key.length + value.length + CRC_BYTES;
+    if (this.#used + bytes > this.#memory.length) {
+      this.#memory = Buffer.allocUnsafeSlow(2 * (this.#batchBytes + bytes));
+      this.#used = 0;
+    }
+    const memory = this.#memory;
+    const start = this.#used;
+    const valueAt = start + 1 + key.length;
+    memory[start] = bucket;
+    memory.set(key, start + 1);
+    memory.set(value, valueAt);
+    this.#used = putUint32(memory, valueAt + value.length, crc);
+    this.#batch ??= this.store.newBatch();
+    this.#batch.put(memory.subarray(start, valueAt), memory.subarray(valueAt, this.#used), true);
+    this.#batchBytes += bytes;
+    this.rowCount++;
+    this.sizeInUse += rowBytes(key.length, value.length);
+  }
+
+  /** Begins to write a full batch. Calls back, possibly at once, when more rows may be put. */
+  whenRoom(cb: IoCallback): void {
+    if (this.#batchBytes < BATCH_BYTES) cb(this.#failure);
+    else this.#write(cb);
+  }
+
+  /** Makes all rows durable, and then the counters, without which no store is opened. The store stays open. */
+  finish(
+    { index, term, stateHash }: { index: number; term: number; stateHash: number },
+    cb: (err: Error | null, counters: Counters) => void,
+  ): void {
+    const { rowCount, sizeInUse } = this;
+    const sizes = { sizeInUse, size: sizeInUse, rowCount };
+    const counters = { format: FORMAT, flush: 1, window: 1, index, term, ...sizes, stateHash };
+    const then = (step: () => void) => (err: Error | null) => (err === null ? step() : cb(err, counters));
+    const writeCounters = (): void => {
+      const batch = this.store.newBatch();
+      putCounters(batch, counters, 1);
+      batch.write({ sync: true }, (err) => cb(err, counters));
+    };
+    // These batches have no numbers, so one that LevelDB skips in a damaged log would not be missed: they go to a table.
+    const leaveLog = (): void => this.store.compactRange(NOWHERE_GTE, NOWHERE_LT, then(writeCounters));
+    this.#write(then(() => this.#write(then(leaveLog))));
+  }
+
+  /** Waits for the write in flight, and begins the next. */
+  #write(cb: IoCallback): void {
+    if (this.#isWriting) {
+      this.#onWritten = () => this.#write(cb);
+      return;
+    }
+    const batch = this.#batch;
+    if (batch === null || this.#failure !== null) return cb(this.#failure);
+    [this.#memory, this.#otherMemory] = [this.#otherMemory, this.#memory];
+    this.#batch = null;
+    this.#batchBytes = 0;
+    this.#used = 0;
+    this.#isWriting = true;
+    // LevelDB may lose an unsynced batch and keep a later synced one.
+    batch.write({ sync: true }, (err) => {
+      const onWritten = this.#onWritten;
+      this.#failure ??= err;
+      this.#isWriting = false;
+      this.#onWritten = null;
+      onWritten?.();
+    });
+    cb(null);
+  }
+}
