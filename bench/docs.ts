@@ -1,63 +1,71 @@
-import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPO_ROOT } from '../test/support/binaries.js';
 import { plot } from './plot.js';
 import type { Report } from './report.js';
-import { cells, HEAD, headLines } from './report.js';
-import { summaryRows } from './summary.js';
-
-/** A call of `npm run bench` and what it measured. */
-export interface Run {
-  readonly command: string;
-  readonly reports: readonly Report[];
-  /** Steps of a put, as a table in Markdown. */
-  readonly hops?: string | undefined;
-}
+import { headLines, roundRows } from './report.js';
+import { ceilingRows, summaryRows } from './summary.js';
 
 const path = (extension: string): string => join(REPO_ROOT, `docs/internals/benchmarks.${extension}`);
 
-/** Replaces the published results by those of this run. */
-export function writeDocs(run: Run): void {
-  const build = execFileSync('git', ['describe', '--always', '--dirty', '--abbrev=8'], {
-    cwd: REPO_ROOT,
-    encoding: 'utf8',
-  }).trim();
-  writeFileSync(path('json'), `${JSON.stringify({ build, ...run }, null, 1)}\n`);
-  writeFileSync(path('md'), markdown(run, build));
-  writeFileSync(path('svg'), plot(run.reports));
+export function readDocs(): Report {
+  return JSON.parse(readFileSync(path('json'), 'utf8')) as Report;
 }
 
-export function markdown({ command, reports, hops }: Run, build: string): string {
-  return [
-    '# Benchmarks',
-    '',
-    `One run of the build ${build}. This command measured it and wrote this page:`,
-    '',
-    '```text',
-    command,
-    '```',
-    '',
-    'Three members of each store, or one below an API server, share one machine with the load, with fsync, so only the ratios',
-    'apply elsewhere. Each result is the median of the repetitions, in which the systems alternate. Values have 256 bytes: large',
-    'values, and machines with cores to spare, favour etcd more. [The method](../../bench/README.md) has the details.',
-    '',
-    '## Wins and losses',
-    '',
-    'The peer is etcd or, for Kubernetes objects, a real kube-apiserver with its etcd. "Even" is within 15 %.',
-    '',
-    ...rows(summaryRows(reports.flatMap(({ rounds }) => rounds))),
-    '',
-    '![ratios](benchmarks.svg)',
-    '',
-    ...(hops === undefined ? [] : ['## One put, step by step', '', hops, '']),
-    '## All rounds',
-    '',
-    ...reports.flatMap((report) => ['```text', ...headLines(report), '```', '', ...rows([HEAD, ...cells(report)]), '']),
-  ].join('\n');
+/** Replaces the published results. */
+export function writeDocs(report: Report): void {
+  writeJson(path('json'), report);
+  writeFileSync(path('md'), markdown(report));
+  writeFileSync(path('svg'), plot(report));
 }
 
-function rows([head, ...body]: string[][]): string[] {
-  const line = (row: string[]): string => `| ${row.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
-  return [line(head!), `|${head!.map(() => '---').join('|')}|`, ...body.map(line)];
+/** Writes a line for each run, and replaces the file in one step. */
+export function writeJson(file: string, report: Report): void {
+  const text = JSON.stringify(report, (_, value) => (typeof value === 'number' ? +value.toPrecision(6) : value));
+  writeFileSync(`${file}.new`, `${text.replace(/\{"(name|perSecond)"/g, '\n$&')}\n`);
+  renameSync(`${file}.new`, file);
+}
+
+export function markdown(report: Report): string {
+  const { rounds } = report;
+  const builds = [...new Set(rounds.map(({ build }) => build.replace('-dirty', '')))].join(' and ');
+  const counts = [...new Set(rounds.flatMap(({ runs }) => Object.values(runs).map(({ length }) => length)))];
+  return `# Benchmarks
+
+\`npm run bench -- --write-docs\` measured the build ${builds} and wrote this page.
+
+Three members of each store, or one below kube-apiserver, share one machine with the load, with fsync, so only the ratios
+apply elsewhere. Each figure is the median of ${counts.sort().join(' or ')} runs in which Keel and etcd alternate; the span is that of the single
+pairs of runs. Rates are those of etcd's own \`benchmark\` tool, but for the rows of h2load and of watch events: these
+clients cost the machine less, and leave more of it to the stores. [The method](../../bench/README.md) has the details.
+
+## Wins and losses
+
+"Even" is within 15 %.
+
+${rows(summaryRows(rounds))}
+
+![ratios](benchmarks.svg)
+
+## On larger machines
+
+Few shared cores reward little CPU time for a call. With cores to spare, etcd spreads its work over them, while a member of
+Keel does most of it on one thread. The ceiling is the rate at which that thread of the leader is always busy. It is
+computed from the thread's CPU time, not measured, and more cores do not raise it: there etcd may be ahead.
+
+${rows(ceilingRows(rounds))}
+
+## All rounds
+
+\`\`\`text
+${headLines(report).join('\n')}
+\`\`\`
+
+${rows(roundRows(rounds))}
+`;
+}
+
+function rows([head, ...body]: string[][]): string {
+  const line = (row: string[]): string => `| ${row.join(' | ')} |`;
+  return [line(head!), `|${head!.map(() => '---').join('|')}|`, ...body.map(line)].join('\n');
 }

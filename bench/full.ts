@@ -5,24 +5,24 @@ import { PUT, putMessage, RANGE, rangeMessage, TXN, txnPutsMessage } from './loa
 import type { Metrics } from './metrics.js';
 import { amountOf, quantiles, toMetrics } from './metrics.js';
 import type { BenchOptions } from './options.js';
-import type { Round } from './rounds.js';
+import type { Round, Stage } from './stage.js';
 import type { System } from './system.js';
+import { storeStage } from './system.js';
 
 const HOST = '127.0.0.1';
 const PUTS_PER_TXN = 100;
 const IN_FLIGHT = 16;
 const VALUE = Buffer.alloc(256, 'full ');
 
-/** Rounds on a store of `keys` keys: the fill, then the work on the full store. They run in order on one pair of clusters. */
-export function fullRounds(options: BenchOptions): Round[] {
+/** Rounds on a store of `keys` keys: the fill, then the work on the full store. */
+export function fullStages(options: BenchOptions): Stage<System>[] {
   const count = options.keys.toLocaleString('en');
   const round = (
     group: 'fill' | 'full' | 'restart',
     name: string,
     run: (system: System) => Promise<Metrics>,
-  ): Round => ({
+  ): Round<System> => ({
     group,
-    phase: 'full',
     name,
     run,
   });
@@ -33,7 +33,7 @@ export function fullRounds(options: BenchOptions): Round[] {
       return run(system);
     };
   const rate = (perSecond: number) => filled((system) => measureRate(system, options, perSecond));
-  return [
+  const rounds = [
     round('fill', `fill of ${count} keys`, (system) => fill(system, options.keys)),
     round('fill', `memory per member after the fill`, filled(residentAfter)),
     round('full', `put, 2,000 per s, ${count} keys`, rate(2000)),
@@ -59,6 +59,23 @@ export function fullRounds(options: BenchOptions): Round[] {
     ),
     round('restart', `memory per member after the restart`, filled(residentAfter)),
   ];
+  const all = round('full', `CPU for one range of ${count} keys`, (system) => rangeAll(system, options.keys));
+  const prepare = (system: System) => fill(system, options.keys).then(() => delay(2000));
+  return [storeStage(options, rounds), { ...storeStage(options, [all], { prepare, isQuiet: true }), isReused: true }];
+}
+
+async function rangeAll(system: System, keys: number): Promise<Metrics> {
+  // A new revision, so that no answer is kept from the last repetition.
+  await system.call('KV/Put', 'Put', { key: key(0), value: VALUE });
+  let bytes = 0;
+  const metrics = await withConnections({ host: HOST, port: system.leaderPort, connections: 1 }, ([to], fail) =>
+    system.cpuOf(async () => {
+      to!.call(RANGE, rangeMessage(key(0), key(keys), false), { ...newCall(), onData: (_, a, b) => (bytes += b - a) });
+      for (let ms = 0; to!.inFlight > 0 && ms < 60_000; ms += 5) await Promise.race([delay(5), fail]);
+    }),
+  );
+  if (bytes < keys * VALUE.length) throw new Error(`the answer has only ${bytes} bytes`);
+  return metrics;
 }
 
 function key(n: number): Buffer {
@@ -176,7 +193,7 @@ async function restart(system: System): Promise<Metrics> {
   for (const name of names) system.cluster.member(name).process.start();
   const each = await Promise.all(system.cluster.members.map((member) => system.healthy(member.endpoint, began)));
   const cpu = system.cpu();
-  await system.locateLeader();
+  await system.settle();
   const note = `members ${each.map((ms) => Math.round(ms)).join(' / ')}; CPU of all three ${Math.round(cpu / 1000)} ms`;
   return amountOf(Math.max(...each), 'ms', note);
 }

@@ -1,19 +1,19 @@
 import { scheduleLoad } from '../test/support/schedule-load.js';
 import { amountOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
-import type { Round } from './rounds.js';
+import type { Round } from './stage.js';
+import type { System } from './system.js';
 
 const NODES = 100;
 const PODS = 1000;
 
 /** A Kubernetes API on the store, in the bench's own process. */
-export function scheduleRounds(options: BenchOptions): Round[] {
+export function scheduleRounds(options: BenchOptions): Round<System>[] {
   const pods = Math.max(10, Math.round(PODS * Math.min(1, options.keys / 1_000_000)));
   const n = pods.toLocaleString('en');
   return [
     {
       group: 'kube-schedule',
-      phase: 'many',
       name: `kube: ${n} pods get a node each, of ${NODES}`,
       run: async (system) => {
         const { endpoints } = system.cluster;
@@ -23,7 +23,6 @@ export function scheduleRounds(options: BenchOptions): Round[] {
     },
     {
       group: 'kube-schedule',
-      phase: 'many',
       name: `kube: ${n} pods run on ${NODES} simulated nodes`,
       run: async (system) => {
         const { endpoints } = system.cluster;

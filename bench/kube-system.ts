@@ -73,7 +73,7 @@ export class KubeSystem {
     try {
       await system.#ready();
     } catch (err) {
-      await system.dispose(true);
+      await system.dispose();
       throw err;
     }
     system.readyMs = performance.now() - began;
@@ -102,6 +102,12 @@ export class KubeSystem {
     return this.#pids().reduce((sum, pid) => sum + cpuMicros(pid), 0);
   }
 
+  /** The store alone; 0 where it is inside the server. */
+  storeCpu(): number {
+    const [, store] = this.#pids();
+    return store === undefined ? 0 : cpuMicros(store);
+  }
+
   /** Bytes of the server, and of its store where that is another process. */
   memory(): { server: number; store: number | null } {
     const [server, store] = this.#pids().map(residentBytes);
@@ -113,7 +119,7 @@ export class KubeSystem {
     return [this.#child.pid!, ...(store === undefined ? [] : [store])];
   }
 
-  async dispose(keep = false): Promise<void> {
+  async dispose(): Promise<void> {
     this.load.close();
     const child = this.#child;
     if (running.has(child)) {
@@ -121,8 +127,8 @@ export class KubeSystem {
       child.kill('SIGKILL');
       await gone;
     }
-    await this.#store?.dispose({ keep });
-    if (!keep) rmSync(this.dir, { recursive: true, force: true });
+    await this.#store?.dispose();
+    rmSync(this.dir, { recursive: true, force: true });
   }
 }
 

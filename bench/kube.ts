@@ -1,15 +1,13 @@
 /** The Kubernetes API: creates, lists, watches and memory, beside a real kube-apiserver where one is named. */
 import type { IncomingMessage } from 'node:http';
-import { tmpdir } from 'node:os';
 import { Histogram } from '../src/cli/bench/histogram.js';
 import type { KubeSubject } from './kube-system.js';
 import { KubeSystem } from './kube-system.js';
 import type { Call, Closed } from './load/https.js';
 import type { Metrics } from './metrics.js';
-import { amountOf, FAILED, medianOf, quantiles } from './metrics.js';
+import { amountOf, quantiles } from './metrics.js';
 import type { BenchOptions } from './options.js';
-import { machine } from './proc.js';
-import type { Report } from './report.js';
+import type { Round, Stage } from './stage.js';
 
 const PODS = 5000;
 const WATCHERS = 200;
@@ -19,59 +17,17 @@ const WARM_UP = 500;
 const TABLE = 'application/json;as=Table;v=v1;g=meta.k8s.io';
 const PODS_PATH = '/api/v1/namespaces/bench/pods';
 
-interface KubeRound {
-  readonly name: string;
-  run(system: KubeSystem): Promise<Metrics>;
-}
+type KubeRound = Omit<Round<KubeSystem>, 'group'>;
 
-/** Runs all rounds on each system, one system after the other. */
-export async function measureKube(options: BenchOptions): Promise<Report> {
-  const subjects: KubeSubject[] = ['keel kube'];
-  const notes: string[] = [];
-  if (options.etcd) subjects.push('keel kube on etcd');
-  else notes.push('no etcd is named (--etcd PATH), so the same server over an etcd is not measured');
-  if (options.etcd && options.kubeApiserver) subjects.push('kube-apiserver on keel', 'kube-apiserver on etcd');
-  else
-    notes.push(
-      'no kube-apiserver is named (--kube-apiserver PATH, with --etcd PATH): there is nothing to compare with',
-    );
-  const before = machine(options.dir ?? tmpdir());
-  const rounds = kubeRounds(options);
-  const results = new Map(rounds.map(({ name }) => [name, new Map<string, Metrics[]>()]));
-  const systems: Report['systems'] = [];
-  for (let repetition = 0; repetition < options.repeat; repetition++) {
-    for (const subject of subjects) {
-      const system = await KubeSystem.start(subject, options.dir, options.kubeApiserver);
-      if (repetition === 0) systems.push({ label: subject, version: system.version });
-      try {
-        for (const round of rounds) {
-          const metrics = await round.run(system).catch((err: Error) => {
-            notes.push(`${subject}: "${round.name}" failed: ${err.message}`);
-            return FAILED;
-          });
-          const all = results.get(round.name)!;
-          all.set(subject, [...(all.get(subject) ?? []), metrics]);
-          const { amount, perSecond, latency } = metrics;
-          const said = amount ? `${Math.round(amount.value)} ${amount.unit}` : `${perSecond.toFixed(1)} per s`;
-          console.error(
-            `bench: ${subject}: ${round.name}: ${said}${latency ? `, p99 ${latency.p99.toFixed(2)} ms` : ''}`,
-          );
-        }
-      } finally {
-        await system.dispose();
-      }
-    }
-  }
+/** Has the servers whose programs are named. The published table has only the real kube-apiserver. */
+export function kubeStage(options: BenchOptions): Stage<KubeSystem> {
+  const labels: KubeSubject[] = options.isTable ? [] : ['keel kube'];
+  if (options.etcd && !options.isTable) labels.push('keel kube on etcd');
+  if (options.etcd && options.kubeApiserver) labels.push('kube-apiserver on keel', 'kube-apiserver on etcd');
   return {
-    machine: before,
-    options: { repetitions: String(options.repeat), 'seconds a measurement': String(options.durationMs / 1000) },
-    systems,
-    rounds: rounds.map(({ name }) => ({
-      group: 'kube',
-      name,
-      metrics: Object.fromEntries([...results.get(name)!].map(([label, all]) => [label, medianOf(all)])),
-    })),
-    notes,
+    labels,
+    rounds: kubeRounds(options).map((round) => ({ ...round, group: 'kube' })),
+    start: (label) => KubeSystem.start(label as KubeSubject, options.dir, options.kubeApiserver),
   };
 }
 
@@ -93,11 +49,11 @@ function kubeRounds(options: BenchOptions): KubeRound[] {
     path: '/api/v1/namespaces/bench/configmaps',
     body: JSON.stringify({ metadata: { name: `m${process.pid}-${maps++}` }, data: { text: 'x'.repeat(1000) } }),
   });
-  const rounds: KubeRound[] = [
-    { name: 'start to ready', run: async (system) => begin(system) },
+  return [
+    { name: 'start to ready', run: begin, isNeeded: true },
     closed('create a ConfigMap of 1 kB, one after the other', 1, map),
     closed('create a ConfigMap of 1 kB, 50 at once', 50, map),
-    { name: `create ${n(PODS)} Pods, 50 at once`, run: fill },
+    { name: `create ${n(PODS)} Pods, 50 at once`, run: fill, isNeeded: true },
     closed('create a ConfigMap of 1 kB, 50 at once, HTTP/2', 50, map, true),
     list(`list ${n(PODS)} Pods, JSON`, ''),
     list(`list ${n(PODS)} Pods, JSON, resourceVersion=0`, '?resourceVersion=0'),
@@ -114,12 +70,11 @@ function kubeRounds(options: BenchOptions): KubeRound[] {
       run: async (system) => {
         const { server, store } = system.memory();
         const part = store === null ? 'one process' : `of it the store ${Math.round(store / 2 ** 20)}`;
-        return amountOf((server + (store ?? 0)) / 2 ** 20, 'MiB', part);
+        const storeMiB = (store ?? 0) / 2 ** 20;
+        return { ...amountOf(server / 2 ** 20 + storeMiB, 'MiB', part), figures: { storeMiB } };
       },
     },
   ];
-  // The rounds build on each other: the first and the fill are always there.
-  return rounds.filter(({ name }, i) => i === 0 || i === 3 || (options.match?.test(name) ?? true));
 }
 
 const n = (count: number): string => count.toLocaleString('en');
@@ -137,7 +92,7 @@ async function begin(system: KubeSystem): Promise<Metrics> {
 }
 
 async function measured(system: KubeSystem, run: (load: KubeSystem['load']) => Promise<Closed>): Promise<Metrics> {
-  const before = system.cpu();
+  const [before, storeBefore] = [system.cpu(), system.storeCpu()];
   const { done, failed, bytes, elapsedMs, latency, problem } = await run(system.load);
   if (done === 0) throw new Error(problem || 'nothing was done');
   return {
@@ -146,6 +101,7 @@ async function measured(system: KubeSystem, run: (load: KubeSystem['load']) => P
     failed,
     cpuMicros: (system.cpu() - before) / done,
     latency: quantiles(latency),
+    figures: { storeMicros: (system.storeCpu() - storeBefore) / done },
     bytesPerAnswer: Math.round(bytes / done),
     generator: 'own',
     ...(problem === '' ? {} : { note: problem }),

@@ -3,19 +3,18 @@ import { WATCH, watchMessage } from './load/requests.js';
 import type { Metrics } from './metrics.js';
 import { amountOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
-import type { Round } from './rounds.js';
+import type { Round } from './stage.js';
 import type { System } from './system.js';
 
 const HOST = '127.0.0.1';
 
 /** Rounds that measure a member's memory for each of very many idle objects. */
-export function manyRounds(options: BenchOptions): Round[] {
+export function manyRounds(options: BenchOptions): Round<System>[] {
   const scale = Math.min(1, options.keys / 1_000_000);
   const streams = Math.round(10_000 * scale);
   const watchers = Math.round(100_000 * scale);
-  const round = (name: string, run: (system: System) => Promise<Metrics>): Round => ({
+  const round = (name: string, run: (system: System) => Promise<Metrics>): Round<System> => ({
     group: 'many',
-    phase: 'many',
     name,
     run,
   });

@@ -14,7 +14,11 @@ export interface Metrics {
   amount?: { value: number; unit: 'ms' | 'MiB' | 'bytes' };
   /** Bytes of an answer, where the generator tells: equal work has equal answers. */
   bytesPerAnswer?: number;
-  generator: 'h2load' | 'own' | 'etcdctl' | 'none';
+  generator: 'h2load' | 'own' | 'benchmark' | 'none';
+  /** Further figures of the published table. CPU times are per operation. */
+  figures?: Partial<
+    Record<'leaderMicros' | 'mainMicros' | 'peakMiB' | 'diskBytes' | 'storeMicros' | 'storeMiB', number>
+  >;
   note?: string;
 }
 
@@ -64,23 +68,30 @@ export const FAILED: Metrics = {
   cpuMicros: 0,
   latency: null,
   generator: 'none',
-  note: 'FAILED, see the notes',
+  note: 'FAILED',
 };
 
 /** @returns the middle repetition by its result, with the CPU time and each quantile replaced by their own medians */
-export function medianOf(repetitions: Metrics[]): Metrics {
+export function medianOf(all: Metrics[]): Metrics {
+  const repetitions = all.filter(({ note }) => note !== FAILED.note);
+  if (repetitions.length === 0) return { ...FAILED, failed: all.length };
   const result = (metrics: Metrics) => metrics.amount?.value ?? (metrics.perSecond || metrics.cpuMicros);
   const { cpuMicros } = middle(repetitions, (metrics) => metrics.cpuMicros);
   const latencies = repetitions.flatMap(({ latency }) => latency ?? []);
   const of = (name: 'p50' | 'p99' | 'p999' | 'max') => middle(latencies, (latency) => latency[name])[name];
-  const median = middle(repetitions, result);
+  const typical = middle(repetitions, result);
   return {
-    ...median,
+    ...typical,
     cpuMicros,
-    latency: median.latency && { p50: of('p50'), p99: of('p99'), p999: of('p999'), max: of('max') },
+    latency: typical.latency && { p50: of('p50'), p99: of('p99'), p999: of('p999'), max: of('max') },
     // A failure in any repetition counts.
-    failed: repetitions.reduce((sum, { failed }) => sum + failed, 0),
+    failed: all.reduce((sum, { failed }) => sum + failed, 0),
   };
+}
+
+/** @returns 0 for no values */
+export function median(values: number[]): number {
+  return middle(values, (value) => value) ?? 0;
 }
 
 function middle<T>(items: T[], key: (item: T) => number): T {

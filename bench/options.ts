@@ -8,6 +8,8 @@ export interface Load {
 
 /** Names for `--only`. Each is a group of rounds with one subject. */
 export const GROUPS = [
+  'tool',
+  'large',
   'put',
   'range',
   'mixed',
@@ -15,8 +17,6 @@ export const GROUPS = [
   'matrix',
   'latency',
   'watch',
-  'lease',
-  'perf',
   'failover',
   'idle',
   'fill',
@@ -54,7 +54,10 @@ export interface BenchOptions {
   repeat: number;
   generator: 'auto' | 'own';
   json: string | undefined;
-  svg: string | undefined;
+  /** Only the rounds of the published table. */
+  isTable: boolean;
+  /** `--only` or `--match` is given. */
+  isPart: boolean;
   writeDocs: boolean;
   dir: string | undefined;
   nodeArgs: string[];
@@ -80,11 +83,13 @@ export const USAGE = `npm run bench -- [options]
   --node-args LIST    arguments for our members' node, comma-separated
   --dir FOLDER        where the members keep their data, default the system's temporary folder
   --json FILE         where the metrics go as JSON
-  --svg FILE          where the plot of the ratios goes
-  --write-docs        writes docs/internals/benchmarks.md, and the .json and .svg beside it`;
+  --table             only the rounds of the published table, five times, beside the programs of npm run tools
+  --write-docs        the same, and writes docs/internals/benchmarks.md, .json and .svg;
+                      with --only or --match it replaces those rounds and keeps the others
+  --page              measures nothing, and writes that page again from its .json`;
 
 /** @throws Error with a line for the user */
-export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptions | 'help' {
+export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptions | 'help' | 'page' {
   const { values } = parseArgs({
     args,
     options: {
@@ -99,21 +104,25 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
       matrix: { type: 'string', default: '1x1,10x1,100x1,1000x1,1x100,50x20,1000x2' },
       watchers: { type: 'string', default: '1,10,100,1000' },
       keys: { type: 'string' },
-      kills: { type: 'string', default: '3' },
-      repeat: { type: 'string', default: '1' },
+      kills: { type: 'string' },
+      repeat: { type: 'string' },
       generator: { type: 'string', default: 'auto' },
       subject: { type: 'string', default: 'keel' },
       'node-args': { type: 'string' },
       dir: { type: 'string' },
       json: { type: 'string' },
-      svg: { type: 'string' },
+      table: { type: 'boolean', default: false },
+      page: { type: 'boolean', default: false },
       'write-docs': { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
   if (values.help) return 'help';
+  if (values.page) return 'page';
+  const isTable = values.table || values['write-docs'];
   const { subject, generator, quick } = values;
-  const seconds = values.duration === undefined ? (quick ? 1 : 4) : positive('--duration', values.duration);
+  const seconds =
+    values.duration === undefined ? (quick ? 1 : isTable ? 2 : 4) : positive('--duration', values.duration);
   if (subject !== 'keel' && subject !== 'etcd') throw new Error(`--subject ${subject}: keel or etcd is meant`);
   if (generator !== 'auto' && generator !== 'own') throw new Error(`--generator ${generator}: auto or own is meant`);
   return {
@@ -127,13 +136,14 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
     matrix: values.matrix.split(',').map((text) => parseLoad('--matrix', text)),
     watchers: values.watchers.split(',').map((text) => positive('--watchers', text)),
     keys: values.keys === undefined ? (quick ? 100_000 : 1_000_000) : positive('--keys', values.keys),
-    kills: positive('--kills', values.kills),
+    kills: positive('--kills', values.kills ?? (isTable ? '1' : '3')),
     groups: parseGroups(values.only),
     match: values.match === undefined ? undefined : new RegExp(values.match),
-    repeat: positive('--repeat', values.repeat),
+    repeat: positive('--repeat', values.repeat ?? (isTable ? '5' : '1')),
     generator,
     json: values.json,
-    svg: values.svg,
+    isTable,
+    isPart: values.only !== undefined || values.match !== undefined,
     writeDocs: values['write-docs'],
     dir: values.dir,
     nodeArgs: values['node-args']?.split(',') ?? [],

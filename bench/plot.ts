@@ -7,13 +7,9 @@ const WIDTH = 900;
 const MIN = 1 / 16;
 const MAX = 16;
 
-/** Draws the summary on a logarithmic scale: Keel is ahead to the right of the middle, the peer to the left. */
-export function plot(reports: readonly Report[]): string {
-  const bars = summary(reports.flatMap(({ rounds }) => rounds)).map(({ work, ratio, lead }) => ({
-    label: work,
-    ahead: lead,
-    text: `${ratio.toFixed(2)}x`,
-  }));
+/** Draws the summary on a logarithmic scale: Keel is ahead to the right of the middle, etcd to the left. */
+export function plot({ rounds }: Report): string {
+  const bars = summary(rounds).map(({ cells, lead }) => ({ label: cells[0]!, ahead: lead, text: cells[3]! }));
   const height = 60 + bars.length * ROW;
   const x = (ahead: number): number => {
     const clamped = Math.min(MAX, Math.max(MIN, ahead));
@@ -22,7 +18,7 @@ export function plot(reports: readonly Report[]): string {
   const lines: string[] = [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" font-family="sans-serif" font-size="12">`,
     `<rect width="${WIDTH}" height="${height}" fill="#fff"/>`,
-    `<text x="${LABEL}" y="18" fill="#555">the peer ahead</text>`,
+    `<text x="${LABEL}" y="18" fill="#555">etcd ahead</text>`,
     `<text x="${WIDTH - 70}" y="18" text-anchor="end" fill="#555">Keel ahead</text>`,
   ];
   for (let tick = MIN; tick <= MAX; tick *= 2) {

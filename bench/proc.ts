@@ -1,24 +1,40 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { arch, cpus, release, totalmem } from 'node:os';
 
 const TICKS_PER_SECOND = 100; // USER_HZ, the same on every Linux that Node runs on
 
 /** @returns CPU time of a process and all its threads so far, user and system, in microseconds (Linux only) */
-export function cpuMicros(pid: number): number {
+export const cpuMicros = (pid: number): number => statMicros(pid, 14);
+
+/** @returns the same for the children of this process that have ended */
+export const childrenMicros = (): number => statMicros(process.pid, 16);
+
+/** Adds two fields of stat, numbered as in proc(5). */
+function statMicros(pid: number, field: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-  // The command in parentheses may hold anything; fields 14 and 15 are counted from behind it.
+  // The command in parentheses, field 2, may hold anything.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return ((Number(fields[11]) + Number(fields[12])) * 1e6) / TICKS_PER_SECOND;
+  return ((Number(fields[field - 3]) + Number(fields[field - 2])) * 1e6) / TICKS_PER_SECOND;
 }
 
-/** @returns resident memory in bytes */
-export function residentBytes(pid: number): number {
-  return Number(/VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1] ?? 0) * 1024;
+/** @returns CPU time of one thread, or of all that live; finer than the 10 ms of `cpuMicros` */
+export function threadMicros(pid: number, thread?: number): number {
+  const threads = thread === undefined ? readdirSync(`/proc/${pid}/task`) : [thread];
+  const nanos = threads.map((id) => Number.parseInt(readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'latin1'), 10));
+  return nanos.reduce((sum, each) => sum + each) / 1000;
 }
+
+/** @returns bytes that a process has had written to storage, in whole pages */
+export function writtenBytes(pid: number): number {
+  return Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))?.[1]);
+}
+
+export const residentBytes = (pid: number): number => processMemory(pid).resident;
 
 export interface ProcessMemory {
   resident: number;
+  peak: number;
   /** Resident pages of mapped files, which the system can reclaim. A memory-mapped store counts here. */
   files: number;
 }
@@ -26,7 +42,7 @@ export interface ProcessMemory {
 export function processMemory(pid: number): ProcessMemory {
   const status = readFileSync(`/proc/${pid}/status`, 'latin1');
   const of = (name: string): number => Number(new RegExp(`${name}:\\s+(\\d+) kB`).exec(status)?.[1] ?? 0) * 1024;
-  return { resident: of('VmRSS'), files: of('RssFile') + of('RssShmem') };
+  return { resident: of('VmRSS'), peak: of('VmHWM'), files: of('RssFile') + of('RssShmem') };
 }
 
 /** Describes the machine of a run, one line for each property. */

@@ -1,21 +1,20 @@
 import type { Metrics } from './metrics.js';
-import { summaryRows } from './summary.js';
+import { medianOf } from './metrics.js';
+import { ceilingRows, summaryRows } from './summary.js';
 
 export interface RoundReport {
-  group: string;
   name: string;
-  /** By system, the median of all repetitions. */
-  metrics: Record<string, Metrics>;
+  /** Commit that was measured, where the round is published. */
+  build: string;
+  /** Every repetition, by system: ours first, the last is what the others are compared with. */
+  runs: Record<string, Metrics[]>;
 }
 
 export interface Report {
   machine: Record<string, string>;
-  /** Options of the run, as on the command line. */
-  options: Record<string, string>;
-  /** Ours first, then what it is compared with. */
-  systems: { label: string; version: string }[];
+  /** By system. */
+  versions: Record<string, string>;
   rounds: RoundReport[];
-  notes: string[];
 }
 
 const HEAD = [
@@ -33,38 +32,24 @@ const HEAD = [
   '',
 ];
 
-/** The report as a table for people: one line a round and system, with the ratio to the last system. */
+/** The report as tables for a terminal. */
 export function table(report: Report): string {
-  const summary = summaryRows(report.rounds);
-  return [
-    ...headLines(report),
-    '',
-    ...align([HEAD, ...cells(report)], 2),
-    ...(summary.length > 1 ? ['', ...align(summary, 1)] : []),
-  ].join('\n');
+  const tables = [roundRows, ceilingRows, summaryRows].map((rows) => rows(report.rounds));
+  const texts = tables.filter((rows) => rows.length > 1).map((rows, i) => align(rows, i === 0 ? 2 : 1));
+  return [headLines(report), ...texts].map((lines) => lines.join('\n')).join('\n\n');
 }
 
-/** Machine, versions, notes. */
-export function headLines({ machine, options, systems, notes }: Report): string[] {
-  const base = systems.length > 1 ? systems.at(-1)!.label : undefined;
-  return [
-    ...Object.entries(machine).map(([name, text]) => `${name}: ${text}`),
-    ...Object.entries(options).map(([name, text]) => `${name}: ${text}`),
-    ...systems.map(({ label, version }) => `${label}: ${version}`),
-    ...(base === undefined ? [] : [`ratios: to ${base}, in this run on this machine`]),
-    ...notes.map((note) => `NOTE: ${note}`),
-  ];
+export function headLines({ machine, versions }: Report): string[] {
+  return Object.entries({ ...machine, ...versions }).map(([name, text]) => `${name}: ${text}`);
 }
 
-/** The rows of the table under HEAD. */
-export function cells({ systems, rounds }: Report): string[][] {
-  const base = systems.length > 1 ? systems.at(-1)!.label : undefined;
-  const rows: string[][] = [];
-  for (const { name, metrics } of rounds) {
-    const reference = base === undefined ? undefined : metrics[base];
-    for (const [i, { label }] of systems.entries()) {
-      const own = metrics[label];
-      if (!own) continue;
+/** A head, and a line for each round and system, with the ratio to the last system. */
+export function roundRows(rounds: readonly RoundReport[]): string[][] {
+  const rows = [HEAD];
+  for (const { name, runs } of rounds) {
+    const medians = Object.entries(runs).map(([label, all]) => [label, medianOf(all)] as const);
+    const reference = medians.at(-1)?.[1];
+    for (const [i, [label, own]] of medians.entries()) {
       const compared = reference && own !== reference ? reference : undefined;
       const { latency } = own;
       rows.push([
@@ -85,9 +70,7 @@ export function cells({ systems, rounds }: Report): string[][] {
   return rows;
 }
 
-export { HEAD };
-
-function result(metrics: Metrics): string {
+export function result(metrics: Metrics): string {
   const { amount, perSecond } = metrics;
   if (amount) return `${Math.round(amount.value).toLocaleString('en')} ${amount.unit}`;
   if (perSecond > 0 && perSecond < 10) return `${perSecond.toFixed(1)} /s`;
@@ -95,7 +78,7 @@ function result(metrics: Metrics): string {
 }
 
 /** The number by which two systems are compared. */
-export function resultOf(metrics: Metrics): number {
+function resultOf(metrics: Metrics): number {
   return metrics.amount?.value ?? metrics.perSecond;
 }
 

@@ -1,26 +1,16 @@
 import { onPath } from '../test/support/binaries.js';
-import { fullRounds } from './full.js';
-import { scheduleRounds } from './kube-schedule.js';
 import type { Request } from './load/drive.js';
 import { delay, driveAtRate, driveClosed } from './load/drive.js';
 import { driveFanOut } from './load/fan-out.js';
 import { runH2load } from './load/h2load.js';
-import {
-  KEEP_ALIVE,
-  keepAliveMessage,
-  PUT,
-  putMessage,
-  RANGE,
-  rangeMessage,
-  TXN,
-  txnPutIfPresentMessage,
-} from './load/requests.js';
-import { manyRounds } from './many.js';
+import { PUT, putMessage, RANGE, rangeMessage, TXN, txnPutIfPresentMessage } from './load/requests.js';
 import type { Measured, Metrics } from './metrics.js';
 import { amountOf, toMetrics } from './metrics.js';
 import type { BenchOptions, Group, Load } from './options.js';
-import { perfRound } from './perf.js';
+import { threadMicros } from './proc.js';
+import type { Round, Stage } from './stage.js';
 import type { System } from './system.js';
+import { storeStage } from './system.js';
 import { killLeader } from './takeover.js';
 
 const HOST = '127.0.0.1';
@@ -32,19 +22,11 @@ const WARM_PUTS = 30_000;
 const WARM_MS_MAX = 20_000;
 /** Answers to a closed round's own load before it is measured: with one client, the compiler needs seconds for them. */
 const WARM_ANSWERS = 8000;
-/** An idle cluster is left alone for so many times the duration, and then measured for half as long. */
+/** An idle cluster is left alone for so many times the duration, and then measured for a quarter of that. */
 const REST_FACTOR = 10;
 
-export interface Round {
-  group: Group;
-  name: string;
-  /** Rounds of one phase share a pair of clusters. */
-  phase: 'new' | 'small' | 'full' | 'many';
-  run(system: System): Promise<Metrics>;
-}
-
-/** The rounds of the benchmark, in order. */
-export function rounds(options: BenchOptions): Round[] {
+/** Rounds on a small store, driven by h2load or our own generator. */
+export function smallStages(options: BenchOptions): Stage<System>[] {
   const h2load = options.generator === 'auto' ? onPath('h2load') : undefined;
   const main = options.loads[0]!;
   const put: Request = { path: PUT, message: putMessage(key(0), value(0)) };
@@ -61,19 +43,17 @@ export function rounds(options: BenchOptions): Round[] {
     request: Request,
     at: 'leader' | 'follower',
     writes = false,
-  ): Round => ({
+  ): Round<System> => ({
     group,
-    phase: 'small',
     name: `${name}, ${at}, ${load.connections} x ${load.streams}`,
     run: (system) => measureClosed(system, options, h2load, load, request, at, writes),
   });
-  const small = (group: Group, name: string, run: (system: System) => Promise<Metrics>): Round => ({
+  const small = (group: Group, name: string, run: (system: System) => Promise<Metrics>): Round<System> => ({
     group,
-    phase: 'small',
     name,
     run,
   });
-  const list: Round[] = [
+  const list = [
     ...options.loads.map((load) => closed('put', 'put', load, put, 'leader', true)),
     closed('put', 'put', main, put, 'follower', true),
     closed('range', 'range, linearizable', main, range(false), 'leader'),
@@ -95,26 +75,19 @@ export function rounds(options: BenchOptions): Round[] {
         measureFanOut(system, options, watchers),
       ),
     ),
-    small('lease', `lease keepalive, ${main.connections} x 4`, (system) => measureKeepAlive(system, options, main)),
-    perfRound(),
     small('idle', 'idle', (system) => measureIdle(system, options)),
-    small('failover', 'kill -9 of the leader to the next acknowledged put', (s) => killLeader(s, options.kills)),
-    {
-      group: 'idle',
-      phase: 'new',
-      name: 'idle, never used',
-      run: (system) => measureIdle(system, options),
-    },
-    ...fullRounds(options),
-    ...manyRounds(options),
-    ...scheduleRounds(options),
   ];
-  const named = list.filter(({ group, name }) => options.groups.has(group) && (options.match?.test(name) ?? true));
-  return named;
+  const kill = small('failover', 'kill -9 of the leader to the next acknowledged put', (s) =>
+    killLeader(s, options.kills),
+  );
+  const unused = small('idle', 'idle, never used', (system) => measureIdle(system, options, true));
+  const setup = { prepare: (system: System) => prepare(system, options) };
+  const stages = [storeStage(options, list, setup), storeStage(options, [kill], setup), storeStage(options, [unused])];
+  return stages.map((stage) => ({ ...stage, isReused: true }));
 }
 
 /** Fills the store with what the ranges read, and lets compilers and caches settle. */
-export async function prepare(system: System, options: BenchOptions): Promise<void> {
+async function prepare(system: System, options: BenchOptions): Promise<void> {
   let n = 0;
   const target = { host: HOST, port: system.leaderPort, connections: 10, streams: 10 };
   const next = () => ({ path: PUT, message: putMessage(key(n % KEYS), value(n++)) });
@@ -224,27 +197,17 @@ async function measureFanOut(system: System, options: BenchOptions, watchers: nu
   return { ...metrics, note: `${puts} puts, metrics per event` };
 }
 
-/** Renewals by many clients of a lease each, on a stream each, as `lease keep-alive --once` does. */
-async function measureKeepAlive(system: System, options: BenchOptions, load: Load): Promise<Metrics> {
-  const leases = await system.grantLeases(100, 600);
-  const messages = leases.map((id) => ({ path: KEEP_ALIVE, message: keepAliveMessage(id) }));
-  const next = (n: number): Request => messages[n % messages.length]!;
-  const target = { host: HOST, port: system.leaderPort, connections: load.connections, streams: 4, next };
-  await driveClosed({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
-  const cpu = system.cpu();
-  const result = await driveClosed({ ...target, durationMs: options.durationMs });
-  const metrics = toMetrics(result, system.cpu() - cpu, 'own');
-  await system.revokeLeases(leases);
-  return metrics;
-}
+const rested = new WeakSet<System>();
 
-/** Once it has done what the rounds before left it to do. */
-async function measureIdle(system: System, options: BenchOptions): Promise<Metrics> {
+/** Once it has done what the rounds before left it to do. A cluster that is never used rests only once. */
+async function measureIdle(system: System, options: BenchOptions, isUnused = false): Promise<Metrics> {
   const restMs = REST_FACTOR * options.durationMs;
-  await delay(restMs);
-  const cpu = system.cpu();
-  await delay(restMs / 2);
-  const perSecond = (system.cpu() - cpu) / (restMs / 2000);
+  if (!rested.has(system)) await delay(restMs);
+  if (isUnused) rested.add(system);
+  const cpu = () => system.pids.reduce((sum, pid) => sum + threadMicros(pid), 0);
+  const before = cpu();
+  await delay(restMs / 4);
+  const perSecond = (cpu() - before) / (restMs / 4000);
   const files = Math.round(Math.max(...system.memory().map(({ files }) => files)) / 2 ** 20);
   const memory = system.resident().map((bytes) => Math.round(bytes / 2 ** 20));
   return {

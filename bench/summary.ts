@@ -1,94 +1,118 @@
 import type { Metrics } from './metrics.js';
+import { median } from './metrics.js';
+import type { RoundReport } from './report.js';
 
-type Metric = 'rate' | 'cpu' | 'p99' | 'amount';
+interface Figure {
+  readonly of: (run: Metrics) => number | undefined;
+  /** Default: that of the round's amount. */
+  readonly unit?: string;
+  /** Compared by the difference, not by the ratio. */
+  readonly isDifference?: boolean;
+}
 
-/** A headline round: its label, the pattern of its name and the metric that is compared. */
-type Headline = readonly [work: string, round: RegExp, metric: Metric];
+const RATE: Figure = { of: (run) => run.perSecond, unit: '/s' };
+const CPU: Figure = { of: (run) => run.cpuMicros, unit: 'µs' };
+const AMOUNT: Figure = { of: (run) => run.amount?.value };
+const PEAK: Figure = { of: (run) => run.figures?.peakMiB, unit: 'MiB', isDifference: true };
+const DISK: Figure = { of: (run) => run.figures?.diskBytes, unit: 'bytes' };
+const STORE_CPU: Figure = { of: (run) => run.figures?.storeMicros, unit: 'µs' };
+const STORE_MEMORY: Figure = { of: (run) => run.figures?.storeMiB, unit: 'MiB' };
 
-const STORE: readonly Headline[] = [
-  ['puts of 256 bytes, 1,000 in flight', /^put, leader, 50 x 20$/, 'rate'],
-  ['CPU of three members for such a put', /^put, leader, 50 x 20$/, 'cpu'],
-  ['puts of etcdctl check perf --load xl', /^etcdctl check perf/, 'rate'],
-  ['puts, one at a time', /^matrix: put, leader, 1 x 1$/, 'rate'],
-  ['linearizable reads of one key', /^range, linearizable, leader, 50 x 20$/, 'rate'],
-  ['serializable reads of one key', /^range, serializable, leader, 50 x 20$/, 'rate'],
-  ['ranges of 1,000 keys', /^range of 1,000 keys/, 'rate'],
-  ['latency of 1,000 puts a second, p99', /^put, 1,000 per s$/, 'p99'],
-  ['latency of 2,000 puts a second, p99', /^put, 2,000 per s$/, 'p99'],
-  ['watch events for 1,000 watchers', /^watch, 1 writer, 1,000 watchers/, 'rate'],
-  ['keys written while filling to a million', /^fill of 1,000,000/, 'rate'],
-  ['memory of a member after the fill', /^memory per member after the fill$/, 'amount'],
-  ['restart with a million keys', /^restart with 1,000,000/, 'amount'],
-  ['restart with five million keys', /^restart with 5,000,000/, 'amount'],
-  ['CPU for a second of idling after load', /^idle$/, 'cpu'],
-  ['memory of an idle member after load', /^idle$/, 'amount'],
-  ['CPU for a second of idling, never used', /^idle, never used$/, 'cpu'],
-  ['memory of a member that was never used', /^idle, never used$/, 'amount'],
-  ['next put after kill -9 of the leader', /^kill -9 of the leader/, 'amount'],
+/** The published table. A row is named as its round, unless it says otherwise. */
+const ROWS: readonly (readonly [round: string, figure: Figure, work?: string])[] = [
+  ['puts of 256 B, 1,000 clients', RATE],
+  ['puts of 4 KiB, 200 clients', RATE],
+  ['puts of 16 KiB, 100 clients', RATE],
+  ['puts of 64 KiB, 32 clients', RATE],
+  ['puts of 1 MiB, 8 clients', RATE],
+  ['puts of 256 B, 1 client', RATE, 'puts of 256 B, one at a time'],
+  ['puts of 256 B with TLS, 1,000 clients', RATE],
+  ['puts of 256 B, 5 ms a sync, 1,000 clients', RATE],
+  ['puts of 256 B, 5 ms a sync, 1 client', RATE, 'puts of 256 B, 5 ms a sync, one at a time'],
+  ['STM transactions, 100 clients', RATE],
+  ['lease renewals, 200 clients', RATE],
+  ['linearizable reads, 1,000 clients', RATE],
+  ['puts of 256 B, 1,000 clients', CPU, 'CPU of three members for a put of 256 B'],
+  ['puts of 256 B, 1,000 clients', PEAK, "the leader's peak memory, puts of 256 B"],
+  ['puts of 4 KiB, 200 clients', PEAK, "the leader's peak memory, puts of 4 KiB"],
+  ['puts of 16 KiB, 100 clients', DISK, 'written to disk for a byte put, at 16 KiB'],
+  ['CPU to save 300 MB', AMOUNT],
+  ['CPU to restore 300 MB', AMOUNT],
+  ['CPU for a new member, 300 MB', AMOUNT],
+  ['CPU for a watcher that reads 300 MB late', AMOUNT],
+  ['CPU for one range of 1,000,000 keys', AMOUNT],
+  ['time to revoke a lease with 30,000 keys', AMOUNT],
+  ['create 5,000 Pods, 50 at once', STORE_CPU, "under kube-apiserver: the store's CPU for a new Pod"],
+  ['memory of server and store after it', STORE_MEMORY, "under kube-apiserver: the store's memory, 5,000 Pods"],
+  ['put, leader, 50 x 20', RATE, 'h2load: puts of 256 B, 1,000 in flight'],
+  ['matrix: put, leader, 1 x 1', RATE, 'h2load: puts of 256 B, one at a time'],
+  ['range, linearizable, leader, 50 x 20', RATE, 'h2load: linearizable reads, 1,000 in flight'],
+  ['range of 1,000 keys, leader, 10 x 2', RATE, 'h2load: the same range of 1,000 keys, 20 in flight'],
+  ['watch, 1 writer, 1,000 watchers of one prefix', RATE, 'watch events for 1,000 watchers'],
+  ['kill -9 of the leader to the next acknowledged put', AMOUNT, 'next put after kill -9 of the leader'],
+  ['idle, never used', CPU, 'CPU of three members for a second of idling'],
+  ['idle, never used', AMOUNT, 'memory of a member that was never used'],
 ];
 
-const KUBE: readonly Headline[] = [
-  ['ConfigMaps created, 50 at once', /^create a ConfigMap.*50 at once$/, 'rate'],
-  ['Pods created, 50 at once', /^create [\d,]+ Pods/, 'rate'],
-  ['lists of 5,000 Pods', /^list 5,000 Pods, JSON$/, 'rate'],
-  ['lists of 5,000 Pods from the cache', /^list 5,000 Pods, JSON, resourceVersion=0$/, 'rate'],
-  ['lists of 5,000 Pods as a Table', /^list 5,000 Pods, Table$/, 'rate'],
-  ['lists of 50 Pods by label', /^list 50 of/, 'rate'],
-  ['pages of 500 Pods', /^list 500 Pods/, 'rate'],
-  ['latency of an event to 200 watchers, p99', /^watch, 20 writes/, 'p99'],
-  ['memory of API server and store', /^memory of server and store/, 'amount'],
-];
+export const isPublished = (name: string): boolean => ROWS.some(([round]) => round === name);
 
 export interface SummaryLine {
-  work: string;
-  own: string;
-  peer: string;
-  /** Keel's value divided by the peer's. */
-  ratio: number;
+  /** Work, Keel, etcd, comparison, its span. */
+  cells: string[];
   /** Above 1 where Keel is better, whether more or less is better. */
   lead: number;
 }
 
-type Rounds = readonly { name: string; metrics: Record<string, Metrics> }[];
-
-/** Compares Keel with its real peer in each headline round that both have run. */
-export function summary(rounds: Rounds): SummaryLine[] {
-  return [...compare(rounds, STORE, 'keel', 'etcd'), ...compare(rounds, KUBE, 'keel kube', 'kube-apiserver on etcd')];
-}
-
-function compare(rounds: Rounds, headlines: readonly Headline[], ours: string, theirs: string): SummaryLine[] {
-  return headlines.flatMap(([work, round, metric]) => {
-    const bySystem = rounds.find(({ name }) => round.test(name))?.metrics;
-    const [own, peer] = [pick(bySystem?.[ours], metric), pick(bySystem?.[theirs], metric)];
-    if (own === null || peer === null) return [];
-    const ratio = own.value / peer.value;
-    return [{ work, own: own.text, peer: peer.text, ratio, lead: metric === 'rate' ? ratio : 1 / ratio }];
+/** Compares the last two systems of each published round, by the repetitions in which both have a result. */
+export function summary(rounds: readonly RoundReport[]): SummaryLine[] {
+  return ROWS.flatMap(([round, figure, work = round]) => {
+    const systems = Object.values(rounds.find(({ name }) => name === round)?.runs ?? {});
+    if (systems.length < 2) return [];
+    const [ours, theirs] = systems.slice(-2) as [Metrics[], Metrics[]];
+    const value = (run: Metrics | undefined): number => (run?.failed === 0 && figure.of(run)) || 0;
+    const pairs = ours.map((run, i) => [value(run), value(theirs[i])] as const).filter(([a, b]) => a > 0 && b > 0);
+    if (pairs.length === 0) return [{ cells: [work, '', '', 'no result', ''], lead: 1 }];
+    const [own, peer] = [median(pairs.map(([a]) => a)), median(pairs.map(([, b]) => b))];
+    const unit = figure.unit ?? ours.find(({ amount }) => amount)?.amount?.unit;
+    const compare = (a: number, b: number): number => (figure.isDifference ? a - b : a / b);
+    const text = (n: number): string => (figure.isDifference ? `${n < 0 ? '' : '+'}${n.toFixed(0)}` : n.toFixed(2));
+    const each = pairs.map(([a, b]) => compare(a, b));
+    const lost = pairs.length < ours.length ? ` (${pairs.length} of ${ours.length} runs)` : '';
+    const cells = [
+      work,
+      `${number(own)} ${unit}`,
+      `${number(peer)} ${unit}`,
+      text(compare(own, peer)) + (figure.isDifference ? ` ${unit}` : 'x'),
+      `${text(Math.min(...each))} to ${text(Math.max(...each))}${lost}`,
+    ];
+    return [{ cells, lead: figure === RATE ? own / peer : peer / own }];
   });
-}
-
-function pick(metrics: Metrics | undefined, metric: Metric): { value: number; text: string } | null {
-  const [value = 0, unit] = {
-    rate: [metrics?.perSecond, '/s'] as const,
-    cpu: [metrics?.cpuMicros, 'µs'] as const,
-    p99: [metrics?.latency?.p99, 'ms'] as const,
-    amount: [metrics?.amount?.value, metrics?.amount?.unit] as const,
-  }[metric];
-  const number = value.toLocaleString('en', { maximumFractionDigits: value < 20 ? 1 : 0 });
-  return value > 0 ? { value, text: `${number} ${unit}` } : null;
 }
 
 /** Differences below this factor count as noise. */
 const NOISE = 1.15;
 
 /** The summary as a table with its head. */
-export function summaryRows(rounds: Rounds): string[][] {
+export function summaryRows(rounds: readonly RoundReport[]): string[][] {
   const verdict = (lead: number) => (lead >= NOISE ? 'better' : lead <= 1 / NOISE ? 'WORSE' : 'even');
-  const rows = summary(rounds).map(({ work, own, peer, ratio, lead }) => [
-    work,
-    own,
-    peer,
-    `${ratio.toFixed(2)}x`,
-    verdict(lead),
-  ]);
-  return [['work', 'Keel', 'peer', 'ratio', ''], ...rows];
+  const rows = summary(rounds).map(({ cells, lead }) => [...cells, cells[1] === '' ? '' : verdict(lead)]);
+  return [['work', 'Keel', 'etcd', 'to etcd', 'span', ''], ...rows];
+}
+
+/** The time of the leader's main thread for a call, and the rate at which that thread is full. With its head. */
+export function ceilingRows(rounds: readonly RoundReport[]): string[][] {
+  const rows = rounds.flatMap(({ name, runs }) => {
+    const of = (label: string, figure: 'mainMicros' | 'leaderMicros'): number =>
+      median((runs[label] ?? []).flatMap(({ figures }) => figures?.[figure] ?? []));
+    const main = of('keel', 'mainMicros');
+    // One client waits for each answer, and a slow disk is simulated at a cost in CPU time.
+    if (main === 0 || /1 client$|a sync/.test(name)) return [];
+    const leaders = ['keel', 'etcd'].map((label) => (label in runs ? `${number(of(label, 'leaderMicros'))} µs` : ''));
+    return [[name, `${number(main)} µs`, `${number(Number((1e6 / main).toPrecision(2)))} /s`, ...leaders]];
+  });
+  return [['work', 'main thread', 'ceiling', "all threads of Keel's leader", "of etcd's"], ...rows];
+}
+
+function number(value: number): string {
+  return value.toLocaleString('en', { maximumFractionDigits: value < 10 ? 2 : value < 100 ? 1 : 0 });
 }

@@ -2,14 +2,20 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { StoreKind } from '../test/support/binaries.js';
+import { onPath } from '../test/support/binaries.js';
+import { Authority } from '../test/support/certificates.js';
 import { Cluster } from '../test/support/cluster.js';
 import { sleep } from '../test/support/member-process.js';
 import { RawClient } from '../test/support/raw-client.js';
 import type { Request } from './load/drive.js';
 import { newCall, withConnections } from './load/drive.js';
-import { GRANT, grantMessage, keepAliveMessage, REVOKE } from './load/requests.js';
+import { GRANT, grantMessage, keepAliveMessage, REVOKE, TXN, txnPutsMessage } from './load/requests.js';
+import type { Metrics } from './metrics.js';
+import { amountOf } from './metrics.js';
+import type { BenchOptions } from './options.js';
 import type { ProcessMemory } from './proc.js';
 import { cpuMicros, processMemory, residentBytes } from './proc.js';
+import type { Round, Stage } from './stage.js';
 
 const PROBE = new URL('./probe.mjs', import.meta.url).href;
 const PROBE_FILE = join(tmpdir(), `keel-bench-probe-${process.pid}`);
@@ -21,54 +27,128 @@ interface Probed {
   gc: Record<string, { count: number; totalMs: number; maxMs: number }>;
 }
 
+export const SLOW_SYNC_MS = 5;
+
+/**
+ * Delays every sync. Go makes its system calls itself, so a preloaded library would not reach etcd. strace stops a new
+ * thread at every call until it has made a traced one, so those with which threads of Go and of glibc begin are traced too.
+ */
+const SLOW_DISK = [
+  ...'strace --daemonize --follow-forks --seccomp-bpf -qq --output=/dev/null'.split(' '),
+  '--trace=fsync,fdatasync,sigaltstack,set_robust_list',
+  `--inject=fsync,fdatasync:delay_exit=${SLOW_SYNC_MS * 1000}`,
+];
+
+export interface Setup {
+  /** Clients and peers use TLS, and both sides show a certificate. */
+  readonly hasTls?: boolean;
+  readonly hasSlowDisk?: boolean;
+  /** Members log errors only, so `Cluster.restart` cannot tell when they are ready. */
+  readonly isQuiet?: boolean;
+  readonly prepare?: (system: System) => Promise<unknown>;
+}
+
+/** Rounds on three members of the subject, and of etcd where one is named. */
+export function storeStage(options: BenchOptions, rounds: Round<System>[], setup: Setup = {}): Stage<System> {
+  return {
+    labels: [options.subject === 'keel' ? 'keel' : 'etcd (2)', ...(options.etcd ? ['etcd'] : [])],
+    rounds,
+    start: (label) => System.start(label, label === 'keel' ? 'keel' : 'etcd', options, setup),
+  };
+}
+
 /** A three-member cluster under measurement. */
 export class System {
   readonly label: string;
   readonly cluster: Cluster;
+  readonly setup: Setup;
   leaderPort = 0;
   leaderName = '';
   followerPorts: number[] = [];
   version = '';
+  readonly #ca: Authority | undefined;
 
-  private constructor(label: string, cluster: Cluster) {
+  private constructor(label: string, cluster: Cluster, setup: Setup, ca: Authority | undefined) {
     this.label = label;
     this.cluster = cluster;
+    this.setup = setup;
+    this.#ca = ca;
   }
 
   /** Starts it with the defaults that a user of `keel cluster` gets, time-outs included, but for the quota. */
-  static async start(label: string, kind: StoreKind, dir: string | undefined, nodeArgs: string[]): Promise<System> {
-    const cluster = await Cluster.start({
+  static async start(label: string, kind: StoreKind, { dir, nodeArgs }: BenchOptions, setup: Setup): Promise<System> {
+    if (setup.hasSlowDisk && !onPath('strace')) throw new Error('no strace: put it on PATH');
+    const ca = setup.hasTls ? Authority.make() : undefined;
+    const certificate = ca?.issue('both', { commonName: 'bench', hosts: ['127.0.0.1'] });
+    const cluster = await Cluster.create({
       kind,
       heartbeatMs: 100,
       electionMs: 1000,
       // Five million keys come close to the default quota.
-      flags: [`--quota-backend-bytes=${8 * 2 ** 30}`],
+      flags: [`--quota-backend-bytes=${8 * 2 ** 30}`, ...(setup.isQuiet ? ['--log-level=error'] : [])],
       nodeArgs: [...nodeArgs, '--import', PROBE],
       env: { KEEL_BENCH_PROBE: PROBE_FILE },
       readyTimeoutMs: 120_000,
+      ...(certificate && { certificate }),
       ...(dir === undefined ? {} : { baseDir: dir }),
     });
-    const system = new System(label, cluster);
-    await system.locateLeader();
+    const peerUrl = new RegExp(`http(?=://[\\d.]+:(${cluster.members.map((m) => m.peerPort).join('|')})\\b)`, 'g');
+    for (const { process: member } of cluster.members) {
+      if (setup.hasSlowDisk) member.spec.wrapper = SLOW_DISK;
+      if (ca && certificate) {
+        member.spec.flags = [
+          ...member.spec.flags.map((flag) => flag.replace(peerUrl, 'https')),
+          ...['--peer-cert-file', certificate.cert, '--peer-key-file', certificate.key],
+          ...['', 'peer-'].flatMap((of) => [`--${of}trusted-ca-file=${ca.caFile}`, `--${of}client-cert-auth`]),
+        ];
+      }
+      member.start();
+    }
+    const system = new System(label, cluster, setup, ca);
+    try {
+      await system.settle();
+      await setup.prepare?.(system);
+    } catch (err) {
+      await system.dispose();
+      throw err;
+    }
     return system;
   }
 
-  /** @returns whether the leader is another one than before */
-  async locateLeader(): Promise<boolean> {
+  /** Waits until the members agree, and finds the leader. */
+  async settle(): Promise<void> {
+    await this.cluster.converged(20_000).catch((err) => {
+      throw new Error(`${err.message}\n${this.cluster.members.map((m) => m.process.log().slice(-500)).join('\n')}`);
+    });
     const leader = this.cluster.member(await this.cluster.leader());
-    const moved = this.leaderPort !== 0 && this.leaderPort !== leader.clientPort;
     this.leaderPort = leader.clientPort;
     this.leaderName = leader.name;
     this.followerPorts = this.cluster.members.filter((m) => m !== leader).map((m) => m.clientPort);
     const status = await this.cluster.client(leader.name).status(5000);
     if (status.ok) this.version = status.value.version;
-    return moved;
+  }
+
+  /** Flags with which etcd's programs reach the leader. */
+  toolFlags(): string[] {
+    const { endpoint, tlsEndpoint } = this.cluster.member(this.leaderName);
+    if (!this.#ca) return [`--endpoints=${endpoint}`];
+    const { caFile, dir } = this.#ca;
+    return [
+      `--endpoints=https://${tlsEndpoint}`,
+      `--cacert=${caFile}`,
+      `--cert=${dir}/both.pem`,
+      `--key=${dir}/both.key`,
+    ];
+  }
+
+  get leaderPid(): number {
+    return this.cluster.member(this.leaderName).process.pid!;
   }
 
   get pids(): number[] {
     return this.cluster.members.map((m) => {
       if (m.process.pid === undefined)
-        throw new Error(`${m.name} of ${this.label} is gone, logs in ${this.cluster.dir}`);
+        throw new Error(`${m.name} of ${this.label} is gone: ${m.process.log().slice(-1000)}`);
       return m.process.pid;
     });
   }
@@ -76,6 +156,13 @@ export class System {
   /** CPU time of all members so far, microseconds. */
   cpu(): number {
     return this.pids.reduce((sum, pid) => sum + cpuMicros(pid), 0);
+  }
+
+  /** Measures the CPU time of one piece of work, by default that of all members. */
+  async cpuOf(work: () => Promise<unknown>, micros = () => this.cpu()): Promise<Metrics> {
+    const [before, began] = [micros(), performance.now()];
+    await work();
+    return amountOf((micros() - before) / 1000, 'ms', `took ${Math.round(performance.now() - began)} ms`);
   }
 
   resident(): number[] {
@@ -87,7 +174,7 @@ export class System {
   }
 
   leaderResident(): number {
-    return residentBytes(this.cluster.member(this.leaderName).process.pid!);
+    return residentBytes(this.leaderPid);
   }
 
   /**
@@ -141,9 +228,29 @@ export class System {
 
   /** Compacts at the revision of now. */
   async compact(): Promise<void> {
-    const revision = await this.revision();
+    await this.call('KV/Compact', 'Compaction', { revision: await this.revision(), physical: false });
+  }
+
+  /** Calls the leader. @param type name of the messages, without Request and Response */
+  async call(method: string, type: string, request: Record<string, unknown>): Promise<void> {
     const leader = this.cluster.client(this.leaderName);
-    await leader.call('KV/Compact', 'CompactionRequest', 'CompactionResponse', { revision, physical: false }, 10_000);
+    for (const until = Date.now() + 10_000; ; await sleep(200)) {
+      const answer = await leader.call(method, `${type}Request`, `${type}Response`, request, 30_000);
+      if (answer.ok) return;
+      // etcd takes no new member until its peers have been connected for 5 s.
+      if (!answer.error.message.includes('unhealthy cluster') || Date.now() > until)
+        throw new Error(`${method}: ${answer.error.message}`);
+    }
+  }
+
+  /** Puts small keys with a lease, a hundred in a transaction. */
+  async putLeased(keys: number, lease: number): Promise<void> {
+    const value = Buffer.alloc(16, 'x');
+    const puts = (n: number) =>
+      Array.from({ length: 100 }, (_, i) => [Buffer.from(`leased/${n}/${i}`), value] as const);
+    await this.#all(
+      Array.from({ length: keys / 100 }, (_, n) => ({ path: TXN, message: txnPutsMessage(puts(n), lease) })),
+    );
   }
 
   #leases = 0;
@@ -189,7 +296,8 @@ export class System {
     return status.value.revision;
   }
 
-  async dispose(keep: boolean): Promise<void> {
-    await this.cluster.dispose({ keep });
+  async dispose(): Promise<void> {
+    await this.cluster.dispose();
+    this.#ca?.remove();
   }
 }

@@ -15,13 +15,13 @@ const PATIENCE_MS = 20_000;
 export async function killLeader(system: System, kills: number): Promise<Metrics> {
   const times: number[] = [];
   for (let i = 0; i < kills; i++) {
-    await system.locateLeader();
+    await system.settle();
     await delay(1500);
     times.push(await once(system));
     await system.cluster.restart(system.leaderName);
     await system.cluster.converged();
   }
-  await system.locateLeader();
+  await system.settle();
   const sorted = [...times].sort((a, b) => a - b);
   const note = `${kills} kills: ${times.map((ms) => Math.round(ms)).join(', ')} ms`;
   return amountOf(sorted[Math.floor(sorted.length / 2)]!, 'ms', note);

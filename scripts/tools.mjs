@@ -19,6 +19,7 @@ const TOOLS = {
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
+  benchmark: { version: '3.7.3', install: buildBenchmark, isOptional: true },
   coredns: { version: '1.8.4', install: fromConda('coredns'), isOptional: true },
 };
 
@@ -126,17 +127,25 @@ async function unpackDebian(dir, suite, packages, folders) {
   rmSync(work, { recursive: true });
 }
 
-/** `go install` refuses etcd's modules for their `replace` lines, so an empty module requires them. */
-async function buildEtcd(dir, version) {
-  if (!isOnPath('go')) throw new Error('it is built from its Go modules: put go on PATH');
-  const modules = { etcd: 'server', etcdctl: 'etcdctl', etcdutl: 'etcdutl' };
+function buildEtcd(dir, version) {
   const path = (module) => `go.etcd.io/etcd/${module}/v3`;
-  const requires = Object.values(modules).map((module) => `require ${path(module)} v${version}\n`);
+  const programs = { etcd: path('server'), etcdctl: path('etcdctl'), etcdutl: path('etcdutl') };
+  return buildWithGo(dir, version, Object.values(programs), programs);
+}
+
+function buildBenchmark(dir, version) {
+  return buildWithGo(dir, version, ['go.etcd.io/etcd/v3'], { benchmark: 'go.etcd.io/etcd/v3/tools/benchmark' });
+}
+
+/** `go install` refuses etcd's modules for their `replace` lines, so an empty module requires them. */
+async function buildWithGo(dir, version, modules, programs) {
+  if (!isOnPath('go')) throw new Error('it is built from its Go modules: put go on PATH');
+  const requires = modules.map((module) => `require ${module} v${version}\n`);
   mkdirSync(dir, { recursive: true });
   writeFileSync(join(dir, 'go.mod'), `module tools\n\ngo 1.22\n\n${requires.join('')}`);
-  for (const [program, module] of Object.entries(modules)) {
+  for (const [program, path] of Object.entries(programs)) {
     const output = join('bin', process.platform === 'win32' ? `${program}.exe` : program);
-    await run('go', ['build', '-mod=mod', '-buildvcs=false', '-ldflags=-s -w', '-o', output, path(module)], dir);
+    await run('go', ['build', '-mod=mod', '-buildvcs=false', '-ldflags=-s -w', '-o', output, path], dir);
   }
 }
 

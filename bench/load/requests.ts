@@ -22,15 +22,16 @@ export function rangeMessage(key: Buffer, rangeEnd: Buffer, serializable: boolea
   return grpcMessage(Buffer.concat([bytes(1, key), end, flag]));
 }
 
-/** Creates a watcher of one key, or of a range, from now on. */
-export function watchMessage(key: Buffer, rangeEnd: Buffer = Buffer.alloc(0)): Buffer {
+/** Creates a watcher of one key, or of a range. @param revision the first to be sent; 0 for the next */
+export function watchMessage(key: Buffer, rangeEnd: Buffer = Buffer.alloc(0), revision = 0): Buffer {
   const end = rangeEnd.length > 0 ? bytes(2, rangeEnd) : Buffer.alloc(0);
-  return grpcMessage(bytes(1, Buffer.concat([bytes(1, key), end])));
+  return grpcMessage(bytes(1, Buffer.concat([bytes(1, key), end, integer(3, revision)])));
 }
 
 /** Puts of one transaction, without a condition. */
-export function txnPutsMessage(puts: readonly (readonly [key: Buffer, value: Buffer])[]): Buffer {
-  return grpcMessage(Buffer.concat(puts.map(([key, value]) => bytes(2, bytes(2, putBody(key, value))))));
+export function txnPutsMessage(puts: readonly (readonly [key: Buffer, value: Buffer])[], lease = 0): Buffer {
+  const put = (key: Buffer, value: Buffer) => Buffer.concat([putBody(key, value), integer(3, lease)]);
+  return grpcMessage(Buffer.concat(puts.map(([key, value]) => bytes(2, bytes(2, put(key, value))))));
 }
 
 /** A put on the condition that the key is there: version(key) > 0. */
@@ -40,12 +41,12 @@ export function txnPutIfPresentMessage(key: Buffer, value: Buffer): Buffer {
 }
 
 export function grantMessage(id: number, ttlSeconds: number): Buffer {
-  return grpcMessage(Buffer.concat([Buffer.from([1 << 3]), varint(ttlSeconds), Buffer.from([2 << 3]), varint(id)]));
+  return grpcMessage(Buffer.concat([integer(1, ttlSeconds), integer(2, id)]));
 }
 
 /** A renewal, or the end of a lease: both name it in their first field. */
 export function keepAliveMessage(id: number): Buffer {
-  return grpcMessage(Buffer.concat([Buffer.from([1 << 3]), varint(id)]));
+  return grpcMessage(integer(1, id));
 }
 
 function putBody(key: Buffer, value: Buffer): Buffer {
@@ -54,6 +55,10 @@ function putBody(key: Buffer, value: Buffer): Buffer {
 
 function bytes(field: number, value: Buffer): Buffer {
   return Buffer.concat([Buffer.from([(field << 3) | LENGTH_DELIMITED]), varint(value.length), value]);
+}
+
+function integer(field: number, n: number): Buffer {
+  return n === 0 ? Buffer.alloc(0) : Buffer.concat([Buffer.from([field << 3]), varint(n)]);
 }
 
 function varint(n: number): Buffer {

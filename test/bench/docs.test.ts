@@ -1,19 +1,34 @@
 import { expect, test } from 'vitest';
 import { markdown } from '../../bench/docs.js';
+import type { Metrics } from '../../bench/metrics.js';
 import { amountOf, FAILED } from '../../bench/metrics.js';
 
-test('the page of a benchmark run names its build, and tells wins from losses whether more or less is better', () => {
-  const rate = (perSecond: number) => ({ ...FAILED, failed: 0, perSecond });
-  const rounds = [
-    { group: 'put', name: 'put, leader, 50 x 20', metrics: { keel: rate(2000), etcd: rate(1000) } },
-    { group: 'idle', name: 'idle', metrics: { keel: amountOf(200, 'MiB', ''), etcd: amountOf(100, 'MiB', '') } },
-  ];
-  const systems = ['keel', 'etcd'].map((label) => ({ label, version: '1' }));
-  const page = markdown(
-    { command: 'bench', reports: [{ machine: {}, options: {}, systems, notes: [], rounds }] },
-    'abc123',
+const rate = (perSecond: number): Metrics => ({ ...FAILED, failed: 0, note: '', perSecond });
+
+function page(name: string, keel: Metrics[], etcd: Metrics[]): string {
+  return markdown({ machine: {}, versions: {}, rounds: [{ name, build: 'abc123', runs: { keel, etcd } }] });
+}
+
+test('the benchmark page names its build, and shows medians with the span of the pairs of runs', () => {
+  const text = page('lease renewals, 200 clients', [3000, 2000, 1500].map(rate), [1000, 800, 1000].map(rate));
+  expect(text).toContain('the build abc123');
+  expect(text).toContain('| lease renewals, 200 clients | 2,000 /s | 1,000 /s | 2.00x | 1.50 to 3.00 | better |');
+});
+
+test('the benchmark page shows a loss where less is better', () => {
+  const text = page('CPU to save 300 MB', [amountOf(200, 'ms', '')], [amountOf(100, 'ms', '')]);
+  expect(text).toContain('| CPU to save 300 MB | 200 ms | 100 ms | 2.00x | 2.00 to 2.00 | WORSE |');
+});
+
+test('the benchmark page leaves a failed run out of the median, and says so', () => {
+  const name = 'lease renewals, 200 clients';
+  expect(page(name, [FAILED, rate(10)], [rate(5), rate(10)])).toContain(
+    '| 1.00x | 1.00 to 1.00 (1 of 2 runs) | even |',
   );
-  expect(page).toContain('One run of the build abc123.');
-  expect(page).toContain('| puts of 256 bytes, 1,000 in flight | 2,000 /s | 1,000 /s | 2.00x | better |');
-  expect(page).toContain('| memory of an idle member after load | 200 MiB | 100 MiB | 2.00x | WORSE |');
+  expect(page(name, [FAILED], [rate(5)])).toContain('| no result |');
+});
+
+test("the benchmark page derives the ceiling from the time of the leader's main thread", () => {
+  const run = { ...rate(1), figures: { mainMicros: 20, leaderMicros: 30 } };
+  expect(page('puts', [run], [run])).toContain('| puts | 20 µs | 50,000 /s | 30 µs | 30 µs |');
 });

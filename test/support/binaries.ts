@@ -38,6 +38,7 @@ const PROGRAMS = {
   etcdctl: { tool: 'etcd-3.5', variable: 'KEEL_TEST_ETCDCTL_BIN' },
   etcdutl: { tool: 'etcd-3.5' },
   'etcd-3.7': { tool: 'etcd-3.7', names: [] },
+  benchmark: { tool: 'benchmark', names: [] },
   kubectl: { tool: 'kubernetes', variable: 'KEEL_TEST_KUBECTL_BIN' },
   'kube-apiserver': { tool: 'kubernetes', variable: 'KUBE_APISERVER' },
   kubeadm: { tool: 'kubernetes' },
@@ -71,7 +72,8 @@ export function findProgram(program: Program): string | undefined {
   const { tool, variable, names = [program] }: Source = PROGRAMS[program];
   if (variable && env[variable]) return env[variable];
   const folders = tool ? [resolve(env.KEEL_TOOLS || join(REPO_ROOT, '.tools'), tool, 'bin')] : [];
-  if (tool === 'etcd-3.5' && env.KEEL_TEST_ETCD_BIN) folders.unshift(dirname(env.KEEL_TEST_ETCD_BIN));
+  const isEtcdTool = tool === 'etcd-3.5' || tool === 'benchmark';
+  if (isEtcdTool && env.KEEL_TEST_ETCD_BIN) folders.unshift(dirname(env.KEEL_TEST_ETCD_BIN));
   const file = program.replace(/-[\d.]+$/, '') + (process.platform === 'win32' ? '.exe' : '');
   return folders.map((folder) => join(folder, file)).find(existsSync) ?? names.map(onPath).find(Boolean);
 }
