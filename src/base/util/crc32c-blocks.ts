@@ -1,10 +1,21 @@
 /**
  * The inner loop of crc32c.ts as a WebAssembly module, assembled here byte by byte. It loads sixteen bytes with two loads,
- * where JavaScript needs sixteen with bounds checks. Encoding: WebAssembly core specification, section 5.
+ * where JavaScript needs sixteen with bounds checks, and first folds a long input into a short one.
+ * Encoding: WebAssembly core specification, section 5.
  */
 export const BLOCK_BYTES = 16;
-/** Size of the tables at the start of the module's memory (64 KiB). The input follows them. */
-const TABLE_BYTES = BLOCK_BYTES * 1024;
+
+/**
+ * Distances in bytes. x^209 + x^144 + x^54 + x^39 + x^14 + 1 is a multiple of the CRC's polynomial, and so is its eighth
+ * power. Hence the checksum stays the same if a byte is cleared and XORed into the bytes at these distances behind it.
+ */
+const DISTANCES = [144, 54, 39, 14, 0].map((power) => 209 - power);
+/** Length that folding leaves. */
+const REST_BYTES = BLOCK_BYTES * Math.ceil(Math.max(...DISTANCES) / BLOCK_BYTES);
+
+/** The module's memory: | tables | REST_BYTES of zeros | input | REST_BYTES | */
+const INPUT = BLOCK_BYTES * 1024 + REST_BYTES;
+const INPUT_BYTES = 44 << 10;
 
 const I32 = 0x7f;
 const I64 = 0x7e;
@@ -12,6 +23,7 @@ const VOID = 0x40;
 const Op = {
   block: 0x02,
   loop: 0x03,
+  if: 0x04,
   end: 0x0b,
   br: 0x0c,
   brIf: 0x0d,
@@ -19,10 +31,13 @@ const Op = {
   set: 0x21,
   i32Load: 0x28,
   i64Load: 0x29,
+  i32Store: 0x36,
   i32Const: 0x41,
   i64Const: 0x42,
+  i32LtU: 0x49,
   i32GeU: 0x4f,
   i32Add: 0x6a,
+  i32Sub: 0x6b,
   i32And: 0x71,
   i32Xor: 0x73,
   i32Shl: 0x74,
@@ -31,6 +46,7 @@ const Op = {
   i32WrapI64: 0xa7,
   i64ExtendI32U: 0xad,
 } as const;
+const V128 = { load: [0xfd, 0x00], store: [0xfd, 0x0b], const: [0xfd, 0x0c], xor: [0xfd, 0x51] } as const;
 
 /** Names of the module's exports. */
 const MEMORY = 0x6d;
@@ -72,6 +88,38 @@ function contribution(n: number): number[] {
   return [...shifted, Op.i32Const, ...leb(0xff * 4), Op.i32And, Op.i32Load, 2, ...leb(table)];
 }
 
+/** Code that folds a long input into the REST_BYTES behind it, and makes those the input. */
+function folding(): number[] {
+  // Offsets of loads and stores cannot be negative, so AT and END stand REST_BYTES before their bytes meanwhile.
+  const move = (local: number, op: number, by: number) => [Op.get, local, Op.i32Const, ...leb(by), op, Op.set, local];
+  const load = (back: number) => [Op.get, AT, ...V128.load, 0, ...leb(REST_BYTES - back)];
+  const folded = [...load(0), ...DISTANCES.flatMap((distance) => [...load(distance), ...V128.xor])];
+  const store = (ahead: number, value: number[]) => [
+    Op.get,
+    AT,
+    ...value,
+    ...V128.store,
+    0,
+    ...leb(REST_BYTES + ahead),
+  ];
+  const eachBlock = (...body: number[]) => [
+    ...[Op.loop, VOID, ...body, ...move(AT, Op.i32Add, BLOCK_BYTES)],
+    ...[Op.get, AT, Op.get, END, Op.i32LtU, Op.brIf, 0, Op.end],
+  ];
+  return [
+    ...[Op.get, END, Op.get, AT, Op.i32Sub, Op.i32Const, ...leb(2 * REST_BYTES), Op.i32GeU, Op.if, VOID],
+    ...[Op.get, AT, Op.get, AT, Op.i32Load, 0, 0, Op.get, CRC, Op.i32Xor, Op.i32Store, 0, 0],
+    ...[Op.i32Const, 0, Op.set, CRC],
+    ...[...move(AT, Op.i32Sub, REST_BYTES), ...move(END, Op.i32Sub, 2 * REST_BYTES)],
+    ...eachBlock(...store(0, folded)),
+    // The last blocks are not folded further: they move on, and leave zeros.
+    ...move(END, Op.i32Add, REST_BYTES),
+    ...eachBlock(...store(REST_BYTES, folded), ...store(0, [...V128.const, ...new Array(BLOCK_BYTES).fill(0)])),
+    ...[...move(AT, Op.i32Add, REST_BYTES), ...move(END, Op.i32Add, 2 * REST_BYTES)],
+    Op.end,
+  ];
+}
+
 function moduleBytes(): Uint8Array {
   const contributions: number[] = [];
   // Starts with the second half, which does not depend on the previous step.
@@ -81,6 +129,7 @@ function moduleBytes(): Uint8Array {
   }
   const code = [
     ...[1, 2, I64],
+    ...folding(),
     ...[Op.block, VOID, Op.loop, VOID],
     ...[Op.get, AT, Op.get, END, Op.i32GeU, Op.brIf, 1],
     ...[Op.get, AT, Op.i64Load, 0, 0, Op.get, CRC, Op.i64ExtendI32U, Op.i64Xor, Op.set, FIRST],
@@ -106,7 +155,7 @@ export type Blocks = (crc: number, buf: Uint8Array, start: number, end: number) 
 
 /**
  * @param table that of crc32c.ts, for sixteen distances
- * @returns null if memory cannot be allocated: V8 reserves 8 GiB of address space for a module, which `ulimit -v` may refuse
+ * @returns null on a processor without vectors, or if memory cannot be allocated: V8 reserves 8 GiB of address space for a module, which `ulimit -v` may refuse
  */
 export function compileBlocks(table: Int32Array): Blocks | null {
   let instance: WebAssembly.Instance;
@@ -120,18 +169,18 @@ export function compileBlocks(table: Int32Array): Blocks | null {
     b: (crc: number, at: number, end: number) => number;
   };
   new Int32Array(m.buffer).set(table);
-  const piece = new Uint8Array(m.buffer, TABLE_BYTES);
+  const piece = new Uint8Array(m.buffer, INPUT, INPUT_BYTES);
   return (crc, buf, start, end) => {
     if (start === 0 && buf.length <= piece.length && buf.length - end < 2 * BLOCK_BYTES) {
       // Copies the whole buffer if only a partial block is left over: a subarray costs as much as the copy.
       piece.set(buf);
-      return b(crc, TABLE_BYTES, TABLE_BYTES + end);
+      return b(crc, INPUT, INPUT + end);
     }
     let c = crc;
     for (let at = start; at < end; at += piece.length) {
       const to = Math.min(end, at + piece.length);
       piece.set(buf.subarray(at, to));
-      c = b(c, TABLE_BYTES, TABLE_BYTES + to - at);
+      c = b(c, INPUT, INPUT + to - at);
     }
     return c;
   };

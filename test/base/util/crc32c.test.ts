@@ -55,6 +55,14 @@ describe('crc32c', () => {
     );
   });
 
+  test('equals a bitwise computation at every length at which folding begins', () => {
+    const bytes = Buffer.from(Array.from({ length: 1200 }, (_, i) => (i * 2654435761) >>> 24));
+    const seed = bitwiseCrc(bytes.subarray(0, 3));
+    for (let end = 3; end <= bytes.length; end++) {
+      expect(update(seed, bytes, 3, end), `${end}`).toBe(bitwiseCrc(bytes.subarray(0, end)));
+    }
+  });
+
   test('reports that WebAssembly cannot allocate memory', () => {
     const refused = class {
       constructor() {
