@@ -56,6 +56,7 @@ export class DiskQueue {
   #inlineIsDue = false;
   #inlineCallsBack = false;
   readonly #shared: DiskShared;
+  readonly #data = Buffer.from(new SharedArrayBuffer(DATA_BYTES));
   /** Operations put into the ring, as an int32. `#handOver` copies it to `control[TAIL]`. */
   #tail = 0;
   /** Total bytes put into the data ring, including gaps at its end. */
@@ -74,7 +75,7 @@ export class DiskQueue {
     this.#shared = {
       control: new Int32Array(new SharedArrayBuffer(64)),
       slots: new Float64Array(new SharedArrayBuffer(SLOT_COUNT * SLOT_WIDTH * 8)),
-      data: new Uint8Array(new SharedArrayBuffer(DATA_BYTES)),
+      data: new Uint8Array(this.#data.buffer),
       lossy: options.lossy,
     };
     // The writes that a lossy disk holds back are in one thread's memory.
@@ -104,10 +105,9 @@ export class DiskQueue {
     if (chunks.length > 1 && total <= PIECE_BYTES && this.#waiting.length === 0) {
       const at = this.#reserve(total);
       if (at >= 0) {
-        const data = this.#shared.data;
         let p = at;
         for (const chunk of chunks) {
-          data.set(chunk, p);
+          this.#copy(chunk, p);
           p += chunk.length;
         }
         this.#fill(OP_WRITE, file, offset, 0, at, total);
@@ -235,9 +235,14 @@ export class DiskQueue {
     const length = bytes === null ? 0 : bytes.length;
     const at = this.#reserve(length);
     if (at < 0) return false;
-    if (bytes !== null) this.#shared.data.set(bytes, at);
+    if (bytes !== null) this.#copy(bytes, at);
     this.#fill(op, file, a, b, at, length);
     return true;
+  }
+
+  /** Copies into the data ring. `set` and `copy` move bytes into shared memory one by one, ten times as slowly. */
+  #copy(bytes: Buffer, at: number): void {
+    if (bytes.length > 0) this.#data.fill(bytes, at, at + bytes.length);
   }
 
   /** Reserves `length` contiguous bytes. @returns their position in the data ring; -1 if a ring is full */
