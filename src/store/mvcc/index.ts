@@ -2,6 +2,7 @@ export { type CheckRefusal, checkDeleteRange, checkPut, checkRange } from './che
 export { checkTxn, isTxnReadonly, isTxnSerializable } from './check-txn.js';
 export { FINISHED_COMPACT } from './compactor.js';
 export type { CheckpointWalk } from './keys/checkpoint.js';
+export type { Preload } from './load.js';
 export { hashRows, type OfflineRows } from './offline.js';
 export { assemble, fetchLimit, hasFilter } from './read-range.js';
 export { encodeRevision, isVoidDeletion, mainOf } from './revision.js';

@@ -21,6 +21,25 @@ export interface LoadOptions {
   readonly valueCacheBytes: number;
   readonly sliceRows: number;
   readonly checkpoint: CheckpointSource | null;
+  /** Has all of the backend's revisions already. */
+  readonly preload?: Preload | undefined;
+}
+
+/** Index of a snapshot that is built as its rows arrive, so that they need not be read again. */
+export class Preload implements Loaded {
+  readonly space: Keyspace;
+  readonly attachments = new Map<string, bigint>();
+  rows = 0;
+
+  constructor(backend: Backend, valueCacheBytes: number) {
+    this.space = new Keyspace(backend, valueCacheBytes);
+  }
+
+  /** Adds the next row of the bucket `key`, and keeps none of its memory. */
+  add(key: Buffer, value: Buffer): void {
+    this.rows++;
+    addRow(this.space, this.attachments, [key, value]);
+  }
 }
 
 /**
@@ -32,7 +51,7 @@ export function loadKeyspace(
   options: LoadOptions,
   cb: (err: BackendError | null, loaded: Loaded | null) => void,
 ): void {
-  const space = new Keyspace(backend, options.valueCacheBytes);
+  const space = options.preload?.space ?? new Keyspace(backend, options.valueCacheBytes);
   const attachments = new Map<string, bigint>();
   const loading: Loading = { space, attachments, sliceRows: options.sliceRows };
   const metaKeys = [SCHEDULED_COMPACT, FINISHED_COMPACT];
@@ -46,7 +65,8 @@ export function loadKeyspace(
     space.finishedCompactRev = finished === undefined ? -1 : mainOf(finished);
     space.compactRev = Math.max(space.finishedCompactRev, scheduled === undefined ? -1 : mainOf(scheduled));
     space.currentRev = Math.max(space.currentRev, space.compactRev);
-    const { checkpoint } = options;
+    const { checkpoint, preload } = options;
+    if (preload !== undefined) return cb(null, preload);
     if (checkpoint === null) return scanRows(loading, 0, cb);
     const refuse = (why: string): void => {
       checkpoint.refuse(why);

@@ -20,7 +20,7 @@ import { HASH_OF_NOTHING, HashKvJob, hashRevision } from './hash-kv.js';
 import { CheckpointWalk } from './keys/checkpoint.js';
 import type { Keyspace } from './keyspace.js';
 import type { Loaded } from './load.js';
-import { loadKeyspace } from './load.js';
+import { loadKeyspace, Preload } from './load.js';
 import type { Reading } from './read-job.js';
 import { ReadQueue } from './read-queue.js';
 import { readRange } from './read-range.js';
@@ -468,13 +468,18 @@ export class MvccStore {
     this.#hashes.clear();
   }
 
+  /** Begins the index of a snapshot that will be installed in this store's backend. */
+  preload(): Preload {
+    return new Preload(this.#space.backend, this.#options.valueCacheBytes);
+  }
+
   /**
    * Loads the content of a backend in which a snapshot was installed. The store switches to it within one turn, in
    * which `cb` is called too. Watchers continue after the last revision that they have seen.
    */
-  restore(backend: Backend, cb: (err: BackendError | null) => void): void {
+  restore(backend: Backend, cb: (err: BackendError | null) => void, preload?: Preload): void {
     this.suspend();
-    loadKeyspace(backend, { ...this.#options, checkpoint: null }, (err, loaded) => {
+    loadKeyspace(backend, { ...this.#options, checkpoint: null, preload }, (err, loaded) => {
       if (loaded === null) {
         cb(err);
         return;

@@ -1,12 +1,14 @@
 import { assert } from '../../../base/util/assert.js';
 import type { Env, IoCallback } from '../../../base/util/env.js';
 import type { StoredBackend } from '../backend/index.js';
+import { Bucket } from '../backend/index.js';
 import { StoreBuilder } from '../backend/store-builder.js';
 import { SnapshotError } from './errors.js';
 import type { ChunkRow, SnapshotHeader } from './format.js';
 import { ChunkReader, ChunkType, corrupt, decodeHeader, decodeTotals } from './format.js';
 
 type Done = (err: Error | null) => void;
+type RowListener = { add(key: Buffer, value: Buffer): void };
 type EndCallback = (err: SnapshotError | null, header: SnapshotHeader | null) => void;
 
 /**
@@ -21,6 +23,7 @@ type EndCallback = (err: SnapshotError | null, header: SnapshotHeader | null) =>
 export class SnapshotImport {
   readonly #env: Env;
   readonly #backend: StoredBackend;
+  readonly #revisions: RowListener | null;
   readonly #path: string;
   readonly #reader = new ChunkReader();
   #jobs: ((done: Done) => void)[] = [];
@@ -34,7 +37,9 @@ export class SnapshotImport {
   #failure: SnapshotError | null = null;
   #state: 'open' | 'complete' | 'installed' | 'aborted' = 'open';
 
-  constructor(env: Env, backend: StoredBackend) {
+  /** @param revisions is shown each row of the bucket `key`, in order; its error fails the import */
+  constructor(env: Env, backend: StoredBackend, revisions: RowListener | null = null) {
+    this.#revisions = revisions;
     this.#env = env;
     this.#backend = backend;
     this.#path = backend.sidePath();
@@ -146,6 +151,7 @@ export class SnapshotImport {
       if ((last.bucket - bucket || last.key.compare(key)) >= 0)
         throw corrupt(`rows out of order at ${key.toString('hex')}`);
       this.#builder!.put(bucket, key, value, crc);
+      if (bucket === Bucket.key) this.#revisions?.add(key, value);
       this.#bytes += key.length + value.length;
       last = row;
     }

@@ -1,5 +1,6 @@
 import type { Logger } from '../../../../base/util/log.js';
 import { readLeases } from '../../../lease/index.js';
+import type { Preload } from '../../../mvcc/index.js';
 import type { Ready } from '../../../raft/index.js';
 import type { ClusterVersion } from '../../state/cluster-version.js';
 import { loadTables } from '../../state/tables.js';
@@ -32,9 +33,9 @@ export class SnapshotInstaller {
   install(ready: Ready, done: () => void): void {
     const { env, backend, log, transfer, peers, divergence } = this.#parts;
     this.#parts.mvcc.suspend();
-    transfer.install(ready, (installError) => {
+    transfer.install(ready, (installError, preload) => {
       if (installError !== null) return env.fatal(installError);
-      this.#reload((err) => {
+      this.#reload(preload, (err) => {
         if (err !== null) return env.fatal(err);
         transfer.installed();
         divergence.replaced();
@@ -45,11 +46,11 @@ export class SnapshotInstaller {
     });
   }
 
-  #reload(cb: (err: Error | null) => void): void {
+  #reload(preload: Preload | undefined, cb: (err: Error | null) => void): void {
     const { env, backend, mvcc, lessor, membership, alarms, auth, clusterVersion } = this.#parts;
     const loaded = (tablesError: Error | null, version: ClusterVersion | null): void => {
       if (tablesError !== null) return cb(tablesError);
-      mvcc.restore(backend, (restoreError) => {
+      const restored = (restoreError: Error | null): void => {
         if (restoreError !== null) return cb(restoreError);
         readLeases(backend, (leasesError, rows) => {
           if (leasesError !== null) return cb(leasesError);
@@ -57,7 +58,8 @@ export class SnapshotInstaller {
           Object.assign(clusterVersion, version);
           cb(null);
         });
-      });
+      };
+      mvcc.restore(backend, restored, preload);
     };
     loadTables(backend, membership, alarms, auth, loaded);
   }

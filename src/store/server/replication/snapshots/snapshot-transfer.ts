@@ -3,6 +3,7 @@ import { failpoint } from '../../../../base/util/failpoints.js';
 import { hex } from '../../../../base/util/hex.js';
 import { DurationsBy } from '../../../../base/util/histogram.js';
 import type { Logger } from '../../../../base/util/log.js';
+import type { MvccStore, Preload } from '../../../mvcc/index.js';
 import type { PeerHub, SnapshotSink } from '../../../peer/index.js';
 import type { Raft, Ready, SnapshotMeta } from '../../../raft/index.js';
 import { Message, MessageKind } from '../../../raft/index.js';
@@ -10,11 +11,10 @@ import type { StoredBackend } from '../../../storage/backend/index.js';
 import type { SnapshotHeader } from '../../../storage/snapshot/index.js';
 import { exportSnapshot, SnapshotImport } from '../../../storage/snapshot/index.js';
 import { parseConfState } from '../../state/conf-changes.js';
+import type { MemberParts } from '../parts.js';
 import { DatabaseSink } from './database-sink.js';
 import type { KeptLog } from './kept-log.js';
 import { sendDatabase } from './send-database.js';
-
-type Done = (err: Error | null) => void;
 
 /** Size of the first chunk: the leader's term, u64 big endian. The exporter's chunks follow. */
 const TERM_BYTES = 8;
@@ -23,6 +23,7 @@ const TERM_BYTES = 8;
 interface ReceivedSnapshot {
   readonly header: SnapshotHeader;
   readonly rows: SnapshotImport;
+  readonly preload: Preload;
 }
 
 /**
@@ -37,6 +38,7 @@ export class SnapshotTransfer {
   readonly #env: Env;
   readonly #log: Logger;
   readonly #backend: StoredBackend;
+  readonly #mvcc: MvccStore;
   readonly #raft: Raft;
   readonly #hub: PeerHub;
   readonly #wake: () => void;
@@ -48,10 +50,13 @@ export class SnapshotTransfer {
   #installing = false;
   #readers: (() => void)[] = [];
 
-  constructor(parts: { env: Env; backend: StoredBackend; raft: Raft; hub: PeerHub; kept: KeptLog; wake: () => void }) {
+  constructor(
+    parts: Pick<MemberParts, 'env' | 'backend' | 'mvcc' | 'raft'> & { hub: PeerHub; kept: KeptLog; wake: () => void },
+  ) {
     this.#env = parts.env;
     this.#log = parts.env.log.with({ caller: 'store/server/replication/snapshots/snapshot-transfer.ts' });
     this.#backend = parts.backend;
+    this.#mvcc = parts.mvcc;
     this.#raft = parts.raft;
     this.#hub = parts.hub;
     this.#kept = parts.kept;
@@ -116,7 +121,8 @@ export class SnapshotTransfer {
     if (this.#receiving !== null && from !== this.#raft.leader) return null;
     this.#receiving?.abort();
     this.#log.info('receiving database snapshot', { from: hex(from) });
-    const rows = new SnapshotImport(this.#env, this.#backend);
+    const preload = this.#mvcc.preload();
+    const rows = new SnapshotImport(this.#env, this.#backend, preload);
     this.#receiving = rows;
     const ended = this.received.begin(from, this.#env.clock.now);
     let term = -1;
@@ -133,7 +139,7 @@ export class SnapshotTransfer {
           if (this.#receiving !== rows) return cb(new Error('snapshot: a newer one has taken its place'));
           this.#receiving = null;
           if (err !== null || header === null) return rows.abort(() => cb(err ?? new Error('snapshot: incomplete')));
-          this.#offer({ header, rows }, from, term);
+          this.#offer({ header, rows, preload }, from, term);
           cb(null);
         });
       },
@@ -173,15 +179,15 @@ export class SnapshotTransfer {
     arrived.rows.abort();
   }
 
-  /** Swaps in the snapshot of a Ready. */
-  install(ready: Ready, cb: Done): void {
+  /** Swaps in the snapshot of a Ready, and calls back with its index. */
+  install(ready: Ready, cb: (err: Error | null, preload?: Preload) => void): void {
     const arrived = this.#arrived;
     if (arrived === null || arrived.header.index !== ready.snapshot?.index) {
       return cb(new Error(`no rows for the snapshot at index ${ready.snapshot?.index}`));
     }
     this.#installing = true;
     failpoint('applyBeforeOpenSnapshot');
-    arrived.rows.install(cb);
+    arrived.rows.install((err) => cb(err, arrived.preload));
   }
 
   /** Called when all state in memory is reloaded from the new store; runs the waiting reads. */
