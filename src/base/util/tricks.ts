@@ -5,6 +5,7 @@ export const TRICKS = [
   'idle-gc',
   'level-maps',
   'level-check',
+  'level-reads',
   'own-dns',
   'pod-net',
   'wasm-crc',
