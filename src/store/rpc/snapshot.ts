@@ -6,8 +6,9 @@ import type { StreamCall, StreamHandlers } from './call.js';
 import type { Status } from './errors.js';
 import { Code, NO_REQUEST, OK, statusOf, undecodableInStream } from './errors.js';
 
-/** Bytes of the file in one message, as in etcd. */
+/** Bytes of the file in one message, as in etcd. A larger page leaves whole, up to the maximum. */
 const BLOB_BYTES = 32 << 10;
+const BLOB_BYTES_MAX = 512 << 10;
 /** Time for which the transport may stay full, ms. The file keeps deleted rows on disk meanwhile. */
 const STALL_MS = 300_000;
 const UNREAD: Status = {
@@ -93,7 +94,8 @@ export class SnapshotCall implements StreamHandlers {
       this.#remaining > 0 &&
       this.#pendingBytes >= Math.min(BLOB_BYTES, this.#remaining)
     ) {
-      const blob = this.#take(Math.min(BLOB_BYTES, this.#remaining));
+      const page = Math.min(this.#pages[0]!.length - this.#offset, BLOB_BYTES_MAX);
+      const blob = this.#take(Math.min(Math.max(BLOB_BYTES, page), this.#remaining));
       this.#remaining -= blob.length;
       this.#hash.update(blob);
       this.#send(file, blob);

@@ -55,7 +55,7 @@ describe('Maintenance.Snapshot', () => {
     const file = new FakeFile(100 * BLOB);
     const call = open(file);
     call.full = true;
-    file.give(null, [Buffer.alloc(50 * BLOB)]);
+    file.give(null, new Array(50).fill(Buffer.alloc(BLOB)));
     for (let i = 0; i < 10; i++) {
       call.timers.advance(290_000);
       call.handlers.onDrain();
@@ -88,11 +88,18 @@ describe('Maintenance.Snapshot', () => {
     expect(file.closed).toBe(1);
   });
 
+  test('sends a large page in blobs of up to 512 KiB', () => {
+    const file = new FakeFile(20 * BLOB);
+    const call = open(file);
+    file.give(null, [Buffer.alloc(20 * BLOB)]);
+    expect(sentBy(call).map((r) => r.blob.length)).toEqual([16 * BLOB, 4 * BLOB, 32]);
+  });
+
   test('reads no pages while the transport is full', () => {
     const file = new FakeFile(4 * BLOB);
     const call = open(file);
     call.full = true;
-    file.give(null, [Buffer.alloc(2 * BLOB)]);
+    file.give(null, [Buffer.alloc(BLOB), Buffer.alloc(BLOB)]);
     expect(call.sent).toHaveLength(1);
     expect(file.asked).toBe(1);
     call.drain();

@@ -18,7 +18,7 @@ export interface RowEdit {
 type StepCallback = (err: BboltError | null, isOver: boolean) => void;
 
 /** Approximate bytes of rows read in one turn. */
-const SLICE_BYTES = 256 << 10;
+const SLICE_BYTES = 512 << 10;
 const ROWS_MIN = 4;
 const ROWS_MAX = 512;
 const ROWS_FIRST = 32;
