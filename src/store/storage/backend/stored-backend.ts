@@ -20,6 +20,7 @@ import { Reclaimer } from './reclaimer.js';
 import { CRC_BYTES, rowCrc, rowKey, unsealed } from './row.js';
 import { Sizes } from './sizes.js';
 import { StateHash, UNKNOWN_HASH } from './state-hash.js';
+import { discardStore } from './values/value-folder.js';
 
 type ValuesCallback = Parameters<Backend['getMany']>[2];
 
@@ -461,7 +462,7 @@ export class StoredBackend implements Backend {
     this.#reclaimer.leave(oldStore);
     oldStore.close(() => {
       // A folder that cannot be removed now is removed at the next open.
-      if (this.#storeName !== oldName) this.#disk.removeTree(`${this.#dir}/${oldName}`);
+      if (this.#storeName !== oldName) discardStore(this.#disk, `${this.#dir}/${oldName}`);
     });
     this.onFlushed?.(c.index, c.term);
     for (const cb of waiters) cb(null);

@@ -3,6 +3,7 @@ import type { Env, IoCallback } from '../../../base/util/env.js';
 import type { StoredBackend } from '../backend/index.js';
 import { Bucket } from '../backend/index.js';
 import { StoreBuilder } from '../backend/store-builder.js';
+import { discardStore } from '../backend/values/value-folder.js';
 import { SnapshotError } from './errors.js';
 import type { ChunkRow, SnapshotHeader } from './format.js';
 import { ChunkReader, ChunkType, corrupt, decodeHeader, decodeTotals } from './format.js';
@@ -79,11 +80,12 @@ export class SnapshotImport {
     this.#failure ??= new SnapshotError('ERR_ABORTED', 'snapshot: aborted');
     // Queue the removal: the store may be opening or writing now.
     this.#jobs.push((done) => {
-      this.#closeStore(() => {
-        this.#env.disk.removeTree(this.#path);
-        cb();
-        done(null);
-      });
+      this.#closeStore(() =>
+        discardStore(this.#env.disk, this.#path, () => {
+          cb();
+          done(null);
+        }),
+      );
     });
     if (!this.#working) this.#env.timers.defer(() => this.#work());
     this.#working = true;

@@ -325,6 +325,20 @@ describe('a snapshot import', () => {
     }
   });
 
+  test('leaves no value files of its own when aborted, nor of the old store when installed', () => {
+    const from = new SimWorld(1);
+    const chunks = chunksOf(from, donor(from, 12, 5000));
+    const to = new SimWorld(2);
+    const target = donor(to, 12, 5000);
+    for (const last of ['abort', 'install'] as const) {
+      const rows = new SnapshotImport(to.env, target);
+      feed(to, rows, chunks);
+      rows[last](() => {});
+      to.runFor(1e6);
+    }
+    expect(to.disk.list(DIR)).toEqual(['KEEL', 'db-3']);
+  });
+
   test('that a crash interrupted is removed at the next open', () => {
     const from = new SimWorld(1);
     const chunks = chunksOf(from, donor(from, 12), 120);

@@ -5,6 +5,18 @@ import type { Pointer } from './pointer.js';
 
 const NAME = /^(\d+)\.val$/;
 
+/** Removes the folder of a closed store. Its value files go off the main thread, as gigabytes take seconds. */
+export function discardStore(disk: Disk, dir: string, cb: () => void = () => {}): void {
+  const names = disk.list(dir).filter((name) => NAME.test(name));
+  const next = (): void => {
+    const name = names.pop();
+    if (name !== undefined) return disk.discard(`${dir}/${name}`, next);
+    disk.removeTree(dir);
+    cb();
+  };
+  next();
+}
+
 /** Readers that began while the same files were in use, and the files that were given up after them. */
 export interface Epoch {
   readers: number;
