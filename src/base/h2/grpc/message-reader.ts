@@ -52,14 +52,14 @@ export class MessageReader {
     return message;
   }
 
-  /** Doubles the buffer. Makes room for a whole message only once a quarter has arrived: a length alone costs nothing. */
+  /** Doubles the buffer. Makes room for a whole message only once an eighth has arrived: a length alone costs nothing. */
   #grow(bytes: number, source: Buffer, from: number): void {
     const have = this.length;
     const need = have + bytes;
     let size = Math.max(FIRST_BYTES, need * 2);
     const announced = this.hasHead ? this.messageLength : bytes >= 5 && have === 0 ? uint32(source, from + 1) : 0;
     const whole = announced + MESSAGE_HEAD_BYTES;
-    if (whole >= need && whole <= need * 4) size = whole;
+    if (whole >= need && whole <= need * 8) size = whole;
     const larger = Buffer.allocUnsafeSlow(size);
     if (this.#buf !== null) this.#buf.copy(larger, 0, this.#start, this.#end);
     this.#buf = larger;
