@@ -2,13 +2,15 @@ import type { Compare } from '../../base/wire/compare.js';
 import { CompareTarget } from '../../base/wire/compare.js';
 import type { RangeRequest } from '../../base/wire/range.js';
 import type { RequestOp, TxnRequest } from '../../base/wire/txn.js';
-import { OpKind } from '../../base/wire/txn.js';
+import { OpKind, rangePart } from '../../base/wire/txn.js';
+import { refuseRevision } from './apply-txn.js';
+import { evaluate } from './compare.js';
 import type { Hits } from './keys/key-index.js';
 import type { Keyspace } from './keyspace.js';
 import { walkSlice } from './range-plan.js';
 import { assemble, fetchLimit, refuseRead } from './read-range.js';
 import { RowFetch } from './row-fetch.js';
-import type { RangeResult, ReadCallback } from './types.js';
+import type { RangeResult, ReadCallback, TxnResult } from './types.js';
 
 /** Bytes of rows up to which a read waits for no other, and is answered in one piece. */
 export const SMALL_BYTES = 512 << 10;
@@ -81,15 +83,54 @@ export function readSmallRange(
   if (!small.admit(bytes)) return false;
   const wanted = new RowFetch(space);
   for (let i = 0; i < hits.mains.length; i++) wanted.add(hits.mains[i]!, hits.subs[i]!);
+  if (wanted.isComplete) small.answered(bytes);
+  whenFetched(space, wanted, cb, () => assemble(req, wanted.rows, hits.count, currentRev));
+  return true;
+}
+
+/**
+ * Like `readSmallRange`, for a read-only transaction that gets single keys, as software transactional memory does.
+ * @returns false: it does more, or is not small, and nothing was done
+ */
+export function readSmallGets(
+  space: Keyspace,
+  req: TxnRequest,
+  small: SmallReads,
+  cb: ReadCallback<TxnResult>,
+): boolean {
+  if (req.compare.some((one) => bytesOfCompare(space, one) > 0)) return false;
+  const { currentRev } = space;
+  const succeeded = evaluate(space, req.compare);
+  const gets: { readonly request: RangeRequest; readonly hits: Hits }[] = [];
+  const wanted = new RowFetch(space);
+  let bytes = 0;
+  for (const op of succeeded ? req.success : req.failure) {
+    if (op.kind !== OpKind.RANGE || op.request.rangeEnd !== '') return false;
+    const { request } = op;
+    if (refuseRevision(request.revision, currentRev, space.compactRev) !== null) return false;
+    const hits = firstSlice(space, request, request.revision, request.countOnly ? 0 : 1) as Hits;
+    if (hits.mains.length > 0) wanted.add(hits.mains[0]!, hits.subs[0]!);
+    bytes += bytesOf(hits);
+    gets.push({ request, hits });
+  }
+  if (!small.admit(bytes)) return false;
+  whenFetched(space, wanted, cb, () => {
+    const parts = gets.map(({ request, hits }) => {
+      const { kvs, more, count } = assemble(request, wanted.rows.splice(0, hits.mains.length), hits.count, currentRev);
+      return rangePart(currentRev, kvs, more, count);
+    });
+    return { revision: currentRev, succeeded, parts };
+  });
+  return true;
+}
+
+function whenFetched<T>(space: Keyspace, wanted: RowFetch, cb: ReadCallback<T>, result: () => T): void {
   const answer: Parameters<RowFetch['complete']>[2] = (err) => {
     if (space.retired) cb(null, null);
-    else cb(err, err === null ? assemble(req, wanted.rows, hits.count, currentRev) : null);
+    else cb(err, err === null ? result() : null);
   };
-  if (wanted.isComplete) {
-    small.answered(bytes);
-    answer(null);
-  } else wanted.complete(space.backend, true, answer);
-  return true;
+  if (wanted.isComplete) answer(null);
+  else wanted.complete(space.backend, true, answer);
 }
 
 /** Whether a read-only transaction is small, so that it can run at once. */

@@ -25,7 +25,7 @@ import type { Reading } from './read-job.js';
 import { ReadQueue } from './read-queue.js';
 import { readRange } from './read-range.js';
 import type { Slices, Turn } from './slices.js';
-import { isSmallTxn, readSmallRange } from './small-read.js';
+import { isSmallTxn, readSmallGets, readSmallRange } from './small-read.js';
 import type {
   Caller,
   DeleteRangeResult,
@@ -204,10 +204,12 @@ export class MvccStore {
       cb(null, this.readTxn(req));
       return;
     }
+    const done: ReadCallback<TxnResult> = (err, result) =>
+      result === null && err === null ? again() : cb(err, result);
+    if (readSmallGets(space, req, this.#queue.small, done)) return;
     const reading: Reading = { compare: req.compare, success: rangesOf(req.success), failure: rangesOf(req.failure) };
     this.#queue.read(space, reading, caller, (err, result) => {
-      if (result === null && err === null) return again();
-      if (result === null || typeof result === 'string') return cb(err, result);
+      if (result === null || typeof result === 'string') return done(err, result);
       const { ranges, ...rest } = result;
       cb(null, {
         ...rest,

@@ -220,6 +220,31 @@ describe('a big range', () => {
     expect(answers).toEqual([null, wanted]);
   });
 
+  it('in a transaction gets single keys that are not in memory without a turn of the store, as they were at the call', () => {
+    const subject = new TestStore({ valueCacheBytes: 0 });
+    for (const key of ['a', 'b', 'a', 'c']) subject.apply((store) => store.applyPut(put(key, `${store.currentRev}`)));
+    subject.backend.flush(() => {});
+    subject.loop.run();
+    const req = txn({
+      compare: [compare({ key: 'a' })],
+      failure: [
+        opRange({ key: 'a', revision: 2 }),
+        opRange({ key: 'missing' }),
+        opRange({ key: 'b', countOnly: true }),
+        opRange({ key: 'b', keysOnly: true }),
+        opRange({ key: 'c', minModRevision: 9 }),
+        opRange({ key: 'a' }),
+      ],
+    });
+    const wanted = plainTxn(subject.store.readTxn(req));
+    const answers: unknown[] = [];
+    subject.store.txnLater(req, (err, result) => answers.push(err, plainTxn(result!)));
+    expect(answers).toEqual([]);
+    subject.apply((store) => store.applyPut(put('a', 'new')));
+    subject.loop.run();
+    expect(answers).toEqual([null, wanted]);
+  });
+
   it('in a transaction starts again when a snapshot replaces the rows', () => {
     const subject = new TestStore({ valueCacheBytes: 0 });
     for (let i = 0; i < 3000; i++) subject.apply((store) => store.applyPut(put(`${i}`, 'old')));
