@@ -504,6 +504,7 @@ export class MvccStore {
   /** Ends all work in slices. The owner closes open streams. */
   close(): void {
     this.#closed = true;
+    this.watch.suspend();
     this.#queue.close();
     this.onClose?.();
   }

@@ -3,7 +3,14 @@ import type { Change } from '../change.js';
 import type { Keyspace } from '../keyspace.js';
 import type { WatchSink, WatchStreamOptions } from '../types.js';
 import { EventLog } from './event-log.js';
-import { REPLAY_BYTES, REPLAY_REVISIONS_MAX, ROUND_WATCHERS_MAX, ROUNDS_MAX, STEP_REVISIONS } from './watch-limits.js';
+import {
+  REPLAY_BYTES,
+  REPLAY_REVISIONS_MAX,
+  ROUND_WAIT_MS,
+  ROUND_WATCHERS_MAX,
+  ROUNDS_MAX,
+  STEP_REVISIONS,
+} from './watch-limits.js';
 import { compactedPart, eventsPart, sendFragments } from './watch-part.js';
 import type { RoundHub } from './watch-round.js';
 import { WatchRound } from './watch-round.js';
@@ -37,6 +44,7 @@ export class WatchHub implements StreamHub, RoundHub {
   readonly #streams = new Set<WatchStream>();
   #log: EventLog;
   #now = 0;
+  #sweptAt = 0;
 
   constructor(space: Keyspace, options: WatchHubOptions) {
     this.space = space;
@@ -73,10 +81,20 @@ export class WatchHub implements StreamHub, RoundHub {
     return stream;
   }
 
-  /** Sends due progress notifications. @param now ms on the monotonic clock; call it about every 100 ms */
+  /** Sends due progress notifications, and ends waiting rounds. @param now ms on the monotonic clock; call it about every 100 ms */
   tick(now: number): void {
     this.#now = now;
     for (const stream of this.#streams) stream.tick(now);
+    if (now - this.#sweptAt < ROUND_WAIT_MS) return;
+    this.#sweptAt = now;
+    this.#endWaiting(() => true);
+  }
+
+  /** @returns whether any round has ended */
+  #endWaiting(which: (round: WatchRound) => boolean): boolean {
+    const { size } = this.#rounds;
+    for (const round of this.#rounds) if (round.isWaiting && which(round)) this.roundDone(round, round.abort());
+    return this.#rounds.size < size;
   }
 
   /**
@@ -173,6 +191,10 @@ export class WatchHub implements StreamHub, RoundHub {
     this.#options.wake();
   }
 
+  resumed(): void {
+    if (this.#rounds.size > 0) this.#options.wake();
+  }
+
   isCurrent(watcher: Watcher): boolean {
     const { currentRev } = this.space;
     return watcher.state === SYNCED && currentRev >= watcher.startRev && currentRev + 1 >= watcher.next;
@@ -214,6 +236,10 @@ export class WatchHub implements StreamHub, RoundHub {
         distant.push(watcher);
       }
     }
+    // A waiting round keeps neither its place nor the room in its streams from other watchers. The next step joins them.
+    const isCrowded = this.#rounds.size >= ROUNDS_MAX;
+    if (distant.length > 0 && this.#endWaiting((round) => isCrowded || round.sharesStream(distant))) return true;
+    for (const round of this.#rounds) round.resume();
     if (distant.length > 0 && this.#rounds.size < ROUNDS_MAX) this.#startRound(distant);
     return false;
   }
@@ -259,11 +285,15 @@ export class WatchHub implements StreamHub, RoundHub {
     this.#options.wake();
   }
 
+  roundWaits(): void {
+    if (this.#ready.size > 0) this.#options.wake();
+  }
+
   failed(err: BackendError): void {
     this.#options.onError(err);
   }
 
-  /** Aborts all rounds before the rows are replaced. Their watchers keep their cursors. */
+  /** Aborts all rounds before the rows are replaced or closed. Their watchers keep their cursors. */
   suspend(): void {
     for (const round of this.#rounds) for (const watcher of round.abort()) this.#ready.add(watcher);
     this.#rounds.clear();

@@ -6,5 +6,7 @@ export const REPLAY_BYTES = 1 << 20;
 export const ROUND_WATCHERS_MAX = 512;
 /** Passes at the same time, so that a late watcher need not wait for a long one. */
 export const ROUNDS_MAX = 4;
+/** Interval at which rounds that wait for their clients are ended, ms. Their cursors keep deleted rows on disk. */
+export const ROUND_WAIT_MS = 1000;
 /** Revisions of the event log per step. */
 export const STEP_REVISIONS = 20_000;

@@ -17,6 +17,8 @@ export interface StreamHub {
   enqueue(watcher: Watcher): void;
   /** Whether the watcher was sent everything up to the current revision, and its start is not above that. */
   isCurrent(watcher: Watcher): boolean;
+  /** Called when a full stream has room again. */
+  resumed(): void;
   remove(watcher: Watcher): void;
   forget(stream: WatchStream): void;
 }
@@ -96,6 +98,7 @@ export class WatchStream implements WatcherStream {
     const blocked = [...this.blocked];
     this.blocked.clear();
     for (const watcher of blocked) this.#hub.enqueue(watcher);
+    this.#hub.resumed();
   }
 
   close(): void {

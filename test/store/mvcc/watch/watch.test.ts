@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { WatchCreateRequest } from '../../../../src/base/wire/index.js';
 import type { MvccOptions, WatchPart, WatchStream } from '../../../../src/store/mvcc/index.js';
 import { TestStore } from '../support/harness.js';
@@ -428,6 +428,69 @@ describe('a full watch stream (W10)', () => {
     bench.sink.open = true;
     bench.stream.resume();
     expect(bench.said()).toEqual(['0 @5 put a=2@3<1 put a=3@4<2 put a=4@5<3']);
+  });
+});
+
+describe('a round whose streams are full', () => {
+  /** Revisions 2 to 10 of the key a, and a sink that is full after each response. Slices have three rows. */
+  function behind(): Bench {
+    const bench = new Bench({ eventLogRevisions: 0, sliceRows: 3 });
+    for (let i = 2; i <= 10; i++) bench.put('a', `${i}`);
+    bench.create({ key: 'a', startRevision: 2 });
+    bench.sink.open = false;
+    return bench;
+  }
+
+  function next(bench: Bench): string[] {
+    bench.stream.resume();
+    return bench.said();
+  }
+
+  it('goes on with the same cursor', () => {
+    const bench = behind();
+    const scan = vi.spyOn(bench.backend, 'scan');
+    expect(bench.said()).toEqual(['0 @10 created', '0 @3 put a=2@2 put a=3@3']);
+    expect(next(bench)).toEqual(['0 @6 put a=4@4 put a=5@5 put a=6@6']);
+    expect(next(bench)).toEqual(['0 @10 put a=7@7 put a=8@8 put a=9@9 put a=10@10']);
+    expect(scan).toHaveBeenCalledTimes(1);
+  });
+
+  it('gives up its cursor after a second, and loses no event', () => {
+    const bench = behind();
+    const scan = vi.spyOn(bench.backend, 'scan');
+    bench.said();
+    const close = vi.spyOn(scan.mock.results[0]!.value, 'close');
+    bench.store.watch.tick(1000);
+    expect(close).toHaveBeenCalled();
+    expect(next(bench)).toEqual(['0 @5 put a=4@4 put a=5@5']);
+  });
+
+  it('ends a watcher only if a compaction has passed what it was sent', () => {
+    const bench = behind();
+    bench.said();
+    bench.compact(4);
+    expect(next(bench)).toEqual(['0 @6 put a=4@4 put a=5@5 put a=6@6']);
+    bench.compact(8);
+    expect(next(bench)).toEqual(['0 @0 canceled compacted 8']);
+  });
+
+  it('does not keep other watchers from catching up', () => {
+    const bench = behind();
+    const sinks = Array.from({ length: 6 }, () => new RecordingSink());
+    for (const sink of sinks) {
+      bench.store.watch.openStream(sink).create(watch({ key: 'a', startRevision: 2 }));
+      sink.open = false;
+      bench.loop.run();
+    }
+    expect(sinks.map((sink) => sink.take().length)).toEqual([2, 2, 2, 2, 2, 2]);
+  });
+
+  it('shares a stream with a watcher that is further behind', () => {
+    const bench = behind();
+    bench.said();
+    bench.create({ key: 'a', startRevision: 2 });
+    bench.said();
+    expect(next(bench)).toEqual(['1 @3 put a=2@2 put a=3@3']);
   });
 });
 
