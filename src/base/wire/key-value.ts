@@ -86,6 +86,20 @@ export function encodeKeyValueKeyOnly(key: string): Buffer {
   return scratch.finish(rows);
 }
 
+let keyOnly = Buffer.alloc(0);
+
+/** Like `encodeKeyValueKeyOnly`, for a row that is copied at once: the next call may overwrite it. */
+export function scratchKeyOnly(key: string): Buffer {
+  const { length } = key;
+  if (length === 0 || length > 127) return encodeKeyValueKeyOnly(key);
+  // Keys that are deleted together mostly have one length.
+  if (keyOnly.length !== 2 + length) keyOnly = Buffer.allocUnsafe(2 + length);
+  keyOnly[0] = 10;
+  keyOnly[1] = length;
+  for (let i = 0; i < length; i++) keyOnly[2 + i] = key.charCodeAt(i);
+  return keyOnly;
+}
+
 /** Encodes the kv of a DELETE event: key and mod revision. */
 export function encodeDeletedKeyValue(key: string, modRevision: number): Buffer {
   const w = scratch.reset();
@@ -163,11 +177,33 @@ export function writeEvent(w: Writer, m: Event): void {
 
 /** Encodes an event around marshalled KeyValues, which are copied unchanged. */
 export function encodeEvent(type: number, kv: Buffer, prevKv: Buffer | null): Buffer {
-  const w = scratch.reset();
-  if (prevKv !== null) w.bytes(26, prevKv);
-  w.bytes(18, kv);
-  w.intField(8, type);
-  return w.finish();
+  // Written forwards and in place: the scratch writer would copy the rows twice.
+  const head = type === EventType.PUT ? 0 : 2;
+  const event = Buffer.allocUnsafe(
+    head + rowFieldBytes(kv.length) + (prevKv === null ? 0 : rowFieldBytes(prevKv.length)),
+  );
+  if (head > 0) event.set([8, type]);
+  const end = putRow(event, head, 18, kv);
+  if (prevKv !== null) putRow(event, end, 26, prevKv);
+  return event;
+}
+
+/** Bytes of a row of `length` bytes as a field: tag, length and row. */
+export function rowFieldBytes(length: number): number {
+  let bytes = 2 + length;
+  for (let rest = length; rest > 127; rest = Math.floor(rest / 128)) bytes++;
+  return bytes;
+}
+
+/** Writes a row as a field. @returns its end */
+function putRow(out: Buffer, start: number, tag: number, row: Buffer): number {
+  let at = start;
+  let rest = row.length;
+  out[at++] = tag;
+  for (; rest > 127; rest >>>= 7) out[at++] = rest | 128;
+  out[at++] = rest;
+  out.set(row, at);
+  return at + row.length;
 }
 
 /** Reads a nested KeyValue after its tag. */

@@ -244,13 +244,6 @@ export function encodeRangeFrames(header: ResponseHeader | null, more: boolean, 
   return [encodeRangeResponse(header, [], false, 0), encodeRangeResponse(null, [], more, count)];
 }
 
-/** Bytes of a row of `length` bytes as a field of a RangeResponse: tag, length and row. */
-export function rowFieldBytes(length: number): number {
-  let bytes = 2 + length;
-  for (let rest = length; rest > 127; rest = Math.floor(rest / 128)) bytes++;
-  return bytes;
-}
-
 /** Writes a RangeResponse without its header. */
 export function writeRangeParts(w: Writer, kvs: readonly Buffer[], more: boolean, count: number): void {
   w.intField(32, count);

@@ -1,11 +1,12 @@
+import { rowFieldBytes } from '../../base/wire/key-value.js';
 import type { RangeRequest } from '../../base/wire/range.js';
-import { rowFieldBytes, SortOrder, SortTarget } from '../../base/wire/range.js';
+import { SortOrder, SortTarget } from '../../base/wire/range.js';
 import type { Hits, KeyIndex } from './keys/key-index.js';
 import { rangeEndOf } from './keyspace.js';
 import { fetchLimit, hasFilter } from './read-range.js';
 
 /** Keys that one slice of a walk looks at. */
-const SLICE_KEYS = 1000;
+export const SLICE_KEYS = 1000;
 /** Bytes of rows from which a piece takes no further one. */
 const PIECE_BYTES = 512 << 10;
 
@@ -40,18 +41,20 @@ export class RangePlan {
   rows = 0;
   /** Bytes of the planned rows as fields of a RangeResponse. */
   bytes = 0;
-  /** First key behind the slice of a page. */
+  /** First key behind the slices of a page. */
   next: string | undefined;
-  readonly #isPage: boolean;
+  /** Slices, and pieces, at which a page ends. */
+  readonly #pageSize: number;
+  #slices = 0;
   readonly #revision: number;
   readonly #limit: number;
   #from: string | undefined;
 
   /** @param currentRev revision to read if the request names none */
-  constructor(req: RangeRequest, currentRev: number, isPage = false) {
+  constructor(req: RangeRequest, currentRev: number, pageSize = Number.POSITIVE_INFINITY) {
     const inKeyOrder = req.sortTarget === SortTarget.KEY && req.sortOrder !== SortOrder.DESCEND;
     this.req = req;
-    this.#isPage = isPage;
+    this.#pageSize = pageSize;
     this.isPlain = req.countOnly || (inKeyOrder && !req.keysOnly && !hasFilter(req));
     this.#revision = req.revision <= 0 ? currentRev : req.revision;
     const limit = this.isPlain ? req.limit : fetchLimit(req);
@@ -79,24 +82,32 @@ export class RangePlan {
     const hits: Hits = { mains: [], subs: [], sizes, count: 0 };
     this.#from = walkSlice(index, this.req, this.#from as string, this.#revision, this.#limit - this.rows, hits);
     this.count += hits.count;
-    if (this.#isPage) [this.next, this.#from] = [this.#from, undefined];
     const all = new Float64Array(sizes.length * PIECE_STRIDE);
-    let start = 0;
-    let bytes = 0;
     for (let i = 0, at = 0; i < sizes.length; i++) {
       all[at++] = hits.mains[i]!;
       all[at++] = hits.subs[i]!;
       all[at++] = sizes[i]!;
-      bytes += rowFieldBytes(sizes[i]!);
-      if (bytes < PIECE_BYTES && at < all.length) continue;
-      this.pieces.push(all.subarray(start, at));
-      this.bytes += bytes;
-      this.rows += (at - start) / PIECE_STRIDE;
-      if (this.#isPage) return;
-      start = at;
-      bytes = 0;
     }
+    for (const piece of cutPieces(all)) {
+      this.pieces.push(piece);
+      for (let at = 0; at < piece.length; at += PIECE_STRIDE) this.bytes += rowFieldBytes(piece[at + 2]!);
+      this.rows += piece.length / PIECE_STRIDE;
+      if (this.pieces.length >= this.#pageSize) break;
+    }
+    if (Math.max(++this.#slices, this.pieces.length) >= this.#pageSize)
+      [this.next, this.#from] = [this.#from, undefined];
   }
+}
+
+/** Cuts the rows of one slice into pieces. */
+export function cutPieces(all: Piece): Piece[] {
+  const pieces: Piece[] = [];
+  for (let start = 0, at = 0; at < all.length; start = at) {
+    for (let bytes = 0; at < all.length && bytes < PIECE_BYTES; at += PIECE_STRIDE)
+      bytes += rowFieldBytes(all[at + 2]!);
+    pieces.push(all.subarray(start, at));
+  }
+  return pieces;
 }
 
 /** Splits rows that are in memory into pieces of the same bounds as those of a plan. */

@@ -1,7 +1,8 @@
 import { assert } from '../../base/util/assert.js';
 import type { Compare } from '../../base/wire/compare.js';
+import { rowFieldBytes } from '../../base/wire/key-value.js';
 import type { RangeRequest } from '../../base/wire/range.js';
-import { makeRangeRequest, rowFieldBytes } from '../../base/wire/range.js';
+import { makeRangeRequest } from '../../base/wire/range.js';
 import type { BackendError, BackendView } from '../storage/backend/index.js';
 import type { Allowance, Share } from './allowance.js';
 import { refuseRevision } from './apply-txn.js';
@@ -10,6 +11,8 @@ import type { Keyspace } from './keyspace.js';
 import type { Piece } from './range-plan.js';
 import { PIECE_STRIDE, piecesOf, RangePlan } from './range-plan.js';
 import { RangeRows, ROW_BYTES, stripsFirst } from './range-rows.js';
+import type { ReadAhead } from './read-ahead.js';
+import { isScattered } from './read-ahead.js';
 import { RowFetch } from './row-fetch.js';
 import type { Slices } from './slices.js';
 import type { SmallReads } from './small-read.js';
@@ -20,6 +23,8 @@ import type { Caller, LargeRows, RangeResult, ReadCallback, ReadRefusal, RowsCal
 const CACHE_PART = 1 / 8;
 /** Part of the allowance for plans that a read takes while it plans and its size is unknown. */
 const PLANNING_PART = 1 / 8;
+/** Pieces from which it pays to read ahead. */
+const AHEAD_PIECES_MIN = 4;
 /** Estimated memory of a job besides its plans. */
 const JOB_BYTES = 4 << 10;
 /** Estimated memory of a row without its value. */
@@ -49,6 +54,8 @@ export interface ReadJobOwner {
   readonly sending: Allowance;
   readonly disk: Allowance;
   readonly small: SmallReads;
+  /** Lends memory to read ahead in, until the job ends. @returns null if other jobs have it all */
+  lend(job: ReadJob): ReadAhead | null;
   /** Called when the job can go on: call `step` soon. */
   ready(job: ReadJob): void;
   ended(job: ReadJob): void;
@@ -81,6 +88,7 @@ export class ReadJob implements LargeRows {
   #compactRev = 0;
   #succeeded = true;
   #fetchedBytes = 0;
+  #ahead: ReadAhead | null = null;
   #onRows: RowsCallback | null = null;
   /** Error that ended the job after its answer. */
   #failure: BackendError | null = null;
@@ -185,11 +193,23 @@ export class ReadJob implements LargeRows {
         yield;
         this.#give(rows);
       }
-      for (const piece of pieces) {
+      for (let at = 0; at < pieces.length; at++) {
         yield;
-        this.#give(yield* this.#fetch(piece));
+        this.#give(yield* this.#stream(pieces, at));
       }
     }
+  }
+
+  /** Reads the rows of one piece, and if they are scattered those of the following pieces too. */
+  *#stream(pieces: readonly Piece[], at: number): Slices<Buffer[]> {
+    const piece = pieces[at]!;
+    if (this.#ahead?.hasRows) return this.#ahead.take(piece);
+    if (pieces.length - at < AHEAD_PIECES_MIN || !isScattered(piece)) return yield* this.#fetch(piece);
+    const ahead = (this.#ahead ??= this.#owner.lend(this));
+    if (ahead === null) return yield* this.#fetch(piece);
+    ahead.begin(pieces, at);
+    for (const sorted of ahead.pieces()) ahead.fill(yield* this.#fetch(sorted));
+    return ahead.take(piece);
   }
 
   /** Compares, and plans the ranges of the chosen branch. @returns null if they are large and must wait their turn */
@@ -202,7 +222,7 @@ export class ReadJob implements LargeRows {
       const refusal = refuseRevision(revision, this.#currentRev, this.#compactRev);
       if (refusal !== null) return refusal;
     }
-    const plans = requests.map((req) => new RangePlan(req, this.#currentRev, this.caller.isPaged));
+    const plans = requests.map((req) => new RangePlan(req, this.#currentRev, this.caller.pageSize));
     for (const plan of plans) {
       while (!plan.isComplete) {
         plan.walk(this.#space.index);
@@ -247,25 +267,23 @@ export class ReadJob implements LargeRows {
     const space = this.#space;
     const wanted = new RowFetch(space);
     const fillCache = this.#fetchedBytes < space.cache.bytesMax * CACHE_PART;
-    for (let at = 0; at < piece.length; at += PIECE_STRIDE) wanted.add(piece[at]!, piece[at + 1]!);
+    addAll(wanted, piece);
     if (wanted.isComplete) {
       yield* this.#turn();
     } else {
       const { disk } = this.#owner;
       yield* this.#take(disk, 1);
-      wanted.complete(this.view ?? space.backend, fillCache && this.view === null, (err) => {
+      const done = (err: BackendError | null): void => {
         if (err !== null) return this.end(err, null);
         if (this.#work === null) return;
         disk.release(this.#shares.get(disk) as Share);
         this.#shares.delete(disk);
         this.#ready();
-      });
+      };
+      wanted.complete(this.view ?? space.backend, fillCache && this.view === null, done, true);
       yield;
     }
-    for (const [i, { length }] of wanted.rows.entries()) {
-      assert(length === piece[i * PIECE_STRIDE + 2], 'mvcc: a row differs in size from its entry in the index');
-      this.#fetchedBytes += length + ROW_BYTES;
-    }
+    this.#fetchedBytes += checkedBytes(piece, wanted.rows);
     return wanted.rows;
   }
 
@@ -297,6 +315,20 @@ export class ReadJob implements LargeRows {
     const share = this.#shares.get(allowance);
     if (share !== undefined) allowance.resize(share, amount);
   }
+}
+
+function addAll(wanted: RowFetch, piece: Piece): void {
+  for (let at = 0; at < piece.length; at += PIECE_STRIDE) wanted.add(piece[at]!, piece[at + 1]!);
+}
+
+/** Checks the rows of a piece against it. @returns their memory */
+function checkedBytes(piece: Piece, rows: readonly Buffer[]): number {
+  let bytes = 0;
+  for (let i = 0; i < rows.length; i++) {
+    assert(rows[i]!.length === piece[i * PIECE_STRIDE + 2], 'mvcc: a row differs in size from its entry in the index');
+    bytes += rows[i]!.length + ROW_BYTES;
+  }
+  return bytes;
 }
 
 /** Estimates the memory of a range's rows when all of them are read. */

@@ -2,6 +2,7 @@ import type { BackendView } from '../storage/backend/index.js';
 import { BackendError, Bucket } from '../storage/backend/index.js';
 import { Allowance } from './allowance.js';
 import type { Keyspace } from './keyspace.js';
+import { ReadAhead } from './read-ahead.js';
 import type { Reading, ReadingResult, ReadJobOwner } from './read-job.js';
 import { ReadJob } from './read-job.js';
 import { SmallReads } from './small-read.js';
@@ -12,6 +13,9 @@ const SENDING_MAX = 256;
 const SENDING_PER_CLIENT = 8;
 /** Pieces that are read from the backend at once: the other threads of the pool stay free for small reads and writes. */
 const FETCHES_MAX = 2;
+/** Jobs that read ahead at once, and the part of the allowance for rows that each uses in addition to it. */
+const AHEAD_MAX = 2;
+const AHEAD_PART = 1 / 4;
 
 /** Reads that take several turns, and the allowances that bound their memory. */
 export class ReadQueue implements ReadJobOwner {
@@ -23,6 +27,9 @@ export class ReadQueue implements ReadJobOwner {
   readonly #wake: () => void;
   readonly #jobs = new Set<ReadJob>();
   readonly #ready = new Set<ReadJob>();
+  readonly #ahead = new Map<ReadJob, ReadAhead>();
+  /** Memory of ended jobs, kept until the next sweep: the next page of a stream follows soon. */
+  #spare: ReadAhead[] = [];
   /** Number of jobs that read from each open view. */
   readonly #views = new Map<BackendView, number>();
 
@@ -45,7 +52,17 @@ export class ReadQueue implements ReadJobOwner {
     this.#wake();
   }
 
+  lend(job: ReadJob): ReadAhead | null {
+    if (this.#ahead.size >= AHEAD_MAX) return null;
+    const ahead = this.#spare.pop() ?? new ReadAhead(this.rows.max * AHEAD_PART);
+    this.#ahead.set(job, ahead);
+    return ahead;
+  }
+
   ended(job: ReadJob): void {
+    const ahead = this.#ahead.get(job);
+    if (ahead !== undefined) this.#spare.push(ahead);
+    this.#ahead.delete(job);
     this.#jobs.delete(job);
     this.#ready.delete(job);
     // A compaction may have waited for its plan.
@@ -71,6 +88,7 @@ export class ReadQueue implements ReadJobOwner {
 
   /** Ends the waiting reads whose callers have left. */
   sweep(): void {
+    this.#spare = [];
     for (const job of this.#jobs) if (job.isAbandoned) job.end(null, 'abandoned');
   }
 

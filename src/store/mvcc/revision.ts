@@ -20,12 +20,13 @@ export function encodeRevision(main: number, sub: number, tombstone: boolean): B
   return buf;
 }
 
-const scratch = Buffer.allocUnsafeSlow(REVISION_BYTES);
+const scratchTombstone = Buffer.alloc(REVISION_BYTES + 1, TOMBSTONE);
+const scratch = scratchTombstone.subarray(0, REVISION_BYTES);
 
-/** Key of a put's row, to be used at once: the next call overwrites it. */
-export function scratchRevision(main: number, sub: number): Buffer {
+/** Key of a row, to be used at once: the next call overwrites it. */
+export function scratchRevision(main: number, sub: number, tombstone = false): Buffer {
   write(scratch, main, sub);
-  return scratch;
+  return tombstone ? scratchTombstone : scratch;
 }
 
 function write(buf: Buffer, main: number, sub: number): void {

@@ -27,12 +27,17 @@ export class RowFetch {
     this.rows.push(row ?? NO_ROW);
   }
 
-  /** Reads the missing rows, as they are at this call. */
-  complete(from: Pick<BackendView, 'getMany'>, fillCache: boolean, cb: (err: BackendError | null) => void): void {
+  /** Reads the missing rows, as they are at this call. @param isLarge they are part of a large read */
+  complete(
+    from: Pick<BackendView, 'getMany'>,
+    fillCache: boolean,
+    cb: (err: BackendError | null) => void,
+    isLarge = false,
+  ): void {
     const missing = this.#missing;
     const keys: Buffer[] = [];
     for (let at = 0; at < missing.length; at += 3) keys.push(encodeRevision(missing[at + 1]!, missing[at + 2]!, false));
-    from.getMany(Bucket.key, keys, (err, rows) => {
+    const done: Parameters<BackendView['getMany']>[2] = (err, rows) => {
       if (err !== null) return cb(err);
       for (let k = 0, at = 0; k < keys.length; k++, at += 3) {
         const row = rows[k];
@@ -41,6 +46,7 @@ export class RowFetch {
         if (fillCache) this.#space.cache.set(missing[at + 1]!, missing[at + 2]!, row);
       }
       cb(null);
-    });
+    };
+    from.getMany(Bucket.key, keys, done, isLarge);
   }
 }

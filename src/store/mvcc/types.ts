@@ -24,10 +24,10 @@ export interface Caller {
    */
   readonly delivery?: 'streamed' | 'buffered' | undefined;
   /**
-   * Set by a caller that wants only the first page of a plain range: one slice of the index, and one piece of its rows.
-   * `count` and `more` then speak of that slice, and `next` of what follows it.
+   * Set by a caller that wants only the first page of a plain range: at most so many slices of the index, and as many pieces
+   * of their rows. `count` and `more` then speak of these slices, and `next` of what follows them.
    */
-  readonly isPaged?: boolean | undefined;
+  readonly pageSize?: number | undefined;
 }
 
 export type RowsCallback = (err: BackendError | null, rows: readonly Buffer[]) => void;
@@ -38,7 +38,7 @@ export interface LargeRows {
   readonly sizes: readonly number[];
   /** Other clients wait for the memory that this answer holds. */
   readonly isWanted: boolean;
-  /** Reads the next rows, all of one range. One call at a time, and none after the last row. */
+  /** Reads the next rows, all of one range; a later turn may overwrite them. One call at a time, and none after the last row. */
   next(cb: RowsCallback): void;
   /** Gives the memory to the next reader. The receiver must call it, also after the last row. Idempotent. */
   close(): void;
@@ -52,7 +52,7 @@ export interface RangeResult {
   readonly more: boolean;
   /** Number of keys in the range at that revision, whatever limit and filters say. */
   readonly count: number;
-  /** First key behind the slice of a page, if the range goes on. See `Caller.isPaged`. */
+  /** First key behind the slices of a page, if the range goes on. See `Caller.pageSize`. */
   readonly next?: string;
   /** Rows of a large answer, in place of `kvs`. See `Caller.delivery`. */
   readonly large?: LargeRows;

@@ -1,11 +1,11 @@
 import { assert } from '../../base/util/assert.js';
-import { encodeKeyValue, encodeKeyValueKeyOnly, makeKeyValue, scratchKeyValue } from '../../base/wire/key-value.js';
+import { encodeKeyValue, makeKeyValue, scratchKeyOnly, scratchKeyValue } from '../../base/wire/key-value.js';
 import { Bucket } from '../storage/backend/index.js';
 import { Change } from './change.js';
 import type { KeyEntry, State } from './keys/key-entry.js';
 import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
-import { encodeRevision, scratchRevision } from './revision.js';
+import { scratchRevision } from './revision.js';
 import type { LeaseKeeper } from './types.js';
 
 /** Shared; must not be changed. */
@@ -143,8 +143,8 @@ export class WriteTxn {
       this.#add(new Change(key, main, sub, null, before?.main ?? 0, before?.sub ?? 0, prevRow));
     }
     this.deletes++;
-    const row = encodeKeyValueKeyOnly(key);
-    space.backend.put(Bucket.key, encodeRevision(main, sub, true), row, -1);
+    const row = scratchKeyOnly(key);
+    space.backend.put(Bucket.key, scratchRevision(main, sub, true), row, -1);
     space.cache.delete(entry.main, entry.sub);
     space.index.put(key, main, sub, 0, 0, row.length);
     this.#leases?.detach(key);

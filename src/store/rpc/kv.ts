@@ -30,7 +30,7 @@ import { stream, unary } from './route.js';
 /** etcdserverpb.KV. */
 export const kvRoutes: Route[] = [
   unary(KV.Range, 'by-request', range, (request) => request.serializable),
-  stream(KV.RangeStream, 'by-request', (member, call, { audit }) => new RangeStreamCall(member, call, audit)),
+  stream(KV.RangeStream, 'by-request', (member, call, context) => new RangeStreamCall(member, call, context)),
   unary(KV.Put, 'by-request', put),
   unary(KV.DeleteRange, 'by-request', deleteRange),
   unary(KV.Txn, 'by-request', txn),

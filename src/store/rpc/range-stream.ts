@@ -1,15 +1,17 @@
+import type { TimerHandle, Timers } from '../../base/util/env.js';
 import type { RangeRequest } from '../../base/wire/index.js';
 import {
   decodeKeyValue,
   decodeRequest,
   encodeRangeChunk,
   KV,
+  rowFieldBytes,
   SortOrder,
   SortTarget,
   stripValue,
   WireError,
 } from '../../base/wire/index.js';
-import type { RangeResult } from '../mvcc/index.js';
+import type { LargeRows, RangeResult } from '../mvcc/index.js';
 import { assemble, checkRange, fetchLimit, hasFilter } from '../mvcc/index.js';
 import type { CallContext, MemberApi, ServerError } from '../server/index.js';
 import type { Audit } from './audit.js';
@@ -17,20 +19,36 @@ import type { StreamCall, StreamHandlers } from './call.js';
 import type { Status } from './errors.js';
 import { CHECK_STATUS, Code, NO_REQUEST, OK, statusOf, undecodableInStream } from './errors.js';
 import { headerOf } from './header.js';
+import type { StreamContext } from './route.js';
 
 const SORTED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does not support custom sort orders' };
 const FILTERED: Status = { code: Code.UNIMPLEMENTED, message: 'RangeStream does not support revision filters' };
+/** Chunks in a page, at most. The store reads scattered rows the cheaper, the more of them it is asked for. */
+const PAGE_CHUNKS_MAX = 100;
+/** Rows in a chunk from which they are small enough for that. */
+const SMALL_ROWS_MIN = 128;
+/** Wait for the client after which the rest of a page is dropped, ms. */
+const HOLD_MS = 1000;
+
+/** Page whose rows are read chunk by chunk. */
+interface OpenPage {
+  readonly result: RangeResult;
+  readonly rows: LargeRows;
+  bytesLeft: number;
+}
 
 /**
- * KV.RangeStream: reads a range as pages at one revision, and sends each as a chunk. The last chunk has header, `more` and
- * `count`. A call that waits for its client holds nothing of the store, so a compaction may overtake it, as in etcd.
+ * KV.RangeStream: reads a range as pages at one revision, and sends them in chunks. The last chunk has header, `more` and
+ * `count`. Pages grow while the client keeps up. A call that waits for its client soon holds nothing of the store, so a
+ * compaction may overtake it, as in etcd.
  */
 export class RangeStreamCall implements StreamHandlers, CallContext {
   readonly delivery = 'streamed';
-  readonly isPaged = true;
+  pageSize = 1;
   isOver = false;
   readonly #member: MemberApi;
   readonly #call: StreamCall;
+  readonly #timers: Timers;
   /** Audit log, until the call has its line there. */
   #audit: Audit | null;
   /** Rest of the range, with the rest of the limit. */
@@ -46,8 +64,11 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   /** Rows that reached the limit. They leave in the last chunk, when the keys behind them are counted. */
   #lastRows: readonly Buffer[] | null = null;
   #awaitsRoom = false;
+  #page: OpenPage | null = null;
+  #holdTimer: TimerHandle | null = null;
 
-  constructor(member: MemberApi, call: StreamCall, audit: Audit | null) {
+  constructor(member: MemberApi, call: StreamCall, { audit, timers }: StreamContext) {
+    this.#timers = timers;
     this.#audit = audit;
     this.#member = member;
     this.#call = call;
@@ -94,11 +115,14 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   onDrain(): void {
     if (!this.#awaitsRoom) return;
     this.#awaitsRoom = false;
-    this.#member.range(this.#rest, this, this);
+    this.#stopTimer();
+    if (this.#page === null) this.#member.range(this.#rest, this, this);
+    else this.#read(this.#page);
   }
 
   onClose(): void {
     this.isOver = true;
+    this.#closePage();
   }
 
   ok(page: RangeResult): void {
@@ -110,12 +134,34 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     }
     this.#note(OK);
     if (large === undefined) return this.#take(page, page.kvs);
-    large.next((err, rows) => {
-      large.close();
+    this.#page = { result: page, rows: large, bytesLeft: large.sizes[0] as number };
+    this.#read(this.#page);
+  }
+
+  #read(page: OpenPage): void {
+    page.rows.next((err, rows) => {
+      for (const row of rows) page.bytesLeft -= rowFieldBytes(row.length);
+      if (err !== null || page.bytesLeft === 0) this.#closePage();
       if (err !== null) this.#call.end({ code: Code.INTERNAL, message: err.message });
-      else if (!this.isOver) this.#take(page, rows);
+      else if (!this.isOver) this.#take(page.bytesLeft === 0 ? page.result : { ...page.result, more: true }, rows);
     });
   }
+
+  #closePage(): void {
+    this.#stopTimer();
+    this.#page?.rows.close();
+    this.#page = null;
+  }
+
+  #stopTimer(): void {
+    if (this.#holdTimer !== null) this.#timers.clear(this.#holdTimer);
+    this.#holdTimer = null;
+  }
+
+  readonly #dropPage = (): void => {
+    this.pageSize = 1;
+    this.#closePage();
+  };
 
   fail(err: ServerError): void {
     this.#refuse(statusOf(err));
@@ -160,9 +206,12 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
       countOnly: rest.countOnly || this.#lastRows !== null,
       serializable: true,
     };
+    if (this.#page === null && rows.length >= SMALL_ROWS_MIN)
+      this.pageSize = Math.min(10 * this.pageSize, PAGE_CHUNKS_MAX);
     this.#awaitsRoom = true;
     if (kvs.length === 0 || this.#lastRows !== null || this.#call.send(encodeRangeChunk(null, kvs, false, 0)))
       this.onDrain();
+    else if (this.#page !== null) this.#holdTimer = this.#timers.set(HOLD_MS, this.#dropPage);
   }
 }
 

@@ -137,7 +137,7 @@ export interface CallContext {
   /** Set by a caller that takes a large answer in pieces (mvcc/types.ts). */
   readonly delivery?: 'streamed' | 'buffered' | undefined;
   /** Set by a caller that reads a range page by page (mvcc/types.ts). */
-  readonly isPaged?: boolean | undefined;
+  readonly pageSize?: number | undefined;
   /** Auth token: metadata `token`, else `authorization` without `Bearer `. */
   readonly token?: string | undefined;
   /** Common name of the client's verified certificate, if client certificates are required. */

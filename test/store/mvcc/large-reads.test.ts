@@ -1,11 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { RangeRequest } from '../../../src/base/wire/index.js';
 import { rowFieldBytes } from '../../../src/base/wire/index.js';
 import type { Caller, LargeRows, RangeResult, TxnResult } from '../../../src/store/mvcc/index.js';
 import { plainRange, plainTxn } from './support/answers.js';
 import type { TestOptions, World } from './support/harness.js';
 import { MemoryWorld, TestStore } from './support/harness.js';
-import { compare, del, opPut, opRange, range, txn } from './support/requests.js';
+import { compare, del, opPut, opRange, put, range, txn } from './support/requests.js';
 import { SimBackendWorld } from './support/sim-backend.js';
 
 const ALL = { key: '\0', rangeEnd: '\0' };
@@ -55,16 +55,15 @@ const streamed = (remote: string): Caller => ({ remote, delivery: 'streamed' });
 const largeOf = ({ result }: Asked): LargeRows => (result as RangeResult).large!;
 const answered = (all: readonly Asked[]): number => all.filter(({ result }) => result !== undefined).length;
 
-/** Takes all rows of a large answer. */
-function take(subject: TestStore, asked: Asked): ReturnType<typeof plainRange> {
+/** Takes all rows of a large answer. @param kvs those that were taken before */
+function take(subject: TestStore, asked: Asked, kvs: Buffer[] = []): ReturnType<typeof plainRange> {
   const large = largeOf(asked);
-  const kvs: Buffer[] = [];
-  let left = large.sizes[0]!;
+  let left = kvs.reduce((rest, row) => rest - rowFieldBytes(row.length), large.sizes[0]!);
   while (left > 0) {
     const before = left;
     large.next((err, rows) => {
       expect(err).toBe(null);
-      kvs.push(...rows);
+      kvs.push(...rows.map((row) => Buffer.from(row)));
       for (const row of rows) left -= rowFieldBytes(row.length);
     });
     subject.loop.run();
@@ -74,6 +73,45 @@ function take(subject: TestStore, asked: Asked): ReturnType<typeof plainRange> {
   large.close();
   return plainRange({ ...(asked.result as RangeResult), kvs });
 }
+
+describe('a large range of scattered rows', () => {
+  const COUNT = 12_000;
+
+  function scattered(): TestStore {
+    const subject = new TestStore({ valueCacheBytes: 0, rangeBytes: 2 << 20 });
+    for (let i = 0; i < COUNT; i++)
+      subject.apply((store) => store.applyPut(put(`k${(i * 7919) % COUNT}`, 'v'.repeat(i % 150))));
+    subject.flush();
+    return subject;
+  }
+
+  it('is read in the order of revisions, and answered in that of keys', () => {
+    const subject = scattered();
+    const getMany = vi.spyOn(subject.backend, 'getMany');
+    const asked = ask(subject, {}, streamed('a'));
+    subject.loop.run();
+    expect(take(subject, asked)).toEqual(plainRange(subject.store.range(range(ALL)) as RangeResult));
+    const keys = getMany.mock.calls[0]![1].map((key) => key.toString('hex'));
+    expect(keys).toEqual([...keys].sort());
+  });
+
+  it('is the same for more readers than may read ahead, and after a compaction', () => {
+    const subject = scattered();
+    const expected = plainRange(subject.store.range(range(ALL)) as RangeResult);
+    const all = ['a', 'b', 'c'].map((remote) => ask(subject, {}, streamed(remote)));
+    subject.loop.run();
+    const firsts = all.map((asked) => {
+      const first: Buffer[] = [];
+      largeOf(asked).next((_, rows) => first.push(...rows.map((row) => Buffer.from(row))));
+      subject.loop.run();
+      return first;
+    });
+    subject.apply((store) => store.applyDeleteRange(del('k', 'l')));
+    subject.apply((store) => store.applyCompact(store.currentRev));
+    subject.loop.run();
+    for (const i of [2, 1, 0]) expect(take(subject, all[i]!, firsts[i])).toEqual(expected);
+  });
+});
 
 describe('a compaction with concurrent readers', () => {
   it('ends while lists overlap, none of which fails', () => {

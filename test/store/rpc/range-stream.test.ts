@@ -77,6 +77,20 @@ describe('KV.RangeStream', () => {
     expect(sizes).toEqual(Array(30).fill(2));
   });
 
+  test.each<GetOptions>([{}, { limit: 7300 }, { keysOnly: true }])(
+    'gives the answer of Range from pages of many chunks, with %o',
+    async (options) => {
+      const value = 'v'.repeat(200);
+      for (let from = 0; from < 9000; from += 100)
+        await client.txn({
+          success: Array.from({ length: 100 }, (_, i) => Op.put(`m${((from + i) * 7919) % 9000}`, value)),
+        });
+      const chunks = await chunksOf('m', { prefix: true, ...options });
+      const whole = await client.get('m', { prefix: true, ...options });
+      expect(told({ ...chunks.at(-1)!, kvs: chunks.flatMap(({ kvs }) => kvs) })).toBe(told(whole));
+    },
+  );
+
   test('stays at its revision while keys change', async () => {
     const firstBytes: number[] = [];
     for await (const { kvs } of client.kv.stream('large', { prefix: true })) {
