@@ -8,6 +8,7 @@ import { KEEL_PROGRAM } from '../test/support/binaries.js';
 import { Cluster } from '../test/support/cluster.js';
 import { freePorts } from '../test/support/ports.js';
 import { HttpsLoad } from './load/https.js';
+import type { BenchOptions } from './options.js';
 import { cpuMicros, residentBytes } from './proc.js';
 
 const TOKEN = 'bench-token';
@@ -40,11 +41,11 @@ export class KubeSystem {
     this.#store = store;
   }
 
-  /** @param apiserver path of a real kube-apiserver, for that subject */
-  static async start(label: KubeSubject, baseDir: string | undefined, apiserver = ''): Promise<KubeSystem> {
+  static async start(label: KubeSubject, options: BenchOptions): Promise<KubeSystem> {
+    const { dir: baseDir, kubeApiserver: apiserver = '', nodeArgs } = options;
     const dir = mkdtempSync(join(baseDir ?? tmpdir(), 'keel-bench-kube-'));
     const kind = label.endsWith(' on etcd') ? 'etcd' : 'keel';
-    const store = label === 'keel kube' ? null : await Cluster.start({ kind, size: 1, baseDir: dir });
+    const store = label === 'keel kube' ? null : await Cluster.start({ kind, size: 1, baseDir: dir, nodeArgs });
     const [port] = (await freePorts(1)) as [number];
     const tokens = join(dir, 'tokens.csv');
     writeFileSync(tokens, `${TOKEN},bench,bench,"system:masters"\n`, { mode: 0o600 });

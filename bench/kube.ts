@@ -27,7 +27,7 @@ export function kubeStage(options: BenchOptions): Stage<KubeSystem> {
   return {
     labels,
     rounds: kubeRounds(options).map((round) => ({ ...round, group: 'kube' })),
-    start: (label) => KubeSystem.start(label as KubeSubject, options.dir, options.kubeApiserver),
+    start: (label) => KubeSystem.start(label as KubeSubject, options),
   };
 }
 

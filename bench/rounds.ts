@@ -43,11 +43,17 @@ export function smallStages(options: BenchOptions): Stage<System>[] {
     request: Request,
     at: 'leader' | 'follower',
     writes = false,
-  ): Round<System> => ({
-    group,
-    name: `${name}, ${at}, ${load.connections} x ${load.streams}`,
-    run: (system) => measureClosed(system, options, h2load, load, request, at, writes),
-  });
+  ): Round<System> => {
+    const warm = new WeakSet<System>();
+    return {
+      group,
+      name: `${name}, ${at}, ${load.connections} x ${load.streams}`,
+      run: (system) =>
+        measureClosed(system, options, h2load, load, request, at, writes, warm.has(system)).finally(() =>
+          warm.add(system),
+        ),
+    };
+  };
   const small = (group: Group, name: string, run: (system: System) => Promise<Metrics>): Round<System> => ({
     group,
     name,
@@ -118,6 +124,7 @@ async function measureClosed(
   request: Request,
   at: 'leader' | 'follower',
   writes: boolean,
+  isWarm: boolean,
 ): Promise<Metrics> {
   const port = at === 'leader' ? system.leaderPort : system.followerPorts[0]!;
   const drive = async (durationMs: number): Promise<Measured> => {
@@ -131,9 +138,10 @@ async function measureClosed(
   const probe = { host: HOST, port, connections: 1, streams: 1, durationMs: 50, next: () => request };
   const { failed } = await driveClosed(probe);
   if (failed > 0) throw new Error(`${system.label} refuses ${request.path}`);
-  const warmBy = performance.now() + 5 * options.durationMs;
-  for (let done = 0; done < WARM_ANSWERS && performance.now() < warmBy; )
-    done += (await drive(Math.max(300, options.durationMs / 5))).done;
+  const warmBy = performance.now() + (isWarm ? 0 : 5 * options.durationMs);
+  let done = 0;
+  do done += (await drive(Math.max(300, options.durationMs / 5))).done;
+  while (done < WARM_ANSWERS && performance.now() < warmBy);
   const revision = writes ? await system.revision() : 0;
   const cpu = system.cpu();
   const result = await drive(options.durationMs);

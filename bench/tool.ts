@@ -23,16 +23,16 @@ export function toolStages(options: BenchOptions): Stage<System>[] {
   return [
     stage([round('puts of 256 B', putsOf(256), 100, 1000, 60_000)]),
     stage([round('puts of 4 KiB', putsOf(4096), 10, 200, 20_000)]),
-    stage([round('puts of 64 KiB', putsOf(65_536), 4, 32, 4000)]),
-    stage([round('puts of 1 MiB', putsOf(2 ** 20), 2, 8, 250)]),
+    stage([round('puts of 64 KiB', putsOf(65_536), 4, 32, 3000)]),
+    stage([round('puts of 1 MiB', putsOf(2 ** 20), 2, 8, 200)]),
     stage([round('puts of 256 B', putsOf(256), 1, 1, 3000)]),
     stage([round('STM transactions', 'stm --keys 10000 --keys-per-txn 4 --isolation s', 10, 100, 10_000)]),
     stage([round('lease renewals', 'lease-keepalive', 10, 200, 40_000)]),
     stage([round('linearizable reads', 'range foo', 100, 1000, 60_000)]),
-    stage([round('puts of 256 B with TLS', putsOf(256), 100, 1000, 40_000)], { hasTls: true }),
+    stage([round('puts of 256 B with TLS', putsOf(256), 100, 1000, 30_000)], { hasTls: true }),
     stage(
       [
-        round(`puts of 256 B, ${SLOW_SYNC_MS} ms a sync`, putsOf(256), 100, 1000, 30_000),
+        round(`puts of 256 B, ${SLOW_SYNC_MS} ms a sync`, putsOf(256), 100, 1000, 25_000),
         round(`puts of 256 B, ${SLOW_SYNC_MS} ms a sync`, putsOf(256), 1, 1, 150),
       ],
       { hasSlowDisk: true },
