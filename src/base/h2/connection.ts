@@ -1,3 +1,4 @@
+import { CallTable } from '../util/call-table.js';
 import type { Clock } from '../util/env.js';
 import { RingBuffer } from '../util/ring-buffer.js';
 import { Budget } from './budget.js';
@@ -71,7 +72,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly peer = new PeerSettings();
   readonly encoder = new HpackEncoder();
   readonly blocks = new ResponseBlocks(this.encoder);
-  readonly streams = new Map<number, Stream>();
+  readonly streams = new CallTable<Stream>();
   readonly history = new StreamHistory();
   readonly pings: PingRule;
   readonly sender: Sender;

@@ -1,3 +1,4 @@
+import type { CallTable } from '../util/call-table.js';
 import type { Budget } from './budget.js';
 import type { Reason } from './cut-off.js';
 import type { ErrorCode } from './error-code.js';
@@ -23,7 +24,7 @@ import { PastState } from './stream-history.js';
 /** Connection as its header blocks see it. */
 export interface RequestsOwner extends UnaryStreamOwner {
   readonly handlers: Handlers;
-  readonly streams: Map<number, Stream>;
+  readonly streams: CallTable<Stream>;
   readonly history: StreamHistory;
   /** Budget for control frames that no call paid for. */
   readonly idleFrames: Budget;

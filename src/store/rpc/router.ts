@@ -1,4 +1,5 @@
 import { AssertionError } from '../../base/util/assert.js';
+import { CallTable } from '../../base/util/call-table.js';
 import type { Env, Timers } from '../../base/util/env.js';
 import { nullLogger } from '../../base/util/log.js';
 import type { Rpc } from '../../base/wire/index.js';
@@ -62,14 +63,11 @@ export class Router implements StreamContext {
   readonly clientVersions = { unary: new ClientVersions(), stream: new ClientVersions() };
   /** Connections closed by the transports for a client's misbehaviour. */
   readonly cutOffs = new CutOffs();
-  readonly #streams = new Set<StreamCall>();
+  readonly #streams = new CallTable<StreamCall>();
+  #lastStream = 0;
   readonly #leaderCheck: LeaderCheck;
   readonly defer = (fn: () => void): void => this.#env.timers.defer(fn);
   readonly #answerEnv: AnswerEnv;
-  readonly #onOver = (call: StreamCall): void => {
-    this.#streams.delete(call);
-    this.#leaderCheck.delete(call);
-  };
   readonly #audit: Audit | null;
   #stopped = false;
 
@@ -157,8 +155,12 @@ export class Router implements StreamContext {
         : this.#refusal(call, this.clientVersions.stream, route.learner);
       if (refused !== null) return call.end(refused);
       call.handlers = route.open(this.#member, call, this);
-      call.onOver = this.#onOver;
-      this.#streams.add(call);
+      const id = ++this.#lastStream;
+      this.#streams.set(id, call);
+      call.onOver = () => {
+        this.#streams.delete(id);
+        this.#leaderCheck.delete(call);
+      };
       if (isStreaming(route.rpc) && call.metadata('hasleader') === 'true') this.#leaderCheck.add(call);
       if (route.access !== 'root') return call.read();
       this.#member.guard.asRoot(call, { fail: (err) => call.end(statusOf(err)) }, () => call.read());
@@ -213,7 +215,7 @@ export class Router implements StreamContext {
     if (this.#stopped) return;
     this.#stopped = true;
     this.#leaderCheck.stop();
-    for (const call of [...this.#streams]) call.end(SERVER_STATUS.ERR_STOPPED);
+    for (const call of [...this.#streams.values()]) call.end(SERVER_STATUS.ERR_STOPPED);
     this.#streams.clear();
   }
 }

@@ -1,3 +1,4 @@
+import { CallTable } from '../../../base/util/call-table.js';
 import { RingBuffer } from '../../../base/util/ring-buffer.js';
 import { InternalKind } from '../../../base/wire/index.js';
 import type { CallContext, Completion } from '../api.js';
@@ -47,7 +48,7 @@ export function isUrgentKind(kind: number): boolean {
  * bits of their id. The table is in order of expiry, since all have the same timeout.
  */
 export class Proposals {
-  readonly #table = new Map<number, Pending>();
+  readonly #table = new CallTable<Pending>();
   readonly #queue = new RingBuffer<Queued>();
   /** Urgent proposals, submitted before those in `#queue`. */
   readonly #urgent = new RingBuffer<Queued>(4);

@@ -1,3 +1,4 @@
+import { CallTable } from '../../../base/util/call-table.js';
 import type { Clock, Timers } from '../../../base/util/env.js';
 import type { PeerReply } from '../../peer/api.js';
 import type { ServerErrorCode } from '../errors.js';
@@ -42,7 +43,8 @@ const RETRY_MS = 50;
 export class LeaderCalls {
   readonly #parts: LeaderCallsParts;
   /** For each attempt without an answer, the function that gives it up and makes the next. */
-  readonly #open = new Set<() => void>();
+  readonly #open = new CallTable<() => void>();
+  #attempts = 0;
 
   constructor(parts: LeaderCallsParts) {
     this.#parts = parts;
@@ -50,7 +52,7 @@ export class LeaderCalls {
 
   /** Asks the new leader at once: the old one may have vanished, or wait for its disk, for longer than a lease lasts. */
   leaderChanged(): void {
-    const open = [...this.#open];
+    const open = [...this.#open.values()];
     this.#open.clear();
     for (const giveUp of open) this.#parts.env.timers.defer(giveUp);
   }
@@ -81,16 +83,17 @@ export class LeaderCalls {
       onRetry?.();
       again();
     };
-    this.#open.add(giveUp);
+    const attempt = ++this.#attempts;
+    this.#open.set(attempt, giveUp);
     if (leader === raft.id) {
       return local((err, answer) => {
-        if (!this.#open.delete(giveUp)) return;
+        if (!this.#open.delete(attempt)) return;
         if (err?.code === 'ERR_NOT_LEADER') retry();
         else cb(err, answer);
       });
     }
     hub.request(leader, kind, body, left, (err, answer) => {
-      if (!this.#open.delete(giveUp)) return;
+      if (!this.#open.delete(attempt)) return;
       if (err === null) cb(null, answer);
       else if (RETRIABLE.has(err.code)) {
         onRetry?.();
