@@ -1,10 +1,18 @@
 import { availableParallelism } from 'node:os';
+import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { usesTrick } from '../util/tricks.js';
 
-/** Garbage that may accumulate before a full collection. */
-const GARBAGE_BYTES = 96 << 20;
+/** Garbage that may accumulate before a full collection: in a member, and in a program that also serves objects as JSON. */
+const GARBAGE_BYTES = { member: 24 << 20, kube: 96 << 20 };
+/** Size of a member's young generation, both halves, from which it grows no more. */
+const YOUNG_BYTES_MAX = 8 << 20;
+/** Flags by which V8 compiles a function after a quarter of its usual calls. Later versions have a quick compiler for that. */
+const EARLY_COMPILE: ReadonlyMap<string, string> = new Map([
+  ['11.3', '--interrupt-budget=15000'],
+  ['12.4', '--invocation-count-for-turbofan=700'],
+]);
 const GROWTH_PERCENT_MAX = 400;
 const EVERY_MS = 5000;
 /** Cores for parallel collections of the young generation. With fewer, the helper threads only delay them. */
@@ -22,14 +30,17 @@ const GROWN_BYTES = 16 << 20;
 /** Largest heap to compact: the program stops meanwhile, 50 ms for that of a member. */
 const COMPACT_BYTES_MAX = 64 << 20;
 
-/** Sets V8's flags for a member. They are for the whole process, so only a program calls this, not a library. */
-export function tuneHeap(): void {
+/** Sets V8's flags for a server. They are for the whole process, so only a program calls this, not a library. */
+export function tuneHeap(program: keyof typeof GARBAGE_BYTES = 'kube'): void {
+  const early = EARLY_COMPILE.get(process.versions.v8.split('.', 2).join('.'));
+  if (usesTrick('early-compile') && program === 'member' && early !== undefined) setFlagsFromString(early);
+  if (usesTrick('small-young') && program === 'member') keepYoungGenerationSmall();
   if (usesTrick('serial-scavenge') && availableParallelism() < CORES_FOR_HELPERS) {
     setFlagsFromString('--no-parallel-scavenge');
   }
   if (usesTrick('heap-growth')) {
-    growHeapFreely();
-    setInterval(growHeapFreely, EVERY_MS).unref();
+    growHeapFreely(GARBAGE_BYTES[program]);
+    setInterval(growHeapFreely, EVERY_MS, GARBAGE_BYTES[program]).unref();
   }
   if (usesTrick('idle-gc')) collectWhenIdle();
 }
@@ -39,11 +50,25 @@ export function tuneHeap(): void {
  * double, and starts marking when the rest is smaller than the young generation, which is always: five collections a second
  * under load, a quarter of the CPU time. The larger the heap, the more V8's own rule applies.
  */
-function growHeapFreely(): void {
+function growHeapFreely(garbageBytes: number): void {
   const { used_heap_size: used } = getHeapStatistics();
-  const percent = Math.min(GROWTH_PERCENT_MAX, Math.floor((100 * GARBAGE_BYTES) / used));
+  const percent = Math.min(GROWTH_PERCENT_MAX, Math.floor((100 * garbageBytes) / used));
   // 0 selects V8's own rule, which allows at least 30 %.
   setFlagsFromString(`--heap-growing-percent=${percent < 30 ? 0 : percent}`);
+}
+
+/** Stops the growth of the young generation, which gains a member no time. V8's own limit cannot be set after the start. */
+function keepYoungGenerationSmall(): void {
+  let factor = 2;
+  new PerformanceObserver(() => {
+    const wanted = youngBytes() < YOUNG_BYTES_MAX ? 2 : 1;
+    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
+    factor = wanted;
+  }).observe({ entryTypes: ['gc'] });
+}
+
+function youngBytes(): number {
+  return getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')?.space_size ?? 0;
 }
 
 function collectWhenIdle(): void {
@@ -84,8 +109,7 @@ export function compactHeap(): void {
  * idle program minutes.
  */
 export function shrinkYoungGeneration(): void {
-  const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
-  if (young !== undefined && young.space_size > YOUNG_BYTES) collect({ type: 'minor' });
+  if (youngBytes() > YOUNG_BYTES) collect({ type: 'minor' });
 }
 
 let gc: typeof collect | undefined;

@@ -1,7 +1,9 @@
 /** Tricks that can be turned off. docs/internals/tricks.md explains each. */
 export const TRICKS = [
   'heap-growth',
+  'small-young',
   'serial-scavenge',
+  'early-compile',
   'idle-gc',
   'level-maps',
   'level-check',

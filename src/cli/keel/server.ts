@@ -96,7 +96,7 @@ function logSettings(log: Logger, { given, notes, values }: Parsed): void {
 async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Promise<void> {
   const log = logger.with({ caller: 'cli/keel/server.ts' });
   logSettings(log, parsed);
-  tuneHeap();
+  tuneHeap('member');
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));
   let member: Awaited<ReturnType<typeof startMember>>;
   try {

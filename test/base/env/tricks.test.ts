@@ -41,6 +41,36 @@ test('the trick heap-growth makes V8 set a higher limit for the next full collec
   expect(on).toBeGreaterThan(off! + 0.5);
 });
 
+test('the trick small-young keeps the young generation of a member from growing to its limit', async () => {
+  const program = `import { getHeapSpaceStatistics } from 'node:v8';
+     import { tuneHeap } from ${built('dist/base/env/heap.js')};
+     tuneHeap('member');
+     const kept = [];
+     let most = 0;
+     for (let turn = 0; turn < 400; turn++) {
+       kept.push(Array.from({ length: 5000 }, (_, i) => ({ i })));
+       await new Promise(setImmediate);
+       most = Math.max(most, getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size);
+     }
+     console.log(most <= 20 << 20);`;
+  expect(await onAndOff('small-young', program)).toEqual(['true', 'false']);
+});
+
+const hasSlowCompiler = skipFor(!/^2[02]\./.test(process.versions.node) && 'is for Node 20 and 22');
+
+test('the trick early-compile sets a flag that V8 knows', hasSlowCompiler, async () => {
+  const program = `import { syncBuiltinESMExports } from 'node:module';
+     import v8 from 'node:v8';
+     import { tuneHeap } from ${built('dist/base/env/heap.js')};
+     const set = v8.setFlagsFromString;
+     const flags = [];
+     v8.setFlagsFromString = (flag) => flags.push(flag) && set(flag);
+     syncBuiltinESMExports();
+     tuneHeap('member');
+     console.log(/budget|turbofan/.test(flags.join()));`;
+  expect(await onAndOff('early-compile', program)).toEqual(['true', 'false']);
+});
+
 test('the trick serial-scavenge sets a flag that V8 knows, on two cores', async () => {
   const program = `import { syncBuiltinESMExports } from 'node:module';
      import os from 'node:os';
