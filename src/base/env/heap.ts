@@ -4,8 +4,8 @@ import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'n
 import { runInNewContext } from 'node:vm';
 import { usesTrick } from '../util/tricks.js';
 
-/** Garbage that may accumulate before a full collection: in a member, and in a program that also serves objects as JSON. */
-const GARBAGE_BYTES = { member: 24 << 20, kube: 96 << 20 };
+/** Garbage that may accumulate before a full collection. V8 counts young buffers too, of which it allows 32 MiB. */
+const GARBAGE_BYTES = 96 << 20;
 /** Size of a member's young generation, both halves, from which it grows no more. */
 const YOUNG_BYTES_MAX = 8 << 20;
 /** Flags by which V8 compiles a function after a quarter of its usual calls. Later versions have a quick compiler for that. */
@@ -31,7 +31,7 @@ const GROWN_BYTES = 16 << 20;
 const COMPACT_BYTES_MAX = 64 << 20;
 
 /** Sets V8's flags for a server. They are for the whole process, so only a program calls this, not a library. */
-export function tuneHeap(program: keyof typeof GARBAGE_BYTES = 'kube'): void {
+export function tuneHeap(program: 'member' | 'kube' = 'kube'): void {
   const early = EARLY_COMPILE.get(process.versions.v8.split('.', 2).join('.'));
   if (usesTrick('early-compile') && program === 'member' && early !== undefined) setFlagsFromString(early);
   if (usesTrick('small-young') && program === 'member') keepYoungGenerationSmall();
@@ -39,8 +39,8 @@ export function tuneHeap(program: keyof typeof GARBAGE_BYTES = 'kube'): void {
     setFlagsFromString('--no-parallel-scavenge');
   }
   if (usesTrick('heap-growth')) {
-    growHeapFreely(GARBAGE_BYTES[program]);
-    setInterval(growHeapFreely, EVERY_MS, GARBAGE_BYTES[program]).unref();
+    growHeapFreely();
+    setInterval(growHeapFreely, EVERY_MS).unref();
   }
   if (usesTrick('idle-gc')) collectWhenIdle();
 }
@@ -50,9 +50,9 @@ export function tuneHeap(program: keyof typeof GARBAGE_BYTES = 'kube'): void {
  * double, and starts marking when the rest is smaller than the young generation, which is always: five collections a second
  * under load, a quarter of the CPU time. The larger the heap, the more V8's own rule applies.
  */
-function growHeapFreely(garbageBytes: number): void {
+function growHeapFreely(): void {
   const { used_heap_size: used } = getHeapStatistics();
-  const percent = Math.min(GROWTH_PERCENT_MAX, Math.floor((100 * garbageBytes) / used));
+  const percent = Math.min(GROWTH_PERCENT_MAX, Math.floor((100 * GARBAGE_BYTES) / used));
   // 0 selects V8's own rule, which allows at least 30 %.
   setFlagsFromString(`--heap-growing-percent=${percent < 30 ? 0 : percent}`);
 }
