@@ -78,7 +78,7 @@ class SlowReader implements SimClient {
 
 function takeRows(large: LargeRows, count: number, taken: Buffer[], done: Completion<Buffer[]>): void {
   large.next((err, rows) => {
-    taken.push(...rows);
+    taken.push(...rows.map((row) => Buffer.from(row)));
     if (err === null && taken.length < count) return takeRows(large, count, taken, done);
     large.close();
     if (err === null) done.ok(taken);

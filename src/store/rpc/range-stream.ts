@@ -197,7 +197,8 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
       );
       return this.#call.end(OK);
     }
-    if (rest.limit > 0 && rest.limit === rows.length) this.#lastRows = kvs;
+    // The store lends rows for one turn.
+    if (rest.limit > 0 && rest.limit === rows.length) this.#lastRows = kvs.map((row) => Buffer.from(row));
     this.#rest = {
       ...rest,
       key,
