@@ -3,7 +3,7 @@
  * within a run mean anything on another machine.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findProgram, KEEL_PROGRAM, missing, missingProgram, REPO_ROOT } from '../test/support/binaries.js';
@@ -16,6 +16,7 @@ import { largeStages } from './large.js';
 import { manyRounds } from './many.js';
 import type { BenchOptions } from './options.js';
 import { parseOptions, USAGE } from './options.js';
+import { plot } from './plot.js';
 import { machine } from './proc.js';
 import type { Report, RoundReport } from './report.js';
 import { table } from './report.js';
@@ -56,6 +57,7 @@ async function main(): Promise<number> {
   }
   const report = await measure(stages, options);
   console.log(table(report));
+  if (options.svg) writeFileSync(options.svg, plot(report));
   return report.rounds.some(({ runs }) => Object.values(runs).some((all) => all.some((run) => run.failed > 0))) ? 1 : 0;
 }
 

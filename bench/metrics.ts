@@ -14,7 +14,7 @@ export interface Metrics {
   amount?: { value: number; unit: 'ms' | 'MiB' | 'bytes' };
   /** Bytes of an answer, where the generator tells: equal work has equal answers. */
   bytesPerAnswer?: number;
-  generator: 'h2load' | 'own' | 'benchmark' | 'none';
+  generator: 'h2load' | 'etcdctl' | 'own' | 'benchmark' | 'none';
   /** Further figures of the published table. CPU times are per operation. */
   figures?: Partial<
     Record<'leaderMicros' | 'mainMicros' | 'peakMiB' | 'diskBytes' | 'storeMicros' | 'storeMiB', number>

@@ -17,6 +17,8 @@ export const GROUPS = [
   'matrix',
   'latency',
   'watch',
+  'lease',
+  'perf',
   'failover',
   'idle',
   'fill',
@@ -54,6 +56,7 @@ export interface BenchOptions {
   repeat: number;
   generator: 'auto' | 'own';
   json: string | undefined;
+  svg: string | undefined;
   /** Only the rounds of the published table. */
   isTable: boolean;
   /** `--only` or `--match` is given. */
@@ -83,6 +86,7 @@ export const USAGE = `npm run bench -- [options]
   --node-args LIST    arguments for our members' node, comma-separated
   --dir FOLDER        where the members keep their data, default the system's temporary folder
   --json FILE         where the metrics go as JSON
+  --svg FILE          where the plot of the ratios goes
   --table             only the rounds of the published table, five times, beside the programs of npm run tools
   --write-docs        the same, and writes docs/internals/benchmarks.md, .json and .svg;
                       with --only or --match it replaces those rounds and keeps the others
@@ -111,6 +115,7 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
       'node-args': { type: 'string' },
       dir: { type: 'string' },
       json: { type: 'string' },
+      svg: { type: 'string' },
       table: { type: 'boolean', default: false },
       page: { type: 'boolean', default: false },
       'write-docs': { type: 'boolean', default: false },
@@ -142,6 +147,7 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
     repeat: positive('--repeat', values.repeat ?? (isTable ? '5' : '1')),
     generator,
     json: values.json,
+    svg: values.svg,
     isTable,
     isPart: values.only !== undefined || values.match !== undefined,
     writeDocs: values['write-docs'],

@@ -3,10 +3,20 @@ import type { Request } from './load/drive.js';
 import { delay, driveAtRate, driveClosed } from './load/drive.js';
 import { driveFanOut } from './load/fan-out.js';
 import { runH2load } from './load/h2load.js';
-import { PUT, putMessage, RANGE, rangeMessage, TXN, txnPutIfPresentMessage } from './load/requests.js';
+import {
+  KEEP_ALIVE,
+  keepAliveMessage,
+  PUT,
+  putMessage,
+  RANGE,
+  rangeMessage,
+  TXN,
+  txnPutIfPresentMessage,
+} from './load/requests.js';
 import type { Measured, Metrics } from './metrics.js';
 import { amountOf, toMetrics } from './metrics.js';
 import type { BenchOptions, Group, Load } from './options.js';
+import { perfRound } from './perf.js';
 import { threadMicros } from './proc.js';
 import type { Round, Stage } from './stage.js';
 import type { System } from './system.js';
@@ -81,6 +91,8 @@ export function smallStages(options: BenchOptions): Stage<System>[] {
         measureFanOut(system, options, watchers),
       ),
     ),
+    small('lease', `lease keepalive, ${main.connections} x 4`, (system) => measureKeepAlive(system, options, main)),
+    perfRound(),
     small('idle', 'idle', (system) => measureIdle(system, options)),
   ];
   const kill = small('failover', 'kill -9 of the leader to the next acknowledged put', (s) =>
@@ -203,6 +215,20 @@ async function measureFanOut(system: System, options: BenchOptions, watchers: nu
   const { puts, failed, events, missing, elapsedMs, latency } = await drive(options.durationMs);
   const metrics = toMetrics({ done: events, failed: failed + missing, elapsedMs, latency }, system.cpu() - cpu, 'own');
   return { ...metrics, note: `${puts} puts, metrics per event` };
+}
+
+/** Renewals by many clients of a lease each, on a stream each, as `lease keep-alive --once` does. */
+async function measureKeepAlive(system: System, options: BenchOptions, load: Load): Promise<Metrics> {
+  const leases = await system.grantLeases(100, 600);
+  const messages = leases.map((id) => ({ path: KEEP_ALIVE, message: keepAliveMessage(id) }));
+  const next = (n: number): Request => messages[n % messages.length]!;
+  const target = { host: HOST, port: system.leaderPort, connections: load.connections, streams: 4, next };
+  await driveClosed({ ...target, durationMs: Math.max(300, options.durationMs / 5) });
+  const cpu = system.cpu();
+  const result = await driveClosed({ ...target, durationMs: options.durationMs });
+  const metrics = toMetrics(result, system.cpu() - cpu, 'own');
+  await system.revokeLeases(leases);
+  return metrics;
 }
 
 const rested = new WeakSet<System>();
