@@ -43,7 +43,7 @@ async function main(): Promise<number> {
     console.error(`bench: ${reason}`);
     return 1;
   }
-  // One folder for all data, so that Ctrl-C leaves no gigabytes behind.
+  // This folder holds all data, so that Ctrl-C leaves no gigabytes behind.
   const dir = mkdtempSync(join(options.dir ?? tmpdir(), 'keel-bench-'));
   process.once('exit', () => rmSync(dir, { recursive: true, force: true, maxRetries: 5 }));
   options.dir = dir;

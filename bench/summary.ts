@@ -105,7 +105,7 @@ export function ceilingRows(rounds: readonly RoundReport[]): string[][] {
     const of = (label: string, figure: 'mainMicros' | 'leaderMicros'): number =>
       median((runs[label] ?? []).flatMap(({ figures }) => figures?.[figure] ?? []));
     const main = of('keel', 'mainMicros');
-    // One client waits for each answer, and a slow disk is simulated at a cost in CPU time.
+    // Rounds with one client are bound by latency, and those with a slow disk include the CPU time of strace: no ceiling.
     if (main === 0 || /1 client$|a sync/.test(name)) return [];
     const leaders = ['keel', 'etcd'].map((label) => (label in runs ? `${number(of(label, 'leaderMicros'))} µs` : ''));
     return [[name, `${number(main)} µs`, `${number(Number((1e6 / main).toPrecision(2)))} /s`, ...leaders]];
