@@ -6,7 +6,7 @@ export const STORAGE_VERSION = '3.7.0';
 export const OLDEST_VERSION = '3.5.0';
 export const MIN_CLUSTER_VERSION = '3.0.0';
 /** Version of Keel. A test keeps it equal to package.json. */
-export const KEEL_VERSION = '0.1.0';
+export const KEEL_VERSION = '0.3.0';
 
 interface Version {
   readonly major: number;
