@@ -4,7 +4,6 @@ import { ClassicLevel } from 'classic-level';
 import type {
   IoCallback,
   IoError,
-  IsFinal,
   KvBatch,
   KvOpenOptions,
   KvRange,
@@ -22,7 +21,6 @@ import { holdMaps } from './level-maps.js';
 import { verifyTables } from './level-tables.js';
 import { middleKey } from './middle-key.js';
 import { OpenFolder, syncFolderLater } from './open-folder.js';
-import { TableReads } from './table-reads.js';
 
 /** Sizes in bytes. The defaults suit a member with some millions of keys. */
 export interface LevelOptions {
@@ -51,10 +49,6 @@ export const LEVEL_DEFAULTS: LevelOptions = {
 /** Stops the halving of a range whose single row is larger than a piece. */
 const HALVINGS_MAX = 60;
 
-/** Keys from which a read of final rows looks into the tables itself. */
-const TABLE_KEYS_MIN = 128;
-
-type Values = (Buffer | undefined)[];
 type Level = ClassicLevel<Buffer, Buffer>;
 
 /** Opens stores with classic-level, which bundles LevelDB 1.20. */
@@ -122,7 +116,6 @@ class LevelStore implements KvStore {
   readonly #options: LevelOptions;
   readonly #key = Object.freeze({ keyEncoding: 'buffer', valueEncoding: 'buffer' } as const);
   readonly #reads: GatheredReads;
-  readonly #tables: TableReads;
   #writes: (() => Promise<void>)[] = [];
   #closing = false;
   /** Open scans and snapshots, and pending operations: a close waits for them. */
@@ -132,7 +125,6 @@ class LevelStore implements KvStore {
   constructor(db: Level, folder: OpenFolder, releaseMaps: () => Promise<void>, options: LevelOptions) {
     this.#db = db;
     this.#reads = new GatheredReads((keys) => db.getMany(keys, this.#key));
-    this.#tables = new TableReads(db.location, () => db.getProperty('leveldb.sstables'));
     this.#folder = folder;
     this.#releaseMaps = releaseMaps;
     this.#options = options;
@@ -146,12 +138,8 @@ class LevelStore implements KvStore {
     }
   }
 
-  getMany(keys: Buffer[], cb: (err: Error | null, values: Values) => void, isFinal?: IsFinal): void {
-    if (!usesTables(keys, isFinal))
-      return this.#reads.add(keys, (err, values) => cb(err === null ? null : ioError(err, 'read'), values));
-    const snapshot = this.snapshot();
-    snapshot.getMany(keys, cb, isFinal);
-    snapshot.close();
+  getMany(keys: Buffer[], cb: (err: Error | null, values: (Buffer | undefined)[]) => void): void {
+    this.#reads.add(keys, (err, values) => cb(err === null ? null : ioError(err, 'read'), values));
   }
 
   newBatch(): KvBatch {
@@ -192,27 +180,20 @@ class LevelStore implements KvStore {
     const snapshot = this.#db.snapshot();
     this.#children++;
     let open = true;
-    const get = (keys: Buffer[]): Promise<Values> => this.#db.getMany(keys, { ...this.#key, snapshot });
-    /** Reads from the tables, after which the snapshot is still needed. */
-    let pending: Promise<unknown> = Promise.resolve();
     return {
-      getMany: (keys, cb, isFinal) => {
-        const read = (usesTables(keys, isFinal) ? this.#tables.read(keys, isFinal, get) : get(keys)).then(
+      getMany: (keys, cb) =>
+        void this.#db.getMany(keys, { ...this.#key, snapshot }).then(
           (values) => later(() => cb(null, values)),
           (err: unknown) => later(() => cb(ioError(err, 'read'), [])),
-        );
-        pending = pending.then(() => read);
-      },
+        ),
       scan: (range) => this.#iterate(range, { snapshot }),
       close: () => {
         if (!open) return;
         open = false;
-        pending
-          .then(() => snapshot.close())
-          .then(
-            () => this.#childClosed(),
-            () => this.#childClosed(),
-          );
+        snapshot.close().then(
+          () => this.#childClosed(),
+          () => this.#childClosed(),
+        );
       },
     };
   }
@@ -297,10 +278,6 @@ class LevelStore implements KvStore {
     this.#children--;
     if (this.#children === 0 && this.#closeNow !== null) this.#closeNow();
   }
-}
-
-function usesTables(keys: Buffer[], isFinal: IsFinal | undefined): isFinal is IsFinal {
-  return isFinal !== undefined && keys.length >= TABLE_KEYS_MIN && usesTrick('level-reads');
 }
 
 /** Calls `fn` outside the promise, so that an error thrown by it is uncaught, not a rejection. */

@@ -17,10 +17,10 @@ import { unsnappy } from './snappy.js';
  */
 const FOOTER_BYTES = 48;
 export const TABLE_MAGIC = 0xdb4775248b80fb57n;
-export const TRAILER_BYTES = 5;
+const TRAILER_BYTES = 5;
 const WINDOW_BYTES = 1 << 20;
 
-export interface Handle {
+interface Handle {
   readonly at: number;
   readonly bytes: number;
 }
@@ -92,15 +92,7 @@ async function verifyTable(path: string, bytes: number): Promise<void> {
   }
 }
 
-/** Reads the contents of a table's index block. @param bytes size of the file */
-export async function readIndex(file: FileHandle, path: string, bytes: number): Promise<Buffer> {
-  const end = bytes - FOOTER_BYTES;
-  const footer = new Varints(await readAt(file, end, FOOTER_BYTES));
-  handleAt(footer);
-  return readBlock(file, path, handleAt(footer), end);
-}
-
-export function handleAt(r: Varints): Handle {
+function handleAt(r: Varints): Handle {
   return { at: r.next(), bytes: r.next() };
 }
 

@@ -151,17 +151,11 @@ export interface KvOpenOptions {
   readonly create: boolean;
 }
 
-/** Whether a value is of a kind that no later write replaces with another. */
-export type IsFinal = (value: Buffer) => boolean;
-
 export interface KvStore {
   /** Blocks the thread, so only apply and recovery may call it. @throws IoError */
   getSync(key: Buffer): Buffer | undefined;
-  /**
-   * Reads the values as of this call, in the order of `keys`.
-   * @param isFinal promises that all rows exist, and allows the store to return an earlier value for which it holds
-   */
-  getMany(keys: Buffer[], cb: (err: Error | null, values: (Buffer | undefined)[]) => void, isFinal?: IsFinal): void;
+  /** Reads the values as of this call, in the order of `keys`. */
+  getMany(keys: Buffer[], cb: (err: Error | null, values: (Buffer | undefined)[]) => void): void;
   /** Creates a batch, which may be filled over several turns. Invisible to reads until its write. */
   newBatch(): KvBatch;
   /** Iterates over rows with gte <= key < lt in key order, as of this call. */

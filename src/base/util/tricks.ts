@@ -7,11 +7,13 @@ export const TRICKS = [
   'idle-gc',
   'level-maps',
   'level-check',
-  'level-reads',
   'own-dns',
   'pod-net',
   'wasm-crc',
 ] as const;
+
+/** Tricks of earlier releases. Their names are accepted without a warning. */
+const REMOVED = ['level-reads'];
 
 export type Trick = (typeof TRICKS)[number];
 
@@ -19,7 +21,7 @@ export type Trick = (typeof TRICKS)[number];
 export function parseTricksOff(setting = ''): ReadonlySet<Trick> {
   const names = setting.split(/[\s,]+/).filter((name) => name !== '');
   for (const name of names) {
-    if (name === 'all' || TRICKS.some((trick) => trick === name)) continue;
+    if (name === 'all' || REMOVED.includes(name) || TRICKS.some((trick) => trick === name)) continue;
     process.emitWarning(`KEEL_TRICKS_OFF: unknown trick "${name}"; use all, or some of ${TRICKS.join(', ')}`);
   }
   return new Set(TRICKS.filter((trick) => names.includes(trick) || names.includes('all')));

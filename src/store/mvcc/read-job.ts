@@ -280,7 +280,7 @@ export class ReadJob implements LargeRows {
         this.#shares.delete(disk);
         this.#ready();
       };
-      wanted.complete(this.view ?? space.backend, fillCache && this.view === null, done, true);
+      wanted.complete(this.view ?? space.backend, fillCache && this.view === null, done);
       yield;
     }
     this.#fetchedBytes += checkedBytes(piece, wanted.rows);

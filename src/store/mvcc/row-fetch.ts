@@ -27,13 +27,8 @@ export class RowFetch {
     this.rows.push(row ?? NO_ROW);
   }
 
-  /** Reads the missing rows, as they are at this call. @param isLarge they are part of a large read */
-  complete(
-    from: Pick<BackendView, 'getMany'>,
-    fillCache: boolean,
-    cb: (err: BackendError | null) => void,
-    isLarge = false,
-  ): void {
+  /** Reads the missing rows, as they are at this call. */
+  complete(from: Pick<BackendView, 'getMany'>, fillCache: boolean, cb: (err: BackendError | null) => void): void {
     const missing = this.#missing;
     const keys: Buffer[] = [];
     for (let at = 0; at < missing.length; at += 3) keys.push(encodeRevision(missing[at + 1]!, missing[at + 2]!, false));
@@ -47,6 +42,6 @@ export class RowFetch {
       }
       cb(null);
     };
-    from.getMany(Bucket.key, keys, done, isLarge);
+    from.getMany(Bucket.key, keys, done);
   }
 }

@@ -130,20 +130,6 @@ test('the trick level-check refuses a damaged table before LevelDB reads it', as
   expect(await onAndOff('level-check', program)).toEqual(['ERR_CORRUPT', 'opened']);
 });
 
-test('the trick level-reads finds many rows without asking LevelDB', async () => {
-  const program = `${OPEN_STORE}
-     const keys = Array.from({ length: 200 }, (_, i) => Buffer.from('k' + i));
-     const more = store.newBatch();
-     for (const key of keys) more.put(key, key);
-     await promisify(more.write).call(more, { sync: false });
-     await promisify(store.compactRange).call(store, Buffer.from('y'), Buffer.from('z'));
-     let looked = 0;
-     const values = await new Promise((done) => store.getMany(keys, (_, found) => done(found), () => ++looked > 0));
-     console.log(looked, values.join() === keys.join());
-     await close(store);`;
-  expect(await onAndOff('level-reads', program)).toEqual(['200 true', '0 true']);
-});
-
 test("the trick own-dns knows Node's own dns.lookup, and does without it", async () => {
   const program = `import { parseNameSettings } from ${built('dist/base/util/resolver-settings.js')};
      import { Names } from ${built('dist/base/util/name-lookup.js')};

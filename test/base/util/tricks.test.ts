@@ -16,6 +16,12 @@ test('an unknown name in KEEL_TRICKS_OFF causes a warning, and the others still 
   expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/unknown trick "maps".*level-maps/));
 });
 
+test('KEEL_TRICKS_OFF accepts the name of a removed trick without a warning', () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  expect([...parseTricksOff('level-reads,pod-net')]).toEqual(['pod-net']);
+  expect(warn).not.toHaveBeenCalled();
+});
+
 test('the page of tricks has a row for each switch, and for no other', () => {
   const page = readFileSync('docs/internals/tricks.md', 'utf8');
   expect(page.match(/(?<=^\| `)[a-z-]+(?=` \|)/gm)?.sort()).toEqual([...TRICKS].sort());

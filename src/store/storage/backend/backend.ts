@@ -60,16 +60,8 @@ export interface Backend {
   get(bucket: Bucket, key: Buffer): Buffer | undefined;
   /** Reads a row from memory alone: null if it is known not to exist, undefined if only the store can tell. */
   peek(bucket: Bucket, key: Buffer): Buffer | null | undefined;
-  /**
-   * Reads rows as of this call, in the order of `keys`. Does not block.
-   * @param areFinal promises that all rows exist and were written only once, which makes many neighbours cheaper to read
-   */
-  getMany(
-    bucket: Bucket,
-    keys: Buffer[],
-    cb: (err: BackendError | null, values: (Buffer | undefined)[]) => void,
-    areFinal?: boolean,
-  ): void;
+  /** Reads rows as of this call, in the order of `keys`. Does not block. */
+  getMany(bucket: Bucket, keys: Buffer[], cb: (err: BackendError | null, values: (Buffer | undefined)[]) => void): void;
   /** Scans rows with gte <= key < lt in key order, as of this call. The caller closes the cursor. */
   scan(bucket: Bucket, gte: Buffer, lt: Buffer, options?: ScanOptions): BackendCursor;
   /** Keeps the rows of a bucket readable as they are at this call, whatever is deleted later. The caller closes the view. */

@@ -248,18 +248,15 @@ export class StoredBackend implements Backend {
     return this.#overlay.find(bucket, key);
   }
 
-  getMany(bucket: Bucket, keys: Buffer[], cb: ValuesCallback, areFinal = false): void {
-    this.#getMany(this.#overlay, this.#store, bucket, keys, cb, areFinal);
+  getMany(bucket: Bucket, keys: Buffer[], cb: ValuesCallback): void {
+    this.#getMany(this.#overlay, this.#store, bucket, keys, cb);
   }
 
   view(bucket: Bucket): BackendView {
     const rows = new Map(this.#overlay.range(bucket, FIRST_KEY, PAST_KEYS).map(({ id, value }) => [id, value]));
     const overlay = { find: (_: number, key: Buffer) => rows.get(key.toString('latin1')) };
     const snapshot = this.#snapshot();
-    return {
-      getMany: (_, keys, cb, areFinal = false) => this.#getMany(overlay, snapshot, bucket, keys, cb, areFinal),
-      close: snapshot.close,
-    };
+    return { getMany: (_, keys, cb) => this.#getMany(overlay, snapshot, bucket, keys, cb), close: snapshot.close };
   }
 
   /** A snapshot keeps deleted rows on disk, so their space is reclaimed again when it is closed. */
@@ -279,7 +276,6 @@ export class StoredBackend implements Backend {
     bucket: Bucket,
     keys: Buffer[],
     cb: ValuesCallback,
-    areFinal: boolean,
   ): void {
     const values = new Array<Buffer | undefined>(keys.length).fill(undefined);
     const asked: Buffer[] = [];
@@ -302,7 +298,7 @@ export class StoredBackend implements Backend {
       this.#timers.defer(() => cb(new BackendError('ERR_CLOSED', 'backend: closed'), []));
       return;
     }
-    const done: Parameters<KvStore['getMany']>[1] = (err, stored) => {
+    store.getMany(asked, (err, stored) => {
       if (err !== null) return cb(this.#reportDamage(BackendError.from(err, 'backend: read')), []);
       try {
         for (let i = 0; i < asked.length; i++) {
@@ -313,8 +309,7 @@ export class StoredBackend implements Backend {
         return cb(this.#reportDamage(BackendError.from(e, 'backend: read')), []);
       }
       cb(null, values);
-    };
-    store.getMany(asked, done, areFinal ? () => true : undefined);
+    });
   }
 
   scan(bucket: Bucket, gte: Buffer, lt: Buffer, options?: ScanOptions): BackendCursor {

@@ -15,10 +15,9 @@ export interface Pointer {
 }
 
 const FIELDS_BYTES = 12;
-export const POINTER_BYTES = FIELDS_BYTES + 4;
 
 export function encodePointer(key: Buffer, { file, offset, length }: Pointer): Buffer {
-  const out = Buffer.allocUnsafe(POINTER_BYTES);
+  const out = Buffer.allocUnsafe(FIELDS_BYTES + 4);
   out.writeUInt32BE(file, 0);
   out.writeUInt32BE(offset, 4);
   out.writeUInt32BE(length, 8);
@@ -28,7 +27,7 @@ export function encodePointer(key: Buffer, { file, offset, length }: Pointer): B
 
 /** @returns null for an ordinary row, or none */
 export function decodePointer(key: Buffer, stored: Buffer | undefined): Pointer | null {
-  if (stored?.length !== POINTER_BYTES || stored.readInt32BE(FIELDS_BYTES) !== checkOf(key, stored)) return null;
+  if (stored?.length !== FIELDS_BYTES + 4 || stored.readInt32BE(FIELDS_BYTES) !== checkOf(key, stored)) return null;
   return { file: stored.readUInt32BE(0), offset: stored.readUInt32BE(4), length: stored.readUInt32BE(8) };
 }
 

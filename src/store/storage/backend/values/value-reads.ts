@@ -1,6 +1,6 @@
-import type { IsFinal, KvRow, KvScan, KvStore, Timers } from '../../../../base/util/env.js';
+import type { KvRow, KvScan, KvStore, Timers } from '../../../../base/util/env.js';
 import type { Pointer } from './pointer.js';
-import { decodePointer, POINTER_BYTES } from './pointer.js';
+import { decodePointer } from './pointer.js';
 import type { Epoch, ValueFolder } from './value-folder.js';
 
 /** Bytes of values from which one step of a scan takes no further row. A watcher whose stream fills drops the rest. */
@@ -16,14 +16,13 @@ export function getValues(
   source: Pick<KvStore, 'getMany'>,
   keys: Buffer[],
   cb: ValuesCallback,
-  isFinal?: IsFinal,
 ): void {
   const held = folder.hold(epoch);
   const done: ValuesCallback = (err, values) => {
     folder.release(held);
     cb(err, values);
   };
-  const resolve: ValuesCallback = (err, stored) => {
+  source.getMany(keys, (err, stored) => {
     if (err !== null) return done(err, []);
     const found: (Pointer & { at: number })[] = [];
     for (let at = 0; at < keys.length; at++) {
@@ -36,9 +35,7 @@ export function getValues(
       for (const [i, value] of values.entries()) stored[found[i]!.at] = value;
       done(readError, readError === null ? stored : []);
     });
-  };
-  // A pointer is replaced when its value moves to another file.
-  source.getMany(keys, resolve, isFinal && ((stored) => stored.length !== POINTER_BYTES && isFinal(stored)));
+  });
 }
 
 /** Scan that gives values in place of pointers, a bounded amount at a time. */

@@ -1,13 +1,4 @@
-import type {
-  Env,
-  IoCallback,
-  IsFinal,
-  KvBatch,
-  KvRange,
-  KvScan,
-  KvSnapshot,
-  KvStore,
-} from '../../../../base/util/env.js';
+import type { Env, IoCallback, KvBatch, KvRange, KvScan, KvSnapshot, KvStore } from '../../../../base/util/env.js';
 import { Bucket } from '../bucket.js';
 import { NOWHERE_GTE, NOWHERE_LT } from '../counters.js';
 import { BackendError } from '../errors.js';
@@ -81,8 +72,8 @@ export class ValueStore implements KvStore {
     return pointer === null ? stored : this.#folder.readSync(pointer);
   }
 
-  getMany(keys: Buffer[], cb: Parameters<KvStore['getMany']>[1], isFinal?: IsFinal): void {
-    getValues(this.#folder, undefined, this.#store, keys, cb, isFinal);
+  getMany(keys: Buffer[], cb: Parameters<KvStore['getMany']>[1]): void {
+    getValues(this.#folder, undefined, this.#store, keys, cb);
   }
 
   scan(range: KvRange): KvScan {
@@ -95,7 +86,7 @@ export class ValueStore implements KvStore {
     const epoch = folder.hold();
     let isOpen = true;
     return {
-      getMany: (keys, cb, isFinal) => getValues(folder, epoch, snapshot, keys, cb, isFinal),
+      getMany: (keys, cb) => getValues(folder, epoch, snapshot, keys, cb),
       scan: (range) => new ValueScan(folder, epoch, snapshot.scan(range), this.#env.timers, range.reuse),
       close: () => {
         if (!isOpen) return;
