@@ -16,6 +16,8 @@ export interface TestClusterOptions extends TestMemberOptions {
 
 /** A member in a process of its own. */
 export interface TestClusterMember extends MemberInfo {
+  /** The id of its process. It is undefined after `kill()`, and `restart()` changes it. */
+  readonly pid: number | undefined;
   /** Kills the process as `kill -9` does, and resolves when it is gone. The data stays. */
   kill(): Promise<void>;
   /**
@@ -23,6 +25,22 @@ export interface TestClusterMember extends MemberInfo {
    * behind a cut, when it listens.
    */
   restart(): Promise<void>;
+  /** Freezes the process with SIGSTOP: its connections stay open, and nothing answers. Windows cannot do this. */
+  pause(): Promise<void>;
+  /** Lets a paused member go on. Resolves when the running members serve again, if they are a quorum. */
+  resume(): Promise<void>;
+  /** Returns the last 10,000 lines of its log, through restarts. They are warnings and errors unless `log-level` is set. */
+  log(): Promise<string>;
+}
+
+/** A network link to all members that a test can cut. Clients of other endpoints do not notice. */
+export interface TestClientLink {
+  /** Client URLs of all members through this link, for the code under test. */
+  readonly endpoints: string[];
+  /** Breaks the link's connections, and every new one until its `heal()`. */
+  cut(): Promise<void>;
+  /** Lets clients connect again. */
+  heal(): Promise<void>;
 }
 
 export interface TestStore {
@@ -30,6 +48,8 @@ export interface TestStore {
   readonly endpoints: string[];
   /** A client of all members; stop() closes it. */
   readonly client: KeelClient;
+  /** Opens a network link for clients that the test wants to cut off. */
+  clientLink(): Promise<TestClientLink>;
   /** Ends all processes and removes their folder. */
   stop(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -44,7 +64,7 @@ export interface TestCluster extends TestStore {
   leader(): Promise<TestClusterMember>;
   /** Cuts the network between two members, or between one and all others. Clients still reach every member. */
   cut(member: TestClusterMember, from?: TestClusterMember): Promise<void>;
-  /** Ends all cuts. Resolves when the running members serve again, if they are a quorum. */
+  /** Ends all cuts between members. Resolves when the running members serve again, if they are a quorum. */
   heal(): Promise<void>;
 }
 
@@ -61,8 +81,9 @@ const OWN_FLAGS = /^(name|data-dir|config-file|(listen|(initial-)?advertise)-(cl
 /** Starts a single member on free ports in a temporary folder. Resolves when it serves. */
 export async function startTestMember(options: TestMemberOptions = {}): Promise<TestMember> {
   checkMember(options);
-  const { members, endpoints, client, stop } = await start(1, checkFlags('startTestMember', options.flags, OWN_FLAGS));
-  return { ...members[0]!, endpoints, client, stop, [Symbol.asyncDispose]: stop };
+  const flags = checkFlags('startTestMember', options.flags, OWN_FLAGS);
+  const { members, endpoints, client, clientLink, stop } = await start(1, flags);
+  return Object.assign(members[0]!, { endpoints, client, clientLink, stop, [Symbol.asyncDispose]: stop });
 }
 
 /** Starts three members on free ports in a temporary folder. Resolves when all serve. */
@@ -81,11 +102,7 @@ async function start(size: number, flags: Flags): Promise<TestCluster> {
     await keeper.stop();
     throw err;
   });
-  const members = infos.map((info) => ({
-    ...info,
-    kill: () => keeper.call('kill', info.name),
-    restart: () => keeper.call('restart', info.name),
-  }));
+  const members = await Promise.all(infos.map((info) => memberOf(keeper, info)));
   const endpoints = infos.map(({ endpoint }) => endpoint);
   const client = new KeelClient({ endpoints: [...endpoints] });
   const stop = () => client.close().finally(() => keeper.stop());
@@ -105,7 +122,34 @@ async function start(size: number, flags: Flags): Promise<TestCluster> {
       await Promise.all(others.map((other) => keeper.call('cut', member.name, other.name)));
     },
     heal: () => keeper.call('heal'),
+    async clientLink() {
+      const { link, endpoints } = await keeper.call('openLink');
+      return {
+        endpoints,
+        cut: () => keeper.call('setLink', link, true),
+        heal: () => keeper.call('setLink', link, false),
+      };
+    },
     stop,
     [Symbol.asyncDispose]: stop,
   };
+}
+
+async function memberOf(keeper: Keeper, info: MemberInfo): Promise<TestClusterMember> {
+  const { name } = info;
+  const changeProcess = async (method: 'kill' | 'restart'): Promise<void> => {
+    member.pid = undefined;
+    await keeper.call(method, name);
+    member.pid = await keeper.call('pid', name);
+  };
+  const member = {
+    ...info,
+    pid: await keeper.call('pid', name),
+    kill: () => changeProcess('kill'),
+    restart: () => changeProcess('restart'),
+    pause: () => keeper.call('pause', name),
+    resume: () => keeper.call('resume', name),
+    log: () => keeper.call('log', name),
+  };
+  return member;
 }

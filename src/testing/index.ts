@@ -7,6 +7,7 @@ import { loadRealTimeGrpc } from './real-time-grpc.js';
 export {
   startTestCluster,
   startTestMember,
+  type TestClientLink,
   type TestCluster,
   type TestClusterMember,
   type TestClusterOptions,

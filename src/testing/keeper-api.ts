@@ -16,6 +16,13 @@ export interface KeeperApi {
   leader(): Promise<string>;
   kill(name: string): Promise<void>;
   restart(name: string): Promise<void>;
+  pause(name: string): Promise<void>;
+  resume(name: string): Promise<void>;
+  pid(name: string): Promise<number | undefined>;
+  log(name: string): Promise<string>;
+  /** @returns the link's number, and its URL for each member */
+  openLink(): Promise<{ link: number; endpoints: string[] }>;
+  setLink(link: number, isCut: boolean): Promise<void>;
   cut(a: string, b: string): Promise<void>;
   heal(): Promise<void>;
 }

@@ -2,18 +2,26 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { ClientLinks } from './client-links.js';
 import type { KeeperApi, KeeperReply, KeeperRequest } from './keeper-api.js';
 import { KeptCluster } from './kept-cluster.js';
 import { KeptProcess } from './kept-process.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-testing-'));
 const cluster = new KeptCluster(dir);
+const links = new ClientLinks();
 
 const api: KeeperApi = {
   startCluster: (size, flags) => cluster.start(size, flags),
   leader: () => cluster.leader(),
-  kill: (name) => cluster.kill(name),
+  kill: (name) => cluster.process(name).kill(),
   restart: (name) => cluster.restart(name),
+  pause: async (name) => cluster.process(name).pause(),
+  resume: (name) => cluster.resume(name),
+  pid: async (name) => cluster.process(name).pid,
+  log: async (name) => cluster.process(name).log,
+  openLink: () => links.open(cluster.endpoints),
+  setLink: async (link, isCut) => links.set(link, isCut),
   cut: async (a, b) => cluster.cut(a, b),
   heal: () => cluster.heal(),
   startKube: async (flags) => (await import('./kept-kube.js')).startKeptKube(dir, flags),

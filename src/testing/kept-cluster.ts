@@ -70,11 +70,22 @@ export class KeptCluster {
       return undefined;
     });
     if (name !== undefined) return name;
-    throw new Error(`no leader within a minute: ${this.#describe()}. A leader needs a majority: restart() or heal()`);
+    throw new Error(
+      `no leader within a minute: ${this.#describe()}. A leader needs a majority: restart(), resume() or heal()`,
+    );
   }
 
-  kill(name: string): Promise<void> {
-    return this.#members.get(name)!.process.kill();
+  get endpoints(): string[] {
+    return [...this.#members.values()].map(({ endpoint }) => endpoint);
+  }
+
+  process(name: string): KeptProcess {
+    return this.#members.get(name)!.process;
+  }
+
+  async resume(name: string): Promise<void> {
+    this.process(name).resume();
+    await Promise.all(this.#running().map((member) => this.#ready(member)));
   }
 
   async restart(name: string): Promise<void> {
@@ -104,7 +115,7 @@ export class KeptCluster {
   }
 
   #running(): Member[] {
-    return [...this.#members.values()].filter(({ process }) => process.isRunning);
+    return [...this.#members.values()].filter(({ process }) => process.isRunning && !process.isPaused);
   }
 
   #reachesQuorum({ cuts }: Member): boolean {
@@ -112,8 +123,11 @@ export class KeptCluster {
   }
 
   #describe(): string {
-    const state = ({ process, cuts }: Member) =>
-      !process.isRunning ? 'is down' : cuts.size === 0 ? 'runs' : `is cut from ${[...cuts].join(' and ')}`;
+    const state = ({ process, cuts }: Member) => {
+      if (!process.isRunning) return 'is down';
+      if (process.isPaused) return 'is paused';
+      return cuts.size === 0 ? 'runs' : `is cut from ${[...cuts].join(' and ')}`;
+    };
     return [...this.#members.values()].map((member) => `${member.name} ${state(member)}`).join(', ');
   }
 }

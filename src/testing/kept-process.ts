@@ -8,13 +8,18 @@ const KEEL = join(DIST, 'cli', 'keel.js');
 const WAIT_MS = 60_000;
 const POLL_MS = 20;
 const LAST_LINES = 30;
+const LOG_LINES_MAX = 10_000;
 
 /** A `keel server` or `keel kube` of the keeper. Its last lines of output explain a failed start. */
 export class KeptProcess {
   static readonly #all: KeptProcess[] = [];
   static #isOver = false;
   readonly #process: MemberProcess;
+  /** The last lines of this run. */
   #lines: string[] = [];
+  /** The lines of all runs. It is cut to the limit when it has twice as many. */
+  #log: string[] = [];
+  #pausedPid: number | undefined;
   /** Set if the last run ended without a kill. */
   #failure: string | null = null;
 
@@ -25,6 +30,7 @@ export class KeptProcess {
       [process.execPath, KEEL, command, ...args],
       (line) => {
         if (this.#lines.push(line) > LAST_LINES) this.#lines.shift();
+        if (this.#log.push(line) > 2 * LOG_LINES_MAX) this.#log = this.#log.slice(-LOG_LINES_MAX);
       },
       (how, was) => {
         if (was !== 'stopping') this.#failure = `${name} ended with ${how}`;
@@ -45,6 +51,35 @@ export class KeptProcess {
 
   get serves(): boolean {
     return this.#process.state === 'up';
+  }
+
+  get pid(): number | undefined {
+    return this.#process.pid;
+  }
+
+  get isPaused(): boolean {
+    return this.isRunning && this.#pausedPid === this.pid;
+  }
+
+  get log(): string {
+    return this.#log
+      .slice(-LOG_LINES_MAX)
+      .map((line) => `${line}\n`)
+      .join('');
+  }
+
+  pause(): void {
+    if (process.platform === 'win32')
+      throw new Error('pause() needs SIGSTOP, which Windows lacks; use cut() or kill()');
+    const { pid } = this;
+    if (pid === undefined) throw new Error(`${this.#process.name} is down and cannot be paused; restart() it first`);
+    process.kill(pid, 'SIGSTOP');
+    this.#pausedPid = pid;
+  }
+
+  resume(): void {
+    if (this.isPaused) process.kill(this.#pausedPid!, 'SIGCONT');
+    this.#pausedPid = undefined;
   }
 
   start(): void {

@@ -5,10 +5,11 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { KeelClient } from '../../src/client/index.js';
 import type { TestCluster, TestClusterMember } from '../../src/testing/index.js';
 import { startTestCluster, startTestMember } from '../../src/testing/index.js';
 import { REPO_ROOT } from '../support/binaries.js';
-import { extended } from '../support/tiers.js';
+import { extended, skipFor } from '../support/tiers.js';
 
 const answers = ({ endpoint }: { endpoint: string }) =>
   fetch(`${endpoint}/version`).then(
@@ -16,7 +17,47 @@ const answers = ({ endpoint }: { endpoint: string }) =>
     () => false,
   );
 
+const pausing = skipFor(process.platform === 'win32' ? 'Windows has no SIGSTOP' : undefined);
+
 describe('startTestMember', () => {
+  test('a paused member answers nothing until it is resumed, and stop() ends a paused one', pausing, async () => {
+    await using member = await startTestMember();
+    await member.client.put('a', '1');
+    await member.pause();
+    await expect(member.client.get('a', { timeoutMs: 300 })).rejects.toMatchObject({ code: 'ERR_DEADLINE_EXCEEDED' });
+    await member.resume();
+    expect((await member.client.get('a')).count).toBe(1);
+    await member.kill();
+    await expect(member.pause()).rejects.toThrow('m1 is down and cannot be paused');
+    await member.restart();
+    await member.pause();
+    await member.stop();
+    expect(() => process.kill(member.pid!, 0)).toThrow('ESRCH');
+  });
+
+  test('a test member tells the id of its present process, and its log through restarts', async () => {
+    await using member = await startTestMember({ flags: { 'log-level': 'info' } });
+    const first = member.pid!;
+    expect(process.kill(first, 0)).toBe(true);
+    await member.kill();
+    expect(member.pid).toBeUndefined();
+    await member.restart();
+    expect([member.pid === first, process.kill(member.pid!, 0)]).toEqual([false, true]);
+    await expect.poll(async () => (await member.log()).match(/"keel-version"/g)?.length).toBe(2);
+  });
+
+  test('a cut client link keeps its own clients away until it is healed, and no others', async () => {
+    await using member = await startTestMember();
+    const link = await member.clientLink();
+    await using client = new KeelClient({ endpoints: link.endpoints });
+    await client.put('a', '1');
+    await link.cut();
+    await expect(client.get('a', { timeoutMs: 300 })).rejects.toMatchObject({ code: 'ERR_DEADLINE_EXCEEDED' });
+    await member.client.put('a', '2');
+    await link.heal();
+    expect(String((await client.get('a')).kvs[0]?.value)).toBe('2');
+  });
+
   test('a test member keeps its data through a kill, and stop() leaves neither port nor folder', async () => {
     const member = await startTestMember({ flags: { 'max-txn-ops': 5 } });
     await member.client.put('a', '1');
@@ -83,6 +124,16 @@ describe('startTestCluster', extended, () => {
     await cluster.heal();
     expect(keelctl(old, 'get', 'cut', '--consistency=s')).toBe('cut\n1\n');
     await expect(cluster.cut('m1' as never)).rejects.toThrow('members of this cluster');
+  });
+
+  test('a paused leader is replaced, and has the missed writes after resume()', pausing, async () => {
+    const old = await cluster.leader();
+    await old.pause();
+    const leader = await cluster.leader();
+    expect(leader).not.toBe(old);
+    keelctl(leader, 'put', 'paused', '1');
+    await old.resume();
+    expect(keelctl(old, 'get', 'paused')).toBe('paused\n1\n');
   });
 
   test('members that were all killed restart one after the other, although the first has no quorum', async () => {
