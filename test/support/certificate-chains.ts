@@ -19,6 +19,7 @@ export const names = (...list: Buffer[]): Buffer => extension('2.5.29.17', seque
 export const ca = (pathLength?: number): Buffer =>
   extension('2.5.29.19', sequence(TRUE, ...(pathLength === undefined ? [] : [integer(byte(pathLength))])), true);
 export const notCa = extension('2.5.29.19', sequence());
+export const keyId = (id: string): Buffer => extension('2.5.29.14', der(Tag.OCTET_STRING, Buffer.from(id)));
 export const keyUsage = (bits: number): Buffer => extension('2.5.29.15', bitString(byte(bits)), true);
 export const [SERVER, CLIENT, ANY] = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2', '2.5.29.37.0'];
 export const usages = (...ids: string[]): Buffer => extension('2.5.29.37', sequence(...ids.map(oid)));
@@ -47,6 +48,8 @@ const KEYS = {
 
 export interface Spec {
   readonly name?: string;
+  /** Further attributes of the subject, after its common name. */
+  readonly attributes?: readonly (readonly [id: string, value: string])[];
   /** Default: those of an authority, or for the leaf the host's name. Null makes version 1. */
   readonly extensions?: readonly Buffer[] | null;
   readonly key?: keyof typeof KEYS;
@@ -71,8 +74,11 @@ export interface Chain {
 /** @param specs leaf first; the last is trusted */
 export function makeChain(specs: readonly Spec[], host = 'm.store.test'): Chain {
   const keys = specs.map(({ key = 'p256' }) => KEYS[key]() as KeyPairKeyObjectResult);
-  const subject = (i: number): Buffer =>
-    sequence(der(Tag.SET, sequence(oid('2.5.4.3'), utf8(specs[i]!.name ?? `certificate ${i}`))));
+  const subject = (i: number): Buffer => {
+    const { name = `certificate ${i}`, attributes = [] } = specs[i]!;
+    const all = [['2.5.4.3', name] as const, ...attributes];
+    return sequence(...all.map(([id, value]) => der(Tag.SET, sequence(oid(id), utf8(value)))));
+  };
   const issue = (spec: Spec, i: number): string => {
     const above = Math.min(i + 1, specs.length - 1);
     const signer = spec.isForged ? KEYS.p256().privateKey : keys[above]!.privateKey;
@@ -122,7 +128,7 @@ const HOST = names(dns('m.store.test'));
 const leaf = (...extensions: Buffer[]): Spec => ({ extensions: [HOST, ...extensions] });
 const named = (...list: Buffer[]): Spec => ({ extensions: [names(...list)] });
 const authority = (...extensions: Buffer[]): Spec => ({ extensions: [ca(), ...extensions] });
-const UNKNOWN = extension('1.2.3.4', NULL, true);
+export const UNKNOWN = extension('1.2.3.4', NULL, true);
 const SAME = { name: 'kubernetes' };
 const DIRECTORY = der(0xa4, sequence(der(Tag.SET, sequence(oid('2.5.4.10'), utf8('other')))));
 

@@ -1,8 +1,9 @@
 import type { KeyObject } from 'node:crypto';
-import { createHash, createPublicKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
+import { createHash, createPrivateKey, generateKeyPairSync, randomBytes, sign, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { addressBytes } from '../util/addresses.js';
 import { bitString, der, explicit, integer, oid, pem, readAll, sequence, Tag, time, utf8 } from './der.js';
+import { Certificate } from './x509/parse.js';
 
 export interface CertificateSpec {
   readonly commonName?: string;
@@ -32,7 +33,6 @@ const YEAR_MS = 365 * 24 * 3_600_000;
 const OID = {
   commonName: oid('2.5.4.3'),
   organization: oid('2.5.4.10'),
-  ecdsaWithSha256: oid('1.2.840.10045.4.3.2'),
   subjectKeyId: oid('2.5.29.14'),
   keyUsage: oid('2.5.29.15'),
   subjectAltName: oid('2.5.29.17'),
@@ -42,6 +42,12 @@ const OID = {
   server: oid('1.3.6.1.5.5.7.3.1'),
   client: oid('1.3.6.1.5.5.7.3.2'),
 };
+/** The algorithm and the hash with which each type of key signs. */
+const SIGNATURES = new Map<string | undefined, { readonly algorithm: Buffer; readonly hash: string | null }>([
+  ['ec', { algorithm: sequence(oid('1.2.840.10045.4.3.2')), hash: 'sha256' }],
+  ['rsa', { algorithm: sequence(oid('1.2.840.113549.1.1.11'), Buffer.from([0x05, 0x00])), hash: 'sha256' }],
+  ['ed25519', { algorithm: sequence(oid('1.3.101.112')), hash: null }],
+]);
 const TRUE = der(Tag.BOOLEAN, Buffer.from([0xff]));
 const VERSION_3 = explicit(0, integer(Buffer.from([2])));
 
@@ -57,33 +63,44 @@ export function makeCertificate(spec: CertificateSpec): KeyAndCertificate {
 
 /** Signs a certificate. @param subject DER. @param spki DER. @param key of the issuer. @returns PEM */
 export function certify(spec: CertificateSpec, subject: Buffer, spki: Buffer, key: KeyObject | string): string {
-  const { issuer } = spec;
+  const issuer = spec.issuer && parseCertificate(spec.issuer.cert);
+  const signer = signerOf(key);
   const notBefore = spec.notBefore ?? Date.now();
   const tbs = sequence(
     VERSION_3,
     integer(Buffer.concat([Buffer.from([0x01]), randomBytes(15)])),
-    sequence(OID.ecdsaWithSha256),
-    issuer === undefined ? subject : subjectOf(issuer.cert),
+    signer.algorithm,
+    issuer?.subject ?? subject,
     sequence(time(notBefore), time(spec.notAfter ?? notBefore + YEAR_MS)),
     subject,
     spki,
-    explicit(3, sequence(...extensions(spec, spki))),
+    explicit(3, sequence(...extensions(spec, spki, issuer))),
   );
-  return pem('CERTIFICATE', signed(tbs, key));
+  return pem('CERTIFICATE', signed(tbs, signer.key));
 }
 
 /** Signs the content of a certificate or revocation list. @returns content, algorithm and signature, DER */
 export function signed(tbs: Buffer, key: KeyObject | string): Buffer {
-  return sequence(tbs, sequence(OID.ecdsaWithSha256), bitString(sign('sha256', tbs, key)));
+  const { algorithm, hash } = signerOf(key);
+  return sequence(tbs, algorithm, bitString(sign(hash, tbs, key)));
+}
+
+/** @throws Error for a type of key whose signatures Go does not accept */
+function signerOf(given: KeyObject | string) {
+  const key = typeof given === 'string' ? createPrivateKey(given) : given;
+  const signature = SIGNATURES.get(key.asymmetricKeyType);
+  if (signature !== undefined) return { key, ...signature };
+  throw new Error(`a key of type ${key.asymmetricKeyType} cannot sign certificates; use ECDSA, RSA or Ed25519`);
+}
+
+/** @returns the first certificate in a PEM text */
+export function parseCertificate(cert: string): Certificate {
+  return new Certificate(new X509Certificate(cert).raw);
 }
 
 /** @returns the subject of a certificate, DER */
 export function subjectOf(cert: string): Buffer {
-  const [tbs] = readAll(readAll(new X509Certificate(cert).raw)[0]!.body);
-  const fields = readAll(tbs!.body);
-  // version, serial, algorithm, issuer, validity, subject
-  const subject = fields[5]!;
-  return der(subject.tag, subject.body);
+  return parseCertificate(cert).subject;
 }
 
 function name({ commonName, organization }: CertificateSpec): Buffer {
@@ -93,7 +110,7 @@ function name({ commonName, organization }: CertificateSpec): Buffer {
   return sequence(...parts);
 }
 
-function extensions(spec: CertificateSpec, spki: Buffer): Buffer[] {
+function extensions(spec: CertificateSpec, spki: Buffer, issuer: Certificate | undefined): Buffer[] {
   const list: Buffer[] = [];
   const add = (id: Buffer, value: Buffer, critical = false): void => {
     list.push(sequence(id, ...(critical ? [TRUE] : []), der(Tag.OCTET_STRING, value)));
@@ -103,10 +120,8 @@ function extensions(spec: CertificateSpec, spki: Buffer): Buffer[] {
   if (!spec.isCa) add(OID.extKeyUsage, sequence(...(spec.usages ?? ['server', 'client']).map((usage) => OID[usage])));
   add(OID.basicConstraints, spec.isCa ? sequence(TRUE) : sequence(), true);
   add(OID.subjectKeyId, der(Tag.OCTET_STRING, keyId(spki)));
-  if (spec.issuer !== undefined) {
-    const key = createPublicKey(spec.issuer.cert).export({ type: 'spki', format: 'der' });
-    add(OID.authorityKeyId, sequence(der(0x80, keyId(key))));
-  }
+  // Programs derive this identifier in different ways, and OpenSSL refuses an issuer whose own differs.
+  if (issuer?.keyId) add(OID.authorityKeyId, sequence(der(0x80, readAll(issuer.keyId)[0]!.body)));
   const hosts = spec.hosts ?? [];
   if (hosts.length > 0) add(OID.subjectAltName, sequence(...hosts.map(generalName)));
   return list;

@@ -1,7 +1,8 @@
 import type { Socket } from 'node:net';
 import { connect, isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import { connect as connectTls } from 'node:tls';
+import { trustIn } from '../../base/pki/authorities.js';
+import { connectTls } from '../../base/pki/x509/connect.js';
 import {
   ACK,
   clientSettings,
@@ -90,8 +91,13 @@ export class LoadConnection {
       },
     };
     const to = { host, port, onread };
-    const servername = isIP(host) === 0 ? host : '';
-    this.#socket = tls === undefined ? connect(to) : connectTls({ ...tls, ...to, servername, ALPNProtocols: ['h2'] });
+    this.#socket =
+      tls === undefined
+        ? connect(to)
+        : connectTls(
+            { ...tls, ...to, ALPNProtocols: ['h2'] },
+            trustIn(tls.ca === undefined ? undefined : Buffer.from(String(tls.ca))),
+          );
     this.#socket.setNoDelay(true);
     this.#socket.on('error', (err) => this.#closing || this.onError(err));
     this.#socket.on('close', () => this.#closing || this.onError(new Error('the server closed the connection')));

@@ -4,12 +4,14 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import type { CertificateSpec, KeyAndCertificate } from '../../base/pki/certificate.js';
-import { makeCertificate } from '../../base/pki/certificate.js';
+import { makeCertificate, parseCertificate } from '../../base/pki/certificate.js';
+import { checkHost } from '../../base/pki/x509/hosts.js';
+import { Trust } from '../../base/pki/x509/trust.js';
 import { newTokenKey } from '../apiserver/authn/index.js';
 import { KUBELET_CLIENT } from '../apiserver/authz/index.js';
+import { KubeConfigError } from './options.js';
 
 export interface Pki {
   /** Signs certificates of servers and clients. */
@@ -41,7 +43,7 @@ export interface PkiOptions {
   readonly now: number;
 }
 
-/** @throws errors of the file system */
+/** @throws KubeConfigError for a CA that cannot be used, and errors of the file system */
 export function openPki(options: PkiOptions): Pki {
   const { dir } = options;
   if (existsSync(dir)) return loadOrCreatePki(options);
@@ -107,6 +109,7 @@ export function loadOrCreateCertificate(
 ): KeyAndCertificate {
   const certFile = join(dir, `${name}.crt`);
   const keyFile = join(dir, `${name}.key`);
+  if (spec.issuer === undefined && existsSync(certFile)) return loadAuthority(certFile, keyFile, now);
   if (existsSync(certFile) && existsSync(keyFile)) {
     const found = { cert: readFileSync(certFile, 'utf8'), key: readFileSync(keyFile, 'utf8') };
     if (isReusable(found, spec, now)) return found;
@@ -117,19 +120,42 @@ export function loadOrCreateCertificate(
   return made;
 }
 
-/**
- * Whether the certificate lasts long enough, is signed by the current authority and covers all hosts. Authorities are
- * never replaced.
- */
-function isReusable({ cert, key }: KeyAndCertificate, { issuer, hosts = [] }: CertificateSpec, now: number): boolean {
-  if (issuer === undefined) return true;
-  const parsed = new X509Certificate(cert);
-  if (Date.parse(parsed.validTo) - now < RENEW_DAYS * DAY_MS) return false;
-  // Two processes that renewed it at once may have mixed key and certificate.
-  if (!parsed.checkPrivateKey(createPrivateKey(key))) return false;
-  if (!parsed.verify(new X509Certificate(issuer.cert).publicKey)) return false;
-  const names = (host: string) => (isIP(host) === 0 ? parsed.checkHost(host) : parsed.checkIP(host));
-  return hosts.every((host) => names(host) !== undefined);
+/** Reads a CA, which is never replaced. @throws KubeConfigError if clients would refuse the certificates that it signs */
+function loadAuthority(certFile: string, keyFile: string, now: number): KeyAndCertificate {
+  try {
+    // Other certificates are appended to this text.
+    const issuer = { cert: readFileSync(certFile, 'utf8').replace(/\n?$/, '\n'), key: readFileSync(keyFile, 'utf8') };
+    if (!isPair(issuer)) throw new Error('the key belongs to another certificate');
+    // A CA from a machine whose clock is ahead will soon be valid.
+    const from = Math.max(now, parseCertificate(issuer.cert).notBefore);
+    const trial = makeCertificate({ commonName: 'trial', issuer, ...validity(from, 'leaf') });
+    new Trust(issuer.cert).verify([parseCertificate(trial.cert)], { usage: 'client' }, from);
+    return issuer;
+  } catch (err) {
+    const way = 'replace both files, or remove both to get a new CA';
+    throw new KubeConfigError(`the CA in ${certFile} and ${keyFile} cannot sign: ${(err as Error).message}; ${way}`);
+  }
+}
+
+function isPair({ cert, key }: KeyAndCertificate): boolean {
+  return new X509Certificate(cert).checkPrivateKey(createPrivateKey(key));
+}
+
+/** Whether the certificate lasts long enough, is signed by the current CA and covers all hosts. */
+function isReusable(found: KeyAndCertificate, { issuer, hosts = [], usages }: CertificateSpec, now: number): boolean {
+  try {
+    const leaf = parseCertificate(found.cert);
+    const role = usages?.includes('server')
+      ? { usage: 'server' as const, host: hosts[0]! }
+      : { usage: 'client' as const };
+    new Trust(issuer!.cert).verify([leaf], role, now);
+    // Two processes that renewed it at once may have mixed key and certificate.
+    if (leaf.notAfter - now < RENEW_DAYS * DAY_MS || !isPair(found)) return false;
+    return hosts.every((host) => checkHost(leaf, host) === null);
+  } catch {
+    // Clients would refuse it too.
+    return false;
+  }
 }
 
 function loadOrCreateTokenKey(dir: string): string {

@@ -1,6 +1,6 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { request as httpsRequest } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { given } from '../../base/util/given.js';
 import { optionCheck } from '../../base/util/option-check.js';
@@ -8,6 +8,7 @@ import { setTimeout } from '../../base/util/real-timers.js';
 import { jsonText, parseWhole } from '../api/encoding/whole-json.js';
 import type { JsonObject, KubeObject } from '../api/object.js';
 import { failOnUpgrade } from '../util/unasked-upgrade.js';
+import { VerifyingAgent } from '../util/verified-tls.js';
 import type {
   ApiClient,
   DeleteQuery,
@@ -90,9 +91,9 @@ export class HttpApiClient implements ApiClient {
   readonly #options: ApiClientOptions;
   readonly #base: URL;
   readonly #isSecure: boolean;
-  readonly #agent: HttpAgent | HttpsAgent;
+  readonly #agent: HttpAgent;
   /** Separate, because each watch holds a connection: calls must not run out of them. */
-  readonly #watchAgent: HttpAgent | HttpsAgent;
+  readonly #watchAgent: HttpAgent;
   readonly #resources = new Map<string, ResourceClient>();
   readonly #login: Login | undefined;
   #closed = false;
@@ -110,7 +111,7 @@ export class HttpApiClient implements ApiClient {
     this.#isSecure = connect === undefined && this.#base.protocol === 'https:';
     const make = (maxSockets: number) => {
       const agent = this.#isSecure
-        ? new HttpsAgent({ keepAlive: true, timeout: IDLE_MS, maxSockets, ...tls })
+        ? new VerifyingAgent({ keepAlive: true, timeout: IDLE_MS, maxSockets, ...tls })
         : new HttpAgent({ keepAlive: true, timeout: IDLE_MS, maxSockets });
       return connect === undefined ? agent : Object.assign(agent, { createConnection: connect });
     };
@@ -198,7 +199,7 @@ export class HttpApiClient implements ApiClient {
     method: string,
     path: string,
     headers: Record<string, string | number>,
-    agent: HttpAgent | HttpsAgent,
+    agent: HttpAgent,
     credentials: Credentials | undefined,
   ): ClientRequest {
     const { token = this.#options.token, ...certificate } = credentials ?? {};

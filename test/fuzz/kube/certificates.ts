@@ -119,18 +119,16 @@ const x509: FuzzTarget = {
   quickInputs: 100,
   run(input) {
     let raws: Buffer[];
-    let leaf: X509Certificate | undefined;
     try {
       raws = readAll(input.subarray(0, 100_000)).map(({ raw }, i) => (i < 99 ? signed(raw, signer) : raw));
-      leaf = new X509Certificate(raws[0] ?? '');
     } catch {
       // OpenSSL ends such a handshake, but a list of authorities in a file reaches our parser.
-      raws ??= [input];
+      raws = [input];
     }
-    if (leaf !== undefined) authorities.identify(leaf);
     try {
       const certificates = [raws[0] ?? input, ...raws.slice(1)].map((raw) => new Certificate(raw));
       altNames(certificates[0]!);
+      authorities.identify(certificates);
       const role =
         input.length % 4 ? ({ usage: 'client' } as const) : ({ usage: 'server', host: 'a.example' } as const);
       trust.verify(certificates, role, NOW);

@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Pki } from '../../../src/kube/app/pki.js';
 import { openPki } from '../../../src/kube/app/pki.js';
+import type { Spec } from '../../support/certificate-chains.js';
+import { ca, keyId, makeChain, notCa } from '../../support/certificate-chains.js';
 
 let home: string;
 beforeEach(() => {
@@ -28,6 +30,42 @@ test('two servers that start at once share one authority and one token key', () 
   expect(first).toEqual(second);
   expect(open()).toEqual(first);
   expect(readdirSync(join(home, 'data'))).toEqual(['pki']);
+});
+
+/** Puts a CA of the user's own into the folder. */
+function placeCa(spec: Spec): { cert: string; file: string } {
+  open();
+  const { cert, key } = makeChain([{ extensions: [ca()], ...spec }]);
+  const file = join(home, 'data', 'pki', 'ca');
+  writeFileSync(`${file}.crt`, cert);
+  writeFileSync(`${file}.key`, key);
+  return { cert, file };
+}
+
+test.each<[string, Spec]>([
+  ['an RSA key', { key: 'rsa' }],
+  ['an Ed25519 key', { key: 'ed25519' }],
+  ['a key identifier that is no SHA-1', { extensions: [ca(), keyId('other')] }],
+  ['version 1', { extensions: null }],
+])('a CA with %s is kept, and OpenSSL accepts the certificates that it signs', (_, spec) => {
+  const { cert } = placeCa(spec);
+  const pki = open();
+  const [issuer, server] = [new X509Certificate(cert), new X509Certificate(pki.server.cert)];
+  expect([pki.ca.cert, server.checkIssued(issuer), server.verify(issuer.publicKey)]).toEqual([cert, true, true]);
+  expect(open()).toEqual(pki);
+});
+
+test.each<[string, Spec, (file: string) => void]>([
+  ['has expired', { validity: [-2, -1] }, () => {}],
+  ['may not sign', { extensions: [notCa] }, () => {}],
+  ['has an Ed448 key', { key: 'ed448' }, () => {}],
+  ['lacks its key', {}, (file) => rmSync(`${file}.key`)],
+  ['has the key of another', {}, (file) => writeFileSync(`${file}.key`, makeChain([{}]).key)],
+])('a CA that %s is refused by its file name, and is not replaced', (_, spec, spoil) => {
+  const { cert, file } = placeCa(spec);
+  spoil(file);
+  expect(open).toThrow(`the CA in ${file}.crt`);
+  expect(readFileSync(`${file}.crt`, 'utf8')).toBe(cert);
 });
 
 test('a certificate that does not match its key is reissued', () => {

@@ -13,6 +13,7 @@ export const idOf = (dotted: string): string => oid(dotted).subarray(2).toString
 const COMMON_NAME = idOf('2.5.4.3');
 const EXTENSIONS = new Map(
   Object.entries({
+    keyId: '2.5.29.14',
     keyUsage: '2.5.29.15',
     altNames: '2.5.29.17',
     basicConstraints: '2.5.29.19',
@@ -41,7 +42,7 @@ export class Certificate {
   readonly issuer: Buffer;
   readonly subject: Buffer;
   /** The last one, as in Go; '' for none. */
-  readonly commonName: string = '';
+  readonly commonName: string;
   /** Unix time in ms. */
   readonly notBefore: number;
   readonly notAfter: number;
@@ -62,6 +63,8 @@ export class Certificate {
   requireExplicitPolicy = Number.POSITIVE_INFINITY;
   inhibitPolicyMapping = Number.POSITIVE_INFINITY;
   inhibitAnyPolicy = Number.POSITIVE_INFINITY;
+  /** Content of the extension subjectKeyIdentifier, an OCTET STRING in DER; null without it. */
+  keyId: Buffer | null = null;
   hasUnknownCritical = false;
   #signsCertificates = true;
   #key: KeyObject | null = null;
@@ -84,10 +87,7 @@ export class Certificate {
     }
     this.issuer = must(issuer, Tag.SEQUENCE).raw;
     this.subject = must(subject, Tag.SEQUENCE).raw;
-    for (const attribute of listIn(this.subject).flatMap((set) => readAll(set.body))) {
-      const [type, value] = readAll(attribute.body);
-      if (id(type) === COMMON_NAME && value !== undefined) this.commonName = textOf(value);
-    }
+    this.commonName = this.subjectValues(COMMON_NAME).at(-1) ?? '';
     const [notBefore, notAfter] = readAll(must(validity, Tag.SEQUENCE).body);
     this.notBefore = timeOf(notBefore);
     this.notAfter = timeOf(notAfter);
@@ -111,6 +111,12 @@ export class Certificate {
     return this.#key;
   }
 
+  /** @param type as `idOf` gives it. @returns the values of one attribute of the subject. @throws Error for invalid text */
+  subjectValues(type: string): string[] {
+    const attributes = listIn(this.subject).flatMap((set) => readAll(set.body).map(({ body }) => readAll(body)));
+    return attributes.flatMap(([name, value]) => (id(name) === type && value !== undefined ? [textOf(value)] : []));
+  }
+
   /** @returns the values of one kind in subjectAltName */
   names(kind: number): Buffer[] {
     return (this.altNames ?? []).filter(({ tag }) => tag === kind).map(({ body }) => body);
@@ -119,6 +125,10 @@ export class Certificate {
   /** @returns whether all of the extension is understood */
   #read(name: string | undefined, value: Buffer): boolean {
     switch (name) {
+      case 'keyId':
+        this.keyId = value;
+        // Go refuses this extension if it is critical.
+        return false;
       case 'keyUsage': {
         // Go ignores these bits, except for the right to sign certificates.
         const bits = must(readElement(value, 0), Tag.BIT_STRING).body.subarray(1);

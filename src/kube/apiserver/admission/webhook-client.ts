@@ -1,11 +1,12 @@
 /** Calls webhooks by HTTPS POST with a JSON body and response. */
-import type { RequestOptions } from 'node:https';
-import { Agent, request as httpsRequest } from 'node:https';
+import type { Agent, RequestOptions } from 'node:https';
+import { request as httpsRequest } from 'node:https';
 import { posix } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type { WebhookClientConfig } from '../../api/api-types.js';
 import { jsonText, parseWhole } from '../../api/encoding/whole-json.js';
 import { failOnUpgrade } from '../../util/unasked-upgrade.js';
+import { VerifyingAgent } from '../../util/verified-tls.js';
 
 type Dial = () => Promise<Duplex>;
 
@@ -50,8 +51,7 @@ export class WebhookClient {
       dial,
       method: 'POST',
       agent: this.#agent(`${options.servername ?? options.hostname} ${options.port} ${config.caBundle ?? ''}`),
-      // A caBundle may hold an intermediate authority or the server's own certificate instead of a root.
-      ...(ca === undefined ? {} : { ca, allowPartialTrustChain: true }),
+      ...(ca === undefined ? {} : { ca }),
       headers: {
         ...options.headers,
         'content-type': 'application/json',
@@ -119,18 +119,18 @@ export class WebhookClient {
 }
 
 /** Opens connections with the `dial` function of a request, if it has one. */
-class DialingAgent extends Agent {
+class DialingAgent extends VerifyingAgent {
   override createConnection(
     options: RequestOptions & { readonly dial?: Dial },
     done: (err: Error | null, socket: Duplex) => void,
-  ): Duplex | null | undefined {
+  ): Duplex | undefined {
     const { dial, ...rest } = options;
-    if (dial === undefined) return super.createConnection(rest, done);
+    if (dial === undefined) return super.createConnection(rest);
     dial().then(
       (socket) => {
         // Errors of this socket also reach the TLS socket around it, which reports them.
         socket.on('error', () => {});
-        done(null, super.createConnection({ ...rest, socket } as RequestOptions, done) as Duplex);
+        done(null, super.createConnection({ ...rest, socket } as RequestOptions) as Duplex);
       },
       (err: Error) => done(err, undefined as never),
     );

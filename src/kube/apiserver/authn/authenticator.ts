@@ -12,6 +12,10 @@ export type CertificateAuthority = 'client' | 'front-proxy' | 'none';
 export interface PeerCertificate {
   readonly commonName: string;
   readonly organizations: readonly string[];
+  /** Values of Kubernetes' attribute for a user's UID in the subject. */
+  readonly uids?: readonly string[];
+  /** When the first certificate of its chain expires, in ms since the epoch. A connection can last longer. */
+  readonly notAfter?: number;
   /** SHA-256 of the certificate in hex. Reported to users as their credential id. */
   readonly fingerprint?: string;
   /** Default `client`. */

@@ -1,13 +1,18 @@
 /** Identifies users by the certificate of their TLS connection, or by the headers of a trusted proxy. */
-import { X509Certificate } from 'node:crypto';
+import { createHash } from 'node:crypto';
+import type { TLSSocket } from 'node:tls';
+import type { Certificate } from '../../../base/pki/x509/parse.js';
+import { idOf } from '../../../base/pki/x509/parse.js';
+import { Trust } from '../../../base/pki/x509/trust.js';
 import { unauthorized } from '../../api/api-error.js';
 import type { Authenticator, CertificateAuthority, PeerCertificate } from './authenticator.js';
 import { firstOf, prefixed, valuesOf } from './headers.js';
 
 const CREDENTIAL_ID = 'authentication.kubernetes.io/credential-id';
-const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
-/** Most certificates from a client's to the authority's. */
-const CHAIN_MAX = 10;
+const ORGANIZATION = idOf('2.5.4.10');
+const USER_UID = idOf('1.3.6.1.4.1.57683.2');
+const AS_CLIENT = { usage: 'client' } as const;
+const UNTRUSTED: PeerCertificate = { commonName: '', organizations: [], authority: 'none' };
 
 export interface AuthoritiesOptions {
   /** PEM of one or more authorities that sign client certificates. */
@@ -21,76 +26,78 @@ export interface AuthoritiesOptions {
  * (`requestCert: true, rejectUnauthorized: false`), because their answer is a 401 with a body.
  */
 export class CertificateAuthorities {
-  readonly #authorities: readonly { readonly name: CertificateAuthority; readonly ca: X509Certificate }[];
+  /** Both sets of CAs. Only one `Trust` may read a socket: on Node 20 a failed attempt leaks the peer's intermediates. */
+  readonly #any: Trust;
+  readonly #each: readonly (readonly [CertificateAuthority, Trust])[];
   readonly #now: () => number;
 
-  constructor(options: AuthoritiesOptions, now: () => number = Date.now) {
+  constructor({ client, frontProxy = '' }: AuthoritiesOptions, now: () => number = Date.now) {
     this.#now = now;
-    this.#authorities = [
-      ...bundle(options.client).map((ca) => ({ name: 'client' as const, ca })),
-      ...bundle(options.frontProxy ?? '').map((ca) => ({ name: 'front-proxy' as const, ca })),
+    this.#any = new Trust(`${client}\n${frontProxy}`);
+    this.#each = [
+      ['client', new Trust(client)],
+      ['front-proxy', new Trust(frontProxy)],
     ];
   }
 
-  /** Verifies signatures: call it once per connection. */
-  identify(certificate: X509Certificate): PeerCertificate {
-    const { subject } = certificate.toLegacyObject() as unknown as {
-      subject?: Record<string, string | string[] | undefined>;
-    };
-    const all = (name: string) => [subject?.[name] ?? []].flat();
-    return {
-      // The last of several common names counts, as in Go.
-      commonName: all('CN').at(-1) ?? '',
-      organizations: all('O'),
-      fingerprint: certificate.fingerprint256.replaceAll(':', '').toLowerCase(),
-      authority: this.#authorityOf(certificate),
-    };
-  }
-
-  #authorityOf(certificate: X509Certificate): CertificateAuthority {
-    const isOf = (one: X509Certificate, issuer: X509Certificate) =>
-      one.checkIssued(issuer) && one.verify(issuer.publicKey);
-    let link = certificate;
-    for (let depth = 0; depth < CHAIN_MAX && this.#mayIdentify(link); depth++) {
-      const authority = this.#authorities.find(({ ca }) => isOf(link, ca));
-      if (authority !== undefined) return authority.name;
-      // Sent by the client along with its own.
-      const next = link.issuerCertificate;
-      if (next?.ca !== true || !isOf(link, next)) break;
-      link = next;
+  /** Verifies signatures: call it once per connection. @returns null if the peer sent no certificate */
+  identifyPeer(socket: TLSSocket): PeerCertificate | null {
+    try {
+      if (socket.getPeerCertificate()?.raw === undefined) return null;
+      return this.identify(this.#any.verifyPeer(socket, AS_CLIENT));
+    } catch {
+      // The client gets a 401 without the reason, as from kube-apiserver.
+      return UNTRUSTED;
     }
-    return 'none';
   }
 
-  #mayIdentify({ validFrom, validTo, keyUsage }: X509Certificate): boolean {
-    const now = this.#now();
-    const usages: readonly string[] | undefined = keyUsage;
-    return now >= Date.parse(validFrom) && now <= Date.parse(validTo) && (usages?.includes(CLIENT_AUTH) ?? true);
+  /** @param presented leaf first */
+  identify(presented: readonly Certificate[]): PeerCertificate {
+    for (const [authority, trust] of this.#each) {
+      try {
+        const chain = trust.verify(presented, AS_CLIENT, this.#now());
+        const leaf = chain[0]!;
+        return {
+          commonName: leaf.commonName,
+          organizations: leaf.subjectValues(ORGANIZATION),
+          uids: leaf.subjectValues(USER_UID),
+          notAfter: Math.min(...chain.map(({ notAfter }) => notAfter)),
+          fingerprint: createHash('sha256').update(leaf.raw).digest('hex'),
+          authority,
+        };
+      } catch {
+        // The next set of CAs may have signed it.
+      }
+    }
+    return UNTRUSTED;
   }
-}
-
-function bundle(pem: string): X509Certificate[] {
-  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-  return blocks.map((block) => new X509Certificate(block));
 }
 
 /** Takes the user name from the common name, and the groups from the organizations. */
-export const clientCertificate: Authenticator = async ({ certificate }) => {
-  if (certificate === null) return null;
-  if ((certificate.authority ?? 'client') !== 'client') throw unauthorized();
-  if (certificate.commonName === '') return null;
-  const { commonName: username, organizations, fingerprint } = certificate;
-  const extra = fingerprint === undefined ? {} : { [CREDENTIAL_ID]: [`X509SHA256=${fingerprint}`] };
-  return { username, uid: '', groups: [...organizations], extra };
-};
+export function clientCertificate(now: () => number): Authenticator {
+  return async ({ certificate }) => {
+    if (certificate === null) return null;
+    const { commonName: username, organizations, uids = [], fingerprint, authority = 'client' } = certificate;
+    if (authority !== 'client' || hasExpired(certificate, now)) throw unauthorized();
+    if (username === '') return null;
+    if (uids.length > 1 || uids[0] === '') throw unauthorized();
+    const extra = fingerprint === undefined ? {} : { [CREDENTIAL_ID]: [`X509SHA256=${fingerprint}`] };
+    return { username, uid: uids[0] ?? '', groups: [...organizations], extra };
+  };
+}
+
+function hasExpired({ notAfter }: PeerCertificate, now: () => number): boolean {
+  return notAfter !== undefined && now() > notAfter;
+}
 
 /**
  * Trusts the X-Remote headers of a proxy whose certificate the front-proxy authority signed.
  * @param allowedNames common names of accepted proxies; empty: any
  */
-export function frontProxy(allowedNames: readonly string[]): Authenticator {
+export function frontProxy(allowedNames: readonly string[], now: () => number): Authenticator {
   return async ({ headers, certificate }) => {
     if (certificate?.authority !== 'front-proxy') return null;
+    if (hasExpired(certificate, now)) throw unauthorized();
     if (allowedNames.length > 0 && !allowedNames.includes(certificate.commonName)) throw unauthorized();
     const username = firstOf(headers, 'x-remote-user');
     if (username === '') return null;

@@ -68,7 +68,7 @@ export function makeAuthentication(options: AuthenticationOptions): Authenticati
     (token, wanted) => accounts.token(token, wanted),
   ];
   const tokens: TokenAuthenticator = (token, wanted) => firstAccepted(authorities, (ask) => ask(token, wanted));
-  const authenticators = [frontProxy(options.proxyNames ?? []), clientCertificate, bearer(tokens, audiences)];
+  const authenticators = [frontProxy(options.proxyNames ?? [], now), clientCertificate(now), bearer(tokens, audiences)];
   const tokenIssuer = new TokenIssuer(keys, issuer, now);
   return {
     async authenticate(credentials) {

@@ -61,7 +61,7 @@ export async function remoteTarget(
       rejectUnauthorized: !insecureSkipTLSVerify,
       cert: proxyCert,
       key: proxyKey,
-      ...(ca === undefined ? {} : { ca: ca.toString(), allowPartialTrustChain: true }),
+      ...(ca === undefined ? {} : { ca: ca.toString() }),
     },
   };
 }

@@ -1,4 +1,5 @@
 /** HTTPS listener for HTTP/1.1 and HTTP/2: connections, client certificates and shutdown. */
+import { constants } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
@@ -28,7 +29,6 @@ export interface ListenerOptions {
   readonly headersMs?: number;
 }
 
-const NOBODY: Peer = { certificate: null };
 /** Longer than clients keep idle connections (90 s), so that the client closes first. */
 const IDLE_MS = 120_000;
 /**
@@ -70,6 +70,8 @@ export class Listener {
         ca: options.clientCa,
         requestCert: true,
         rejectUnauthorized: false,
+        // A resumed session has lost the client's intermediate certificates, and a renegotiation could change its user.
+        secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
         ALPNProtocols: ['h2', 'http/1.1'],
         minVersion: 'TLSv1.2',
         handshakeTimeout: headersMs,
@@ -158,20 +160,9 @@ export class Listener {
   #peerOf(socket: Duplex): Peer {
     const known = this.#peers.get(socket);
     if (known !== undefined) return known;
-    const peer = this.#identify(socket as TLSSocket);
+    const peer = { certificate: this.#options.authorities.identifyPeer(socket as TLSSocket) };
     this.#peers.set(socket, peer);
     return peer;
-  }
-
-  #identify(socket: TLSSocket): Peer {
-    const certificate = socket.getPeerX509Certificate?.();
-    if (certificate === undefined) return NOBODY;
-    try {
-      return { certificate: this.#options.authorities.identify(certificate) };
-    } catch {
-      // Unsupported key or format: the certificate counts as shown but not trusted.
-      return { certificate: { commonName: '', organizations: [], authority: 'none' } };
-    }
   }
 
   /** Handles an upgrade request in the normal pipeline, since most are answered with a Status. */

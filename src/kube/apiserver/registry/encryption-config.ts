@@ -10,7 +10,9 @@ const KIND = 'EncryptionConfiguration';
 /** @throws Error that names the field, and never a secret */
 export function parseEncryptionConfig(text: string): EncryptionOf {
   const config = fieldsOf(documentOf(text), 'the file', ['apiVersion', 'kind', 'resources']);
-  if (config.apiVersion !== API_VERSION || config.kind !== KIND)
+  // kube-apiserver also takes the name that older guides and installers write.
+  const isOlder = config.apiVersion === 'v1' && config.kind === 'EncryptionConfig';
+  if (!isOlder && (config.apiVersion !== API_VERSION || config.kind !== KIND))
     throw new Error(`the file is no ${KIND} of ${API_VERSION}`);
   /** By `plural.group`, where the plural or both may be `*`. */
   const providers = new Map<string, Provider[]>();

@@ -1,6 +1,5 @@
-import { X509Certificate } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { makeCertificate } from '../../../../src/base/pki/certificate.js';
+import { makeCertificate, parseCertificate } from '../../../../src/base/pki/certificate.js';
 import { bearerToken, offeredProtocols } from '../../../../src/kube/apiserver/authn/bearer.js';
 import {
   CertificateAuthorities,
@@ -70,6 +69,15 @@ describe('the authenticator chain', () => {
     expect(await authenticate({ headers, certificate })).toMatchObject({ username: 'bob' });
   });
 
+  it('refuses a certificate that has expired since its connection began', async () => {
+    const { authenticate } = await authentication();
+    const headers = { 'x-remote-user': 'dora' };
+    for (const authority of ['client', 'front-proxy'] as const) {
+      const certificate = { commonName: 'jane', organizations: [], authority, notAfter: Date.now() - 1 };
+      expect(await refused(authenticate({ headers, certificate }))).toMatchObject({ code: 401 });
+    }
+  });
+
   it('accepts user headers only from a trusted front proxy', async () => {
     const { authenticate } = await authentication({ proxyNames: ['aggregator'] });
     const headers = {
@@ -129,7 +137,7 @@ describe('client certificates', () => {
   const proxyCa = makeCertificate({ commonName: 'proxy-ca', isCa: true });
   const authorities = new CertificateAuthorities({ client: ca.cert, frontProxy: proxyCa.cert });
   const identify = (spec: Parameters<typeof makeCertificate>[0]) =>
-    authorities.identify(new X509Certificate(makeCertificate(spec).cert));
+    authorities.identify([parseCertificate(makeCertificate(spec).cert)]);
 
   it('are classified by their issuer', () => {
     const spec = { commonName: 'jane', organization: 'dev', usages: ['client' as const] };
@@ -137,6 +145,8 @@ describe('client certificates', () => {
       commonName: 'jane',
       fingerprint: expect.stringMatching(/^[0-9a-f]{64}$/),
       organizations: ['dev'],
+      uids: [],
+      notAfter: expect.any(Number),
       authority: 'client',
     });
     expect(identify({ ...spec, issuer: proxyCa })).toMatchObject({ authority: 'front-proxy' });

@@ -261,7 +261,9 @@ describe('with --kubelet-certificate-authority and a client certificate of its o
   usePlane({ kubeletCa: authority.cert, kubeletCert: own.cert, kubeletKey: own.key });
 
   test('needs a certificate of that authority, unless the client waives it for a log', async () => {
-    expect((await api.call(`GET ${PODS}/far/log`)).json.message).toMatch(/error dialing backend: self.signed/);
+    expect((await api.call(`GET ${PODS}/far/log`)).json.message).toMatch(
+      /error dialing backend: .*signed by unknown authority/,
+    );
     expect((await api.call(`GET ${PODS}/far/log?insecureSkipTLSVerifyBackend=true`)).text).toBe('text');
     present('any', true);
     expect((await api.call(`GET ${PODS}/far/log`)).text).toBe('text');

@@ -94,6 +94,14 @@ describe('an encrypted resource', () => {
 });
 
 describe('an EncryptionConfiguration', () => {
+  test('may have its older name, EncryptionConfig of v1', () => {
+    const resources = [{ resources: ['secrets'], providers: [{ identity: {} }] }];
+    const parse = (apiVersion: string, kind: string) => () =>
+      parseEncryptionConfig(JSON.stringify({ apiVersion, kind, resources }));
+    expect(parse('v1', 'EncryptionConfig')).not.toThrow();
+    expect(parse('v1', 'EncryptionConfiguration')).toThrow('is no EncryptionConfiguration');
+  });
+
   test('gives a resource the providers of its own rule, else of its group, else of *.*', () => {
     const rules = [
       rule('events', IDENTITY),

@@ -77,7 +77,7 @@ export class KubeletClient {
     if (host === undefined) throw new Error(`no address of node ${JSON.stringify(node.metadata.name)} is known`);
     const { cert, key, ca } = this.#access;
     const checks = ca !== undefined && !isInsecure;
-    const trust = checks ? { ca, allowPartialTrustChain: true } : { rejectUnauthorized: false };
+    const trust = checks ? { ca } : { rejectUnauthorized: false };
     // A serving certificate in the node's name shows that an address is its own. Ours is sent only after that.
     const mustProve = checks && isIP(host) !== 0 && !verifiedAddresses(node).includes(canonicalHost(host));
     if (mustProve) (await this.#handshake(node, host, trust, true)).destroy();

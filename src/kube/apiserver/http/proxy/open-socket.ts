@@ -1,6 +1,6 @@
-import { connect, isIP } from 'node:net';
+import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { connect as connectTls } from 'node:tls';
+import { connectVerified } from '../../../util/verified-tls.js';
 
 /** Address of another server, and how to connect to it. */
 export interface DialTarget {
@@ -48,9 +48,8 @@ export function openSocket(place: DialTarget, ms: number): Promise<Duplex> {
       if (!secure) return ready();
       // Errors are reported by the TLS socket around it.
       plain.on('error', () => {});
-      const servername = tls?.servername ?? (isIP(host) === 0 ? host : '');
-      socket = connectTls({ ...tls, socket: plain, host, servername, ALPNProtocols: ['http/1.1'] }, ready);
-      socket.on('error', failed);
+      const secured = connectVerified({ ...tls, socket: plain, host, ALPNProtocols: ['http/1.1'] });
+      socket = secured.on('error', failed).once('secureConnect', () => secured.destroyed || ready());
     };
     if (dial !== undefined) return void dial().then(over, failed);
     const plain = connect({ host, port }, () => {
