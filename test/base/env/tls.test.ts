@@ -4,16 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { checkOrigin } from '../../../src/base/env/tls/check.js';
+import { checkOrigin, checkRevoked } from '../../../src/base/env/tls/check.js';
 import { tlsVersions } from '../../../src/base/env/tls/cipher-suites.js';
 import { tlsErrorText } from '../../../src/base/env/tls/error-texts.js';
 import { readAuthorities, readPair } from '../../../src/base/env/tls/files.js';
-import { revokedSerials } from '../../../src/base/env/tls/revocation.js';
+import { readRevocations } from '../../../src/base/env/tls/revocation.js';
 import { RevokedList } from '../../../src/base/env/tls/revoked-list.js';
 import { TlsError } from '../../../src/base/env/tls/settings.js';
 import { Watched } from '../../../src/base/env/tls/watched.js';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
+import { integer } from '../../../src/base/pki/der.js';
 import { Certificate } from '../../../src/base/pki/x509/parse.js';
+import { makeChain } from '../../support/certificate-chains.js';
 import { Authority } from '../../support/certificates.js';
 import { check } from '../../support/fc.js';
 import { NameServer } from '../../support/name-server.js';
@@ -97,9 +99,9 @@ describe('a certificate revocation list', () => {
     const serials = certs.map((cert) => new X509Certificate(cert).serialNumber.replace(/^0+/, ''));
     for (const form of ['der', 'pem'] as const) {
       const list = readFileSync(ca.revoke('crl', certs.slice(0, 2), form));
-      expect([...revokedSerials(list)]).toEqual(serials.slice(0, 2));
+      expect([...readRevocations(list)[0]!.serials]).toEqual(serials.slice(0, 2));
     }
-    expect(revokedSerials(readFileSync(ca.revoke('crl', []))).size).toBe(0);
+    expect(readRevocations(readFileSync(ca.revoke('crl', [])))[0]!.serials.size).toBe(0);
   });
 
   test('with random or damaged bytes is read or refused with an error', () => {
@@ -116,13 +118,36 @@ describe('a certificate revocation list', () => {
         ),
         (bytes) => {
           try {
-            expect(revokedSerials(bytes)).toBeInstanceOf(Set);
+            expect(readRevocations(bytes)[0]!.serials).toBeInstanceOf(Set);
           } catch (err) {
             expect((err as Error).message).toMatch(/^(?:asn1|x509): /);
           }
         },
       ),
     );
+  });
+
+  test('in PEM may be followed by the lists of other CAs', () => {
+    const other = ca.authority('other');
+    const lists = [ca, other].map((one) =>
+      readFileSync(one.revoke('crl', [readFileSync(other.caFile, 'utf8')], 'pem')),
+    );
+    expect(readRevocations(Buffer.concat(lists)).map(({ serials }) => serials.size)).toEqual([1, 1]);
+  });
+
+  test.each<[string, [leaf: number, intermediate: number, root: number], 'intermediate' | 'root', boolean]>([
+    ['refuses the client with that number', [1, 2, 3], 'intermediate', true],
+    ['refuses the client with that number, whichever CA made the list', [1, 2, 3], 'root', true],
+    ['refuses the clients of an intermediate that its root has revoked', [2, 1, 3], 'root', true],
+    ['spares the clients of a root with that number', [2, 3, 1], 'root', false],
+    ['spares the clients of an intermediate that has that number and made the list', [2, 1, 1], 'intermediate', false],
+  ])('of serial number 1 %s', (_, serials, by, isRefused) => {
+    const made = makeChain(serials.map((serial) => ({ serial: integer(Buffer.from([serial])) })));
+    const chain = (made.cert + made.ca)
+      .split(/(?=-----BEGIN)/)
+      .map((pem) => new Certificate(new X509Certificate(pem).raw));
+    const list = { issuer: chain[by === 'root' ? 2 : 1]!.subject, serials: new Set(['1']) };
+    expect(checkRevoked([list], chain)).toBe(isRefused ? 'transport: certificate serial 01 revoked' : null);
   });
 
   test('that is missing refuses all certificates', () => {

@@ -1,7 +1,7 @@
 /** X.509 as the store and the Kubernetes API verify it, certificate requests, and revocation lists. */
 import assert from 'node:assert';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { revokedSerials } from '../../../src/base/env/tls/revocation.js';
+import { readRevocations } from '../../../src/base/env/tls/revocation.js';
 import { certify, makeCertificate, signed, subjectOf } from '../../../src/base/pki/certificate.js';
 import { parseCertificateRequest } from '../../../src/base/pki/certificate-request.js';
 import {
@@ -156,7 +156,7 @@ const requests: FuzzTarget = {
   words: ['-----BEGIN CERTIFICATE REQUEST-----\n', '-----BEGIN X509 CRL-----', '\n', '='],
   run(input) {
     try {
-      revokedSerials(input);
+      readRevocations(input);
     } catch (err) {
       refusal(err);
     }

@@ -2,6 +2,7 @@ import { altNames, checkHost } from '../../pki/x509/hosts.js';
 import type { Certificate } from '../../pki/x509/parse.js';
 import { canonicalHost } from '../../util/addresses.js';
 import type { Names } from '../../util/name-lookup.js';
+import type { Revocations } from './revocation.js';
 import { plainSerial } from './revocation.js';
 import type { TlsSettings } from './settings.js';
 
@@ -14,10 +15,19 @@ export function checkAllowed({ allowedCns, allowedHostnames }: TlsSettings, leaf
   return allowedHostnames.some((host) => checkHost(leaf, host) === null) ? null : NOT_ALLOWED;
 }
 
-/** Checks a certificate and its issuers against the revoked serials. @returns null, or why it is refused */
-export function checkRevoked(revoked: ReadonlySet<string>, chain: readonly Certificate[]): string | null {
-  const serials = chain.map(({ serial }) => plainSerial(serial.toString('hex')));
-  const hex = serials.find((serial) => revoked.has(serial))?.toLowerCase();
+/**
+ * Checks a certificate and its issuers against revocation lists. The leaf is compared by its serial number alone, as in etcd. Each
+ * CA counts its own numbers, so a root, an intermediate and a client often all have number 1. An intermediate is therefore revoked
+ * only by the list of its own issuer, and a root never.
+ * @param chain leaf first
+ * @returns null, or why it is refused
+ */
+export function checkRevoked(lists: readonly Revocations[], chain: readonly Certificate[]): string | null {
+  const serialOf = ({ serial }: Certificate): string => plainSerial(serial.toString('hex'));
+  const covers = ({ issuer }: Revocations, certificate: Certificate): boolean =>
+    certificate === chain[0] || (issuer.equals(certificate.issuer) && !issuer.equals(certificate.subject));
+  const revoked = chain.find((one) => lists.some((list) => covers(list, one) && list.serials.has(serialOf(one))));
+  const hex = revoked && serialOf(revoked).toLowerCase();
   return hex === undefined ? null : `transport: certificate serial ${hex.length % 2 === 0 ? hex : `0${hex}`} revoked`;
 }
 

@@ -1,12 +1,13 @@
 import type { Certificate } from '../../pki/x509/parse.js';
 import { checkRevoked } from './check.js';
 import { read } from './files.js';
-import { revokedSerials } from './revocation.js';
+import type { Revocations } from './revocation.js';
+import { readRevocations } from './revocation.js';
 import { Watched } from './watched.js';
 
 /** Certificate revocation list of --client-crl-file or --peer-crl-file, reloaded when it changes. */
 export class RevokedList {
-  readonly #list: Watched<ReadonlySet<string> | Error> | null;
+  readonly #list: Watched<Revocations[] | Error> | null;
 
   /** @param path '' for no list */
   constructor(path: string) {
@@ -28,9 +29,9 @@ export class RevokedList {
   }
 }
 
-function load(path: string): ReadonlySet<string> | Error {
+function load(path: string): Revocations[] | Error {
   try {
-    return revokedSerials(read(path));
+    return readRevocations(read(path));
   } catch (err) {
     return err as Error;
   }
