@@ -1,4 +1,8 @@
 #!/usr/bin/env node
+import { ignoreUserSignals } from '../base/env/user-signals.js';
+
+ignoreUserSignals();
+
 const USAGE = `keel: an etcd v3 in TypeScript
 
 Usage:

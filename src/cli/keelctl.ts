@@ -1,9 +1,11 @@
 #!/usr/bin/env node
+import { ignoreUserSignals } from '../base/env/user-signals.js';
 import { processIo } from './ctl/io.js';
 import { runCommandLine } from './ctl/main.js';
 import { rawArguments } from './ctl/raw-text.js';
 import { ROOT } from './ctl/tree.js';
 
+ignoreUserSignals();
 // grpc-js names servers by their addresses, which Node notes on stderr: scripts read that.
 process.noDeprecation = true;
 

@@ -1,9 +1,11 @@
 /** `npm run sim`: the simulator as a command. */
+import { ignoreUserSignals } from '../base/env/user-signals.js';
 import { importMutated } from './mutants/build-copy.js';
 import { parseArguments, USAGE } from './runner/arguments.js';
 import { printHashes } from './runner/hashes.js';
 import { measureSpeed } from './runner/speed.js';
 
+ignoreUserSignals();
 // Exit if the reader of stdout has closed it, as `| head` does.
 process.stdout.on('error', () => process.exit(1));
 

@@ -2,10 +2,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { ignoreUserSignals } from '../base/env/user-signals.js';
 import { ClientLinks } from './client-links.js';
 import type { KeeperApi, KeeperReply, KeeperRequest } from './keeper-api.js';
 import { KeptCluster } from './kept-cluster.js';
 import { KeptProcess } from './kept-process.js';
+
+ignoreUserSignals();
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-testing-'));
 const cluster = new KeptCluster(dir);

@@ -56,10 +56,13 @@ test('members stop when their cluster process is killed', async () => {
   await expect.poll(() => isServed(clientPort), { timeout: 10_000 }).toBe(false);
 });
 
-test('a cluster stops its members and ends when its stdout is closed', async () => {
+test('a cluster keeps running when the reader of its output has gone', async () => {
+  const cluster = (...words: string[]) =>
+    promisify(execFile)(process.execPath, [KEEL_PROGRAM, 'cluster', ...words], { cwd: dir });
   up.stdout!.destroy();
-  // The cluster notices the closed stdout at its next write, e.g. when it reports that a member has ended.
-  await promisify(execFile)(process.execPath, [KEEL_PROGRAM, 'cluster', 'kill', 'm'], { cwd: dir });
-  await exited;
-  expect(await isServed(clientPort)).toBe(false);
+  // The cluster reports that the member has ended, and so writes to the closed pipe.
+  await cluster('kill', 'm');
+  await cluster('restart', 'm');
+  await expect.poll(() => isServed(clientPort), { timeout: 30_000 }).toBe(true);
+  expect(up.exitCode).toBeNull();
 });

@@ -179,10 +179,14 @@ function plainFile(path: string): LogFile {
   return { write: (line) => void writeSync(fd, line), close: () => closeSync(fd) };
 }
 
-function toStream(stream: NodeJS.WriteStream): (line: string) => void {
-  // A closed pipe must not stop the member. The stream is the host program's, so only a broken one gets a listener.
+const ignore = (): void => {};
+
+/** Returns a function that writes to a stream, and loses its text if nobody reads the stream any more. */
+export function toStream(stream: NodeJS.WriteStream): (line: string) => void {
+  // The stream is the host program's, so only a broken one gets a listener. Other listeners are no protection: Node adds one for
+  // each worker thread, which throws the error again.
   const written = (err?: Error | null): void => {
-    if (err && stream.listenerCount('error') === 0) stream.on('error', () => {});
+    if (err && !stream.listeners('error').includes(ignore)) stream.on('error', ignore);
   };
   return (line) => {
     stream.write(line, written);

@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { didYouMean } from '../../base/util/did-you-mean.js';
 import type { ClusterConfig } from '../../cluster/index.js';
 import { ClusterConfigError, loadClusterConfig, readRunFile, Supervisor, sendControl } from '../../cluster/index.js';
+import { outliveReaders } from '../closed-pipes.js';
 import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
 import { FlagError, parseLine, UsageError } from './flag-set.js';
 import { acceptedKubeFlags } from './kube-flags.js';
@@ -118,8 +119,7 @@ async function up(config: ClusterConfig, kube: readonly string[] | null, notes: 
     void api.then((running) => running?.stop()).then(() => supervisor.stop());
   };
   for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, stop);
-  // Stop when nobody reads stdout any more (`| head`, a closed terminal).
-  process.stdout.on('error', stop);
+  outliveReaders();
   try {
     if (!(await supervisor.start())) return;
   } catch (err) {

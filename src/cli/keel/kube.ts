@@ -7,6 +7,7 @@ import { readPem, readText } from '../../base/util/text-file.js';
 import { SERVES, SUPERVISED } from '../../cluster/member-process.js';
 import type { AuthorizationMode, KubeOptions, LeaseTiming, RunningKube } from '../../kube/app/index.js';
 import { KubeConfigError, startKube } from '../../kube/app/index.js';
+import { outliveReaders } from '../closed-pipes.js';
 import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
 import type { Parsed } from './flag-set.js';
 import { FlagError, parseLine, UsageError } from './flag-set.js';
@@ -24,6 +25,7 @@ const controllerProgram = new URL('./kube-controllers.js', import.meta.url);
 export async function kubeCommand(args: readonly string[]): Promise<void> {
   if (args[0] === 'join-command') return printJoinCommand(args.slice(1));
   if (args.some((arg) => arg === '-h' || arg === '--help')) return void process.stdout.write(kubeUsage());
+  outliveReaders();
   let settings: Settings;
   try {
     settings = settingsOf(parseLine(acceptedKubeFlags, args));

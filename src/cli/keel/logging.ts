@@ -1,5 +1,5 @@
 import { journal } from '../../base/env/journal.js';
-import { JsonLogger } from '../../base/env/json-logger.js';
+import { JsonLogger, toStream } from '../../base/env/json-logger.js';
 import type { Rotation } from '../../base/env/rotating-file.js';
 import type { LogLevel } from '../../base/util/log.js';
 import { LOG_LEVELS } from '../../base/util/log.js';
@@ -94,7 +94,7 @@ export function createLogger(config: LogConfig): JsonLogger {
 }
 
 function toJournal(): (line: string) => void {
-  const output = journal((line) => process.stderr.write(line));
+  const output = journal(toStream(process.stderr));
   if (output !== null) return output;
   throw new FlagError(
     `--log-outputs=${JOURNAL}: there is no systemd journal here; use stderr, which systemd adds to the journal of a unit`,
@@ -102,7 +102,7 @@ function toJournal(): (line: string) => void {
 }
 
 /**
- * Switches to debug, and from there back to the configured level. Keel binds it to SIGUSR2 (Node uses SIGUSR1); etcd
+ * Switches to debug, and from there back to the configured level. Keel binds it to SIGUSR2; etcd
  * has no such switch.
  */
 export function toggleDebug(logger: JsonLogger, configured: LogLevel): void {

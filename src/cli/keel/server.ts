@@ -3,6 +3,7 @@ import { JsonLogger } from '../../base/env/json-logger.js';
 import type { Logger } from '../../base/util/log.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
+import { outliveReaders } from '../closed-pipes.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
 import { readConfigFile } from './config-file.js';
 import type { Parsed } from './flag-set.js';
@@ -95,6 +96,7 @@ function logSettings(log: Logger, { given, notes, values }: Parsed): void {
 
 async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Promise<void> {
   const log = logger.with({ caller: 'cli/keel/server.ts' });
+  outliveReaders();
   logSettings(log, parsed);
   tuneHeap('member');
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));

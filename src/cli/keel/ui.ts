@@ -1,7 +1,9 @@
 /** `keel ui URL...`: the page of a member, for an etcd, which has none. */
+
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { PageFile } from '../../base/util/page-file.js';
+import { outliveReaders } from '../closed-pipes.js';
 
 const USAGE = `Usage:
 
@@ -21,6 +23,7 @@ const ANSWER_MS = 20_000;
 /** `keel ui ...`. Serves until the process is stopped; sets its exit status if it cannot. */
 export async function uiCommand(args: readonly string[]): Promise<void> {
   if (args.some((arg) => arg === '-h' || arg === '--help')) return void process.stdout.write(USAGE);
+  outliveReaders();
   const urls: string[] = [];
   let port = '0';
   for (let i = 0; i < args.length; i++) {

@@ -3,12 +3,15 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { Worker } from 'node:worker_threads';
+import { ignoreUserSignals } from '../../base/env/user-signals.js';
 import { drawOptions } from '../draw-options.js';
 import { count, reproduceLine } from '../runner/arguments.js';
 import type { Failure } from '../runner/seed.js';
 import { runSeed } from '../runner/seed.js';
 import { MUTANTS, mutantNamed } from './index.js';
 import type { Mutant } from './mutant.js';
+
+ignoreUserSignals();
 
 const USAGE = `npm run sim:mutants -- [options]
   --only A,B      these of them

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { connect } from 'node:net';
 import { Duplex } from 'node:stream';
+import { IGNORE_USER_SIGNALS } from '../../../../base/env/user-signals.js';
 import { socketsAt } from '../../sockets.js';
 
 const LOCALHOST = '127.0.0.1';
@@ -27,7 +28,7 @@ export async function dialInside(pid: number, ip: string, port: number): Promise
   const isAt = async (address: string): Promise<boolean> => (await socketsAt('TCP', address, port, pid)).length > 0;
   if ((await isAt(ip)) || !(await isAt(LOCALHOST))) return dial(ip, port);
   const relay = `const s = require('net').connect(${port}, '${LOCALHOST}'); process.stdin.pipe(s).pipe(process.stdout)`;
-  const enter = ['--target', String(pid), '--net', process.execPath, '-e', relay];
+  const enter = ['--target', String(pid), '--net', process.execPath, '-e', IGNORE_USER_SIGNALS + relay];
   const child = spawn('nsenter', enter, { stdio: ['pipe', 'pipe', 'ignore'] });
   await once(child, 'spawn');
   return Duplex.from({ readable: child.stdout, writable: child.stdin });

@@ -7,11 +7,13 @@
  * rest of this range leads to the machine, where Services, DNS and the API server listen. Away from the machine's own
  * interfaces the bridge is out of reach of its firewall, which may refuse to forward.
  */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
+import { IGNORE_USER_SIGNALS } from '../../../../base/env/user-signals.js';
 import { numberToIpv4, parseIpv4Range } from '../../../apiserver/kinds/index.js';
 import type { Logger } from '../../../kit/index.js';
 import { Holder } from '../holder.js';
@@ -123,7 +125,7 @@ ${machine} sh -c 'set -e
     await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
     const client = `require('net').connect(${port}, '${this.machineIp}', () => process.exit()).setTimeout(${CHECK_MS}, () => process.exit(1))`;
-    const enter = ['--target', String(this.#bridge.pid), '--net', process.execPath, '-e', client];
+    const enter = ['--target', String(this.#bridge.pid), '--net', process.execPath, '-e', IGNORE_USER_SIGNALS + client];
     const [status] = await once(spawn('nsenter', enter, { stdio: 'ignore', detached: true }), 'exit');
     server.close();
     if (status !== 0) throw new Error(`its firewall stops connections from ${this.#link}`);
