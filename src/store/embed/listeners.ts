@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RealEnv } from '../../base/env/real-env.js';
-import type { TlsSettings } from '../../base/env/tls/index.js';
+import type { CertificateExpiries, TlsSettings } from '../../base/env/tls/index.js';
 import { PEER_PROTOCOLS, selfSigned, TlsDialer, TlsError, TlsServer, tlsDefaults } from '../../base/env/tls/index.js';
 import { canonicalUrl, hostOfUrl, isEveryAddress } from '../../base/util/addresses.js';
 import type { Logger } from '../../base/util/log.js';
@@ -54,6 +54,7 @@ export async function openClientPorts(
   options: TlsOptions,
   dataDir: string,
   logger: Logger,
+  expiries: CertificateExpiries,
 ): Promise<OpenPort[]> {
   const log = logger.with({ caller: CALLER });
   const wanted = groups.flatMap(({ serves, flag, urls }) =>
@@ -82,6 +83,7 @@ export async function openClientPorts(
     throw err;
   }
   if (tls.certFile !== '') logTls('client', tls, log);
+  if (ports.some(({ secure }) => secure)) expiries.add(tls.certFile, tls.trustedCaFile);
   return ports;
 }
 
@@ -98,6 +100,7 @@ export async function reservePeerPorts(
   urls: readonly string[],
   options: TlsOptions,
   dataDir: string,
+  expiries: CertificateExpiries,
 ): Promise<PeerAddresses> {
   const log = env.log.with({ caller: CALLER });
   const targets = urls.map((url) => parseListenUrl(url, 'listen-peer-urls'));
@@ -115,6 +118,7 @@ export async function reservePeerPorts(
     addresses.push(await reserve(env, address, server));
   }
   if (tls.certFile !== '') logTls('peer', tls, log);
+  expiries.add(tls.certFile, tls.clientCertFile, tls.trustedCaFile);
   return { addresses, urls: addresses.map((address, i) => urlOf(targets[i] as ListenTarget, address)) };
 }
 

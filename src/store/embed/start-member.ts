@@ -3,10 +3,19 @@ import type { LineSink } from '../../base/env/line-file.js';
 import { LineFile, RotatingLines } from '../../base/env/line-file.js';
 import { RealEnv } from '../../base/env/real-env.js';
 import type { Rotation } from '../../base/env/rotating-file.js';
+import { CertificateExpiries } from '../../base/env/tls/index.js';
 import type { Logger } from '../../base/util/log.js';
 import type { Dialer } from '../../client/index.js';
 import type { PortServers } from '../gateway/index.js';
-import { http2Of, httpServerOf, JsonGateway, metricsPagesOf, observeCollections, Site } from '../gateway/index.js';
+import {
+  http2Of,
+  httpServerOf,
+  JsonGateway,
+  Lobby,
+  metricsPagesOf,
+  observeCollections,
+  Site,
+} from '../gateway/index.js';
 import type { Reflector } from '../rpc/index.js';
 import { GRPC_DEFAULTS, H2GrpcServer, Router, SlowCalls } from '../rpc/index.js';
 import { DEFAULT_CLIENT_URL } from '../server/config.js';
@@ -75,6 +84,7 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     ...(options.onFatal === undefined ? {} : { fatal: options.onFatal }),
   });
   const ports: OpenPort[] = [];
+  const expiries = new CertificateExpiries(env.log);
   let unlock: Unlock = async () => {};
   try {
     const defaults = memberDefaults(options.config?.name);
@@ -88,8 +98,9 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
       env,
       { ...options, peerTls: { ...peerTls, ...options.peerTls } },
       dataDir,
+      expiries,
     );
-    ports.push(...(await openClientPorts(portGroups(options), options.clientTls ?? {}, dataDir, env.log)));
+    ports.push(...(await openClientPorts(portGroups(options), options.clientTls ?? {}, dataDir, env.log, expiries)));
 
     const clientUrls = ports.filter(({ serves }) => serves === 'all' || serves === 'grpc').map(({ url }) => url);
     const peerUrls = asked === undefined || peers.urls.length === 0 ? defaults.advertisePeerUrls : peers.urls;
@@ -108,12 +119,13 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
       const { voters, learners } = member.configuration;
       if (taken !== null && voters.length + learners.length > 1) throw taken;
       for (const address of peers.addresses) await listenPeers(member, address);
-      return new Running(env, member, ports, { clientUrls, peers, options, unlock });
+      return new Running(env, member, ports, { clientUrls, peers, options, unlock, expiries });
     } catch (err) {
       await new Promise<void>((done) => member.stop(done));
       throw err;
     }
   } catch (err) {
+    expiries.close();
     for (const { port } of ports) port.destroy();
     await new Promise<void>((done) => env.close(done));
     await unlock();
@@ -130,6 +142,14 @@ async function lockLog(env: RealEnv, config: MemberConfig): Promise<Unlock> {
   const unlock = await lockFolder(`${config.walDir}/${LOG_LOCK}`);
   if (unlock !== null) return unlock;
   throw new ConfigError(`--wal-dir=${config.walDir}: another process has it open; each member needs its own`);
+}
+
+interface Opened {
+  readonly clientUrls: readonly string[];
+  readonly peers: PeerAddresses;
+  readonly options: StartOptions;
+  readonly unlock: Unlock;
+  readonly expiries: CertificateExpiries;
 }
 
 class Running implements RunningMember {
@@ -156,12 +176,7 @@ class Running implements RunningMember {
     env: RealEnv,
     member: Member,
     ports: readonly OpenPort[],
-    {
-      clientUrls,
-      peers,
-      options,
-      unlock,
-    }: { clientUrls: string[]; peers: PeerAddresses; options: StartOptions; unlock: Unlock },
+    { clientUrls, peers, options, unlock, expiries }: Opened,
   ) {
     this.#env = env;
     this.member = member;
@@ -189,13 +204,14 @@ class Running implements RunningMember {
       keepaliveTimeoutMs: options.grpcKeepaliveTimeoutMs ?? GRPC_DEFAULTS.keepaliveTimeoutMs,
     };
     this.dialer = new LocalDialer(this.#router, env, grpcOptions.receiveBytesMax);
-    const site = siteOf(member, env, this.#router, options, grpcOptions.receiveBytesMax);
+    const site = siteOf(member, env, this.#router, options, grpcOptions.receiveBytesMax, expiries);
     this.#site = site;
     const plainGrpc = new H2GrpcServer(this.#router, env, grpcOptions);
     // Plain HTTP/2 requests get the same pages as HTTP/1.1, but like in etcd only over TLS.
     const mixedGrpc = ports.some(isMixed) ? new H2GrpcServer(this.#router, env, grpcOptions, http2Of(site)) : plainGrpc;
     this.#grpc = mixedGrpc === plainGrpc ? [plainGrpc] : [plainGrpc, mixedGrpc];
-    const http1 = httpServerOf(site, undefined, this.#router.failed);
+    const lobby = new Lobby(site, this.#router.failed);
+    const http1 = httpServerOf(lobby, undefined, this.#router.failed);
     const metrics = httpServerOf(metricsPagesOf(site), undefined, this.#router.failed);
     const serversOf = (port: OpenPort): PortServers => {
       const grpc = isMixed(port) ? mixedGrpc : plainGrpc;
@@ -207,9 +223,15 @@ class Running implements RunningMember {
         http1: serves === 'grpc' ? null : serves === 'metrics' ? metrics : http1,
       };
     };
+    // Most starts are over by then, and their clients never notice the lobby.
+    const lobbyTimer = setTimeout(() => {
+      for (const open of ports) if (open.serves !== 'metrics') open.port.serve(lobby.before(serversOf(open)));
+    }, 2 * member.config.electionMs);
     const stopObserving = observeCollections();
     this.ended = new Promise((resolve) => {
       this.#end = () => {
+        clearTimeout(lobbyTimer);
+        expiries.close();
         http1.close();
         metrics.close();
         stopObserving();
@@ -219,7 +241,9 @@ class Running implements RunningMember {
     this.ready = new Promise((resolve, reject) => {
       this.#failReady = reject;
       member.onReady = () => {
+        clearTimeout(lobbyTimer);
         this.#serve(serversOf);
+        lobby.open();
         resolve();
       };
     });
@@ -309,11 +333,19 @@ function portGroups({
   ];
 }
 
-function siteOf(member: Member, env: RealEnv, router: Router, options: StartOptions, receiveBytesMax: number): Site {
+function siteOf(
+  member: Member,
+  env: RealEnv,
+  router: Router,
+  options: StartOptions,
+  receiveBytesMax: number,
+  expiries: CertificateExpiries,
+): Site {
   const { corsOrigins, hostWhitelist, gatewayLegacyErrors: legacyErrors = false } = options;
   const gateway = options.gateway === false ? null : new JsonGateway(router, env, { receiveBytesMax, legacyErrors });
   return new Site(member, env.log, {
     rpcs: router,
+    certificates: () => expiries.list(),
     gateway,
     page: options.ui ?? true,
     profiles: options.profiles ?? false,
@@ -333,16 +365,21 @@ interface PeerPorts {
 }
 
 /** Binds the ports for peers. If none is configured and the default is taken, uses any free port. */
-async function takePeerPorts(env: RealEnv, options: StartOptions, dataDir: string): Promise<PeerPorts> {
+async function takePeerPorts(
+  env: RealEnv,
+  options: StartOptions,
+  dataDir: string,
+  expiries: CertificateExpiries,
+): Promise<PeerPorts> {
   const { config = {}, listenPeerUrls: asked, peerTls = {} } = options;
   try {
-    const peers = await reservePeerPorts(env, asked ?? moved.listenPeerUrls, peerTls, dataDir);
+    const peers = await reservePeerPorts(env, asked ?? moved.listenPeerUrls, peerTls, dataDir, expiries);
     return { asked, peers, taken: null };
   } catch (err) {
     const hasPeers = asked ?? config.advertisePeerUrls ?? config.initialCluster;
     if (hasPeers !== undefined || !(err instanceof ListenError) || err.code !== 'EADDRINUSE') throw err;
     const anyPort = ['http://localhost:0'];
-    return { asked: anyPort, peers: await reservePeerPorts(env, anyPort, peerTls, dataDir), taken: err };
+    return { asked: anyPort, peers: await reservePeerPorts(env, anyPort, peerTls, dataDir, expiries), taken: err };
   }
 }
 

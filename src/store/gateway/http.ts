@@ -38,6 +38,8 @@ export interface BodyRules {
 
 /** Request with its body, and an answer in pieces. */
 export interface HttpExchange extends HttpRequest {
+  /** Whether the connection has closed. Only for those who keep an exchange waiting: a later listener would not be told. */
+  readonly isAbandoned?: boolean;
   /** Sets the listener, before anything is read or written. Without one the body is dropped. */
   listen(listener: ExchangeListener, body: BodyRules): void;
   /** Requests a piece of the body: one `onData` or `onEnd` follows, never within this call. */

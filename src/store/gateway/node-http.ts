@@ -28,7 +28,7 @@ const TIMES: HttpTimes = { headMs: 10_000, checkMs: 2_000, idleMs: 120_000 };
 const REST_MS = 5_000;
 
 /** Gets an exception that was thrown while a request was served. The request then ends with 500, or its connection does. */
-type OnError = (err: Error, remote: string) => void;
+export type OnError = (err: Error, remote: string) => void;
 
 function rethrow(err: Error): never {
   throw err;

@@ -49,6 +49,10 @@ export class NodeRequest implements HttpRequest {
     return remoteOf(this.#in.socket);
   }
 
+  get isAbandoned(): boolean {
+    return this.#in.socket.destroyed;
+  }
+
   get secure(): boolean {
     return (this.#in.socket as Socket & Partial<TLSSocket>).encrypted === true;
   }

@@ -1,3 +1,4 @@
+import type { Expiry } from '../../base/env/tls/index.js';
 import type { Logger } from '../../base/util/log.js';
 import type { MemberApi } from '../server/index.js';
 import { Access } from './access.js';
@@ -20,6 +21,8 @@ export interface SiteOptions {
   readonly hostWhitelist?: readonly string[];
   /** Call counters for /metrics. */
   readonly rpcs?: RpcCounts;
+  /** Certificates in use, for /metrics. */
+  readonly certificates?: () => readonly Expiry[];
   /** --enable-grpc-gateway; null or absent: no /v3/. */
   readonly gateway?: JsonGateway | null;
   /** --enable-pprof; default false. */
@@ -104,7 +107,10 @@ function* operatorPaths(member: MemberApi, log: Logger, options: SiteOptions): G
       yield [`${root}/${check.name}`, probeHandler(member, root.slice(1), [check], logger, counts)];
   }
   yield ['/version', versionHandler(member)];
-  yield ['/metrics', metricsHandler(member, options.rpcs ?? null, counts, options.extensiveMetrics ?? false)];
+  yield [
+    '/metrics',
+    metricsHandler(member, options.rpcs ?? null, counts, options.extensiveMetrics ?? false, options.certificates),
+  ];
   yield ['/debug/vars', varsHandler(member)];
   if (options.profiles !== true) return;
   const profiles = profileHandlers();

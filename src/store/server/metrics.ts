@@ -7,6 +7,9 @@ export interface MemberMetrics {
   readonly isLeader: boolean;
   /** Number of leaders seen, including the first. */
   readonly leaderChanges: number;
+  /** Index and term of the last entry in the log. */
+  readonly lastIndex: number;
+  readonly lastTerm: number;
   readonly committedIndex: number;
   readonly appliedIndex: number;
   readonly proposalsPending: number;

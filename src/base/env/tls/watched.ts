@@ -36,8 +36,13 @@ export class Watched<T> {
   #state(): string {
     let state = '';
     for (const path of this.#paths) {
-      const stat = statSync(path, { throwIfNoEntry: false });
-      state += stat === undefined ? '-;' : `${stat.mtimeMs} ${stat.ctimeMs} ${stat.size} ${stat.ino};`;
+      try {
+        const { mtimeMs, ctimeMs, size, ino } = statSync(path);
+        state += `${mtimeMs} ${ctimeMs} ${size} ${ino};`;
+      } catch {
+        // The file is missing, or its directory may not be read. Loading it reports which.
+        state += '-;';
+      }
     }
     return state;
   }

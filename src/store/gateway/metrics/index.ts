@@ -1,5 +1,6 @@
 // The whole of prom-client takes 60 ms more to load, for metrics that count by themselves and for OpenTelemetry.
 import Registry from 'prom-client/lib/registry.js';
+import type { Expiry } from '../../../base/env/tls/index.js';
 import type { MemberApi } from '../../server/index.js';
 import type { HttpHandler } from '../http.js';
 import { httpError } from '../http.js';
@@ -23,6 +24,7 @@ export function metricsHandler(
   rpcs: RpcCounts | null,
   health: HealthCounts,
   extensive = false,
+  certificates: () => readonly Expiry[] = () => [],
 ): HttpHandler {
   const registry = new Registry();
   const metrics = new Metrics(registry);
@@ -31,6 +33,15 @@ export function metricsHandler(
   memberMetrics(metrics, member);
   memberDurations(metrics, member);
   healthMetrics(metrics, health);
+  metrics.gauges(
+    'keel_certificate_expiration_timestamp_seconds',
+    "Unix time at which a certificate expires, for each one in the member's certificate and CA files.",
+    () =>
+      certificates().map(({ file, commonName, serial, notAfter }) => ({
+        labels: { file, common_name: commonName, serial },
+        value: notAfter / 1000,
+      })),
+  );
   if (rpcs !== null) {
     rpcMetrics(metrics, rpcs, extensive);
     callDurations(metrics, rpcs);

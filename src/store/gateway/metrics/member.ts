@@ -18,6 +18,13 @@ export function memberMetrics(metrics: Metrics, member: MemberApi): void {
 /** Metrics that etcd does not have. */
 function keelMetrics(metrics: Metrics, member: MemberApi): void {
   const current = () => member.metrics();
+  metrics.gauge('keel_raft_term', 'The current raft term of this member.', () => member.raftTerm);
+  metrics.gauge(
+    'keel_raft_last_index',
+    "Index of the last entry in this member's log, committed or not.",
+    () => current().lastIndex,
+  );
+  metrics.gauge('keel_raft_last_term', "Term of the last entry in this member's log.", () => current().lastTerm);
   metrics.gauge(
     'keel_backend_overlay_bytes',
     'What has been applied and is not in the store yet.',

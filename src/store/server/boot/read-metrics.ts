@@ -27,6 +27,8 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
   return {
     isLeader: raft.isLeader,
     leaderChanges: indexer.leaderChanges,
+    lastIndex: raft.lastIndex,
+    lastTerm: raft.termAt(raft.lastIndex),
     committedIndex: raft.commitIndex,
     appliedIndex: raft.appliedIndex,
     proposalsPending: proposals.pendingCount,

@@ -18,7 +18,7 @@ const CHECK_MS = 5000;
 /** A stall with an unchanged cause is logged again after so many checks. */
 const REPEAT_CHECKS = 12;
 
-/** Logs why this member does not serve yet, and on a leader, why another member makes no progress. */
+/** Logs why this member does not serve yet or has no leader, and on a leader, why another member makes no progress. */
 export class Stalls {
   readonly #parts: StallsParts;
   #nextCheck: number | null = null;
@@ -45,14 +45,17 @@ export class Stalls {
       this.#causes.set(id, { cause, checks });
       return checks % REPEAT_CHECKS === 0;
     };
-    if (!publisher.isDone && isNews(raft.id, this.#awaited())) {
+    if ((!publisher.isDone || raft.leader === 0n) && isNews(raft.id, this.#awaited())) {
       const peers = hub.metrics();
-      log.warn(`not serving clients yet; waiting for ${this.#awaited()}`, {
+      log.warn(`${publisher.isDone ? 'no leader' : 'not serving clients yet'}; waiting for ${this.#awaited()}`, {
         leader: hex(raft.leader),
         'connected-peers': peers.filter(({ active }) => active).map(({ id }) => hex(id)),
         'unreachable-peers': peers.filter(({ active }) => !active).map(({ id }) => hex(id)),
         'applied-index': raft.appliedIndex,
         'commit-index': raft.commitIndex,
+        term: raft.term,
+        'last-term': raft.termAt(raft.lastIndex),
+        'last-index': raft.lastIndex,
       });
     }
     for (const peer of raft.status().progress) {
