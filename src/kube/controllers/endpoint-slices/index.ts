@@ -1,4 +1,5 @@
 /** Keeps the EndpointSlices of Services that select pods. Source: Kubernetes EndpointSlices. */
+import type { Pod } from '../../api/api-types.js';
 import type { StartController } from '../../kit/index.js';
 import { keyOf, lookUp, NODES, on, PODS, runController, SERVICES, splitKey } from '../../kit/index.js';
 import { hasPods, labelsFor, podsOfServices, selects, triggerTime } from '../endpoints/service-pods.js';
@@ -22,9 +23,9 @@ export const startEndpointSlices: StartController = (context) => {
     sources: [
       on(services),
       podsOfServices(services, pods),
-      on(nodes, ({ metadata }, { old, isDeleted }) => {
-        const hasMoved = !isDeleted && old?.metadata.labels?.[ZONE] !== metadata.labels?.[ZONE];
-        return hasMoved ? services.list().filter(hasPods).map(keyOf) : [];
+      on(nodes, ({ metadata }, { old }) => {
+        const isSame = old !== undefined && old.metadata.labels?.[ZONE] === metadata.labels?.[ZONE];
+        return isSame ? [] : services.list().filter(hasPods).map(keyOf);
       }),
       ...writer.sources,
     ],
@@ -35,7 +36,10 @@ export const startEndpointSlices: StartController = (context) => {
       if (service === undefined) return writer.sync(namespace, name, [], null);
       // Slices from the time when the Service had a selector stay: others may use them now.
       if (isTerminating(service) || !hasPods(service)) return;
-      const mine = pods.list(namespace).filter((pod) => selects(service, pod));
+      // The pods of a deleted node stay ready until they are collected, a minute later.
+      const isThere = ({ spec }: Pod): boolean =>
+        !spec.nodeName || nodes.get('', spec.nodeName) !== undefined || service.spec.publishNotReadyAddresses === true;
+      const mine = pods.list(namespace).filter((pod) => selects(service, pod) && isThere(pod));
       const owner = { owner: service, labels: labelsFor(service), annotations: since(triggerTime(service, mine)) };
       try {
         await writer.sync(namespace, name, groupsOf(service, mine, zoneOf), owner);

@@ -1,6 +1,14 @@
 /** Groups the endpoints of a Service's pods, or of manually created Endpoints, for slices. */
 import { given } from '../../../base/util/given.js';
-import type { Endpoint, EndpointAddress, EndpointPort, Endpoints, Pod, Service } from '../../api/api-types.js';
+import type {
+  Endpoint,
+  EndpointAddress,
+  EndpointHints,
+  EndpointPort,
+  Endpoints,
+  Pod,
+  Service,
+} from '../../api/api-types.js';
 import { compare, hostnameIn, isReachable, podReference, portsAt } from '../endpoints/service-pods.js';
 import { ADDRESSES_MAX } from '../endpoints/subsets.js';
 import { isReady, isTerminating } from '../pods.js';
@@ -17,7 +25,6 @@ export function groupsOf(
   for (const pod of pods) {
     if (!isReachable(pod)) continue;
     const ports = portsAt(service, pod);
-    if (ports.length === 0 && (service.spec.ports ?? []).length > 0) continue;
     const { podIP = '', podIPs = [{ ip: podIP }] } = pod.status;
     for (const addressType of families) {
       const address = podIPs.find(({ ip }) => familyOf(ip) === addressType);
@@ -47,9 +54,21 @@ function endpointOf(
   return {
     addresses,
     conditions: { ready, serving, terminating },
-    ...given({ hostname, nodeName, zone }),
+    ...given({ hostname, nodeName, zone, hints: ready ? hintsOf(service, zone, nodeName) : undefined }),
     targetRef: podReference(pod),
   };
+}
+
+/** Returns the hints by which kube-proxy keeps traffic in a zone or on a node. */
+function hintsOf({ metadata, spec }: Service, zone?: string, node?: string): EndpointHints | undefined {
+  const { annotations = {} } = metadata;
+  // These annotations override the field, and ask for hints in proportion to the zones' CPUs, which Keel does not write.
+  const mode =
+    annotations['service.kubernetes.io/topology-aware-hints'] ?? annotations['service.kubernetes.io/topology-mode'];
+  if (!spec.trafficDistribution || mode === 'Auto' || mode === 'auto') return undefined;
+  const forZones = zone === undefined ? undefined : [{ name: zone }];
+  const forNodes = node !== undefined && spec.trafficDistribution === 'PreferSameNode' ? [{ name: node }] : undefined;
+  return (forZones ?? forNodes) && given({ forZones, forNodes });
 }
 
 /** Groups manually created Endpoints. */

@@ -1,7 +1,7 @@
 import type { EndpointSlice, Endpoints, Service } from '../../api/api-types.js';
 import { equalJson } from '../../api/json-value.js';
 import type { ControllerContext, Source } from '../../kit/index.js';
-import { controllerRef, ENDPOINT_SLICES, isNamespaceTerminating, on, orNull } from '../../kit/index.js';
+import { controllerOf, controllerRef, ENDPOINT_SLICES, isNamespaceTerminating, on, orNull } from '../../kit/index.js';
 import { TRIGGER_TIME } from '../endpoints/service-pods.js';
 import { Written } from '../written-objects.js';
 import type { SliceGroup } from './slice-plan.js';
@@ -44,7 +44,10 @@ export class SliceWriter {
       namespace,
       (slice) => this.#isMine(slice) && slice.metadata.labels?.[SERVICE_NAME] === service,
     );
-    const plan = planSlices(slices, groups);
+    // The garbage collector is about to delete the slices of an earlier owner with this name.
+    const isOwned = (slice: EndpointSlice): boolean => controllerOf(slice)?.uid === by?.owner.metadata.uid;
+    const plan = planSlices(slices.filter(isOwned), groups);
+    plan.remove.push(...slices.filter((slice) => !isOwned(slice)));
     if (by !== null) {
       const labels = { ...by.labels, [SERVICE_NAME]: service, [MANAGED_BY]: this.#manager };
       for (const { addressType, ports, endpoints } of plan.create) {
