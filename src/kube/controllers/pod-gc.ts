@@ -1,12 +1,13 @@
 /**
- * Deletes pods that no other controller deletes: on nodes that no longer exist, deleted before they had a node, or
- * finished and too many. Source: Kubernetes pod garbage collector.
+ * Deletes pods that no other controller deletes: on nodes that no longer exist or are out of service, deleted before
+ * they had a node, or finished and too many. Source: Kubernetes pod garbage collector.
  */
 
-import type { Pod } from '../api/api-types.js';
+import type { Node, Pod } from '../api/api-types.js';
 import { withCondition } from '../api/conditions.js';
 import type { ControllerContext, StartController } from '../kit/index.js';
 import { keyOf, NODES, orNull, PODS, reads, runController } from '../kit/index.js';
+import { isNodeReady } from './node-lifecycle/pace.js';
 import { byAge, isFinished, isTerminating } from './pods.js';
 
 const NAME = 'pod-garbage-collector-controller';
@@ -14,6 +15,13 @@ const EVERY_MS = 20_000;
 /** Time for which a node must be missing: it may be created again under the same name. */
 const QUARANTINE_MS = 40_000;
 const TERMINATED_MAX = 12_500;
+const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
+const NODE_GONE = {
+  type: 'DisruptionTarget',
+  status: 'True',
+  reason: 'DeletionByPodGC',
+  message: 'PodGC: node no longer exists',
+};
 
 export const startPodGc: StartController = (context) => {
   const { clock, client } = context;
@@ -34,12 +42,12 @@ export const startPodGc: StartController = (context) => {
       const since = missing.get(name) ?? now;
       missing.set(name, since);
       if (now - since < QUARANTINE_MS || (await orNull(client.resource(NODES).get('', name))) !== null) continue;
-      for (const pod of all.filter((each) => each.spec.nodeName === name)) {
-        await fail(context, pod);
-        await remove(context, pod);
-      }
+      for (const pod of all.filter((each) => each.spec.nodeName === name)) await remove(context, pod, NODE_GONE);
     }
-    for (const pod of all) if (!pod.spec.nodeName && isTerminating(pod)) await remove(context, pod);
+    // No kubelet will confirm the end of these pods.
+    for (const pod of all.filter(isTerminating)) {
+      if (!pod.spec.nodeName || isOutOfService(nodes.get('', pod.spec.nodeName))) await remove(context, pod);
+    }
   }
 
   const queue = context.queue(NAME);
@@ -55,19 +63,19 @@ export const startPodGc: StartController = (context) => {
   });
 };
 
-/** Marks the pod as failed, so that controllers that count pods see its end. */
-async function fail({ client, clock }: ControllerContext, pod: Pod): Promise<void> {
-  if (isFinished(pod)) return;
-  const { namespace = '', name = '', uid = '' } = pod.metadata;
-  const reason = 'DeletionByPodGC';
-  const target = { type: 'DisruptionTarget', status: 'True', reason, message: 'PodGC: node no longer exists' };
-  const conditions = withCondition(pod.status.conditions ?? [], target, clock.now()).map((each) => ({ ...each }));
-  const body = { metadata: { uid }, status: { phase: 'Failed', conditions } };
-  await orNull(client.resource(PODS).patch(namespace, name, 'merge', body, { subresource: 'status' }));
+/** Whether an administrator has declared the node dead, and it does not contradict. */
+function isOutOfService(node: Node | undefined): boolean {
+  return node !== undefined && !isNodeReady(node) && (node.spec.taints ?? []).some(({ key }) => key === OUT_OF_SERVICE);
 }
 
-async function remove({ client, log }: ControllerContext, pod: Pod): Promise<void> {
+/** Deletes a pod at once. It is marked as failed first, so that controllers that count pods see its end. */
+async function remove({ client, clock, log }: ControllerContext, pod: Pod, why?: typeof NODE_GONE): Promise<void> {
   const { namespace = '', name = '', uid = '' } = pod.metadata;
+  if (!isFinished(pod)) {
+    const conditions = why && withCondition(pod.status.conditions ?? [], why, clock.now()).map((each) => ({ ...each }));
+    const body = { metadata: { uid }, status: { phase: 'Failed', ...(conditions && { conditions }) } };
+    await orNull(client.resource(PODS).patch(namespace, name, 'merge', body, { subresource: 'status' }));
+  }
   log.info('pod deleted by the garbage collector', { pod: keyOf(pod) });
   await orNull(client.resource(PODS).delete(namespace, name, { gracePeriodSeconds: 0, preconditions: { uid } }));
 }

@@ -3,7 +3,7 @@ import type { Node, Pod } from '../../../src/kube/api/api-types.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startTaintEviction } from '../../../src/kube/controllers/node-lifecycle/eviction.js';
 import { nodeLifecycle } from '../../../src/kube/controllers/node-lifecycle/index.js';
-import { tolerationSecondsOf, wantedTaints } from '../../../src/kube/controllers/node-lifecycle/taints.js';
+import { isEvicting, tolerationSecondsOf, wantedTaints } from '../../../src/kube/controllers/node-lifecycle/taints.js';
 import { startPodGc } from '../../../src/kube/controllers/pod-gc.js';
 import { LEASES, NODES, PODS } from '../../../src/kube/kit/index.js';
 import { HandWorld } from '../../support/hand-world.js';
@@ -54,9 +54,102 @@ describe('node taints', () => {
     expect(stay([])).toBe(0);
     expect(stay([{ operator: 'Exists' }])).toBe(Number.POSITIVE_INFINITY);
     expect(stay([{ key: 'a', value: 'x', tolerationSeconds: 5 }])).toBe(5);
+    expect(stay([{ operator: 'Exists' }, { key: 'a', value: 'x', tolerationSeconds: 5 }])).toBe(
+      Number.POSITIVE_INFINITY,
+    );
     expect(stay([{ key: 'a', value: 'y' }])).toBe(0);
     expect(stay([{ key: 'a', operator: 'Exists', effect: 'NoSchedule' }])).toBe(0);
     expect(stay([{ key: 'a', operator: 'Exists', tolerationSeconds: -1 }])).toBe(0);
+  });
+});
+
+describe('the pace of eviction', () => {
+  type Zone = [ready: number, lost: number, labels?: Record<string, string>];
+
+  /** Runs the controller on these zones, and counts the nodes that evict after each time. */
+  async function evictingAfter(zones: Zone[], ...seconds: number[]): Promise<number[]> {
+    const world = new HandWorld();
+    const names: string[] = [];
+    for (const [zone, [ready, lost, labels]] of zones.entries()) {
+      for (let i = 0; i < ready + lost; i++) {
+        const metadata = { name: `${zone}-${i}`, labels: { 'topology.kubernetes.io/zone': `${zone}`, ...labels } };
+        world.tell(NODES, { ...node({ Ready: i < ready ? 'True' : 'Unknown' }), metadata });
+        names.push(`/${metadata.name}`);
+      }
+    }
+    const controller = nodeLifecycle(3_600_000)(world.context);
+    const counts: number[] = [];
+    const written = () => names.flatMap((name) => world.there(NODES, name) ?? []);
+    for (let second = 1; counts.length < seconds.length; second++) {
+      await world.clock.pass(1000);
+      for (const each of written()) world.tell(NODES, each);
+      if (seconds.includes(second)) counts.push(written().filter((each) => isEvicting(each as Node)).length);
+    }
+    await controller.stop();
+    return counts;
+  }
+
+  test.each<[string, Zone[], number[]]>([
+    ['is one node in 10 s in a healthy zone', [[4, 4]], [1, 2, 4]],
+    ['is zero when most of a small zone is lost', [[1, 4]], [0, 0, 0]],
+    ['is not reduced for two lost nodes', [[1, 2]], [1, 2, 2]],
+    ['is one node in 100 s when most of a large zone is lost', [[20, 31]], [1, 1, 2]],
+    [
+      'is not reduced for a zone that is lost as a whole',
+      [
+        [1, 0],
+        [0, 4],
+      ],
+      [1, 2, 4],
+    ],
+    [
+      'is counted for each zone',
+      [
+        [2, 2],
+        [2, 2],
+      ],
+      [2, 4, 4],
+    ],
+    [
+      'is zero when all zones are lost',
+      [
+        [0, 2],
+        [0, 1],
+      ],
+      [0, 0, 0],
+    ],
+    [
+      'ignores nodes that are excluded',
+      [
+        [0, 2],
+        [1, 0, { 'node.kubernetes.io/exclude-disruption': '' }],
+      ],
+      [0, 0, 0],
+    ],
+  ])('%s', async (_, zones, expected) => {
+    expect(await evictingAfter(zones, 8, 18, 110)).toEqual(expected);
+  });
+});
+
+describe('the pod garbage collector', () => {
+  test('removes a terminating pod only from a node that is both out of service and not ready', async () => {
+    const world = new HandWorld();
+    const taints = [{ key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }];
+    const nodes = {
+      dead: node({ Ready: 'Unknown' }, { taints }),
+      alive: node({ Ready: 'True' }, { taints }),
+      silent: node({ Ready: 'Unknown' }),
+    };
+    for (const [name, each] of Object.entries(nodes)) {
+      world.tell(NODES, { ...each, metadata: { name } });
+      const pod = { apiVersion: 'v1', kind: 'Pod', spec: { nodeName: name }, status: { phase: 'Failed' } };
+      world.tell(PODS, { ...pod, metadata: { name, namespace: 'a', deletionTimestamp: '2024-01-01T00:00:00Z' } });
+      world.tell(PODS, { ...pod, metadata: { name: `tolerant-${name}`, namespace: 'a' } });
+    }
+    const controller = startPodGc(world.context);
+    await world.clock.pass(21_000);
+    expect(world.writes).toEqual(['delete pods a/dead']);
+    await controller.stop();
   });
 });
 

@@ -7,7 +7,8 @@ import { timeText } from '../../api/time-text.js';
 import type { Controller, ControllerContext, EventRecorder, Informer, StartController } from '../../kit/index.js';
 import { isConflict, isNotFound, LEASES, NODES, on, PODS, reads, runController } from '../../kit/index.js';
 import { isFinished } from '../pods.js';
-import { wantedTaints } from './taints.js';
+import { EvictionPace, isAllDown } from './pace.js';
+import { isEvicting, wantedTaints } from './taints.js';
 
 const NAME = 'node-lifecycle-controller';
 const EVERY_MS = 5000;
@@ -42,6 +43,8 @@ class NodeLifecycle {
   readonly #signs = new Map<string, { sign: string; at: number }>();
   /** Nodes whose pods have been marked as not ready. */
   readonly #told = new Set<string>();
+  readonly #pace = new EvictionPace();
+  #wasAllDown = false;
 
   constructor(context: ControllerContext, graceMs: number) {
     this.#context = context;
@@ -80,14 +83,23 @@ class NodeLifecycle {
 
   /** @returns ms until the next check */
   async #checkAll(): Promise<number> {
+    const now = this.#context.clock.elapsed();
     const before = this.#nodes.list();
+    // When the first node is heard again, the others get a whole grace period too.
+    if (this.#wasAllDown && !isAllDown(before)) for (const last of this.#signs.values()) last.at = now;
     const changes: boolean[] = [];
     for (const node of before) changes.push(await this.#quietly(node, () => this.#checkHealth(node)));
     const nodes = this.#nodes.list();
-    // If no node is ready, we are probably disconnected ourselves: evict nothing.
-    const evict = nodes.some((node) => conditionOf(node, 'Ready')?.status === 'True');
+    this.#wasAllDown = isAllDown(nodes);
+    // The informer may show only some of the nodes that were lost just now, so the next check judges their zones.
+    const waiting = this.#wasAllDown || changes.includes(true) ? [] : nodes.filter(awaitsEviction);
+    const due = this.#pace.due(nodes, waiting, now);
     for (const node of nodes) {
-      changes.push(await this.#quietly(node, () => this.#taint(node, evict)));
+      const taint = async (): Promise<void> => {
+        await this.#taint(node, due.has(node) || (isEvicting(node) && !this.#wasAllDown));
+        if (due.has(node)) this.#pace.begin(node, now);
+      };
+      changes.push(await this.#quietly(node, taint));
       changes.push(await this.#quietly(node, () => this.#markPodsNotReady(node)));
     }
     const names = new Set(before.map(({ metadata }) => metadata.name));
@@ -166,6 +178,11 @@ class NodeLifecycle {
       this.#events.event(pod, 'Warning', 'NodeNotReady', 'Node is not ready');
     }
   }
+}
+
+function awaitsEviction(node: Node): boolean {
+  const ready = conditionOf(node, 'Ready')?.status;
+  return (ready === 'False' || ready === 'Unknown') && !isEvicting(node);
 }
 
 /** Returns what a check depends on, without the times of heartbeats. */

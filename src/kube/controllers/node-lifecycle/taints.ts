@@ -43,6 +43,11 @@ export function wantedTaints(node: Node, evict: boolean, time: string): Taint[] 
   return [...others, ...wanted];
 }
 
+/** Whether the node has one of our taints that evict pods. */
+export function isEvicting({ spec }: Node): boolean {
+  return (spec.taints ?? []).some(({ key, effect }) => effect === 'NoExecute' && isOurs(key, effect));
+}
+
 function isOurs(key: string, effect: string): boolean {
   return (
     OURS.has(key) && (effect === 'NoSchedule' || (effect === 'NoExecute' && (key === NOT_READY || key === UNREACHABLE)))
@@ -55,12 +60,10 @@ export function tolerationSecondsOf(pod: Pod, taints: readonly Taint[]): number 
   let least = Number.POSITIVE_INFINITY;
   for (const taint of taints) {
     if (taint.effect !== 'NoExecute') continue;
-    const matching = tolerations.filter((toleration) => tolerates(toleration, taint));
-    if (matching.length === 0) return 0;
-    for (const { tolerationSeconds } of matching) {
-      if (tolerationSeconds !== undefined && tolerationSeconds !== null)
-        least = Math.min(least, Number(tolerationSeconds));
-    }
+    // The first toleration that matches counts, also if a later one is shorter.
+    const matching = tolerations.find((toleration) => tolerates(toleration, taint));
+    if (matching === undefined) return 0;
+    least = Math.min(least, Number(matching.tolerationSeconds ?? least));
   }
   return Math.max(0, least);
 }
