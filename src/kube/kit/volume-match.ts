@@ -1,8 +1,12 @@
-/** Finds the volume for a claim. Source: Kubernetes persistent volumes, binding. */
-import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../api/api-types.js';
-import { compareQuantities, parseQuantity } from '../../api/quantity.js';
-import { labelSelectorOf, matchesLabels } from '../../api/selectors/label-selector.js';
+/** Finds the volume for a claim, for the binder and the scheduler. Source: Kubernetes persistent volumes, binding. */
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../api/api-types.js';
+import { compareQuantities, parseQuantity } from '../api/quantity.js';
+import { labelSelectorOf, matchesLabels } from '../api/selectors/label-selector.js';
+import { matchesNodeSelector } from './node-selector.js';
 
+export const BOUND_BY = 'pv.kubernetes.io/bound-by-controller';
+export const SELECTED_NODE = 'volume.kubernetes.io/selected-node';
+export const NO_PROVISIONER = 'kubernetes.io/no-provisioner';
 const OLD_CLASS = 'volume.beta.kubernetes.io/storage-class';
 
 /** Returns the name of the class, which may be in the older annotation. */
@@ -25,16 +29,38 @@ export function isFor(volume: PersistentVolume, claim: PersistentVolumeClaim): b
   return ref.namespace === namespace && ref.name === name && (!ref.uid || ref.uid === uid);
 }
 
+/** Returns the reference to a claim for a volume's claimRef. */
+export function claimReference(claim: PersistentVolumeClaim) {
+  const { namespace = '', name = '', uid = '', resourceVersion = '' } = claim.metadata;
+  return { apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace, name, uid, resourceVersion };
+}
+
+/** Returns a copy of the volume that refers to the claim. */
+export function boundTo(volume: PersistentVolume, claim: PersistentVolumeClaim): PersistentVolume {
+  const { metadata, spec } = volume;
+  // A volume that was bound by hand gets no mark, so that it stays reserved for its claim when it is freed.
+  const mark = spec.claimRef ? {} : { annotations: { ...metadata.annotations, [BOUND_BY]: 'yes' } };
+  return { ...volume, metadata: { ...metadata, ...mark }, spec: { ...spec, claimRef: claimReference(claim) } };
+}
+
 /** Returns why a volume does not suit the claim, or undefined if it does. */
 export function mismatchReason(volume: PersistentVolume, claim: PersistentVolumeClaim): string | undefined {
+  if (volume.metadata.deletionTimestamp !== undefined) {
+    return `the volume is marked for deletion "${volume.metadata.name}"`;
+  }
   if (!isLarge(volume, claim)) return 'requested PV is too small';
-  if (classOf(volume) !== classOf(claim)) return 'storageClassName does not match';
+  // Whoever reserves a volume for a claim overrides the class.
+  if (classOf(volume) !== classOf(claim) && !isFor(volume, claim)) return 'storageClassName does not match';
+  if ((volume.spec.volumeAttributesClassName ?? '') !== (claim.spec.volumeAttributesClassName ?? '')) {
+    return 'volumeAttributesClassName does not match';
+  }
   if (modeOf(volume) !== modeOf(claim)) return 'incompatible volumeMode';
   return hasModes(volume, claim) ? undefined : 'incompatible accessMode';
 }
 
 /**
- * Returns the volume that was bound to the claim by hand, else the smallest free one that suits it.
+ * Returns the volume that is reserved for the claim, else the smallest free one that suits it. Without a node, volumes
+ * with fewer access modes go first, so that those that can be shared are left for the claims that need it.
  * @param node node that will use the volume; undefined: any
  */
 export function bestMatch(
@@ -43,17 +69,18 @@ export function bestMatch(
   node?: Node,
 ): PersistentVolume | undefined {
   let best: PersistentVolume | undefined;
+  const modes = ({ spec }: PersistentVolume): number => (node === undefined ? (spec.accessModes?.length ?? 0) : 0);
   for (const volume of volumes) {
-    if (volume.metadata.deletionTimestamp !== undefined) continue;
-    if (isFor(volume, claim)) {
-      if (mismatchReason(volume, claim) === undefined) return volume;
-      continue;
-    }
-    if (volume.spec.claimRef || volume.status.phase !== 'Available') continue;
-    if (mismatchReason(volume, claim) !== undefined || !isReachable(volume, node)) continue;
+    const isReserved = isFor(volume, claim);
+    if (!isReserved && (volume.spec.claimRef || volume.status.phase !== 'Available')) continue;
+    if (mismatchReason(volume, claim) !== undefined) continue;
+    const isThere = node === undefined || isReachable(volume, node);
+    if (isReserved) return isThere ? volume : undefined;
+    if (!isThere) continue;
     const { selector } = claim.spec;
     if (selector && !matchesLabels(labelSelectorOf(selector), volume.metadata.labels)) continue;
-    if (best === undefined || compareQuantities(capacityOf(volume), capacityOf(best)) < 0) best = volume;
+    best ??= volume;
+    if ((modes(volume) - modes(best) || compareQuantities(capacityOf(volume), capacityOf(best))) < 0) best = volume;
   }
   return best;
 }
@@ -84,11 +111,8 @@ function hasModes(volume: PersistentVolume, claim: PersistentVolumeClaim): boole
   return (claim.spec.accessModes ?? []).every((mode) => offered.includes(mode));
 }
 
-function isReachable(volume: PersistentVolume, node?: Node): boolean {
-  const terms = volume.spec.nodeAffinity?.required?.nodeSelectorTerms;
-  if (terms === undefined || node === undefined) return true;
-  return terms.some(
-    ({ matchExpressions = [] }) =>
-      matchExpressions.length > 0 && matchesLabels(labelSelectorOf({ matchExpressions }), node.metadata.labels),
-  );
+/** Whether the node satisfies the volume's node affinity. */
+export function isReachable({ spec }: PersistentVolume, node: Node): boolean {
+  const required = spec.nodeAffinity?.required;
+  return !required || matchesNodeSelector(required.nodeSelectorTerms, node);
 }

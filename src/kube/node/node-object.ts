@@ -1,8 +1,8 @@
 /** The Node that a kubelet registers and keeps up to date. Source: core/v1 Node. */
 import type { Node, NodeCondition, NodeStatus } from '../api/api-types.js';
 import { getOwn } from '../api/json-value.js';
+import { NODE_SERVER, RUNTIME_LABEL } from '../api/own-nodes.js';
 import { timeText } from '../api/time-text.js';
-import { NODE_SERVER } from '../apiserver/http/index.js';
 
 export interface NodeFacts {
   readonly name: string;
@@ -23,7 +23,6 @@ export interface NodeFacts {
 }
 
 const OWN_RESOURCES = ['cpu', 'memory', 'pods', 'ephemeral-storage'];
-const RUNTIME_LABEL = 'node.keel/runtime';
 /** Port that kubelets have in other clusters. Nothing listens there. */
 const KUBELET_PORT = 10250;
 const ARCHITECTURE = process.arch === 'arm64' ? 'arm64' : 'amd64';

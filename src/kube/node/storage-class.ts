@@ -1,6 +1,7 @@
 /** Default StorageClass, as small clusters have it: claims that name no class get a folder on a node. */
 
 import { DEFAULT_STORAGE_CLASS } from '../api/default-class.js';
+import { OWN_PROVISIONER } from '../api/own-nodes.js';
 import type { ControllerContext } from '../kit/index.js';
 import { isAlreadyExists, STORAGE_CLASSES } from '../kit/index.js';
 
@@ -21,7 +22,7 @@ export function offerStorageClass({ client, clock, log }: ControllerContext, pat
         apiVersion: 'storage.k8s.io/v1',
         kind: 'StorageClass',
         metadata: { name: NAME, annotations: { [DEFAULT_STORAGE_CLASS]: 'true' } },
-        provisioner: 'keel.dev/host-path',
+        provisioner: OWN_PROVISIONER,
         allowVolumeExpansion: true,
         ...(path === undefined ? {} : { parameters: { path } }),
       });

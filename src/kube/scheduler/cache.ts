@@ -2,6 +2,7 @@
 
 import type { Node } from '../api/api-types.js';
 import type { Informers } from '../kit/index.js';
+import type { ClaimPlan } from './claim-binding.js';
 import { NodeInfo } from './node-info.js';
 import type { PodInfo } from './pod-info.js';
 
@@ -9,12 +10,15 @@ import type { PodInfo } from './pod-info.js';
 export interface Snapshot {
   readonly nodes: readonly NodeInfo[];
   readonly informers: Pick<Informers, 'of'>;
+  /** Plans that are being carried out, which the informers may not show yet. */
+  readonly claimPlans: ReadonlySet<ClaimPlan>;
 }
 
 const NONE: readonly PodInfo[] = [];
 
 export class SchedulerCache implements Snapshot {
   readonly informers: Pick<Informers, 'of'>;
+  readonly claimPlans = new Set<ClaimPlan>();
   readonly #nodes = new Map<string, NodeInfo>();
   /** Pods with a node, which may not be known (yet), by uid. */
   readonly #pods = new Map<string, { readonly pod: PodInfo; readonly node: string; readonly assumed: boolean }>();
@@ -84,6 +88,6 @@ export class SchedulerCache implements Snapshot {
   }
 }
 
-export function withNode({ nodes, informers }: Snapshot, changed: NodeInfo): Snapshot {
-  return { nodes: nodes.map((node) => (node.name === changed.name ? changed : node)), informers };
+export function withNode({ nodes, informers, claimPlans }: Snapshot, changed: NodeInfo): Snapshot {
+  return { nodes: nodes.map((node) => (node.name === changed.name ? changed : node)), informers, claimPlans };
 }

@@ -12,7 +12,7 @@ import { podInfo } from './pod-info.js';
 export function refusalOf(informers: Pick<Informers, 'of'>, pod: Pod, node: Node, others: readonly Pod[]) {
   const info = new NodeInfo(node, others.map(podInfo));
   for (const plugin of [nodeResourcesFit, nodeAffinity, nodePorts]) {
-    const check = plugin.prepare(podInfo(pod), { nodes: [info], informers });
+    const check = plugin.prepare(podInfo(pod), { nodes: [info], informers, claimPlans: new Set() });
     const [refused] = (typeof check === 'function' && check(info)) || [];
     if (refused === undefined) continue;
     const resource = plugin === nodeResourcesFit && refused.reason.replace(/^Insufficient |^Too many /, '');

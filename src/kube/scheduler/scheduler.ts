@@ -14,7 +14,8 @@ import {
   STORAGE_CLASSES,
 } from '../kit/index.js';
 import { SchedulerCache } from './cache.js';
-import { bindClaims } from './claim-binding.js';
+import type { ClaimPlan } from './claim-binding.js';
+import { bindClaims, claimPlanner, unboundClaims } from './claim-binding.js';
 import { addEventHandlers } from './event-handlers.js';
 import { fitMessage, preemptionMessage } from './fit-error.js';
 import type { Unschedulable } from './placement.js';
@@ -93,28 +94,52 @@ export class Scheduler {
       const decision = placePod(pod, this.#cache, this.#context.random, attempts);
       if (!('node' in decision)) return this.#fail(pod, decision);
       this.#cache.place(pod, decision.node, true);
-      this.#bindings++;
-      void this.#bind(pod, decision.node).finally(() => {
-        this.#bindings--;
-        this.#resume();
-      });
+      void this.#bind(pod, decision.node, this.#planClaims(pod, decision.node));
     } catch (err) {
       this.#context.log.error('scheduling a pod failed', { pod: pod.key, error: (err as Error).stack });
       this.#queue.retry(pod.uid);
     }
   }
 
-  async #bind(pod: PodInfo, node: string): Promise<void> {
+  /** @returns undefined if all claims of the pod are bound */
+  #planClaims({ pod }: PodInfo, name: string): ClaimPlan | undefined {
+    const claims = unboundClaims(pod, this.#cache.informers);
+    const chosen = this.#cache.node(name);
+    return claims.length === 0 ? undefined : chosen && claimPlanner(claims, this.#cache)(chosen.node);
+  }
+
+  async #bindClaims({ pod, uid }: PodInfo, plan: ClaimPlan): Promise<void> {
+    this.#cache.claimPlans.add(plan);
+    try {
+      await bindClaims(this.#context, pod, plan, () => !this.#stopped && this.#cache.isAssumed(uid));
+    } catch (err) {
+      // An error 404 is about a volume or a claim here, and must not be taken for the end of the pod.
+      throw new Error(`binding volumes: ${(err as Error).message}`, { cause: err });
+    } finally {
+      this.#cache.claimPlans.delete(plan);
+    }
+  }
+
+  /** A pod that waits for its volumes does not count as a binding: a missing provisioner would stop all scheduling. */
+  async #bind(pod: PodInfo, node: string, plan: ClaimPlan | undefined): Promise<void> {
     const { client, log } = this.#context;
     const { name = '', namespace = '', uid = '' } = pod.pod.metadata;
     try {
-      await bindClaims(this.#context, pod.pod, node);
-      await client.resource(PODS).post(namespace, name, 'binding', {
+      if (plan !== undefined) await this.#bindClaims(pod, plan);
+      this.#bindings++;
+      const binding = {
         apiVersion: 'v1',
         kind: 'Binding',
         metadata: { name, namespace, uid },
         target: { apiVersion: 'v1', kind: 'Node', name: node },
-      });
+      };
+      await client
+        .resource(PODS)
+        .post(namespace, name, 'binding', binding)
+        .finally(() => {
+          this.#bindings--;
+          this.#resume();
+        });
       this.#queue.remove(uid);
       this.#events.event(pod.pod, 'Normal', 'Scheduled', `Successfully assigned ${pod.key} to ${node}`);
     } catch (err) {

@@ -2,8 +2,15 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../src/kube/api/api-types.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';
 import { startPersistentVolumes } from '../../../src/kube/controllers/persistent-volume/index.js';
-import { bestMatch, mismatchReason } from '../../../src/kube/controllers/persistent-volume/match.js';
-import { EVENTS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES } from '../../../src/kube/kit/index.js';
+import { placeFor } from '../../../src/kube/controllers/persistent-volume/provision.js';
+import {
+  EVENTS,
+  NODES,
+  PERSISTENT_VOLUME_CLAIMS,
+  PERSISTENT_VOLUMES,
+  STORAGE_CLASSES,
+} from '../../../src/kube/kit/index.js';
+import { bestMatch, mismatchReason } from '../../../src/kube/kit/volume-match.js';
 import { HandWorld } from '../../support/hand-world.js';
 import { KubeWorld } from '../../support/kube-world.js';
 
@@ -31,6 +38,38 @@ function claim(name: string, storage: string, spec: object = {}): PersistentVolu
     status: {},
   } as PersistentVolumeClaim;
 }
+
+/** @param runtime that of one of Keel's own nodes; undefined for a machine with a kubelet */
+function nodeOf(name: string, runtime?: string, server = 'https://one'): Node {
+  const labels = { 'kubernetes.io/hostname': name, ...(runtime && { 'node.keel/runtime': runtime }) };
+  const metadata = { name, labels, annotations: { 'node.keel/server': server } };
+  return { apiVersion: 'v1', kind: 'Node', metadata } as unknown as Node;
+}
+
+describe('Keel provisions a volume', () => {
+  const [OWN, OTHER] = ['keel.dev/host-path', 'rancher.io/local-path'];
+  const [sim, real] = [nodeOf('sim', 'sim'), nodeOf('real')];
+  const machine = [nodeOf('a', 'process'), nodeOf('b', 'process')];
+  test.each<[string, string, Node[], string | undefined, string | undefined]>([
+    ['for its own nodes, when others have joined', OWN, [sim, real], undefined, 'node.keel/runtime'],
+    ['for its own nodes, before there are any', OWN, [], undefined, 'node.keel/runtime'],
+    ['never in a cluster of real nodes', OWN, [real], undefined, undefined],
+    ['never for a selected real node', OWN, [sim, real], 'real', undefined],
+    ['for the selected node alone', OWN, machine, 'b', 'b'],
+    ['for all process nodes of one server', OWN, machine, undefined, 'node.keel/runtime'],
+    ['for one machine of several', OWN, [...machine, nodeOf('c', 'process', 'https://two')], undefined, 'a,b'],
+    ['in place of another provisioner if all nodes are its own', OTHER, [sim], undefined, 'node.keel/runtime'],
+    ['in place of another provisioner for a selected node of its own', OTHER, [sim, real], 'sim', 'sim'],
+    ['never in place of another provisioner that a real node may need', OTHER, [sim, real], undefined, undefined],
+    ['never in place of another provisioner before nodes have joined', OTHER, [], undefined, undefined],
+    ['never for a provisioner that it does not know', 'example.com/nfs', [sim], 'sim', undefined],
+  ])('%s', (_, provisioner, nodes, selected, expected) => {
+    const asked = claim('c', '1Gi');
+    if (selected) asked.metadata.annotations = { 'volume.kubernetes.io/selected-node': selected };
+    const [place] = placeFor(asked, provisioner, nodes) ?? [];
+    expect(place?.values?.join() ?? place?.key).toBe(expected);
+  });
+});
 
 describe('volume matching', () => {
   const affinity = (zone: string) => ({
@@ -123,7 +162,9 @@ describe('the PersistentVolume controller', () => {
   let world: KubeWorld;
   beforeAll(async () => {
     world = await KubeWorld.start([startPersistentVolumes]);
+    await world.create(NODES, nodeOf('n1', 'sim'));
     for (const [name, more] of [
+      ['local-path', { provisioner: 'rancher.io/local-path', allowVolumeExpansion: true }],
       ['fast', { allowVolumeExpansion: true }],
       ['later', { volumeBindingMode: 'WaitForFirstConsumer' }],
       ['foreign', { provisioner: 'example.com/nfs' }],
@@ -171,8 +212,39 @@ describe('the PersistentVolume controller', () => {
     await make(volume('large', '5Gi', { persistentVolumeReclaimPolicy: 'Recycle' }));
     await claimIs('big', 'Bound');
     await remove('big');
-    await volumeIs('large', 'Available');
-    expect((await volumeOf('large'))?.spec.claimRef).toBeUndefined();
+    // Nobody has erased it, so it must not go to the next claim.
+    await volumeIs('large', 'Failed');
+    await said('large', 'VolumeFailedRecycle');
+  });
+
+  test('grows and deletes a volume of an earlier release, but none that the real provisioner made', async () => {
+    const by = { 'pv.kubernetes.io/provisioned-by': 'rancher.io/local-path' };
+    const spec = { storageClassName: 'local-path', persistentVolumeReclaimPolicy: 'Delete' };
+    for (const [name, path, annotations] of [
+      ['theirs', '/opt/local-path-provisioner/theirs_default_theirs', by],
+      ['ours', '/var/lib/keel/volumes/ours', { ...by, 'pv.kubernetes.io/bound-by-controller': 'yes' }],
+    ] as const) {
+      const made = volume(name, '1Gi', { ...spec, hostPath: { path }, claimRef: { namespace: 'default', name } });
+      await make({ ...made, metadata: { name, annotations } });
+      await make(claim(name, '1Gi', { storageClassName: 'local-path', volumeName: name }));
+      await claimIs(name, 'Bound');
+      const larger = { spec: { resources: { requests: { storage: '2Gi' } } } };
+      await world.client.resource(PERSISTENT_VOLUME_CLAIMS).patch('default', name, 'merge', larger);
+    }
+    await world.until('growth', async () => (await claimOf('ours'))?.status.capacity?.storage === '2Gi');
+    expect((await volumeOf('ours'))?.spec.nodeAffinity).toBeUndefined();
+    await remove('theirs');
+    await volumeIs('theirs', 'Released');
+    await remove('ours');
+    await world.until('no volume', async () => (await volumeOf('ours')) === undefined);
+    expect((await volumeOf('theirs'))?.spec.capacity).toEqual({ storage: '1Gi' });
+  });
+
+  test('gives no empty volume to a claim that asks for a copy', async () => {
+    const dataSource = { kind: 'PersistentVolumeClaim', name: 'other' };
+    await make(claim('copy', '1Gi', { storageClassName: 'fast', dataSource }));
+    expect((await said('copy', 'ProvisioningFailed')).message).toContain('dataSource');
+    expect((await claimOf('copy'))?.status.phase).toBe('Pending');
   });
 
   test('provisions, expands and deletes a volume with its claim', async () => {
@@ -185,7 +257,7 @@ describe('the PersistentVolume controller', () => {
     expect((await said('dyn', 'ProvisioningSucceeded')).message).toBe(`Successfully provisioned volume ${name}`);
     const spec = { resources: { requests: { storage: '4Gi' } } };
     await world.client.resource(PERSISTENT_VOLUME_CLAIMS).patch('default', 'dyn', 'merge', { spec });
-    await world.until('growth', async () => (await claimOf('dyn'))?.status.capacity.storage === '4Gi');
+    await world.until('growth', async () => (await claimOf('dyn'))?.status.capacity?.storage === '4Gi');
     await remove('dyn');
     await world.until('no volume', async () => (await volumeOf(name)) === undefined);
   });

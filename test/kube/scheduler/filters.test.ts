@@ -242,18 +242,41 @@ describe("the scheduler's volume filter", () => {
         uses,
         world({
           'persistentvolumeclaims/c': claim('Pending', { storageClassName: 'late' }),
-          'storageclasses/late': { volumeBindingMode: 'WaitForFirstConsumer' },
+          'storageclasses/late': { provisioner: 'example.com/disk', volumeBindingMode: 'WaitForFirstConsumer' },
         }),
       ),
     ).toBe('string');
     const terms = [{ matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['m'] }] }];
     const bound = {
       'persistentvolumeclaims/c': claim('Bound', { volumeName: 'v' }),
-      'persistentvolumes/v': { spec: { nodeAffinity: { required: { nodeSelectorTerms: terms } } } },
+      'persistentvolumes/v': { metadata: {}, spec: { nodeAffinity: { required: { nodeSelectorTerms: terms } } } },
     };
     expect(outcome(uses, world(bound))).toBe('m');
     terms[0]!.matchExpressions[0]!.values = ['elsewhere'];
     expect(outcome(uses, world(bound))).toEqual(["2 node(s) didn't match PersistentVolume's node affinity"]);
+  });
+
+  const late = (provisioner: string) => ({
+    'persistentvolumeclaims/c': claim('Pending', { storageClassName: 'late', resources: {} }),
+    'storageclasses/late': { provisioner, volumeBindingMode: 'WaitForFirstConsumer' },
+  });
+
+  test('takes the node of a free local volume, unless another binding has just taken the volume', () => {
+    const nodeSelectorTerms = [
+      { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['n'] }] },
+    ];
+    const spec = { storageClassName: 'late', nodeAffinity: { required: { nodeSelectorTerms } } };
+    const disk = { metadata: { name: 'disk' }, spec, status: { phase: 'Available' } };
+    const view = world({ ...late('kubernetes.io/no-provisioner'), 'persistentvolumes/disk': disk });
+    expect(outcome(uses, view)).toBe('n');
+    const taken = { ...disk, spec: { ...spec, claimRef: { name: 'other' } } };
+    view.claimPlans.add({ node: node('n'), volumes: [taken as never], provisioned: [] });
+    expect(outcome(uses, view)).toEqual(["2 node(s) didn't find available persistent volumes to bind"]);
+  });
+
+  test("takes one of Keel's own nodes for a claim of Keel's provisioner", () => {
+    const nodes = [node('own', { labels: { 'node.keel/runtime': 'sim' } }), node('n'), node('m')];
+    expect(outcome(uses, viewOf(nodes, {}, late('keel.dev/host-path')))).toBe('own');
   });
 
   test('handles missing volumes and ephemeral claims', () => {

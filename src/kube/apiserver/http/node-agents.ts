@@ -2,8 +2,7 @@
 import type { Duplex, Readable, Writable } from 'node:stream';
 import type { Pod } from '../../api/api-types.js';
 
-/** Node annotation with the URL of the API server in whose process the kubelet runs, `https://10.0.0.5:6443`. */
-export const NODE_SERVER = 'node.keel/server';
+export { NODE_SERVER } from '../../api/own-nodes.js';
 
 export interface AgentLogQuery {
   readonly container: string;

@@ -1,7 +1,8 @@
 import { given } from '../../../base/util/given.js';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/api-types.js';
 import { DEFAULT_STORAGE_CLASS, defaultAmong } from '../../api/default-class.js';
-import { compareQuantities } from '../../api/quantity.js';
+import { OWN_PROVISIONER } from '../../api/own-nodes.js';
+import { compareQuantities, parseQuantity } from '../../api/quantity.js';
 import type { ControllerContext, EventRecorder } from '../../kit/index.js';
 import {
   isAlreadyExists,
@@ -11,23 +12,27 @@ import {
   PERSISTENT_VOLUMES,
   STORAGE_CLASSES,
 } from '../../kit/index.js';
-import { writeStatus } from '../write-status.js';
 import {
+  BOUND_BY,
   bestMatch,
+  boundTo,
   capacityOf,
   classOf,
   isFor,
   lacksStorageClass,
   mismatchReason,
+  NO_PROVISIONER,
   requestOf,
+  SELECTED_NODE,
   sizeOf,
-} from './match.js';
-import { BOUND_BY, claimReference, isOurs, volumeFor } from './provision.js';
+} from '../../kit/volume-match.js';
+import { updateStatus } from '../write-status.js';
+import { isOwnVolume, placeFor, unsupportedBy, volumeFor } from './provision.js';
 
 const BIND_COMPLETED = 'pv.kubernetes.io/bind-completed';
 const PROVISIONER = 'volume.kubernetes.io/storage-provisioner';
-const SELECTED_NODE = 'volume.kubernetes.io/selected-node';
-const NONE = 'kubernetes.io/no-provisioner';
+/** Size of the file system of a volume whose disk has grown, written by the resizer. */
+const PRE_RESIZE = 'volume.alpha.kubernetes.io/pre-resize-capacity';
 
 /** Binds claims to volumes. A crash may follow any step: the next sync continues from there. */
 export class ClaimBinder {
@@ -52,7 +57,8 @@ export class ClaimBinder {
       this.#recordEvent(claim, 'FailedBinding', `volume "${wanted}" already bound to a different claim.`);
       return this.#pend(claim);
     }
-    const wrong = mismatchReason(volume, claim);
+    // If both name each other, as after a restore, their binding is not questioned.
+    const wrong = volume.spec.claimRef ? undefined : mismatchReason(volume, claim);
     if (wrong !== undefined) {
       this.#recordEvent(claim, 'VolumeMismatch', `Cannot bind to requested volume "${wanted}": ${wrong}`);
       return this.#pend(claim);
@@ -78,23 +84,20 @@ export class ClaimBinder {
   }
 
   #setStatus(claim: PersistentVolumeClaim, status: PersistentVolumeClaim['status']): Promise<PersistentVolumeClaim> {
-    return writeStatus(this.#context.client.resource(PERSISTENT_VOLUME_CLAIMS), claim, status);
+    return updateStatus(this.#context.client.resource(PERSISTENT_VOLUME_CLAIMS), claim, status);
   }
 
   async #syncUnbound(claim: PersistentVolumeClaim): Promise<void> {
     const { informers } = this.#context;
     const className = classOf(claim);
     const storageClass = className === '' ? undefined : informers.of(STORAGE_CLASSES).get('', className);
-    const nodeName = claim.metadata.annotations?.[SELECTED_NODE];
     const volumes = informers.of(PERSISTENT_VOLUMES).list();
-    const isLater = storageClass?.volumeBindingMode === 'WaitForFirstConsumer' && nodeName === undefined;
-    // Before the first consumer has a node, only a volume that was bound to the claim by hand may be chosen.
-    const candidates = isLater ? volumes.filter((volume) => isFor(volume, claim)) : volumes;
-    const node = nodeName === undefined ? undefined : informers.of(NODES).get('', nodeName);
-    const match = bestMatch(claim, candidates, node);
+    const isLater = storageClass?.volumeBindingMode === 'WaitForFirstConsumer';
+    // The scheduler chooses for a claim that waits for its first consumer, and reserves the volume.
+    const match = bestMatch(claim, isLater ? volumes.filter((volume) => isFor(volume, claim)) : volumes);
     if (match !== undefined) return this.#bind(claim, match);
     if (lacksStorageClass(claim) && (await this.#assignDefaultClass(claim))) return;
-    if (isLater) {
+    if (isLater && claim.metadata.annotations?.[SELECTED_NODE] === undefined) {
       const what = 'waiting for first consumer to be created before binding';
       this.#recordEvent(claim, 'WaitForFirstConsumer', what, 'Normal');
     } else if (className === '') {
@@ -117,9 +120,9 @@ export class ClaimBinder {
   }
 
   async #provision(claim: PersistentVolumeClaim, storageClass: StorageClass): Promise<void> {
-    const { client } = this.#context;
+    const { client, informers } = this.#context;
     const { provisioner } = storageClass;
-    if (provisioner === NONE) return this.#pend(claim);
+    if (provisioner === NO_PROVISIONER) return this.#pend(claim);
     const { namespace = '', name = '' } = claim.metadata;
     if (claim.metadata.annotations?.[PROVISIONER] !== provisioner) {
       // The update triggers another sync.
@@ -130,7 +133,8 @@ export class ClaimBinder {
       await client.resource(PERSISTENT_VOLUME_CLAIMS).patch(namespace, name, 'merge', { metadata: { annotations } });
       return;
     }
-    if (!isOurs(provisioner)) {
+    const place = placeFor(claim, provisioner, informers.of(NODES).list());
+    if (place === undefined && provisioner !== OWN_PROVISIONER) {
       const what =
         `Waiting for a volume to be created either by the external provisioner '${provisioner}' or manually by the ` +
         'system administrator. If volume creation is delayed, please verify that the provisioner is running and ' +
@@ -138,10 +142,17 @@ export class ClaimBinder {
       this.#recordEvent(claim, 'ExternalProvisioning', what, 'Normal');
       return this.#pend(claim);
     }
+    const refusal = place
+      ? unsupportedBy(claim)
+      : `${provisioner} provisions volumes only for simulated and process nodes: use a class of another provisioner`;
+    if (place === undefined || refusal !== undefined) {
+      this.#recordEvent(claim, 'ProvisioningFailed', refusal ?? '');
+      return this.#pend(claim);
+    }
     // Our copy may lag. If the claim was bound and its volume is gone, a new empty volume would hide the loss of data.
     const live = await orNull(client.resource(PERSISTENT_VOLUME_CLAIMS).get(namespace, name));
     if (live?.metadata.resourceVersion !== claim.metadata.resourceVersion) return;
-    const wanted = volumeFor(claim, storageClass);
+    const wanted = volumeFor(claim, storageClass, place);
     try {
       const made = await client.resource(PERSISTENT_VOLUMES).create('', wanted);
       const what = `Successfully provisioned volume ${made.metadata.name}`;
@@ -159,15 +170,8 @@ export class ClaimBinder {
     const volumes = client.resource(PERSISTENT_VOLUMES);
     const claims = client.resource(PERSISTENT_VOLUME_CLAIMS);
     const { namespace = '', uid } = claim.metadata;
-    let volume = found;
-    if (volume.spec.claimRef?.uid !== uid) {
-      const changed = structuredClone(volume);
-      // Mark only bindings made here. A volume bound by hand stays reserved for its claim when it is released.
-      if (!volume.spec.claimRef) changed.metadata.annotations = { ...changed.metadata.annotations, [BOUND_BY]: 'yes' };
-      changed.spec.claimRef = claimReference(claim);
-      volume = await volumes.update('', changed);
-    }
-    await writeStatus(volumes, volume, { ...volume.status, phase: 'Bound' });
+    const volume = found.spec.claimRef?.uid === uid ? found : await volumes.update('', boundTo(found, claim));
+    await updateStatus(volumes, volume, { ...volume.status, phase: 'Bound' });
     let bound = claim;
     const name = volume.metadata.name ?? '';
     if (claim.spec.volumeName !== name || claim.metadata.annotations?.[BIND_COMPLETED] === undefined) {
@@ -178,8 +182,7 @@ export class ClaimBinder {
       changed.spec.volumeName = name;
       bound = await claims.update(namespace, changed);
     }
-    const { accessModes, capacity } = volume.spec;
-    await this.#setStatus(bound, { ...bound.status, phase: 'Bound', ...given({ accessModes, capacity }) });
+    await this.#setStatus(bound, boundStatus(bound, volume));
   }
 
   async #syncBound(claim: PersistentVolumeClaim): Promise<void> {
@@ -202,9 +205,9 @@ export class ClaimBinder {
 
   /** Enlarges a volume of our own at once if the claim requests more: a directory has no fixed size. */
   async #grown(claim: PersistentVolumeClaim, volume: PersistentVolume): Promise<PersistentVolume> {
-    if (compareQuantities(requestOf(claim), capacityOf(volume)) <= 0) return volume;
+    if (!isOwnVolume(volume) || compareQuantities(requestOf(claim), capacityOf(volume)) <= 0) return volume;
     const storageClass = this.#context.informers.of(STORAGE_CLASSES).get('', classOf(claim));
-    if (storageClass?.allowVolumeExpansion !== true || !isOurs(storageClass.provisioner)) return volume;
+    if (storageClass?.allowVolumeExpansion !== true) return volume;
     const capacity = { storage: sizeOf(claim) };
     const { name = '' } = volume.metadata;
     return this.#context.client.resource(PERSISTENT_VOLUMES).patch('', name, 'merge', { spec: { capacity } });
@@ -212,7 +215,35 @@ export class ClaimBinder {
 
   async #lose(claim: PersistentVolumeClaim, message: string, reason = 'ClaimLost'): Promise<void> {
     if (claim.status.phase !== 'Lost') this.#recordEvent(claim, reason, message);
-    const { capacity: _, accessModes: __, ...rest } = claim.status;
+    const { capacity: _, accessModes: __, currentVolumeAttributesClassName: ___, ...rest } = claim.status;
     await this.#setStatus(claim, { ...rest, phase: 'Lost' });
+  }
+}
+
+/**
+ * Returns the status of a bound claim. Its capacity and attributes class are copied from the volume only once: later
+ * the resizer and the kubelet write them, and the kubelet sees its work in the difference between claim and volume.
+ */
+function boundStatus({ status }: PersistentVolumeClaim, volume: PersistentVolume): PersistentVolumeClaim['status'] {
+  const { accessModes, capacity, volumeAttributesClassName } = volume.spec;
+  const isCopied = status.phase !== 'Bound' || isOwnVolume(volume);
+  return {
+    ...status,
+    phase: 'Bound',
+    ...given({ accessModes }),
+    ...(isCopied && given({ capacity: sizeBeforeResize(volume) ?? capacity })),
+    ...(status.phase === 'Pending' && given({ currentVolumeAttributesClassName: volumeAttributesClassName })),
+  };
+}
+
+function sizeBeforeResize({ metadata }: PersistentVolume): Record<string, string> | undefined {
+  const storage = metadata.annotations?.[PRE_RESIZE];
+  if (storage === undefined) return undefined;
+  try {
+    parseQuantity(storage);
+    return { storage };
+  } catch {
+    // Nothing validates the annotation, and the volume's own capacity is the next best.
+    return undefined;
   }
 }

@@ -1,6 +1,7 @@
 /** Binds claims to volumes, provisions volumes, and reclaims them. Source: Kubernetes persistent volumes. */
 
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/api-types.js';
+import { isOwnNode } from '../../api/own-nodes.js';
 import type { StartController } from '../../kit/index.js';
 import {
   keyOf,
@@ -8,13 +9,12 @@ import {
   on,
   PERSISTENT_VOLUME_CLAIMS,
   PERSISTENT_VOLUMES,
-  reads,
   runController,
   STORAGE_CLASSES,
   splitKey,
 } from '../../kit/index.js';
+import { classOf, lacksStorageClass } from '../../kit/volume-match.js';
 import { ClaimBinder } from './claims.js';
-import { classOf, lacksStorageClass } from './match.js';
 import { VolumeReclaimer } from './volumes.js';
 
 const NAME = 'persistentvolume-binder-controller';
@@ -58,7 +58,8 @@ export const startPersistentVolumes: StartController = (context) => {
       on(classes, ({ metadata }, { isDeleted }) =>
         isDeleted ? [] : unbound((claim) => classOf(claim) === metadata.name || lacksStorageClass(claim)),
       ),
-      reads(context.informers.of(NODES)),
+      // The nodes decide who provisions a volume.
+      on(context.informers.of(NODES), (node, { old }) => (old && isOwnNode(old) === isOwnNode(node) ? [] : unbound())),
     ],
     // With several workers, two claims could choose the same volume.
     workers: 1,

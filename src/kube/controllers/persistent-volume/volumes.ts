@@ -1,8 +1,11 @@
 import type { ObjectReference, PersistentVolume, PersistentVolumeClaim } from '../../api/api-types.js';
 import type { ControllerContext, EventRecorder } from '../../kit/index.js';
 import { orNull, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES } from '../../kit/index.js';
-import { writeStatus } from '../write-status.js';
-import { BOUND_BY, isOurs, PROVISIONED_BY } from './provision.js';
+import { BOUND_BY } from '../../kit/volume-match.js';
+import { updateStatus } from '../write-status.js';
+import { isOwnVolume, PROVISIONED_BY } from './provision.js';
+
+const MIGRATED_TO = 'pv.kubernetes.io/migrated-to';
 
 /** Updates the phase of volumes, and reclaims them when their claim is gone. */
 export class VolumeReclaimer {
@@ -19,7 +22,7 @@ export class VolumeReclaimer {
 
   async sync(name: string): Promise<void> {
     const volume = this.#context.informers.of(PERSISTENT_VOLUMES).get('', name);
-    if (volume === undefined || volume.metadata.deletionTimestamp !== undefined) return;
+    if (volume === undefined) return;
     const ref = volume.spec.claimRef;
     if (!ref) return this.#setPhase(volume, 'Available');
     if (!ref.uid) {
@@ -34,8 +37,9 @@ export class VolumeReclaimer {
     // Binding is in progress: the volume is written before the claim.
     if (bound === '') return this.#lookAt(`${ref.namespace}/${ref.name}`);
     // The claim is bound to another volume.
-    if (volume.metadata.annotations?.[PROVISIONED_BY] !== undefined) return this.#release(volume);
-    return this.#free(volume);
+    const isProvisioned = volume.metadata.annotations?.[PROVISIONED_BY] !== undefined;
+    const isSpare = isProvisioned && volume.spec.persistentVolumeReclaimPolicy === 'Delete';
+    return isSpare ? this.#release(volume) : this.#free(volume);
   }
 
   /** Reads the claim live before it counts as gone, because its volume may then be deleted. */
@@ -47,27 +51,31 @@ export class VolumeReclaimer {
   }
 
   async #release(volume: PersistentVolume): Promise<void> {
-    const { name = '', uid = '', annotations = {} } = volume.metadata;
+    const { name = '', uid = '', annotations = {}, deletionTimestamp } = volume.metadata;
+    const { persistentVolumeReclaimPolicy: policy, csi } = volume.spec;
     if (volume.status.phase === 'Failed') return;
-    await this.#setPhase(volume, 'Released');
-    switch (volume.spec.persistentVolumeReclaimPolicy) {
-      case 'Delete': {
-        const provisioner = annotations[PROVISIONED_BY];
-        // Other provisioners delete their volumes themselves.
-        if (provisioner !== undefined && !isOurs(provisioner)) return;
-        if (provisioner === undefined) {
-          const what = 'no deleter: the volume was not made by a provisioner';
-          this.#events.event(volume, 'Warning', 'VolumeFailedDelete', what);
-          return this.#setPhase(volume, 'Failed', what);
-        }
-        await orNull(this.#context.client.resource(PERSISTENT_VOLUMES).delete('', name, { preconditions: { uid } }));
-        return;
-      }
-      case 'Recycle':
-        this.#events.event(volume, 'Normal', 'VolumeRecycled', 'Volume recycled');
-        return this.#free(volume);
-      default:
+    // The next sync goes on, with the volume as it was written.
+    if (volume.status.phase !== 'Released') return this.#setPhase(volume, 'Released');
+    if (deletionTimestamp !== undefined || annotations[MIGRATED_TO] !== undefined) return;
+    if (policy === 'Recycle') {
+      // Freeing the volume would give its files to the next claim.
+      const what = 'Keel does not erase volumes: remove its files, then its claimRef';
+      return this.#fail(volume, 'VolumeFailedRecycle', what);
     }
+    if (policy !== 'Delete') return;
+    if (isOwnVolume(volume)) {
+      // The policy may have been changed to Retain just now.
+      const preconditions = { uid, resourceVersion: volume.metadata.resourceVersion ?? '' };
+      await orNull(this.#context.client.resource(PERSISTENT_VOLUMES).delete('', name, { preconditions }));
+    } else if (annotations[PROVISIONED_BY] === undefined && !csi) {
+      // Other provisioners and CSI drivers delete their volumes themselves, but nobody deletes this one.
+      await this.#fail(volume, 'VolumeFailedDelete', 'no deleter: the volume was not made by a provisioner');
+    }
+  }
+
+  async #fail(volume: PersistentVolume, reason: string, message: string): Promise<void> {
+    await this.#setPhase(volume, 'Failed', message);
+    this.#events.event(volume, 'Warning', reason, message);
   }
 
   /** Makes the volume available again: to any claim, or only to the one for which it was reserved by hand. */
@@ -87,6 +95,6 @@ export class VolumeReclaimer {
   async #setPhase(volume: PersistentVolume, phase: string, message?: string): Promise<void> {
     const { message: _, ...rest } = volume.status;
     const status = { ...rest, phase, ...(message === undefined ? {} : { message }) };
-    await writeStatus(this.#context.client.resource(PERSISTENT_VOLUMES), volume, status);
+    await updateStatus(this.#context.client.resource(PERSISTENT_VOLUMES), volume, status);
   }
 }

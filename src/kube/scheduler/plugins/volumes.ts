@@ -1,27 +1,35 @@
-import type { PersistentVolumeClaim } from '../../api/api-types.js';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../api/api-types.js';
 import { claimNameOf, claimsOf } from '../../api/pod-claims.js';
-import type { NodeSelectorTerm } from '../../kit/index.js';
-import { matchesNodeSelector, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES } from '../../kit/index.js';
+import { controllerOf, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES } from '../../kit/index.js';
+import { classOf, isReachable } from '../../kit/volume-match.js';
 import type { Snapshot } from '../cache.js';
+import { claimPlanner, unboundClaims } from '../claim-binding.js';
 import type { FilterPlugin } from '../plugin.js';
 import { refusal } from '../plugin.js';
 import type { PodInfo } from '../pod-info.js';
 
 const CONFLICT = refusal("node(s) didn't match PersistentVolume's node affinity", true);
-const IN_USE = refusal('node has pod using PersistentVolumeClaim with the same name and ReadWriteOncePod access mode');
+const NO_MATCH = refusal("node(s) didn't find available persistent volumes to bind", true);
+const OTHER_ZONE = refusal('node(s) had no available volume zone', true);
+const IN_USE = refusal(
+  'node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod',
+);
 const NO_VOLUME = refusal('node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)', true);
 const UNBOUND = 'pod has unbound immediate PersistentVolumeClaims';
+const OLD_TOPOLOGY = 'failure-domain.beta.kubernetes.io/';
+const TOPOLOGY = 'topology.kubernetes.io/';
+const ZONE_LABELS = [OLD_TOPOLOGY, TOPOLOGY].flatMap((prefix) => [`${prefix}zone`, `${prefix}region`]);
 
 /**
- * Requires every claim to exist and to be bound, unless its class waits for the first consumer, and applies the node
- * affinity of bound volumes. A waiting claim gets its volume after the pod has its node (claim-binding.ts).
+ * Requires every claim to exist and to be bound, unless its class waits for the first consumer. The node must reach the
+ * bound volumes, and each waiting claim must be able to get a volume there (claim-binding.ts).
  */
 export const volumes: FilterPlugin = {
   name: 'VolumeBinding',
   requeueOn: ['node', 'volume', 'pod-deleted'],
   prepare(pod, snapshot) {
     const { informers } = snapshot;
-    const affinities: (readonly NodeSelectorTerm[])[] = [];
+    const bound: PersistentVolume[] = [];
     const exclusive = new Set<string>();
     let isVolumeGone = false;
     for (const one of pod.pod.spec.volumes ?? []) {
@@ -37,6 +45,9 @@ export const volumes: FilterPlugin = {
         return `${text} bound to non-existent persistentvolume ${JSON.stringify(volumeName)}`;
       }
       if (claim.metadata.deletionTimestamp !== undefined) return `${text} is being deleted`;
+      if (one.ephemeral && controllerOf(claim)?.uid !== pod.uid) {
+        return `PVC ${pod.namespace}/${name} was not created for pod ${pod.key} (pod is not owner)`;
+      }
       if (accessModes.includes('ReadWriteOncePod')) exclusive.add(name);
       if (volumeName === '' || claim.status.phase !== 'Bound') {
         if (!waitsForConsumer(claim, snapshot)) return UNBOUND;
@@ -44,22 +55,37 @@ export const volumes: FilterPlugin = {
       }
       const volume = informers.of(PERSISTENT_VOLUMES).get('', volumeName);
       if (volume === undefined) isVolumeGone = true;
-      const required = volume?.spec.nodeAffinity?.required;
-      if (required != null) affinities.push(required.nodeSelectorTerms ?? []);
+      else bound.push(volume);
     }
     if (isVolumeGone) return () => NO_VOLUME;
-    if (affinities.length === 0 && exclusive.size === 0) return null;
+    const waiting = unboundClaims(pod.pod, informers);
+    if (bound.length === 0 && waiting.length === 0) return null;
+    if (exclusive.size > 0 && isUsed(exclusive, pod, snapshot)) return () => IN_USE;
+    const planOn = waiting.length === 0 ? undefined : claimPlanner(waiting, snapshot);
     return ({ node }) => {
-      if (affinities.some((terms) => !matchesNodeSelector(terms, node))) return CONFLICT;
-      return exclusive.size > 0 && isUsed(exclusive, pod, snapshot) ? IN_USE : null;
+      const refusals = [
+        ...(bound.every((volume) => isReachable(volume, node)) ? [] : CONFLICT),
+        ...(planOn === undefined || planOn(node) !== undefined ? [] : NO_MATCH),
+      ];
+      if (refusals.length > 0) return refusals;
+      return bound.every((volume) => isInZone(volume, node)) ? null : OTHER_ZONE;
     };
   },
 };
 
-function waitsForConsumer({ spec }: PersistentVolumeClaim, { informers }: Snapshot): boolean {
-  const { storageClassName = '', volumeName = '' } = spec;
-  if (storageClassName === '' || volumeName !== '') return false;
-  return informers.of(STORAGE_CLASSES).get('', storageClassName)?.volumeBindingMode === 'WaitForFirstConsumer';
+function waitsForConsumer(claim: PersistentVolumeClaim, { informers }: Snapshot): boolean {
+  if (claim.spec.volumeName) return false;
+  return informers.of(STORAGE_CLASSES).get('', classOf(claim))?.volumeBindingMode === 'WaitForFirstConsumer';
+}
+
+/** Whether the node is in a zone that the volume's labels name, as `a` or `a__b`. A node without a zone is in all. */
+function isInZone(volume: PersistentVolume, { metadata: { labels = {} } }: Node): boolean {
+  if (ZONE_LABELS.every((key) => labels[key] === undefined)) return true;
+  return ZONE_LABELS.every((key) => {
+    const zone = labels[key] ?? labels[key.replace(OLD_TOPOLOGY, TOPOLOGY)] ?? '';
+    const zones = volume.metadata.labels?.[key];
+    return !zones || zones.split('__').includes(zone);
+  });
 }
 
 /** Whether a pod on any node uses one of the claims. */
