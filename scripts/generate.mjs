@@ -31,7 +31,7 @@ const USAGE = `npm run generate -- [--check | --kubernetes VERSION] [NAME...]
 
   NAME                   run only these: ${Object.keys(GENERATORS).join(', ')}. Only kube-tables needs Go
   --check                write nothing; fail if a file is not current
-  --kubernetes VERSION   first pin Kubernetes' API descriptions to another release, such as 1.34.0
+  --kubernetes VERSION   first pin Kubernetes' API descriptions to another release, such as 1.37.0
 `;
 
 function readArguments() {

@@ -12,10 +12,22 @@ import { root, say } from './ensure.mjs';
 
 const CACHE = resolve(process.env.KEEL_TOOLS || join(root, '.tools'));
 
+/** The release whose API Keel serves. */
+const KUBERNETES = JSON.parse(readFileSync(join(root, 'scripts', 'generate', 'kubernetes.json'), 'utf8'));
+const KUBERNETES_PROGRAMS = [
+  'kube-apiserver',
+  'kubectl',
+  'kube-controller-manager',
+  'kube-scheduler',
+  'kubeadm',
+  'kubelet',
+  'kube-proxy',
+];
+
 const TOOLS = {
   'etcd-3.5': { version: '3.5.16', install: installOldEtcd },
   'etcd-3.7': { version: '3.7.5', install: buildEtcd },
-  kubernetes: { version: '1.34.3', install: fromConda('kubernetes-server', 'kubernetes-client') },
+  kubernetes: { version: KUBERNETES.version, install: buildKubernetes },
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
@@ -137,15 +149,35 @@ function buildBenchmark(dir, version) {
   return buildWithGo(dir, version, ['go.etcd.io/etcd/v3'], { benchmark: 'go.etcd.io/etcd/v3/tools/benchmark' });
 }
 
-/** `go install` refuses etcd's modules for their `replace` lines, so an empty module requires them. */
-async function buildWithGo(dir, version, modules, programs) {
+/** k8s.io/kubernetes takes its staging modules from folders that are not published with it. Release 1.x.y has them as v0.x.y. */
+async function buildKubernetes(dir, version) {
+  needGo(dir);
+  const { stdout } = await run('go', ['list', '-m', '-json', `k8s.io/kubernetes@v${version}`], dir);
+  const staging = readFileSync(JSON.parse(stdout).GoMod, 'utf8').matchAll(/(\S+) => \.\/staging\//g);
+  const replaces = [...staging].map(([, module]) => `replace ${module} => ${module} v0${version.slice(1)}\n`);
+  const [major, minor] = version.split('.');
+  // Without these variables the programs call themselves v0.0.0.
+  const ldflags = ['k8s.io/component-base/version', 'k8s.io/client-go/pkg/version'].map(
+    (path) => `-X ${path}.gitVersion=v${version} -X ${path}.gitMajor=${major} -X ${path}.gitMinor=${minor}`,
+  );
+  const programs = Object.fromEntries(KUBERNETES_PROGRAMS.map((name) => [name, `k8s.io/kubernetes/cmd/${name}`]));
+  await buildWithGo(dir, version, ['k8s.io/kubernetes'], programs, { replaces, ldflags, env: { CGO_ENABLED: '0' } });
+}
+
+function needGo(dir) {
   if (!isOnPath('go')) throw new Error('it is built from its Go modules: put go on PATH');
-  const requires = modules.map((module) => `require ${module} v${version}\n`);
   mkdirSync(dir, { recursive: true });
-  writeFileSync(join(dir, 'go.mod'), `module tools\n\ngo 1.22\n\n${requires.join('')}`);
+}
+
+/** `go install` refuses modules that have `replace` lines, so an empty module requires them. */
+async function buildWithGo(dir, version, modules, programs, { replaces = [], ldflags = [], env = {} } = {}) {
+  needGo(dir);
+  const requires = modules.map((module) => `require ${module} v${version}\n`);
+  writeFileSync(join(dir, 'go.mod'), `module tools\n\ngo 1.22\n\n${[...requires, ...replaces].join('')}`);
+  const flags = ['-mod=mod', '-buildvcs=false', `-ldflags=${['-s -w', ...ldflags].join(' ')}`];
   for (const [program, path] of Object.entries(programs)) {
     const output = join('bin', process.platform === 'win32' ? `${program}.exe` : program);
-    await run('go', ['build', '-mod=mod', '-buildvcs=false', '-ldflags=-s -w', '-o', output, path], dir);
+    await run('go', ['build', ...flags, '-o', output, path], dir, { GOGC: '400', ...env });
   }
 }
 
@@ -168,7 +200,7 @@ function isOnPath(name) {
   return folders.some((dir) => existsSync(join(dir, name)) || existsSync(join(dir, `${name}.exe`)));
 }
 
-function run(program, argv, cwd) {
-  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
+function run(program, argv, cwd, variables = {}) {
+  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive', ...variables };
   return promisify(execFile)(program, argv, { cwd, env, maxBuffer: 64 * 1024 * 1024 });
 }

@@ -26,14 +26,21 @@ export const PACKAGES = [
   'k8s.io/api/node/v1',
   'k8s.io/api/flowcontrol/v1',
   'k8s.io/api/resource/v1',
+  'k8s.io/api/storagemigration/v1',
+  'k8s.io/api/scheduling/v1alpha3',
   'k8s.io/metrics/pkg/apis/metrics/v1beta1',
   'k8s.io/api/admission/v1',
   'k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1',
   'k8s.io/kube-aggregator/pkg/apis/apiregistration/v1',
 ];
 
-/** The only types taken from meta/v1, besides those that a field names. Discovery and Tables are written without a schema. */
-export const META_TYPES = ['DeleteOptions', 'ListMeta', 'PartialObjectMetadata', 'Patch', 'Status'];
+/** Tables that have only these types, besides those that a field names. */
+export const PARTIAL_TABLES = {
+  // Discovery and Tables are written without a schema.
+  'meta.v1': ['DeleteOptions', 'ListMeta', 'PartialObjectMetadata', 'Patch', 'Status'],
+  // An alpha field of Jobs has types of this version.
+  'scheduling.v1alpha3': [],
+};
 
 /** Types with a JSON form of their own, and their names in the tables. src/kube/api/types/special.ts has their schemas. */
 export const OPAQUE_TYPES = new Map([
@@ -49,22 +56,12 @@ export const OPAQUE_TYPES = new Map([
     'authorization.v1/ExtraValue',
     'certificates.v1/ExtraValue',
   ].map((ref) => [ref, ref]),
+  ['authentication.v1/AttestationValue', 'authentication.v1/ExtraValue'],
   ...['JSON', 'JSONSchemaPropsOrArray', 'JSONSchemaPropsOrBool', 'JSONSchemaPropsOrStringArray'].map((name) => [
     `apiextensions.v1/${name}`,
     `runtime/${name}`,
   ]),
 ]);
-
-/** Messages of later releases. Once the pinned release has one, that definition wins. */
-export const NEWER_TYPES = `
-admissionregistration.v1/ApplyConfiguration = 1 expression s
-admissionregistration.v1/JSONPatch = 1 expression s
-admissionregistration.v1/MutatingAdmissionPolicy = 1 metadata meta.v1/ObjectMeta; 2 spec MutatingAdmissionPolicySpec
-admissionregistration.v1/MutatingAdmissionPolicyBinding = 1 metadata meta.v1/ObjectMeta; 2 spec MutatingAdmissionPolicyBindingSpec
-admissionregistration.v1/MutatingAdmissionPolicyBindingSpec = 1 policyName s; 2 paramRef ParamRef?; 3 matchResources MatchResources?
-admissionregistration.v1/MutatingAdmissionPolicySpec = 1 paramKind ParamKind?; 2 matchConstraints MatchResources?; 3 variables Variable*; 4 mutations Mutation*; 5 failurePolicy s?; 6 matchConditions MatchCondition*@name#name; 7 reinvocationPolicy s
-admissionregistration.v1/Mutation = 2 patchType s!; 3 applyConfiguration ApplyConfiguration?; 4 jsonPatch JSONPatch?
-`;
 
 /** Fields that replace those of the pinned release. */
 export const CHANGED_FIELDS = [
@@ -75,37 +72,49 @@ export const CHANGED_FIELDS = [
 
 /** Fields that are optional in input, but not in the TypeScript types: programs that use `keel/kube` read them unchecked. */
 export const TYPED_AS_PRESENT = new Set([
+  'admission.v1/AdmissionRequest.operation',
+  'admission.v1/AdmissionRequest.uid',
+  'admission.v1/AdmissionResponse.allowed',
+  'admission.v1/AdmissionResponse.uid',
+  'apps.v1/ControllerRevision.revision',
+  'apps.v1/DaemonSetCondition.status',
+  'apps.v1/DaemonSetCondition.type',
+  'apps.v1/DeploymentCondition.status',
+  'apps.v1/DeploymentCondition.type',
+  'apps.v1/ReplicaSetCondition.status',
+  'apps.v1/ReplicaSetCondition.type',
+  'apps.v1/StatefulSetCondition.status',
+  'apps.v1/StatefulSetCondition.type',
   'apps.v1/StatefulSetOrdinals.start',
   'apps.v1/StatefulSetSpec.serviceName',
   'apps.v1/StatefulSetStatus.availableReplicas',
+  'authentication.v1/TokenRequestSpec.audiences',
+  'authentication.v1/TokenRequestStatus.expirationTimestamp',
+  'authentication.v1/TokenRequestStatus.token',
+  'batch.v1/PodFailurePolicyOnPodConditionsPattern.status',
   'core.v1/ContainerImage.names',
   'core.v1/NodeRuntimeHandler.name',
   'core.v1/ProjectedVolumeSource.sources',
+  'discovery.v1/EndpointSlice.endpoints',
   'flowcontrol.v1/FlowSchemaSpec.matchingPrecedence',
   'flowcontrol.v1/QueuingConfiguration.handSize',
   'flowcontrol.v1/QueuingConfiguration.queueLengthLimit',
   'flowcontrol.v1/QueuingConfiguration.queues',
   'flowcontrol.v1/ResourcePolicyRule.namespaces',
+  'policy.v1/PodDisruptionBudgetStatus.currentHealthy',
+  'policy.v1/PodDisruptionBudgetStatus.desiredHealthy',
+  'policy.v1/PodDisruptionBudgetStatus.disruptionsAllowed',
+  'policy.v1/PodDisruptionBudgetStatus.expectedPods',
+  'rbac.v1/RoleRef.apiGroup',
+  'scheduling.v1/PriorityClass.value',
   'storage.v1/CSINodeDriver.topologyKeys',
 ]);
 
-/** Members of later releases, by interface. They are not served, but programs that use `keel/kube` may name them. */
+/** Fields that are always shown, but optional in the TypeScript types: programs that use `keel/kube` leave them out. */
+export const TYPED_AS_OPTIONAL = new Set(['apps.v1/ControllerRevision.data', 'storage.v1/CSINode.status']);
+
+/** Members that Kubernetes has removed, by interface. They are not served, but programs that use `keel/kube` may name them. */
 export const TYPED_ONLY = {
-  CSIDriverSpec: 'serviceAccountTokenInSecrets?: boolean; preventPodSchedulingIfMissing?: boolean',
-  CustomResourceDefinitionCondition: 'observedGeneration?: number',
-  CustomResourceDefinitionStatus: 'observedGeneration?: number',
-  ImageVolumeStatus: 'imageRef?: string',
-  ListMeta: 'shardInfo?: ShardInfo',
-  NodeAllocatableResourceClaimStatus:
-    'resourceClaimName: string; containers?: string[]; resources: Record<string, string>',
-  NodeStatus: 'declaredFeatures?: string[]',
-  PodCertificateProjection: 'userAnnotations?: Record<string, string>',
-  PodSchedulingGroup: 'podGroupName?: string',
-  PodSpec: 'schedulingGroup?: PodSchedulingGroup',
-  PodStatus:
-    'allocatedResources?: Record<string, string>; resources?: ResourceRequirements; nodeAllocatableResourceClaimStatuses?: NodeAllocatableResourceClaimStatus[]',
-  ResourceHealth: 'message?: string',
-  ShardInfo: 'selector: string',
-  VolumeMountStatus: 'volumeStatus?: VolumeStatus',
-  VolumeStatus: 'image?: ImageVolumeStatus',
+  NodeAllocatableResourceClaimStatus: 'resources?: Record<string, string>',
+  PodStatusResult: 'apiVersion: string; kind: string; metadata: ObjectMeta; status: PodStatus',
 };

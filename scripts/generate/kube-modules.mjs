@@ -24,9 +24,9 @@ export function kubernetesModules() {
   return { version, folderOf };
 }
 
-/** @param {string} version of Kubernetes: `1.34.0` */
+/** @param {string} version of Kubernetes: `1.37.0` */
 export async function pinKubernetes(version) {
-  if (!/^1\.\d+\.\d+$/.test(version)) throw new Error(`--kubernetes takes a release such as 1.34.0, not "${version}"`);
+  if (!/^1\.\d+\.\d+$/.test(version)) throw new Error(`--kubernetes takes a release such as 1.37.0, not "${version}"`);
   const modules = download(Object.keys(readPin().sums), version);
   const sums = Object.fromEntries(modules.map(({ Path, Sum }) => [Path, Sum]));
   writeFileSync(PIN, `${JSON.stringify({ version, sums }, null, 2)}\n`);

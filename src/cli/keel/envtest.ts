@@ -8,7 +8,7 @@ const USAGE = `Usage:
   keel envtest DIR    write etcd, kube-apiserver and kubectl for envtest, which then tests operators on Keel
 
   export KUBEBUILDER_ASSETS=DIR                               tests of controller-runtime take them from there
-  tar -C DIR -c . | gzip | setup-envtest sideload 1.34.3      or from the store of setup-envtest
+  tar -C DIR -c . | gzip | setup-envtest sideload 1.37.2      or from the store of setup-envtest
 
 `;
 

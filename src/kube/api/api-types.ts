@@ -33,9 +33,10 @@ export interface BoundObjectReference { kind?: string; apiVersion?: string; name
 export interface CELDeviceSelector { expression: string }
 export interface CSIDriver { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSIDriverSpec }
 export interface CSIDriverSpec { attachRequired?: boolean; podInfoOnMount?: boolean; volumeLifecycleModes?: string[]; storageCapacity?: boolean; fsGroupPolicy?: string; tokenRequests?: StorageTokenRequest[]; requiresRepublish?: boolean; seLinuxMount?: boolean; nodeAllocatableUpdatePeriodSeconds?: number; serviceAccountTokenInSecrets?: boolean; preventPodSchedulingIfMissing?: boolean }
-export interface CSINode { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSINodeSpec }
+export interface CSINode { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSINodeSpec; status?: CSINodeStatus }
 export interface CSINodeDriver { name: string; nodeID: string; topologyKeys: string[]; allocatable?: VolumeNodeResources }
 export interface CSINodeSpec { drivers: CSINodeDriver[] }
+export interface CSINodeStatus { storageHealth?: StorageHealth[] }
 export interface CSIPersistentVolumeSource { driver: string; volumeHandle: string; readOnly?: boolean; fsType?: string; volumeAttributes?: Record<string, string>; controllerPublishSecretRef?: SecretReference; nodeStageSecretRef?: SecretReference; nodePublishSecretRef?: SecretReference; controllerExpandSecretRef?: SecretReference; nodeExpandSecretRef?: SecretReference }
 export interface CSIStorageCapacity { apiVersion: string; kind: string; metadata: ObjectMeta; nodeTopology?: LabelSelector; storageClassName: string; capacity?: string; maximumVolumeSize?: string }
 export interface CSIVolumeSource { driver: string; readOnly?: boolean; fsType?: string; volumeAttributes?: Record<string, string>; nodePublishSecretRef?: LocalObjectReference }
@@ -54,7 +55,9 @@ export interface CinderVolumeSource { volumeID: string; fsType?: string; readOnl
 export interface ClientIPConfig { timeoutSeconds?: number }
 export interface ClusterRole { apiVersion: string; kind: string; metadata: ObjectMeta; rules?: PolicyRule[]; aggregationRule?: AggregationRule }
 export interface ClusterRoleBinding { apiVersion: string; kind: string; metadata: ObjectMeta; subjects?: Subject[]; roleRef: RoleRef }
-export interface ClusterTrustBundleProjection { name?: string; signerName?: string; labelSelector?: LabelSelector; optional?: boolean; path: string }
+export interface ClusterTrustBundle { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ClusterTrustBundleSpec }
+export interface ClusterTrustBundleProjection { name?: string; signerName?: string; labelSelector?: LabelSelector; optional?: boolean; path: string; user?: number }
+export interface ClusterTrustBundleSpec { signerName?: string; trustBundle: string }
 export interface ComponentCondition { type: string; status: string; message?: string; error?: string }
 export interface ComponentStatus { apiVersion: string; kind: string; metadata: ObjectMeta; conditions?: ComponentCondition[] }
 export interface Condition { type: string; status: string; observedGeneration?: number; lastTransitionTime: string; reason: string; message: string }
@@ -63,7 +66,7 @@ export interface ConfigMapEnvSource { name?: string; optional?: boolean }
 export interface ConfigMapKeySelector { name?: string; key: string; optional?: boolean }
 export interface ConfigMapNodeConfigSource { namespace: string; name: string; uid?: string; resourceVersion?: string; kubeletConfigKey: string }
 export interface ConfigMapProjection { name?: string; items?: KeyToPath[]; optional?: boolean }
-export interface ConfigMapVolumeSource { name?: string; items?: KeyToPath[]; defaultMode?: number; optional?: boolean }
+export interface ConfigMapVolumeSource { name?: string; items?: KeyToPath[]; defaultMode?: number; optional?: boolean; defaultUser?: number }
 export interface Container { name: string; image?: string; command?: string[]; args?: string[]; workingDir?: string; ports?: ContainerPort[]; envFrom?: EnvFromSource[]; env?: EnvVar[]; resources: ResourceRequirements; resizePolicy?: ContainerResizePolicy[]; restartPolicy?: string; restartPolicyRules?: ContainerRestartRule[]; volumeMounts?: VolumeMount[]; volumeDevices?: VolumeDevice[]; livenessProbe?: Probe; readinessProbe?: Probe; startupProbe?: Probe; lifecycle?: Lifecycle; terminationMessagePath?: string; terminationMessagePolicy?: string; imagePullPolicy?: string; securityContext?: SecurityContext; stdin?: boolean; stdinOnce?: boolean; tty?: boolean }
 export interface ContainerExtendedResourceRequest { containerName: string; resourceName: string; requestName: string }
 export interface ContainerImage { names: string[]; sizeBytes?: number }
@@ -113,10 +116,10 @@ export interface DeploymentCondition { type: string; status: string; lastUpdateT
 export interface DeploymentSpec { replicas?: number; selector: LabelSelector; template: PodTemplateSpec; strategy: DeploymentStrategy; minReadySeconds?: number; revisionHistoryLimit?: number; paused?: boolean; progressDeadlineSeconds?: number }
 export interface DeploymentStatus { observedGeneration?: number; replicas?: number; updatedReplicas?: number; readyReplicas?: number; availableReplicas?: number; unavailableReplicas?: number; terminatingReplicas?: number; conditions?: DeploymentCondition[]; collisionCount?: number }
 export interface DeploymentStrategy { type?: string; rollingUpdate?: RollingUpdateDeployment }
-export interface Device { name: string; attributes?: Record<string, DeviceAttribute>; capacity?: Record<string, DeviceCapacity>; consumesCounters?: DeviceCounterConsumption[]; nodeName?: string; nodeSelector?: NodeSelector; allNodes?: boolean; taints?: DeviceTaint[]; bindsToNode?: boolean; bindingConditions?: string[]; bindingFailureConditions?: string[]; allowMultipleAllocations?: boolean }
+export interface Device { name: string; attributes?: Record<string, DeviceAttribute>; capacity?: Record<string, DeviceCapacity>; consumesCounters?: DeviceCounterConsumption[]; nodeName?: string; nodeSelector?: NodeSelector; allNodes?: boolean; taints?: DeviceTaint[]; bindsToNode?: boolean; bindingConditions?: string[]; bindingFailureConditions?: string[]; allowMultipleAllocations?: boolean; nodeAllocatableResources?: Record<string, NodeAllocatableResource> }
 export interface DeviceAllocationConfiguration { source: string; requests?: string[]; opaque?: OpaqueDeviceConfiguration }
 export interface DeviceAllocationResult { results?: DeviceRequestAllocationResult[]; config?: DeviceAllocationConfiguration[] }
-export interface DeviceAttribute { int?: number; bool?: boolean; string?: string; version?: string }
+export interface DeviceAttribute { int?: number; bool?: boolean; string?: string; version?: string; ints?: number[]; bools?: boolean[]; strings?: string[]; versions?: string[] }
 export interface DeviceCapacity { value: string; requestPolicy?: CapacityRequestPolicy }
 export interface DeviceClaim { requests?: DeviceRequest[]; constraints?: DeviceConstraint[]; config?: DeviceClaimConfiguration[] }
 export interface DeviceClaimConfiguration { requests?: string[]; opaque?: OpaqueDeviceConfiguration }
@@ -124,18 +127,23 @@ export interface DeviceClass { apiVersion: string; kind: string; metadata: Objec
 export interface DeviceClassConfiguration { opaque?: OpaqueDeviceConfiguration }
 export interface DeviceClassSpec { selectors?: DeviceSelector[]; config?: DeviceClassConfiguration[]; extendedResourceName?: string }
 export interface DeviceConstraint { requests?: string[]; matchAttribute?: string; distinctAttribute?: string }
-export interface DeviceCounterConsumption { counterSet: string; counters?: Record<string, Counter> }
+export interface DeviceCounterConsumption { counterSet: string; counters?: Record<string, Counter>; compatibilityGroups?: string[] }
+export interface DeviceDerivedAttribute { name: string; expression: string }
 export interface DeviceRequest { name: string; exactly?: ExactDeviceRequest; firstAvailable?: DeviceSubRequest[] }
-export interface DeviceRequestAllocationResult { request: string; driver: string; pool: string; device: string; adminAccess?: boolean; tolerations?: DeviceToleration[]; bindingConditions?: string[]; bindingFailureConditions?: string[]; shareID?: string; consumedCapacity?: Record<string, string> }
+export interface DeviceRequestAllocationResult { request: string; driver: string; pool: string; device: string; adminAccess?: boolean; tolerations?: DeviceToleration[]; bindingConditions?: string[]; bindingFailureConditions?: string[]; shareID?: string; consumedCapacity?: Record<string, string>; skipNodeOperations?: string[] }
 export interface DeviceSelector { cel?: CELDeviceSelector }
-export interface DeviceSubRequest { name: string; deviceClassName: string; selectors?: DeviceSelector[]; allocationMode?: string; count?: number; tolerations?: DeviceToleration[]; capacity?: CapacityRequirements }
+export interface DeviceSubRequest { name: string; deviceClassName: string; selectors?: DeviceSelector[]; allocationMode?: string; count?: number; tolerations?: DeviceToleration[]; capacity?: CapacityRequirements; derivedAttributes?: DeviceDerivedAttribute[] }
 export interface DeviceTaint { key: string; value?: string; effect: string; timeAdded?: string }
+export interface DeviceTaintRule { apiVersion: string; kind: string; metadata: ObjectMeta; spec: DeviceTaintRuleSpec; status: DeviceTaintRuleStatus }
+export interface DeviceTaintRuleSpec { deviceSelector?: DeviceTaintSelector; taint: DeviceTaint }
+export interface DeviceTaintRuleStatus { conditions?: Condition[] }
+export interface DeviceTaintSelector { driver?: string; pool?: string; device?: string }
 export interface DeviceToleration { key?: string; operator?: string; value?: string; effect?: string; tolerationSeconds?: number }
 export interface DiscoveryEndpointPort { name?: string; protocol?: string; port?: number; appProtocol?: string }
 export interface DownwardAPIProjection { items?: DownwardAPIVolumeFile[] }
-export interface DownwardAPIVolumeFile { path: string; fieldRef?: ObjectFieldSelector; resourceFieldRef?: ResourceFieldSelector; mode?: number }
-export interface DownwardAPIVolumeSource { items?: DownwardAPIVolumeFile[]; defaultMode?: number }
-export interface EmptyDirVolumeSource { medium?: string; sizeLimit?: string }
+export interface DownwardAPIVolumeFile { path: string; fieldRef?: ObjectFieldSelector; resourceFieldRef?: ResourceFieldSelector; mode?: number; user?: number }
+export interface DownwardAPIVolumeSource { items?: DownwardAPIVolumeFile[]; defaultMode?: number; defaultUser?: number }
+export interface EmptyDirVolumeSource { medium?: string; sizeLimit?: string; mode?: number }
 export interface Endpoint { addresses: string[]; conditions: EndpointConditions; hostname?: string; targetRef?: ObjectReference; deprecatedTopology?: Record<string, string>; nodeName?: string; zone?: string; hints?: EndpointHints }
 export interface EndpointAddress { ip: string; hostname?: string; nodeName?: string; targetRef?: ObjectReference }
 export interface EndpointConditions { ready?: boolean; serving?: boolean; terminating?: boolean }
@@ -155,7 +163,8 @@ export interface EventSource { component?: string; host?: string }
 export interface EventsEvent { apiVersion: string; kind: string; metadata: ObjectMeta; eventTime: string; series?: EventsEventSeries; reportingController?: string; reportingInstance?: string; action?: string; reason?: string; regarding: ObjectReference; related?: ObjectReference; note?: string; type?: string; deprecatedSource: EventSource; deprecatedFirstTimestamp?: string; deprecatedLastTimestamp?: string; deprecatedCount?: number }
 export interface EventsEventSeries { count: number; lastObservedTime: string }
 export interface Eviction { apiVersion: string; kind: string; metadata: ObjectMeta; deleteOptions?: DeleteOptions }
-export interface ExactDeviceRequest { deviceClassName: string; selectors?: DeviceSelector[]; allocationMode?: string; count?: number; adminAccess?: boolean; tolerations?: DeviceToleration[]; capacity?: CapacityRequirements }
+export interface EvictionResponder { name: string; priority: number }
+export interface ExactDeviceRequest { deviceClassName: string; selectors?: DeviceSelector[]; allocationMode?: string; count?: number; adminAccess?: boolean; tolerations?: DeviceToleration[]; capacity?: CapacityRequirements; derivedAttributes?: DeviceDerivedAttribute[] }
 export interface ExecAction { command?: string[] }
 export interface ExemptPriorityLevelConfiguration { nominalConcurrencyShares?: number; lendablePercent?: number }
 export interface ExpressionWarning { fieldRef: string; warning: string }
@@ -178,22 +187,23 @@ export interface FlowcontrolSubject { kind: string; user?: UserSubject; group?: 
 export interface ForNode { name: string }
 export interface ForZone { name: string }
 export interface GCEPersistentDiskVolumeSource { pdName: string; fsType?: string; partition?: number; readOnly?: boolean }
-export interface GRPCAction { port: number; service?: string }
+export interface GRPCAction { port: number; service?: string; mode?: string }
 export interface GitRepoVolumeSource { repository: string; revision?: string; directory?: string }
 export interface GlusterfsPersistentVolumeSource { endpoints: string; path: string; readOnly?: boolean; endpointsNamespace?: string }
 export interface GlusterfsVolumeSource { endpoints: string; path: string; readOnly?: boolean }
+export interface GroupResource { group: string; resource: string }
 export interface GroupSubject { name: string }
 export interface GroupVersionKind { group: string; version: string; kind: string }
 export interface GroupVersionResource { group: string; version: string; resource: string }
 export interface HPAScalingPolicy { type: string; value: number; periodSeconds: number }
 export interface HPAScalingRules { stabilizationWindowSeconds?: number; selectPolicy?: string; policies?: HPAScalingPolicy[]; tolerance?: string }
-export interface HTTPGetAction { path?: string; port: number | string; host?: string; scheme?: string; httpHeaders?: HTTPHeader[] }
+export interface HTTPGetAction { path?: string; port: number | string; host?: string; scheme?: string; httpHeaders?: HTTPHeader[]; protocol?: string }
 export interface HTTPHeader { name: string; value: string }
 export interface HTTPIngressPath { path?: string; pathType: string; backend: IngressBackend }
 export interface HTTPIngressRuleValue { paths: HTTPIngressPath[] }
 export interface HorizontalPodAutoscaler { apiVersion: string; kind: string; metadata: ObjectMeta; spec: HorizontalPodAutoscalerSpec; status: HorizontalPodAutoscalerStatus }
 export interface HorizontalPodAutoscalerBehavior { scaleUp?: HPAScalingRules; scaleDown?: HPAScalingRules }
-export interface HorizontalPodAutoscalerCondition { type: string; status: string; lastTransitionTime?: string; reason?: string; message?: string }
+export interface HorizontalPodAutoscalerCondition { type: string; status: string; lastTransitionTime?: string; reason?: string; message?: string; observedGeneration?: number }
 export interface HorizontalPodAutoscalerSpec { scaleTargetRef: CrossVersionObjectReference; minReplicas?: number; maxReplicas: number; metrics?: MetricSpec[]; behavior?: HorizontalPodAutoscalerBehavior }
 export interface HorizontalPodAutoscalerStatus { observedGeneration?: number; lastScaleTime?: string; currentReplicas?: number; desiredReplicas: number; currentMetrics?: MetricStatus[]; conditions?: HorizontalPodAutoscalerCondition[] }
 export interface HostAlias { ip: string; hostnames?: string[] }
@@ -223,10 +233,11 @@ export interface JSONPatch { expression?: string }
 export interface JSONSchemaProps { id?: string; '$schema'?: string; '$ref'?: string; description?: string; type?: string; format?: string; title?: string; default?: Loose; maximum?: number; exclusiveMaximum?: boolean; minimum?: number; exclusiveMinimum?: boolean; maxLength?: number; minLength?: number; pattern?: string; maxItems?: number; minItems?: number; uniqueItems?: boolean; multipleOf?: number; enum?: Loose[]; maxProperties?: number; minProperties?: number; required?: string[]; items?: JSONSchemaProps | JSONSchemaProps[]; allOf?: JSONSchemaProps[]; oneOf?: JSONSchemaProps[]; anyOf?: JSONSchemaProps[]; not?: JSONSchemaProps; properties?: Record<string, JSONSchemaProps>; additionalProperties?: JSONSchemaProps | boolean; patternProperties?: Record<string, JSONSchemaProps>; dependencies?: Record<string, Loose>; additionalItems?: JSONSchemaProps | boolean; definitions?: Record<string, JSONSchemaProps>; externalDocs?: ExternalDocumentation; example?: Loose; nullable?: boolean; 'x-kubernetes-preserve-unknown-fields'?: boolean; 'x-kubernetes-embedded-resource'?: boolean; 'x-kubernetes-int-or-string'?: boolean; 'x-kubernetes-list-map-keys'?: string[]; 'x-kubernetes-list-type'?: string; 'x-kubernetes-map-type'?: string; 'x-kubernetes-validations'?: ValidationRule[] }
 export interface Job { apiVersion: string; kind: string; metadata: ObjectMeta; spec: JobSpec; status: JobStatus }
 export interface JobCondition { type: string; status: string; lastProbeTime?: string; lastTransitionTime?: string; reason?: string; message?: string }
-export interface JobSpec { parallelism?: number; completions?: number; activeDeadlineSeconds?: number; podFailurePolicy?: PodFailurePolicy; successPolicy?: SuccessPolicy; backoffLimit?: number; backoffLimitPerIndex?: number; maxFailedIndexes?: number; selector?: LabelSelector; manualSelector?: boolean; template: PodTemplateSpec; ttlSecondsAfterFinished?: number; completionMode?: string; suspend?: boolean; podReplacementPolicy?: string; managedBy?: string }
+export interface JobSchedulingConfiguration { schedulingPolicy?: WorkloadPodGroupSchedulingPolicy; schedulingConstraints?: WorkloadPodGroupSchedulingConstraints; disruptionMode?: WorkloadPodGroupDisruptionMode; resourceClaims?: WorkloadPodGroupResourceClaim[] }
+export interface JobSpec { parallelism?: number; completions?: number; activeDeadlineSeconds?: number; podFailurePolicy?: PodFailurePolicy; successPolicy?: SuccessPolicy; backoffLimit?: number; backoffLimitPerIndex?: number; maxFailedIndexes?: number; selector?: LabelSelector; manualSelector?: boolean; template: PodTemplateSpec; ttlSecondsAfterFinished?: number; completionMode?: string; suspend?: boolean; podReplacementPolicy?: string; managedBy?: string; scheduling?: JobSchedulingConfiguration }
 export interface JobStatus { conditions?: JobCondition[]; startTime?: string; completionTime?: string; active?: number; succeeded?: number; failed?: number; terminating?: number; completedIndexes?: string; failedIndexes?: string; uncountedTerminatedPods?: UncountedTerminatedPods; ready?: number }
 export interface JobTemplateSpec { metadata: ObjectMeta; spec: JobSpec }
-export interface KeyToPath { key: string; path: string; mode?: number }
+export interface KeyToPath { key: string; path: string; mode?: number; user?: number }
 export interface LabelSelector { matchLabels?: Record<string, string>; matchExpressions?: LabelSelectorRequirement[] }
 export interface LabelSelectorAttributes { rawSelector?: string; requirements?: LabelSelectorRequirement[] }
 export interface LabelSelectorRequirement { key: string; operator: string; values?: string[] }
@@ -277,22 +288,28 @@ export interface NetworkPolicySpec { podSelector: LabelSelector; ingress?: Netwo
 export interface Node { apiVersion: string; kind: string; metadata: ObjectMeta; spec: NodeSpec; status: NodeStatus }
 export interface NodeAddress { type: string; address: string }
 export interface NodeAffinity { requiredDuringSchedulingIgnoredDuringExecution?: NodeSelector; preferredDuringSchedulingIgnoredDuringExecution?: PreferredSchedulingTerm[] }
-export interface NodeAllocatableResourceClaimStatus { resourceClaimName: string; containers?: string[]; resources: Record<string, string> }
+export interface NodeAllocatableMappedResources { name: string; quantity: string }
+export interface NodeAllocatableMapping { capacityKey?: string; capacityMultiplier?: string; deviceMultiplier?: string }
+export interface NodeAllocatableOverhead { perPod?: string; perContainer?: string }
+export interface NodeAllocatableOverheadResources { name: string; perPod?: string; perContainer?: string }
+export interface NodeAllocatableResource { mapping?: NodeAllocatableMapping; overhead?: NodeAllocatableOverhead }
+export interface NodeAllocatableResourceClaimStatus { resourceClaimName: string; containers?: string[]; mapping?: NodeAllocatableMappedResources[]; overhead?: NodeAllocatableOverheadResources[]; resources?: Record<string, string> }
 export interface NodeCondition { type: string; status: string; lastHeartbeatTime?: string; lastTransitionTime?: string; reason?: string; message?: string }
 export interface NodeConfigSource { configMap?: ConfigMapNodeConfigSource }
 export interface NodeConfigStatus { assigned?: NodeConfigSource; active?: NodeConfigSource; lastKnownGood?: NodeConfigSource; error?: string }
 export interface NodeDaemonEndpoints { kubeletEndpoint: DaemonEndpoint }
 export interface NodeFeatures { supplementalGroupsPolicy?: boolean }
 export interface NodeMetrics { apiVersion: string; kind: string; metadata: ObjectMeta; timestamp: string; window: string; usage: Record<string, string> }
+export interface NodePodPreemptionPolicy { disableResizePreemption?: string[] }
 export interface NodeRuntimeHandler { name: string; features?: NodeRuntimeHandlerFeatures }
 export interface NodeRuntimeHandlerFeatures { recursiveReadOnlyMounts?: boolean; userNamespaces?: boolean }
 export interface NodeSelector { nodeSelectorTerms: NodeSelectorTerm[] }
 export interface NodeSelectorRequirement { key: string; operator: string; values?: string[] }
 export interface NodeSelectorTerm { matchExpressions?: NodeSelectorRequirement[]; matchFields?: NodeSelectorRequirement[] }
-export interface NodeSpec { podCIDR?: string; podCIDRs?: string[]; providerID?: string; unschedulable?: boolean; taints?: Taint[]; configSource?: NodeConfigSource; externalID?: string }
+export interface NodeSpec { podCIDR?: string; podCIDRs?: string[]; providerID?: string; unschedulable?: boolean; taints?: Taint[]; configSource?: NodeConfigSource; externalID?: string; podPreemptionPolicy?: NodePodPreemptionPolicy }
 export interface NodeStatus { capacity?: Record<string, string>; allocatable?: Record<string, string>; phase?: string; conditions?: NodeCondition[]; addresses?: NodeAddress[]; daemonEndpoints: NodeDaemonEndpoints; nodeInfo: NodeSystemInfo; images?: ContainerImage[]; volumesInUse?: string[]; volumesAttached?: AttachedVolume[]; config?: NodeConfigStatus; runtimeHandlers?: NodeRuntimeHandler[]; features?: NodeFeatures; declaredFeatures?: string[] }
 export interface NodeSwapStatus { capacity?: number }
-export interface NodeSystemInfo { machineID: string; systemUUID: string; bootID: string; kernelVersion: string; osImage: string; containerRuntimeVersion: string; kubeletVersion: string; kubeProxyVersion: string; operatingSystem: string; architecture: string; swap?: NodeSwapStatus }
+export interface NodeSystemInfo { machineID: string; systemUUID: string; bootID: string; kernelVersion: string; osImage: string; containerRuntimeVersion: string; kubeletVersion: string; kubeProxyVersion: string; operatingSystem: string; architecture: string; swap?: NodeSwapStatus; runningInUserNamespace?: boolean }
 export interface NonResourceAttributes { path?: string; verb?: string }
 export interface NonResourcePolicyRule { verbs: string[]; nonResourceURLs: string[] }
 export interface NonResourceRule { verbs: string[]; nonResourceURLs?: string[] }
@@ -310,7 +327,7 @@ export interface PersistentVolume { apiVersion: string; kind: string; metadata: 
 export interface PersistentVolumeClaim { apiVersion: string; kind: string; metadata: ObjectMeta; spec: PersistentVolumeClaimSpec; status: PersistentVolumeClaimStatus }
 export interface PersistentVolumeClaimCondition { type: string; status: string; lastProbeTime?: string; lastTransitionTime?: string; reason?: string; message?: string }
 export interface PersistentVolumeClaimSpec { accessModes?: string[]; selector?: LabelSelector; resources: VolumeResourceRequirements; volumeName?: string; storageClassName?: string; volumeMode?: string; dataSource?: TypedLocalObjectReference; dataSourceRef?: TypedObjectReference; volumeAttributesClassName?: string }
-export interface PersistentVolumeClaimStatus { phase?: string; accessModes?: string[]; capacity?: Record<string, string>; conditions?: PersistentVolumeClaimCondition[]; allocatedResources?: Record<string, string>; allocatedResourceStatuses?: Record<string, string>; currentVolumeAttributesClassName?: string; modifyVolumeStatus?: ModifyVolumeStatus }
+export interface PersistentVolumeClaimStatus { phase?: string; accessModes?: string[]; capacity?: Record<string, string>; conditions?: PersistentVolumeClaimCondition[]; allocatedResources?: Record<string, string>; allocatedResourceStatuses?: Record<string, string>; currentVolumeAttributesClassName?: string; modifyVolumeStatus?: ModifyVolumeStatus; healthStatus?: VolumeHealthStatus }
 export interface PersistentVolumeClaimTemplate { metadata: ObjectMeta; spec: PersistentVolumeClaimSpec }
 export interface PersistentVolumeClaimVolumeSource { claimName: string; readOnly?: boolean }
 export interface PersistentVolumeSpec { capacity?: Record<string, string>; gcePersistentDisk?: GCEPersistentDiskVolumeSource; awsElasticBlockStore?: AWSElasticBlockStoreVolumeSource; hostPath?: HostPathVolumeSource; glusterfs?: GlusterfsPersistentVolumeSource; nfs?: NFSVolumeSource; rbd?: RBDPersistentVolumeSource; iscsi?: ISCSIPersistentVolumeSource; cinder?: CinderPersistentVolumeSource; cephfs?: CephFSPersistentVolumeSource; fc?: FCVolumeSource; flocker?: FlockerVolumeSource; flexVolume?: FlexPersistentVolumeSource; azureFile?: AzureFilePersistentVolumeSource; vsphereVolume?: VsphereVirtualDiskVolumeSource; quobyte?: QuobyteVolumeSource; azureDisk?: AzureDiskVolumeSource; photonPersistentDisk?: PhotonPersistentDiskVolumeSource; portworxVolume?: PortworxVolumeSource; scaleIO?: ScaleIOPersistentVolumeSource; local?: LocalVolumeSource; storageos?: StorageOSPersistentVolumeSource; csi?: CSIPersistentVolumeSource; accessModes?: string[]; claimRef?: ObjectReference; persistentVolumeReclaimPolicy?: string; storageClassName?: string; mountOptions?: string[]; volumeMode?: string; nodeAffinity?: VolumeNodeAffinity; volumeAttributesClassName?: string }
@@ -320,7 +337,10 @@ export interface Pod { apiVersion: string; kind: string; metadata: ObjectMeta; s
 export interface PodAffinity { requiredDuringSchedulingIgnoredDuringExecution?: PodAffinityTerm[]; preferredDuringSchedulingIgnoredDuringExecution?: WeightedPodAffinityTerm[] }
 export interface PodAffinityTerm { labelSelector?: LabelSelector; namespaces?: string[]; topologyKey: string; namespaceSelector?: LabelSelector; matchLabelKeys?: string[]; mismatchLabelKeys?: string[] }
 export interface PodAntiAffinity { requiredDuringSchedulingIgnoredDuringExecution?: PodAffinityTerm[]; preferredDuringSchedulingIgnoredDuringExecution?: WeightedPodAffinityTerm[] }
-export interface PodCertificateProjection { signerName?: string; keyType?: string; maxExpirationSeconds?: number; credentialBundlePath?: string; keyPath?: string; certificateChainPath?: string; userAnnotations?: Record<string, string> }
+export interface PodCertificateProjection { signerName?: string; keyType?: string; maxExpirationSeconds?: number; credentialBundlePath?: string; keyPath?: string; certificateChainPath?: string; userAnnotations?: Record<string, string>; user?: number }
+export interface PodCertificateRequest { apiVersion: string; kind: string; metadata: ObjectMeta; spec: PodCertificateRequestSpec; status: PodCertificateRequestStatus }
+export interface PodCertificateRequestSpec { signerName: string; podName: string; podUID: string; serviceAccountName: string; serviceAccountUID: string; nodeName: string; nodeUID: string; maxExpirationSeconds?: number; stubPKCS10Request: string; unverifiedUserAnnotations?: Record<string, string> }
+export interface PodCertificateRequestStatus { conditions?: Condition[]; certificateChain?: string; notBefore?: string; beginRefreshAt?: string; notAfter?: string }
 export interface PodCondition { type: string; observedGeneration?: number; status: string; lastProbeTime?: string; lastTransitionTime?: string; reason?: string; message?: string }
 export interface PodDNSConfig { nameservers?: string[]; searches?: string[]; options?: PodDNSConfigOption[] }
 export interface PodDNSConfigOption { name?: string; value?: string }
@@ -341,11 +361,12 @@ export interface PodResourceClaimStatus { name: string; resourceClaimName?: stri
 export interface PodSchedulingGate { name: string }
 export interface PodSchedulingGroup { podGroupName?: string }
 export interface PodSecurityContext { seLinuxOptions?: SELinuxOptions; windowsOptions?: WindowsSecurityContextOptions; runAsUser?: number; runAsGroup?: number; runAsNonRoot?: boolean; supplementalGroups?: number[]; supplementalGroupsPolicy?: string; fsGroup?: number; sysctls?: Sysctl[]; fsGroupChangePolicy?: string; seccompProfile?: SeccompProfile; appArmorProfile?: AppArmorProfile; seLinuxChangePolicy?: string }
-export interface PodSpec { volumes?: Volume[]; initContainers?: Container[]; containers: Container[]; ephemeralContainers?: EphemeralContainer[]; restartPolicy?: string; terminationGracePeriodSeconds?: number; activeDeadlineSeconds?: number; dnsPolicy?: string; nodeSelector?: Record<string, string>; serviceAccountName?: string; serviceAccount?: string; automountServiceAccountToken?: boolean; nodeName?: string; hostNetwork?: boolean; hostPID?: boolean; hostIPC?: boolean; shareProcessNamespace?: boolean; securityContext?: PodSecurityContext; imagePullSecrets?: LocalObjectReference[]; hostname?: string; subdomain?: string; affinity?: Affinity; schedulerName?: string; tolerations?: Toleration[]; hostAliases?: HostAlias[]; priorityClassName?: string; priority?: number; dnsConfig?: PodDNSConfig; readinessGates?: PodReadinessGate[]; runtimeClassName?: string; enableServiceLinks?: boolean; preemptionPolicy?: string; overhead?: Record<string, string>; topologySpreadConstraints?: TopologySpreadConstraint[]; setHostnameAsFQDN?: boolean; os?: PodOS; hostUsers?: boolean; schedulingGates?: PodSchedulingGate[]; resourceClaims?: PodResourceClaim[]; resources?: ResourceRequirements; hostnameOverride?: string; schedulingGroup?: PodSchedulingGroup }
-export interface PodStatus { observedGeneration?: number; phase?: string; conditions?: PodCondition[]; message?: string; reason?: string; nominatedNodeName?: string; hostIP?: string; hostIPs?: HostIP[]; podIP?: string; podIPs?: PodIP[]; startTime?: string; initContainerStatuses?: ContainerStatus[]; containerStatuses?: ContainerStatus[]; qosClass?: string; ephemeralContainerStatuses?: ContainerStatus[]; resize?: string; resourceClaimStatuses?: PodResourceClaimStatus[]; extendedResourceClaimStatus?: PodExtendedResourceClaimStatus; allocatedResources?: Record<string, string>; resources?: ResourceRequirements; nodeAllocatableResourceClaimStatuses?: NodeAllocatableResourceClaimStatus[] }
+export interface PodSpec { volumes?: Volume[]; initContainers?: Container[]; containers: Container[]; ephemeralContainers?: EphemeralContainer[]; restartPolicy?: string; terminationGracePeriodSeconds?: number; activeDeadlineSeconds?: number; dnsPolicy?: string; nodeSelector?: Record<string, string>; serviceAccountName?: string; serviceAccount?: string; automountServiceAccountToken?: boolean; nodeName?: string; hostNetwork?: boolean; hostPID?: boolean; hostIPC?: boolean; shareProcessNamespace?: boolean; securityContext?: PodSecurityContext; imagePullSecrets?: LocalObjectReference[]; hostname?: string; subdomain?: string; affinity?: Affinity; schedulerName?: string; tolerations?: Toleration[]; hostAliases?: HostAlias[]; priorityClassName?: string; priority?: number; dnsConfig?: PodDNSConfig; readinessGates?: PodReadinessGate[]; runtimeClassName?: string; enableServiceLinks?: boolean; preemptionPolicy?: string; overhead?: Record<string, string>; topologySpreadConstraints?: TopologySpreadConstraint[]; setHostnameAsFQDN?: boolean; os?: PodOS; hostUsers?: boolean; schedulingGates?: PodSchedulingGate[]; resourceClaims?: PodResourceClaim[]; resources?: ResourceRequirements; hostnameOverride?: string; schedulingGroup?: PodSchedulingGroup; evictionResponders?: EvictionResponder[] }
+export interface PodStatus { observedGeneration?: number; phase?: string; conditions?: PodCondition[]; message?: string; reason?: string; nominatedNodeName?: string; hostIP?: string; hostIPs?: HostIP[]; podIP?: string; podIPs?: PodIP[]; startTime?: string; initContainerStatuses?: ContainerStatus[]; containerStatuses?: ContainerStatus[]; qosClass?: string; ephemeralContainerStatuses?: ContainerStatus[]; resize?: string; resourceClaimStatuses?: PodResourceClaimStatus[]; extendedResourceClaimStatus?: PodExtendedResourceClaimStatus; allocatedResources?: Record<string, string>; resources?: ResourceRequirements; nodeAllocatableResourceClaimStatuses?: NodeAllocatableResourceClaimStatus[]; volumeHealth?: PodVolumeHealth[] }
 export interface PodStatusResult { apiVersion: string; kind: string; metadata: ObjectMeta; status: PodStatus }
 export interface PodTemplate { apiVersion: string; kind: string; metadata: ObjectMeta; template: PodTemplateSpec }
 export interface PodTemplateSpec { metadata: ObjectMeta; spec: PodSpec }
+export interface PodVolumeHealth { name: string; healthConditions?: VolumeHealthCondition[]; lastTransitionTime?: string }
 export interface PodsMetricSource { metric: MetricIdentifier; target: MetricTarget }
 export interface PodsMetricStatus { metric: MetricIdentifier; current: MetricValueStatus }
 export interface PolicyRule { verbs: string[]; apiGroups?: string[]; resources?: string[]; resourceNames?: string[]; nonResourceURLs?: string[] }
@@ -361,7 +382,7 @@ export interface PriorityLevelConfigurationReference { name: string }
 export interface PriorityLevelConfigurationSpec { type: string; limited?: LimitedPriorityLevelConfiguration; exempt?: ExemptPriorityLevelConfiguration }
 export interface PriorityLevelConfigurationStatus { conditions?: PriorityLevelConfigurationCondition[] }
 export interface Probe { exec?: ExecAction; httpGet?: HTTPGetAction; tcpSocket?: TCPSocketAction; grpc?: GRPCAction; initialDelaySeconds?: number; timeoutSeconds?: number; periodSeconds?: number; successThreshold?: number; failureThreshold?: number; terminationGracePeriodSeconds?: number }
-export interface ProjectedVolumeSource { sources: VolumeProjection[]; defaultMode?: number }
+export interface ProjectedVolumeSource { sources: VolumeProjection[]; defaultMode?: number; defaultUser?: number }
 export interface QueuingConfiguration { queues: number; handSize: number; queueLengthLimit: number }
 export interface QuobyteVolumeSource { registry: string; volume: string; readOnly?: boolean; user?: string; group?: string; tenant?: string }
 export interface RBDPersistentVolumeSource { monitors: string[]; image: string; fsType?: string; pool?: string; user?: string; keyring?: string; secretRef?: SecretReference; readOnly?: boolean }
@@ -394,7 +415,7 @@ export interface ResourceQuotaStatus { hard?: Record<string, string>; used?: Rec
 export interface ResourceRequirements { limits?: Record<string, string>; requests?: Record<string, string>; claims?: ResourceClaim[] }
 export interface ResourceRule { verbs: string[]; apiGroups?: string[]; resources?: string[]; resourceNames?: string[] }
 export interface ResourceSlice { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ResourceSliceSpec }
-export interface ResourceSliceSpec { driver: string; pool: ResourcePool; nodeName?: string; nodeSelector?: NodeSelector; allNodes?: boolean; devices?: Device[]; perDeviceNodeSelection?: boolean; sharedCounters?: CounterSet[] }
+export interface ResourceSliceSpec { driver: string; pool: ResourcePool; nodeName?: string; nodeSelector?: NodeSelector; allNodes?: boolean; devices?: Device[]; perDeviceNodeSelection?: boolean; sharedCounters?: CounterSet[]; partitionTypeAttribute?: string; skipNodeOperations?: string[] }
 export interface ResourceStatus { name: string; resources?: ResourceHealth[] }
 export interface ResourceV1ResourceClaim { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ResourceClaimSpec; status: ResourceClaimStatus }
 export interface Role { apiVersion: string; kind: string; metadata: ObjectMeta; rules?: PolicyRule[] }
@@ -420,7 +441,7 @@ export interface SecretEnvSource { name?: string; optional?: boolean }
 export interface SecretKeySelector { name?: string; key: string; optional?: boolean }
 export interface SecretProjection { name?: string; items?: KeyToPath[]; optional?: boolean }
 export interface SecretReference { name?: string; namespace?: string }
-export interface SecretVolumeSource { secretName?: string; items?: KeyToPath[]; defaultMode?: number; optional?: boolean }
+export interface SecretVolumeSource { secretName?: string; items?: KeyToPath[]; defaultMode?: number; optional?: boolean; defaultUser?: number }
 export interface SecurityContext { capabilities?: Capabilities; privileged?: boolean; seLinuxOptions?: SELinuxOptions; windowsOptions?: WindowsSecurityContextOptions; runAsUser?: number; runAsGroup?: number; runAsNonRoot?: boolean; readOnlyRootFilesystem?: boolean; allowPrivilegeEscalation?: boolean; procMount?: string; seccompProfile?: SeccompProfile; appArmorProfile?: AppArmorProfile }
 export interface SelectableField { jsonPath: string }
 export interface SelfSubjectAccessReview { apiVersion: string; kind: string; metadata: ObjectMeta; spec: SelfSubjectAccessReviewSpec; status: SubjectAccessReviewStatus }
@@ -432,7 +453,7 @@ export interface SelfSubjectRulesReviewSpec { namespace?: string }
 export interface Service { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ServiceSpec; status: ServiceStatus }
 export interface ServiceAccount { apiVersion: string; kind: string; metadata: ObjectMeta; secrets?: ObjectReference[]; imagePullSecrets?: LocalObjectReference[]; automountServiceAccountToken?: boolean }
 export interface ServiceAccountSubject { namespace: string; name: string }
-export interface ServiceAccountTokenProjection { audience?: string; expirationSeconds?: number; path: string }
+export interface ServiceAccountTokenProjection { audience?: string; expirationSeconds?: number; path: string; user?: number }
 export interface ServiceBackendPort { name?: string; number?: number }
 export interface ServiceCIDR { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ServiceCIDRSpec; status: ServiceCIDRStatus }
 export interface ServiceCIDRSpec { cidrs?: string[] }
@@ -455,9 +476,14 @@ export interface Status { apiVersion: string; kind: string; metadata: ListMeta; 
 export interface StatusCause { reason?: string; message?: string; field?: string }
 export interface StatusDetails { name?: string; group?: string; kind?: string; uid?: string; causes?: StatusCause[]; retryAfterSeconds?: number }
 export interface StorageClass { apiVersion: string; kind: string; metadata: ObjectMeta; provisioner: string; parameters?: Record<string, string>; reclaimPolicy?: string; mountOptions?: string[]; allowVolumeExpansion?: boolean; volumeBindingMode?: string; allowedTopologies?: TopologySelectorTerm[] }
+export interface StorageHealth { name: string; healthConditions?: StorageHealthCondition[] }
+export interface StorageHealthCondition { status: string; reason: string; message?: string; accessMode?: string; volumeMode?: string; lastTransitionTime?: string }
 export interface StorageOSPersistentVolumeSource { volumeName?: string; volumeNamespace?: string; fsType?: string; readOnly?: boolean; secretRef?: ObjectReference }
 export interface StorageOSVolumeSource { volumeName?: string; volumeNamespace?: string; fsType?: string; readOnly?: boolean; secretRef?: LocalObjectReference }
 export interface StorageTokenRequest { audience: string; expirationSeconds?: number }
+export interface StorageVersionMigration { apiVersion: string; kind: string; metadata: ObjectMeta; spec: StorageVersionMigrationSpec; status: StorageVersionMigrationStatus }
+export interface StorageVersionMigrationSpec { resource: GroupResource }
+export interface StorageVersionMigrationStatus { conditions?: Condition[]; resourceVersion?: string }
 export interface Subject { kind: string; apiGroup?: string; name: string; namespace?: string }
 export interface SubjectAccessReview { apiVersion: string; kind: string; metadata: ObjectMeta; spec: SubjectAccessReviewSpec; status: SubjectAccessReviewStatus }
 export interface SubjectAccessReviewSpec { resourceAttributes?: ResourceAttributes; nonResourceAttributes?: NonResourceAttributes; user?: string; groups?: string[]; extra?: Record<string, string[]>; uid?: string }
@@ -469,12 +495,13 @@ export interface Sysctl { name: string; value: string }
 export interface TCPSocketAction { port: number | string; host?: string }
 export interface Taint { key: string; value?: string; effect: string; timeAdded?: string }
 export interface TokenRequest { apiVersion: string; kind: string; metadata: ObjectMeta; spec: TokenRequestSpec; status: TokenRequestStatus }
-export interface TokenRequestSpec { audiences: string[]; expirationSeconds?: number; boundObjectRef?: BoundObjectReference }
+export interface TokenRequestSpec { audiences: string[]; expirationSeconds?: number; boundObjectRef?: BoundObjectReference; attestations?: Record<string, string[]> }
 export interface TokenRequestStatus { token: string; expirationTimestamp: string }
 export interface TokenReview { apiVersion: string; kind: string; metadata: ObjectMeta; spec: TokenReviewSpec; status: TokenReviewStatus }
 export interface TokenReviewSpec { token?: string; audiences?: string[] }
 export interface TokenReviewStatus { authenticated?: boolean; user: UserInfo; audiences?: string[]; error?: string }
 export interface Toleration { key?: string; operator?: string; value?: string; effect?: string; tolerationSeconds?: number }
+export interface TopologyConstraint { key: string }
 export interface TopologySelectorLabelRequirement { key: string; values: string[] }
 export interface TopologySelectorTerm { matchLabelExpressions?: TopologySelectorLabelRequirement[] }
 export interface TopologySpreadConstraint { maxSkew: number; topologyKey: string; whenUnsatisfiable: string; labelSelector?: LabelSelector; minDomains?: number; nodeAffinityPolicy?: string; nodeTaintsPolicy?: string; matchLabelKeys?: string[] }
@@ -502,7 +529,9 @@ export interface VolumeAttachmentStatus { attached: boolean; attachmentMetadata?
 export interface VolumeAttributesClass { apiVersion: string; kind: string; metadata: ObjectMeta; driverName: string; parameters?: Record<string, string> }
 export interface VolumeDevice { name: string; devicePath: string }
 export interface VolumeError { time?: string; message?: string; errorCode?: number }
-export interface VolumeMount { name: string; readOnly?: boolean; recursiveReadOnly?: string; mountPath: string; subPath?: string; mountPropagation?: string; subPathExpr?: string }
+export interface VolumeHealthCondition { status: string; reason: string; message?: string }
+export interface VolumeHealthStatus { healthConditions?: VolumeHealthCondition[]; lastTransitionTime?: string }
+export interface VolumeMount { name: string; readOnly?: boolean; recursiveReadOnly?: string; mountPath: string; subPath?: string; mountPropagation?: string; subPathExpr?: string; bindMountOptions?: string[] }
 export interface VolumeMountStatus { name: string; mountPath: string; readOnly?: boolean; recursiveReadOnly?: string; volumeStatus?: VolumeStatus }
 export interface VolumeNodeAffinity { required?: NodeSelector }
 export interface VolumeNodeResources { count?: number }
@@ -514,4 +543,12 @@ export interface WebhookClientConfig { url?: string; service?: ServiceReference;
 export interface WebhookConversion { clientConfig?: ApiextensionsWebhookClientConfig; conversionReviewVersions: string[] }
 export interface WeightedPodAffinityTerm { weight: number; podAffinityTerm: PodAffinityTerm }
 export interface WindowsSecurityContextOptions { gmsaCredentialSpecName?: string; gmsaCredentialSpec?: string; runAsUserName?: string; hostProcess?: boolean }
+export interface WorkloadPodGroupDisruptionMode { single?: WorkloadPodGroupSingleDisruptionMode; all?: WorkloadPodGroupAllDisruptionMode }
+export interface WorkloadPodGroupGangSchedulingPolicy { minCount?: number }
+export interface WorkloadPodGroupResourceClaim { name: string; resourceClaimName?: string; resourceClaimTemplateName?: string }
+export interface WorkloadPodGroupSchedulingConstraints { topology?: TopologyConstraint[] }
+export interface WorkloadPodGroupSchedulingPolicy { basic?: WorkloadPodGroupBasicSchedulingPolicy; gang?: WorkloadPodGroupGangSchedulingPolicy }
 export type CustomResourceSubresourceStatus = Record<string, never>
+export type WorkloadPodGroupAllDisruptionMode = Record<string, never>
+export type WorkloadPodGroupBasicSchedulingPolicy = Record<string, never>
+export type WorkloadPodGroupSingleDisruptionMode = Record<string, never>

@@ -85,7 +85,7 @@ export interface KubeOptions {
   /** Admission plug-ins to enable besides the default ones, and to disable. */
   readonly enableAdmission?: readonly string[];
   readonly disableAdmission?: readonly string[];
-  /** Serves MutatingAdmissionPolicies, in admissionregistration.k8s.io/v1beta1. Default false. */
+  /** Serves MutatingAdmissionPolicies in admissionregistration.k8s.io/v1beta1, besides v1. Default false. */
   readonly mutatingPolicies?: boolean;
   /** --ui: a page for browsers at /ui/. Default true. */
   readonly ui?: boolean;

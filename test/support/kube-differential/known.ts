@@ -8,10 +8,6 @@ export interface Known {
 
 export const KNOWN: readonly Known[] = [
   {
-    line: /=> warnings: adds .*spec.hostnameOverride: dropped/,
-    reason: 'Both servers drop the field. Keel says so, since the pod then has another name than its author expects.',
-  },
-  {
     line: /=> (accepts: 0 |code: .*, not 0 )/,
     reason: 'kube-apiserver panics and drops the connection; Keel answers.',
   },

@@ -76,6 +76,7 @@ const GROUPS: readonly string[] = [
   'discovery.k8s.io',
   'resource.k8s.io',
   'flowcontrol.apiserver.k8s.io',
+  'storagemigration.k8s.io',
   'metrics.k8s.io',
 ];
 

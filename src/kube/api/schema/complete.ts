@@ -8,7 +8,6 @@ import { formatQuantity, parseQuantity, quantityMillis } from '../quantity.js';
 import type { Schema } from './schema.js';
 
 interface Plan {
-  readonly retired: readonly string[];
   readonly defaults: readonly (readonly [name: string, schema: Schema])[];
   /** Fields that are always present, with their zero values. */
   readonly zeros: readonly (readonly [name: string, zero: JsonValue])[];
@@ -24,9 +23,8 @@ const plans = new WeakMap<object, Plan>();
 
 /** @param object object of a built-in type, changed in place */
 export function complete(schema: Schema, object: JsonObject): void {
-  const { retired, defaults, zeros, structs, amounts, others } = planOf(schema);
+  const { defaults, zeros, structs, amounts, others } = planOf(schema);
   for (const name of amounts) if (isJsonObject(object[name])) roundUp(object[name]);
-  for (const name of retired) if (name in object) delete object[name];
   for (const [name, { default: value, presence }] of defaults) {
     if (presence === true ? object[name] == null : !object[name]) object[name] = copyJson(value as JsonValue);
   }
@@ -67,33 +65,17 @@ function planOf(schema: Schema): Plan {
   if (schema.ref === 'meta.v1/ObjectMeta') return METADATA;
   let plan = plans.get(properties);
   if (plan === undefined) {
-    plan = {
-      ...makePlan(properties(), schema.ref?.startsWith('core.') === true),
-      retired: RETIRED[schema.ref ?? ''] ?? [],
-    };
+    plan = makePlan(properties(), schema.ref?.startsWith('core.') === true);
     plans.set(properties, plan);
   }
   return plan;
 }
 
-/** Fields of later releases, which an earlier Keel stored. Left in an object, they would fail its next update. */
-const RETIRED: Readonly<Record<string, readonly string[]>> = {
-  'core.v1/NodeStatus': ['declaredFeatures'],
-  'core.v1/PodCertificateProjection': ['userAnnotations'],
-  'core.v1/PodSpec': ['schedulingGroup'],
-  'core.v1/PodStatus': ['allocatedResources', 'resources', 'nodeAllocatableResourceClaimStatuses'],
-  'core.v1/ResourceHealth': ['message'],
-  'core.v1/VolumeMountStatus': ['volumeStatus'],
-  'storage.v1/CSIDriverSpec': ['serviceAccountTokenInSecrets', 'preventPodSchedulingIfMissing'],
-  'apiextensions.v1/CustomResourceDefinitionCondition': ['observedGeneration'],
-  'apiextensions.v1/CustomResourceDefinitionStatus': ['observedGeneration'],
-};
-
-const NOTHING: Plan = { retired: [], defaults: [], zeros: [], structs: [], amounts: [], others: [] };
+const NOTHING: Plan = { defaults: [], zeros: [], structs: [], amounts: [], others: [] };
 /** In templates; the server sets all else. */
 const METADATA: Plan = { ...NOTHING, zeros: [['creationTimestamp', null]] };
 
-function makePlan(fields: ReadonlyMap<string, Schema>, isCore: boolean): Omit<Plan, 'retired'> {
+function makePlan(fields: ReadonlyMap<string, Schema>, isCore: boolean): Plan {
   const amounts: string[] = [];
   const defaults = [...fields].filter(([, field]) => field.default !== undefined);
   const zeros: [string, JsonValue][] = [];

@@ -36,11 +36,12 @@ batch.v1/PodFailurePolicyOnPodConditionsPattern: status=True
 autoscaling.v1/HorizontalPodAutoscalerSpec autoscaling.v2/HorizontalPodAutoscalerSpec: minReplicas=1
 discovery.v1/EndpointPort: protocol=TCP name=
 networking.v1/IngressClassParametersReference: scope=Cluster
+certificates.v1/PodCertificateRequestSpec: maxExpirationSeconds=86400
 rbac.v1/RoleRef: apiGroup=rbac.authorization.k8s.io
 resource.v1/DeviceToleration: operator=Equal
 scheduling.v1/PriorityClass: preemptionPolicy=PreemptLowerPriority
 storage.v1/StorageClass: reclaimPolicy=Delete volumeBindingMode=Immediate
-storage.v1/CSIDriverSpec: attachRequired=true podInfoOnMount=false storageCapacity=false requiresRepublish=false seLinuxMount=false fsGroupPolicy=ReadWriteOnceWithFSType
+storage.v1/CSIDriverSpec: attachRequired=true podInfoOnMount=false storageCapacity=false requiresRepublish=false seLinuxMount=false preventPodSchedulingIfMissing=false fsGroupPolicy=ReadWriteOnceWithFSType
 admissionregistration.v1/MutatingWebhook admissionregistration.v1/ValidatingWebhook: failurePolicy=Fail matchPolicy=Equivalent namespaceSelector={} objectSelector={} timeoutSeconds=10
 admissionregistration.v1/MutatingWebhook: reinvocationPolicy=Never
 admissionregistration.v1/Rule: scope=*

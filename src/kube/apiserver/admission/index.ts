@@ -23,7 +23,6 @@ import { storageProtection } from './storage-protection.js';
 import { taintNodes } from './taint-nodes.js';
 import { ValidatingPolicies } from './validating-policies.js';
 import { validatingWebhooks } from './validating-webhooks.js';
-import { REGISTRATION_GROUP } from './webhook.js';
 import type { ServiceResolver } from './webhook-client.js';
 import { WebhookReviewer } from './webhook-review.js';
 
@@ -82,7 +81,6 @@ export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions):
   const enabled = ({ name }: AdmissionPlugin) => !disabled.includes(name);
   const tools = { objects: cached, authorizer };
   const policies = new MutatingPolicies(tools, kinds);
-  const hasPolicies = kinds.findResource(REGISTRATION_GROUP, 'mutatingadmissionpolicies') !== undefined;
   const mutating: AdmissionPlugin[] = [
     csrRequestor,
     new NamespaceLifecycle(cached, live, now),
@@ -96,7 +94,7 @@ export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions):
     defaultIngressClass(cached),
     claimResize(cached),
     runtimeClass(cached, live),
-    ...(hasPolicies ? [policies] : []),
+    policies,
   ].filter(enabled);
   const reviewer = new WebhookReviewer(services);
   const webhooks = mutatingWebhooks(reviewer, tools, kinds, mutating, (request) => policies.wasApplied(request));

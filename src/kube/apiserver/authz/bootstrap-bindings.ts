@@ -18,6 +18,7 @@ const CLUSTER_BINDINGS: readonly (readonly [role: string, ...who: string[]])[] =
   ['system:public-info-viewer', 'group:system:authenticated', 'group:system:unauthenticated'],
   ['system:monitoring', 'group:system:monitoring'],
   ['system:service-account-issuer-discovery', 'group:system:serviceaccounts'],
+  ['system:cluster-trust-bundle-discovery', 'group:system:serviceaccounts'],
   // Bound to nobody: the Node authorizer applies this role.
   ['system:node'],
   ['system:certificates.k8s.io:certificatesigningrequests:selfnodeclient', 'group:system:nodes'],

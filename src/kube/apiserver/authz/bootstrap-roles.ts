@@ -32,6 +32,7 @@ const AGGREGATED: Readonly<Record<string, readonly RuleLine[]>> = {
     `${READ} | core | ${HELD_CORE} replicationcontrollers/status`,
     `${READ} | core | bindings events limitranges namespaces/status pods/log pods/status resourcequotas resourcequotas/status`,
     `${READ} | core | namespaces`,
+    `${READ} | events.k8s.io | events`,
     `${READ} | discovery.k8s.io | endpointslices`,
     `${READ} | apps | controllerrevisions ${APPS} daemonsets/status deployments/status replicasets/status statefulsets/status`,
     `${READ} | autoscaling | horizontalpodautoscalers horizontalpodautoscalers/status`,
@@ -47,7 +48,7 @@ const AGGREGATED: Readonly<Record<string, readonly RuleLine[]>> = {
     `${WRITE} | core | pods pods/attach pods/exec pods/portforward pods/proxy`,
     'create | core | pods/eviction',
     `${WRITE} | core | configmaps persistentvolumeclaims replicationcontrollers replicationcontrollers/scale secrets serviceaccounts services services/proxy`,
-    `${WRITE} | core | events`,
+    `${WRITE} | core events.k8s.io | events`,
     'create | core | serviceaccounts/token',
     `${WRITE} | apps | ${APPS} deployments/rollback`,
     `${WRITE} | autoscaling | horizontalpodautoscalers`,
@@ -82,7 +83,7 @@ const PLAIN: Readonly<Record<string, readonly RuleLine[]>> = {
   ],
   'system:public-info-viewer': ['get | /healthz /livez /readyz /version /version/'],
   'system:monitoring': [
-    'get | /healthz /healthz/* /livez /livez/* /metrics /metrics/slis /readyz /readyz/*',
+    'get | /flagz /healthz /healthz/* /livez /livez/* /metrics /metrics/slis /readyz /readyz/* /statusz',
     'get | core | nodes/metrics',
   ],
   'system:auth-delegator': [
@@ -104,6 +105,13 @@ const PLAIN: Readonly<Record<string, readonly RuleLine[]>> = {
       [`create | certificates.k8s.io | certificatesigningrequests/${name}`],
     ]),
   ),
+  ...Object.fromEntries(
+    ['kube-apiserver-client', 'kube-apiserver-client-kubelet', 'kubelet-serving', 'legacy-unknown'].map((name) => [
+      `system:certificates.k8s.io:${name}-approver`,
+      [`approve | certificates.k8s.io | signers | kubernetes.io/${name}`],
+    ]),
+  ),
+  'system:cluster-trust-bundle-discovery': [`${READ} | certificates.k8s.io | clustertrustbundles`],
   'system:node-proxier': [
     'list watch | core | endpoints services',
     'get list watch | core | nodes',
@@ -146,7 +154,9 @@ const PLAIN: Readonly<Record<string, readonly RuleLine[]>> = {
     'create | coordination.k8s.io | leases',
     'get list update watch | coordination.k8s.io | leases | kube-scheduler',
     `${ALL} | coordination.k8s.io | leasecandidates`,
-    `${READ} | resource.k8s.io | deviceclasses resourceslices`,
+    `${READ} | resource.k8s.io | deviceclasses devicetaintrules resourceslices`,
+    'create delete | resource.k8s.io | resourceclaims',
+    'patch update | resource.k8s.io | resourceclaims/binding',
     `${READ} patch update | resource.k8s.io | resourceclaims resourceclaims/status`,
     'update | core | pods/finalizers',
     `${READ} | core | namespaces nodes persistentvolumeclaims persistentvolumes replicationcontrollers services`,
@@ -219,6 +229,13 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
     'get list update watch | core | pods',
     EVENTS,
   ],
+  'device-taint-eviction-controller': [
+    `delete ${READ} | core | pods`,
+    'patch update | core | pods/status',
+    `${READ} | resource.k8s.io | deviceclasses devicetaintrules resourceclaims resourceslices`,
+    'patch update | resource.k8s.io | devicetaintrules/status',
+    EVENTS,
+  ],
   'disruption-controller': [
     `${READ} | apps | deployments replicasets statefulsets`,
     `${READ} | core | pods replicationcontrollers`,
@@ -275,6 +292,11 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
     'create delete list patch watch | core | pods',
     EVENTS,
   ],
+  'kube-apiserver-serving-clustertrustbundle-publisher': [
+    'attest | certificates.k8s.io | signers | kubernetes.io/kube-apiserver-serving',
+    'create delete list update watch | certificates.k8s.io | clustertrustbundles',
+    EVENTS,
+  ],
   'legacy-service-account-token-cleaner': ['get | core | configmaps', 'delete patch | core | secrets'],
   'namespace-controller': [
     'delete get list watch | core | namespaces',
@@ -282,6 +304,7 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
     'delete deletecollection get list watch | * | *',
   ],
   'node-controller': [
+    `${READ} | coordination.k8s.io | leases`,
     'delete get list patch update watch | core | nodes',
     'patch update | core | nodes/status',
     'delete get list watch | core | pods',
@@ -304,8 +327,10 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
     'get list watch | core | nodes',
     'patch | core | pods/status',
   ],
+  podcertificaterequestcleaner: [`delete ${READ} | certificates.k8s.io | podcertificaterequests`],
   'pv-protection-controller': ['get list update watch | core | persistentvolumes', EVENTS],
   'pvc-protection-controller': [
+    'update | core | persistentvolumeclaims/status',
     'get list update watch | core | persistentvolumeclaims',
     `${READ} | core | pods`,
     EVENTS,
@@ -327,7 +352,7 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
     'patch update | core | pods/status',
     'update | core | pods/finalizers',
     'create delete get list patch update watch | resource.k8s.io | resourceclaims',
-    'patch update | resource.k8s.io | resourceclaims/status',
+    'patch update | resource.k8s.io | resourceclaims/binding resourceclaims/status',
     EVENTS,
   ],
   'resourcequota-controller': ['list watch | * | *', 'update | core | resourcequotas/status', EVENTS],
@@ -360,6 +385,12 @@ const CONTROLLERS: Readonly<Record<string, readonly RuleLine[]>> = {
     'create delete get list patch update watch | apps | controllerrevisions',
     'create delete get list update watch | core | persistentvolumeclaims',
     EVENTS,
+  ],
+  'storage-version-migrator-controller': [
+    'list patch | * | *',
+    'get | apiextensions.k8s.io | customresourcedefinitions',
+    'patch | apiextensions.k8s.io | customresourcedefinitions/status',
+    'update | storagemigration.k8s.io | storageversionmigrations/status',
   ],
   'ttl-after-finished-controller': ['delete get list watch | batch | jobs', EVENTS],
   'ttl-controller': ['list patch update watch | core | nodes', EVENTS],

@@ -1,6 +1,6 @@
 /**
  * Requires the permission `approve` or `sign` on the signer of a certificate signing request to approve or sign it: a
- * certificate is a login. An admission plug-in, because admission knows both the object and its user. Source:
+ * certificate is a login. A bundle of CAs that names a signer needs `attest`. An admission plug-in, because admission knows both the object and its user. Source:
  * Kubernetes certificate signing requests, authorization.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -21,10 +21,14 @@ export function signerGuard(authorizer: Authorizer) {
     name: 'CertificateSigners',
     async validate(request) {
       const { kind, operation, subresource, object, oldObject } = request;
-      if (kind.group !== GROUP || kind.plural !== 'certificatesigningrequests' || object === null) return;
+      if (kind.group !== GROUP || object === null) return;
       const signer: string = (oldObject ?? object).spec?.signerName ?? '';
+      if (kind.plural === 'clustertrustbundles') {
+        if (signer === '' || isCleanUp(object, oldObject) || (await may(request, 'attest', signer))) return;
+        throw refusal(request, `user not permitted to attest for signerName ${JSON.stringify(signer)}`);
+      }
       if (operation === 'CREATE') {
-        if (signer === CLIENT_SIGNER) mustBeNoMaster(request, object);
+        if (signer === CLIENT_SIGNER && kind.plural === 'certificatesigningrequests') mustBeNoMaster(request, object);
         return;
       }
       if (operation !== 'UPDATE' || isDeepStrictEqual(object.status, oldObject?.status)) return;
@@ -42,6 +46,15 @@ export function signerGuard(authorizer: Authorizer) {
     }
     return false;
   }
+}
+
+/** Whether an update changes only what the garbage collector does. */
+function isCleanUp(object: KubeObject, old: KubeObject | null): boolean {
+  const rest = ({
+    metadata: { ownerReferences: _, finalizers: __, managedFields: ___, ...metadata },
+    spec,
+  }: KubeObject) => [metadata, spec];
+  return old !== null && isDeepStrictEqual(rest(object), rest(old));
 }
 
 /** Refuses client certificates for the privileged group. The organizations of a certificate are its user's groups. */

@@ -37,6 +37,7 @@ const PRIORITIES: Readonly<Record<string, number>> = {
   'node.k8s.io': 16300,
   'discovery.k8s.io': 16200,
   'flowcontrol.apiserver.k8s.io': 16100,
+  'storagemigration.k8s.io': 15800,
 };
 const CUSTOM_PRIORITY = { group: 1000, version: 100 };
 

@@ -15,7 +15,7 @@ export function endpointIpCheck(loopback: boolean): TextCheck {
   const special = SPECIAL.slice(loopback ? 1 : 0);
   return (text) => {
     const ip = canonicalIp(text);
-    if (ip === undefined) return checkIp(text);
+    if (ip === undefined || checkIp(text).length > 0) return checkIp(text);
     if (ip === '0.0.0.0' || ip === '::') return [`may not be unspecified (${ip})`];
     return special.filter(([range]) => range.test(ip)).map(([, why]) => why);
   };

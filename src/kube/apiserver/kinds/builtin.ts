@@ -1,6 +1,7 @@
 /** Built-in kinds, a line for each file. A function makes its kind with the settings of the server. */
 
 export { validatingPolicyBindingKind, validatingPolicyKind } from './admissionregistration/admission-policy.js';
+export { mutatingPolicyBindingKind, mutatingPolicyKind } from './admissionregistration/mutating-policy.js';
 export { mutatingWebhookKind, validatingWebhookKind } from './admissionregistration/webhook-configuration.js';
 export { customResourceDefinitionKind } from './apiextensions/custom-resource-definition.js';
 export { apiServiceKind } from './apiregistration/api-service.js';
@@ -21,6 +22,8 @@ export { hpaKind, hpaV1Kind } from './autoscaling/horizontal-pod-autoscaler.js';
 export { cronJobKind } from './batch/cron-job.js';
 export { jobKind } from './batch/job.js';
 export { certificateSigningRequestKind } from './certificates/certificate-signing-request.js';
+export { clusterTrustBundleKind } from './certificates/cluster-trust-bundle.js';
+export { podCertificateRequestKind } from './certificates/pod-certificate-request.js';
 export { leaseKind } from './coordination/lease.js';
 export { bindingKind } from './core/binding.js';
 export { componentStatusKind } from './core/component-status.js';
@@ -48,8 +51,10 @@ export { podDisruptionBudgetKind } from './policy/pod-disruption-budget.js';
 export { clusterRoleKind, roleKind } from './rbac/role.js';
 export { clusterRoleBindingKind, roleBindingKind } from './rbac/role-binding.js';
 export { deviceClassKind } from './resource/device-class.js';
+export { deviceTaintRuleKind } from './resource/device-taint.js';
 export { resourceClaimKind, resourceClaimTemplateKind } from './resource/resource-claim.js';
 export { resourceSliceKind } from './resource/resource-slice.js';
 export { priorityClassKind } from './scheduling/priority-class.js';
 export { csiDriverKind, csiNodeKind, csiStorageCapacityKind, volumeAttachmentKind } from './storage/csi.js';
 export { storageClassKind, volumeAttributesClassKind } from './storage/storage-class.js';
+export { storageVersionMigrationKind } from './storagemigration/storage-version-migration.js';

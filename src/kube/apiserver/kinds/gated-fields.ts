@@ -2,7 +2,7 @@
  * Fields of features that Kubernetes has off by default. A cluster drops them from what is written, unless the stored
  * object uses them already.
  */
-import type { PodSpec, PodTemplateSpec } from '../../api/api-types.js';
+import type { JobSpec, PodSpec, PodTemplateSpec } from '../../api/api-types.js';
 import { containersOf } from './core/pod/containers.js';
 
 type Holder = object | undefined;
@@ -19,41 +19,53 @@ export function dropGated<T>(table: GatedFields<T>, object: T, old: T | undefine
 }
 
 const projections = ({ volumes = [] }: PodSpec) => volumes.flatMap(({ projected }) => projected?.sources ?? []);
+const probes = (spec: PodSpec) =>
+  containersOf(spec).flatMap((container) => [
+    container.livenessProbe,
+    container.readinessProbe,
+    container.startupProbe,
+  ]);
+const hooks = (spec: PodSpec) =>
+  containersOf(spec).flatMap(({ lifecycle }) => [lifecycle?.postStart, lifecycle?.preStop]);
+
+/** Structs that stand for one file of a volume. */
+function files(spec: PodSpec): Holder[] {
+  const sources = [...(spec.volumes ?? []), ...projections(spec)];
+  const lists = sources.flatMap(({ secret, configMap, downwardAPI }) => [secret, configMap, downwardAPI]);
+  return [
+    ...lists.flatMap((list): Holder[] => list?.items ?? []),
+    ...projections(spec).flatMap((each) => [each.serviceAccountToken, each.clusterTrustBundle, each.podCertificate]),
+  ];
+}
 
 const OF_PODS: GatedFields<PodSpec> = {
-  hostnameOverride: (spec) => [spec],
-  restartPolicy: (spec) => {
-    const sidecars = new Set(spec.initContainers?.filter(({ restartPolicy }) => restartPolicy === 'Always'));
-    return containersOf(spec).filter((container) => !sidecars.has(container));
-  },
-  restartPolicyRules: containersOf,
+  schedulingGroup: (spec) => [spec],
+  evictionResponders: (spec) => [spec],
   stopSignal: (spec) => containersOf(spec).map(({ lifecycle }) => lifecycle),
-  fileKeyRef: (spec) => containersOf(spec).flatMap(({ env = [] }) => env.map(({ valueFrom }) => valueFrom)),
-  clusterTrustBundle: projections,
-  podCertificate: projections,
+  bindMountOptions: (spec) => containersOf(spec).flatMap(({ volumeMounts = [] }) => volumeMounts),
+  protocol: (spec) => [...probes(spec), ...hooks(spec)].map((handler) => handler?.httpGet),
+  mode: (spec) => [
+    ...probes(spec).map((probe) => probe?.grpc),
+    ...(spec.volumes ?? []).map(({ emptyDir }) => emptyDir),
+  ],
+  defaultUser: ({ volumes = [] }) =>
+    volumes.flatMap((each) => [each.secret, each.configMap, each.downwardAPI, each.projected]),
+  user: files,
 };
 
 export function dropGatedOfPod(spec: PodSpec, old?: PodSpec): void {
   const signalled = containersOf(spec).filter(({ lifecycle }) => lifecycle?.stopSignal !== undefined);
   dropGated(OF_PODS, spec, old);
   for (const container of signalled) if (Object.keys(container.lifecycle!).length === 0) delete container.lifecycle;
-  const images = new Set(spec.volumes?.filter(({ image }) => image).map(({ name }) => name));
-  if (images.size === 0 || old?.volumes?.some(({ image }) => image)) return;
-  // A volume of an image goes as a whole, with its mounts.
-  keepItems(spec, 'volumes', ({ image }) => !image);
-  for (const container of containersOf(spec)) keepItems(container, 'volumeMounts', ({ name }) => !images.has(name));
 }
 
 export function dropGatedOfTemplate(template: PodTemplateSpec | undefined, old?: PodTemplateSpec): void {
   if (template) dropGatedOfPod(template.spec, old?.spec);
 }
 
-function keepItems<K extends string, T extends { [name in K]?: object[] }>(
-  holder: T,
-  list: K,
-  keeps: (item: NonNullable<T[K]>[number]) => boolean,
-): void {
-  const kept = holder[list]?.filter(keeps);
-  if (kept?.length) holder[list] = kept as T[K];
-  else delete holder[list];
+const OF_JOBS: GatedFields<JobSpec> = { scheduling: (spec) => [spec] };
+
+export function dropGatedOfJob(spec: JobSpec, old?: JobSpec): void {
+  dropGated(OF_JOBS, spec, old);
+  dropGatedOfTemplate(spec.template, old?.template);
 }

@@ -1,7 +1,7 @@
 /** Built-in kinds, and the registry that serves them. */
 import { assert } from '../../../base/util/assert.js';
 import { compareGroups, compareVersions } from '../../api/discovery/served-kind.js';
-import { mutatingPolicyKinds } from './admissionregistration/mutating-policy.js';
+import { betaPolicyKinds } from './admissionregistration/mutating-policy.js';
 import * as builtin from './builtin.js';
 import type { ServiceAllocators } from './core/service/allocations.js';
 import type { PortRange, ServiceRanges } from './core/service/service-allocation.js';
@@ -36,7 +36,7 @@ export interface KindOptions {
   readonly random?: () => number;
   /** Replacements for built-in kinds with hooks that this module cannot import (`extensionKinds` of kube/crd). */
   readonly extensions?: readonly Kind[];
-  /** Serves MutatingAdmissionPolicies and their bindings. Default false. */
+  /** Serves MutatingAdmissionPolicies and their bindings as v1beta1 too. Default false. */
   readonly mutatingPolicies?: boolean;
 }
 
@@ -58,7 +58,7 @@ export function builtinKindList(options: KindOptions = {}): readonly Kind[] {
     loopback: isLoopback(ranges.addresses),
   };
   const { extensions = [], mutatingPolicies = false } = options;
-  return [...Object.values(builtin), ...(mutatingPolicies ? mutatingPolicyKinds : [])]
+  return [...Object.values(builtin), ...(mutatingPolicies ? betaPolicyKinds : [])]
     .map((kind): Kind => (typeof kind === 'function' ? kind(settings) : kind))
     .map((kind) => extensions.find((other) => compareKinds(kind, other) === 0) ?? kind)
     .sort(compareKinds);

@@ -68,12 +68,21 @@ export function isSix(text: string): boolean {
   return parseIp(text.split('/')[0]!)?.bits === 128;
 }
 
+/** Refuses the forms that programs read differently: `010.0.0.1` may be octal. */
 export function checkIp(text: string): string[] {
-  return isIp(text) ? [] : [NO_IP];
+  const address = parseIp(text);
+  if (address === undefined) return [NO_IP];
+  if (address.isStandard) return [];
+  return [isIPv6(text) ? 'must not be an IPv4-mapped IPv6 address' : 'must not have leading 0s'];
 }
 
 export function checkCidr(text: string): string[] {
-  return isCidr(text) ? [] : [NO_CIDR];
+  const range = parseCidr(text);
+  if (range === undefined) return [NO_CIDR];
+  const isMapped = range.address.bits === 32 && isIPv6(text.split('/')[0]!);
+  if (isMapped) return ['must not have an IPv4-mapped IPv6 address'];
+  if (!range.isStandard) return ['must not have leading 0s in IP or prefix length'];
+  return range.address.value === range.network.value ? [] : ['must not have bits set beyond the prefix length'];
 }
 
 const mustBe = (text: string, canonical: string) =>
@@ -104,12 +113,10 @@ function formWarnings(path: string, noun: string, text: string, canonical: strin
       `${path}: IPv6 ${noun.replace('IP ', '')} "${text}" should be in RFC 5952 canonical format ("${canonical}")`,
     ];
   }
-  return [
-    `${path}: non-standard ${noun} "${text}" will be considered invalid in a future Kubernetes release: use "${canonical}"`,
-  ];
+  return [`${path}: non-standard ${noun} "${text}" is invalid: use "${canonical}"`];
 }
 
-/** Warns of an address that `checkIp` accepts and `checkCanonicalIp` does not. */
+/** Warns of an address that is not in its canonical form. Objects stored by an earlier release may have any form. */
 export function ipWarnings(path: string, text = ''): string[] {
   const address = isIPv4(text) ? undefined : parseIp(text);
   return address ? formWarnings(path, 'IP address', text, ipText(address), address.isStandard) : [];

@@ -8,3 +8,9 @@ export function checkLocalPath(path: string): string[] {
 export function checkNoBacksteps(path: string): string[] {
   return path.split('/').includes('..') ? ["must not contain '..'"] : [];
 }
+
+/** Names that begin with `..` are the kubelet's own. */
+export function checkFilePath(path: string): string[] {
+  const isReserved = path.startsWith('..') && !path.startsWith('../');
+  return [...checkLocalPath(path), ...(isReserved ? ["must not start with '..'"] : [])];
+}

@@ -9,8 +9,7 @@ import {
 } from '../../api/selectors/label-selector.js';
 import { validatePodTemplate } from './core/pod/pod-validation.js';
 import type { Field } from './field.js';
-import type { GatedFields } from './gated-fields.js';
-import { dropGated, dropGatedOfTemplate } from './gated-fields.js';
+import { dropGatedOfTemplate } from './gated-fields.js';
 import type { ScalePaths } from './kind.js';
 
 interface WorkloadSpec {
@@ -25,12 +24,6 @@ interface Workload extends KubeObject {
 /** Prepares a new or changed object that has `spec.template`. */
 export function dropGatedOfWorkload(object: KubeObject, old?: KubeObject): void {
   dropGatedOfTemplate(object.spec.template, old?.spec.template);
-}
-
-const GATED_STATUS: GatedFields<KubeObject> = { terminatingReplicas: ({ status }) => [status] };
-
-export function dropGatedOfStatus(object: KubeObject, old: KubeObject): void {
-  dropGated(GATED_STATUS, object, old);
 }
 
 function isEmptySelector({ matchLabels = {}, matchExpressions = [] }: LabelSelector): boolean {

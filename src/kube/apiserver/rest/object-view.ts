@@ -46,7 +46,8 @@ export class ObjectView {
 
   /** Converts a stored object. The result is shared: it must not be changed. */
   of(stored: KubeObject): KubeObject {
-    if (this.#isStored && isComplete(stored) && stored.kind === this.#kind.kind) return stored;
+    const isOwn = stored.kind === this.#kind.kind && stored.apiVersion === this.#apiVersion;
+    if (this.#isStored && isOwn && isComplete(stored)) return stored;
     let shown = this.#shown.get(stored);
     if (shown === undefined) {
       shown = this.#show(stored);

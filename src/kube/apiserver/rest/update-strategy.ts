@@ -39,10 +39,13 @@ const KEPT_BY_STATUS: Readonly<Record<string, readonly MetaField[]>> = {
   deployments: ['labels'],
   apiservices: ALL_METADATA,
   customresourcedefinitions: ALL_METADATA,
+  devicetaintrules: ALL_METADATA,
   flowschemas: ALL_METADATA,
+  podcertificaterequests: ALL_METADATA,
   prioritylevelconfigurations: ALL_METADATA,
   resourceclaims: ALL_METADATA,
   servicecidrs: ALL_METADATA,
+  storageversionmigrations: ALL_METADATA,
   validatingadmissionpolicies: ALL_METADATA,
   volumeattachments: ALL_METADATA,
 };
@@ -123,7 +126,7 @@ function wholeStrategy(kind: Kind): UpdateStrategy {
 const PARTS: Readonly<Record<string, readonly ['spec' | 'status', readonly string[]]>> = {
   'namespaces/finalize': ['spec', ['finalizers']],
   'pods/ephemeralcontainers': ['spec', ['ephemeralContainers']],
-  'pods/resize': ['spec', ['containers', 'initContainers']],
+  'pods/resize': ['spec', ['containers', 'initContainers', 'resources']],
   'certificatesigningrequests/approval': ['status', ['conditions']],
 };
 

@@ -47,8 +47,10 @@ async function mutated(...specs: object[]): Promise<any> {
   return request.object;
 }
 
-test('mutating policies are served only if asked for', () => {
-  expect(builtinKinds().findResource(GROUP, 'mutatingadmissionpolicies')).toBeUndefined();
+test('mutating policies are served as v1, and as v1beta1 only if asked for', () => {
+  expect(builtinKinds().findResource(GROUP, 'mutatingadmissionpolicies')?.version).toBe('v1');
+  expect(builtinKinds().find(GROUP, 'v1beta1', 'mutatingadmissionpolicies')).toBeUndefined();
+  expect(kinds.find(GROUP, 'v1beta1', 'mutatingadmissionpolicies')).toBeDefined();
 });
 
 test('an ApplyConfiguration merges lists by their keys, and new items get defaults', async () => {

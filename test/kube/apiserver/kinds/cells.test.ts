@@ -177,7 +177,7 @@ const ROWS: readonly Row[] = [
     AGE,
   ],
   ['Secret', { data: { a: 'eA==' } }, 'web', 'Opaque', '1', AGE],
-  ['ServiceAccount', { secrets: [{ name: 'a' }] }, 'web', '1', AGE],
+  ['ServiceAccount', { secrets: [{ name: 'a' }] }, 'web', AGE],
   [
     'Service',
     withPaths(SERVICE, { 'spec.clusterIP': '10.96.0.9' }),

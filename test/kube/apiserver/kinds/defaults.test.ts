@@ -241,7 +241,7 @@ test('a Job has the labels of its pods, unless it has its own', () => {
 test('a StatefulSet with an explicit RollingUpdate strategy gets no default partition', () => {
   const strategy = (updateStrategy: object | undefined) =>
     created('StatefulSet', withPaths(STATEFUL, { 'spec.updateStrategy': updateStrategy })).spec.updateStrategy;
-  expect(strategy(undefined)).toEqual({ type: 'RollingUpdate', rollingUpdate: { partition: 0 } });
+  expect(strategy(undefined)).toEqual({ type: 'RollingUpdate', rollingUpdate: { partition: 0, maxUnavailable: 1 } });
   expect(strategy({ type: 'RollingUpdate' })).toEqual({ type: 'RollingUpdate' });
 });
 

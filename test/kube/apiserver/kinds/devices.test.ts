@@ -1,4 +1,4 @@
-/** Kinds of resource.k8s.io, and VolumeAttributesClass. Source: answers of a kube-apiserver 1.34. */
+/** Kinds of resource.k8s.io, and VolumeAttributesClass. Source: answers of a kube-apiserver 1.37. */
 import { expect, test } from 'vitest';
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import { created, DEVICE_WISH, kindOf, refusals, SLICE, stored, updateRefusals, withPaths } from './samples.js';
@@ -32,7 +32,7 @@ test.each([
   ],
   ['ResourceClaimTemplate', { 'spec.metadata.name': 'a' }, 'spec.metadata.name: Forbidden'],
   ['ResourceSlice', { 'spec.allNodes': true }, 'spec: Invalid value'],
-  ['ResourceSlice', { 'spec.devices.1': { name: 'gpu-0' } }, 'spec.devices[1].name: Duplicate value'],
+  ['ResourceSlice', { 'spec.devices.1': { name: 'gpu-0' } }, 'spec.devices[1]: Duplicate value'],
   [
     'ResourceSlice',
     { 'spec.devices.0.attributes.model': { version: '1.02.3' } },
@@ -54,7 +54,10 @@ test.each([
 });
 
 test('a request is for one device by default, and fields of alpha features are dropped', () => {
-  const claim = created('ResourceClaim', withPaths(CLAIM, { [`${WISH}.capacity`]: { requests: { memory: '1' } } }));
+  const claim = created(
+    'ResourceClaim',
+    withPaths(CLAIM, { [`${WISH}.derivedAttributes`]: [{ name: 'a', expression: '1' }] }),
+  );
   expect(claim.spec.devices.requests[0].exactly).toEqual({
     deviceClassName: 'gpu',
     allocationMode: 'ExactCount',
@@ -95,9 +98,4 @@ test('admin access to devices needs the label of the namespace', async () => {
     );
   await expect(create({})).rejects.toMatchObject({ code: 422 });
   await expect(create({ 'resource.kubernetes.io/admin-access': 'true' })).resolves.toBeUndefined();
-});
-
-test('fields of later releases are dropped from a stored object', () => {
-  const pod = stored('Pod', { spec: { containers: [{ name: 'c' }], schedulingGroup: { podGroupName: 'a' } } });
-  expect(pod.spec).not.toHaveProperty('schedulingGroup');
 });

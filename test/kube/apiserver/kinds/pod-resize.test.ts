@@ -28,7 +28,7 @@ test('a resize may change cpu and memory, and lower limits', () => {
   expect(told(pod([BEFORE], init('2')), pod([BEFORE], init('1')))).toEqual([]);
 });
 
-// Texts of a kube-apiserver 1.34.
+// Texts of a kube-apiserver 1.37.
 test.each([
   [
     pod([container({ requests: { cpu: '1', memory: '1Gi' } })]),
@@ -48,9 +48,17 @@ test.each([
   expect(told(now, pod([BEFORE]))).toEqual([message]);
 });
 
-test('a resize cannot change init containers other than sidecars', () => {
-  const init = (cpu: string) => [container(sized(cpu, '1Gi'))];
-  expect(told(pod([BEFORE], init('2')), pod([BEFORE], init('1')))).toEqual([
-    'spec: Forbidden: resources for non-sidecar init containers are immutable',
+test('a resize may change an init container, unless that would have to restart it', () => {
+  const init = (cpu: string, more = {}) => pod([BEFORE], [container(sized(cpu, '1Gi'), more)]);
+  expect(told(init('2'), init('1'))).toEqual([]);
+  const restarts = { resizePolicy: [{ resourceName: 'cpu', restartPolicy: 'RestartContainer' }] };
+  expect(told(init('2', restarts), init('1', restarts))).toEqual([expect.stringContaining('cannot be resized')]);
+});
+
+test('a resize may change the cpu of a whole pod, and may not remove its limits', () => {
+  const whole = (resources: object) => ({ ...pod([]), spec: { containers: [container({})], resources } });
+  expect(told(whole(sized('500m', '1Gi')), whole(sized('1', '1Gi')))).toEqual([]);
+  expect(told(whole({ requests: { cpu: '1', memory: '1Gi' } }), whole(sized('1', '1Gi')))).toEqual([
+    'spec.resources.limits: Forbidden: pod-level resource limits cannot be removed',
   ]);
 });

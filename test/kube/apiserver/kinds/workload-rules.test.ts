@@ -130,11 +130,11 @@ test('limits of a whole pod give its requests and its class', () => {
 });
 
 test("a Deployment's ReplicaSet keeps a gated field of its template, and another one loses it", () => {
-  const body = withPaths(WORKLOAD, { 'spec.template.spec.hostnameOverride': 'a' });
+  const body = withPaths(WORKLOAD, { 'spec.template.spec.schedulingGroup.podGroupName': 'a' });
   const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'Deployment', name: 'web', uid: 'u', controller: true }];
-  expect(created('ReplicaSet', body).spec.template.spec).not.toHaveProperty('hostnameOverride');
-  expect(created('ReplicaSet', { ...body, metadata: { ownerReferences } }).spec.template.spec.hostnameOverride).toBe(
-    'a',
+  expect(created('ReplicaSet', body).spec.template.spec).not.toHaveProperty('schedulingGroup');
+  expect(created('ReplicaSet', { ...body, metadata: { ownerReferences } }).spec.template.spec).toHaveProperty(
+    'schedulingGroup',
   );
 });
 

@@ -96,8 +96,12 @@ test('the deletion of a pod without a node answers with the marked pod', async (
 
 test('a stored field behind a feature gate stays, and another one is dropped', async () => {
   const path = 'spec.template.spec';
-  const deployment = await plant('Deployment', 'gated', withPaths(WORKLOAD, { [`${path}.hostnameOverride`]: 'a' }));
+  const deployment = await plant(
+    'Deployment',
+    'gated',
+    withPaths(WORKLOAD, { [`${path}.schedulingGroup.podGroupName`]: 'a' }),
+  );
   const { spec } = await deployment.update({ [`${CONTAINERS}.0.lifecycle.stopSignal`]: 'SIGINT' });
-  expect(spec.template.spec.hostnameOverride).toBe('a');
+  expect(spec.template.spec.schedulingGroup.podGroupName).toBe('a');
   expect(spec.template.spec.containers[0]).not.toHaveProperty('lifecycle');
 });

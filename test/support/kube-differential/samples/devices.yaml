@@ -45,3 +45,39 @@ kind: VolumeAttributesClass
 metadata: { name: gold }
 driverName: disk.example.com
 parameters: { iops: "3000" }
+---
+apiVersion: resource.k8s.io/v1
+kind: ResourceSlice
+metadata: { name: shares }
+spec:
+  driver: gpu.example.com
+  pool: { name: rack/b, generation: 1, resourceSliceCount: 1 }
+  perDeviceNodeSelection: true
+  devices:
+    - name: gpu-0
+      nodeName: worker
+      allowMultipleAllocations: true
+      capacity:
+        memory: { value: 8Gi, requestPolicy: { default: 2Gi, validRange: { min: 1Gi, max: 4Gi, step: 1Gi } } }
+      consumesCounters: [{ counterSet: board, counters: { memory: { value: 8Gi } } }]
+      taints: [{ key: broken, effect: NoSchedule }]
+      bindingConditions: [attached]
+      bindingFailureConditions: [lost]
+    - name: gpu-1
+      allNodes: true
+      allowMultipleAllocations: true
+      capacity: { cores: { value: "8", requestPolicy: { default: "1", validValues: ["1", "2"] } } }
+---
+apiVersion: resource.k8s.io/v1
+kind: ResourceSlice
+metadata: { name: counters }
+spec:
+  driver: gpu.example.com
+  pool: { name: rack/b, generation: 1, resourceSliceCount: 1 }
+  allNodes: true
+  sharedCounters: [{ name: board, counters: { memory: { value: 8Gi } } }]
+---
+apiVersion: resource.k8s.io/v1
+kind: DeviceTaintRule
+metadata: { name: broken }
+spec: { deviceSelector: { driver: gpu.example.com }, taint: { key: broken, effect: NoSchedule } }

@@ -1,4 +1,4 @@
-/** Policies that change objects as they are written, and their bindings. Beta in 1.34, and served only if asked for. */
+/** Policies that change objects as they are written, and their bindings. */
 
 import type {
   MatchResources,
@@ -8,7 +8,6 @@ import type {
 } from '../../../api/api-types.js';
 import type { CelType } from '../../../api/cel/index.js';
 import { JSON_PATCH, listOf, OBJECT, PATCH_NAMES } from '../../../api/cel/index.js';
-import { schemaOf } from '../../../api/types/index.js';
 import { AGE, integer, NAME } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
@@ -48,11 +47,9 @@ function validateMutation(mutation: Field<Mutation>, more: Readonly<Record<strin
   }
 }
 
-const policyKind = defineKind<MutatingAdmissionPolicy>({
+export const mutatingPolicyKind = defineKind<MutatingAdmissionPolicy>({
   ...POLICY_TRAITS,
-  version: 'v1beta1',
   kind: 'MutatingAdmissionPolicy',
-  schema: schemaOf('admissionregistration.v1/MutatingAdmissionPolicy'),
   validate(object) {
     const spec = object.at('spec');
     const types = validatePolicy(spec);
@@ -64,11 +61,9 @@ const policyKind = defineKind<MutatingAdmissionPolicy>({
   columns: [NAME, integer('Mutations', 'How many it has.', ({ spec }) => spec.mutations?.length ?? 0), PARAM_KIND, AGE],
 });
 
-const bindingKind = defineKind<MutatingAdmissionPolicyBinding>({
+export const mutatingPolicyBindingKind = defineKind<MutatingAdmissionPolicyBinding>({
   ...POLICY_TRAITS,
-  version: 'v1beta1',
   kind: 'MutatingAdmissionPolicyBinding',
-  schema: schemaOf('admissionregistration.v1/MutatingAdmissionPolicyBinding'),
   validate(object) {
     validateBinding(object.at('spec'));
     validateOperations(object.at('spec').at('matchResources'));
@@ -76,4 +71,7 @@ const bindingKind = defineKind<MutatingAdmissionPolicyBinding>({
   columns: BINDING_COLUMNS,
 });
 
-export const mutatingPolicyKinds: readonly Kind[] = [policyKind, bindingKind];
+/** The same objects as v1beta1, which is served only if asked for. */
+export const betaPolicyKinds = [mutatingPolicyKind, mutatingPolicyBindingKind].map(
+  (kind: Kind): Kind => ({ ...kind, version: 'v1beta1', storedApiVersion: `${kind.group}/v1` }),
+);

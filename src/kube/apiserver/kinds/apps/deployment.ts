@@ -6,7 +6,6 @@ import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { isZero, validateHundredAtMost, validateIntOrPercent } from '../field-rules.js';
 import {
-  dropGatedOfStatus,
   dropGatedOfWorkload,
   SCALE,
   validateReplicaSpec,
@@ -49,7 +48,6 @@ export const deploymentKind = defineKind<Deployment>({
   },
   prepareForCreate: (object) => dropGatedOfWorkload(object),
   prepareForUpdate: dropGatedOfWorkload,
-  prepareForStatusUpdate: dropGatedOfStatus,
   validate(object) {
     const spec = object.at('spec');
     spec.notNegative('replicas', 'minReadySeconds', 'revisionHistoryLimit', 'progressDeadlineSeconds');

@@ -4,13 +4,7 @@ import { AGE, integer, NAME, SELECTOR, WORKLOAD_COLUMNS } from '../columns.js';
 import { setTemplateDefaults } from '../core/pod/pod-defaults.js';
 import { nameWarnings, templateWarnings } from '../core/pod/pod-warnings.js';
 import { defineKind } from '../define.js';
-import {
-  dropGatedOfStatus,
-  dropGatedOfWorkload,
-  SCALE,
-  validateReplicaSpec,
-  validateWorkloadStatus,
-} from '../workload.js';
+import { dropGatedOfWorkload, SCALE, validateReplicaSpec, validateWorkloadStatus } from '../workload.js';
 
 /** Shared with ReplicationControllers. */
 export const REPLICA_COLUMNS: readonly CellColumn<ReplicaSet | ReplicationController>[] = [
@@ -39,7 +33,6 @@ export const replicaSetKind = defineKind<ReplicaSet>({
     if (!isOfDeployment) dropGatedOfWorkload(object);
   },
   prepareForUpdate: dropGatedOfWorkload,
-  prepareForStatusUpdate: dropGatedOfStatus,
   validate(object) {
     object.at('spec').notNegative('replicas', 'minReadySeconds');
     validateReplicaSpec(object.at('spec'));

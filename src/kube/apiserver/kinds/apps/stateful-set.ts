@@ -14,8 +14,6 @@ import { validateClaimSpec, warnOfClaimSpec } from '../core/volume-claim-rules.j
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { warningsOf } from '../field.js';
-import type { GatedFields } from '../gated-fields.js';
-import { dropGated } from '../gated-fields.js';
 import { dropGatedOfWorkload, SCALE, validateEndless, validateSelector, validateWorkloadStatus } from '../workload.js';
 
 const FORBIDDEN =
@@ -52,13 +50,6 @@ function templateOfPods({ template, volumeClaimTemplates = [] }: StatefulSetSpec
   return { ...template, spec: { ...template.spec, volumes, hostname: '', subdomain: '' } };
 }
 
-const GATED: GatedFields<StatefulSet> = { maxUnavailable: ({ spec }) => [spec.updateStrategy.rollingUpdate] };
-
-function prepare(object: StatefulSet, old?: StatefulSet): void {
-  dropGated(GATED, object, old);
-  dropGatedOfWorkload(object, old);
-}
-
 export const statefulSetKind = defineKind<StatefulSet>({
   group: 'apps',
   kind: 'StatefulSet',
@@ -73,15 +64,18 @@ export const statefulSetKind = defineKind<StatefulSet>({
       strategy.type = 'RollingUpdate';
       strategy.rollingUpdate ??= {};
     }
-    if (strategy.type === 'RollingUpdate' && strategy.rollingUpdate) strategy.rollingUpdate.partition ??= 0;
+    if (strategy.type === 'RollingUpdate' && strategy.rollingUpdate) {
+      strategy.rollingUpdate.partition ??= 0;
+      strategy.rollingUpdate.maxUnavailable ??= 1;
+    }
     setTemplateDefaults(spec.template);
     for (const claim of spec.volumeClaimTemplates ?? []) {
       claim.apiVersion = 'v1';
       claim.kind = 'PersistentVolumeClaim';
     }
   },
-  prepareForCreate: (object) => prepare(object),
-  prepareForUpdate: prepare,
+  prepareForCreate: (object) => dropGatedOfWorkload(object),
+  prepareForUpdate: dropGatedOfWorkload,
   validate(object) {
     const spec = object.at('spec');
     spec.notNegative('replicas', 'minReadySeconds');

@@ -11,8 +11,6 @@ import { AGE, NAME, NONE, text, UNKNOWN } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { errorsOf } from '../field.js';
-import type { GatedFields } from '../gated-fields.js';
-import { dropGated } from '../gated-fields.js';
 import {
   cpuTarget,
   hpaToV1,
@@ -65,10 +63,6 @@ function targetsText({ spec: { metrics = [] }, status: { currentMetrics = [] } }
   return `${shown.join(', ') || NONE}${more > 0 ? ` + ${more} more...` : ''}`;
 }
 
-const GATED: GatedFields<HorizontalPodAutoscaler> = {
-  tolerance: ({ spec: { behavior } }) => [behavior?.scaleUp, behavior?.scaleDown],
-};
-
 function validateStatus(object: Field<HorizontalPodAutoscaler | AutoscalingV1HorizontalPodAutoscaler>): void {
   object.at('status').notNegative('currentReplicas', 'desiredReplicas');
 }
@@ -83,6 +77,7 @@ const common = {
   kind: 'HorizontalPodAutoscaler',
   shortNames: ['hpa'],
   categories: ['all'],
+  hasGeneration: true,
 };
 
 export const hpaKind = defineKind<HorizontalPodAutoscaler>({
@@ -94,8 +89,6 @@ export const hpaKind = defineKind<HorizontalPodAutoscaler>({
     if (!spec.metrics?.length) spec.metrics = [cpuTarget(CPU_PERCENT)];
     if (spec.behavior) setRulesDefaults(spec.behavior);
   },
-  prepareForCreate: (object) => dropGated(GATED, object, undefined),
-  prepareForUpdate: (object, old) => dropGated(GATED, object, old),
   validate: (object) => validateHpaSpec(object.at('spec')),
   validateStatusUpdate: validateStatus,
   columns: [

@@ -5,7 +5,7 @@ import { AGE, containerColumns, integer, NAME, NONE, selectorColumn, text, wide 
 import { setTemplateDefaults } from '../core/pod/pod-defaults.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
-import { dropGatedOfTemplate } from '../gated-fields.js';
+import { dropGatedOfJob } from '../gated-fields.js';
 import { checkSchedule } from './cron-schedule.js';
 import { jobWarnings, validateJobSpec } from './job-template.js';
 
@@ -51,9 +51,8 @@ export const cronJobKind = defineKind<CronJob>({
     // All other defaults are set when a Job is created.
     setTemplateDefaults(spec.jobTemplate.spec.template);
   },
-  prepareForCreate: ({ spec }) => dropGatedOfTemplate(spec.jobTemplate.spec.template),
-  prepareForUpdate: ({ spec }, old) =>
-    dropGatedOfTemplate(spec.jobTemplate.spec.template, old.spec.jobTemplate.spec.template),
+  prepareForCreate: ({ spec }) => dropGatedOfJob(spec.jobTemplate.spec),
+  prepareForUpdate: ({ spec }, old) => dropGatedOfJob(spec.jobTemplate.spec, old.spec.jobTemplate.spec),
   validate(object) {
     const spec = object.at('spec');
     const job = spec.at('jobTemplate').at('spec');

@@ -9,7 +9,8 @@ import { withNodeAffinityOf } from '../core/pod/scheduling-validation.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { IMMUTABLE } from '../field.js';
-import { dropGatedOfWorkload, validateSelector } from '../workload.js';
+import { dropGatedOfJob } from '../gated-fields.js';
+import { validateSelector } from '../workload.js';
 import { validateJobStatus } from './job-status.js';
 import { jobWarnings, setJobSpecDefaults, validateJobSpec } from './job-template.js';
 
@@ -108,7 +109,7 @@ export const jobKind = defineKind<Job>({
   /** The Job's uid is in its selector, so that no two Jobs share pods. */
   prepareForCreate(job) {
     const { metadata, spec } = job;
-    dropGatedOfWorkload(job);
+    dropGatedOfJob(spec);
     if (spec.manualSelector) return;
     const labels = (spec.template.metadata.labels ??= {});
     for (const [key, value] of Object.entries(generatedLabels(job))) labels[key] ??= value;
@@ -116,7 +117,7 @@ export const jobKind = defineKind<Job>({
     spec.selector.matchLabels ??= {};
     spec.selector.matchLabels[UID_LABEL] ??= metadata.uid ?? '';
   },
-  prepareForUpdate: dropGatedOfWorkload,
+  prepareForUpdate: ({ spec }, old) => dropGatedOfJob(spec, old.spec),
   validate(job) {
     validateGeneratedSelector(job);
     validateJobSpec(job.at('spec'));

@@ -1,12 +1,12 @@
-import { X509Certificate } from 'node:crypto';
 import type { CertificateRequest } from '../../../../base/pki/certificate-request.js';
 import { parseCertificateRequest } from '../../../../base/pki/certificate-request.js';
 import { humanDuration } from '../../../api/age.js';
 import type { CertificateSigningRequest } from '../../../api/api-types.js';
-import { checkDnsLabel, checkDnsSubdomain } from '../../../api/names.js';
 import { AGE, NAME, NONE, text } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
+import { readCertificates } from './pem-certificates.js';
+import { GROUP, validateSigner } from './signer.js';
 
 const SECONDS_MIN = 600;
 const DECISIONS = ['Approved', 'Denied', 'Failed'];
@@ -38,38 +38,6 @@ const USAGES = [
   'signing',
   'timestamping',
 ];
-
-const DOMAIN_BYTES_MAX = 253;
-const SIGNER_BYTES_MAX = 571;
-
-function validateSigner(signer: Field<string>): void {
-  const [domain = '', path, ...more] = signer.value.split('/');
-  if (signer.value === '') return signer.required();
-  if (signer.value === LEGACY_SIGNER)
-    return signer.invalid('the legacy signerName is not allowed via this API version');
-  if (path === undefined || more.length > 0) {
-    return signer.invalid("must be a fully qualified domain and path of the form 'example.com/signer-name'");
-  }
-  if (domain.length > DOMAIN_BYTES_MAX) signer.tooLong(DOMAIN_BYTES_MAX);
-  if (signer.value.length > SIGNER_BYTES_MAX) signer.tooLong(SIGNER_BYTES_MAX);
-  if (!domain.includes('.')) signer.invalid('should be a domain with at least two segments separated by dots', domain);
-  for (const label of domain.split('.')) signer.with(label).matches(checkDnsLabel);
-  for (const label of path.split('.')) signer.with(label).matches(checkDnsSubdomain);
-}
-
-/** Returns why a text is no chain of certificates. */
-function chainFault(pem: string): string | undefined {
-  const blocks = [...pem.matchAll(/^-----BEGIN ([^-\n]+)-----[^-]+-----END \1-----/gm)];
-  for (const [block, type] of blocks) {
-    if (type !== 'CERTIFICATE') return `only CERTIFICATE PEM blocks are allowed, found "${type}"`;
-    try {
-      new X509Certificate(block);
-    } catch {
-      return 'x509: malformed certificate';
-    }
-  }
-  return blocks.length === 0 ? 'must contain at least one CERTIFICATE PEM block' : undefined;
-}
 
 /** Parses the PKCS #10 request in the spec. @throws Error if it is invalid */
 export function certificateRequestOf({ spec }: CertificateSigningRequest): CertificateRequest {
@@ -109,7 +77,7 @@ function conditionText(request: CertificateSigningRequest): string {
 }
 
 export const certificateSigningRequestKind = defineKind<CertificateSigningRequest>({
-  group: 'certificates.k8s.io',
+  group: GROUP,
   kind: 'CertificateSigningRequest',
   shortNames: ['csr'],
   namespaced: false,
@@ -129,7 +97,9 @@ export const certificateSigningRequestKind = defineKind<CertificateSigningReques
   },
   validate(request) {
     const spec = request.at('spec');
-    validateSigner(spec.at('signerName'));
+    const signer = spec.at('signerName');
+    if (signer.value === LEGACY_SIGNER) signer.invalid('the legacy signerName is not allowed via this API version');
+    validateSigner(signer);
     spec.at('usages').notEmpty();
     const seen = new Set();
     for (const usage of spec.at('usages').items()) {
@@ -164,8 +134,8 @@ export const certificateSigningRequestKind = defineKind<CertificateSigningReques
     const { value = '' } = certificate;
     if (value === (old.status.certificate ?? '')) return;
     if (old.status.certificate) certificate.forbidden('updates may not modify existing certificate content');
-    const fault = value && chainFault(Buffer.from(value, 'base64').toString('latin1'));
-    if (fault) certificate.invalid(fault, '<certificate data>');
+    const fault = value ? readCertificates(Buffer.from(value, 'base64').toString('latin1')) : [];
+    if (typeof fault === 'string') certificate.invalid(fault, '<certificate data>');
   },
   fieldSelectors: { 'spec.signerName': ({ spec }) => spec.signerName },
   columns: [

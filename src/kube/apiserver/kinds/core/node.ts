@@ -1,6 +1,6 @@
 import type { Node, Taint } from '../../../api/api-types.js';
 import { copyJson, equalJson } from '../../../api/json-value.js';
-import { checkLabelValue, checkQualifiedName } from '../../../api/names.js';
+import { checkLabelValue, checkQualifiedName, SUBDOMAIN_LENGTH_MAX } from '../../../api/names.js';
 import { AGE, NAME, NONE, text, UNKNOWN, wide } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
@@ -50,8 +50,30 @@ function validateAmounts(node: Field<Node>): void {
   }
 }
 
-/** Kubelets no longer take their configuration from the API. */
+const FEATURE = /^[A-Z][a-zA-Z0-9]*(\/[a-zA-Z][a-zA-Z0-9]*)*$/;
+
+function validateFeatures(node: Field<Node>): void {
+  let before: string | undefined;
+  for (const feature of node.at('status').at('declaredFeatures').items()) {
+    const { value } = feature;
+    if (value.length > SUBDOMAIN_LENGTH_MAX || !FEATURE.test(value)) {
+      feature.invalid(
+        `must be a name like MyFeature or MyFeature/mySubFeature, of at most ${SUBDOMAIN_LENGTH_MAX} characters`,
+      );
+    }
+    if (value === before) feature.duplicate();
+    else if (before !== undefined && value < before) feature.invalid('list must be sorted alphabetically');
+    before = value;
+  }
+}
+
+function kernelText({ status: { nodeInfo } }: Node): string {
+  return `${nodeInfo.kernelVersion || UNKNOWN}${nodeInfo.architecture ? ` (${nodeInfo.architecture})` : ''}`;
+}
+
+/** Kubelets no longer take their configuration from the API, and the policy of preemption is alpha. */
 function dropConfig({ spec, status }: Node): void {
+  delete spec.podPreemptionPolicy;
   delete spec.configSource;
   delete status.config;
 }
@@ -89,6 +111,7 @@ export const nodeKind = defineKind<Node>({
       cidrs.invalid('may specify no more than one CIDR for each IP family');
     }
     validateAmounts(node);
+    validateFeatures(node);
   },
   validateCreate(node) {
     const swap = node.at('status').at('nodeInfo').at('swap').at('capacity').as('metadata.nodeSwapStatus.capacity');
@@ -97,17 +120,17 @@ export const nodeKind = defineKind<Node>({
   validateUpdate(node, { spec: then }) {
     const spec = node.at('spec');
     const now = spec.value;
-    const onceOnly = (property: string) => `node updates may not change ${property} except from "" to valid`;
     if (then.podCIDRs?.length && !equalJson(now.podCIDRs, then.podCIDRs)) {
-      spec.at('podCIDRs').forbidden(onceOnly('podCIDR'));
+      spec.at('podCIDRs').forbidden('node updates may not change podCIDR except from "" to valid');
     }
     if ((now.externalID ?? '') !== (then.externalID ?? '')) spec.at('externalID').forbidden('may not be updated');
     if (then.providerID && now.providerID !== then.providerID) {
-      spec.at('providerID').forbidden(onceOnly('providerID'));
+      spec.at('providerID').invalid(`field cannot be ${now.providerID ? 'modified' : 'cleared'} once set`, null);
     }
   },
   validateStatusUpdate(node) {
     validateAmounts(node);
+    validateFeatures(node);
     const seen = new Set<string>();
     for (const address of node.at('status').at('addresses').items()) {
       const pair = `${address.value.type} ${address.value.address}`;
@@ -129,7 +152,7 @@ export const nodeKind = defineKind<Node>({
     wide(text('Internal-IP', 'Its address inside of the cluster.', (node) => addressOf(node, 'InternalIP'))),
     wide(text('External-IP', 'Its address outside of it.', (node) => addressOf(node, 'ExternalIP'))),
     wide(text('OS-Image', 'Its operating system.', ({ status }) => status.nodeInfo.osImage || UNKNOWN)),
-    wide(text('Kernel-Version', 'And that of the kernel.', ({ status }) => status.nodeInfo.kernelVersion || UNKNOWN)),
+    wide(text('Kernel-Version', 'And that of the kernel.', kernelText)),
     wide(
       text('Container-Runtime', 'What runs its containers.', ({ status }) => {
         return status.nodeInfo.containerRuntimeVersion || UNKNOWN;

@@ -1,5 +1,5 @@
 import type { ServiceAccount } from '../../../api/api-types.js';
-import { AGE, NAME, text } from '../columns.js';
+import { AGE, NAME } from '../columns.js';
 import { defineKind } from '../define.js';
 
 const ENFORCE = 'kubernetes.io/enforce-mountable-secrets';
@@ -30,9 +30,5 @@ export const serviceAccountKind = defineKind<ServiceAccount>({
           `metadata.annotations[${ENFORCE}]: deprecated in v1.32+; prefer separate namespaces to isolate access to mounted secrets`,
         ]
       : [],
-  columns: [
-    NAME,
-    text('Secrets', 'How many are named for pods of it.', ({ secrets = [] }) => String(secrets.length)),
-    AGE,
-  ],
+  columns: [NAME, AGE],
 });

@@ -13,7 +13,17 @@ import { checkDnsSubdomain, checkLabelValue, checkQualifiedName } from '../../..
 import type { Field } from '../field.js';
 import type { Rule, Rules } from '../field-rules.js';
 import { all, each, mandatory, mandatoryOneOf, optional, struct } from '../field-rules.js';
-import { byName, drop, ITEMS_MAX, LABEL, list, OPAQUE, set, validateAttributeName } from './device-rules.js';
+import {
+  byName,
+  drop,
+  ITEMS_MAX,
+  LABEL,
+  list,
+  OPAQUE,
+  set,
+  TAINT_EFFECTS,
+  validateAttributeName,
+} from './device-rules.js';
 import { SELECTORS } from './device-selector.js';
 
 const ALTERNATIVES_MAX = 8;
@@ -33,13 +43,13 @@ export function setClaimDefaults(spec: ResourceClaimSpec): void {
   }
 }
 
-export const prepareClaim = (spec: ResourceClaimSpec): void => drop(wishesOf(spec), 'capacity');
+export const prepareClaim = (spec: ResourceClaimSpec): void => drop(wishesOf(spec), 'derivedAttributes');
 
-const TOLERATION = struct<DeviceToleration>(
+export const TOLERATION = struct<DeviceToleration>(
   {
     key: optional(checkQualifiedName),
     operator: mandatoryOneOf('Equal', 'Exists'),
-    effect: (effect) => effect.oneOf(['NoExecute', 'NoSchedule']),
+    effect: (effect) => effect.oneOf(TAINT_EFFECTS),
   },
   (toleration) => {
     const { operator, value } = toleration.value;
@@ -61,19 +71,16 @@ const WISH = struct<ExactDeviceRequest>(WISH_FIELDS, (wish) => {
   if (mode === 'ExactCount' && count <= 0) wish.at('count').invalid('must be greater than zero');
 });
 
-const REQUEST = struct<DeviceRequest>(
-  {
-    name: LABEL,
-    firstAvailable: set(ALTERNATIVES_MAX, all<DeviceSubRequest>(struct({ name: LABEL }), WISH), byName),
-    exactly: WISH,
-  },
-  (request) => {
-    const { exactly, firstAvailable } = request.value;
-    const why = 'exactly one of `exactly` or `firstAvailable` is required';
-    if (!exactly && !firstAvailable?.length) request.required(why);
-    if (exactly && firstAvailable?.length) request.invalid(`${why}, but multiple fields are set`, null);
-  },
-);
+const ALTERNATIVES = set(ALTERNATIVES_MAX, all<DeviceSubRequest>(struct({ name: LABEL }), WISH), byName);
+
+const REQUEST = struct<DeviceRequest>({ name: LABEL }, (request) => {
+  const { exactly, firstAvailable } = request.value;
+  const why = 'exactly one of `exactly` or `firstAvailable` is required';
+  if (exactly && firstAvailable?.length) request.invalid(`${why}, but multiple fields are set`, null);
+  else if (exactly) WISH(request.at('exactly'));
+  else if (firstAvailable?.length) ALTERNATIVES(request.at('firstAvailable'));
+  else request.required(why);
+});
 
 /** Makes the rule of references to the requests of a claim: `gpu`, `gpu/large`. */
 export function requestReference({ requests = [] }: DeviceClaim): Rule<string> {
@@ -95,10 +102,11 @@ export function requestReference({ requests = [] }: DeviceClaim): Rule<string> {
 function validateConstraint(constraint: Field<DeviceConstraint>): void {
   const { matchAttribute, distinctAttribute } = constraint.value;
   const name = matchAttribute ?? distinctAttribute;
-  if (name === undefined) return constraint.at('matchAttribute').required();
+  if (name === undefined)
+    return constraint.required('exactly one of `matchAttribute` or `distinctAttribute` is required');
   const attribute = constraint.at(matchAttribute === undefined ? 'distinctAttribute' : 'matchAttribute').with(name);
   validateAttributeName(attribute);
-  if (name !== '' && !name.includes('/')) attribute.invalid('must include a domain');
+  if (!name.includes('/')) attribute.invalid('a fully qualified name must be a domain and a name separated by a slash');
 }
 
 export function validateClaimSpec(spec: Field<ResourceClaimSpec>): void {

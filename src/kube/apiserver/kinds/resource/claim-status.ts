@@ -13,7 +13,7 @@ import { validateNodeSelector } from '../core/pod/scheduling-validation.js';
 import type { Field } from '../field.js';
 import { each, ifSet, mandatoryOneOf, matches, REQUIRED, struct, validateConditions } from '../field-rules.js';
 import { checkInterfaceAddress } from '../ip.js';
-import { requestReference } from './claim-spec.js';
+import { requestReference, TOLERATION } from './claim-spec.js';
 import {
   bytesAtMost,
   drop,
@@ -22,6 +22,7 @@ import {
   list,
   OPAQUE,
   set,
+  validateBinding,
   validateDriver,
   validateOpaque,
   validatePool,
@@ -31,16 +32,19 @@ const CONSUMERS_MAX = 256;
 const CONDITIONS_MAX = 8;
 const ADDRESSES_MAX = 16;
 
-const DEVICE_ID = { driver: validateDriver, pool: validatePool, device: LABEL };
-const idOf = ({ driver, pool, device }: AllocatedDeviceStatus | DeviceRequestAllocationResult): string =>
-  `${driver}/${pool}/${device}`;
+function validateShare(id: Field<string | undefined>): void {
+  if (id.value === undefined || /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(id.value)) return;
+  id.invalid('must be a UUID like `xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx`, with lowercase hexadecimal characters');
+}
+
+const DEVICE_ID = { driver: validateDriver, pool: validatePool, device: LABEL, shareID: validateShare };
+const idOf = ({ driver, pool, device, shareID }: AllocatedDeviceStatus | DeviceRequestAllocationResult): string =>
+  `${driver}/${pool}/${device}${shareID ? `/${shareID}` : ''}`;
 export const resultsOf = ({ status }: Claim) => status.allocation?.devices.results ?? [];
 
 export function prepareClaimStatus(claim: Claim, old: Claim): void {
   const { status } = claim;
-  drop([status.allocation], 'allocationTimestamp');
-  drop(resultsOf(claim), 'bindingConditions', 'bindingFailureConditions', 'shareID', 'consumedCapacity');
-  drop(status.devices, 'shareID');
+  drop(resultsOf(claim), 'skipNodeOperations');
   // Reports on a device end with its allocation.
   const freed = new Set(resultsOf(old).map(idOf));
   for (const result of resultsOf(claim)) freed.delete(idOf(result));
@@ -51,7 +55,7 @@ export function prepareClaimStatus(claim: Claim, old: Claim): void {
 const CONSUMERS = set<ResourceClaimConsumerReference>(
   CONSUMERS_MAX,
   struct({ resource: REQUIRED, name: REQUIRED, uid: REQUIRED }),
-  (consumer) => consumer.at('uid'),
+  ({ uid }) => uid,
 );
 
 const REPORT = struct<AllocatedDeviceStatus>({
@@ -77,7 +81,10 @@ function allocationRule({ spec }: Claim) {
   });
   return struct<AllocationResult>({
     devices: struct<AllocationResult['devices']>({
-      results: list<DeviceRequestAllocationResult>(ITEMS_MAX, struct({ request, ...DEVICE_ID })),
+      results: list<DeviceRequestAllocationResult>(
+        ITEMS_MAX,
+        struct({ request, ...DEVICE_ID, tolerations: each(TOLERATION) }, validateBinding),
+      ),
       config: list<DeviceAllocationConfiguration>(2 * ITEMS_MAX, config),
     }),
     nodeSelector: ifSet(validateNodeSelector),
@@ -94,7 +101,7 @@ export function validateClaimStatus(claim: Field<Claim>, { status: old }: Claim)
     const id = idOf(report.value);
     REPORT(report);
     if (!allocated.has(id)) report.invalid('must be an allocated device in the claim', id);
-    report.below('deviceID', id).once(seen);
+    report.once(seen, id);
   })(status.at('devices'));
 
   const consumers = status.at('reservedFor');

@@ -2,7 +2,13 @@
 import type { DeviceClassConfiguration } from '../../../api/api-types.js';
 import { jsonText } from '../../../api/encoding/whole-json.js';
 import { isJsonObject } from '../../../api/json-value.js';
-import { checkDnsLabel, checkDnsSubdomain, LABEL_LENGTH_MAX, SUBDOMAIN_LENGTH_MAX } from '../../../api/names.js';
+import {
+  checkDnsLabel,
+  checkDnsSubdomain,
+  checkQualifiedName,
+  LABEL_LENGTH_MAX,
+  SUBDOMAIN_LENGTH_MAX,
+} from '../../../api/names.js';
 import type { Field } from '../field.js';
 import type { Rule } from '../field-rules.js';
 import { all, each, matches, struct } from '../field-rules.js';
@@ -24,16 +30,24 @@ export const bytesAtMost =
     if (Buffer.byteLength(text.value ?? '') > most) text.tooLong(most);
   };
 
-export const list = <I>(most: number, rule: Rule<I>): List<I> => all(each(rule), (items) => items.atMost(most));
+/** The items of a list that is too long are not looked at. */
+export const list =
+  <I>(most: number, rule: Rule<I>): List<I> =>
+  (items) =>
+    (items.value?.length ?? 0) > most ? items.atMost(most) : each(rule)(items);
 
 /** Rule of a list whose items differ. @param keyOf the part in which they do */
-export const set = <I>(most: number, rule: Rule<I>, keyOf: (item: Field<I>) => Field = (item) => item): List<I> =>
-  all(list(most, rule), (items) => {
+export const set =
+  <I>(most: number, rule: Rule<I>, keyOf: (item: I) => unknown = (item) => item): List<I> =>
+  (items) => {
     const seen = new Set();
-    for (const item of items.items()) keyOf(item).once(seen);
-  });
+    list(
+      most,
+      all<I>(rule, (item) => item.once(seen, keyOf(item.value))),
+    )(items);
+  };
 
-export const byName = (item: Field<{ name: string }>): Field => item.at('name');
+export const byName = ({ name }: { name: string }): string => name;
 
 /** Requires a struct, and applies its rule. */
 export const present =
@@ -42,7 +56,7 @@ export const present =
     field.value === undefined ? field.required() : rule(field);
 
 export function validateDriver(name: Field<string | undefined>): void {
-  name.mandatory();
+  if (!name.value) return name.required();
   bytesAtMost(LABEL_LENGTH_MAX)(name);
   name.matches((text) => checkDnsSubdomain(text.toLowerCase()));
 }
@@ -56,12 +70,11 @@ export function validatePool(name: Field<string | undefined>): void {
 /** Validates the name of an attribute or capacity: `memory`, `gpu.example.com/memory`. */
 export function validateAttributeName(name: Field<string>): void {
   const parts = name.value.split('/');
-  if (name.value === '') return name.required('name required');
   if (parts.length > 2) return;
   const id = name.with(parts.pop() as string);
-  if (parts[0] === '') name.required('the domain must not be empty');
+  if (parts[0] === '') name.invalid('the domain must not be empty', '');
   else if (parts.length > 0) validateDriver(name.with(parts[0]));
-  if (id.value === '') return name.required('the name must not be empty');
+  if (id.value === '' && parts.length > 0) return id.invalid('the name must not be empty');
   bytesAtMost(IDENTIFIER_BYTES_MAX)(id);
   if (/^[A-Za-z_]\w*$/.test(id.value)) return;
   id.invalid(
@@ -79,6 +92,26 @@ export function validateOpaque(data: Field<unknown>): void {
 export const OPAQUE: Rule<DeviceClassConfiguration['opaque']> = present(
   struct({ driver: validateDriver, parameters: validateOpaque }),
 );
+
+const BINDING_CONDITIONS = set<string>(4, matches(checkQualifiedName));
+
+/** Validates the conditions that a scheduler waits for before it binds a pod, and those at which it gives up. */
+export function validateBinding(
+  holder: Field<{ bindingConditions?: string[]; bindingFailureConditions?: string[] }>,
+): void {
+  const [good, bad] = [holder.at('bindingConditions'), holder.at('bindingFailureConditions')];
+  BINDING_CONDITIONS(good);
+  BINDING_CONDITIONS(bad);
+  const awaited = new Set(good.value);
+  for (const condition of bad.items()) {
+    if (awaited.has(condition.value))
+      condition.invalid('bindingFailureConditions must not overlap with bindingConditions');
+  }
+  if (bad.value && !good.value) good.invalid('bindingConditions are required to use bindingFailureConditions');
+  if (good.value && !bad.value) bad.invalid('bindingFailureConditions are required to use bindingConditions');
+}
+
+export const TAINT_EFFECTS = ['NoExecute', 'NoSchedule', 'None'];
 
 /** Removes fields of features that are off by default, as a cluster does. */
 export function drop<T extends object>(holders: readonly (T | undefined)[] = [], ...names: (keyof T)[]): void {

@@ -1,7 +1,7 @@
 /** Expressions in CEL that select devices. They are compiled to be validated; nothing here evaluates them. */
 import type { CELDeviceSelector, DeviceSelector } from '../../../api/api-types.js';
 import type { CelType } from '../../../api/cel/index.js';
-import { CompileError, compile, DYN, formatType, mapOf, STRING, struct, typeOf } from '../../../api/cel/index.js';
+import { BOOL, CompileError, compile, DYN, formatType, mapOf, STRING, struct, typeOf } from '../../../api/cel/index.js';
 import type { Field } from '../field.js';
 import { ITEMS_MAX, list } from './device-rules.js';
 
@@ -15,6 +15,7 @@ const map = (keyBytes: number, value: CelType): CelType => ({ ...mapOf(text(keyB
 const named = (value: CelType): CelType => map(63, map(32, value));
 const DEVICE = struct('kubernetes.DRADevice', {
   driver: text(63),
+  allowMultipleAllocations: BOOL,
   attributes: named({ ...DYN, sizeMax: 64 }),
   capacity: named(typeOf('kubernetes.Quantity')),
 });

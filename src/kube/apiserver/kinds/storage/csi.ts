@@ -72,16 +72,14 @@ export const volumeAttachmentKind = defineKind<VolumeAttachment>({
     if (volume.value !== undefined) volume.matches(checkDnsSubdomain);
   },
   validateUpdate: (object, old) => object.at('spec').unchanged(old.spec),
-  // Codes of errors belong to a feature that is off, as in Kubernetes by default.
-  prepareForStatusUpdate({ status }) {
-    for (const error of [status.attachError, status.detachError]) delete error?.errorCode;
-  },
   validateStatusUpdate(object) {
     const status = object.at('status');
     const texts = Object.entries(status.value.attachmentMetadata ?? {}).flat();
     if (Buffer.byteLength(texts.join('')) > METADATA_BYTES_MAX)
       status.at('attachmentMetadata').tooLong(METADATA_BYTES_MAX);
-    for (const message of [status.at('attachError').at('message'), status.at('detachError').at('message')]) {
+    for (const error of [status.at('attachError'), status.at('detachError')]) {
+      const message = error.at('message');
+      error.at('errorCode').inRange(0);
       if (Buffer.byteLength(message.value ?? '') > ERROR_BYTES_MAX) message.tooLong(ERROR_BYTES_MAX);
     }
   },
@@ -95,11 +93,24 @@ export const volumeAttachmentKind = defineKind<VolumeAttachment>({
   ],
 });
 
-const withKeys = (driver: CSINodeDriver) => ({ ...driver, topologyKeys: driver.topologyKeys ?? [] });
+/** A driver may report how many more volumes fit, and change nothing else. */
+const fixedPart = (driver: CSINodeDriver) => ({
+  ...driver,
+  topologyKeys: driver.topologyKeys ?? [],
+  allocatable: undefined,
+});
+
+/** The status has only fields that are alpha. */
+function dropStatus(node: CSINode): void {
+  node.status = {};
+}
 
 export const csiNodeKind = defineKind<CSINode>({
   ...ofCluster,
   kind: 'CSINode',
+  hasStatus: false,
+  prepareForCreate: dropStatus,
+  prepareForUpdate: dropStatus,
   validate(object) {
     const names = new Set();
     for (const driver of object.at('spec').at('drivers').items()) {
@@ -122,13 +133,14 @@ export const csiNodeKind = defineKind<CSINode>({
     const drivers = object.at('spec').at('drivers');
     for (const driver of drivers.value ?? []) {
       const before = old.spec.drivers?.find(({ name }) => name === driver.name);
-      if (before !== undefined && !equalJson(withKeys(driver), withKeys(before))) drivers.invalid(IMMUTABLE, driver);
+      if (before !== undefined && !equalJson(fixedPart(driver), fixedPart(before))) drivers.invalid(IMMUTABLE, driver);
     }
   },
   columns: [NAME, integer('Drivers', 'How many it has.', ({ spec }) => spec.drivers?.length ?? 0), AGE],
 });
 
 const TOKEN_SECONDS_MIN = 600;
+const PERIOD_SECONDS_MIN = 10;
 
 function validateTokenRequests(requests: Field<StorageTokenRequest[] | undefined>): void {
   const audiences = new Set();
@@ -149,14 +161,10 @@ export const csiDriverKind = defineKind<CSIDriver>({
   setDefaults({ spec }) {
     if (!spec.volumeLifecycleModes?.length) spec.volumeLifecycleModes = ['Persistent'];
   },
-  // Kubernetes counts the changes of this kind from 0. The period belongs to a feature that is off by default.
+  // Kubernetes counts the changes of this kind from 0.
   hasGeneration: true,
-  prepareForCreate({ metadata, spec }) {
+  prepareForCreate({ metadata }) {
     delete metadata.generation;
-    delete spec.nodeAllocatableUpdatePeriodSeconds;
-  },
-  prepareForUpdate({ spec }) {
-    delete spec.nodeAllocatableUpdatePeriodSeconds;
   },
   validate(object) {
     const spec = object.at('spec');
@@ -164,6 +172,15 @@ export const csiDriverKind = defineKind<CSIDriver>({
     spec.at('fsGroupPolicy').oneOf(['File', 'None', 'ReadWriteOnceWithFSType']);
     for (const mode of modes.value ?? []) modes.with(mode).oneOf(['Persistent', 'Ephemeral']);
     validateTokenRequests(spec.at('tokenRequests'));
+    const [period, inSecrets] = [
+      spec.at('nodeAllocatableUpdatePeriodSeconds'),
+      spec.at('serviceAccountTokenInSecrets'),
+    ];
+    if (period.value! < PERIOD_SECONDS_MIN)
+      period.invalid(`must be greater than or equal to ${PERIOD_SECONDS_MIN} seconds`);
+    if (inSecrets.value !== undefined && !spec.value.tokenRequests?.length) {
+      inSecrets.invalid('serviceAccountTokenInSecrets is set but no tokenRequests are specified');
+    }
   },
   validateUpdate(object, { spec: then }) {
     const spec = object.at('spec');

@@ -1,4 +1,5 @@
 /** Validates the containers of a pod: names, images, ports, environment, mounts, resources. */
+
 import type { Container, ContainerPort, EphemeralContainer, PodSpec, VolumeMount } from '../../../../api/api-types.js';
 import { checkDnsLabel } from '../../../../api/names.js';
 import type { Field } from '../../field.js';
@@ -12,9 +13,10 @@ import {
   validatePort,
 } from '../../field-rules.js';
 import { checkLocalPath, checkNoBacksteps } from '../../local-path.js';
-import { validateEnvFrom, validateVariables } from './environment-validation.js';
+import { validateEnvFrom, validateFileVolumes, validateVariables } from './environment-validation.js';
 import { PROBES, validateLife } from './probe-validation.js';
 import { validateResizePolicy, validateResources } from './resource-validation.js';
+import { validateRestartRules } from './restart-rules.js';
 import { validateSecurityContext } from './security-validation.js';
 import type { Volumes } from './volume-validation.js';
 
@@ -51,13 +53,24 @@ export function validateContainers(spec: Field<PodSpec>, volumes: Volumes, isPod
       if ((isPod || role === 'ephemeralContainers') && image !== image.trim()) {
         container.at('image').invalid('must not have leading or trailing whitespace');
       }
+      validateFileVolumes(container.at('env'), spec.value.volumes);
+      if (role !== 'ephemeralContainers') validateRestartRules(container);
       if (role === 'ephemeralContainers') validateEphemeral(container, targets);
       else if (role === 'containers' || container.value.restartPolicy === 'Always') {
         validateLife(container, terminationGracePeriodSeconds ?? 0);
-      } else forbidLife(container, 'may not be set for init containers without restartPolicy=Always');
+      } else validateShortLived(container);
     }
   }
   validateHostPorts(spec);
+}
+
+/** Validates an init container that is no sidecar. */
+function validateShortLived(container: Field<Container>): void {
+  forbidLife(container, 'may not be set for init containers without restartPolicy=Always');
+  for (const policy of container.at('resizePolicy').items()) {
+    if (policy.value.restartPolicy !== 'RestartContainer') continue;
+    policy.at('restartPolicy').invalid("must not be set to 'RestartContainer' for non-sidecar initContainers");
+  }
 }
 
 function forbidLife(container: Field<Container>, why: string): void {
@@ -68,8 +81,8 @@ function forbidLife(container: Field<Container>, why: string): void {
 function validateEphemeral(container: Field<EphemeralContainer>, targets: ReadonlySet<string>): void {
   const target = container.at('targetContainerName');
   if (target.value && !targets.has(target.value)) target.notFound();
-  for (const name of ['ports', 'resizePolicy'] as const) {
-    if (container.value[name]) container.at(name).forbidden(NOT_EPHEMERAL);
+  for (const name of ['ports', 'resizePolicy', 'restartPolicy', 'restartPolicyRules'] as const) {
+    if (container.value[name] !== undefined) container.at(name).forbidden(NOT_EPHEMERAL);
   }
   if (Object.keys(container.value.resources ?? {}).length > 0) container.at('resources').forbidden(NOT_EPHEMERAL);
   forbidLife(container, NOT_EPHEMERAL);

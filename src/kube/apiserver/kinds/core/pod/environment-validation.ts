@@ -1,8 +1,16 @@
 /** Validates a container's environment: variables and their sources. */
-import type { EnvFromSource, EnvVar, ObjectFieldSelector, ResourceFieldSelector } from '../../../../api/api-types.js';
-import { checkDnsSubdomain, checkName, checkQualifiedName } from '../../../../api/names.js';
+
+import type {
+  EnvFromSource,
+  EnvVar,
+  ObjectFieldSelector,
+  ResourceFieldSelector,
+  Volume,
+} from '../../../../api/api-types.js';
+import { checkDnsLabel, checkDnsSubdomain, checkName, checkQualifiedName } from '../../../../api/names.js';
 import type { Field } from '../../field.js';
 import { checkConfigKey, each, ifSet, mandatory, matches, struct } from '../../field-rules.js';
+import { checkNoBacksteps } from '../../local-path.js';
 import { nanosOf } from '../../quantities.js';
 
 const FIELD_PATHS = [
@@ -59,6 +67,11 @@ export const validateVariables = each(
         resourceFieldRef: ifSet(validateResourceRef),
         configMapKeyRef: KEY_SELECTOR,
         secretKeyRef: KEY_SELECTOR,
+        fileKeyRef: struct({
+          key: mandatory(checkVariableName),
+          volumeName: mandatory(checkDnsLabel),
+          path: mandatory(checkNoBacksteps),
+        }),
       }),
     },
     (variable) => {
@@ -66,12 +79,26 @@ export const validateVariables = each(
       const source = variable.at('valueFrom');
       const given = Object.keys(variable.value.valueFrom).length;
       if (given === 0) {
-        source.invalid('must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef` or `secretKeyRef`', '');
+        source.invalid(
+          'must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, `secretKeyRef` or `fileKeyRef`',
+          '',
+        );
       } else if (variable.value.value) source.invalid('may not be specified when `value` is not empty', '');
       else if (given > 1) source.invalid(ONE_ONLY, '');
     },
   ),
 );
+
+/** A variable can come from a file only in an emptyDir, where an init container has written it. */
+export function validateFileVolumes(variables: Field<EnvVar[] | undefined>, volumes: readonly Volume[] = []): void {
+  for (const variable of variables.items()) {
+    if (!variable.value.valueFrom?.fileKeyRef) continue;
+    const name = variable.at('valueFrom').at('fileKeyRef').at('volumeName');
+    const volume = volumes.findLast((each) => each.name === name.value);
+    if (!volume) name.notFound();
+    else if (!volume.emptyDir) name.invalid('referenced volume must be of type emptyDir');
+  }
+}
 
 /** Kubernetes lets these names end in a hyphen. */
 const WHOLE_SOURCE = struct<{ name?: string }>({ name: mandatory((name) => checkName('dns-subdomain', name, true)) });

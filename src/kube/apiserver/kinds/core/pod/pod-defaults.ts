@@ -1,8 +1,10 @@
 /** Defaults of pods and pod templates that depend on other fields. They only set absent ones, so they are idempotent. */
+
 import type { Pod, PodSpec, PodTemplateSpec, ResourceRequirements, Volume } from '../../../../api/api-types.js';
 import { getOwn } from '../../../../api/json-value.js';
 import { containersTotal, isPodLevel } from '../../../../api/pod-resources.js';
 import { listOf } from '../../../../api/resource-amounts.js';
+import { nanosOf } from '../../quantities.js';
 import { isHugePages } from '../../resource-names.js';
 import { containersOf } from './containers.js';
 
@@ -26,10 +28,11 @@ function setSharedDefaults({ metadata, spec }: PodTemplateSpec): void {
   // `serviceAccount` is the deprecated name of the field, kept equal for older clients.
   if (spec.serviceAccountName) spec.serviceAccount = spec.serviceAccountName;
   else if (spec.serviceAccount) spec.serviceAccountName = spec.serviceAccount;
-  for (const container of containersOf(spec)) {
-    container.imagePullPolicy ||= isLatest(container.image ?? '') ? 'Always' : 'IfNotPresent';
+  for (const container of containersOf(spec)) container.imagePullPolicy ||= pullPolicyOf(container.image);
+  for (const volume of spec.volumes ?? []) {
+    if (volumeSources(volume).length === 0) volume.emptyDir = {};
+    if (volume.image) volume.image.pullPolicy ||= pullPolicyOf(volume.image.reference);
   }
-  for (const volume of spec.volumes ?? []) if (volumeSources(volume).length === 0) volume.emptyDir = {};
 }
 
 /** Defaults of pods only. Templates keep these fields absent, so that later defaults apply to their pods. */
@@ -42,7 +45,6 @@ export function setPodDefaults(pod: Pod): void {
     fill(resources, 'requests', resources.limits);
     if (spec.hostNetwork) for (const port of ports) if (port.containerPort) port.hostPort ||= port.containerPort;
   }
-  if (spec.resources) setPodResourceDefaults(spec, spec.resources);
   // `podIP` decides if the two differ: older clients know only it.
   const first = status.podIPs?.[0]?.ip;
   if (status.podIP && status.podIP !== first) status.podIPs = [{ ip: status.podIP }];
@@ -63,20 +65,32 @@ function fill(
   }
 }
 
-/** A pod with limits of its own requests what its containers do, or else these limits. */
-function setPodResourceDefaults(spec: PodSpec, own: ResourceRequirements): void {
-  if (!own.limits && !own.requests) return;
-  const isOpen = (name: string) => isHugePages(name) && getOwn(own.requests, name) === undefined;
-  fill(own, 'limits', listOf(containersTotal(spec, 'limits')), isOpen);
-  if (!own.limits) return;
+/**
+ * Completes the resources of a whole pod from those of its containers. This is done when a pod is created or resized,
+ * and not with the other defaults, which would change stored pods.
+ */
+export function setPodResourceDefaults(spec: PodSpec): void {
+  const own = spec.resources;
+  if (!own?.limits && !own?.requests) return;
+  const limits = listOf(containersTotal(spec, 'limits'));
+  fill(own, 'limits', limits, (name) => isHugePages(name) && getOwn(own.requests, name) === undefined);
   fill(own, 'requests', listOf(containersTotal(spec, 'requests')), (name) => name === 'cpu' || name === 'memory');
   fill(own, 'requests', own.limits, isPodLevel);
+  const containers = [...(spec.initContainers ?? []), ...(spec.containers ?? [])];
+  for (const [name, request] of Object.entries(own.requests ?? {})) {
+    const limit = getOwn(limits, name);
+    if (limit === undefined || containers.some(({ resources }) => getOwn(resources.limits, name) === undefined))
+      continue;
+    fill(own, 'limits', { [name]: nanosOf(request) > nanosOf(limit) ? request : limit }, isPodLevel);
+  }
 }
 
 const REGISTRY = /^([a-z0-9][-a-z0-9.]*|\[[a-f0-9:]+\])(:\d+)?$/i;
 const PATH_PART = /^[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*$/;
 const DIGEST = /^(sha256:[a-f0-9]{64}|sha384:[a-f0-9]{96}|sha512:[a-f0-9]{128})$/;
 const PATH_LENGTH_MAX = 255;
+
+const pullPolicyOf = (image = '') => (isLatest(image) ? 'Always' : 'IfNotPresent');
 
 /** Without tag and digest an image means `latest`. A text that is no image reference has no tag. */
 function isLatest(image: string): boolean {

@@ -1,9 +1,11 @@
 /** Rules of pods/resize: changes of requests and limits of running containers. */
-import type { Container, Pod, PodSpec } from '../../../../api/api-types.js';
+
+import type { Container, Pod, PodSpec, ResourceRequirements } from '../../../../api/api-types.js';
 import { copyJson, equalJson, getOwn } from '../../../../api/json-value.js';
 import { putBack } from '../../changed-fields.js';
 import type { Field } from '../../field.js';
 import { MIRROR } from './pod-annotations.js';
+import { setPodResourceDefaults } from './pod-defaults.js';
 import { qosClassOf } from './qos-class.js';
 
 const LISTS = ['containers', 'initContainers'] as const;
@@ -19,10 +21,11 @@ export function keepResizeOnly(spec: PodSpec, then: PodSpec): void {
       putBack(now[i], sent, 'resources', 'resizePolicy');
     }
   }
+  if (!spec.resources && then.resources) spec.resources = copyJson(then.resources);
+  setPodResourceDefaults(spec);
 }
 
 function whyNotResizable({ metadata, spec }: Pod): string | undefined {
-  if (spec.resources?.requests || spec.resources?.limits) return 'pods with pod-level resources cannot be resized';
   if (metadata.annotations?.[MIRROR] !== undefined) return 'static pods cannot be resized';
   return spec.os?.name === 'windows' ? 'windows pods cannot be resized' : undefined;
 }
@@ -35,6 +38,11 @@ export function validatePodResize(pod: Field<Pod>, old: Pod): void {
   if (qosClassOf(spec.value) !== qos) spec.invalid('Pod QOS Class may not change as a result of resizing', qos);
   const running = old.status.containerStatuses?.find(({ state }) => state.running);
   if (running && !running.resources) spec.forbidden('Pod running on node without support for resize');
+  const [own, ownBefore = {}] = [spec.at('resources'), old.spec.resources];
+  validateNothingRemoved(own, ownBefore, 'pod-level ');
+  if (!equalJson(fixedPart({ resources: own.value ?? {} }), fixedPart({ resources: ownBefore }))) {
+    spec.forbidden('only cpu and memory resources are mutable at pod-level');
+  }
   const { errorCount } = spec;
   for (const list of LISTS) {
     const containers = spec.at(list).items();
@@ -52,28 +60,33 @@ export function validatePodResize(pod: Field<Pod>, old: Pod): void {
     for (const [i, container] of spec.at(list).items().entries()) {
       const before = old.spec[list]![i]!;
       if (equalJson(container.value, before)) continue;
-      if (list === 'initContainers' && before.restartPolicy !== 'Always') {
-        spec.forbidden('resources for non-sidecar init containers are immutable');
-        continue;
+      validateNothingRemoved(container.at('resources'), before.resources);
+      const isInit = list === 'initContainers';
+      if (!equalJson(fixedPart(container.value), fixedPart(before))) {
+        if (isInit) container.forbidden('only cpu and memory resources for init or sidecar containers are mutable');
+        else spec.forbidden('only cpu and memory resources are mutable');
       }
-      validateNothingRemoved(container, before);
-      if (equalJson(fixedPart(container.value), fixedPart(before))) continue;
-      spec.forbidden(
-        `only cpu and memory resources ${list === 'containers' ? '' : 'for sidecar containers '}are mutable`,
-      );
+      const restarts = container.value.resizePolicy?.some(({ restartPolicy }) => restartPolicy === 'RestartContainer');
+      if (isInit && restarts && before.restartPolicy !== 'Always') {
+        container.forbidden('non-sidecar init containers with a resize policy of RestartContainer cannot be resized');
+      }
     }
   }
 }
 
-function validateNothingRemoved(container: Field<Container>, before: Container): void {
+function validateNothingRemoved(
+  resources: Field<ResourceRequirements | undefined>,
+  before: ResourceRequirements,
+  level = '',
+): void {
   for (const part of PARTS) {
-    const amounts = container.at('resources').at(part);
-    if (Object.keys(before.resources[part] ?? {}).every((name) => getOwn(amounts.value, name) !== undefined)) continue;
-    amounts.forbidden(`resource ${part} cannot be removed`);
+    const amounts = resources.at(part);
+    if (Object.keys(before[part] ?? {}).every((name) => getOwn(amounts.value, name) !== undefined)) continue;
+    amounts.forbidden(`${level}resource ${part} cannot be removed`);
   }
 }
 
-function fixedPart({ resources, ...rest }: Container) {
+function fixedPart({ resources, ...rest }: Pick<Container, 'resources'>) {
   const others = PARTS.map((part) => ({ ...resources[part], cpu: undefined, memory: undefined }));
   return [rest, others, resources.claims ?? []];
 }

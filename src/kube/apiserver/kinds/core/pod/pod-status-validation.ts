@@ -1,26 +1,35 @@
 /** Rules of pods/status. */
+
 import type { ContainerStatus, Pod, PodStatus } from '../../../../api/api-types.js';
 import { checkDnsSubdomain, checkQualifiedName } from '../../../../api/names.js';
+import { putBack } from '../../changed-fields.js';
 import type { Field } from '../../field.js';
 import type { Rule } from '../../field-rules.js';
 import { each, inRange, optional, struct } from '../../field-rules.js';
 import type { GatedFields } from '../../gated-fields.js';
 import { dropGated } from '../../gated-fields.js';
-import { checkIp } from '../../ip.js';
+import { checkIp, isIp } from '../../ip.js';
+import { validateDeviceStatus } from './device-status.js';
 import { validateAnnotationsUpdate, validatePodAnnotations } from './pod-annotations.js';
 import { qosClassOf } from './qos-class.js';
+import { mayRestart } from './restart-rules.js';
 
 const LISTS = ['containerStatuses', 'initContainerStatuses', 'ephemeralContainerStatuses'] as const;
 
 const GATED: GatedFields<PodStatus> = {
-  extendedResourceClaimStatus: (status) => [status],
-  allocatedResourcesStatus: (status) => LISTS.flatMap((list) => status[list] ?? []),
+  nodeAllocatableResourceClaimStatuses: (status) => [status],
+  volumeHealth: (status) => [status],
+  volumeStatus: (status) =>
+    LISTS.flatMap((list) => status[list] ?? []).flatMap(({ volumeMounts = [] }) => volumeMounts),
 };
 
 /** Keeps what clients older than these fields would erase. */
 export function preparePodStatus({ status }: Pod, old: Pod): void {
   status.qosClass ||= old.status.qosClass ?? qosClassOf(old.spec);
   if (old.status.observedGeneration) status.observedGeneration ||= old.status.observedGeneration;
+  for (const name of ['resourceClaimStatuses', 'extendedResourceClaimStatus'] as const) {
+    if (status[name] === undefined) putBack(status, old.status, name);
+  }
   const generations = new Map(old.status.conditions?.map(({ type, observedGeneration }) => [type, observedGeneration]));
   for (const condition of status.conditions ?? []) {
     const before = generations.get(condition.type);
@@ -38,7 +47,7 @@ function validateAddresses(list: Field<{ ip: string }[] | undefined>): void {
   for (const item of list.items()) item.with(item.value.ip).matches(checkIp);
   const ips = list.value?.map(({ ip }) => ip) ?? [];
   if (ips.length < 2) return;
-  const wrong = ips.find((ip) => checkIp(ip).length > 0);
+  const wrong = ips.find((ip) => !isIp(ip));
   if (wrong !== undefined) {
     const message = `Internal error: failed to check for dual stack with error:invalid IP ${wrong}`;
     list.run((_, field) => [{ type: 'InternalError', field, message }]);
@@ -85,28 +94,20 @@ export function validatePodStatus(pod: Field<Pod>, old: Pod): void {
       else LINUX_USER(user);
     }
   }
-  const claims = new Set(old.spec.resourceClaims?.map(({ name }) => name));
-  const seen = new Set();
-  for (const claim of status.at('resourceClaimStatuses').items()) {
-    const name = claim.at('name');
-    const { resourceClaimName } = claim.value;
-    if (!claims.has(name.value)) name.invalid('must match the name of an entry in `spec.resourceClaims`');
-    name.once(seen);
-    if (resourceClaimName !== undefined) name.with(resourceClaimName).matches(checkDnsSubdomain);
+  const nominated = status.at('nominatedNodeName');
+  if (old.spec.nodeName && nominated.value && nominated.value !== old.status.nominatedNodeName) {
+    nominated.forbidden('may not be set on pods that are already bound to a node');
   }
+  validateDeviceStatus(status, old.spec);
 }
 
 /** A container that has ended, and that its policy does not restart, stays ended. */
 function validateEnds(now: Field<ContainerStatus[] | undefined>, { spec, status }: Pod, list: (typeof LISTS)[number]) {
-  const policy = list === 'ephemeralContainerStatuses' ? 'Never' : spec.restartPolicy;
-  if (policy === 'Always') return;
   const alive = new Set(now.value?.filter(({ state }) => !state.terminated).map(({ name }) => name));
-  if (list === 'initContainerStatuses') {
-    for (const { name, restartPolicy } of spec.initContainers ?? []) if (restartPolicy === 'Always') alive.delete(name);
-  }
   for (const before of now.with(status[list]).items()) {
-    const { terminated } = before.value.state;
-    if (!terminated || !alive.has(before.value.name) || (policy === 'OnFailure' && terminated.exitCode !== 0)) continue;
+    const { name, state } = before.value;
+    if (!state.terminated || !alive.has(name)) continue;
+    if (list !== 'ephemeralContainerStatuses' && mayRestart(spec, name, state.terminated.exitCode)) continue;
     before.at('state').forbidden('may not be transitioned to non-terminated state');
   }
 }

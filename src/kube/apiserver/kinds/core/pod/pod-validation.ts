@@ -56,7 +56,20 @@ function validatePodSpec(spec: Field<PodSpec>, pod?: Pod): void {
   validatePodSecurity(spec);
   validateDns(spec.at('dnsConfig'), spec.value.dnsPolicy === 'None');
   SPEC(spec);
+  validateHostnameOverride(spec);
   validateOs(spec);
+}
+
+const HOSTNAME_BYTES_MAX = 64;
+
+function validateHostnameOverride(spec: Field<PodSpec>): void {
+  const name = spec.at('hostnameOverride');
+  if (name.value === undefined) return;
+  for (const other of ['setHostnameAsFQDN', 'hostNetwork'] as const) {
+    if (spec.value[other]) name.forbidden(`may not be specified when ${other} is true`);
+  }
+  if (name.value.length > HOSTNAME_BYTES_MAX) name.tooLong(HOSTNAME_BYTES_MAX);
+  name.matches(checkDnsSubdomain);
 }
 
 const NAMESERVERS_MAX = 3;

@@ -6,7 +6,7 @@ import { defineKind } from '../../define.js';
 import { dropGatedOfPod } from '../../gated-fields.js';
 import type { RowCondition, Subresource } from '../../kind.js';
 import { adoptAppArmorAnnotations } from './pod-annotations.js';
-import { setPodDefaults } from './pod-defaults.js';
+import { setPodDefaults, setPodResourceDefaults } from './pod-defaults.js';
 import { keepResizeOnly, validatePodResize } from './pod-resize.js';
 import { isTerminal, summarizePod } from './pod-status.js';
 import { preparePodStatus, validatePodStatus } from './pod-status-validation.js';
@@ -35,8 +35,6 @@ const SUBRESOURCES: readonly Subresource[] = [
 ];
 
 const GRACE_SECONDS = 30;
-const NO_OVERRIDE =
-  'spec.hostnameOverride: dropped, as by a cluster without the feature gate HostnameOverride; use spec.hostname';
 
 function rowConditions({ status: { phase } }: Pod): RowCondition[] {
   const message = phase === 'Succeeded' ? 'The pod has completed successfully.' : 'The pod failed.';
@@ -63,13 +61,14 @@ export const podKind = defineKind<Pod>({
     setPodDefaults(pod);
     // Not in prepareForCreate: admission may still change requests and limits, and defaults run again after it.
     const isNew = status.qosClass !== undefined && metadata.resourceVersion === undefined;
-    if (isNew) status.qosClass = qosClassOf(spec);
+    if (!isNew) return;
+    setPodResourceDefaults(spec);
+    status.qosClass = qosClassOf(spec);
   },
   prepareForCreate(pod, warn) {
     const { metadata, spec } = pod;
-    const overrides = spec.hostnameOverride !== undefined;
     dropGatedOfPod(spec);
-    if (overrides) warn?.(NO_OVERRIDE);
+    setPodResourceDefaults(spec);
     applyLabelKeys(pod);
     adoptAppArmorAnnotations(pod, warn);
     pod.status = { phase: 'Pending', qosClass: qosClassOf(spec) };
@@ -80,6 +79,7 @@ export const podKind = defineKind<Pod>({
   },
   prepareForUpdate({ spec }, old) {
     dropGatedOfPod(spec, old.spec);
+    if (!spec.resources) putBack(spec, old.spec, 'resources');
     if (Object.keys({ ...spec.overhead, ...old.spec.overhead }).length === 0) putBack(spec, old.spec, 'overhead');
   },
   prepareForStatusUpdate: preparePodStatus,

@@ -1,5 +1,7 @@
 /** Quality-of-service class, from requests and limits. It decides which pods are evicted first. */
+
 import type { ResourceRequirements } from '../../../../api/api-types.js';
+import { isPodLevel } from '../../../../api/pod-resources.js';
 import { nanosOf } from '../../quantities.js';
 
 const COUNTED = ['cpu', 'memory'];
@@ -22,7 +24,10 @@ export function qosClassOf(pod: Containers): 'Guaranteed' | 'Burstable' | 'BestE
   const requests = new Map<string, bigint>();
   const limits = new Map<string, bigint>();
   let allLimited = true;
-  const holders = pod.resources ? [pod] : [...(pod.containers ?? []), ...(pod.initContainers ?? [])];
+  const own = { ...pod.resources?.requests, ...pod.resources?.limits };
+  const holders = Object.keys(own).some(isPodLevel)
+    ? [pod]
+    : [...(pod.containers ?? []), ...(pod.initContainers ?? [])];
   for (const { resources = {} } of holders) {
     addAll(requests, resources.requests);
     addAll(limits, resources.limits);

@@ -72,7 +72,7 @@ const POD_CONTEXT = struct<PodSecurityContext>({
   supplementalGroups: each(ID),
   fsGroupChangePolicy: oneOf('Always', 'OnRootMismatch'),
   supplementalGroupsPolicy: oneOf('Merge', 'Strict'),
-  seLinuxChangePolicy: oneOf('Recursive'),
+  seLinuxChangePolicy: oneOf('MountOption', 'Recursive'),
 });
 
 export function validatePodSecurity(spec: Field<PodSpec>): void {

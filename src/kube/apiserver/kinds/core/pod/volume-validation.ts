@@ -1,4 +1,5 @@
 /** Validates a pod's volumes: exactly one source each, and the source itself. */
+
 import type {
   DownwardAPIVolumeFile,
   KeyToPath,
@@ -10,8 +11,8 @@ import type {
 import { checkDnsLabel, checkDnsSubdomain, validateAnnotations, validateLabels } from '../../../../api/names.js';
 import type { Field } from '../../field.js';
 import type { Rules } from '../../field-rules.js';
-import { each, exactlyOne, ifSet, mandatory, REQUIRED, struct } from '../../field-rules.js';
-import { checkLocalPath } from '../../local-path.js';
+import { each, exactlyOne, ifSet, mandatory, mandatoryOneOf, REQUIRED, struct } from '../../field-rules.js';
+import { checkFilePath, checkLocalPath } from '../../local-path.js';
 import { nanosOf } from '../../quantities.js';
 import { validateClaimSpec } from '../volume-claim-rules.js';
 import {
@@ -24,6 +25,11 @@ import {
   STORAGE_OS,
   validateDriverName,
 } from '../volume-sources.js';
+import {
+  CERTIFICATE_PATHS,
+  validateBundleProjection,
+  validateCertificateProjection,
+} from './certificate-projections.js';
 import { validateResourceRef, validateVolumeFieldRef } from './environment-validation.js';
 
 const MODE_MAX = 0o777;
@@ -62,12 +68,6 @@ function validateMode(mode: Field<number | undefined>): void {
   mode.invalid('must be a number between 0 and 0777 (octal), both inclusive');
 }
 
-/** Names that begin with `..` are the kubelet's own. */
-function checkFilePath(path: string): string[] {
-  const isReserved = path.startsWith('..') && !path.startsWith('../');
-  return [...checkLocalPath(path), ...(isReserved ? ["must not start with '..'"] : [])];
-}
-
 const FILE = { path: mandatory(checkFilePath), mode: validateMode };
 const KEYS = each(struct<KeyToPath>({ key: REQUIRED, ...FILE }));
 
@@ -90,6 +90,8 @@ const PROJECTION = struct<VolumeProjection>({
   secret: struct({ name: REQUIRED, items: KEYS }),
   configMap: struct({ name: REQUIRED, items: KEYS }),
   downwardAPI: ifSet(validateDownward),
+  clusterTrustBundle: ifSet(validateBundleProjection),
+  podCertificate: ifSet(validateCertificateProjection),
   serviceAccountToken: struct({
     expirationSeconds(seconds) {
       if (seconds.value! < TOKEN_SECONDS_MIN) seconds.invalid('may not specify a duration less than 10 minutes');
@@ -100,15 +102,19 @@ const PROJECTION = struct<VolumeProjection>({
 
 function validateProjections(projected: Field<ProjectedVolumeSource>): void {
   const paths = new Set<string>();
+  const take = (path = '', shown = path) => {
+    if (paths.has(path)) projected.invalid('conflicting duplicate paths', shown);
+    if (path) paths.add(path);
+  };
   for (const projection of projected.at('sources').items()) {
     PROJECTION(projection);
-    const { secret, configMap, downwardAPI, serviceAccountToken } = projection.value;
+    const { secret, configMap, downwardAPI, serviceAccountToken, clusterTrustBundle, podCertificate } =
+      projection.value;
     for (const source of [secret, configMap, downwardAPI] as const) {
-      for (const { path } of source?.items ?? []) {
-        if (paths.has(path)) projected.invalid('conflicting duplicate paths', (source as typeof secret)?.name ?? path);
-        if (path) paths.add(path);
-      }
+      for (const { path } of source?.items ?? []) take(path, (source as typeof secret)?.name);
     }
+    take(clusterTrustBundle?.path);
+    for (const name of CERTIFICATE_PATHS) take(podCertificate?.[name]);
     if (serviceAccountToken) FILE.path(projected.below('path', serviceAccountToken.path));
     if (Object.keys(projection.value).length > 1) {
       projection.forbidden('may not specify more than 1 volume type per source');
@@ -170,7 +176,6 @@ const SOURCES: Rules<Volume> = {
   ephemeral: struct({
     volumeClaimTemplate: (template) => (template.value ? CLAIM_TEMPLATE(template) : template.required()),
   }),
-  // Only objects of earlier releases have one.
-  image: struct({}),
+  image: struct({ reference: REQUIRED, pullPolicy: mandatoryOneOf('Always', 'IfNotPresent', 'Never') }),
 };
 const validateSource = exactlyOne(SOURCES, 'volume type', MISSPELLED);
