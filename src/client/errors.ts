@@ -146,7 +146,8 @@ export class KeelError extends Error {
     const because = cause ?? (status.cause === undefined ? undefined : KeelError.fromStatus(status.cause));
     // If no member was reached, the message tells why.
     const message = status.cause?.sent === false ? `${status.message}: ${status.cause.message}` : status.message;
-    return new KeelError(codeOf(status), message, {
+    const hasTimedOut = status.code === GrpcCode.CANCELLED && isTimeout(cause);
+    return new KeelError(codeOf(status), hasTimedOut ? 'the signal of the call timed out' : message, {
       grpcCode: status.code,
       cause: because,
       mayHaveHappened: status.sent && (UNCERTAIN.has(status.code) || status.message === NO_SPACE),
@@ -162,6 +163,11 @@ export class KeelError extends Error {
   static canceled(reason: unknown): KeelError {
     return KeelError.fromStatus(CANCELED, reason);
   }
+}
+
+/** Whether the reason of an abort is that of `AbortSignal.timeout`. */
+export function isTimeout(reason: unknown): boolean {
+  return (reason as Error | null | undefined)?.name === 'TimeoutError';
 }
 
 /** Refuses a write before it is proposed, but is also the answer to the write that filled the database and was applied. */

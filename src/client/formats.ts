@@ -1,7 +1,9 @@
 import { isUtf8 } from 'node:buffer';
+import { isDeepStrictEqual } from 'node:util';
 import type { Bytes } from './bytes.js';
 import { toBuffer } from './bytes.js';
 import { KeelError } from './errors.js';
+import { LITERALS, rewrite } from './json-rewrite.js';
 
 /** A validator of Zod, Valibot, ArkType or any other library that follows standardschema.dev, version 1. */
 export interface StandardSchema<In = unknown, Out = In> {
@@ -22,6 +24,8 @@ interface Issue {
 export interface Format<Out, In = Out> {
   decode(key: Bytes, bytes: Buffer): Out | Promise<Out>;
   encode(key: Bytes, value: In): Buffer;
+  /** Returns `written` with the parts of `stored` that `decode` does not show, for a value that was read and is written back. */
+  keepHidden?(key: Bytes, stored: Buffer, written: Buffer): Promise<Buffer>;
 }
 
 export const BYTES: Format<Buffer, Bytes> = { decode: (_, bytes) => bytes, encode: (_, value) => toBuffer(value) };
@@ -42,13 +46,27 @@ export function json<Out, In>(schema: StandardSchema<In, Out> | undefined): Form
       'json() takes a Standard Schema validator, such as one of Zod or Valibot',
     );
   }
+  const decode = async (key: Bytes, bytes: Buffer): Promise<Out> => {
+    const value = parse(key, textOf(key, bytes));
+    if (standard === undefined) return value as Out;
+    const result = await standard.validate(value);
+    if (result.issues === undefined) return result.value;
+    throw invalid(key, `does not fit its schema: ${result.issues.map(describe).join('; ')}`, result.issues);
+  };
   return {
-    async decode(key, bytes) {
-      const value = parse(key, textOf(key, bytes));
-      if (standard === undefined) return value as Out;
-      const result = await standard.validate(value);
-      if (result.issues === undefined) return result.value;
-      throw invalid(key, `does not fit its schema: ${result.issues.map(describe).join('; ')}`, result.issues);
+    decode,
+    async keepHidden(key, stored, written) {
+      const old = withoutMark(`${stored}`);
+      // The program may replace a value that it could not read. Nothing of that value is kept.
+      const seen = await decode(key, stored).then(jsonOf, () => null);
+      if (seen === null || seen === old) return written;
+      const merged = rewrite(old, seen ?? old, `${written}`);
+      if (merged === null) throw invalid(key, LOSES_FIELDS);
+      const whole = Buffer.from(merged);
+      if (standard === undefined || whole.equals(written)) return whole;
+      // A field that changes what the schema makes of the value is not unknown to it: the program left it out on purpose.
+      const [meant, got] = await Promise.all([decode(key, written), decode(key, whole).catch(() => undefined)]);
+      return isDeepStrictEqual(meant, got) ? whole : written;
     },
     encode(key, value) {
       try {
@@ -58,6 +76,18 @@ export function json<Out, In>(schema: StandardSchema<In, Out> | undefined): Form
       }
     },
   };
+}
+
+const LOSES_FIELDS =
+  'would lose fields that the schema does not know, in a changed element of an array: let the schema pass unknown fields, as looseObject does';
+
+/** Undefined for what has no form in JSON, such as a bigint that a schema has made. */
+function jsonOf(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Encodes a value, and decodes it as its readers will: a value that they would refuse is not written. */
@@ -71,24 +101,30 @@ function textOf(key: Bytes, bytes: Buffer): string {
   return bytes.toString();
 }
 
-/** Strings, to be skipped, and numbers. */
-const LITERALS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+function withoutMark(text: string): string {
+  return text.replace(/^\uFEFF/, '');
+}
 
 function parse(key: Bytes, text: string): unknown {
   let value: unknown;
   try {
-    value = JSON.parse(text.replace(/^\uFEFF/, ''));
+    value = JSON.parse(withoutMark(text));
   } catch (err) {
     // The parser's message quotes the value, which may be a secret.
     throw invalid(key, 'is not JSON', err);
   }
-  // An update would write the rounded number back.
   for (const [literal] of /\d{16}/.test(text) ? text.matchAll(LITERALS) : []) {
-    if (/^-?\d{16,21}$/.test(literal) && String(Number(literal)) !== literal) {
+    if (/^-?\d{16,}$/.test(literal) && isRounded(literal)) {
       throw invalid(key, `has the integer ${literal}, which a JavaScript number would round: read it as text`);
     }
   }
   return value;
+}
+
+/** Whether the number prints as another integer. From 22 digits on it prints with an exponent, as 1.5e+21. */
+function isRounded(integer: string): boolean {
+  const [digits = '', exponent] = Number(integer).toExponential().replace('.', '').split('e+');
+  return exponent === undefined || digits.padEnd(Number(exponent) + (integer[0] === '-' ? 2 : 1), '0') !== integer;
 }
 
 /** Refuses what JSON.stringify would silently turn into `null` or `{}`. */

@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import { sha256 } from '../base/util/sha.js';
 import type { BasicClient } from './basic-client.js';
 import type { Bytes } from './bytes.js';
 import type { KeelError } from './errors.js';
@@ -6,7 +7,8 @@ import type { Format } from './formats.js';
 import { tell } from './listeners.js';
 import type { KeyValue } from './results.js';
 import { pages } from './scan.js';
-import { following, hasCode, persist } from './waits.js';
+import { following, hasCode, isTransient, persist, SAME_STORE_MS } from './waits.js';
+import type { Watch } from './watch.js';
 
 /** Events of a LiveMap. */
 export interface LiveMapEvents<T> {
@@ -14,20 +16,25 @@ export interface LiveMapEvents<T> {
   change: [key: string, value: T | undefined];
   /** A value could not be decoded; the key keeps the one that it had. Without a listener, the process gets a warning. */
   invalid: [error: KeelError];
-  /** The map no longer follows the store, as when a permission is revoked. */
+  /** The map has lost touch with the store. It keeps its last state, and tries all members. */
+  disconnected: [];
+  /** The map follows the store again; the changes that it missed come as `change` events. */
+  connected: [];
+  /** The map has stopped for good, as when it connects again and its permission was revoked. */
   error: [error: KeelError];
 }
 
 /** A key's new value, the reason why it has none, or neither for a deletion. */
 interface Change<T> {
   readonly key: string;
-  readonly modRevision: number;
+  /** See `stampOf`; empty for a deletion. */
+  readonly stamp: string;
   readonly decoded: { readonly value: T } | { readonly error: KeelError } | null;
 }
 
 /**
- * A read-only map that follows the keys with a prefix, through lost members and compactions. It always shows the store
- * as of one revision, which lags while no member can be reached.
+ * A read-only map that follows the keys with a prefix, through lost members, compactions and restores. It always shows
+ * the store as of one revision, which lags while no member can be reached.
  */
 export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
   readonly #client: BasicClient;
@@ -35,9 +42,12 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
   readonly #prefix: Bytes;
   readonly #stop: AbortController;
   readonly #values = new Map<string, T>();
-  /** Revisions of all keys, also of those without a valid value. */
-  readonly #modRevisions = new Map<string, number>();
+  /** Stamps of all keys, also of those without a valid value. */
+  readonly #stamps = new Map<string, string>();
   #revision = 0;
+  /** Clock time at which the last read of all keys began; -Infinity once a member was lost since. */
+  #readAt = 0;
+  #isConnected = true;
 
   /** @internal use Values.live */
   static async open<T>(client: BasicClient, format: Format<T, never>, prefix: Bytes, signal?: AbortSignal) {
@@ -68,6 +78,11 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
   /** Revision of the store that the map shows. */
   get revision(): number {
     return this.#revision;
+  }
+
+  /** Whether the map is in touch with the store. False while it looks for a member, and after it has stopped. */
+  get connected(): boolean {
+    return this.#isConnected && !this.#stop.signal.aborted;
   }
 
   get size(): number {
@@ -119,8 +134,8 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
         try {
           await this.#watch();
         } catch (err) {
-          if (!hasCode(err, 'ERR_COMPACTED')) throw err;
-          this.#announce(await persist(this.#client.caller, signal, () => this.#list()));
+          if (!isRevisionGone(err)) throw err;
+          await this.#readAgain(0);
         }
       }
     } catch (err) {
@@ -130,13 +145,53 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
     }
   }
 
+  /** Follows the store until the member is lost. */
   async #watch(): Promise<void> {
     const { signal } = this.#stop;
+    const { clock, timers } = this.#client.caller.core.env;
     const options = { prefix: true, startRevision: this.#revision + 1, progressNotify: true, signal };
-    for await (const { events, header } of this.#client.watch(this.#prefix, options)) {
+    const watch = this.#client.watch(this.#prefix, options);
+    let isInterrupted = false;
+    watch.once('interrupted', () => {
+      isInterrupted = true;
+      watch.cancel();
+      this.#setConnected(false);
+    });
+    const late = timers.set(SAME_STORE_MS, () => this.#setConnected(false));
+    try {
+      const createdAt = await watch.created().finally(() => timers.clear(late));
+      // A store that was restored from a backup has another past under the same revisions, and no watch tells of that.
+      // So the map compares itself with the store's state at the revision that it shows.
+      const mayBeRestored = createdAt < this.#revision || clock.now() - this.#readAt >= SAME_STORE_MS;
+      if (mayBeRestored) await this.#readAgain(this.#revision);
+      if (!isInterrupted) this.#setConnected(true);
+      if (!isInterrupted) await this.#take(watch);
+    } finally {
+      watch.cancel();
+    }
+    this.#readAt = Number.NEGATIVE_INFINITY;
+  }
+
+  async #readAgain(revision: number): Promise<void> {
+    const read = () =>
+      this.#list(revision).catch((err) => {
+        if (isTransient(err)) this.#setConnected(false);
+        throw err;
+      });
+    this.#announce(await persist(this.#client.caller, this.#stop.signal, read));
+  }
+
+  #setConnected(isConnected: boolean): void {
+    if (this.#isConnected === isConnected || this.#stop.signal.aborted) return;
+    this.#isConnected = isConnected;
+    tell<LiveMapEvents<T>, 'connected' | 'disconnected'>(this, isConnected ? 'connected' : 'disconnected');
+  }
+
+  async #take(watch: Watch): Promise<void> {
+    for await (const { events, header } of watch) {
       let changes: Change<T>[] = [];
       for (const [i, { type, kv }] of events.entries()) {
-        changes.push(type === 'put' ? await this.#decode(kv) : deletion(`${kv.key}`, kv.modRevision));
+        changes.push(type === 'put' ? await this.#decode(kv) : deletion(`${kv.key}`));
         if (events[i + 1]?.kv.modRevision === kv.modRevision) continue;
         this.#announce(this.#apply(changes, kv.modRevision));
         changes = [];
@@ -145,46 +200,50 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
     }
   }
 
-  /** Reads all keys, and applies what differs. Begins again if a compaction overtakes it. */
-  async #list(): Promise<Change<T>[]> {
+  /** Reads all keys at a revision, and applies what differs. For revision 0, now, it begins again if it is overtaken. */
+  async #list(at = 0): Promise<Change<T>[]> {
     for (;;) {
+      const began = this.#client.caller.core.env.clock.now();
       const changes: Change<T>[] = [];
-      const missing = new Set(this.#modRevisions.keys());
-      let revision = 0;
+      const missing = new Set(this.#stamps.keys());
+      const options = { revision: at, signal: this.#stop.signal };
+      let revision = at;
       try {
-        for await (const { kvs, header } of pages(this.#client, this.#prefix, { signal: this.#stop.signal })) {
+        for await (const { kvs, header } of pages(this.#client, this.#prefix, options)) {
           revision ||= header.revision;
           for (const kv of kvs) {
             missing.delete(`${kv.key}`);
-            if (this.#modRevisions.get(`${kv.key}`) !== kv.modRevision) changes.push(await this.#decode(kv));
+            if (this.#stamps.get(`${kv.key}`) !== stampOf(kv)) changes.push(await this.#decode(kv));
           }
         }
       } catch (err) {
-        if (hasCode(err, 'ERR_COMPACTED')) continue;
+        if (at === 0 && isRevisionGone(err)) continue;
         throw err;
       }
-      for (const key of missing) changes.push(deletion(key, revision));
+      for (const key of missing) changes.push(deletion(key));
+      this.#readAt = began;
       return this.#apply(changes, revision);
     }
   }
 
-  async #decode({ key, value, modRevision }: KeyValue): Promise<Change<T>> {
+  async #decode(kv: KeyValue): Promise<Change<T>> {
+    const change = { key: `${kv.key}`, stamp: stampOf(kv) };
     try {
-      return { key: `${key}`, modRevision, decoded: { value: await this.#format.decode(key, value) } };
+      return { ...change, decoded: { value: await this.#format.decode(kv.key, kv.value) } };
     } catch (error) {
-      return { key: `${key}`, modRevision, decoded: { error: error as KeelError } };
+      return { ...change, decoded: { error: error as KeelError } };
     }
   }
 
   #apply(changes: Change<T>[], revision: number): Change<T>[] {
     if (this.#stop.signal.aborted) return [];
-    for (const { key, modRevision, decoded } of changes) {
+    for (const { key, stamp, decoded } of changes) {
       if (decoded === null) {
         this.#values.delete(key);
-        this.#modRevisions.delete(key);
+        this.#stamps.delete(key);
         continue;
       }
-      this.#modRevisions.set(key, modRevision);
+      this.#stamps.set(key, stamp);
       if ('value' in decoded) this.#values.set(key, decoded.value);
     }
     this.#revision = revision;
@@ -201,6 +260,16 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
   }
 }
 
-function deletion(key: string, modRevision: number): Change<never> {
-  return { key, modRevision, decoded: null };
+function deletion(key: string): Change<never> {
+  return { key, stamp: '', decoded: null };
+}
+
+/** Tells one write of a key from another, also where a restored store has used the revision again. */
+function stampOf({ modRevision, value }: KeyValue): string {
+  return `${modRevision} ${sha256(value).toString('latin1', 0, 12)}`;
+}
+
+/** Whether the store has compacted a revision, or has not reached it since it was restored. */
+function isRevisionGone(err: unknown): boolean {
+  return hasCode(err, 'ERR_COMPACTED') || hasCode(err, 'ERR_FUTURE_REV');
 }

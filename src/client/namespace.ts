@@ -2,18 +2,24 @@ import { BasicClient } from './basic-client.js';
 import type { Bytes } from './bytes.js';
 import { toBuffer, toKey } from './bytes.js';
 import type { CallOptions } from './caller.js';
+import { leaderOf, leadersOf } from './concurrency/leaders.js';
+import { queuePrefix } from './concurrency/queue-place.js';
 import type { StmOptions, Transaction } from './concurrency/stm.js';
 import { stm, update } from './concurrency/stm.js';
 import type { HeldLock, LockOptions } from './concurrency/with-lock.js';
 import { withLock } from './concurrency/with-lock.js';
 import type { StandardSchema } from './formats.js';
 import { BYTES, json, TEXT } from './formats.js';
+import { callOptions, signalOnly } from './option-names.js';
 import type { RegisterOptions } from './registration.js';
 import { Registration } from './registration.js';
 import type { KeyValue } from './results.js';
 import type { ScanOptions } from './scan.js';
 import { scan } from './scan.js';
 import { Values } from './values.js';
+
+const checkLeader = callOptions('leader', {});
+const checkObserve = signalOnly('observeLeader');
 
 /**
  * The keys with a prefix, which is added to every key that goes in and taken from every key that comes out. A KeelClient
@@ -60,7 +66,7 @@ export class Namespace extends BasicClient {
 
   /**
    * Waits for a lock, runs a function, and releases the lock.
-   * @throws KeelError ERR_SESSION_EXPIRED if the lock was lost before the function ended
+   * @throws KeelError ERR_SESSION_EXPIRED if the lock was lost before the function ended; ERR_LOCKED after `waitMs`
    */
   withLock<R>(name: Bytes, work: (lock: HeldLock) => R | Promise<R>, options?: LockOptions): Promise<R> {
     return withLock(this, name, '', work, options);
@@ -74,6 +80,21 @@ export class Namespace extends BasicClient {
     options?: LockOptions,
   ): Promise<R> {
     return await withLock(this, name, toBuffer(value), work, options);
+  }
+
+  /** Reads the key and value of an election's leader, without a session; undefined if nobody leads. */
+  async leader(name: Bytes, options?: CallOptions): Promise<KeyValue | undefined> {
+    checkLeader(options);
+    return await leaderOf(this, queuePrefix(name), options);
+  }
+
+  /** Yields an election's leader now and after each change, or undefined while nobody leads, until the signal. */
+  async *observeLeader(
+    name: Bytes,
+    options: { readonly signal?: AbortSignal } = {},
+  ): AsyncGenerator<KeyValue | undefined> {
+    checkObserve(options);
+    yield* leadersOf(this, queuePrefix(name), options.signal);
   }
 
   /** Writes a key that is there while this program lives, or until the registration is closed. */

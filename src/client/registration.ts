@@ -7,7 +7,7 @@ import { tell } from './listeners.js';
 import { Op } from './ops.js';
 import { optionsOf } from './option-names.js';
 import { grant, RenewedLease } from './renewed-lease.js';
-import { following, hasCode, isTransient, nextChange, pause } from './waits.js';
+import { following, hasCode, isTransient, nextChange, pause, persist } from './waits.js';
 
 const TTL_DEFAULT = 15;
 /** Pause after a failed attempt to register again. */
@@ -112,8 +112,9 @@ export class Registration extends EventEmitter<RegistrationEvents> {
   async #loss(written: number): Promise<void> {
     const { signal } = this.#session as RenewedLease;
     for (let revision = written; !signal.aborted; ) {
-      await nextChange(this.#client.watch(this.#key, { startRevision: revision + 1, filters: ['noput'], signal }));
-      const found = await this.#client.get(this.#key, { countOnly: true, signal }).catch(() => null);
+      await nextChange(this.#client, this.#key, revision, { filters: ['noput'], signal });
+      const count = () => this.#client.get(this.#key, { countOnly: true, signal });
+      const found = await persist(this.#client.caller, signal, count).catch(() => null);
       if (found === null || found.count === 0) return;
       revision = found.header.revision;
     }

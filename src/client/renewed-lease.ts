@@ -16,14 +16,17 @@ export class RenewedLease<C extends BasicClient = BasicClient> {
   readonly confirmed: Promise<void>;
   readonly #keepAlive: KeepAlive;
   readonly #end = following();
+  readonly #ttl: number;
 
-  /** @internal use Session.open */
-  constructor(client: C, lease: LeaseId, ttl: number) {
+  /** @internal use Session.open. `origin` has the stack of the program's call, for the error of a loss. */
+  constructor(client: C, lease: LeaseId, ttl: number, origin?: Error) {
+    this.#ttl = ttl;
     this.client = client;
     this.lease = lease;
     this.#keepAlive = client.lease.keepAlive(lease, { ttl });
     this.#keepAlive.once('lost', (reason) => {
-      this.#end.abort(reason.code === 'ERR_CANCELED' ? reason : sessionExpired(reason));
+      reason.calledAt(origin);
+      this.#end.abort(reason.code === 'ERR_CANCELED' ? reason : sessionExpired(reason).calledAt(origin));
     });
     this.confirmed = new Promise((resolve) => {
       this.#keepAlive.once('renewed', () => resolve());
@@ -46,6 +49,11 @@ export class RenewedLease<C extends BasicClient = BasicClient> {
     return !this.signal.aborted;
   }
 
+  /** @internal ends the session now if its TTL has passed without a renewal, as the next timer would */
+  endIfOverdue(): void {
+    this.client.caller.core.leases.endIfOverdue(this.lease);
+  }
+
   /** Stops renewing and ends the waits for locks. Locks stay held until the TTL runs out. */
   orphan(): void {
     this.#keepAlive.stop();
@@ -55,7 +63,10 @@ export class RenewedLease<C extends BasicClient = BasicClient> {
   /** Revokes the lease, which releases its locks and leaderships. Never fails: a lease that is not revoked expires. */
   async close(): Promise<void> {
     this.orphan();
-    await this.client.caller.ask(wire.Lease.LeaseRevoke, { id: this.lease }, 'read').catch(() => {});
+    const { caller } = this.client;
+    // A client without a timeout would otherwise wait for a revoke that the expiry has long replaced.
+    const timeoutMs = caller.timeoutMs || this.#ttl * 1000;
+    await caller.ask(wire.Lease.LeaseRevoke, { id: this.lease }, 'read', { timeoutMs }).catch(() => {});
   }
 
   [Symbol.asyncDispose](): Promise<void> {

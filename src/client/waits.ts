@@ -1,11 +1,17 @@
 import { setMaxListeners } from 'node:events';
+import type { BasicClient } from './basic-client.js';
+import type { Bytes } from './bytes.js';
 import type { Caller } from './caller.js';
 import { GrpcCode } from './core/status.js';
 import { KeelError } from './errors.js';
-import type { Watch } from './watch.js';
+import type { WatchOptions } from './watch.js';
 
 /** Pause between two attempts of `persist`, each of which has already tried all members. */
 const RETRY_MS = 250;
+/** A watch that is created this soon after a read, and not behind it, is taken to follow the store that was read. */
+export const SAME_STORE_MS = 5000;
+/** Pause before a read is repeated for a watch that may follow another store. Most often its member only lags. */
+const READ_AGAIN_MS = 1000;
 
 /** An AbortController that also follows other signals, with their reason. Abort it when done: that removes its listeners. */
 export function following(...signals: (AbortSignal | undefined)[]): AbortController {
@@ -42,6 +48,15 @@ export function pause(caller: Caller, ms: number, signal?: AbortSignal): Promise
   });
 }
 
+/** Settles as the promise does, unless the signal comes first. @throws KeelError ERR_CANCELED */
+export function unless<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const giveUp = () => reject(KeelError.canceled(signal.reason));
+    onAbort(signal, giveUp);
+    void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', giveUp));
+  });
+}
+
 /** Whether the same call may succeed later: the cluster was unreachable, without a leader, or overloaded. */
 export function isTransient(err: unknown): err is KeelError {
   if (!(err instanceof KeelError)) return false;
@@ -56,7 +71,7 @@ export function hasCode(err: unknown, code: KeelError['code']): boolean {
 }
 
 /** Repeats an idempotent call through outages, until the signal. */
-export async function persist<T>(caller: Caller, signal: AbortSignal, call: () => Promise<T>): Promise<T> {
+export async function persist<T>(caller: Caller, signal: AbortSignal | undefined, call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await call();
@@ -67,13 +82,25 @@ export async function persist<T>(caller: Caller, signal: AbortSignal, call: () =
   }
 }
 
-/** Waits for an event, or for a compaction, which may hide one. @returns false if the watch was cancelled first */
-export async function nextChange(watch: Watch): Promise<boolean> {
+/**
+ * Waits until the keys may have changed since they were read at a revision. That is at an event, and whenever one may be
+ * hidden: after a compaction, and after the loss of a member, since the next one may have been restored from a backup.
+ * @returns false if the signal came first
+ */
+export async function nextChange(client: BasicClient, key: Bytes, revision: number, options: WatchOptions) {
+  const { clock, timers } = client.caller.core.env;
+  const began = clock.now();
+  const watch = client.watch(key, { ...options, startRevision: revision + 1 });
+  watch.once('interrupted', () => watch.cancel());
+  watch.once('created', (createdAt) => {
+    if (createdAt >= revision && clock.now() - began < SAME_STORE_MS) return;
+    const timer = timers.set(READ_AGAIN_MS, () => watch.cancel());
+    watch.once('end', () => timers.clear(timer));
+  });
   try {
     for await (const batch of watch) if (batch.events.length > 0) return true;
   } catch (err) {
-    if (hasCode(err, 'ERR_COMPACTED')) return true;
-    throw err;
+    if (!hasCode(err, 'ERR_COMPACTED')) throw err;
   }
-  return false;
+  return !options.signal?.aborted;
 }

@@ -1,8 +1,11 @@
+import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Auth } from '../../src/base/wire/index.js';
 import { KeelClient } from '../../src/client/index.js';
 import { Cluster } from '../support/cluster.js';
 import { runKeelctl } from '../support/ctl.js';
 import { describeStores } from '../support/stores.js';
+import { FaultyLine } from './faulty-line.js';
 
 describeStores('client with a user', (kind) => {
   let cluster: Cluster;
@@ -48,6 +51,40 @@ describeStores('client with a user', (kind) => {
     await alice.close();
   });
 
+  it('follows a leader with the permission to read alone (L9)', async () => {
+    await using root = as('root', 'secret');
+    await using alice = as('alice', 'wonder');
+    const look = async () => (await alice.observeLeader('public/leader').next()).value?.value.toString();
+    expect(await root.withLeadership('public/leader', 'me', look)).toBe('me');
+  });
+
+  it('has a live map stopped by a revoked permission when the map next connects (M6)', async () => {
+    const dialer = new FaultyLine();
+    await using root = as('root', 'secret');
+    await using alice = new KeelClient({
+      endpoints: cluster.endpoints,
+      auth: { name: 'alice', password: 'wonder' },
+      dialer,
+    });
+    await root.auth.roleGrantPermission('reader', 'read', 'lent/', { prefix: true });
+    const map = await alice.text().live('lent/');
+    await Promise.all([once(map, 'change'), root.put('lent/a', '')]);
+    await root.auth.roleRevokePermission('reader', 'lent/', { prefix: true });
+    const stopped = once(map, 'error');
+    dialer.cutStreams();
+    dialer.heal();
+    expect([(await stopped)[0].code, map.connected]).toEqual(['ERR_PERMISSION_DENIED', false]);
+  });
+
+  it('sends a token that was issued elsewhere, and does not renew it (C3)', async () => {
+    const { token } = await open.caller.ask(Auth.Authenticate, { name: 'alice', password: 'wonder' }, 'read');
+    await using guest = new KeelClient({ endpoints: cluster.endpoints, token });
+    await using root = as('root', 'secret');
+    expect((await guest.get('public/none')).count).toBe(0);
+    await root.auth.userChangePassword('alice', 'wonder');
+    await expect(guest.get('public/none')).rejects.toMatchObject({ code: 'ERR_INVALID_AUTH_TOKEN' });
+  });
+
   it('copies with make-mirror what it may read, and needs no other key', async () => {
     const [to] = cluster.endpoints;
     const root = as('root', 'secret');
@@ -64,7 +101,7 @@ describeStores('client with a user', (kind) => {
   });
 
   describe('a client whose token the server has forgotten', () => {
-    it('gets a new token for calls and for watches', async () => {
+    it('gets a new token for calls and for watches (C2)', async () => {
       const root = as('root', 'secret');
       await root.put('public/b', '1');
       const watch = root.watch('public/b');

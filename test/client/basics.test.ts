@@ -38,7 +38,7 @@ describeStores('client, one member', (kind) => {
   });
 
   describe("the client's key-value API", () => {
-    it('puts and gets, also at an old revision', async () => {
+    it('puts and gets, also at an old revision (K2)', async () => {
       const put = await client.put('a', 'one');
       expect(put.prevKv).toBeNull();
       const again = await client.put('a', Buffer.from('two'), { prevKv: true });
@@ -58,7 +58,7 @@ describeStores('client, one member', (kind) => {
       expect(old.kvs[0]?.value.toString()).toBe('one');
     });
 
-    it('stores binary keys and text that is not ASCII', async () => {
+    it('stores binary keys and text that is not ASCII (K1)', async () => {
       const key = Buffer.from([0x00, 0xff, 0x80]);
       await client.put(key, Buffer.from([0xfe, 0x00]));
       expect((await client.get(key)).kvs[0]?.value).toEqual(Buffer.from([0xfe, 0x00]));
@@ -104,7 +104,7 @@ describeStores('client, one member', (kind) => {
   });
 
   describe("the client's transaction API", () => {
-    it('runs one branch or the other, nested too', async () => {
+    it('runs one branch or the other, nested too (K4)', async () => {
       const txn = Txn.if(Compare.missing('t'))
         .do(Op.put('t', '1'), Op.get('t'))
         .else(Op.get('t'), Op.txn({ success: [Op.delete('t', { prevKv: true })] }));
@@ -147,7 +147,7 @@ describeStores('client, one member', (kind) => {
         (err) => err as KeelError,
       );
 
-    it("carries etcd's text, the gRPC code and a code of its own", async () => {
+    it("carries etcd's text, the gRPC code and a code of its own (E1)", async () => {
       const err = await failure(client.put('', 'v'));
       expect(err).toBeInstanceOf(KeelError);
       expect([err.code, err.grpcCode, err.message, err.mayHaveHappened]).toEqual([
@@ -179,7 +179,7 @@ describeStores('client, one member', (kind) => {
       await client.delete('large/', { prefix: true });
     });
 
-    it('ends a call by a signal, and by its deadline', async () => {
+    it('ends a call by a signal, and by its deadline (C4)', async () => {
       const aborted = AbortSignal.abort(new Error('enough'));
       const err = await failure(client.get('a', { signal: aborted }));
       expect([err.code, (err.cause as Error).message]).toEqual(['ERR_CANCELED', 'enough']);
@@ -239,7 +239,7 @@ describeStores('client, one member', (kind) => {
       watch.cancel();
     });
 
-    it('fails with the compact revision when it starts below', async () => {
+    it('fails with the compact revision when it starts below (W3)', async () => {
       await client.put('c', '1');
       const { header } = await client.put('c', '2');
       await client.compact(header.revision);
@@ -253,7 +253,7 @@ describeStores('client, one member', (kind) => {
       expect([err?.code, err?.compactRevision]).toEqual(['ERR_COMPACTED', header.revision]);
     });
 
-    it('a slow consumer catches up without losing events', async () => {
+    it('a slow consumer catches up without losing events (W2)', async () => {
       const watch = client.watch('slow/', { prefix: true });
       await watch.created();
       const value = Buffer.alloc(400_000);
@@ -268,7 +268,7 @@ describeStores('client, one member', (kind) => {
   });
 
   describe("the client's lease API", () => {
-    it('grants a lease, attaches a key, shows the TTL, renews once and revokes', async () => {
+    it('grants a lease, attaches a key, shows the TTL, renews once and revokes (K5)', async () => {
       const { id, ttl } = await client.lease.grant(60);
       expect(ttl).toBe(60);
       await client.put('leased', 'v', { lease: id });
@@ -282,7 +282,7 @@ describeStores('client, one member', (kind) => {
       await expect(client.lease.keepAliveOnce(id)).rejects.toMatchObject({ code: 'ERR_LEASE_NOT_FOUND' });
     });
 
-    it('keeps a lease alive beyond its TTL, and reports its loss', async () => {
+    it('keeps a lease alive beyond its TTL, and reports its loss (K5)', async () => {
       const start = performance.now();
       const { id } = await client.lease.grant(4);
       const kept = client.lease.keepAlive(id, { ttl: 4 });

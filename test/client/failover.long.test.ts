@@ -94,7 +94,7 @@ describeStores('client, three members, long failovers', (kind) => {
     await expect.poll(async () => (await client.get('kept')).count, { timeout: 10_000, interval: 200 }).toBe(0);
   }, 40_000);
 
-  it('without a quorum, serializable reads succeed and other calls fail at their deadline', async () => {
+  it('without a quorum, serializable reads succeed and other calls fail at their deadline (K2)', async () => {
     const client = connect({ requestTimeoutMs: 2000 });
     await client.put('quorum', 'v');
     const alive = cluster.members[1]!;

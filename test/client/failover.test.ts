@@ -40,7 +40,7 @@ describeStores('client, three members', (kind) => {
     await cluster?.dispose();
   });
 
-  it('writes continue when the leader is killed; none is lost or applied twice', async () => {
+  it('writes continue when the leader is killed; none is lost or applied twice (C1, E3)', async () => {
     const client = connect();
     const acknowledged: string[] = [];
     const uncertain: string[] = [];
@@ -79,7 +79,7 @@ describeStores('client, three members', (kind) => {
     for (const key of byKey.keys()) expect(known.has(key), key).toBe(true);
   });
 
-  it('a watch sees every revision once while its members are killed in turn and history is compacted', async () => {
+  it('a watch sees every revision once while its members are killed in turn and history is compacted (W1)', async () => {
     const client = connect({ balance: 'pinned' });
     const writer = connect();
     const watch = client.watch('seq', { progressNotify: true });
@@ -125,7 +125,7 @@ describeStores('client, three members', (kind) => {
     expect(interruptions).toBeGreaterThanOrEqual(2);
   });
 
-  it('a watch interrupted during a compaction ends with the compact revision', async () => {
+  it('a watch interrupted during a compaction ends with the compact revision (W3)', async () => {
     const away = cluster.members[0]!;
     const client = connect({ endpoints: [away.endpoint] });
     const writer = connect({ endpoints: cluster.members.slice(1).map((m) => m.endpoint) });
@@ -162,7 +162,7 @@ describeStores('client, three members', (kind) => {
   });
 
   describe('locks and elections during a failover', () => {
-    it('a lock is held by one at a time, also when its holder dies', async () => {
+    it('a lock is held by one at a time, also when its holder dies (L1)', async () => {
       const sessions = await Promise.all(Array.from({ length: 3 }, async () => Session.open(connect())));
       let inside = 0;
       let most = 0;
@@ -203,7 +203,7 @@ describeStores('client, three members', (kind) => {
       await Promise.all(sessions.map((s) => s.close()));
     });
 
-    it('an election has one leader that all can observe, and a successor', async () => {
+    it('an election has one leader that all can observe, and a successor (L12)', async () => {
       const [one, two] = await Promise.all([Session.open(connect(), { ttl: 5 }), Session.open(connect(), { ttl: 5 })]);
       const [first, second] = [new Election(one, 'elect'), new Election(two, 'elect')];
       const seen: string[] = [];

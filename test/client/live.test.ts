@@ -8,7 +8,7 @@ import { compactAll, keysOf, oneMember } from './one-member.js';
 describeStores('live maps and registrations of the client', (kind) => {
   const { connect, connectFaulty } = oneMember(kind);
 
-  it('a live map shows whole transactions to its listeners', async () => {
+  it('a live map shows whole transactions to its listeners (M1)', async () => {
     const client = connect().namespace('whole/');
     await client.put('a', '1');
     const map = await client.json<number>().live();
@@ -19,7 +19,7 @@ describeStores('live maps and registrations of the client', (kind) => {
     expect(seen).toEqual(['a=undefined in {"__proto__":2}', '__proto__=2 in {"__proto__":2}']);
   });
 
-  it('a live map reports exactly the changes that a compaction hid', async () => {
+  it('a live map reports exactly the changes that a compaction hid (M2)', async () => {
     const other = connect();
     for (const key of ['changed', 'deleted', 'same']) await other.put(`hid/${key}`, 'old');
     const [client, line] = connectFaulty();
@@ -35,7 +35,23 @@ describeStores('live maps and registrations of the client', (kind) => {
     await expect.poll(() => [...map.keys()].sort()).toEqual(['added', 'changed', 'later', 'same']);
   });
 
-  it('a live map keeps the last valid value of a key, and reports each invalid one', async () => {
+  it('a live map tells whether it is in touch with the store, and then announces each change that it missed (M4)', async () => {
+    const [client, line] = connectFaulty();
+    const map = await client.namespace('touch/').text().live();
+    await Promise.all([once(map, 'change'), client.put('touch/a', '1')]);
+    const seen: unknown[] = [map.connected];
+    for (const name of ['disconnected', 'connected'] as const) map.on(name, () => seen.push(name, map.connected));
+    map.on('change', (_, value) => seen.push(value));
+    line.cutStreams();
+    for (const value of ['2', '3']) await client.put('touch/a', value);
+    expect(map.get('a')).toBe('1');
+    line.heal();
+    await expect.poll(() => seen).toEqual([true, 'disconnected', false, 'connected', true, '2', '3']);
+    map.close();
+    expect(map.connected).toBe(false);
+  });
+
+  it('a live map keeps the last valid value of a key, and reports each invalid one (M5)', async () => {
     const client = connect().namespace('valid/');
     await client.txn({ success: [Op.put('port', '80'), Op.put('typo', '{')] });
     const map = await client.json(v.number()).live();
@@ -48,7 +64,7 @@ describeStores('live maps and registrations of the client', (kind) => {
     expect([...map]).toEqual([['port', 80]]);
   });
 
-  it('a registration is restored after a deletion, a revoke and an expiry, and close removes it', async () => {
+  it('a registration is restored after a deletion, a revoke and an expiry, and close removes it (R1, R2)', async () => {
     const other = connect();
     const [client, line] = connectFaulty();
     const registration = await client.json().register('up/a', { port: 80 }, { ttl: 2 });

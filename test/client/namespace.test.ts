@@ -31,7 +31,7 @@ it('the range from a prefix to prefixEnd holds exactly the keys with that prefix
 describeStores('namespaces and values of the client', (kind) => {
   const { connect, connectFaulty } = oneMember(kind);
 
-  it('no call of a namespace sees or changes a key outside it', async () => {
+  it('no call of a namespace sees or changes a key outside it (V1)', async () => {
     const client = connect();
     for (const key of ['n', 'né.', 'né0', 'z']) await client.put(key, 'outside');
     const inside = client.namespace('n').namespace('é/');
@@ -60,7 +60,7 @@ describeStores('namespaces and values of the client', (kind) => {
     expect(await keysOf(client)).toEqual(['n', 'né.', 'né0', 'z', 'zz']);
   });
 
-  it('JSON.stringify takes every result, with ids as strings and text as text', async () => {
+  it('JSON.stringify takes every result, with ids as strings and text as text (K3)', async () => {
     const client = connect();
     const lease = await client.lease.grant(60);
     await client.put('json', 'é', { lease: lease.id });
@@ -83,7 +83,7 @@ describeStores('namespaces and values of the client', (kind) => {
     expect(JSON.parse(JSON.stringify(found.kvs[0]))).toMatchObject({ key: 'json', value: 'é', lease: `${lease.id}` });
   });
 
-  it('a schema types, checks and converts JSON values, and nothing that it refuses is written', async () => {
+  it('a schema types, checks and converts JSON values, and nothing that it refuses is written (V2)', async () => {
     const client = connect().namespace('schema/');
     const users = client.json(v.object({ age: v.number(), born: v.pipe(v.string(), v.toDate()) }));
     await users.put('ann', { age: 3, born: '2020-01-02' });
@@ -103,7 +103,7 @@ describeStores('namespaces and values of the client', (kind) => {
     ]);
   });
 
-  it.each([undefined, Number.NaN, 1n, { a: new Map() }])('%o is refused as a JSON value', async (value) => {
+  it.each([undefined, Number.NaN, 1n, { a: new Map() }])('%o is refused as a JSON value (V3)', async (value) => {
     expect(await codeOf(connect().json().put('refused', value))).toBe('ERR_INVALID_VALUE');
   });
 
@@ -111,7 +111,9 @@ describeStores('namespaces and values of the client', (kind) => {
     ['{', 'is not JSON'],
     [Buffer.from([0xff]), 'is not UTF-8 text'],
     ['{"id":1234567890123456789}', 'has the integer 1234567890123456789, which a JavaScript number would round'],
-  ])('the stored value %o is not read as JSON', async (stored, problem) => {
+    ['[-1234567890123456789012]', 'has the integer -1234567890123456789012'],
+    [`1${'0'.repeat(400)}`, 'has the integer 1000'],
+  ])('the stored value %o is not read as JSON (V3)', async (stored, problem) => {
     const client = connect();
     await client.put('stored', stored);
     await expect(client.json().get('stored')).rejects.toThrow(`the value of "stored" ${problem}`);
@@ -120,10 +122,22 @@ describeStores('namespaces and values of the client', (kind) => {
   it('long digits in strings and fractions, null and a byte order mark are read as JSON', async () => {
     const client = connect();
     await client.put('digits', '\uFEFF["\\"1234567890123456789", 0.12345678901234567891, 100000000000000000000, null]');
+    await client.put('round', '[-1500000000000000000000, 9007199254740992]');
+    expect(await client.json().get('round')).toEqual([-1.5e21, 2 ** 53]);
     expect(await client.json().get('digits')).toEqual(['"1234567890123456789', 0.12345678901234568, 1e20, null]);
   });
 
-  it('a scan shows one revision while keys change, and fails if that revision is compacted', async () => {
+  it('a transaction is sent again after a lost answer only if it is marked as idempotent (E3, E4)', async () => {
+    const [client, line] = connectFaulty();
+    const txn = { success: [Op.put('again', '')] };
+    line.loseAnswer();
+    await expect(client.txn(txn)).rejects.toMatchObject({ mayHaveHappened: true });
+    line.loseAnswer();
+    await client.txn(txn, { idempotent: true });
+    expect((await client.get('again')).kvs[0]?.version).toBe(3);
+  });
+
+  it('a scan shows one revision while keys change, and fails if that revision is compacted (S1)', async () => {
     const client = connect();
     const many = client.namespace('many/');
     const names = Array.from({ length: 100 }, (_, i) => String(i).padStart(3, '0'));
@@ -139,7 +153,7 @@ describeStores('namespaces and values of the client', (kind) => {
     expect(await codeOf(scan.next())).toBe('ERR_COMPACTED');
   });
 
-  it('a scan is a stream where the server has one, and goes on in pages when that breaks', async () => {
+  it('a scan is a stream where the server has one, and goes on in pages when that breaks (S2)', async () => {
     const [client, line] = connectFaulty();
     const large = client.namespace('large/');
     const names = Array.from({ length: 60 }, (_, i) => String(100 + i));

@@ -27,7 +27,7 @@ describe('programs that use the client', () => {
   }
   const run = (path: string) => promisify(execFile)(process.execPath, [path], { timeout: 60_000 });
 
-  it('an exception of a listener is uncaught, and stops no listener, watch or renewal', async () => {
+  it('an exception of a listener is uncaught, and stops no listener, watch or renewal (W4)', async () => {
     const { stdout } = await run(
       write(`
         const seen = new Set();
@@ -45,7 +45,7 @@ describe('programs that use the client', () => {
     expect(stdout).toBe('created,event,other watch,renewed,same lease,same watch\n');
   });
 
-  it('a failed watch without an error listener causes a warning, also if its listener comes late', async () => {
+  it('a failed watch without an error listener causes a warning, also if its listener comes late (W4)', async () => {
     const { stderr } = await run(
       write(`
         await client.put('c', '');
@@ -77,7 +77,7 @@ describe('programs that use the client', () => {
     expect([stdout, stderr]).toEqual(['ERR_CANCELED ERR_CANCELED\n', '']);
   });
 
-  it('the stack of an error shows the line that called, also without await', async () => {
+  it('the stack of an error shows the line that called, also without await (E1)', async () => {
     const { stdout } = await run(
       write(`function mine() { client.get('a', { revision: 1e9 }).catch((err) => { console.log(err.stack); client.close(); }); }
         mine();`),
@@ -92,7 +92,7 @@ describe('programs that use the client', () => {
     ['esbuild', 'cjs'],
     ['rolldown', 'esm'],
     ['rolldown', 'cjs'],
-  ] as const)('a bundle of %s in the format %s runs without node_modules', async (bundler, format) => {
+  ] as const)('a bundle of %s in the format %s runs without node_modules (C7)', async (bundler, format) => {
     const input = write(
       `client.put('a', 'b').then(() => console.log('require' in globalThis)).finally(() => client.close());`,
       entry,
@@ -128,7 +128,7 @@ describe('programs that use the client', () => {
     expect(await codeOf(connect().put('a', '', 5n as never))).toBe('ERR_INVALID_ARGUMENT');
   });
 
-  it('an unknown option that resembles no known one causes one warning, and the call continues', async () => {
+  it('an unknown option that resembles no known one causes one warning, and the call continues (C6)', async () => {
     const { stderr } = await run(
       write(`for (const i of [1, 2]) await client.get('a', { traceId: i }); await client.close();`),
     );

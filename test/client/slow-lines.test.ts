@@ -41,7 +41,7 @@ async function line(carry: (from: Socket, to: Socket) => void): Promise<number> 
   return (server.address() as AddressInfo).port;
 }
 
-test('a large response arrives over a low-bandwidth link, although pings wait behind it', async () => {
+test('a large response arrives over a low-bandwidth link, although pings wait behind it (C5)', async () => {
   await clientOf(port).put('large', Buffer.alloc(600_000));
   let connections = 0;
   const thin = await line((from, to) => {
@@ -58,7 +58,7 @@ test('a large response arrives over a low-bandwidth link, although pings wait be
   expect([kvs[0]?.value.length, connections]).toEqual([600_000, 1]);
 });
 
-test('a call to a member that has vanished ends after the keepalive times', async () => {
+test('a call to a member that has vanished ends after the keepalive times (C5)', async () => {
   const proxy = await TcpProxy.start(port);
   open.push(proxy);
   const client = clientOf(proxy.port, { keepaliveTimeMs: 500, keepaliveTimeoutMs: 500 });

@@ -69,7 +69,7 @@ describe('a unary call of the client', () => {
     expect(time.pending).toBe(0);
   });
 
-  it('goes to the next endpoint in turn with round-robin', () => {
+  it('goes to the next endpoint in turn with round-robin (C1)', () => {
     const { time, network, call } = setUp({ balance: 'round-robin' });
     for (const url of ['a', 'b', 'c']) network.answer.set(url, (c) => c.ok(REPLY));
     for (let i = 0; i < 6; i++) {
@@ -91,7 +91,7 @@ describe('a unary call of the client', () => {
     expect(results[0]).toMatchObject({ status: { code: 0 }, at: 0 });
   });
 
-  it('a write whose connection broke is never sent again', () => {
+  it('a write whose connection broke is never sent again (E3)', () => {
     const { time, network, results, call } = setUp();
     network.answer.set('a', (c) => c.fail(14, 'Connection dropped'));
     call('write');
@@ -100,7 +100,7 @@ describe('a unary call of the client', () => {
     expect(results).toMatchObject([{ status: { code: 14, message: 'Connection dropped', sent: true } }]);
   });
 
-  it('a read whose connection broke is sent again to the next endpoint', () => {
+  it('a read whose connection broke is sent again to the next endpoint (E2)', () => {
     const { time, network, results, call } = setUp();
     network.answer.set('a', (c) => c.fail(14, 'Connection dropped'));
     network.answer.set('b', (c) => c.fail(14, 'etcdserver: leader changed'));
@@ -235,13 +235,15 @@ describe('a unary call of the client', () => {
     expect(network.calls[0]!.canceled).toBe(true);
   });
 
-  it('without a deadline gives up after a hundred attempts', () => {
+  it('without a deadline never gives up (C4)', () => {
     const { time, network, results, call } = setUp();
     for (const url of ['a', 'b', 'c']) network.answer.set(url, (c) => c.fail(14, 'etcdserver: no leader'));
     call('read', 0);
     time.run(600_000);
-    expect(network.calls.length).toBe(100);
-    expect(results).toMatchObject([{ status: { message: 'etcdserver: no leader' } }]);
+    expect([network.calls.length > 1000, results]).toEqual([true, []]);
+    network.answer.set('b', (c) => c.ok(REPLY));
+    time.run(2000);
+    expect(results).toMatchObject([{ status: { code: 0 } }]);
   });
 
   it('ends with Canceled when the client closes, and after it', () => {
@@ -297,6 +299,16 @@ describe("the client's auth token", () => {
     time.run(0);
     expect(results).toMatchObject([{ status: { code: 0 } }]);
     expect(issued).toBe(2);
+  });
+
+  it.each([0, 90_000])('is waited for through an outage by a call with the timeout %i (C2, C4)', (timeoutMs) => {
+    const { time, network, results, call } = setUp({ auth: true });
+    for (const url of ['a', 'b', 'c']) network.answer.set(url, (c) => c.fail(14, 'etcdserver: no leader'));
+    call('write', timeoutMs);
+    time.run(60_000);
+    network.answer.set('a', (c) => c.ok(c.path.endsWith('Authenticate') ? token('t1') : REPLY));
+    time.run(5000);
+    expect(results).toMatchObject([{ status: { code: 0 } }]);
   });
 
   it('that is refused again and again makes the call fail', () => {

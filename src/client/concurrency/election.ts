@@ -6,8 +6,9 @@ import { KeelError } from '../errors.js';
 import { Op } from '../ops.js';
 import { signalOnly } from '../option-names.js';
 import type { KeyValue } from '../results.js';
-import { hasCode, nextChange } from '../waits.js';
-import { FIRST, Place, queuePrefix } from './queue-place.js';
+import { hasCode } from '../waits.js';
+import { leaderOf, leadersOf } from './leaders.js';
+import { Place, queuePrefix } from './queue-place.js';
 import type { Session } from './session.js';
 
 const checkCampaign = signalOnly('campaign');
@@ -67,25 +68,14 @@ export class Election {
 
   /** The leader's key and value; undefined if there is none. */
   async leader(): Promise<KeyValue | undefined> {
-    return (await this.#session.client.get(this.#prefix, FIRST)).kvs[0];
+    return await leaderOf(this.#session.client, this.#prefix);
   }
 
   /** Yields the current leader, then each change of leader or value. It needs no living session. */
   async *observe(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<KeyValue> {
     checkObserve(options);
-    const { client } = this.#session;
-    const signal = options.signal ? { signal: options.signal } : {};
-    let seen = 0;
-    for (;;) {
-      const found = await client.get(this.#prefix, { ...FIRST, ...signal });
-      const leader = found.kvs[0];
-      if (leader !== undefined && leader.modRevision !== seen) {
-        seen = leader.modRevision;
-        yield leader;
-      }
-      // Any change in the queue may change the leader.
-      const watch = client.watch(this.#prefix, { prefix: true, startRevision: found.header.revision + 1, ...signal });
-      if (!(await nextChange(watch))) return;
+    for await (const leader of leadersOf(this.#session.client, this.#prefix, options.signal)) {
+      if (leader !== undefined) yield leader;
     }
   }
 }

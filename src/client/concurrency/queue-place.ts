@@ -187,8 +187,7 @@ export class Place {
         const { kvs, header } = await this.#read(signal);
         for (const kv of kvs) await persist(client.caller, signal, () => this.#delete(kv.createRevision));
         this.#passTurn();
-        const puts = client.watch(this.key, { startRevision: header.revision + 1, filters: ['nodelete'], signal });
-        await nextChange(puts);
+        await nextChange(client, this.key, header.revision, { filters: ['nodelete'], signal });
       }
     };
     // The loop ends with the session, or for want of permission, which the session's tasks are told themselves.
@@ -207,8 +206,8 @@ export class Place {
 
   /** Waits until the key may have been deleted after the revision. */
   async #deletion(key: Buffer, revision: number, signal: AbortSignal): Promise<void> {
-    const watch = this.#session.client.watch(key, { startRevision: revision + 1, filters: ['noput'], signal });
-    if (!(await nextChange(watch))) throw KeelError.canceled(signal.reason);
+    if (await nextChange(this.#session.client, key, revision, { filters: ['noput'], signal })) return;
+    throw KeelError.canceled(signal.reason);
   }
 }
 

@@ -30,6 +30,7 @@ export class Session<C extends BasicClient = KeelClient> extends RenewedLease<C>
   static async open<C extends BasicClient>(client: C, options: SessionOptions = {}): Promise<Session<C>> {
     checkOptions(options);
     const ttl = options.ttl ?? TTL_DEFAULT;
-    return new Session(client, options.lease ?? (await grant(client, ttl)), ttl);
+    const origin = new Error();
+    return new Session(client, options.lease ?? (await grant(client, ttl)), ttl, origin);
   }
 }

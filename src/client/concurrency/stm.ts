@@ -80,6 +80,14 @@ export async function update<Out, In>(
   return await stm(client, format, work, { ...options, isolation: 'serializable' });
 }
 
+interface Write {
+  readonly op: Op;
+  /** Null for a deletion. */
+  readonly value: Buffer | null;
+  /** Makes the same operation with another value. Missing where nothing of the stored value is to be kept. */
+  readonly withValue?: (value: Buffer) => Op;
+}
+
 /** A run of an STM function, by the rules of etcd's client/v3/concurrency/stm.go. */
 class Attempt<Out, In> implements Transaction<Out, In> {
   /** Whether the revision of its reads was compacted under it. */
@@ -89,8 +97,7 @@ class Attempt<Out, In> implements Transaction<Out, In> {
   readonly #isolation: Isolation;
   readonly #call: CallOptions;
   readonly #reads = new Map<string, Promise<KeyValue | undefined>>();
-  /** The value is null for a deletion. */
-  readonly #writes = new Map<string, { readonly op: Op; readonly value: Buffer | null }>();
+  readonly #writes = new Map<string, Write>();
   /** Revision of the first read, at which the serializable levels read all keys. */
   #snapshot: Promise<number> | null = null;
   #isOver = false;
@@ -110,11 +117,17 @@ class Attempt<Out, In> implements Transaction<Out, In> {
 
   put(key: Bytes, value: In, options: { readonly lease?: LeaseId } = {}): void {
     const bytes = this.#format.encode(key, value);
-    this.#write(key, Op.put(key, bytes, options), bytes);
+    const write = { op: Op.put(key, bytes, options), value: bytes };
+    const name = toKey(key);
+    const earlier = this.#writes.get(name);
+    // After a deletion the value is a new one.
+    if (earlier !== undefined && earlier.withValue === undefined) return this.#write(key, write);
+    const settings = { ...options };
+    this.#write(key, { ...write, withValue: (whole) => Op.put(fromKey(name), whole, settings) });
   }
 
   delete(key: Bytes): void {
-    this.#write(key, Op.delete(key), null);
+    this.#write(key, { op: Op.delete(key), value: null });
   }
 
   /** Reads a key from the store, once. */
@@ -131,13 +144,13 @@ class Attempt<Out, In> implements Transaction<Out, In> {
     const seen = new Map<string, number>();
     for (const [name, kv] of this.#reads) seen.set(name, (await kv)?.modRevision ?? 0);
     const [anyRead] = seen.keys();
-    const success = [...this.#writes.values()].map(({ op }) => op);
+    const success: Op[] = [];
+    for (const [name, write] of this.#writes) success.push(await this.#checked(name, write));
     if (success.length === 0) {
       if (this.#isolation !== 'repeatable-reads' || anyRead === undefined) return true;
       // Without an operation, a member would compare with its own state, which may lag.
       success.push(Op.get(fromKey(anyRead), { countOnly: true }));
     }
-    for (const [name, { value }] of this.#writes) if (value !== null) await this.#format.decode(fromKey(name), value);
     if (this.#isolation === 'read-committed') seen.clear();
     const compare = [...seen].map(([name, revision]) => Compare.modRevision(fromKey(name), '=', revision));
     if (this.#isolation === 'serializable-snapshot' && this.#snapshot !== null) {
@@ -160,11 +173,20 @@ class Attempt<Out, In> implements Transaction<Out, In> {
     }
   }
 
-  #write(key: Bytes, op: Op, value: Buffer | null): void {
+  /** Refuses a value that its readers would refuse, and keeps what the function could not see of a value that it read. */
+  async #checked(name: string, { op, value, withValue }: Write): Promise<Op> {
+    if (value === null) return op;
+    await this.#format.decode(fromKey(name), value);
+    const stored = await this.#reads.get(name);
+    if (stored === undefined || withValue === undefined || this.#format.keepHidden === undefined) return op;
+    return withValue(await this.#format.keepHidden(fromKey(name), stored.value, value));
+  }
+
+  #write(key: Bytes, write: Write): void {
     if (this.#isOver) {
       throw new KeelError('ERR_INVALID_ARGUMENT', 'stm: a write after its function has returned; is an await missing?');
     }
-    this.#writes.set(toKey(key), { op, value });
+    this.#writes.set(toKey(key), write);
   }
 
   async #fetch(key: Buffer): Promise<KeyValue | undefined> {

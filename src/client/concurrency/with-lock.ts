@@ -1,18 +1,21 @@
 import type { BasicClient } from '../basic-client.js';
 import type { Bytes } from '../bytes.js';
 import { wrongType } from '../encode.js';
+import type { KeelError } from '../errors.js';
 import type { Compare } from '../ops.js';
 import { optionsOf } from '../option-names.js';
-import { grant, RenewedLease, sessionExpired } from '../renewed-lease.js';
-import { following } from '../waits.js';
-import { Place, queuePrefix } from './queue-place.js';
+import type { RenewedLease } from '../renewed-lease.js';
+import { sessionExpired } from '../renewed-lease.js';
+import { following, hasCode } from '../waits.js';
+import { acquire } from './acquire.js';
+import type { Place } from './queue-place.js';
 
 /** Long enough for an election and a change of member, short enough to wait out after a crash. */
 const TTL_DEFAULT = 15;
 
 /** A lock or leadership, as its function gets it. */
 export interface HeldLock {
-  /** Fires when the lock is lost, and with the signal in the options. */
+  /** Fires when the lock is lost, and with the signal in the options. It does not fire when the lock is released. */
   readonly signal: AbortSignal;
   /** Fencing token: greater than that of every earlier holder of the lock. */
   readonly token: number;
@@ -24,18 +27,26 @@ export interface HeldLock {
 export interface LockOptions {
   /** Seconds until the lock is released if this process dies. Default 15. */
   readonly ttl?: number;
+  /** Longest wait for the lock, after which the call fails with ERR_LOCKED; 0 takes only a free lock. Default: no limit. */
+  readonly waitMs?: number;
   /** Ends the wait for the lock with ERR_CANCELED; once it is held, the function's signal fires. */
   readonly signal?: AbortSignal;
 }
 
-const TIMEOUT = 'signal: AbortSignal.timeout(ms)';
 const checkOptions = optionsOf<LockOptions>(
   'withLock',
-  { ttl: true, signal: true },
-  { ttlMs: 'ttl (in seconds)', ttlSeconds: 'ttl', abortSignal: 'signal', timeout: TIMEOUT, timeoutMs: TIMEOUT },
+  { ttl: true, waitMs: true, signal: true },
+  {
+    ttlMs: 'ttl (in seconds)',
+    ttlSeconds: 'ttl',
+    abortSignal: 'signal',
+    timeout: 'waitMs',
+    timeoutMs: 'waitMs',
+    wait: 'waitMs',
+    ifAvailable: 'waitMs: 0',
+  },
 );
 
-/** Each call has a lease of its own, so that tasks queue like programs, and one revoke undoes all that the call did. */
 export async function withLock<R>(
   client: BasicClient,
   name: Bytes,
@@ -45,28 +56,63 @@ export async function withLock<R>(
 ): Promise<R> {
   if (typeof work !== 'function') throw wrongType('the work under a lock', 'a function', work);
   checkOptions(options);
-  const { ttl = TTL_DEFAULT, signal } = options;
-  const prefix = queuePrefix(name);
-  const session = new RenewedLease(client, await grant(client, ttl, signal), ttl);
-  const place = new Place(session, prefix);
+  const { ttl = TTL_DEFAULT, waitMs = Number.POSITIVE_INFINITY, signal } = options;
+  if (typeof waitMs !== 'number' || !(waitMs >= 0)) throw wrongType('waitMs', 'a number that is not negative', waitMs);
+  const origin = new Error();
+  const [session, place] = await acquire(client, { name, value, ttl, waitMs, signal, origin });
+
   const lost = following(session.signal);
   const stop = following(lost.signal, signal);
+  /** The function's signal. It follows `stop` only while the function runs, since the release ends the session too. */
+  const told = following();
+  const tell = () => told.abort(stop.signal.reason);
+  const lose = (cause?: unknown) => lost.abort(sessionExpired(cause).calledAt(origin));
+  let isInTouch = true;
   try {
-    await place.take({ value, signal });
-    await session.confirmed;
+    session.endIfOverdue();
     lost.signal.throwIfAborted();
+    if (stop.signal.aborted) tell();
+    stop.signal.addEventListener('abort', tell);
     // A lock that cannot be watched counts as lost too.
-    const onGone = (cause: unknown) => lost.signal.aborted || lost.abort(sessionExpired(cause));
-    place.gone(lost.signal).then(onGone, onGone);
-    const result = await work({ signal: stop.signal, token: place.revision, isHeld: () => place.isOurs() });
-    lost.signal.throwIfAborted();
-    return result;
-  } catch (err) {
-    throw lost.signal.aborted && (err as Error | null)?.name === 'AbortError' ? lost.signal.reason : err;
+    place.gone(lost.signal).then(lose, lose);
+    const held: HeldLock = { signal: told.signal, token: place.revision, isHeld: () => place.isOurs() };
+    const [outcome] = await Promise.allSettled([(async () => work(held))()]);
+
+    // A function that kept the process busy, or a pause, has held back the timers and answers that tell of a loss.
+    session.endIfOverdue();
+    stop.signal.removeEventListener('abort', tell);
+    const verdict = lost.signal.aborted ? 'lost' : await askStore(session, place);
+    isInTouch = verdict !== 'no answer';
+    if (verdict === 'lost') {
+      lose();
+      tell();
+      throw lossError(lost.signal.reason, outcome, origin);
+    }
+    if (outcome.status === 'rejected') throw outcome.reason;
+    return outcome.value;
   } finally {
-    // A session that was lost may have no member to talk to, and its caller should not wait for one.
-    const wasAlive = session.alive;
+    // The caller should not wait for a release that may have no member to talk to.
+    const waits = session.alive && isInTouch;
     const closed = session.close();
-    if (wasAlive) await closed;
+    if (waits) await closed;
   }
+}
+
+/** Asks whether the lock is still held. Without an answer the clock decides, by which the lease outlived the function. */
+async function askStore(session: RenewedLease, place: Place): Promise<'held' | 'lost' | 'no answer'> {
+  const { client, signal } = session;
+  try {
+    const { kvs } = await client.get(place.key, { keysOnly: true, signal });
+    return kvs[0]?.createRevision === place.revision ? 'held' : 'lost';
+  } catch {
+    return hasCode(signal.reason?.cause, 'ERR_LEASE_NOT_FOUND') ? 'lost' : 'no answer';
+  }
+}
+
+/** Reports the loss whatever the function made of it. An error of the function's own becomes the cause. */
+function lossError(reason: KeelError, outcome: PromiseSettledResult<unknown>, origin: Error): unknown {
+  if (outcome.status === 'fulfilled') return reason;
+  const err = outcome.reason as Error | null | undefined;
+  if (err === reason || err?.cause === reason || err?.name === 'AbortError') return reason;
+  return reason.code === 'ERR_SESSION_EXPIRED' ? sessionExpired(err).calledAt(origin) : err;
 }

@@ -104,6 +104,14 @@ export class LeaseKeeper {
     this.#stopIfIdle();
   }
 
+  /** Reports the loss of a lease whose TTL has passed, without waiting for the timer. */
+  endIfOverdue(id: bigint): void {
+    const lease = this.#leases.get(id);
+    if (lease === undefined || lease.deadlineAt > this.#link.env.clock.now()) return;
+    this.#end([lease], { kind: 'unreachable' });
+    this.#stopIfIdle();
+  }
+
   close(): void {
     this.#keeper.stop();
     this.#end([...this.#leases.values()], { kind: 'failed', status: CLOSED });

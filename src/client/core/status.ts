@@ -128,6 +128,15 @@ export function judgeStream(status: Status): Verdict {
   }
 }
 
+/** Whether a login failed for want of a member that answers, so that those who wait for its token should go on waiting. */
+export function isLoginDelayed({ code, message }: Status): boolean {
+  return (
+    code === GrpcCode.DEADLINE_EXCEEDED ||
+    message === 'etcdserver: too many requests' ||
+    (code === GrpcCode.UNKNOWN && message === 'context deadline exceeded')
+  );
+}
+
 /** An HTTP/2 reset during a call: grpc-js reports Internal, grpc-go Unavailable. */
 function isBrokenStream(status: Status): boolean {
   return status.code === GrpcCode.INTERNAL && status.message.includes('RST_STREAM');

@@ -1,7 +1,7 @@
 import type { TimerHandle } from '../../base/util/env.js';
 import type { Endpoint } from './endpoints.js';
 import type { Status } from './status.js';
-import { cannotServe, judgeStream } from './status.js';
+import { cannotServe, isLoginDelayed, judgeStream } from './status.js';
 import type { Link } from './token.js';
 import { callMetadata } from './token.js';
 import type { Stream } from './transport.js';
@@ -143,7 +143,7 @@ export class StreamKeeper {
       tokens.fetch((status) => {
         if (opening !== this.#opening || !this.#started) return;
         if (status === null) this.#open();
-        else if (judgeStream(status) === 'retry') this.#wait(this.#backoff());
+        else if (isLoginDelayed(status) || judgeStream(status) === 'retry') this.#wait(this.#backoff());
         else this.#fail(status);
       });
       return;

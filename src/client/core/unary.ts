@@ -2,7 +2,17 @@ import { assert } from '../../base/util/assert.js';
 import type { TimerHandle } from '../../base/util/env.js';
 import type { Endpoint } from './endpoints.js';
 import type { Repeat, Status } from './status.js';
-import { CANCELED, CLOSED, cannotServe, deadlineExceeded, GrpcCode, judge, NOT_FOR_LEARNERS, OK } from './status.js';
+import {
+  CANCELED,
+  CLOSED,
+  cannotServe,
+  deadlineExceeded,
+  GrpcCode,
+  isLoginDelayed,
+  judge,
+  NOT_FOR_LEARNERS,
+  OK,
+} from './status.js';
 import type { Link } from './token.js';
 import { callMetadata } from './token.js';
 import type { Call, UnaryDone } from './transport.js';
@@ -10,8 +20,6 @@ import type { Call, UnaryDone } from './transport.js';
 /** Wait after each round of endpoints; doubles, with a quarter of jitter. */
 const ROUND_WAIT_MIN_MS = 25;
 const ROUND_WAIT_MAX_MS = 1000;
-/** Attempts of a call without a deadline, as in etcd's client. */
-const ATTEMPTS_MAX = 100;
 /** Token refreshes of one call before it fails. */
 const TOKEN_REFRESH_MAX = 3;
 /** With several endpoints, a read without an answer after this fraction (1/n) of its remaining time goes to the next too. */
@@ -45,7 +53,6 @@ export class UnaryCall implements Call {
   /** Attempts of a read that were too slow, the first at each endpoint. They may still be the first to answer. */
   #slow: Map<Endpoint, Call> | null = null;
   #attemptToken = 0;
-  #attempts = 0;
   #refreshes = 0;
   #rounds = 0;
   /** Endpoints tried in this round. */
@@ -95,8 +102,11 @@ export class UnaryCall implements Call {
     if (!this.#options.anonymous && !tokens.ready) {
       tokens.fetch((status) => {
         if (this.#finished) return;
-        if (status === null) this.#next();
-        else this.#finish(status, null);
+        if (status === null) return this.#next();
+        if (!isLoginDelayed(status)) return this.#finish(status, null);
+        // The login has a timeout of its own, and may have begun long before this call.
+        this.#lastFailure = status.cause ?? status;
+        this.#wait(ROUND_WAIT_MAX_MS / 4);
       });
       return;
     }
@@ -105,7 +115,6 @@ export class UnaryCall implements Call {
       this.#wait(endpoints.readyInMs());
       return;
     }
-    this.#attempts++;
     this.#attemptEndpoint = endpoint;
     this.#attemptToken = tokens.generation;
     const remaining = this.#deadlineAt - this.#link.env.clock.now();
@@ -168,7 +177,7 @@ export class UnaryCall implements Call {
     }
     // A learner's refusal is final if no other member can be asked.
     const alone = status.message === NOT_FOR_LEARNERS && (this.#options.endpoint !== null || endpoints.size === 1);
-    if (verdict === 'final' || alone || (this.#attempts >= ATTEMPTS_MAX && this.#options.timeoutMs === 0)) {
+    if (verdict === 'final' || alone) {
       this.#finish(status, null);
       return;
     }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import type { KeelClient } from '../../../src/client/index.js';
+import type { HeldLock, KeelClient } from '../../../src/client/index.js';
 import { Election, Mutex, Op, Session } from '../../../src/client/index.js';
 import { Etcdctl } from '../../support/etcdctl.js';
 import { describeStores } from '../../support/stores.js';
@@ -39,7 +39,7 @@ describeStores('locks and elections of the client', (kind) => {
       (work) =>
         client.withLock(name, work),
   };
-  it.each(Object.keys(sharing))('ten tasks that share %s exclude each other', async (name) => {
+  it.each(Object.keys(sharing))('ten tasks that share %s exclude each other (L1, L11)', async (name) => {
     const client = connect();
     const around = sharing[name]!(await Session.open(client), name);
     const increment = async () => {
@@ -101,7 +101,7 @@ describeStores('locks and elections of the client', (kind) => {
   it.each([
     ['session', 'ERR_SESSION_EXPIRED'],
     ['client', 'ERR_CANCELED'],
-  ])('closing the %s ends every wait for a lock with %s', async (what, code) => {
+  ])('closing the %s ends every wait for a lock with %s (L12)', async (what, code) => {
     const client = connect();
     await new Mutex(await Session.open(connect()), what).lock();
     const session = await Session.open(client);
@@ -145,7 +145,7 @@ describeStores('locks and elections of the client', (kind) => {
     expect(await keysOf(client, 'unlock/')).toHaveLength(1);
   });
 
-  it('a waiting lock and an observer read the queue again when a compaction hides a change', async () => {
+  it('a waiting lock and an observer read the queue again when a compaction hides a change (L12)', async () => {
     const other = connect();
     const leader = new Election(await Session.open(other), 'hidden');
     await leader.campaign('first');
@@ -164,7 +164,7 @@ describeStores('locks and elections of the client', (kind) => {
     expect(`${(await next).value?.value}`).toBe('second');
   });
 
-  it('withLock gives growing tokens, returns the result, and releases the lock when the work throws', async () => {
+  it('withLock gives growing tokens, returns the result, and releases the lock when the work throws (L1, L8)', async () => {
     const client = connect();
     const first = await client.withLock('token', ({ token }) => token);
     await expect(client.withLock('token', () => Promise.reject(new Error('mine')))).rejects.toThrow('mine');
@@ -172,7 +172,7 @@ describeStores('locks and elections of the client', (kind) => {
     expect(await keysOf(client, 'token/')).toEqual([]);
   });
 
-  it('withLock fires its signal when its key is deleted, fails isHeld, and rejects', async () => {
+  it('withLock fires its signal when its key is deleted, fails isHeld, and rejects (L5, L6, L7)', async () => {
     const client = connect();
     let written: boolean | undefined;
     const held = client.withLock('deleted', async ({ signal, isHeld }) => {
@@ -182,7 +182,7 @@ describeStores('locks and elections of the client', (kind) => {
     expect([await codeOf(held), written]).toEqual(['ERR_SESSION_EXPIRED', false]);
   });
 
-  it('a leader that cannot renew its lease is stopped before the next one begins', async () => {
+  it('a leader that cannot renew its lease is stopped before the next one begins (L5)', async () => {
     const [client, line] = connectFaulty();
     const order: string[] = [];
     let next: Promise<unknown> = Promise.resolve();
@@ -202,7 +202,7 @@ describeStores('locks and elections of the client', (kind) => {
     expect(order).toEqual(['first stops', 'second begins']);
   });
 
-  it('an abort ends the wait of withLock and leaves the queue', async () => {
+  it('an abort ends the wait of withLock and leaves the queue (L4)', async () => {
     const client = connect();
     await client.withLock('timeout', async () => {
       expect(await codeOf(client.withLock('timeout', () => {}, { signal: AbortSignal.timeout(50) }))).toBe(
@@ -210,6 +210,88 @@ describeStores('locks and elections of the client', (kind) => {
       );
       await queued(client, 'timeout', 1);
     });
+  });
+
+  it('waitMs limits the wait and not the work, and 0 takes only a free lock (L3)', async () => {
+    const client = connect();
+    const attempt = (waitMs: number) => client.withLock('limit', () => 'ran', { waitMs });
+    expect(await attempt(0)).toBe('ran');
+    const whileHeld = async ({ signal }: HeldLock) => {
+      await expect(attempt(0)).rejects.toMatchObject({ code: 'ERR_LOCKED', message: 'the lock "limit" is taken' });
+      await expect(attempt(1500)).rejects.toThrow(/^the (wait for the )?lock "limit" .*timed out after 1500 ms/);
+      await queued(client, 'limit', 1);
+      return signal.aborted;
+    };
+    expect(await client.withLock('limit', whileHeld, { waitMs: 60_000 })).toBe(false);
+    for (const waitMs of [-1, Number.NaN, '5' as never])
+      expect(await codeOf(attempt(waitMs))).toBe('ERR_INVALID_ARGUMENT');
+  });
+
+  it('a wait that a timeout ends says so (L3, L4)', async () => {
+    const client = connect();
+    const signal = AbortSignal.timeout(0);
+    await once(signal, 'abort');
+    const timedOut = { code: 'ERR_CANCELED', message: 'the wait for the lock "slow" timed out' };
+    await expect(client.withLock('slow', () => {}, { signal })).rejects.toMatchObject(timedOut);
+    await expect(client.get('a', { signal })).rejects.toThrow('the signal of the call timed out');
+    const alone = connect({ endpoints: 'http://127.0.0.1:1', requestTimeoutMs: 0 });
+    expect(await codeOf(alone.withLock('slow', () => {}, { waitMs: 20 }))).toBe('ERR_DEADLINE_EXCEEDED');
+  });
+
+  it("the signal of the options fires the lock's signal, and a release does not (L4, L5)", async () => {
+    const client = connect();
+    expect((await client.withLock('quiet', ({ signal }) => signal)).aborted).toBe(false);
+    const shutdown = new AbortController();
+    const work = ({ signal }: HeldLock) => {
+      shutdown.abort('bye');
+      return signal.reason;
+    };
+    expect(await client.withLock('quiet', work, { signal: shutdown.signal })).toBe('bye');
+  });
+
+  it('withLock rejects after a loss that no watch or renewal has told of, with the stack of its call (L6, E1)', async () => {
+    const [client, line] = connectFaulty();
+    const mine = new Error('mine');
+    const causes: unknown[] = [];
+    for (const end of [() => 'done', () => Promise.reject(mine)]) {
+      line.heal();
+      const work = async () => {
+        line.cutStreams();
+        await client.delete('unheard/', { prefix: true });
+        return end();
+      };
+      const err = await client.withLock('unheard', work).catch((err) => err);
+      expect(err).toMatchObject({ code: 'ERR_SESSION_EXPIRED', stack: expect.stringContaining('locks.test.ts') });
+      causes.push(err.cause);
+    }
+    expect(causes).toEqual([undefined, mine]);
+  });
+
+  it("withLock reports the loss that ended a call of the client with the lock's signal (L6)", async () => {
+    const client = connect();
+    const held = client.withLock('own-call', async ({ signal }) => {
+      await client.lease.revoke((await client.leader('own-call'))!.lease);
+      for (;;) await client.get('jobs', { signal });
+    });
+    await expect(held).rejects.toMatchObject({
+      code: 'ERR_SESSION_EXPIRED',
+      stack: expect.stringContaining('locks.test.ts'),
+    });
+  });
+
+  it('observeLeader yields each leader and the times without one, and ends at its signal (L9)', async () => {
+    const client = connect().namespace('app/');
+    const enough = new AbortController();
+    const leaders = client.observeLeader('seen', { signal: enough.signal });
+    const next = async () => (await leaders.next()).value?.value.toString();
+    expect([await next(), await client.leader('seen')]).toEqual([undefined, undefined]);
+    for (const name of ['ann', 'bob']) {
+      expect(await client.withLeadership('seen', name, next)).toBe(name);
+      expect(await leaders.next()).toEqual({ done: false, value: undefined });
+    }
+    const last = leaders.next();
+    enough.abort();
+    expect((await last).done).toBe(true);
   });
 
   it('a lock of a namespace has its key in that namespace, and guards transactions of any namespace', async () => {
@@ -222,7 +304,7 @@ describeStores('locks and elections of the client', (kind) => {
     }
   });
 
-  it("withLock and Go's Mutex in etcdctl wait for each other", needs('etcdctl'), async () => {
+  it("withLock and Go's Mutex in etcdctl wait for each other (L10)", needs('etcdctl'), async () => {
     const client = connect();
     const etcdctl = new Etcdctl(cluster());
     try {

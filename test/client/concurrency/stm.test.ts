@@ -1,3 +1,4 @@
+import * as v from 'valibot';
 import { expect, it } from 'vitest';
 import type { Isolation } from '../../../src/client/index.js';
 import { describeStores } from '../../support/stores.js';
@@ -6,7 +7,7 @@ import { codeOf, compactAll, oneMember } from '../one-member.js';
 describeStores('update and STM of the client', (kind) => {
   const { connect, connectFaulty } = oneMember(kind);
 
-  it('a hundred updates of one key all count, in far fewer than n²/2 attempts', async () => {
+  it('a hundred updates of one key all count, in far fewer than n²/2 attempts (T1)', async () => {
     const [client, line] = connectFaulty();
     await Promise.all(Array.from({ length: 100 }, () => client.json<number>().update('n', (n = 0) => n + 1)));
     expect(await client.text().get('n')).toBe('100');
@@ -22,7 +23,22 @@ describeStores('update and STM of the client', (kind) => {
     expect((await client.get('leased')).kvs[0]).toMatchObject({ lease: id, version: 2 });
   });
 
-  it('an update whose request is delayed is applied once', async () => {
+  it('update and stm keep the fields and digits that their function cannot see, unless it deletes the key first (T3)', async () => {
+    const client = connect();
+    const users = client.json(v.object({ age: v.number(), rate: v.number(), pet: v.optional(v.string()) }));
+    await client.put('ann', '{"age":31,"rate":0.12345678901234567891,"pet":"cat","town":"Oslo"}');
+    await users.update('ann', (ann) => ({ age: 32, rate: ann!.rate }));
+    await users.stm(async (tx) => tx.put('ann', { ...(await tx.get('ann'))!, age: 33 }));
+    expect(await client.text().get('ann')).toBe('{"age":33,"rate":0.12345678901234567891,"town":"Oslo"}');
+    await users.stm(async (tx) => {
+      await tx.get('ann');
+      tx.delete('ann');
+      tx.put('ann', { age: 1, rate: 1 });
+    });
+    expect(await client.text().get('ann')).toBe('{"age":1,"rate":1}');
+  });
+
+  it('an update whose request is delayed is applied once (T2)', async () => {
     const [client, line] = connectFaulty();
     await client.put('delayed', '0');
     const deliver = line.holdRequest();
@@ -31,7 +47,7 @@ describeStores('update and STM of the client', (kind) => {
     expect((await client.get('delayed')).kvs[0]?.version).toBe(2);
   });
 
-  it('an update whose answer is lost is not repeated, and says that it may have happened', async () => {
+  it('an update whose answer is lost is not repeated, and says that it may have happened (T2)', async () => {
     const [client, line] = connectFaulty();
     await client.put('lost', '0');
     line.loseAnswer();
