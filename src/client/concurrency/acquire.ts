@@ -58,9 +58,10 @@ export async function acquire(client: BasicClient, request: LockRequest): Promis
     await turn.then(passTurn, passTurn);
     const session = await opened.catch(() => null);
     // A session that was lost may have no member to talk to, and its caller should not wait for one.
-    const patience = following(session?.alive ? undefined : wait.signal);
-    void session?.close().then(() => patience.abort());
-    await pause(caller, LEAVE_MS, patience.signal).catch(() => {});
+    const waits = session?.alive;
+    const closed = following();
+    void session?.close().then(() => closed.abort());
+    if (waits) await pause(caller, LEAVE_MS, closed.signal).catch(() => {});
     throw failure instanceof KeelError ? failure.calledAt(origin) : failure;
   } finally {
     if (timer !== null) timers.clear(timer);

@@ -160,15 +160,18 @@ export class Place {
   async #waitForOlder(signal: AbortSignal): Promise<Header> {
     const { client } = this.#session;
     const newest = { ...FIRST, sortOrder: 'descend', maxCreateRevision: this.revision - 1, keysOnly: true } as const;
+    const reads = { success: [Op.get(this.key, { keysOnly: true }), Op.get(this.#prefix, newest)] };
     for (;;) {
-      const older = await persist(client.caller, signal, () => client.get(this.#prefix, { ...newest, signal }));
-      if (older.kvs[0] === undefined) break;
-      await this.#deletion(older.kvs[0].key, older.header.revision, signal);
+      const { header, responses } = await persist(client.caller, signal, () => client.txn(reads, { signal }));
+      const [own, older] = responses.map(firstKeyOf);
+      if (own?.createRevision !== this.revision) {
+        // The key went with its lease, or a restore has brought back an earlier one, for which this task would wait for ever.
+        this.revision = own?.createRevision ?? this.revision;
+        throw sessionExpired();
+      }
+      if (older === undefined) return header;
+      await this.#deletion(older.key, header.revision, signal);
     }
-    // The lease may have expired meanwhile, and our key with it.
-    const own = await this.#read(signal);
-    if (own.kvs[0]?.createRevision !== this.revision) throw sessionExpired();
-    return own.header;
   }
 
   /**
