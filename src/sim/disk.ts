@@ -200,6 +200,15 @@ export class SimDisk implements Disk, FileDisk {
     });
   }
 
+  shorten(path: string, length: number, cb: IoCallback): void {
+    const queue = this.#queue;
+    this.#schedule(this.#rng.between(...this.#options.startUs), () => {
+      if (queue !== this.#queue) return; // The process is gone.
+      this.#inode(path).truncate(length);
+      cb(null);
+    });
+  }
+
   removeTree(path: string): void {
     const node = this.#find(path);
     if (node === undefined) return;

@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import type {
+  CompactOptions,
   IoCallback,
   IoError,
   KvBatch,
@@ -18,6 +19,7 @@ import { nullLogger } from '../util/log.js';
 import { usesTrick } from '../util/tricks.js';
 import { GatheredReads } from './gathered-reads.js';
 import { holdMaps } from './level-maps.js';
+import { markTables } from './level-marks.js';
 import { verifyTables } from './level-tables.js';
 import { middleKey } from './middle-key.js';
 import { OpenFolder, syncFolderLater } from './open-folder.js';
@@ -229,9 +231,9 @@ class LevelStore implements KvStore {
     };
   }
 
-  compactRange(gte: Buffer, lt: Buffer, cb: IoCallback): void {
+  compactRange(gte: Buffer, lt: Buffer, cb: IoCallback, options?: CompactOptions): void {
     this.#children++;
-    this.#compact(gte, lt).then(
+    (options?.isThorough === true ? this.#compactAll(gte, lt) : this.#compact(gte, lt)).then(
       () => later(() => this.#compacted(null, cb)),
       (err: unknown) => later(() => this.#compacted(ioError(err, 'compact'), cb)),
     );
@@ -240,6 +242,13 @@ class LevelStore implements KvStore {
   #compacted(err: Error | null, cb: IoCallback): void {
     this.#childClosed();
     cb(err);
+  }
+
+  async #compactAll(gte: Buffer, lt: Buffer): Promise<void> {
+    // The rows of the log must be in a table that the marks can find.
+    await this.#db.compactRange(lt, lt, this.#key);
+    await markTables(this.#db, gte, lt);
+    await this.#compact(gte, lt);
   }
 
   /** Compacts in pieces: a call cannot be interrupted, and some gigabytes take a minute. */

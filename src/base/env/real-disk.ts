@@ -90,6 +90,10 @@ export class RealDisk implements Disk {
     fs.unlink(path, (err) => cb(err?.code === 'ENOENT' ? null : err));
   }
 
+  shorten(path: string, length: number, cb: IoCallback): void {
+    fs.truncate(path, length, cb);
+  }
+
   removeTree(dir: string): void {
     // Windows keeps a deleted file's name until its last reader has closed it.
     fs.rmSync(dir, { recursive: true, force: true, maxRetries: process.platform === 'win32' ? 5 : 0 });

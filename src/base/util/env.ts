@@ -66,6 +66,8 @@ export interface Disk {
    * callback, or after a crash. A missing file is no error.
    */
   discard(path: string, cb: IoCallback): void;
+  /** Cuts a file to a smaller length off the main thread. A crash may undo it. */
+  shorten(path: string, length: number, cb: IoCallback): void;
   removeTree(dir: string): void;
   /** Makes created, renamed and removed names in `dir` durable. */
   fsyncDir(dir: string): void;
@@ -163,9 +165,14 @@ export interface KvStore {
   /** Pins the current state until it is closed. */
   snapshot(): KvSnapshot;
   /** Reclaims the space of deleted rows in a range. Also moves all earlier writes from the store's log to tables. */
-  compactRange(gte: Buffer, lt: Buffer, cb: IoCallback): void;
+  compactRange(gte: Buffer, lt: Buffer, cb: IoCallback, options?: CompactOptions): void;
   /** Waits for pending operations, open scans and snapshots. No call may follow. */
   close(cb: IoCallback): void;
+}
+
+export interface CompactOptions {
+  /** Rewrites every table of the range, so that none keeps a deleted row that no open scan or snapshot can read. */
+  readonly isThorough: boolean;
 }
 
 export interface KvBatch {

@@ -31,8 +31,7 @@ export async function runDefrag(context: Context): Promise<void> {
           'current-db-size-in-use': formatBytes(backend.sizeInUse),
         });
         log(io, 'info', 'defragmenting', { path, ...sizes() });
-        backend.defragment();
-        await done<null>((cb) => backend.flush((err) => cb(err, null)));
+        await done<null>((cb) => backend.defragment((err) => cb(err, null)));
         log(io, 'info', 'finished defragmenting directory', {
           path,
           'current-db-size-bytes-diff': backend.size - before,

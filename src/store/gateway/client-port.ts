@@ -36,7 +36,20 @@ const BACKLOG = 4096;
 const TCP_KEEPALIVE_MS = 30_000;
 /** File descriptors that are not for clients, as in etcd: for files, peers and monitoring. */
 const RESERVED_FILES = 150;
+/** Those of them that are not for LevelDB's tables: Node's own, the log, the value files and the peers. */
+const OWN_FILES = 90;
+/** LevelDB keeps tables open with up to a fifth of the limit of open files, and at most this many. */
+const TABLE_FILES_MAX = 1000;
 const CONNECTIONS_MIN = 64;
+
+/** Returns the number of client connections that leave the store its files, given the limit of open files. */
+export function connectionsMax(filesMax: number): number {
+  const needed = OWN_FILES + Math.min(TABLE_FILES_MAX, Math.floor(filesMax / 5));
+  return Math.max(filesMax - Math.max(RESERVED_FILES, needed), CONNECTIONS_MIN);
+}
+
+/** Connections of all client ports: they share the limit of the process. */
+let connections = 0;
 
 /**
  * Client port that gRPC and HTTP/1.1 share: the first bytes of a connection show the protocol. It listens before the
@@ -49,7 +62,7 @@ export class ClientPort {
   #servers: PortServers | null = null;
   readonly #tls: TlsAcceptor | null;
   #beside: ClientPort | null = null;
-  readonly #connectionsMax = Math.max(maxFiles() - RESERVED_FILES, CONNECTIONS_MIN);
+  readonly #connectionsMax = connectionsMax(maxFiles());
 
   private constructor(server: net.Server, tls: TlsAcceptor | null) {
     this.#server = server;
@@ -117,10 +130,14 @@ export class ClientPort {
   }
 
   #connected(socket: net.Socket): void {
-    if (this.#open.size >= this.#connectionsMax) return void socket.destroy();
+    if (connections >= this.#connectionsMax) return void socket.destroy();
+    connections++;
     this.#open.add(socket);
     this.#servers?.connecting?.();
-    socket.on('close', () => this.#open.delete(socket));
+    socket.once('close', () => {
+      connections--;
+      this.#open.delete(socket);
+    });
     socket.on('error', () => socket.destroy());
     if (this.#servers !== null) this.#begin(socket);
     else if (this.#waiting.length < WAITING_MAX) this.#waiting.push(socket);

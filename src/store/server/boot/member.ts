@@ -28,8 +28,7 @@ import type {
 } from '../api.js';
 import type { MemberConfig } from '../config.js';
 import { requestTimeoutMs } from '../config.js';
-import type { ServerError } from '../errors.js';
-import { refusal } from '../errors.js';
+import { refusal, ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import { openClientSnapshot } from '../maintenance/client-snapshot.js';
 import { answerHash, answerHashKv } from '../maintenance/hashes.js';
@@ -365,10 +364,13 @@ export class Member implements MemberApi, MemberEvents {
     const { backend } = this.inside;
     const now = (): void => {
       failpoint('defragBeforeCopy');
-      backend.defragment();
-      failpoint('defragBeforeRename');
-      this.#services.log.info('finished defragmenting', { 'current-db-size-bytes': backend.size });
-      done.ok();
+      backend.defragment((err) => {
+        if (err !== null)
+          return done.fail(new ServerError(err.code === 'ERR_CLOSED' ? 'ERR_STOPPED' : 'ERR_INTERNAL', err.message));
+        failpoint('defragBeforeRename');
+        this.#services.log.info('finished defragmenting', { 'current-db-size-bytes': backend.size });
+        done.ok();
+      });
     };
     // Wait for the install of a snapshot: it is about to replace the store.
     this.#reads.read({ ready: now, fail: (err) => done.fail(err) }, true);

@@ -84,8 +84,11 @@ export interface Backend {
 
   /** Lets the store reclaim the space of deleted rows in a range, in the background. */
   reclaim(bucket: Bucket, gte: Buffer, lt: Buffer): void;
-  /** Sets `size` to `sizeInUse` and lets the store reclaim space in the background. Reads and writes go on. */
-  defragment(): void;
+  /**
+   * Sets `size` to `sizeInUse` at once, and calls back when the store's files have no row that was deleted before. Reads and
+   * writes go on. Rows that a slow reader can still read go when it ends.
+   */
+  defragment(cb?: (err: BackendError | null) => void): void;
 
   /**
    * Pins the store at its flushedIndex once no flush is in flight; flush first for the newest state. The caller closes

@@ -45,3 +45,11 @@ export class BackendError extends Error {
     return new BackendError(code, `${doing}: ${message}`, err);
   }
 }
+
+export function closed(): BackendError {
+  return new BackendError('ERR_CLOSED', 'backend: closed');
+}
+
+export function noRoom(purpose: string): BackendError {
+  return new BackendError('ERR_IO', `backend: the disk is too full ${purpose}; free some space on it`);
+}

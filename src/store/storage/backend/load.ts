@@ -21,7 +21,7 @@ import { ValueStore } from './values/value-store.js';
 
 /** An open store whose rows were checked to be the state at counters.index. */
 export interface Loaded {
-  readonly store: KvStore;
+  readonly store: ValueStore;
   readonly counters: Counters;
   readonly confState: Buffer | undefined;
 }
@@ -98,7 +98,7 @@ function incomplete(path: string): BackendError {
 }
 
 /** Checks that index row and counters agree. One batch writes both, so a difference is damage. */
-function checked(store: KvStore, counters: Counters): Loaded {
+function checked(store: ValueStore, counters: Counters): Loaded {
   const stored = store.getSync(CONSISTENT_INDEX_KEY);
   const index = stored === undefined ? 0 : fromBe64(unsealed(CONSISTENT_INDEX_KEY, stored));
   if (index !== counters.index) {
@@ -109,7 +109,7 @@ function checked(store: KvStore, counters: Counters): Loaded {
 }
 
 /** Initializes an empty store with its first flush. Rows without counters are left over by a lost flush. */
-function createRows(store: KvStore, cb: LoadCallback, fail: (what: unknown) => void): void {
+function createRows(store: ValueStore, cb: LoadCallback, fail: (what: unknown) => void): void {
   const scan = store.scan({ gte: Buffer.alloc(1), lt: bucketEnd(Bucket.cluster) });
   scan.next(1, (err, rows) => {
     scan.close();

@@ -226,8 +226,9 @@ export class MemoryBackend implements Backend {
 
   reclaim(): void {}
 
-  defragment(): void {
+  defragment(cb?: (err: BackendError | null) => void): void {
     this.#size = this.#sizeInUse;
+    this.flush(cb);
   }
 
   pin(cb: (err: BackendError | null, pin: BackendPin | null) => void): void {

@@ -1,32 +1,46 @@
-import type { KvStore } from '../../../base/util/env.js';
+import type { IoCallback } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
+import { closed } from './errors.js';
+import type { ValueStore } from './values/value-store.js';
 
 interface Range {
-  readonly store: KvStore;
+  readonly store: ValueStore;
   readonly gte: Buffer;
   readonly lt: Buffer;
+  /** Defragmentations that wait for this range. With any, no table may keep a deleted row. */
+  readonly purges: readonly IoCallback[];
 }
 
+const ALL_ROWS = { gte: Buffer.from([0]), lt: Buffer.from([0xff]) };
+
 /**
- * Compacts the store over deleted rows, one range at a time: LevelDB has one thread for it, and further calls would
- * only block threads of the pool. Ranges requested meanwhile are merged into one.
+ * Frees the space of deleted rows: first in the value files, which may leave LevelDB the room that it needs. LevelDB compacts
+ * one range at a time: it has one thread for that, and further calls would only block threads of the pool. Ranges
+ * requested meanwhile are merged into one.
  */
 export class Reclaimer {
   readonly #log: Logger;
+  /** Returns the error of a disk that is too full for LevelDB's compaction, or null. */
+  readonly #checkRoom: () => Error | null;
   #busy = false;
-  #stopped = false;
   #next: Range | null = null;
   /** Range that was asked for while each open snapshot kept its rows. */
   readonly #holds = new Set<{ range: Range | null }>();
 
-  constructor(log: Logger) {
+  constructor(log: Logger, checkRoom: () => Error | null) {
     this.#log = log;
+    this.#checkRoom = checkRoom;
   }
 
-  reclaim(store: KvStore, gte: Buffer, lt: Buffer): void {
-    const range = { store, gte, lt };
+  reclaim(store: ValueStore, gte: Buffer, lt: Buffer): void {
+    const range = { store, gte, lt, purges: [] };
     for (const hold of this.#holds) hold.range = merged(hold.range, range);
-    this.#run(range);
+    store.collect(() => this.#run(range));
+  }
+
+  /** Calls back when no file of the store has a row that was deleted before this call, unless a late reader keeps it. */
+  purge(store: ValueStore, cb: IoCallback): void {
+    store.purgeValues((err) => (err === null ? this.#run({ store, ...ALL_ROWS, purges: [cb] }) : cb(err)));
   }
 
   /** Notes an open snapshot. @returns the function to call at its close, which repeats the work that it spoiled */
@@ -39,34 +53,33 @@ export class Reclaimer {
   }
 
   #run(range: Range): void {
-    if (this.#stopped) return;
+    const { store, gte, lt, purges } = range;
+    const done: IoCallback = (err) => {
+      if (err !== null && !store.isClosing) this.#log.warn('backend could not reclaim space', { error: err.message });
+      for (const cb of purges) cb(err);
+    };
+    if (store.isClosing) return done(closed());
     if (this.#busy) {
+      const dropped = this.#next?.store === store ? null : this.#next;
       this.#next = merged(this.#next, range);
+      for (const cb of dropped?.purges ?? []) cb(closed());
       return;
     }
-    const { store, gte, lt } = range;
+    const lack = this.#checkRoom();
+    if (lack !== null) return done(lack);
     this.#busy = true;
-    store.compactRange(gte, lt, (err) => {
-      this.#busy = false;
-      if (err !== null) this.#log.warn('backend could not reclaim space', { error: err.message });
+    const compacted: IoCallback = (err) => {
       const next = this.#next;
+      this.#busy = false;
       this.#next = null;
       if (next !== null) this.#run(next);
-    });
-  }
-
-  /** Starts no further compaction, as the stores are about to close. */
-  stop(): void {
-    this.#stopped = true;
-  }
-
-  /** Drops the pending range of a store that is being replaced. */
-  leave(store: KvStore): void {
-    if (this.#next?.store === store) this.#next = null;
-    this.#holds.clear();
+      done(err);
+    };
+    store.compactRange(gte, lt, compacted, { isThorough: purges.length > 0 });
   }
 }
 
+/** A range of a store that was replaced is dropped. */
 function merged(earlier: Range | null, range: Range): Range {
   if (earlier?.store !== range.store) return range;
   const { store, gte, lt } = range;
@@ -74,5 +87,6 @@ function merged(earlier: Range | null, range: Range): Range {
     store,
     gte: earlier.gte.compare(gte) < 0 ? earlier.gte : gte,
     lt: earlier.lt.compare(lt) > 0 ? earlier.lt : lt,
+    purges: [...earlier.purges, ...range.purges],
   };
 }

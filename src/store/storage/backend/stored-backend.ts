@@ -6,7 +6,7 @@ import type { Backend, BackendCursor, BackendPin, BackendView, ScanOptions } fro
 import { Bucket } from './bucket.js';
 import { CONF_STATE } from './counters.js';
 import { MergeCursor } from './cursor.js';
-import { BackendError } from './errors.js';
+import { BackendError, noRoom } from './errors.js';
 import type { AppliedState, Done } from './flusher.js';
 import { Flusher } from './flusher.js';
 import type { Owner } from './keel-file.js';
@@ -21,12 +21,15 @@ import { CRC_BYTES, rowCrc, rowKey, unsealed } from './row.js';
 import { Sizes } from './sizes.js';
 import { StateHash, UNKNOWN_HASH } from './state-hash.js';
 import { discardStore } from './values/value-folder.js';
+import type { ValueStore } from './values/value-store.js';
 
 type ValuesCallback = Parameters<Backend['getMany']>[2];
 
 /** Bounds of a bucket whose keys are revisions. */
 const FIRST_KEY = Buffer.alloc(1);
 const PAST_KEYS = Buffer.from([0xff]);
+/** Bytes of tables that one step of LevelDB's compaction writes before it removes the old ones. */
+const TABLE_STEP_BYTES = 32 << 20;
 
 /**
  * The backend over a KvStore.
@@ -47,7 +50,7 @@ export class StoredBackend implements Backend {
   readonly #dir: string;
   readonly #options: BackendOptions;
 
-  #store: KvStore;
+  #store: ValueStore;
   #storeName: string;
   /** Number of the newest store folder named here. */
   #storeNumber: number;
@@ -91,7 +94,7 @@ export class StoredBackend implements Backend {
     this.#confState = loaded.confState;
     this.#sizes = new Sizes(c);
     this.#hash = new StateHash(c.stateHash ?? UNKNOWN_HASH);
-    this.#reclaimer = new Reclaimer(this.#log);
+    this.#reclaimer = new Reclaimer(this.#log, () => this.#checkRoom());
     this.#flusher = new Flusher(env, loaded, this.#overlay, options, {
       isApplying: () => this.#openWrites > 0,
       state: () => this.#appliedState(),
@@ -373,11 +376,41 @@ export class StoredBackend implements Backend {
     });
   }
 
-  defragment(): void {
+  /** LevelDB refuses all writes once a compaction has met a full disk, so none is begun that is likely to. */
+  #checkRoom(): BackendError | null {
+    const needed = Math.min(TABLE_STEP_BYTES, this.#sizes.inUse - this.#store.liveBytes);
+    try {
+      return this.#disk.free(this.#dir) < needed ? noRoom(`to compact the store, which needs ${needed} bytes`) : null;
+    } catch (err) {
+      return BackendError.from(err, `backend: ${this.#dir}`);
+    }
+  }
+
+  defragment(cb: Done = () => {}): void {
     this.#mustTakeWrites();
     this.#sizes.total = this.#sizes.inUse;
+    const store = this.#store;
+    this.#purge(store, (err) => {
+      // A snapshot has replaced the store meanwhile, and it has no deleted rows.
+      if (store !== this.#store) return cb(null);
+      if (err === null && this.#repeatsPurge(store))
+        this.#log.warn('a slow reader keeps deleted values on the disk; the defragmentation is repeated when it ends');
+      cb(err);
+    });
+  }
+
+  #purge(store: ValueStore, cb: Done): void {
     this.#flusher.applied();
-    this.#reclaimer.reclaim(this.#store, Buffer.from([0]), Buffer.from([0xff]));
+    this.flush((flushError) => {
+      if (flushError !== null) return cb(flushError);
+      this.#reclaimer.purge(store, (err) => cb(err && BackendError.from(err, 'backend: defragment')));
+    });
+  }
+
+  #repeatsPurge(store: ValueStore): boolean {
+    return store.afterLateReaders(() => {
+      if (store === this.#store && this.#closing === null) this.#purge(store, () => {});
+    });
   }
 
   pin(cb: (err: BackendError | null, pin: BackendPin | null) => void): void {
@@ -454,7 +487,6 @@ export class StoredBackend implements Backend {
       this.#full = false;
       this.#timers.defer(() => this.onDrain?.());
     }
-    this.#reclaimer.leave(oldStore);
     oldStore.close(() => {
       // A folder that cannot be removed now is removed at the next open.
       if (this.#storeName !== oldName) discardStore(this.#disk, `${this.#dir}/${oldName}`);
@@ -478,7 +510,6 @@ export class StoredBackend implements Backend {
     const last = this.#flusher.isDirty && this.#openWrites === 0 && this.#flusher.failed === null && !this.#swapping;
     if (last) this.flush(begin);
     this.#closing = [done];
-    this.#reclaimer.stop();
     this.#flusher.close();
     // A swap in flight closes the store when it ends.
     if (!last && !this.#swapping) begin();

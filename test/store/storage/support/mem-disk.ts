@@ -95,6 +95,13 @@ export class MemDisk implements Disk {
     });
   }
 
+  shorten(path: string, length: number, cb: IoCallback): void {
+    this.#later(() => {
+      this.open(path, { create: false }).truncateSync(length);
+      cb(null);
+    });
+  }
+
   openBulk(path: string): BulkFile {
     return {
       append: (offset, chunks, cb) =>

@@ -1,3 +1,4 @@
+import { assert } from '../../../../base/util/assert.js';
 import type { KvBatch, KvRange, KvRow } from '../../../../base/util/env.js';
 import { PRIVATE_BUCKET } from '../bucket.js';
 import { be64, putSealed } from '../counters.js';
@@ -26,11 +27,16 @@ export const CATALOG_ROWS: KvRange = {
 export function parseCatalog(rows: readonly KvRow[]): ValueFile[] {
   const [count = 0, ...files] = rows.map(([key, stored]) => JSON.parse(unsealed(key, stored).toString()));
   if (count !== files.length) throw new BackendError('ERR_CORRUPT', 'backend: the list of value files lacks a row');
-  return (files as ValueFile[]).sort((a, b) => (a.first < b.first ? -1 : 1));
+  const sorted = (files as ValueFile[]).sort((a, b) => (a.first < b.first ? -1 : 1));
+  const fault = faultOf(sorted);
+  if (fault !== null) throw new BackendError('ERR_CORRUPT', `backend: ${fault}`);
+  return sorted;
 }
 
 /** Adds the differences between two catalogs to a batch. */
 export function putCatalog(batch: KvBatch, before: readonly ValueFile[], after: readonly ValueFile[]): void {
+  const fault = faultOf(after);
+  assert(fault === null, () => `${fault}`);
   const put = (key: Buffer, value: unknown) => putSealed(batch, key, Buffer.from(JSON.stringify(value)));
   const keyOf = (number: number) => Buffer.concat([CATALOG_ROWS.gte, be64(number)]);
   const old = new Map(before.map((file) => [file.number, file]));
@@ -53,28 +59,10 @@ export function positionOf(files: readonly ValueFile[], key: string): number {
   return low < files.length && files[low]!.first <= key ? low : -1;
 }
 
-/**
- * Chooses neighbours to rewrite as one file: the first that is a third dead, with those around it that are so too, or
- * small. Files so hold at most half as much again as their rows, and their number stays in proportion to their bytes.
- * @returns none if no rewrite pays
- */
-export function chooseRewrite(files: readonly ValueFile[], fileBytes: number): ValueFile[] {
-  const isSparse = ({ size, dead }: ValueFile) => 3 * dead >= size;
-  let from = files.findIndex(isSparse);
-  if (from < 0) return [];
-  let to = from + 1;
-  let live = liveBytes(files[from]!);
-  const takes = (file: ValueFile | undefined): boolean => {
-    if (file === undefined || !(isSparse(file) || 8 * file.size < fileBytes)) return false;
-    if (live + liveBytes(file) > fileBytes) return false;
-    live += liveBytes(file);
-    return true;
-  };
-  while (takes(files[to])) to++;
-  while (live > 0 && takes(files[from - 1])) from--;
-  return files.slice(from, to);
-}
-
-function liveBytes({ size, dead }: ValueFile): number {
-  return Math.max(0, size - dead);
+/** Describes the first file that breaks the rules of a catalog. Asserted before a write, and checked after a read. */
+function faultOf(files: readonly ValueFile[]): string | null {
+  const wrong = files.find(
+    ({ first, last, size }, i) => size <= 0 || first > last || (files[i - 1]?.last ?? '') >= first,
+  );
+  return wrong === undefined ? null : `value file ${wrong.number} is empty, or its keys are out of order`;
 }

@@ -1,80 +1,92 @@
-import type { KvRow, KvScan, KvStore } from '../../../../base/util/env.js';
+import { assert } from '../../../../base/util/assert.js';
+import type { IoCallback, KvStore } from '../../../../base/util/env.js';
+import { BackendError } from '../errors.js';
 import type { ValueFile } from './catalog.js';
 import type { Pointer } from './pointer.js';
-import { decodePointer, encodePointer } from './pointer.js';
+import { decodePointer } from './pointer.js';
 import type { ValueFolder } from './value-folder.js';
 
 const ROWS_AT_ONCE = 1000;
-/** Bytes from which one step copies no further value. */
-const STEP_BYTES = 4 << 20;
+/** Bytes in memory from which a copy reads no further value before it writes. */
+const COPY_BYTES = 4 << 20;
 
-/** Row whose value was copied, with its stored pointers to the old place and to the new. */
-export interface Move {
+/** A row that points to a value file. */
+export interface LiveValue extends Pointer {
   readonly key: Buffer;
-  readonly from: Buffer;
-  readonly to: Buffer;
-  readonly length: number;
+  /** The pointer as LevelDB has it. */
+  readonly stored: Buffer;
 }
 
-/** Copies the values to which rows still point from neighbouring files into a new one. Changes no row. */
-export class Rewrite {
-  readonly number: number;
-  readonly moves: Move[] = [];
-  size = 0;
-  readonly #folder: ValueFolder;
-  readonly #sources: ReadonlySet<number>;
-  readonly #scan: KvScan;
-  /** Rows that were found and are not copied yet. */
-  readonly #waiting: (Pointer & { row: KvRow })[] = [];
-  #isScanned = false;
+/** One change of neighbouring files. Each value that a row points to is kept or moved, and all other bytes are given up. */
+export interface Rewrite {
+  readonly sources: readonly ValueFile[];
+  /** Values that stay where they are, all in one file, which then ends with the last of them. */
+  readonly kept: readonly LiveValue[];
+  /** Values with higher keys, which are copied to a new file. */
+  readonly moved: readonly LiveValue[];
+}
 
-  constructor(store: KvStore, folder: ValueFolder, sources: readonly ValueFile[]) {
-    this.number = folder.newNumber();
-    this.#folder = folder;
-    this.#sources = new Set(sources.map(({ number }) => number));
-    const [gte, lt] = [sources[0]!.first, `${sources.at(-1)!.last}\0`];
-    this.#scan = store.scan({ gte: Buffer.from(gte, 'latin1'), lt: Buffer.from(lt, 'latin1') });
-  }
+export function bytesOf(values: readonly Pointer[]): number {
+  return values.reduce((sum, { length }) => sum + length, 0);
+}
 
-  /** @param stopped asked between steps; its error ends the rewrite */
-  run(stopped: () => Error | null, cb: (err: Error | null) => void): void {
-    const step = (failure: Error | null): void => {
-      const err = failure ?? stopped();
-      if (err !== null || (this.#isScanned && this.#waiting.length === 0)) {
-        this.#scan.close();
-        cb(err);
-      } else if (this.#isScanned || this.#waiting.length >= ROWS_AT_ONCE) this.#copy(step);
-      else this.#find(step);
-    };
-    step(null);
-  }
+/** Returns the offset behind the last of a file's values. */
+export function endOf(values: readonly Pointer[]): number {
+  const last = values.at(-1);
+  return last === undefined ? 0 : last.offset + last.length;
+}
 
-  #find(cb: (err: Error | null) => void): void {
-    this.#scan.next(ROWS_AT_ONCE, (err, rows) => {
-      this.#isScanned = rows.length === 0;
-      for (const row of rows) {
-        const pointer = decodePointer(...row);
-        if (pointer !== null && this.#sources.has(pointer.file)) this.#waiting.push({ ...pointer, row });
+/** Finds the rows that point to neighbouring files, in the order of their keys, which is also their order in each file. */
+export function findValues(
+  store: KvStore,
+  sources: readonly ValueFile[],
+  cb: (err: Error | null, values: LiveValue[]) => void,
+): void {
+  const numbers = new Set(sources.map(({ number }) => number));
+  const [gte, lt] = [sources[0]!.first, `${sources.at(-1)!.last}\0`];
+  const scan = store.scan({ gte: Buffer.from(gte, 'latin1'), lt: Buffer.from(lt, 'latin1') });
+  const values: LiveValue[] = [];
+  const more = (): void =>
+    scan.next(ROWS_AT_ONCE, (err, rows) => {
+      for (const [key, stored] of rows) {
+        const pointer = decodePointer(key, stored);
+        if (pointer === null || !numbers.has(pointer.file)) continue;
+        const isInOrder = values.at(-1)?.file !== pointer.file || endOf(values) <= pointer.offset;
+        assert(isInOrder, () => `value file ${pointer.file} is out of order at row ${key.toString('hex')}`);
+        // A scan's rows may share their memory with many others.
+        values.push({ ...pointer, key: Buffer.from(key), stored: Buffer.from(stored) });
       }
-      cb(err);
+      if (err === null && rows.length > 0) return more();
+      scan.close();
+      cb(err, values);
     });
-  }
+  more();
+}
 
-  /** Copies values with their checksums, unchecked: damage stays as plain as it was. */
-  #copy(cb: (err: Error | null) => void): void {
-    let count = 0;
-    for (let bytes = 0; count < this.#waiting.length && bytes < STEP_BYTES; ) bytes += this.#waiting[count++]!.length;
-    const pointers = this.#waiting.splice(0, count);
-    this.#folder.read(pointers, (err, values) => {
-      if (err !== null) return cb(err);
-      const start = this.size;
-      for (const [i, { row }] of pointers.entries()) {
-        const { length } = values[i]!;
-        const to = encodePointer(row[0], { file: this.number, offset: this.size, length });
-        this.moves.push({ key: row[0], from: row[1], to, length });
-        this.size += length;
-      }
-      this.#folder.append(this.number, start, values, cb);
+/**
+ * Copies at least one value to an empty file, with the checksums and unchecked: damage stays as plain as it was.
+ * @param stopped asked between writes; its error ends the copy
+ */
+export function copyValues(
+  folder: ValueFolder,
+  values: readonly Pointer[],
+  target: number,
+  stopped: () => Error | null,
+  cb: IoCallback,
+): void {
+  const copyFrom = (from: number, offset: number): void => {
+    let to = from;
+    let bytes = 0;
+    while (to < values.length && bytes < COPY_BYTES) bytes += values[to++]!.length;
+    folder.read(values.slice(from, to), (readError, read) => {
+      const isShort = read.reduce((sum, { length }) => sum + length, 0) < bytes;
+      if (isShort) return cb(readError ?? new BackendError('ERR_CORRUPT', 'backend: a value file has lost its end'));
+      folder.append(target, offset, read, (writeError) => {
+        const err = writeError ?? stopped();
+        if (err !== null || to === values.length) cb(err);
+        else copyFrom(to, offset + bytes);
+      });
     });
-  }
+  };
+  copyFrom(0, 0);
 }

@@ -1,7 +1,11 @@
-import type { BulkFile, Disk, IoCallback } from '../../../../base/util/env.js';
+import { assert } from '../../../../base/util/assert.js';
+import type { BulkFile, Disk, Env, IoCallback, Timers } from '../../../../base/util/env.js';
 import { BackendError } from '../errors.js';
 import type { ValueFile } from './catalog.js';
+import { OpenFiles } from './open-files.js';
 import type { Pointer } from './pointer.js';
+import type { Epoch } from './readers.js';
+import { Readers } from './readers.js';
 
 const NAME = /^(\d+)\.val$/;
 
@@ -17,53 +21,109 @@ export function discardStore(disk: Disk, dir: string, cb: () => void = () => {})
   next();
 }
 
-/** Readers that began while the same files were in use, and the files that were given up after them. */
-export interface Epoch {
-  readers: number;
-  retired: readonly number[];
+/** The end of a file, or with a size of 0 the whole file, to which no row points any more. */
+export interface Cut {
+  readonly number: number;
+  /** Bytes that stay. */
+  readonly size: number;
+  /** Mark of the readers from which on none has a pointer to the rest. */
+  readonly until: number;
 }
 
-/** Value files in a store's folder. A file that is given up stays until the readers that may have its pointers are done. */
+interface FileState {
+  /** Bytes that are durable, and were not cut off. */
+  size: number;
+  /** Mark of the readers from which on they may have pointers to the file. */
+  since: number;
+  /** Open while the file takes values. */
+  writer: BulkFile | null;
+}
+
+/** Value files in a store's folder. Bytes that are given up stay until the readers that may have pointers to them are done. */
 export class ValueFolder {
+  readonly readers: Readers;
+  /** Called when a reader has ended that `isHeld` counted. */
+  onReleased: () => void = () => {};
   readonly #disk: Disk;
+  readonly #timers: Timers;
   readonly #dir: string;
-  readonly #open = new Map<number, BulkFile>();
-  /** Oldest first. */
-  readonly #epochs: Epoch[] = [{ readers: 0, retired: [] }];
+  readonly #open: OpenFiles;
+  readonly #files = new Map<number, FileState>();
   #lastNumber: number;
-  #removals = 0;
-  #onUnused: (() => void) | null = null;
+  /** Cuts that wait for readers, or for the one that is running. Two cuts of a file must not overtake each other. */
+  readonly #cuts = new Set<Cut>();
+  #isCutting = false;
+  #onCut: (() => void)[] = [];
 
   /** @throws BackendError ERR_CORRUPT if a file of the catalog is missing or too short */
-  constructor(disk: Disk, dir: string, files: readonly ValueFile[]) {
+  constructor({ disk, timers }: Pick<Env, 'disk' | 'timers'>, dir: string, files: readonly ValueFile[]) {
     this.#disk = disk;
+    this.#timers = timers;
     this.#dir = dir;
+    this.#open = new OpenFiles(disk);
     this.#lastNumber = this.#numbers().reduce((a, b) => Math.max(a, b), 0);
     for (const { number, size } of files) {
       const found = disk.size(this.#path(number));
+      this.#files.set(number, { size: found, since: 0, writer: null });
       if (found >= size) continue;
       const fault = found < 0 ? 'is gone' : `has ${found} of ${size} bytes`;
       throw new BackendError('ERR_CORRUPT', `backend: ${this.#path(number)} ${fault}`);
     }
+    this.readers = new Readers(timers);
+    this.readers.onEnded = (epoch) => {
+      this.#cutNext();
+      if (isLasting(epoch)) this.onReleased();
+    };
   }
 
-  /** Removes the files that a crash has left behind, unfinished or given up. */
+  get freeBytes(): number {
+    return this.#disk.free(this.#dir);
+  }
+
+  /** Removes the files, and the ends of files, that a crash has left behind, unfinished or given up. */
   keepOnly(files: readonly ValueFile[]): void {
-    const kept = new Set(files.map(({ number }) => number));
-    for (const number of this.#numbers()) if (!kept.has(number)) this.#disk.unlink(this.#path(number));
+    for (const number of this.#numbers()) if (!this.#files.has(number)) this.#disk.unlink(this.#path(number));
+    const longer = files.filter(({ number, size }) => this.#files.get(number)!.size > size);
+    this.retire(longer.map(({ number, size }) => ({ number, size, until: 0 })));
   }
 
-  newNumber(): number {
-    return ++this.#lastNumber;
+  /** Names a new file, which takes values until `seal`. No reader keeps it before `publish`. */
+  create(): number {
+    const number = ++this.#lastNumber;
+    const writer = this.#disk.openBulk(this.#path(number));
+    this.#files.set(number, { size: 0, since: Number.POSITIVE_INFINITY, writer });
+    return number;
   }
 
-  /** Writes values durably; offset 0 creates the file. */
+  /** Call before the first pointer to a new file is written. */
+  publish(number: number): void {
+    this.#files.get(number)!.since = this.readers.mark();
+  }
+
+  /** Writes values durably at the end of a file. */
   append(number: number, offset: number, values: readonly Buffer[], cb: IoCallback): void {
-    this.#file(number).append(offset, values, cb);
+    const file = this.#files.get(number)!;
+    assert(file.writer !== null && offset === file.size, () => `an append at ${offset} to ${this.#path(number)}`);
+    file.writer.append(offset, values, (err) => {
+      if (err === null) for (const { length } of values) file.size += length;
+      cb(err);
+    });
   }
 
-  readSync({ file, offset, length }: Pointer): Buffer {
-    return this.#disk.read(this.#path(file), offset, length);
+  seal(number: number): void {
+    const file = this.#files.get(number)!;
+    file.writer?.close();
+    file.writer = null;
+  }
+
+  /** Whether the bytes of a pointer are on the disk. Asserted before a pointer is written, and checked when it is read. */
+  has({ file, offset, length }: Pointer): boolean {
+    return offset + length <= (this.#files.get(file)?.size ?? -1);
+  }
+
+  readSync(pointer: Pointer): Buffer {
+    if (!this.has(pointer)) throw this.#stale(pointer);
+    return this.#disk.read(this.#path(pointer.file), pointer.offset, pointer.length);
   }
 
   /**
@@ -71,6 +131,8 @@ export class ValueFolder {
    * @param memory room for all values; by default each read gets a new buffer
    */
   read(pointers: readonly Pointer[], cb: (err: Error | null, values: Buffer[]) => void, memory?: Buffer): void {
+    const stale = pointers.find((pointer) => !this.has(pointer));
+    if (stale !== undefined) return this.#timers.defer(() => cb(this.#stale(stale), []));
     const values = new Array<Buffer>(pointers.length);
     let failure: Error | null = null;
     let pending = 0;
@@ -81,7 +143,7 @@ export class ValueFolder {
       const [first, stop] = [from, to];
       const into = memory?.subarray(used, (used += end - offset)) ?? Buffer.allocUnsafeSlow(end - offset);
       pending++;
-      this.#file(file).read(offset, into, (err, count) => {
+      this.#open.read(this.#path(file), offset, into, (err, count) => {
         failure ??= err;
         // A value that the file's end cuts short fails its checksum.
         const bytes = count === into.length ? into : into.subarray(0, count);
@@ -91,56 +153,63 @@ export class ValueFolder {
     }
   }
 
-  /** Keeps the files of an epoch, by default those of now, until `release`. */
-  hold(epoch: Epoch = this.#epochs.at(-1)!): Epoch {
-    epoch.readers++;
-    return epoch;
+  /** A pointer to freed bytes is damage: LevelDB has lost the write that replaced or deleted it. */
+  #stale({ file, offset, length }: Pointer): BackendError {
+    const what = `${length} bytes at ${offset} of ${this.#path(file)}`;
+    return new BackendError('ERR_CORRUPT', `backend: a row points to ${what}, which the store does not have`);
   }
 
-  release(epoch: Epoch): void {
-    if (--epoch.readers === 0) this.#sweep();
+  /** Whether a reader that may stay for long keeps a file, so that a copy of the file would only take more space. */
+  isHeld(number: number): boolean {
+    return this.readers.between(this.#files.get(number)!.since, Number.POSITIVE_INFINITY).some(isLasting);
   }
 
-  /** Gives up files to which no row points any more. */
-  retire(numbers: readonly number[]): void {
-    this.#epochs.at(-1)!.retired = numbers;
-    this.#epochs.push({ readers: 0, retired: [] });
-    this.#sweep();
+  retire(cuts: readonly Cut[]): void {
+    for (const cut of cuts) this.#cuts.add(cut);
+    this.#cutNext();
+  }
+
+  /** Calls back, possibly at once, when all bytes that no reader keeps are back with the file system. */
+  whenCut(cb: () => void): void {
+    if (this.#isCutting) this.#onCut.push(cb);
+    else cb();
   }
 
   /** Waits for the readers, and closes the files. */
   close(cb: () => void): void {
-    this.#onUnused = () => {
-      for (const file of this.#open.values()) file.close();
-      cb();
-    };
-    this.#sweep();
+    this.readers.whenEnded(() =>
+      this.whenCut(() => {
+        for (const number of this.#files.keys()) this.seal(number);
+        this.#open.closeAll();
+        cb();
+      }),
+    );
   }
 
-  #sweep(): void {
-    const epochs = this.#epochs;
-    while (epochs.length > 1 && epochs[0]!.readers === 0) {
-      for (const number of epochs.shift()!.retired) {
-        this.#open.get(number)?.close();
-        this.#open.delete(number);
-        this.#removals++;
-        // A file that cannot be removed now is removed at the next open.
-        this.#disk.discard(this.#path(number), () => {
-          this.#removals--;
-          this.#sweep();
-        });
-      }
+  #cutNext(): void {
+    if (this.#isCutting) return;
+    for (const cut of this.#cuts) {
+      const file = this.#files.get(cut.number)!;
+      if (this.readers.between(file.since, cut.until).length > 0) continue;
+      this.#cuts.delete(cut);
+      this.#isCutting = true;
+      // Bytes that cannot be freed now are freed at the next open.
+      return this.#cut(cut, file, () => {
+        this.#isCutting = false;
+        this.#cutNext();
+      });
     }
-    const onUnused = this.#onUnused;
-    if (onUnused === null || epochs[0]!.readers > 0 || this.#removals > 0) return;
-    this.#onUnused = null;
-    onUnused();
+    for (const cb of this.#onCut.splice(0)) cb();
   }
 
-  #file(number: number): BulkFile {
-    let file = this.#open.get(number);
-    if (file === undefined) this.#open.set(number, (file = this.#disk.openBulk(this.#path(number))));
-    return file;
+  #cut({ number, size }: Cut, file: FileState, cb: () => void): void {
+    const path = this.#path(number);
+    assert(file.writer === null && size <= file.size, () => `${path} of ${file.size} bytes is cut to ${size}`);
+    file.size = size;
+    if (size > 0) return this.#disk.shorten(path, size, cb);
+    this.#open.close(path);
+    this.#files.delete(number);
+    this.#disk.discard(path, cb);
   }
 
   #numbers(): number[] {
@@ -150,4 +219,8 @@ export class ValueFolder {
   #path(number: number): string {
     return `${this.#dir}/${String(number).padStart(6, '0')}.val`;
   }
+}
+
+function isLasting({ isSnapshot, isLate }: Epoch): boolean {
+  return isSnapshot || isLate;
 }

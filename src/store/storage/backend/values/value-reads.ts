@@ -1,7 +1,8 @@
 import type { KvRow, KvScan, KvStore, Timers } from '../../../../base/util/env.js';
 import type { Pointer } from './pointer.js';
 import { decodePointer } from './pointer.js';
-import type { Epoch, ValueFolder } from './value-folder.js';
+import type { Epoch } from './readers.js';
+import type { ValueFolder } from './value-folder.js';
 
 /** Bytes of values from which one step of a scan takes no further row. A watcher whose stream fills drops the rest. */
 const SCAN_BYTES = 512 << 10;
@@ -17,9 +18,9 @@ export function getValues(
   keys: Buffer[],
   cb: ValuesCallback,
 ): void {
-  const held = folder.hold(epoch);
+  const held = folder.readers.hold(epoch);
   const done: ValuesCallback = (err, values) => {
-    folder.release(held);
+    folder.readers.release(held);
     cb(err, values);
   };
   source.getMany(keys, (err, stored) => {
@@ -52,16 +53,16 @@ export class ValueScan implements KvScan {
 
   constructor(folder: ValueFolder, epoch: Epoch | undefined, scan: KvScan, timers: Timers, reuse = false) {
     this.#folder = folder;
-    this.#epoch = folder.hold(epoch);
+    this.#epoch = folder.readers.hold(epoch);
     this.#scan = scan;
     this.#timers = timers;
     this.#memory = reuse ? [] : null;
   }
 
   next(n: number, cb: (err: Error | null, rows: KvRow[]) => void): void {
-    this.#folder.hold(this.#epoch);
+    this.#folder.readers.hold(this.#epoch);
     const done: typeof cb = (err, rows) => {
-      this.#folder.release(this.#epoch);
+      this.#folder.readers.release(this.#epoch);
       cb(err, rows);
     };
     // A reader that reuses memory reads on to the end, and pointers are small.
@@ -74,7 +75,7 @@ export class ValueScan implements KvScan {
     if (this.#closed) return;
     this.#closed = true;
     this.#scan.close();
-    this.#folder.release(this.#epoch);
+    this.#folder.readers.release(this.#epoch);
   }
 
   #resolve(rows: KvRow[], n: number, cb: (err: Error | null, rows: KvRow[]) => void): void {

@@ -1,12 +1,25 @@
-import type { Env, IoCallback, KvBatch, KvRange, KvScan, KvSnapshot, KvStore } from '../../../../base/util/env.js';
+import { assert } from '../../../../base/util/assert.js';
+import type {
+  CompactOptions,
+  Env,
+  IoCallback,
+  KvBatch,
+  KvRange,
+  KvScan,
+  KvSnapshot,
+  KvStore,
+} from '../../../../base/util/env.js';
 import { Bucket } from '../bucket.js';
-import { NOWHERE_GTE, NOWHERE_LT } from '../counters.js';
-import { BackendError } from '../errors.js';
 import { CRC_BYTES } from '../row.js';
 import type { ValueFile } from './catalog.js';
-import { chooseRewrite, positionOf, putCatalog } from './catalog.js';
+import { positionOf, putCatalog } from './catalog.js';
+import type { CollectorOwner } from './collector.js';
+import { Collector } from './collector.js';
+import { liveBytes } from './plan.js';
+import type { Pointer } from './pointer.js';
 import { decodePointer, encodePointer } from './pointer.js';
-import { Rewrite } from './rewrite.js';
+import type { LiveValue, Rewrite } from './rewrite.js';
+import { bytesOf, endOf } from './rewrite.js';
 import { ValueFolder } from './value-folder.js';
 import { getValues, ValueScan } from './value-reads.js';
 
@@ -28,9 +41,10 @@ interface LargeRows {
  * are durable before the batch with their pointers is written; that batch also has the changes of the catalog.
  */
 export class ValueStore implements KvStore {
-  readonly #env: Pick<Env, 'disk' | 'timers'>;
+  readonly #env: Pick<Env, 'timers'>;
   readonly #store: KvStore;
   readonly #folder: ValueFolder;
+  readonly #collector: Collector;
   readonly #options: ValueOptions;
   /** Catalog as of the last write. Replaced, never changed in place. */
   #files: readonly ValueFile[];
@@ -40,14 +54,15 @@ export class ValueStore implements KvStore {
   #lastId: string;
   /** Writes, one at a time; the first is running. */
   readonly #writes: (() => void)[] = [];
-  #rewrites = false;
+  /** A store that is only read, by an offline tool, frees no space. */
+  #wasWritten = false;
   #failure: Error | null = null;
   #onIdle: (() => void) | null = null;
   #closing = false;
 
   /** @throws BackendError ERR_CORRUPT if a file of the catalog is missing or too short */
   constructor(
-    env: Pick<Env, 'disk' | 'timers'>,
+    env: Pick<Env, 'disk' | 'timers' | 'log'>,
     dir: string,
     store: KvStore,
     files: ValueFile[],
@@ -55,10 +70,25 @@ export class ValueStore implements KvStore {
   ) {
     this.#env = env;
     this.#store = store;
-    this.#folder = new ValueFolder(env.disk, dir, files);
+    this.#folder = new ValueFolder(env, dir, files);
     this.#options = options;
     this.#files = files;
     this.#lastId = files.at(-1)?.last ?? '';
+    this.#collector = new Collector(env, store, this.#folder, options.valueFileBytes, {
+      files: () => this.#files,
+      seal: (choose, cb) => this.#inTurn((done) => this.#seal(choose(), done), cb),
+      replace: (rewrite, target, cb) => this.#replace(rewrite, target, cb),
+    });
+    this.#folder.onReleased = () => this.#collectIfWritten();
+  }
+
+  get isClosing(): boolean {
+    return this.#closing;
+  }
+
+  /** Bytes of the values that rows point to, as far as the catalog knows. */
+  get liveBytes(): number {
+    return this.#files.reduce((sum, file) => sum + liveBytes(file), 0);
   }
 
   /** Removes files that the catalog does not have. For a store that has passed its checks. */
@@ -83,7 +113,7 @@ export class ValueStore implements KvStore {
   snapshot(): KvSnapshot {
     const folder = this.#folder;
     const snapshot = this.#store.snapshot();
-    const epoch = folder.hold();
+    const epoch = folder.readers.holdForSnapshot();
     let isOpen = true;
     return {
       getMany: (keys, cb) => getValues(folder, epoch, snapshot, keys, cb),
@@ -92,7 +122,7 @@ export class ValueStore implements KvStore {
         if (!isOpen) return;
         isOpen = false;
         snapshot.close();
-        folder.release(epoch);
+        folder.readers.release(epoch);
       },
     };
   }
@@ -129,6 +159,9 @@ export class ValueStore implements KvStore {
   }
 
   #write(batch: KvBatch, { puts, deletions }: LargeRows, options: { sync: boolean }, cb: IoCallback): void {
+    // The last process may have ended before it had freed the space of its deletions.
+    if (!this.#wasWritten) this.#collector.run();
+    this.#wasWritten = true;
     if (puts.length === 0 && deletions.length === 0) return batch.write(options, cb);
     const files = [...this.#files];
     for (const { id, bytes } of deletions) {
@@ -137,19 +170,32 @@ export class ValueStore implements KvStore {
     }
     if (puts.length === 0) return this.#commit(batch, files, options, cb);
     const goesOn = this.#appends && files.at(-1)!.size < this.#options.valueFileBytes;
-    const file = goesOn ? files.pop()! : { number: this.#folder.newNumber(), first: puts[0]!.id, size: 0, dead: 0 };
-    let size = file.size;
-    for (const { id, value } of puts) {
-      const key = Buffer.from(id, 'latin1');
-      batch.put(key, encodePointer(key, { file: file.number, offset: size, length: value.length }));
-      size += value.length;
-    }
-    files.push({ ...file, size, last: puts.at(-1)!.id });
-    this.#appends = true;
+    const file = goesOn ? files.pop()! : { number: this.#beginFile(), first: puts[0]!.id, size: 0, dead: 0 };
     const values = puts.map(({ value }) => value);
-    this.#folder.append(file.number, file.size, values, (err) =>
-      err ? cb(err) : this.#commit(batch, files, options, cb),
-    );
+    this.#folder.append(file.number, file.size, values, (err) => {
+      if (err !== null) return cb(err);
+      let size = file.size;
+      for (const { id, value } of puts) {
+        this.#point(batch, Buffer.from(id, 'latin1'), { file: file.number, offset: size, length: value.length });
+        size += value.length;
+      }
+      this.#commit(batch, [...files, { ...file, size, last: puts.at(-1)!.id }], options, cb);
+    });
+  }
+
+  #beginFile(): number {
+    if (this.#appends) this.#folder.seal(this.#files.at(-1)!.number);
+    this.#appends = true;
+    const number = this.#folder.create();
+    this.#folder.publish(number);
+    // There may be too many files now.
+    this.#collectIfWritten();
+    return number;
+  }
+
+  #point(batch: KvBatch, key: Buffer, pointer: Pointer): void {
+    assert(this.#folder.has(pointer), () => `row ${key.toString('hex')} points to a value that is not durable`);
+    batch.put(key, encodePointer(key, pointer));
   }
 
   #commit(batch: KvBatch, files: readonly ValueFile[], options: { sync: boolean }, cb: IoCallback): void {
@@ -171,80 +217,103 @@ export class ValueStore implements KvStore {
     if (this.#writes.length === 1) this.#writes[0]!();
   }
 
-  /** Compacting revisions first rewrites the value files that have many deleted rows. */
-  compactRange(gte: Buffer, lt: Buffer, cb: IoCallback): void {
-    if (this.#rewrites || gte[0]! > Bucket.key) return this.#store.compactRange(gte, lt, cb);
-    this.#rewrites = true;
-    this.#rewriteAll((err) => {
-      this.#rewrites = false;
-      if (this.#closing) cb(err);
-      else this.#store.compactRange(gte, lt, (compactError) => cb(err ?? compactError));
-      this.#noteIdle();
-    });
+  compactRange(gte: Buffer, lt: Buffer, cb: IoCallback, options?: CompactOptions): void {
+    this.#store.compactRange(gte, lt, cb, options);
   }
 
-  #rewriteAll(cb: IoCallback): void {
-    let sources: ValueFile[] = [];
-    const choose = (done: IoCallback): void => {
-      sources = chooseRewrite(this.#files, this.#options.valueFileBytes);
-      if (sources.includes(this.#files.at(-1)!)) this.#appends = false;
-      this.#env.timers.defer(() => done(null));
-    };
-    const stopped = () => (this.#closing ? new BackendError('ERR_CLOSED', 'backend: closed') : null);
-    this.#inTurn(choose, (chooseError) => {
-      if (chooseError !== null || sources.length === 0 || this.#closing) return cb(chooseError);
-      const rewrite = new Rewrite(this.#store, this.#folder, sources);
-      rewrite.run(stopped, (err) => {
-        if (err === null)
-          return this.#replace(sources, rewrite, (failed) => (failed ? cb(failed) : this.#rewriteAll(cb)));
-        this.#folder.retire([rewrite.number]);
-        cb(this.#closing ? null : err);
-      });
-    });
+  /** Frees the space of deleted values, until the files are within their bounds (plan.ts). */
+  collect(cb: IoCallback): void {
+    this.#collector.run(cb);
   }
 
-  /** Points the rows that still exist to their copies, and gives up the old files. */
-  #replace(sources: readonly ValueFile[], { number, moves, size }: Rewrite, cb: IoCallback): void {
+  /** Frees the space of every deleted value. Waits a short while for the readers that may still read some. */
+  purgeValues(cb: IoCallback): void {
+    const { readers } = this.#folder;
+    readers.wait(readers.mark(), () => this.#collector.purge(cb));
+  }
+
+  /**
+   * Calls back when the current readers have ended, if some of them have kept deleted rows through `purgeValues`.
+   * @returns false, and never calls back, if there is no such reader
+   */
+  afterLateReaders(cb: () => void): boolean {
+    const { readers } = this.#folder;
+    if (!readers.hasLate) return false;
+    readers.whenEnded(cb);
+    return true;
+  }
+
+  #collectIfWritten(): void {
+    if (this.#wasWritten && !this.#closing) this.#collector.run();
+  }
+
+  #seal(files: readonly ValueFile[], cb: IoCallback): void {
+    const last = this.#files.at(-1)!;
+    if (this.#appends && files.includes(last)) {
+      this.#appends = false;
+      this.#folder.seal(last.number);
+    }
+    this.#env.timers.defer(() => cb(null));
+  }
+
+  /** Points the rows that still exist to their copies, and replaces the sources in the catalog. */
+  #replace({ sources, kept, moved }: Rewrite, target: number, cb: Parameters<CollectorOwner['replace']>[2]): void {
+    const values = [...kept, ...moved];
     let readError: Error | null = null;
-    const repoint = (done: IoCallback): void =>
+    const repoint = (stored: (Buffer | undefined)[], done: IoCallback): void => {
+      const deleted = new Set(values.filter((value, i) => stored[i]?.equals(value.stored) !== true));
+      const batch = this.#store.newBatch();
+      let offset = 0;
+      for (const value of moved) {
+        if (!deleted.has(value)) this.#point(batch, value.key, { file: target, offset, length: value.length });
+        offset += value.length;
+      }
+      const entry = (number: number, size: number, part: readonly LiveValue[]): ValueFile[] => {
+        if (part.length === 0) return [];
+        const [first, last] = [part[0]!.key.toString('latin1'), part.at(-1)!.key.toString('latin1')];
+        return [{ number, first, last, size, dead: size - bytesOf(part.filter((value) => !deleted.has(value))) }];
+      };
+      const files = [...this.#files];
+      const at = files.findIndex(({ number }) => number === sources[0]!.number);
+      files.splice(
+        at,
+        sources.length,
+        ...entry(sources[0]!.number, endOf(kept), kept),
+        ...entry(target, offset, moved),
+      );
+      if (target !== 0) this.#folder.publish(target);
+      this.#commit(batch, files, { sync: true }, done);
+    };
+    const check = (done: IoCallback): void =>
       this.#store.getMany(
-        moves.map(({ key }) => key),
+        values.map(({ key }) => key),
         (err, stored) => {
           readError = err;
-          if (err !== null) return done(null);
-          const batch = this.#store.newBatch();
-          let dead = 0;
-          for (const [i, { key, from, to, length }] of moves.entries()) {
-            if (stored[i]?.equals(from)) batch.put(key, to);
-            else dead += length;
-          }
-          const [first, last] = [moves[0], moves.at(-1)].map((move) => move?.key.toString('latin1') ?? '');
-          const files = [...this.#files];
-          const at = files.findIndex((file) => file.number === sources[0]!.number);
-          files.splice(at, sources.length, ...(size === 0 ? [] : [{ number, first: first!, last: last!, size, dead }]));
-          this.#commit(batch, files, { sync: true }, done);
+          if (err === null) repoint(stored, done);
+          else done(null);
         },
       );
-    this.#inTurn(repoint, (err) => {
-      if (readError !== null) this.#folder.retire([number]);
-      if ((err ?? readError) !== null) return cb(err ?? readError);
-      // The new pointers go to a table first: a damaged end of LevelDB's log would bring back the old ones.
-      this.#store.compactRange(NOWHERE_GTE, NOWHERE_LT, (moveError) => {
-        if (moveError === null) this.#folder.retire(sources.map((file) => file.number));
-        cb(moveError);
-      });
+    this.#inTurn(check, (err) => {
+      if (readError !== null && target !== 0) this.#folder.retire([{ number: target, size: 0, until: 0 }]);
+      const until = this.#folder.readers.mark();
+      cb(
+        err ?? readError,
+        sources.map(({ number }) => ({ number, size: endOf(kept), until })),
+      );
     });
   }
 
   close(cb: IoCallback): void {
     this.#closing = true;
-    this.#onIdle = () => this.#store.close((err) => this.#folder.close(() => cb(err)));
-    this.#noteIdle();
+    this.#collector.close(() => {
+      this.#onIdle = () => this.#store.close((err) => this.#folder.close(() => cb(err)));
+      this.#noteIdle();
+    });
   }
 
   #noteIdle(): void {
     const onIdle = this.#onIdle;
-    if (onIdle === null || this.#rewrites || this.#writes.length > 0) return;
+    if (onIdle === null || this.#writes.length > 0) return;
     this.#onIdle = null;
     onIdle();
   }
