@@ -45,6 +45,9 @@ export class SimDisk implements Disk, FileDisk {
   /** Overwritten content of remembered writes, which `undo` restores. */
   #remembered: RememberedWrite[] = [];
   #remembers: ((path: string) => boolean) | null = null;
+  /** Open BulkFiles by folder, and the most that one folder ever had. */
+  #bulkFiles = new Map<string, number>();
+  bulkFilesMax = 0;
   /** Counters for tests and coverage. */
   readonly stats = { writes: 0, syncs: 0, dirSyncs: 0, faults: 0, crashes: 0 };
 
@@ -64,6 +67,7 @@ export class SimDisk implements Disk, FileDisk {
     this.#queue.die(this.#rng);
     this.#queue = this.#makeQueue();
     this.#faults = [];
+    this.#bulkFiles = new Map();
     if (mode === 'process') return;
     const sectorBytes = this.#rng.chance(1, 2) ? 512 : 4096;
     const pick = (): PowerCut => (mode === 'mixed' ? this.#rng.pick(POWER_CUTS) : mode);
@@ -240,6 +244,12 @@ export class SimDisk implements Disk, FileDisk {
     const queue = this.#queue;
     const later = (fn: () => void): void =>
       this.#schedule(this.#rng.between(...this.#options.startUs), () => queue === this.#queue && fn());
+    const [counts, dir] = [this.#bulkFiles, path.slice(0, path.lastIndexOf('/'))];
+    const count = (change: number): void => {
+      counts.set(dir, (counts.get(dir) ?? 0) + change);
+      this.bulkFilesMax = Math.max(this.bulkFilesMax, counts.get(dir) as number);
+    };
+    count(1);
     return {
       append: (offset, chunks, cb) =>
         later(() => {
@@ -259,7 +269,7 @@ export class SimDisk implements Disk, FileDisk {
           }
           cb(null, bytes.copy(into));
         }),
-      close: () => {},
+      close: () => count(-1),
     };
   }
 

@@ -197,6 +197,13 @@ export class SimNode {
     );
   }
 
+  /** Starts a process that is no member, such as an offline tool. `crash` ends it. */
+  startTool(): Env {
+    const life = new Incarnation(this.#engine, (err) => this.#died(life, err));
+    this.#life = life;
+    return this.#env(life);
+  }
+
   /** Number of processes that were started on this node. */
   get lives(): number {
     return this.#lives;

@@ -1,5 +1,6 @@
 import { assert } from '../base/util/assert.js';
 import type {
+  CompactOptions,
   Disk,
   IoCallback,
   IoError,
@@ -67,6 +68,8 @@ interface Folder {
   tables: SimRows;
   /** Logs, oldest first. There are two between a switch and the end of its compaction. */
   logs: Log[];
+  /** Ids of deleted rows whose bytes some table may still have. */
+  readonly deleted: Set<string>;
 }
 
 /**
@@ -80,6 +83,7 @@ interface Folder {
  * - a table is durable with its MANIFEST record, and then its log is deleted. There is one compaction at a time, for
  *   which a full buffer waits. Opening a store writes all logs to tables;
  * - after a failed write or sync every later write fails;
+ * - only a thorough compaction is sure to remove a deleted row from the tables, and only if no open reader can read it;
  * - block checksums are not verified: damaged data is returned.
  */
 export class SimLevel implements KvStores {
@@ -176,7 +180,7 @@ export class SimLevel implements KvStores {
   /** Silently flips one bit of a random row under `prefix`. @returns the row's key, if there is one */
   rot(dir: string, prefix: Buffer = Buffer.alloc(0)): Buffer | undefined {
     const { rng } = this.#deps;
-    const some = this.#rowsOf(dir).filter(
+    const some = this.rows(dir).filter(
       (row) => row.key.subarray(0, prefix.length).equals(prefix) && row.value.length > 0,
     );
     if (some.length === 0) return undefined;
@@ -195,7 +199,7 @@ export class SimLevel implements KvStores {
    */
   damage(dir: string, prefix: Buffer, change: (value: Buffer, other: Buffer) => Buffer): Buffer | undefined {
     const { rng } = this.#deps;
-    const some = this.#rowsOf(dir).filter((row) => row.key.subarray(0, prefix.length).equals(prefix));
+    const some = this.rows(dir).filter((row) => row.key.subarray(0, prefix.length).equals(prefix));
     if (some.length === 0) return undefined;
     const at = rng.below(some.length);
     const row = some[at]!;
@@ -205,7 +209,7 @@ export class SimLevel implements KvStores {
 
   /** Returns the keys that the next open would find without a crash. For tests. */
   peek(dir: string): Buffer[] {
-    return this.#rowsOf(dir).map((row) => row.key);
+    return this.rows(dir).map((row) => row.key);
   }
 
   /** Returns the stored value of a key that `peek` returned. */
@@ -214,7 +218,21 @@ export class SimLevel implements KvStores {
     return folder === undefined ? undefined : rowsOf(folder).get(key);
   }
 
-  #rowsOf(dir: string): readonly SimRow[] {
+  /** Returns the ids of deleted rows whose bytes a table may still have. */
+  deletedRows(dir: string): string[] {
+    return [...(this.#find(dir)?.deleted ?? [])];
+  }
+
+  /** Damages the end of a closed store's log: recovery drops the last batches, synced or not, without a word. */
+  loseLogEnd(dir: string): void {
+    const log = this.#find(dir)?.logs.at(-1);
+    if (log === undefined) return;
+    log.batches.length = Math.max(0, log.batches.length - this.#deps.rng.between(1, 4));
+    log.synced = Math.min(log.synced, log.batches.length);
+  }
+
+  /** Returns the rows that the next open would find without a crash. */
+  rows(dir: string): readonly SimRow[] {
     const folder = this.#find(dir);
     return folder === undefined ? [] : [...rowsOf(folder)];
   }
@@ -245,7 +263,7 @@ export class SimLevel implements KvStores {
   #create(dir: string): Folder {
     const { disk } = this.#deps;
     const token = `store-${++this.#tokens}`;
-    const folder: Folder = { tables: SimRows.EMPTY, logs: [] };
+    const folder: Folder = { tables: SimRows.EMPTY, logs: [], deleted: new Set() };
     disk.mkdirp(dir);
     const file = disk.open(`${dir}/CURRENT`, { create: true });
     file.writeSync(0, Buffer.from(token));
@@ -272,6 +290,8 @@ class SimStore implements KvStore {
   #dead = false;
   #closing: IoCallback | null = null;
   #children = 0;
+  /** Rows of the open scans and snapshots. */
+  readonly #readers = new Set<{ rows: SimRows }>();
   #broken: IoError | null = null;
 
   constructor(sim: SimLevel, folder: Folder, unlock: () => void) {
@@ -346,6 +366,7 @@ class SimStore implements KvStore {
         const log = this.#log();
         log.batches.push(ops);
         log.bytes += bytes;
+        for (const { id, value } of ops) if (value === null) this.#folder.deleted.add(id);
         this.#rows = this.#rows.with(ops);
         if (!sync) return finish(null);
         this.#after(options.syncUs, () => {
@@ -396,6 +417,8 @@ class SimStore implements KvStore {
   snapshot(): KvSnapshot {
     this.#mustBeOpen();
     const rows = this.#rows;
+    const reader = { rows };
+    this.#readers.add(reader);
     this.#children++;
     let open = true;
     return {
@@ -410,6 +433,7 @@ class SimStore implements KvStore {
       close: () => {
         if (!open) return;
         open = false;
+        this.#readers.delete(reader);
         this.#childClosed();
       },
     };
@@ -417,6 +441,8 @@ class SimStore implements KvStore {
 
   #scan(all: SimRows, { gte, lt }: KvRange): KvScan {
     const cursor = all.cursor(gte, lt);
+    const reader = { rows: all };
+    this.#readers.add(reader);
     let open = true;
     this.#children++;
     return {
@@ -437,14 +463,21 @@ class SimStore implements KvStore {
       close: () => {
         if (!open) return;
         open = false;
+        this.#readers.delete(reader);
         this.#childClosed();
       },
     };
   }
 
-  /** Only moves the log's rows to a table: there is no space to reclaim here. */
-  compactRange(_gte: Buffer, _lt: Buffer, cb: IoCallback): void {
+  /** Moves the log's rows to a table. Tables take no space on the simulated disk. */
+  compactRange(gte: Buffer, lt: Buffer, cb: IoCallback, options?: CompactOptions): void {
     this.#mustBeOpen();
+    const { deleted } = this.#folder;
+    for (const id of options?.isThorough === true ? deleted : []) {
+      const key = Buffer.from(id, 'latin1');
+      const isRead = [...this.#readers].some(({ rows }) => rows.get(key) !== undefined);
+      if (!isRead && key.compare(gte) >= 0 && key.compare(lt) < 0) deleted.delete(id);
+    }
     this.#job((done) => this.#switch(done, () => cb(this.#broken)));
   }
 

@@ -14,6 +14,8 @@ import type { SimClient } from '../workload/sim-client.js';
 import type { Oracle } from './oracle.js';
 import { leakedResources } from './resources.js';
 import type { Settle } from './settle.js';
+import { beyondBounds, deletedRemains, measure, storeOf, tooManyOpen } from './space.js';
+import { spaceDrill } from './space-drill.js';
 
 export interface FinalInput {
   readonly options: SimOptions;
@@ -31,16 +33,19 @@ export interface FinalInput {
 const COMPACTION_MS = 5000;
 /** Time within which abandoned streams, watchers and connections must be closed. */
 const RESOURCES_MS = 10_000;
+/** Time within which a store must have freed the space of its deleted values. */
+const SPACE_MS = 20_000;
 
 /**
- * Runs the checks that need the end of the run: histories, watches, resources and tables. In half of the runs the
- * tables are checked again after a power cut.
+ * Runs the checks that need the end of the run: histories, watches, resources, tables and space. In half of the
+ * runs the tables are checked again after a power cut.
  */
 export function finalChecks(input: FinalInput): void {
   checkHistories(input);
   checkResources(input);
   if (input.failed()) return;
   checkStates(input);
+  if (!input.failed()) checkSpace(input);
   if (input.failed() || input.rng.chance(1, 2)) return;
   const { cluster, note } = input;
   note('all lose power, once more');
@@ -88,6 +93,43 @@ function checkResources({ cluster, options, oracle }: FinalInput): void {
   for (let ms = 0; ms < limitMs && wrong() !== null; ms += 100) cluster.run(100);
   const left = wrong();
   if (left !== null) oracle.report('I16 resources', left);
+}
+
+/** I20: checks the bounds of each undamaged member's disk, defragments one member, and runs the drill. */
+function checkSpace({ cluster, options, oracle, rng }: FinalInput): void {
+  const nodes = cluster.nodes.filter((node) => node.ready && !node.leaving && !node.rotten);
+  const beyond = (node: SimNode): string | null => {
+    const [dir, store] = [folderOf(node), storeOf(node, folderOf(node))];
+    const other = node.disk.list(dir).find((name) => /^db-\d+$/.test(name) && `${dir}/${name}` !== store);
+    if (other !== undefined) return `the store ${other} is left over`;
+    return tooManyOpen(node) ?? beyondBounds(measure(node, store), options.tuning.valueFileBytes);
+  };
+  for (const node of nodes) {
+    for (let ms = 0; beyond(node) !== null; ms += 500) {
+      if (ms >= SPACE_MS) return oracle.report('I20 space', `${node.name}: ${beyond(node)}`);
+      cluster.run(500);
+    }
+  }
+  const wrong = nodes.length > 0 ? keptByDefragment(cluster, rng.pick(nodes)) : null;
+  const found = wrong ?? spaceDrill(options.seed, rng.split('drill'));
+  if (found !== null) oracle.report('I20 space', found);
+}
+
+function folderOf(node: SimNode): string {
+  return `${node.config.dataDir}/member/keel`;
+}
+
+function keptByDefragment(cluster: SimCluster, node: SimNode): string | null {
+  const rowCount = (): number | undefined => node.member?.inside.backend.rowCount;
+  const before = rowCount();
+  const ended = ask<true>(cluster, node, (member, done) =>
+    member.defragment({ ok: () => done(true), fail: (err) => done(true, err) }),
+  );
+  if (ended === null) return `${node.name} does not finish a defragmentation`;
+  // A compaction that was still running has deleted further rows.
+  if (rowCount() !== before) return null;
+  const remains = deletedRemains(node, storeOf(node, folderOf(node)));
+  return remains === null ? null : `${node.name}, after a defragmentation: ${remains}`;
 }
 
 /** I11: compares all tables of all members with each other and with the model. */

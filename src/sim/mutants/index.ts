@@ -6,6 +6,7 @@ import { PROGRESS_MUTANTS } from './progress.js';
 import { RAFT_MUTANTS } from './raft.js';
 import { SERVER_MUTANTS } from './server.js';
 import { STORAGE_MUTANTS } from './storage.js';
+import { VALUE_MUTANTS } from './values.js';
 
 /** All known bugs that the simulator can put back, by folder. */
 export const MUTANTS: readonly Mutant[] = [
@@ -15,6 +16,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LEASE_MUTANTS,
   ...AUTH_MUTANTS,
   ...STORAGE_MUTANTS,
+  ...VALUE_MUTANTS,
   ...PROGRESS_MUTANTS,
 ];
 
