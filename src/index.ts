@@ -18,6 +18,7 @@ export { type RunningMember, startMember } from './store/embed/start-member.js';
 export { type MemberConfig, memberDefaults, type StartOptions } from './store/embed/start-options.js';
 export {
   asListed,
+  beginRestore,
   ConfigError,
   ETCD_VERSION,
   type InitialMember,

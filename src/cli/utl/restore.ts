@@ -4,7 +4,7 @@ import { parseUrl } from '../../base/go/url.js';
 import { canonicalUrl } from '../../base/util/addresses.js';
 import { hex } from '../../base/util/hex.js';
 import type { InitialMember, Restored, RestoreOptions } from '../../index.js';
-import { asListed, mustBeEmpty, restoreMember } from '../../index.js';
+import { asListed, beginRestore, restoreMember } from '../../index.js';
 import { memberDefaults } from '../../store/embed/start-options.js';
 import { BboltReader } from '../../store/storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
@@ -15,7 +15,7 @@ import { done, withEnv } from './env.js';
 import { DatabaseFile } from './file.js';
 import { log } from './log.js';
 
-/** Runs `snapshot restore`. Reads and verifies the whole file before it writes anything. */
+/** Runs `snapshot restore`. Reads and verifies the whole file before it writes any row. */
 export async function runRestore(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
   if (args.length !== 1) throw badArgs('snapshot restore requires exactly one argument');
@@ -25,7 +25,7 @@ export async function runRestore(context: Context, args: string[]): Promise<void
   await withEnv(async (env) => {
     const options = await restoreOptions(env, context, bump);
     const { dataDir, walDir } = options;
-    mustBeEmpty(env, dataDir, walDir);
+    const takeBack = beginRestore(env, dataDir, walDir);
     const where = {
       path,
       'wal-dir': walDir || join(dataDir, 'member', 'wal'),
@@ -34,16 +34,19 @@ export async function runRestore(context: Context, args: string[]): Promise<void
       'initial-memory-map-size': flags.int('initial-memory-map-size'),
     };
     log(io, 'info', 'restoring snapshot', where);
-    const file = new DatabaseFile(path);
     const progress = new Progress(io);
+    let file: DatabaseFile | undefined;
+    let hasWritten = false;
     try {
+      file = new DatabaseFile(path);
       if (file.bytes === 0) throw new Fail(Exit.ERROR, `seek ${path}: invalid argument`);
       if (!flags.bool('skip-hash-check')) mustMatch(file, progress);
-      const onProgress: RestoreOptions['onProgress'] = (step, bytes, total) =>
+      const onProgress: RestoreOptions['onProgress'] = (step, bytes, total) => {
+        hasWritten = step === 'write';
         progress.show(step === 'check' ? 'Checking' : 'Restoring', bytes, total, formatBytes);
-      const restored = await done<Restored>((cb) =>
-        restoreMember(env, { ...options, onProgress }, new BboltReader(file), cb),
-      );
+      };
+      const reader = new BboltReader(file);
+      const restored = await done<Restored>((cb) => restoreMember(env, { ...options, onProgress }, reader, cb));
       progress.clear();
       for (const bucket of restored.skipped) log(io, 'warn', "skipped a bucket that is not etcd's", { bucket });
       if (bump > 0) log(io, 'info', 'marked revision compacted', { revision: restored.revision });
@@ -56,9 +59,12 @@ export async function runRestore(context: Context, args: string[]): Promise<void
         });
       }
       log(io, 'info', 'restored snapshot', where);
+    } catch (err) {
+      if (!hasWritten) takeBack();
+      throw err;
     } finally {
       progress.clear();
-      file.close();
+      file?.close();
     }
   });
 }

@@ -31,6 +31,7 @@ import {
   memberDefaults,
   openMember,
   refuseForeignFolder,
+  refuseUnfinishedRestore,
 } from '../server/index.js';
 import { discoverCluster } from './discovery.js';
 import { ListenError } from './listen-url.js';
@@ -138,6 +139,7 @@ type Unlock = () => Promise<void>;
 /** Locks the folder of --wal-dir. Checks it first, so that a wrong one is left as it is. */
 async function lockLog(env: RealEnv, config: MemberConfig): Promise<Unlock> {
   refuseForeignFolder(env.disk, config.dataDir);
+  refuseUnfinishedRestore(env.disk, config);
   checkLogFolder(env.disk, config);
   const unlock = await lockFolder(`${config.walDir}/${LOG_LOCK}`);
   if (unlock !== null) return unlock;

@@ -24,9 +24,14 @@ export interface InitialState {
   /**
    * True if this disk may have lost entries that were acknowledged: neither vote nor campaign until a leader has
    * caught us up to all that it had when it first heard of it. The only voter of a cluster has nobody to wait for: of
-   * it this is not asked. To be remembered across restarts until status().withheld is false. Default false.
+   * it this is not asked, unless `hasPeers` is set. To be remembered across restarts until status().withheld is false. Default false.
    */
   readonly withholdVote?: boolean;
+  /**
+   * True if other voters exist, whatever `confState` says. A member that is catching up may be at a point of the log where it was
+   * the only voter. Default false.
+   */
+  readonly hasPeers?: boolean;
 }
 
 export interface RaftConfig {

@@ -88,7 +88,8 @@ export class Core {
     // The stored commit index may be too low: it is not synced by itself. See DESIGN.md, configuration changes.
     this.log.commitTo(this.log.confChangesProveCommitted());
     this.tracker = new Tracker(initial.confState, config.maxInflightMessages, config.maxInflightBytes);
-    this.withheld = initial.withholdVote === true && !(this.tracker.voterCount === 1 && this.tracker.isVoter(this.id));
+    const isAlone = this.tracker.voterCount === 1 && this.tracker.isVoter(this.id) && initial.hasPeers !== true;
+    this.withheld = initial.withholdVote === true && !isAlone;
     this.session = this.withheld ? config.rng.below(0x7fff_ffff) + 1 : 0;
     this.#resetTimer();
   }

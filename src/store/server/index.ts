@@ -3,9 +3,9 @@ export type * from './api.js';
 export { asListed } from './boot/bootstrap.js';
 export { checkLogFolder, hasSeparateLog, hasStarted, LOG_LOCK } from './boot/log-folder.js';
 export { Member } from './boot/member.js';
-export { refuseForeignFolder } from './boot/member-folder.js';
+export { refuseForeignFolder, refuseUnfinishedRestore } from './boot/member-folder.js';
 export { openMember } from './boot/open.js';
-export { mustBeEmpty, type Restored, type RestoreOptions, restoreMember } from './boot/restore.js';
+export { beginRestore, mustBeEmpty, type Restored, type RestoreOptions, restoreMember } from './boot/restore.js';
 export {
   ConfigError,
   defaultTuning,

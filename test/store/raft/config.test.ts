@@ -87,5 +87,6 @@ describe('Raft starts', () => {
     expect(new Raft({ ...config, initial: withhold }).status().withheld).toBe(true);
     const alone = { ...withhold, confState: { voters: [1n], learners: [2n] } };
     expect(new Raft({ ...config, initial: alone }).status().withheld).toBe(false);
+    expect(new Raft({ ...config, initial: { ...alone, hasPeers: true } }).status().withheld).toBe(true);
   });
 });

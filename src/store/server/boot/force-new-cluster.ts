@@ -60,7 +60,7 @@ export function forceNewCluster(
 }
 
 /** Computes the members after `entries` are applied. */
-function membersAt(
+export function membersAt(
   conf: { voters: readonly bigint[]; learners: readonly bigint[] },
   entries: readonly { type: number; data: Buffer }[],
 ): Map<bigint, { isLearner: boolean }> {

@@ -2,6 +2,8 @@ import { dirname } from 'node:path';
 import type { Disk } from '../../../base/util/env.js';
 import { fsyncIfAllowed } from '../../storage/wal/index.js';
 import { ConfigError } from '../config.js';
+import type { Folders } from '../replication/damage.js';
+import { storeFolder } from '../replication/damage.js';
 
 /**
  * Creates a member's folder and syncs it, its parent, and every folder that had to be created above. A folder's name is
@@ -35,4 +37,27 @@ export function refuseForeignFolder(disk: Disk, dataDir: string): void {
     `${dataDir} holds a database of etcd (member/snap/db), and is left as it is; to move it, start that etcd, save a ` +
       'snapshot (keelctl snapshot save), and make a new folder of it (keelutl snapshot restore --data-dir)',
   );
+}
+
+/** Folder in which a restore works until its result is complete. The next restore replaces one that a crash has left. */
+export function restoreFolder(dataDir: string): string {
+  return `${dataDir}/member.restoring`;
+}
+
+/**
+ * Refuses to start where a restore has begun and has not finished. Clients would take a new, empty cluster for the backup.
+ * @throws ConfigError
+ */
+export function refuseUnfinishedRestore(disk: Disk, { dataDir, walDir }: Folders): void {
+  if (!disk.isDirectory(restoreFolder(dataDir)) || disk.size(`${storeFolder(dataDir)}/KEEL`) >= 0) return;
+  throw new ConfigError(
+    `${dataDir} holds a restore that did not finish (member.restoring); unless it is still running, empty ${dataDir}${walDir ? ` and ${walDir}` : ''} and run "keelutl snapshot restore" again`,
+  );
+}
+
+/** Adds the way out to the error of a start on a read-only file system. */
+export function explainReadOnly(err: Error, { dataDir }: Folders): Error {
+  if (!/read-only file system/i.test(err.message)) return err;
+  err.message += `; a member must write to its data directory: mount it read-write, copy it to another disk, or save its keys with "keelutl snapshot save FILE --data-dir ${dataDir}"`;
+  return err;
 }

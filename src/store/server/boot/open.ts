@@ -27,12 +27,13 @@ import { loadTables } from '../state/tables.js';
 import { makeMember } from './assemble.js';
 import { asListed, bootstrapNew } from './bootstrap.js';
 import { forceNewCluster } from './force-new-cluster.js';
+import { followsAnother, hasOtherVoters } from './has-peers.js';
 import { joinExisting, refuseWipedMember } from './join.js';
 import { checkLogFolder, noteLogFolder } from './log-folder.js';
 import type { Member } from './member.js';
-import { makeMemberFolder, refuseForeignFolder } from './member-folder.js';
+import { explainReadOnly, makeMemberFolder, refuseForeignFolder, refuseUnfinishedRestore } from './member-folder.js';
 import type { Attempt } from './repair.js';
-import { hasOtherVoters, mayReplaceLog, openRepairing } from './repair.js';
+import { mayReplaceLog, openRepairing } from './repair.js';
 
 type OpenCallback = (err: Error | null, member: Member | null) => void;
 
@@ -54,13 +55,19 @@ export function openMember(env: Env, config: MemberConfig, cb: OpenCallback): vo
     validate(config);
     tokens = makeTokens(config.authToken, config.authTokenTtlMs, env);
     refuseForeignFolder(env.disk, config.dataDir);
+    refuseUnfinishedRestore(env.disk, config);
     checkLogFolder(env.disk, config);
     makeMemberFolder(env.disk, config.dataDir);
   } catch (err) {
-    env.timers.defer(() => cb(err as Error, null));
+    env.timers.defer(() => cb(explainReadOnly(err as Error, config), null));
     return;
   }
-  openRepairing(env, config, (attempt, done) => openFolder(env, config, tokens, attempt, done), cb);
+  openRepairing(
+    env,
+    config,
+    (attempt, done) => openFolder(env, config, tokens, attempt, done),
+    (err, member) => cb(err && explainReadOnly(err, config), member),
+  );
 }
 
 function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, attempt: Attempt, cb: OpenCallback): void {
@@ -71,6 +78,8 @@ function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, attem
     if (err !== null || backend === null) return cb(err, null);
     const fail = (error: Error): void => backend.close(() => cb(error, null));
     attempt.others = hasOtherVoters(backend.confState, backend.owner?.memberId);
+    attempt.applied = backend.appliedIndex;
+    if (attempt.isNoted) return fail(new Error('damage was noted while the member ran'));
     const open = (known: MemberConfig): void => {
       try {
         openLog(env, known, attempt, backend, (logError, opened) => {
@@ -177,7 +186,7 @@ function replaceLog(env: Env, config: MemberConfig, attempt: Attempt, backend: S
   const dir = logFolder(config);
   const promise = Wal.promise(env.disk, dir, markFile(config.dataDir));
   if (promise === null) return null;
-  if (!mayReplaceLog(config, attempt))
+  if (!mayReplaceLog(env.disk, config, attempt))
     throw new WalError('ERR_WAL_MISSING', 'the log is gone (is its disk mounted?)', dir);
   mustOwn(backend, promise.metadata, dir);
   const from = { index: backend.appliedIndex, term: backend.appliedTerm };
@@ -244,9 +253,10 @@ function writeBootstrap(
   log: WalOpened<Wal>,
   cb: (err: Error | null, opened: Opened | null) => void,
 ): void {
-  const { entries, hardState, memberId } = bootstrapNew(config);
-  if (memberId !== log.metadata.nodeId) {
-    throw new ConfigError(`${config.dataDir} belongs to member ${hex(log.metadata.nodeId)}, not ${hex(memberId)}`);
+  const { entries, hardState, memberId, clusterId } = bootstrapNew(config);
+  if (memberId !== log.metadata.nodeId || clusterId !== log.metadata.clusterId) {
+    const text = `${config.dataDir} belongs to member ${hex(log.metadata.nodeId)} of cluster ${hex(log.metadata.clusterId)}, whose first start did not finish; give the --initial-* flags of that start, or empty it: it holds no data yet`;
+    return log.wal.close(() => cb(new ConfigError(text), null));
   }
   for (const entry of entries) entryWire(entry);
   log.wal.save(hardState, entries as never, true, (err) => {
@@ -283,12 +293,17 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
       return cb(new ConfigError(text), null);
     }
     const known = membership.get(log.metadata.nodeId);
-    if (known !== undefined && isOfAnother(known, membership, config)) {
+    if (known !== undefined && !config.forceNewCluster && isOfAnother(known, membership, config)) {
       const owner = `${hex(log.metadata.nodeId)} of cluster ${hex(log.metadata.clusterId)}`;
-      return cb(
-        new ConfigError(`${config.dataDir} belongs to member "${known.name}" (${owner}), not "${config.name}"`),
-        null,
-      );
+      const wayOut = `correct --data-dir or --name. If the other members are lost for good, start it once with --force-new-cluster`;
+      const text = `${config.dataDir} belongs to member "${known.name}" (${owner}), not "${config.name}"; ${wayOut}`;
+      return cb(new ConfigError(text), null);
+    }
+    if (known !== undefined && config.forceNewCluster && !keepsPeerUrl(known, config)) {
+      env.log.warn('the cluster still lists the old peer URLs of this member; update them before you add a member', {
+        'listed-peer-urls': known.peerUrls,
+        command: `keelctl member update ${hex(known.id)} --peer-urls=${config.advertisePeerUrls.join()}`,
+      });
     }
     const folder = storeFolder(config.dataDir);
     const storeName = (): string | undefined => readKeelFile(env.disk, folder)?.store;
@@ -359,11 +374,15 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
  * Whether the flags are meant for another member than the folder's. As in etcd, a member takes a new name from its flags:
  * after a restore, when it has not yet published client URLs, or if it keeps a peer URL.
  */
-function isOfAnother(own: MemberRecord, membership: Membership, { name, advertisePeerUrls }: MemberConfig): boolean {
-  if (own.name === '' || own.name === name) return false;
-  if (membership.all().some((other) => other.name === name)) return true;
+function isOfAnother(own: MemberRecord, membership: Membership, config: MemberConfig): boolean {
+  if (own.name === '' || own.name === config.name) return false;
+  if (membership.all().some((other) => other.name === config.name)) return true;
+  return own.clientUrls.length > 0 && !keepsPeerUrl(own, config);
+}
+
+function keepsPeerUrl(own: MemberRecord, { advertisePeerUrls }: MemberConfig): boolean {
   const advertised = advertisePeerUrls.map((url) => canonicalUrl(url));
-  return own.clientUrls.length > 0 && !own.peerUrls.some((url) => advertised.includes(canonicalUrl(url)));
+  return own.peerUrls.some((url) => advertised.includes(canonicalUrl(url)));
 }
 
 /** Makes the pause between slices of a compaction; null without one. */
@@ -404,6 +423,7 @@ function makeRaft(
       entries: [...older, ...log.entries],
       applied: appliedIndex,
       withholdVote: log.uncertain,
+      hasPeers: log.uncertain && followsAnother(env.disk, config),
     },
     snapshotSource: () => ({
       index: backend.appliedIndex,

@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import type { Disk, Env } from '../../../base/util/env.js';
-import { segmentsAmong, Wal } from '../../storage/wal/index.js';
+import { BackendError } from '../../storage/backend/index.js';
+import { endOfEarlyCopy, readOwner, segmentsAmong, Wal } from '../../storage/wal/index.js';
 import type { MemberConfig } from '../config.js';
 import type { Damage, DamagedPart, Folders } from '../replication/damage.js';
 import {
@@ -15,7 +16,7 @@ import {
   storeFolder,
   where,
 } from '../replication/damage.js';
-import { parseConfState } from '../state/conf-changes.js';
+import { followsAnother, logHasOtherVoters } from './has-peers.js';
 import type { Member } from './member.js';
 
 type OpenCallback = (err: Error | null, member: Member | null) => void;
@@ -24,6 +25,10 @@ type OpenCallback = (err: Error | null, member: Member | null) => void;
 export interface Attempt {
   /** Whether the store's configuration has other voters; null if it could not be read. */
   others: boolean | null;
+  /** Applied index of the store; 0 if it could not be read. */
+  applied: number;
+  /** Whether damage was noted while the member ran. The attempt then ends once it has looked at the store. */
+  readonly isNoted: boolean;
 }
 
 const STOP =
@@ -35,7 +40,8 @@ const UNNAMED = '--initial-cluster names no peers to repair it from; if it has s
 /** Way to get a single member's data back. The store has the log's entries up to its last flush. */
 const WAY_OUT: Readonly<Record<DamagedPart, string>> = {
   log: 'save what its store holds (keelutl snapshot save --data-dir) and restore that into a new folder (keelutl snapshot restore)',
-  store: 'restore its last backup into a new folder (keelutl snapshot restore)',
+  store:
+    'save what is intact (keelutl snapshot save --data-dir --skip-damaged) and restore that, or restore its last backup into a new folder (keelutl snapshot restore)',
 };
 const AGAIN = 'and what took its place is damaged too: is the disk failing?';
 
@@ -58,16 +64,17 @@ export function openRepairing(
     } catch (err) {
       return cb(err as Error, null);
     }
-    if (noted !== null) return repair(noted, { others: null });
-    const attempt: Attempt = { others: null };
+    const attempt: Attempt = { others: null, applied: 0, isNoted: noted !== null };
     open(attempt, (err, member) => {
-      const damage = err === null ? null : damageOf(err, config);
+      if (err instanceof BackendError && err.code === 'ERR_LOCKED') return cb(err, null);
+      const damage = noted ?? (err === null ? null : damageOf(err, config));
       if (damage === null) cb(err, member);
       else repair(damage, attempt);
     });
   };
   const repair = (damage: Damage, attempt: Attempt): void => {
     try {
+      if (acceptCopy(env, config, attempt)) return env.timers.defer(tryOpen);
       const parts = plan(env.disk, config, damage, attempt, replaced);
       if (typeof parts === 'string') return cb(new DamageError(damage, parts), null);
       setAside(env, config, parts, damage);
@@ -93,22 +100,60 @@ function plan(
   if (replaced.has(damage.part)) return AGAIN;
   // A log that starts at the first entry can rebuild the store without peers.
   if (damage.part === 'store' && Wal.isComplete(disk, log, mark)) return ['store'];
-  if (config.forceNewCluster || !(attempt.others ?? config.initialCluster.length > 1)) {
-    return `${attempt.others === null ? UNNAMED : ALONE} ${WAY_OUT[damage.part]}, and keep this one`;
+  const peers = hasPeers(disk, config, attempt);
+  if (config.forceNewCluster || !(peers ?? config.initialCluster.length > 1)) {
+    return `${peers === null && !config.forceNewCluster ? UNNAMED : ALONE} ${WAY_OUT[damage.part]}, and keep this one`;
   }
   if (Wal.promise(disk, log, mark) === null) return VOTE;
   return damage.part === 'log' ? ['log'] : ['store', 'log'];
 }
 
-/** Whether the store's configuration has voters other than `own`; null if it has no voters yet. */
-export function hasOtherVoters(confState: Buffer | undefined, own: bigint | undefined): boolean | null {
-  const { voters } = parseConfState(confState);
-  return voters.length === 0 ? null : voters.some((id) => id !== own);
+/**
+ * Whether there are other voters to repair this member, by what is left of its data; null if nothing tells. The flags are only a
+ * last resort: the first member of a cluster that has grown names itself alone in --initial-cluster, for good.
+ */
+function hasPeers(disk: Disk, folders: Folders, { others }: Attempt): boolean | null {
+  if (followsAnother(disk, folders)) return true;
+  // Even if the log has added voters since: with a new log after this store, the member would elect itself.
+  if (others !== null) return others;
+  const owner = readOwner(disk, logFolder(folders));
+  const logged = owner === null ? null : logHasOtherVoters(disk, folders, owner.nodeId);
+  if (logged !== null) return logged;
+  // Only a member with peers sets its log aside, and that repair may not have finished.
+  const member = memberFolder(folders.dataDir);
+  return disk.list(member).some((name) => ASIDE.test(name) && disk.size(`${member}/${name}/wal.synced`) >= 0) || null;
 }
 
 /** Whether a missing log may be replaced by a new one, which completes an interrupted repair. */
-export function mayReplaceLog(config: MemberConfig, attempt: Attempt): boolean {
-  return config.onDiskDamage === 'repair' && (attempt.others ?? config.initialCluster.length > 1);
+export function mayReplaceLog(disk: Disk, config: MemberConfig, attempt: Attempt): boolean {
+  return config.onDiskDamage === 'repair' && (hasPeers(disk, config, attempt) ?? config.initialCluster.length > 1);
+}
+
+/**
+ * Lets a single voter start from a copy that was made while it ran, by removing the mark, which is newer than the log. A member
+ * with peers must not do that: they count on its vote, and on the entries that it has acknowledged.
+ * @returns whether the data directory was such a copy
+ */
+function acceptCopy({ disk, log }: Env, config: MemberConfig, attempt: Attempt): boolean {
+  if (attempt.isNoted || config.onDiskDamage === 'stop') return false;
+  const [dir, mark] = [logFolder(config), markFile(config.dataDir)];
+  if (!config.forceNewCluster && !isAlone(disk, config, attempt)) return false;
+  const lastIndex = endOfEarlyCopy(disk, dir, mark, attempt.applied);
+  if (lastIndex === null) return false;
+  disk.unlink(mark);
+  disk.fsyncDir(memberFolder(config.dataDir));
+  log.warn(
+    'the write-ahead log ends before its last sync, as in a copy of a running member; writes after the copy are missing. If this data directory is not a copy, its disk has lost writes',
+    { caller: 'store/server/boot/repair.ts', dir, 'last-index': Math.max(lastIndex, attempt.applied) },
+  );
+  return true;
+}
+
+/** Whether store, log and mark agree that this member is the only voter. */
+function isAlone(disk: Disk, folders: Folders, attempt: Attempt): boolean {
+  if (hasPeers(disk, folders, attempt) !== false) return false;
+  const owner = readOwner(disk, logFolder(folders));
+  return owner !== null && logHasOtherVoters(disk, folders, owner.nodeId) !== true;
 }
 
 /**

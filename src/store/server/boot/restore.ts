@@ -21,6 +21,7 @@ import { MemberRecord } from '../state/member-record.js';
 import type { Bootstrap } from './bootstrap.js';
 import { bootstrapNew } from './bootstrap.js';
 import { hasSeparateLog, LOG_LOCK, noteLogFolder } from './log-folder.js';
+import { restoreFolder } from './member-folder.js';
 
 export interface RestoreOptions {
   /** Must be empty or missing. */
@@ -68,34 +69,40 @@ const SLICE_BYTES = 1 << 20;
  * Every member must be restored from the same file with the same initial cluster. The cluster id is a hash of both: members
  * restored from other files, or not restored at all, have another id and cannot join with different keys.
  *
- * Reads the whole file once to check it before writing, which blocks. Makes the folder under another name, and renames it to
+ * Reads the whole file once to check it before writing rows, which blocks. Makes the folder under another name, and renames it to
  * `<data-dir>/member` once it is durable. If `member/wal` is a mounted disk, the store is renamed last, since a member refuses
  * such a log without its store.
  */
 export function restoreMember(env: Env, options: RestoreOptions, reader: BboltReader, cb: RestoreCallback): void {
   let plan: Plan;
+  let takeBack = (): void => {};
   try {
+    takeBack = beginRestore(env, options.dataDir, options.walDir);
     plan = makePlan(options, reader);
-    mustBeEmpty(env, options.dataDir, options.walDir);
   } catch (err) {
+    takeBack();
     return env.timers.defer(() => cb(err as Error, null));
   }
-  const making = temporaryFolder(options.dataDir);
+  const making = restoreFolder(options.dataDir);
   const member = memberFolder(options.dataDir);
   const isMounted = env.disk.isDirectory(logFolder({ dataDir: options.dataDir }));
   const home = isMounted ? member : making;
   const isSeparate = hasSeparateLog(options);
   const log = isSeparate ? logFolder(options) : `${home}/wal`;
+  const emptyMaking = (): void => {
+    for (const name of env.disk.list(making)) env.disk.removeTree(`${making}/${name}`);
+  };
   const fail = (err: Error): void => {
     // A log without its data folder would block the next try.
     if (isSeparate && !env.disk.isDirectory(`${member}/keel`)) {
       for (const { name } of segmentsAmong(env.disk.list(log))) env.disk.unlink(`${log}/${name}`);
     }
-    env.disk.removeTree(making);
+    // The empty folder stays, so that no member starts here.
+    emptyMaking();
     cb(err, null);
   };
   try {
-    env.disk.removeTree(making);
+    emptyMaking();
     env.disk.mkdirp(`${making}/keel`);
   } catch (err) {
     return env.timers.defer(() => fail(err as Error));
@@ -171,9 +178,23 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
   };
 }
 
-/** Temporary name of an incomplete folder. One left by a crash is ignored, and replaced by the next restore. */
-function temporaryFolder(dataDir: string): string {
-  return `${dataDir}/member.restoring`;
+/**
+ * Checks that the directories are empty, and notes in the data directory that a restore has begun. From then on no member starts
+ * there until a restore has finished.
+ * @returns a function that takes the note back, for a file that is refused before anything is written
+ * @throws ConfigError
+ */
+export function beginRestore(env: Pick<Env, 'disk'>, dataDir: string, walDir = ''): () => void {
+  const { disk } = env;
+  mustBeEmpty(env, dataDir, walDir);
+  const making = restoreFolder(dataDir);
+  const created = [making, dataDir].filter((dir) => !disk.isDirectory(dir));
+  disk.mkdirp(making);
+  disk.fsyncDir(dataDir);
+  fsyncIfAllowed(disk, dirname(dataDir));
+  return () => {
+    for (const dir of created) if (disk.list(dir).length === 0) disk.removeTree(dir);
+  };
 }
 
 /**
@@ -184,7 +205,7 @@ export function mustBeEmpty({ disk }: Pick<Env, 'disk'>, dataDir: string, walDir
   if (disk.size(dataDir) >= 0 && !disk.isDirectory(dataDir)) throw notEmpty(dataDir);
   const [member, log] = [memberFolder(dataDir), logFolder({ dataDir })];
   const names = [dataDir, member, log].flatMap((dir) => disk.list(dir).map((name) => `${dir}/${name}`));
-  const others = names.filter((name) => !name.endsWith('/lost+found') && name !== temporaryFolder(dataDir));
+  const others = names.filter((name) => !name.endsWith('/lost+found') && name !== restoreFolder(dataDir));
   if (!disk.isDirectory(log) ? others.length > 0 : others.join() !== [member, log].join()) throw notEmpty(dataDir);
   if (!hasSeparateLog({ dataDir, walDir }) || disk.size(walDir) < 0) return;
   if (!disk.isDirectory(walDir) || disk.list(walDir).some((name) => name !== 'lost+found' && name !== LOG_LOCK)) {

@@ -47,8 +47,13 @@ export interface Found {
  * @throws WalError
  */
 export function readLog(disk: Disk, dir: string, from: WalPoint, keep = 0, markFile?: string): Found {
-  const segments = segmentsAmong(disk.list(dir));
   const mark = readMark(disk, dir, markFile);
+  return readLogWith(disk, dir, from, keep, mark);
+}
+
+/** Like `readLog`, with the mark that the caller gives. */
+export function readLogWith(disk: Disk, dir: string, from: WalPoint, keep: number, mark: Mark | null): Found {
+  const segments = segmentsAmong(disk.list(dir));
   const start = earlier(disk, dir, segments, startAt(dir, segments, from, mark), from.index - keep);
   const first = segments[start]!;
   const last = segments[segments.length - 1]!;

@@ -1,0 +1,94 @@
+/** Questions about a log that may be damaged or incomplete. Nothing here writes. */
+import { crc32c } from '../../../base/util/crc32c.js';
+import type { Disk } from '../../../base/util/env.js';
+import type { Entry, WalSnapshot } from '../../../base/wire/index.js';
+import {
+  decodeEntry,
+  EntryType,
+  WalRecordType,
+  WalSnapshot as WalSnapshotCodec,
+  WireError,
+} from '../../../base/wire/index.js';
+import { WalError } from './errors.js';
+import { pathIn, segmentsAmong } from './format.js';
+import { readMark } from './mark.js';
+import { readLogWith } from './open.js';
+import { SegmentReader } from './segment-reader.js';
+
+/** The records of a log that tell who the members are. */
+export interface LoggedMembers {
+  /** Configuration of the newest snapshot record that has one. */
+  readonly confState: NonNullable<WalSnapshot['confState']> | null;
+  /** Configuration changes after that record, committed or not. */
+  readonly changes: readonly Entry[];
+  /** Whether nothing is missing between the first entry or that record, and the end of the last segment. */
+  readonly isWhole: boolean;
+}
+
+/** Reads every segment up to its end or its first damage. */
+export function readLoggedMembers(disk: Disk, dir: string): LoggedMembers {
+  let confState: LoggedMembers['confState'] = null;
+  let changes: Entry[] = [];
+  let isWhole = false;
+  const add = (type: number, data: Buffer): void => {
+    if (type === WalRecordType.ENTRY) {
+      const entry = decodeEntry(data);
+      isWhole ||= entry.index === 1;
+      while ((changes.at(-1)?.index ?? 0) >= entry.index) changes.pop();
+      if (entry.type === EntryType.CONF_CHANGE) changes.push(entry);
+    } else if (type === WalRecordType.SNAPSHOT) {
+      const snapshot = WalSnapshotCodec.decode(data);
+      if (!snapshot.confState?.voters.length) return;
+      confState = snapshot.confState;
+      changes = changes.filter(({ index }) => index > snapshot.index);
+      isWhole = true;
+    }
+  };
+  for (const { name } of segmentsAmong(disk.list(dir))) {
+    if (!readRecords(new SegmentReader(disk, pathIn(dir, name)), add)) isWhole = false;
+  }
+  return { confState, changes, isWhole };
+}
+
+/** @returns false if the segment is damaged */
+function readRecords(reader: SegmentReader, add: (type: number, data: Buffer) => void): boolean {
+  for (let crc = 0; ; reader.accept()) {
+    const found = reader.next();
+    if (found !== 'record') return found === 'end';
+    if (reader.type !== WalRecordType.CRC && crc32c(reader.data, crc) !== reader.crc) return false;
+    crc = reader.crc;
+    try {
+      add(reader.type, reader.data);
+    } catch (err) {
+      if (err instanceof WireError) return false;
+      throw err;
+    }
+  }
+}
+
+/**
+ * Recognizes a log that was copied before its mark, while the member wrote: all records are sound, and the last one ends before
+ * the mark. A disk that has lost its last writes leaves the same picture.
+ *
+ * A copy may also lack the segment that was begun meanwhile, or have later bytes behind a stretch of zeros. A deleted segment or a
+ * lost write in the middle looks like that too, so these count only if the store has applied nothing beyond the log's end.
+ * @param applied index of the store; 0 if it is unknown
+ * @returns the index of the log's last entry; null if the log is not such a copy
+ */
+export function endOfEarlyCopy(disk: Disk, dir: string, markFile: string, applied: number): number | null {
+  const mark = readMark(disk, dir, markFile);
+  const last = segmentsAmong(disk.list(dir)).at(-1);
+  if (mark === null || last === undefined || mark.sequence < last.sequence) return null;
+  try {
+    const { replay, offset, cut } = readLogWith(disk, dir, { index: applied || last.index, term: 0 }, 0, null);
+    if (mark.sequence === last.sequence && mark.offset <= offset) return null;
+    const tail = new SegmentReader(disk, pathIn(dir, last.name));
+    tail.offset = offset;
+    if (tail.next() !== 'end') return null;
+    const isPlain = cut === null && mark.sequence === last.sequence;
+    return isPlain || (applied > 0 && applied <= replay.lastIndex) ? replay.lastIndex : null;
+  } catch (err) {
+    if (err instanceof WalError) return null;
+    throw err;
+  }
+}
