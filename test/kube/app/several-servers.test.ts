@@ -44,7 +44,8 @@ describeKubectl(
     beforeAll(async () => {
       second = await open('far');
       for (const state of ['create', 'condition=Ready']) {
-        await k().run(`wait node/near-1 node/far-1 --for=${state} --timeout=100s`);
+        // kubectl does not wait for the creation of several objects at once.
+        for (const node of ['near-1', 'far-1']) await k().run(`wait node/${node} --for=${state} --timeout=100s`);
       }
     });
     afterAll(() => second?.stop());

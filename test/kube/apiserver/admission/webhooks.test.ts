@@ -219,7 +219,7 @@ describe('a failed webhook call', () => {
 
   it('is reported for an untrusted or unreachable server', async () => {
     failing('w', { clientConfig: { url: server.url('/w') } });
-    expect((await refused(validate())).message).toMatch(/^Internal error .*: unable to .*certificate/);
+    expect((await refused(validate())).message).toMatch(/^Internal error .*: x509: .* unknown authority/);
     failing('w', { clientConfig: { url: 'https://127.0.0.1:1/w' } });
     expect((await refused(validate())).message).toMatch(/connect ECONNREFUSED 127.0.0.1:1$/);
     failing('w', { clientConfig: { url: server.url('/w').replace('https', 'http') } });
