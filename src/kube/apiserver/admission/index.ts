@@ -107,7 +107,7 @@ export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions):
   };
   const last = [
     enabled(webhooks) ? webhooks : again,
-    new NodeRestriction(cached),
+    new NodeRestriction(cached, authorizer),
     podSecurity(cached, live),
     ...guards,
     new ValidatingPolicies(tools, kinds, options.notesPolicyTypes),

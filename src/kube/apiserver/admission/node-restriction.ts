@@ -4,16 +4,17 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { forbidden, notFound } from '../../api/api-error.js';
-import type { CertificateSigningRequest } from '../../api/api-types.js';
+import type { CertificateSigningRequest, Pod, Volume } from '../../api/api-types.js';
 import type { KubeObject, OwnerReference } from '../../api/object.js';
-import { claimsOf } from '../../api/pod-claims.js';
 import { nodeOf } from '../authn/index.js';
+import type { Authorizer } from '../authz/authorizer.js';
 import { NODE_LEASES } from '../authz/node.js';
 import { referencesIn } from '../authz/pod-references.js';
 import { certificateRequestOf } from '../kinds/certificates/certificate-signing-request.js';
 import type { ObjectReader } from '../kinds/kind.js';
 import type { AdmissionPlugin, AdmissionRequest } from '../rest/admission.js';
 import { noteAddresses, UNVERIFIED_ADDRESSES } from './node-addresses.js';
+import { NodeCredentials } from './node-credentials.js';
 import { isMirror } from './pod.js';
 
 /** Reason of a refusal; null if allowed. */
@@ -38,13 +39,30 @@ const RESTRICTED_DOMAIN = 'node-restriction.kubernetes.io';
 const KUBELET_SIGNERS = ['kubernetes.io/kube-apiserver-client-kubelet', 'kubernetes.io/kubelet-serving'];
 /** Fields of a claim's status that a kubelet writes after resizing its volume. */
 const RESIZED = ['allocatedResourceStatuses', 'allocatedResources', 'capacity', 'conditions'];
+/** Fields of a pod's status that name its resource claims, which the node may then read. */
+const CLAIM_STATUSES = {
+  resourceClaimStatuses: 'resource claim statuses',
+  extendedResourceClaimStatus: 'extended resource claim status',
+};
+/** Types of volumes, and of sources in projected volumes, with the objects that the node would have to read for them. */
+const VOLUME_REFERENCES = Object.entries({
+  csi: 'csidrivers (via CSI volumes)',
+  glusterfs: 'endpoints (via glusterFS volumes)',
+  persistentVolumeClaim: 'persistentvolumeclaims',
+  ephemeral: 'persistentvolumeclaims (via ephemeral volumes)',
+  serviceAccountToken: 'serviceaccounts (via projected volumes)',
+  clusterTrustBundle: 'clustertrustbundles',
+  podCertificate: 'podcertificates',
+});
 
 export class NodeRestriction implements AdmissionPlugin {
   readonly name = 'NodeRestriction';
   readonly #objects: ObjectReader;
+  readonly #credentials: NodeCredentials;
 
-  constructor(objects: ObjectReader) {
+  constructor(objects: ObjectReader, authorizer: Pick<Authorizer, 'authorize'>) {
     this.#objects = objects;
+    this.#credentials = new NodeCredentials(objects, authorizer);
   }
 
   async admit(request: AdmissionRequest): Promise<void> {
@@ -75,7 +93,9 @@ export class NodeRestriction implements AdmissionPlugin {
       case '/persistentvolumeclaims':
         return subresource === 'status' ? judgeClaimStatus(node, request) : 'may only update PVC status';
       case '/serviceaccounts':
-        return operation === 'CREATE' && subresource === 'token' ? this.#judgeToken(node, request) : null;
+        return operation === 'CREATE' && subresource === 'token' ? this.#credentials.judgeToken(node, request) : null;
+      case 'certificates.k8s.io/podcertificaterequests':
+        return this.#credentials.judgeCertificate(node, request);
       case 'coordination.k8s.io/leases':
         if (request.namespace !== NODE_LEASES) return `can only access leases in the "${NODE_LEASES}" system namespace`;
         return name === node ? null : 'can only access node lease with the same name as the requesting node';
@@ -84,8 +104,9 @@ export class NodeRestriction implements AdmissionPlugin {
       case 'certificates.k8s.io/certificatesigningrequests':
         return operation === 'CREATE' ? judgeSigningRequest(node, request.object as CertificateSigningRequest) : null;
       case 'resource.k8s.io/resourceslices':
-        if ((request.oldObject ?? request.object)?.spec?.nodeName === node) return null;
-        return 'can only access ResourceSlice with the same NodeName as the requesting node';
+        // An update cannot change the node of a slice, and the Node authorizer has checked the old one.
+        if (operation === 'UPDATE' || (request.oldObject ?? request.object)?.spec?.nodeName === node) return null;
+        return `can only ${operation.toLowerCase()} ResourceSlice with the same NodeName as the requesting node`;
       default:
         return null;
     }
@@ -122,31 +143,14 @@ export class NodeRestriction implements AdmissionPlugin {
     if (owner.uid !== known.metadata.uid) {
       return `node ${node} UID mismatch: expected ${owner.uid} got ${known.metadata.uid}`;
     }
-    const what = referenceOf(pod);
+    const what = referenceOf(pod as Pod);
     return what === null ? null : `node "${node}" can not create pods that reference ${what}`;
   }
 
   async #judgeEviction(node: string, { namespace, name }: AdmissionRequest): Promise<Refusal> {
-    const pod = await this.#podOf(namespace, name);
-    return pod.spec?.nodeName === node ? null : `node ${node} can only evict pods with spec.nodeName set to itself`;
-  }
-
-  /** Allows tokens only for a pod on this node, identified by uid. */
-  async #judgeToken(node: string, { namespace, object }: AdmissionRequest): Promise<Refusal> {
-    const { apiVersion, kind, name = '', uid = '' } = object?.spec?.boundObjectRef ?? {};
-    if (apiVersion !== 'v1' || kind !== 'Pod' || name === '') return 'node requested token not bound to a pod';
-    if (uid === '') return 'node requested token with a pod binding without a uid';
-    const pod = await this.#podOf(namespace, name);
-    if (uid !== pod.metadata.uid) {
-      return `the UID in the bound object reference (${uid}) does not match the UID in record. The object might have been deleted and then recreated`;
-    }
-    return pod.spec?.nodeName === node ? null : 'node requested token bound to a pod scheduled on a different node';
-  }
-
-  async #podOf(namespace: string, name: string): Promise<KubeObject> {
     const pod = await this.#objects.get('', 'pods', namespace, name);
     if (pod === null) throw notFound({ group: '', plural: 'pods' }, name);
-    return pod;
+    return pod.spec?.nodeName === node ? null : `node ${node} can only evict pods with spec.nodeName set to itself`;
   }
 }
 
@@ -158,11 +162,16 @@ function nameOf({ name, object }: AdmissionRequest): string {
 /**
  * Returns the first kind of object that the pod refers to, or null. A node could read what its mirror pods refer to.
  */
-function referenceOf(pod: KubeObject): string | null {
-  if (pod.spec?.serviceAccountName) return 'a service account';
-  for (const { plural } of referencesIn(pod.spec)) return plural;
-  if (claimsOf(pod).length > 0) return 'persistentvolumeclaims';
-  return (pod.spec?.resourceClaims ?? []).length > 0 ? 'resourceclaims' : null;
+function referenceOf({ spec }: Pod): string | null {
+  if (spec.serviceAccountName) return 'serviceaccounts';
+  for (const { plural } of referencesIn(spec)) return plural;
+  if (spec.resourceClaims?.length) return 'resourceclaims';
+  const sourcesOf = (volume: Volume): object[] => (volume.projected ? (volume.projected.sources ?? []) : [volume]);
+  for (const source of (spec.volumes ?? []).flatMap(sourcesOf)) {
+    for (const [type, what] of VOLUME_REFERENCES) if (type in source) return what;
+    if (Object.keys(source).length === 0) return 'an unknown source of a projected volume';
+  }
+  return null;
 }
 
 function judgePodStatus(node: string, { operation, object, oldObject }: AdmissionRequest): Refusal {
@@ -171,7 +180,12 @@ function judgePodStatus(node: string, { operation, object, oldObject }: Admissio
     return `node "${node}" can only update pod status for pods with spec.nodeName set to itself`;
   }
   const same = isDeepStrictEqual(object?.metadata.labels ?? {}, oldObject.metadata.labels ?? {});
-  return same ? null : `node "${node}" cannot update labels through pod status`;
+  if (!same) return `node "${node}" cannot update labels through pod status`;
+  for (const [field, what] of Object.entries(CLAIM_STATUSES)) {
+    if (!isDeepStrictEqual(object?.status?.[field] ?? [], oldObject.status?.[field] ?? []))
+      return `node "${node}" cannot update ${what}`;
+  }
+  return null;
 }
 
 function judgeNode(node: string, name: string, { operation, object, oldObject }: AdmissionRequest): Refusal {

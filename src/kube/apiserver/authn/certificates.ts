@@ -79,8 +79,7 @@ export function clientCertificate(now: () => number): Authenticator {
     if (certificate === null) return null;
     const { commonName: username, organizations, uids = [], fingerprint, authority = 'client' } = certificate;
     if (authority !== 'client' || hasExpired(certificate, now)) throw unauthorized();
-    if (username === '') return null;
-    if (uids.length > 1 || uids[0] === '') throw unauthorized();
+    if (username === '' || uids.length > 1 || uids[0] === '') throw unauthorized();
     const extra = fingerprint === undefined ? {} : { [CREDENTIAL_ID]: [`X509SHA256=${fingerprint}`] };
     return { username, uid: uids[0] ?? '', groups: [...organizations], extra };
   };

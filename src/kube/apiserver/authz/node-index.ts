@@ -79,9 +79,11 @@ function* podLinks(pod: KubeObject): Generator<readonly [key: string, node: stri
   yield link('serviceaccounts', spec.serviceAccountName);
   for (const claim of claimsOf(pod)) yield link('persistentvolumeclaims', claim);
   for (const { plural, name } of referencesIn(spec)) yield link(plural, name);
-  for (const { resourceClaimName } of [...(spec.resourceClaims ?? []), ...(status?.resourceClaimStatuses ?? [])]) {
-    yield link('resourceclaims', resourceClaimName);
+  for (const { name, resourceClaimName } of spec.resourceClaims ?? []) {
+    const made = status?.resourceClaimStatuses?.find((one: { name: string }) => one.name === name);
+    yield link('resourceclaims', resourceClaimName ?? made?.resourceClaimName);
   }
+  yield link('resourceclaims', status?.extendedResourceClaimStatus?.resourceClaimName);
 }
 
 function* volumeLinks({ metadata, spec }: KubeObject): Generator<readonly [key: string, claim: string]> {

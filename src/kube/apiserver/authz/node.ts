@@ -14,6 +14,9 @@ import { ruleAllows } from './rule.js';
 
 export const NODE_LEASES = 'kube-node-lease';
 
+/** Resources whose objects belong to the node in their `spec.nodeName`. */
+const NAME_THEIR_NODE = ['volumeattachments', 'resourceslices', 'podcertificaterequests'];
+
 /** Reason of a refusal, which may be empty; null if allowed. */
 type Refusal = string | null;
 
@@ -75,10 +78,19 @@ export class NodeAuthorizer implements Authorizer {
       case 'resource.k8s.io/resourceslices':
         if (subresource !== '') return 'cannot authorize ResourceSlice subresources';
         if (verb === 'create') return null;
-        if (!['list', 'watch', 'deletecollection'].includes(verb)) return related();
+        if (['get', 'update', 'patch', 'delete'].includes(verb)) return related();
+        if (!['list', 'watch', 'deletecollection'].includes(verb)) return `nodes may not ${verb} resourceslices`;
         return selectsNode(node, asked)
           ? null
           : 'can only list/watch/deletecollection resourceslices with nodeName field selector';
+      case 'certificates.k8s.io/podcertificaterequests':
+        if (subresource !== '') return 'nodes may not access the status subresource of PodCertificateRequests';
+        if (verb === 'create') return null;
+        if (verb === 'get') return related();
+        if (verb !== 'list' && verb !== 'watch') return `nodes may not ${verb} podcertificaterequests`;
+        return selectsNode(node, asked)
+          ? null
+          : 'can only list/watch podcertificaterequests with nodeName field selector';
       case '/serviceaccounts':
         if (verb === 'get' && subresource === '') return related();
         if (verb !== 'create' || name === '') return 'can only create tokens for individual service accounts';
@@ -118,10 +130,10 @@ export class NodeAuthorizer implements Authorizer {
   }
 
   async #isRelated(node: string, { group, resource, namespace, name }: Attributes): Promise<boolean> {
-    if (resource !== 'volumeattachments' && resource !== 'resourceslices') {
+    if (!NAME_THEIR_NODE.includes(resource)) {
       return this.#index.isRelated(node, resource, namespace, name);
     }
-    return (await this.#objects.get(group, resource, '', name))?.spec?.nodeName === node;
+    return (await this.#objects.get(group, resource, namespace, name))?.spec?.nodeName === node;
   }
 }
 

@@ -36,8 +36,8 @@ const mirror = (name: string, more: object = {}) => ({
   },
   spec: { nodeName: 'a', containers: [container], ...more },
 });
-const token = (pod: string, uid = uids[pod]) => ({
-  spec: { audiences: ['x'], boundObjectRef: { apiVersion: 'v1', kind: 'Pod', name: pod, uid } },
+const token = (pod: string, ...audiences: string[]) => ({
+  spec: { audiences, boundObjectRef: { apiVersion: 'v1', kind: 'Pod', name: pod, uid: uids[pod] } },
 });
 
 beforeAll(async () => {
@@ -237,6 +237,17 @@ test("a node cannot write other nodes' objects, or redirect traffic to itself", 
       `POST ${HERE}/serviceaccounts/till/token`,
       'node requested token bound to a pod scheduled on a different node',
       token('two'),
+    ],
+    [
+      `POST ${HERE}/serviceaccounts/till/token`,
+      'error validating audience "vault": csidrivers "d" not found',
+      token('one', 'vault'),
+    ],
+    [`POST ${HERE}/serviceaccounts/till/token`, 'node may only request 0 or 1 audiences', token('one', 'a', 'b')],
+    [
+      `POST ${HERE}/pods`,
+      'node "a" can not create pods that reference csidrivers (via CSI volumes)',
+      mirror('x', { volumes: [{ name: 'v', csi: { driver: 'd' } }] }),
     ],
     [`POST ${HERE}/serviceaccounts/till/token`, 'node requested token not bound to a pod', { spec: {} }],
     [`PATCH ${HERE}/secrets/mounted`, 'can only read resources of this type', { data: {} }, merge],
