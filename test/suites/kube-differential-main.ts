@@ -1,5 +1,6 @@
 /** `npm run test:kube-differential`: the same requests go to `keel kube` and to a real kube-apiserver. */
 import { parseArgs } from 'node:util';
+import { compareChains } from '../support/kube-differential/chains.js';
 import { runKubeDifferential } from '../support/kube-differential/run.js';
 import { subjectsOf } from '../support/kube-differential/subjects.js';
 import { rerunOnLoopback } from './loopback-only.js';
@@ -9,9 +10,10 @@ const USAGE = `usage: npm run test:kube-differential -- [OPTIONS] [FILE|FOLDER..
 Without files, samples of every kind are tried, with each field of their types set, left out and spoiled in turn.
 With files, the manifests in them are tried, and the fields that they have.
 
-  --kind REGEXP  only these kinds: 'Service|Ingress.*'
+  --kind REGEXP  only these kinds: 'Service|Ingress.*'. The kind AsNode stands for requests that nodes make
+  --chains N     in place of objects, compare the users of N generated certificate chains
   --share N      share of the spoiled values to try, 0 to 1; default 1
-  --seed N       chooses that share; default 1
+  --seed N       chooses that share, or the chains; default 1
   --words        compare all messages, not only the words that programs look for
   --examples N   lines to print of each group of like differences; default 1
   --cache DIR    keep the answers of kube-apiserver there, and use those that are there
@@ -24,6 +26,7 @@ async function main(): Promise<number> {
     allowPositionals: true,
     options: {
       kind: { type: 'string', default: '.*' },
+      chains: { type: 'string' },
       share: { type: 'string', default: '1' },
       seed: { type: 'string', default: '1' },
       words: { type: 'boolean', default: false },
@@ -40,9 +43,19 @@ async function main(): Promise<number> {
   if (rerunStatus !== undefined) return rerunStatus;
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(2));
   const draw = { seed: Number(values.seed), share: Number(values.share) };
-  const subjects = subjectsOf(positionals, new RegExp(`^(${values.kind})$`), draw);
-  if (subjects.length === 0) throw new Error('no objects to try');
-  const report = await runKubeDifferential(subjects, { allWords: values.words, cache: values.cache });
+  if (values.chains !== undefined) {
+    const { accepted, differences } = await compareChains(Number(values.chains), draw.seed);
+    for (const line of differences.slice(0, Number(values.examples))) console.log(line);
+    console.log(
+      `${values.chains} chains, ${accepted} of them accepted by the judge; differences: ${differences.length}`,
+    );
+    return differences.length === 0 ? 0 : 1;
+  }
+  const kinds = new RegExp(`^(${values.kind})$`);
+  const subjects = subjectsOf(positionals, kinds, draw);
+  const asNodes = positionals.length === 0 && kinds.test('AsNode');
+  if (subjects.length === 0 && !asNodes) throw new Error('no objects to try');
+  const report = await runKubeDifferential(subjects, { allWords: values.words, cache: values.cache, asNodes });
   for (const lines of report.groups.values()) {
     for (const line of lines.slice(0, Number(values.examples)))
       console.log(`${String(lines.length).padStart(4)} ${line}`);

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { playAsNodes } from './as-node.js';
 import { compare } from './compare.js';
 import { KNOWN } from './known.js';
 import type { Answers } from './play.js';
@@ -13,6 +14,8 @@ import { FOLDER } from './variants.js';
 
 export interface Options {
   readonly allWords: boolean;
+  /** Also makes requests as nodes. */
+  readonly asNodes: boolean;
   /** Folder that keeps the judge's answers, so that a second run needs only Keel. */
   readonly cache: string | undefined;
 }
@@ -75,6 +78,13 @@ export async function runKubeDifferential(subjects: readonly Subject[], options:
       if (our === undefined) continue;
       if (their.code < 300) report.accepted++;
       note(report, kind, `${step} (${metadata.name})`, compare(their, our, options.allWords));
+    }
+  }
+  if (options.asNodes) {
+    const [theirs, ours] = await Promise.all([(judge ?? Server.judge()).then(playAsNodes), keel.then(playAsNodes)]);
+    for (const [step, their] of Object.entries(theirs)) {
+      if (their.code < 300 && their.body.allowed !== false) report.accepted++;
+      note(report, 'AsNode', step, compare(their, ours[step]!, options.allWords));
     }
   }
   return report;

@@ -3,11 +3,12 @@ import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import type { Loose } from '../../../src/kube/api/object.js';
 import { findProgram, KEEL_PROGRAM } from '../binaries.js';
 
@@ -18,9 +19,19 @@ export interface Answer {
   readonly warnings: readonly string[];
 }
 
+/** Further CAs that a server trusts, PEM. */
+export interface Authorities {
+  readonly client: string;
+  readonly frontProxy: string;
+}
+
 const TOKEN = 'differential';
 const PATIENCE_MS = 300_000;
-const SHARED_FLAGS = ['--service-cluster-ip-range=10.96.0.0/12', '--authorization-mode=RBAC'];
+const SHARED_FLAGS = [
+  '--service-cluster-ip-range=10.96.0.0/12',
+  '--authorization-mode=Node,RBAC',
+  '--enable-admission-plugins=NodeRestriction',
+];
 
 /** Repeats a check until it gives a value. */
 export async function until<T>(subject: string, check: () => Promise<T | undefined | false>): Promise<T> {
@@ -32,14 +43,14 @@ export async function until<T>(subject: string, check: () => Promise<T | undefin
 }
 
 export class Server {
-  readonly #port: number;
+  readonly port: number;
   readonly #dir = mkdtempSync(join(tmpdir(), 'keel-differential-'));
   readonly #children: ChildProcess[] = [];
   readonly #agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
 
   /** The network namespace is ours alone, so the ports are free. */
   private constructor(port: number) {
-    this.#port = port;
+    this.port = port;
     writeFileSync(join(this.#dir, 'tokens.csv'), `${TOKEN},admin,1,system:masters\n`);
     process.once('exit', () => {
       for (const child of this.#children) child.kill('SIGKILL');
@@ -47,13 +58,19 @@ export class Server {
     });
   }
 
-  static keel(): Promise<Server> {
+  static keel(authorities?: Authorities): Promise<Server> {
     const server = new Server(6443);
-    return server.#serve(process.execPath, [KEEL_PROGRAM, 'kube', `--data-dir=${server.#dir}`, '--controllers=']);
+    return server.#serve(process.execPath, [
+      KEEL_PROGRAM,
+      'kube',
+      `--data-dir=${server.#dir}`,
+      '--controllers=',
+      ...server.#trust(authorities),
+    ]);
   }
 
   /** Starts a real kube-apiserver on a real etcd. */
-  static judge(): Promise<Server> {
+  static judge(authorities?: Authorities): Promise<Server> {
     const server = new Server(6444);
     const key = join(server.#dir, 'sa.key');
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -64,7 +81,26 @@ export class Server {
       ...['--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none'],
       ...[`--service-account-key-file=${key}`, `--service-account-signing-key-file=${key}`],
       '--service-account-issuer=https://kubernetes.default.svc',
+      ...server.#trust(authorities),
+      ...(authorities === undefined
+        ? []
+        : [
+            `--requestheader-client-ca-file=${join(server.#dir, 'pki', 'front-proxy-ca.crt')}`,
+            '--requestheader-username-headers=X-Remote-User',
+          ]),
     ]);
+  }
+
+  /** Writes the CAs of front proxies where Keel has its own. @returns the flag for the CAs of clients */
+  #trust(authorities: Authorities | undefined): string[] {
+    if (authorities === undefined) return [];
+    const pki = join(this.#dir, 'pki');
+    const own = makeCertificate({ commonName: 'front proxies', isCa: true });
+    mkdirSync(pki);
+    writeFileSync(join(pki, 'front-proxy-ca.key'), own.key);
+    writeFileSync(join(pki, 'front-proxy-ca.crt'), own.cert + authorities.frontProxy);
+    writeFileSync(join(pki, 'clients.crt'), authorities.client);
+    return [`--client-ca-file=${join(pki, 'clients.crt')}`];
   }
 
   #spawn(program: string, args: string[]): ChildProcess {
@@ -75,7 +111,7 @@ export class Server {
   }
 
   async #serve(program: string, args: string[]): Promise<Server> {
-    const own = [`--secure-port=${this.#port}`, `--token-auth-file=${join(this.#dir, 'tokens.csv')}`];
+    const own = [`--secure-port=${this.port}`, `--token-auth-file=${join(this.#dir, 'tokens.csv')}`];
     const child = this.#spawn(program, [...args, ...own, ...SHARED_FLAGS]);
     return until(`${program} to be ready`, async () => {
       if (child.exitCode !== null) throw new Error(readFileSync(join(this.#dir, 'log'), 'utf8').slice(-3000));
@@ -87,7 +123,7 @@ export class Server {
   async call(method: string, path: string, body?: unknown, headers: Record<string, string> = {}): Promise<Answer> {
     const payload = Buffer.from(body === undefined ? '' : JSON.stringify(body));
     const all = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json', ...headers };
-    const options = { host: '127.0.0.1', port: this.#port, method, path, agent: this.#agent };
+    const options = { host: '127.0.0.1', port: this.port, method, path, agent: this.#agent };
     const outgoing = request({ ...options, headers: { ...all, 'content-length': payload.length } });
     try {
       const [response] = await once(outgoing.end(payload), 'response');
