@@ -13,6 +13,8 @@ import { buildImage } from './support/hosts/images.js';
 
 const PROGRAMS = [
   'kubectl',
+  'kube-controller-manager',
+  'kube-scheduler',
   'kubeadm',
   'kubelet',
   'kube-proxy',
@@ -54,6 +56,32 @@ spec:
 { apiVersion: v1, kind: Service, metadata: { name: web }, spec: { selector: { app: web }, ports: [{ port: 80, targetPort: 8080 }] } }
 `;
 
+/** A volume that is a folder of the host `two`, and a StatefulSet that claims it. */
+const LOCAL = `
+{ apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: { name: local }, provisioner: kubernetes.io/no-provisioner,
+  volumeBindingMode: WaitForFirstConsumer }
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: { name: disk }
+spec:
+  { storageClassName: local, capacity: { storage: 1Gi }, accessModes: [ReadWriteOnce], local: { path: /var/lib/disk },
+    nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [{ key: kubernetes.io/hostname, operator: In, values: [two] }] }] } } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: db }
+spec:
+  selector: { matchLabels: { app: db } }
+  template:
+    metadata: { labels: { app: db } }
+    spec:
+      terminationGracePeriodSeconds: 1
+      containers: [{ name: db, image: ${IMAGE}, volumeMounts: [{ name: data, mountPath: /data }] }]
+  volumeClaimTemplates:
+  - { metadata: { name: data }, spec: { storageClassName: local, accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } } }
+`;
+
 describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () => {
   let dir: string;
   let control: Host;
@@ -69,6 +97,15 @@ describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () 
   const items = async (what: string): Promise<any[]> => JSON.parse(await kubectl(`get ${what} -o json`)).items;
   const podOn = async ({ name }: Host): Promise<string> =>
     (await items(`pods -l app=web --field-selector spec.nodeName=${name}`))[0].metadata.name;
+  /** Process ids of kube-controller-manager and kube-scheduler. The kernel keeps 15 characters of a name. */
+  const children = async (): Promise<string[]> =>
+    (
+      await control.sh(
+        `cat /proc/[0-9]*/stat 2>/dev/null | awk '/[(]kube-(controller|scheduler)[)] [^Z]/ { print $1 }'`,
+      )
+    )
+      .split('\n')
+      .filter(Boolean);
   const joinAs = (host: Host, command: string): Promise<string> =>
     host.sh(`${command} --ignore-preflight-errors=all`, 400_000);
 
@@ -76,6 +113,7 @@ describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () 
     const flags = [
       `--data-dir ${dir}/kube --bind-address 0.0.0.0 --encryption-provider-config ${dir}/encryption.json`,
       `--kubelet-certificate-authority ${dir}/kube/pki/ca.crt --cluster-signing-duration 4m`,
+      `--kubernetes-bin ${dirname(program('kube-scheduler'))}`,
     ];
     control.start('keel', `${KEEL} ${[...flags, ...more].join(' ')}`);
     await vi.waitFor(() => kubectl('get --raw /readyz'), PATIENT);
@@ -265,11 +303,13 @@ describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () 
     }
   });
 
-  test('pods live on while keel kube is killed and started again', async () => {
+  test('pods live on while keel kube is killed, with its two child programs, and started again', async () => {
     const containers = async () =>
       (await items('pods -l app=web')).map(({ status }) => [status.containerStatuses[0].containerID, status.podIP]);
     const before = await containers();
+    expect(await children()).toHaveLength(2);
     await control.kill('keel');
+    await expect.poll(children, PATIENT).toEqual([]);
     for (const [, ip] of before)
       expect(await control.sh(`${program('busybox')} wget -qO- http://${ip}:8080`)).toMatch(/^web-/);
     await startKeel();
@@ -279,6 +319,16 @@ describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () 
     await expect.poll(renewed, PATIENT).toEqual([true, true]);
     expect(await containers()).toEqual(before);
     expect(await kubectl('logs deployment/web')).toBe('first\nsecond');
+    await expect.poll(children, PATIENT).toHaveLength(2);
+  });
+
+  test('a pod goes to the node of its local volume', async () => {
+    await nodes[1]!.sh('mkdir /var/lib/disk');
+    writeFileSync(join(dir, 'local.yaml'), LOCAL);
+    await kubectl(`apply -f ${dir}/local.yaml`);
+    await kubectl('rollout status statefulset/db --timeout 170s');
+    await kubectl(`exec db-0 -- sh -c 'echo precious > /data/file'`);
+    expect(await nodes[1]!.sh('cat /var/lib/disk/file')).toBe('precious');
   });
 
   test("a drained node's pods move to the other", async () => {
@@ -289,6 +339,22 @@ describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () 
       ['one', true],
       ['one', true],
     ]);
+  });
+
+  test('the drained pod with a local volume waits for its node, and comes back to its data', async () => {
+    const scheduled = `get pod db-0 -o 'jsonpath={.status.conditions[?(@.type=="PodScheduled")].reason}'`;
+    await expect.poll(() => kubectl(scheduled), PATIENT).toBe('Unschedulable');
+    await kubectl('uncordon two');
+    await expect.poll(() => kubectl('exec db-0 -- cat /data/file'), PATIENT).toBe('precious');
+  });
+
+  test('no request of the two child programs was forbidden', () => {
+    expect(
+      control
+        .log('keel')
+        .split('\n')
+        .filter((line) => /forbidden: User|exited/.test(line)),
+    ).toEqual([]);
   });
 
   test('a simulated node runs beside them', async () => {

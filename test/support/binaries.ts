@@ -41,6 +41,8 @@ const PROGRAMS = {
   benchmark: { tool: 'benchmark', names: [] },
   kubectl: { tool: 'kubernetes', variable: 'KEEL_TEST_KUBECTL_BIN' },
   'kube-apiserver': { tool: 'kubernetes', variable: 'KUBE_APISERVER' },
+  'kube-controller-manager': { tool: 'kubernetes' },
+  'kube-scheduler': { tool: 'kubernetes' },
   kubeadm: { tool: 'kubernetes' },
   kubelet: { tool: 'kubernetes' },
   'kube-proxy': { tool: 'kubernetes' },

@@ -186,6 +186,12 @@ export const kubeFlags: readonly Flag[] = [
     LOOPS,
     "Comma list of controllers to run: * for all, foo to enable foo, -foo to disable it; '' for none.",
   ),
+  text(
+    'kubernetes-bin',
+    '',
+    LOOPS,
+    "Folder with Kubernetes' kube-controller-manager and kube-scheduler, which then run in place of Keel's controllers. Use it with real machines.",
+  ),
   duration(
     'leader-elect-lease-duration',
     '15s',

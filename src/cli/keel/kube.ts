@@ -146,6 +146,7 @@ function settingsOf({ values, given: told }: Parsed): Settings {
       maxInflight: values.get('max-requests-inflight') as number,
       maxMutatingInflight: values.get('max-mutating-requests-inflight') as number,
       controllers: list('controllers'),
+      ...given('kubernetesBin', text('kubernetes-bin')),
       leaderElection: electionOf(values),
       ...nodeTimes(values),
       nodes: values.get('nodes') as number,

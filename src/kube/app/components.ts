@@ -12,7 +12,7 @@ import { PodNetwork, processName } from '../node/index.js';
 import { claimRange } from './address-ranges.js';
 import { dnsIp } from './addresses.js';
 import { startControllerThread } from './controller-thread.js';
-import { controllersFor, selectControllers, startControllers } from './controllers.js';
+import { ownControllers, startControllers } from './controllers.js';
 import type { RunningNames } from './names.js';
 import { startNames } from './names.js';
 import type { LocalAgents } from './nodes.js';
@@ -71,10 +71,11 @@ function controllersOf(beside: ComponentOptions) {
     signingMs,
     serverHosts,
     join: joinSettings(beside),
+    besideKubernetes: options.kubernetesBin !== undefined,
   };
-  const controllers = selectControllers(selection, controllersFor(settings));
-  if (controllers.length === 0) return undefined;
-  if (program === undefined) return startControllers({ client, controllers, log, ...leaderElection });
+  const own = ownControllers(selection, settings);
+  if (own.controllers.length === 0) return undefined;
+  if (program === undefined) return startControllers({ client, ...own, log, ...leaderElection });
   const job = { server: client.server, selection, settings, leaderElection };
   return startControllerThread({ program, job, serve, log });
 }

@@ -4,7 +4,7 @@ import type { MessagePort } from 'node:worker_threads';
 import { isMainThread, MessageChannel, parentPort, Worker, workerData } from 'node:worker_threads';
 import type { Logger } from '../../base/util/log.js';
 import type { ControllerSettings } from './controllers.js';
-import { controllersFor, selectControllers, startControllers } from './controllers.js';
+import { ownControllers, startControllers } from './controllers.js';
 import type { LeaseTiming } from './options.js';
 import { PortSocket } from './port-socket.js';
 
@@ -77,7 +77,7 @@ export function runControllerThread(): void {
   };
   const controllers = startControllers({
     client: { server, connect },
-    controllers: selectControllers(selection, controllersFor(settings)),
+    ...ownControllers(selection, settings),
     log: { info: at('info'), warn: at('warn'), error: at('error') },
     ...leaderElection,
   });

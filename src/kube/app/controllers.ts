@@ -31,6 +31,7 @@ import { startTaintEviction } from '../controllers/node-lifecycle/eviction.js';
 import { nodeLifecycle } from '../controllers/node-lifecycle/index.js';
 import { startPersistentVolumes } from '../controllers/persistent-volume/index.js';
 import { startPodGc } from '../controllers/pod-gc.js';
+import { startRealNodeWarning } from '../controllers/real-node-warning.js';
 import { startReplicaSets, startReplicationControllers } from '../controllers/replica-set/index.js';
 import { startResourceQuotas } from '../controllers/resource-quota.js';
 import { startStatefulSets } from '../controllers/stateful-set/index.js';
@@ -58,6 +59,8 @@ export interface ControllerSettings extends ApprovalSettings {
   /** Longest validity of a requested certificate, ms. */
   readonly signingMs?: number | undefined;
   readonly join?: JoinSettings;
+  /** Kubernetes' own programs run all controllers except KEPT_CONTROLLERS. */
+  readonly besideKubernetes?: boolean;
 }
 
 /**
@@ -112,6 +115,29 @@ function podRange({ clusterCidr = '10.244.0.0/16' }: ControllerSettings): string
   throw new KubeConfigError(`--cluster-cidr: ${JSON.stringify(clusterCidr)} is no range of 256 IPv4 addresses or more`);
 }
 
+/**
+ * Controllers that stay Keel's own with --kubernetes-bin. They need the keys of the cluster or the server's addresses, or
+ * carry out flags of `keel kube`.
+ */
+export const KEPT_CONTROLLERS: ReadonlySet<string> = new Set([
+  'serviceaccount-token-controller',
+  'certificatesigningrequest-signing-controller',
+  'certificatesigningrequest-approving-controller',
+  'kubeadm-objects-controller',
+]);
+
+/** The selected controllers that run in this process, and the name of their Lease. @throws KubeConfigError */
+export function ownControllers(
+  selection: readonly string[],
+  settings: ControllerSettings,
+): Pick<ControllersOptions, 'controllers' | 'lease'> {
+  const selected = selectControllers(selection, controllersFor(settings));
+  if (settings.besideKubernetes) {
+    return { controllers: selected.filter(([name]) => KEPT_CONTROLLERS.has(name)), lease: 'keel-controllers' };
+  }
+  return { controllers: selected.length === 0 ? [] : [...selected, ['real-node-warning', startRealNodeWarning]] };
+}
+
 const LEASE_NAMESPACE = 'kube-system';
 const LEASE_NAME = 'kube-controller-manager';
 
@@ -144,6 +170,8 @@ export interface ControllersOptions extends LeaseTiming {
   readonly client: ApiClientOptions;
   readonly log: Logger;
   readonly controllers: readonly (readonly [name: string, start: StartController])[];
+  /** Name of the leader's Lease. Default: that of kube-controller-manager. */
+  readonly lease?: string;
   /** Default: the host name with a random suffix. */
   readonly identity?: string;
 }
@@ -169,7 +197,7 @@ export function startControllers(options: ControllersOptions): RunningController
     clock: REAL_CLOCK,
     log,
     namespace: LEASE_NAMESPACE,
-    name: LEASE_NAME,
+    name: options.lease ?? LEASE_NAME,
     identity,
     lead: (signal) => lead(new HttpApiClient({ userAgent: 'kube-controller-manager', ...options.client }), signal),
   });

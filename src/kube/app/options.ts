@@ -94,6 +94,8 @@ export interface KubeOptions {
   readonly maxMutatingInflight?: number;
   /** Controllers that run beside the server, as in `--controllers`: `['*', '-foo']`. Default: none. */
   readonly controllers?: readonly string[];
+  /** --kubernetes-bin: folder with kube-controller-manager and kube-scheduler, which then run those controllers. */
+  readonly kubernetesBin?: string;
   /** Program of a thread for them, see controller-thread.ts. Default: they run in the thread of the server. */
   readonly controllerProgram?: URL;
   /** --leader-elect-lease-duration, --leader-elect-renew-deadline, --leader-elect-retry-period. */

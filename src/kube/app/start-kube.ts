@@ -39,6 +39,7 @@ import { bootstrap, ensurePodNeeds } from './bootstrap.js';
 import { startComponents } from './components.js';
 import { controllersFor, selectControllers } from './controllers.js';
 import { kubeconfig } from './kubeconfig.js';
+import { checkKubernetesPrograms, startKubernetesPrograms } from './kubernetes-programs.js';
 import { checkProcessNode, LocalAgents } from './nodes.js';
 import type { KubeOptions, RunningKube } from './options.js';
 import { KubeConfigError } from './options.js';
@@ -79,6 +80,7 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
   if (serviceCidr !== undefined) firstServiceIp(serviceCidr);
   checkKubeletAccess(options);
   const encryptionOf = encryptionIn(options);
+  await checkKubernetesPrograms(options);
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });
   const steps: Parameters<OnClose>[0][] = [];
   const onClose: OnClose = (step) => void steps.push(step);
@@ -112,6 +114,10 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
       agents: access.localAgents,
     });
     onClose(() => beside.stop());
+    // A given certificate may be valid for the external host name alone.
+    const local = options.serverCert === undefined ? `https://${localHost(site.bindAddress)}:${api.port}` : url;
+    const programs = startKubernetesPrograms(options, { ...site, server: local, ca: pki.ca });
+    onClose(async () => void (await Promise.all(programs.map((program) => program.stop()))));
     let stopping: Promise<void> | undefined;
     return {
       url,
@@ -236,7 +242,7 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
   const webhooks = new WebhookClient(services);
   const disabled = options.disableAdmission ?? [];
   // In a cluster a controller does this.
-  const notesPolicyTypes = options.controllers?.includes('*') === true;
+  const notesPolicyTypes = options.controllers?.includes('*') === true && options.kubernetesBin === undefined;
   onClose(
     plugAdmission(admission, {
       kinds,
