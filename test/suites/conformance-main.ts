@@ -5,11 +5,11 @@ import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { findProgram, missing } from '../support/binaries.js';
-import { buildPrograms } from '../support/conformance/programs.js';
+import { buildPrograms, RELEASE } from '../support/conformance/programs.js';
 import { runConformance } from '../support/conformance/run.js';
 
 const GROUPS = ['api-machinery', 'apps|auth|cli|instrumentation|architecture|scheduling', 'node|storage', 'network'];
-const CACHE = join(homedir(), '.cache', 'keel', 'conformance');
+const CACHE = join(homedir(), '.cache', 'keel', 'conformance', RELEASE);
 
 const USAGE = `usage: npm run test:conformance -- [--skip PATTERN] [--unmarked] [--programs FOLDER] [--dir FOLDER] [TESTS...]
 

@@ -1,11 +1,13 @@
 /** Builds the programs of Kubernetes' conformance tests with Go, from the modules of one release. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { onPath } from '../binaries.js';
+import { onPath, REPO_ROOT } from '../binaries.js';
 
-/** Patch release of Kubernetes 1 whose tests are built. */
-const RELEASE = '34.3';
+/** The release whose API Keel serves, as `1.37.2`. */
+export const RELEASE: string = JSON.parse(
+  readFileSync(join(REPO_ROOT, 'scripts', 'generate', 'kubernetes.json'), 'utf8'),
+).version;
 
 /** Packages by the name of their program. The tests come first, as they take the longest. */
 const PROGRAMS = {
@@ -15,13 +17,6 @@ const PROGRAMS = {
   nonewprivs: 'k8s.io/kubernetes/test/images/nonewprivs',
 } as const;
 
-/** Modules that k8s.io/kubernetes takes from its own folders: the module proxy has them by themselves. */
-const STAGING =
-  `api apiextensions-apiserver apimachinery apiserver cli-runtime client-go cloud-provider cluster-bootstrap
-code-generator component-base component-helpers controller-manager cri-api cri-client csi-translation-lib
-dynamic-resource-allocation endpointslice externaljwt kms kube-aggregator kube-controller-manager kube-proxy kube-scheduler
-kubectl kubelet metrics mount-utils pod-security-admission sample-apiserver`.split(/\s+/);
-
 /** @returns why the programs cannot be had, or undefined once all are in the folder */
 export function buildPrograms(folder: string, say: (line: string) => void): string | undefined {
   const wanted = Object.entries(PROGRAMS).filter(([name]) => !existsSync(join(folder, name)));
@@ -29,12 +24,19 @@ export function buildPrograms(folder: string, say: (line: string) => void): stri
   const go = onPath('go');
   if (go === undefined) return `${folder} has no ${wanted[0]?.[0]}, and there is no go on PATH to build it`;
   mkdirSync(folder, { recursive: true });
-  const replaced = STAGING.map((name) => `\tk8s.io/${name} => k8s.io/${name} v0.${RELEASE}`);
+  const listed = spawnSync(go, ['list', '-m', '-json', `k8s.io/kubernetes@v${RELEASE}`], {
+    cwd: folder,
+    encoding: 'utf8',
+  });
+  if (listed.status !== 0) return `go list: ${listed.error?.message ?? listed.stderr}`;
+  // k8s.io/kubernetes takes some modules from its own folders. Release 1.x.y publishes them as v0.x.y.
+  const staging = readFileSync(JSON.parse(listed.stdout).GoMod, 'utf8').matchAll(/(\S+) => \.\/staging\//g);
+  const replaced = [...staging].map(([, name]) => `\t${name} => ${name} v0${RELEASE.slice(1)}`);
   const imports = Object.values(PROGRAMS).map((path) => `\t_ "${path}"`);
   writeFileSync(join(folder, 'tools.go'), `//go:build tools\n\npackage tests\n\nimport (\n${imports.join('\n')}\n)\n`);
   writeFileSync(
     join(folder, 'go.mod'),
-    `module tests\n\ngo 1.24\n\nrequire k8s.io/kubernetes v1.${RELEASE}\n\nreplace (\n${replaced.join('\n')}\n)\n`,
+    `module tests\n\ngo 1.24\n\nrequire k8s.io/kubernetes v${RELEASE}\n\nreplace (\n${replaced.join('\n')}\n)\n`,
   );
   const build = wanted.map(([name, path]) =>
     name.endsWith('.test') ? ['test', '-vet=off', '-c', '-o', name, path] : ['build', '-o', name, path],
