@@ -94,13 +94,23 @@ function settingsOf({ values, given: told }: Parsed): Settings {
   if (text('images') !== '' && text('node') !== 'process') {
     throw new KubeConfigError('--images needs --node=process');
   }
+  const mutatingPolicies =
+    isOn(list('feature-gates'), ...POLICY_GATES) &&
+    isOn(list('runtime-config'), 'admissionregistration.k8s.io/v1beta1', 'api/beta', 'api/all');
   return {
     endpoints: list('etcd-servers'),
     embeddedUrl: text('embedded-client-url'),
     level: text('log-level') as LogLevel,
-    notes: acceptedKubeFlags.flatMap(({ name, inert }) =>
-      inert !== undefined && told.has(name) ? [`--${name} has no effect here: ${inert}`] : [],
-    ),
+    notes: [
+      ...acceptedKubeFlags.flatMap(({ name, inert }) =>
+        inert !== undefined && told.has(name) ? [`--${name} has no effect here: ${inert}`] : [],
+      ),
+      ...list('feature-gates')
+        .filter((gate) => !(mutatingPolicies && isOn([gate], ...POLICY_GATES)))
+        .map(
+          (gate) => `--feature-gates=${gate} has no effect here: Keel has the default gates of its Kubernetes version`,
+        ),
+    ],
     options: {
       ...(Object.keys(storeTls).length === 0 ? {} : { storeTls }),
       ...(user === '' ? {} : { storeAuth: { name: user, password: password.join(':') } }),
@@ -138,10 +148,7 @@ function settingsOf({ values, given: told }: Parsed): Settings {
       ...(audiences.length === 0 ? {} : { audiences }),
       enableAdmission: list('enable-admission-plugins'),
       disableAdmission: list('disable-admission-plugins'),
-      ...(isOn(list('feature-gates'), 'MutatingAdmissionPolicy', 'AllBeta') &&
-        isOn(list('runtime-config'), 'admissionregistration.k8s.io/v1beta1', 'api/beta', 'api/all') && {
-          mutatingPolicies: true,
-        }),
+      ...(mutatingPolicies && { mutatingPolicies }),
       ui: values.get('ui') as boolean,
       maxInflight: values.get('max-requests-inflight') as number,
       maxMutatingInflight: values.get('max-mutating-requests-inflight') as number,
@@ -157,6 +164,8 @@ function settingsOf({ values, given: told }: Parsed): Settings {
     },
   };
 }
+
+const POLICY_GATES = ['MutatingAdmissionPolicy', 'AllBeta'];
 
 /** Reads a list of `NAME=true`. @param names the first one that the list has decides */
 function isOn(settings: readonly string[], ...names: string[]): boolean {

@@ -163,6 +163,8 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
       `--cert-dir=${certs}`,
       `--client-ca-file=${join(certs, 'ca.crt')}`,
       '--disable-admission-plugins=ServiceAccount',
+      '--feature-gates=ContainerStopSignals=true,MutatingAdmissionPolicy=true',
+      '--runtime-config=api/all=true',
       `--etcd-servers=http://127.0.0.1:${client}`,
       `--secure-port=${port}`,
       `--service-account-issuer=https://127.0.0.1:${port}/`,
@@ -172,6 +174,8 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
     ]);
     await running.until(/export KUBECONFIG/);
     expect(running.stderr).toContain('--allow-privileged has no effect here');
+    expect(running.stderr).toContain('--feature-gates=ContainerStopSignals=true has no effect here');
+    expect(running.stderr).not.toContain('MutatingAdmissionPolicy=true has no effect');
     const me = makeCertificate({ commonName: 'me', organization: 'system:masters', issuer: ca });
     const path = '/api/v1/namespaces/default/serviceaccounts/default';
     const options = { port, host: '127.0.0.1', path, ca: own.cert, ...me, agent: false };
