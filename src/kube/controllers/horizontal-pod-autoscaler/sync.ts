@@ -81,7 +81,9 @@ class AutoscalerSync {
     const current: number = scale.object.spec?.replicas ?? 0;
     // A new leader has no recommendations yet. Counting the current size as one keeps it from scaling down at once.
     if (history.recommendations.length === 0) history.recommend(current, now);
-    if (current === 0 && min !== 0) {
+    // A target that somebody else has scaled to zero is paused.
+    const isOurZero = this.#conditions.some(({ type, status }) => type === 'ScaledToZero' && status === 'True');
+    if (current === 0 && !isOurZero) {
       const message = 'scaling is disabled since the replica count of the target is zero';
       this.#setCondition('ScalingActive', false, 'ScalingDisabled', message);
       return this.#status(current, 0);
@@ -189,6 +191,15 @@ class AutoscalerSync {
     }
     const told = `the HPA controller was able to update the target scale to ${replicas}`;
     this.#setCondition('AbleToScale', true, 'SucceededRescale', told);
+    if (replicas === 0)
+      this.#setCondition('ScaledToZero', true, 'ScaledToZero', 'the HPA controller scaled the workload to zero');
+    else
+      this.#setCondition(
+        'ScaledToZero',
+        false,
+        'NotScaledToZero',
+        'the HPA controller did not scale the workload to zero',
+      );
     events.event(this.#object, 'Normal', 'SuccessfulRescale', what);
     history.change(replicas - current, now);
     return { ...this.#status(current, replicas), lastScaleTime: timeText(now) };
