@@ -72,8 +72,16 @@ function isOutOfService(node: Node | undefined): boolean {
 async function remove({ client, clock, log }: ControllerContext, pod: Pod, why?: typeof NODE_GONE): Promise<void> {
   const { namespace = '', name = '', uid = '' } = pod.metadata;
   if (!isFinished(pod)) {
-    const conditions = why && withCondition(pod.status.conditions ?? [], why, clock.now()).map((each) => ({ ...each }));
-    const body = { metadata: { uid }, status: { phase: 'Failed', ...(conditions && { conditions }) } };
+    const observedGeneration = pod.metadata.generation ?? 0;
+    const conditions =
+      why &&
+      withCondition(pod.status.conditions ?? [], { ...why, observedGeneration }, clock.now()).map((each) => ({
+        ...each,
+      }));
+    const body = {
+      metadata: { uid },
+      status: { phase: 'Failed', observedGeneration, ...(conditions && { conditions }) },
+    };
     await orNull(client.resource(PODS).patch(namespace, name, 'merge', body, { subresource: 'status' }));
   }
   log.info('pod deleted by the garbage collector', { pod: keyOf(pod) });

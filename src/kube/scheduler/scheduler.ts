@@ -198,6 +198,7 @@ export class Scheduler {
       status: 'True',
       reason: 'PreemptionByScheduler',
       message: 'default-scheduler: preempting to accommodate a higher priority pod',
+      observedGeneration: victim.pod.metadata.generation ?? null,
       lastTransitionTime: this.#now(),
     };
     try {

@@ -1,4 +1,4 @@
-/** The two servers under comparison, both empty and without controllers. They may dial: run them on loopback alone. */
+/** The two servers under comparison, both empty and by default without controllers. They may dial: run them on loopback alone. */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
@@ -58,13 +58,13 @@ export class Server {
     });
   }
 
-  static keel(authorities?: Authorities): Promise<Server> {
+  static keel(authorities?: Authorities, flags = ['--controllers=']): Promise<Server> {
     const server = new Server(6443);
     return server.#serve(process.execPath, [
       KEEL_PROGRAM,
       'kube',
       `--data-dir=${server.#dir}`,
-      '--controllers=',
+      ...flags,
       ...server.#trust(authorities),
     ]);
   }
@@ -101,6 +101,26 @@ export class Server {
     writeFileSync(join(pki, 'front-proxy-ca.crt'), own.cert + authorities.frontProxy);
     writeFileSync(join(pki, 'clients.crt'), authorities.client);
     return [`--client-ca-file=${join(pki, 'clients.crt')}`];
+  }
+
+  /** Starts Kubernetes' controllers and scheduler on this server. Nodes need no heartbeats. */
+  runControllers(): void {
+    const kubeconfig = join(this.#dir, 'kubeconfig');
+    const cluster = { server: `https://127.0.0.1:${this.port}`, 'insecure-skip-tls-verify': true };
+    const config = {
+      clusters: [{ name: 'judge', cluster }],
+      users: [{ name: 'judge', user: { token: TOKEN } }],
+      contexts: [{ name: 'judge', context: { cluster: 'judge', user: 'judge' } }],
+      'current-context': 'judge',
+    };
+    writeFileSync(kubeconfig, JSON.stringify(config));
+    const shared = [`--kubeconfig=${kubeconfig}`, '--leader-elect=false', '--secure-port=0', '--kube-api-qps=200'];
+    this.#spawn(findProgram('kube-scheduler')!, shared);
+    this.#spawn(findProgram('kube-controller-manager')!, [
+      ...shared,
+      ...['--node-monitor-grace-period=1h', '--node-startup-grace-period=1h', '--node-monitor-period=1s'],
+      '--pvclaimbinder-sync-period=2s',
+    ]);
   }
 
   #spawn(program: string, args: string[]): ChildProcess {

@@ -46,6 +46,7 @@ export const startTaintEviction: StartController = (context) => {
       status: 'True',
       reason: 'DeletionByTaintManager',
       message: 'Taint manager: deleting due to NoExecute taint',
+      observedGeneration: pod.metadata.generation ?? 0,
     };
     const conditions = withCondition(pod.status.conditions ?? [], target, clock.now());
     const changed = { ...pod, status: { ...pod.status, conditions } };
