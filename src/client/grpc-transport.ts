@@ -197,6 +197,10 @@ class GrpcConnection implements Connection {
     if (code === GrpcCode.DEADLINE_EXCEEDED && details.startsWith('Deadline exceeded')) {
       return makeStatus(code, 'context deadline exceeded');
     }
+    // Node opens no stream on a connection whose server has said GOAWAY.
+    if (code === GrpcCode.INTERNAL && details.startsWith('Failed to start HTTP/2 stream')) {
+      return makeStatus(GrpcCode.UNAVAILABLE, details, false);
+    }
     if (code !== GrpcCode.UNAVAILABLE || !NEVER_SENT.test(details)) return makeStatus(code, details);
     return makeStatus(code, connectError(details, this.#endpoint, this.#options.tls !== null), false);
   }

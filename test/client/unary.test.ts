@@ -58,6 +58,63 @@ describe("the client's retry policy", () => {
   });
 });
 
+describe('a frozen member among three', () => {
+  /** Starts a write every 50 ms. @returns how many of them went to the endpoint `a` */
+  function writeFor(ms: number, { time, network, call }: ReturnType<typeof setUp>, abortAfterMs?: number): number {
+    const before = network.calls.length;
+    for (let at = 0; at < ms; at += 50) {
+      const started = call('write', 10_000);
+      if (abortAfterMs !== undefined) time.env().timers.set(abortAfterMs, () => started.cancel());
+      time.run(50);
+    }
+    return network.calls.slice(before).filter(({ url, path }) => url === 'a' && path === '/svc/Rpc').length;
+  }
+
+  function freeze(balance: Balance) {
+    const client = setUp({ balance });
+    for (const url of ['b', 'c']) client.network.answer.set(url, (c) => c.ok(REPLY));
+    // Only a health check leaves its timeout to the transport alone.
+    client.network.answer.set('a', (c) => {
+      if (c.path === '/svc/Rpc') return;
+      client.time.env().timers.set(c.options.timeoutMs, () => c.fail(GrpcCode.DEADLINE_EXCEEDED, 'too late'));
+    });
+    return client;
+  }
+
+  it.each([undefined, 100])('gets no call after half a second, with calls aborted after %s ms', (abortAfterMs) => {
+    const client = freeze('round-robin');
+    expect(writeFor(700, client, abortAfterMs)).toBeGreaterThan(0);
+    expect(writeFor(60_000, client, abortAfterMs)).toBe(0);
+  });
+
+  it('is left by a pinned client whose calls are all aborted before their timeout', () => {
+    const client = freeze('pinned');
+    expect(writeFor(4000, client, 100)).toBeGreaterThan(0);
+    expect(writeFor(60_000, client, 100)).toBe(0);
+  });
+
+  it('gets its share again once it answers, even if it refuses the health check for want of a user', () => {
+    const client = freeze('round-robin');
+    writeFor(20_000, client);
+    client.network.answer.set('a', (c) =>
+      c.path === '/svc/Rpc' ? c.ok(REPLY) : c.fail(GrpcCode.INVALID_ARGUMENT, 'etcdserver: user name is empty'),
+    );
+    writeFor(4000, client);
+    expect(writeFor(1500, client)).toBe(10);
+  });
+
+  it('is sent no health check by an idle client, and none stays open after close()', () => {
+    const client = freeze('round-robin');
+    writeFor(1000, client);
+    const calls = client.network.calls.length;
+    client.time.run(60_000);
+    expect(client.network.calls.length).toBe(calls);
+    writeFor(50, client);
+    client.core.close();
+    expect(client.network.calls.filter((c) => !c.answered && !c.canceled)).toEqual([]);
+  });
+});
+
 describe('a unary call of the client', () => {
   it('succeeds with one request to one endpoint', () => {
     const { time, network, results, call } = setUp();
@@ -185,7 +242,7 @@ describe('a unary call of the client', () => {
     expect(results.length).toBe(3);
   });
 
-  it('with round-robin avoids an endpoint that timed out for a while', () => {
+  it('with round-robin avoids an endpoint that timed out, until its health check is answered', () => {
     const { time, network, call } = setUp({ balance: 'round-robin' });
     for (const url of ['b', 'c']) network.answer.set(url, (c) => c.ok(REPLY));
     while (!network.calls.some((c) => c.url === 'a')) {

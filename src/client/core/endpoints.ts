@@ -1,23 +1,35 @@
+import { RangeRequest } from '../../base/wire/index.js';
 import type { ClientEnv } from './env.js';
-import type { Connection, Dialer } from './transport.js';
+import { cannotServe, GrpcCode } from './status.js';
+import type { Call, Connection, Dialer } from './transport.js';
 
 /** First wait after a refused connection; doubles up to the maximum, with a quarter of jitter. */
 const BACKOFF_MIN_MS = 50;
 const BACKOFF_MAX_MS = 1000;
-/** How long an endpoint is the last choice after a call timed out there. */
-const SUSPECT_MS = 10_000;
+/** An endpoint that has answered no call for this long, although it was asked, is silent. */
+const SILENT_MS = 500;
+/** Least time between two health checks of an endpoint. */
+const CHECK_EVERY_MS = 500;
+const CHECK_TIMEOUT_MS = 3000;
+/**
+ * The linearizable read that `etcdctl endpoint health` makes. A member refuses it for want of a user only after it has
+ * reached its leader, so the check needs no token.
+ */
+const CHECK_PATH = '/etcdserverpb.KV/Range';
+const CHECK_KEY = 'health';
 
 export type Balance = 'round-robin' | 'pinned';
 
 /**
  * Endpoints of a client and their health.
  *
- *   good ----- refused / lost -----> backing off (not asked before retryAt)
- *     ^ \                                  |
- *     |  `-- a call timed out --> suspect  |       suspect: asked only if no good one is left
- *     `---- any answer --------------------'
+ *   good --- a call timed out, or the connection was refused or lost ---> suspect
+ *   good --- calls have waited for half a second, and none was answered ---> silent
+ *   suspect or silent --- any answer ---> good
  *
- * Round robin gives each call the next good endpoint; pinned stays with one until it fails.
+ * Round robin gives each call the next good endpoint. Pinned stays with one until it is suspect. The other endpoints get a
+ * call only if no good one is left, and health checks find out when they answer again. Calls start these checks, so an idle
+ * client sends none.
  */
 export class Endpoints {
   readonly #env: ClientEnv;
@@ -72,7 +84,10 @@ export class Endpoints {
       const at = (this.#next + i) % this.#list.length;
       const endpoint = this.#list[at]!;
       if (endpoint.retryAt > now) continue;
-      const rank = (avoid?.has(endpoint) ? 2 : 0) + (endpoint.suspectUntil > now ? 1 : 0);
+      const isSilent = now - endpoint.askedAt >= SILENT_MS;
+      if (endpoint.isSuspect || isSilent) this.#check(endpoint, now);
+      const isAvoided = endpoint.isSuspect || (isSilent && this.#balance === 'round-robin');
+      const rank = (avoid?.has(endpoint) ? 2 : 0) + (isAvoided ? 1 : 0);
       if (rank < bestRank) {
         best = endpoint;
         bestRank = rank;
@@ -106,11 +121,17 @@ export class Endpoints {
     return endpoint.connection;
   }
 
+  /** Records that a call was sent, to which an answer is due. It stays due if the caller gives up. */
+  asked(endpoint: Endpoint): void {
+    if (endpoint.askedAt === NEVER) endpoint.askedAt = this.#env.clock.now();
+  }
+
   /** Records an answer of the endpoint, also an error of its own. */
   good(endpoint: Endpoint): void {
     endpoint.failures = 0;
     endpoint.retryAt = 0;
-    endpoint.suspectUntil = 0;
+    endpoint.isSuspect = false;
+    endpoint.askedAt = NEVER;
   }
 
   /** Records a refused or lost connection. */
@@ -118,13 +139,14 @@ export class Endpoints {
     const base = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** Math.min(endpoint.failures, 10));
     endpoint.failures++;
     endpoint.retryAt = this.#env.clock.now() + base + this.#env.rng.below(Math.ceil(base / 4));
-    this.#leave(endpoint);
+    this.suspect(endpoint);
   }
 
   /** Records that a connected endpoint did not answer in time or cannot serve now. */
   suspect(endpoint: Endpoint): void {
-    endpoint.suspectUntil = this.#env.clock.now() + SUSPECT_MS;
-    this.#leave(endpoint);
+    if (!endpoint.isSuspect) endpoint.checkAt = this.#env.clock.now() + CHECK_EVERY_MS;
+    endpoint.isSuspect = true;
+    if (this.#list[this.#next] === endpoint) this.#next = (this.#next + 1) % this.#list.length;
   }
 
   close(): void {
@@ -135,10 +157,21 @@ export class Endpoints {
     this.#next = 0;
   }
 
-  #leave(endpoint: Endpoint): void {
-    if (this.#list[this.#next] === endpoint) this.#next = (this.#next + 1) % this.#list.length;
+  #check(endpoint: Endpoint, now: number): void {
+    if (this.#list.length === 1 || endpoint.check !== null || now < endpoint.checkAt) return;
+    endpoint.checkAt = now + CHECK_EVERY_MS;
+    const request = RangeRequest.encode({ key: CHECK_KEY, countOnly: true });
+    const options = { timeoutMs: CHECK_TIMEOUT_MS, metadata: { hasleader: 'true' } };
+    endpoint.check = this.connection(endpoint).unary(CHECK_PATH, request, options, (status) => {
+      endpoint.check = null;
+      if (!status.sent) this.lost(endpoint);
+      else if (cannotServe(status) || status.code === GrpcCode.DEADLINE_EXCEEDED) this.suspect(endpoint);
+      else this.good(endpoint);
+    });
   }
 }
+
+const NEVER = Number.POSITIVE_INFINITY;
 
 export class Endpoint {
   readonly url: string;
@@ -147,14 +180,21 @@ export class Endpoint {
   failures = 0;
   /** Clock time until which the endpoint is not used. */
   retryAt = 0;
-  /** Clock time until which other endpoints are preferred. */
-  suspectUntil = 0;
+  isSuspect = false;
+  /** Clock time of the first call since the endpoint's last answer. */
+  askedAt = NEVER;
+  /** The health check in flight. */
+  check: Call | null = null;
+  /** Clock time before which no further health check begins. */
+  checkAt = 0;
 
   constructor(url: string) {
     this.url = url;
   }
 
   close(): void {
+    this.check?.cancel();
+    this.check = null;
     this.connection?.close();
     this.connection = null;
   }

@@ -119,6 +119,7 @@ export class UnaryCall implements Call {
     this.#attemptToken = tokens.generation;
     const remaining = this.#deadlineAt - this.#link.env.clock.now();
     if (remaining <= 0) return this.#onDeadline();
+    endpoints.asked(endpoint);
     const attempt = endpoints.connection(endpoint).unary(
       this.#path,
       this.#request,
