@@ -3,7 +3,7 @@
  * reading and linking those takes longer than a command of keelctl itself, and half of a member's start. What a command
  * alone needs stays in a file of its own. Dependencies are not packed, so that `npm update` brings their fixes.
  */
-import { copyFileSync, rmSync } from 'node:fs';
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { rolldown } from 'rolldown';
 import { bundlePage } from './bundle-page.mjs';
@@ -32,6 +32,12 @@ await pack(
 );
 
 await bundlePage(dist);
+
+// With `module: node16` TypeScript lets no CommonJS file import an ES module, although Node can require() one. These
+// declarations say that the entry points are CommonJS, and keep the error about their own import to themselves.
+for (const folder of ['.', 'client', 'kube/kit', 'testing']) {
+  writeFileSync(join(dist, folder, 'index.d.cts'), "// @ts-ignore\nexport * from './index.js';\n");
+}
 
 async function packPrograms(names, to) {
   await pack(

@@ -46,6 +46,23 @@ await client.close();
 await keel.stop();
 `;
 
+const COMMONJS_PROGRAM = `
+import { startMember } from 'keel';
+import { KeelClient, type KeyValue } from 'keel/client';
+import { HttpApiClient } from 'keel/kube';
+import { startTestMember } from 'keel/testing';
+
+// @ts-expect-error: the types are known, so a number is no list of endpoints.
+export const wrong = () => new KeelClient({ endpoints: 1 });
+
+startTestMember().then(async ({ client, stop }) => {
+  await client.put('greeting', 'hello');
+  const found: KeyValue | undefined = (await client.get('greeting')).kvs[0];
+  console.log(String(found?.value), client instanceof KeelClient, typeof startMember, typeof HttpApiClient);
+  await stop();
+});
+`;
+
 describe.skipIf(lacking)('the package, installed in a project', () => {
   test.each([
     ['node16', 'node16'],
@@ -62,6 +79,24 @@ describe.skipIf(lacking)('the package, installed in a project', () => {
     const { stdout } = await run(process.execPath, ['app.js'], { cwd: dir });
     expect(stdout).toBe('hello function,function,function,function\n');
   });
+
+  test.each(['commonjs', 'node16', 'nodenext'])(
+    'a CommonJS project with module %s has the types of every entry point, and runs',
+    async (module) => {
+      const project = join(dir, module);
+      mkdirSync(project);
+      writeFileSync(join(project, 'package.json'), '{"type":"commonjs"}');
+      writeFileSync(join(project, 'app.ts'), COMMONJS_PROGRAM);
+      const tsc = join(REPO_ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
+      const options = ['--strict', '--target', 'es2022', '--types', 'node', '--module', module, '--ignoreConfig'];
+      await run(process.execPath, [tsc, ...options, 'app.ts'], { cwd: project }).catch((err: { stdout: string }) =>
+        expect(err.stdout).toBe(''),
+      );
+      expect(readFileSync(join(project, 'app.js'), 'utf8')).toContain('require("keel/client")');
+      const { stdout } = await run(process.execPath, ['app.js'], { cwd: project });
+      expect(stdout).toBe('hello true function function\n');
+    },
+  );
 
   test("the package's types compile with the oldest supported TypeScript", async () => {
     const types = readdirSync(keel, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.d.ts'));
