@@ -11,7 +11,7 @@ export function apiReference() {
   const { name, exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const sections = Object.entries(exports).flatMap(([path, { types }]) => {
     if (types === undefined) return [];
-    const all = [...exportsOf(join(root, types))].sort(([a], [b]) => a.localeCompare(b, 'en'));
+    const all = [...exportsOf(join(root, types.default))].sort(([a], [b]) => a.localeCompare(b, 'en'));
     const lines = all.flatMap(([exported, declarations]) => declarations.flatMap((one) => describe(exported, one)));
     return [`## ${name}${path.slice(1)}\n\n${lines.join('\n')}\n`];
   });
