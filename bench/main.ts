@@ -19,7 +19,7 @@ import { parseOptions, USAGE } from './options.js';
 import { plot } from './plot.js';
 import { machine } from './proc.js';
 import type { Report, RoundReport } from './report.js';
-import { table } from './report.js';
+import { table, withFigures } from './report.js';
 import { smallStages } from './rounds.js';
 import type { Stage } from './stage.js';
 import { runStage } from './stage.js';
@@ -111,13 +111,13 @@ async function measure(stages: Stage[], options: BenchOptions): Promise<Report> 
   const progress = (): string => `[${++done}/${total}, ${Math.round(process.uptime())} s]`;
   for (const stage of stages) {
     const empty = () => Object.fromEntries(stage.labels.map((label) => [label, []]));
-    const rounds = stage.rounds.map(({ name }): RoundReport => ({ name, build, runs: empty() }));
+    const rounds = stage.rounds.map(({ name, group }): RoundReport => ({ name, group, build, runs: empty() }));
     report.rounds.push(...rounds);
     await runStage(stage, options.repeat, progress, (name, label, metrics, version) => {
       const round = rounds.find((other) => other.name === name)!;
       round.runs[label]!.push(metrics);
       if (version !== '') report.versions[label] = published.versions[label] = version;
-      if (options.json) writeJson(options.json, report);
+      if (options.json) writeJson(options.json, withFigures(report));
       const at = published.rounds.findIndex((other) => other.name === name);
       published.rounds[at < 0 ? published.rounds.length : at] = round;
       if (options.writeDocs) writeDocs(published);

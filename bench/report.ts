@@ -3,6 +3,7 @@ import { medianOf } from './metrics.js';
 import { ceilingRows, summaryRows } from './summary.js';
 
 export interface RoundReport {
+  group?: string;
   name: string;
   /** Commit that was measured, where the round is published. */
   build: string;
@@ -15,6 +16,19 @@ export interface Report {
   /** By system. */
   versions: Record<string, string>;
   rounds: RoundReport[];
+}
+
+/** The report as `--json` writes it. Programs read `figures`, the medians of `runs`, and `systems`. */
+export function withFigures(report: Report): Report & { systems: { label: string; version: string }[] } {
+  const figuresOf = ({ runs }: RoundReport) => {
+    const measured = Object.entries(runs).filter(([, all]) => all.length > 0);
+    return Object.fromEntries(measured.map(([label, all]) => [label, medianOf(all)]));
+  };
+  return {
+    ...report,
+    systems: Object.entries(report.versions).map(([label, version]) => ({ label, version })),
+    rounds: report.rounds.map((round) => ({ ...round, figures: figuresOf(round) })),
+  };
 }
 
 const HEAD = [

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { markdown } from '../../bench/docs.js';
 import type { Metrics } from '../../bench/metrics.js';
 import { amountOf, FAILED } from '../../bench/metrics.js';
+import { withFigures } from '../../bench/report.js';
 
 const rate = (perSecond: number): Metrics => ({ ...FAILED, failed: 0, note: '', perSecond });
 
@@ -31,4 +32,13 @@ test('the benchmark page leaves a failed run out of the median, and says so', ()
 test("the benchmark page derives the ceiling from the time of the leader's main thread", () => {
   const run = { ...rate(1), figures: { mainMicros: 20, leaderMicros: 30 } };
   expect(page('puts', [run], [run])).toContain('| puts | 20 µs | 50,000 /s | 30 µs | 30 µs |');
+});
+
+test('--json has the median of each system in `figures`, beside its `runs`', () => {
+  const runs = { keel: [3000, 1500, 2000].map(rate), etcd: [] };
+  const report = { machine: {}, versions: { keel: '1.2.3' }, rounds: [{ name: 'puts', build: '', runs }] };
+  const { rounds, systems } = JSON.parse(JSON.stringify(withFigures(report)));
+  expect(rounds[0].figures).toEqual({ keel: expect.objectContaining({ perSecond: 2000 }) });
+  expect(rounds[0].runs.keel).toHaveLength(3);
+  expect(systems).toEqual([{ label: 'keel', version: '1.2.3' }]);
 });
