@@ -6,12 +6,14 @@ import { ensureBuilt, ensureInstalled, fail, root, say } from './ensure.mjs';
 import { apiTypesFile } from './generate/api-types.mjs';
 import { errorsPage } from './generate/errors-page.mjs';
 import { flagsPage } from './generate/flags-page.mjs';
+import { keelVersion } from './generate/keel-version.mjs';
 import { pinKubernetes } from './generate/kube-modules.mjs';
 import { kubeTables } from './generate/kube-tables.mjs';
 import { metricsPage } from './generate/metrics-page.mjs';
 
 /** Generators in the order in which they run. Each resolves to `{ 'path/from/root': text }` and writes nothing. */
 const GENERATORS = {
+  version: keelVersion,
   'kube-tables': kubeTables,
   'kube-types': apiTypesFile,
   flags: flagsPage,

@@ -5,10 +5,10 @@
  *   --system  also installs the missing SYSTEM_PACKAGES with apt-get, outside the cache; needs root
  */
 import { execFile } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { root, say } from './ensure.mjs';
+import { npmCommand, root, say } from './ensure.mjs';
 
 const CACHE = resolve(process.env.KEEL_TOOLS || join(root, '.tools'));
 
@@ -30,6 +30,8 @@ const TOOLS = {
   kubernetes: { version: KUBERNETES.version, install: buildKubernetes },
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
+  'keel-0.1.0': { version: 'd709a91a', install: buildRelease },
+  'keel-0.2.0': { version: 'bbd08b56', install: buildRelease },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
   benchmark: { version: '3.7.3', install: buildBenchmark, isOptional: true },
   coredns: { version: '1.8.4', install: fromConda('coredns'), isOptional: true },
@@ -93,6 +95,15 @@ function fromConda(...packages) {
     const specs = packages.map((name) => `${name}=${version}`);
     return run(conda, ['create', '-q', '-y', '-p', dir, '--override-channels', '-c', 'conda-forge', ...specs]);
   };
+}
+
+/** Builds an earlier release of Keel from its commit. */
+async function buildRelease(dir, commit) {
+  mkdirSync(join(dir, 'bin'), { recursive: true });
+  await run('git', ['archive', '--output', join(dir, 'source.tar'), commit], root);
+  await run('tar', ['-xf', 'source.tar'], dir);
+  await run(...npmCommand(['ci', '--include=dev', '--no-audit', '--no-fund']), dir);
+  for (const name of ['keel', 'keelutl']) symlinkSync(join('..', 'dist', 'cli', `${name}.js`), join(dir, 'bin', name));
 }
 
 /** Debian's binaries take seconds where a build takes minutes. */

@@ -38,6 +38,8 @@ const PROGRAMS = {
   etcdctl: { tool: 'etcd-3.5', variable: 'KEEL_TEST_ETCDCTL_BIN' },
   etcdutl: { tool: 'etcd-3.5' },
   'etcd-3.7': { tool: 'etcd-3.7', names: [] },
+  'keel-0.1.0': { tool: 'keel-0.1.0', names: [] },
+  'keel-0.2.0': { tool: 'keel-0.2.0', names: [] },
   benchmark: { tool: 'benchmark', names: [] },
   kubectl: { tool: 'kubernetes', variable: 'KEEL_TEST_KUBECTL_BIN' },
   'kube-apiserver': { tool: 'kubernetes', variable: 'KUBE_APISERVER' },

@@ -62,6 +62,12 @@ class Shell {
     shim('keelctl', `${known}\n${node('keelctl')} "$@"`);
     if (etcdctlBinary() !== undefined) shim('etcdctl', `${known}\nexec '${etcdctlBinary()}' "$@"`);
     if (findProgram('kubectl') !== undefined) shim('kubectl', `exec '${findProgram('kubectl')}' "$@"`);
+    for (const release of ['keel-0.1.0', 'keel-0.2.0'] as const) {
+      const program = findProgram(release);
+      if (program === undefined) continue;
+      shim(release, `exec '${process.execPath}' '${program}' "$@"`);
+      shim(release.replace('keel', 'keelutl'), `exec '${process.execPath}' '${program}utl' "$@"`);
+    }
     const etcd = etcdBinary();
     const path = [bin, ...(etcd === undefined ? [] : [dirname(etcd)]), process.env.PATH ?? ''].join(delimiter);
     const home = { HOME: dir };

@@ -21,6 +21,8 @@ export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
   ['docs/store/operations.md', []],
   ['docs/store/migrating.md', ['etcd', 'etcdctl']],
   ['docs/store/troubleshooting.md', []],
+  ['docs/store/runbook.md', []],
+  ['docs/store/versions.md', ['keel-0.1.0', 'keel-0.2.0']],
 ]);
 
 /** The pages that people read, by their paths from the root. */

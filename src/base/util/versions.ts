@@ -5,8 +5,7 @@ export const STORAGE_VERSION = '3.7.0';
 /** Oldest etcd that reads Keel's entries and snapshots. */
 export const OLDEST_VERSION = '3.5.0';
 export const MIN_CLUSTER_VERSION = '3.0.0';
-/** Version of Keel. A test keeps it equal to package.json. */
-export const KEEL_VERSION = '0.3.0';
+export { KEEL_VERSION } from './keel-version.js';
 
 interface Version {
   readonly major: number;
