@@ -44,9 +44,20 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   const isThin = profile === 'swarm' && (overrides.faultKinds ?? drawn.faultKinds).includes('thin-line');
   const bulk = isThin ? loaded(drawn, root.split('wide').chance(2, 3)) : {};
   const options = { ...drawn, ...bulk, ...(narrow ? narrowed(drawn) : distant ? spread(drawn) : {}) };
-  // A slow reader's value alone would exceed a small quota.
-  const quota = (overrides.others ?? options.others)['slow-readers'] ? { quotaBackendBytes: 0 } : {};
-  return { ...options, config: { ...options.config, ...quota }, ...overrides };
+  const others = overrides.others ?? options.others;
+  // A slow reader's value, or a lister's keys, would alone exceed a small quota.
+  const quota = others['slow-readers'] || others.listers ? { quotaBackendBytes: 0 } : {};
+  const reads = others.listers ? drawReadLimits(root.split('read limits')) : {};
+  return { ...options, config: { ...options.config, ...quota }, tuning: { ...options.tuning, ...reads }, ...overrides };
+}
+
+/** Draws limits under which a list of some hundred keys is a large read, and a few such lists fill the budget. */
+function drawReadLimits(rng: Rng) {
+  return {
+    readMemoryBytes: rng.pick([30_000, 100_000, 300_000, 256 << 20]),
+    readSliceKeys: rng.pick([8, 30, 100]),
+    readPieceBytes: rng.pick([200, 1000, 4000]),
+  };
 }
 
 /**

@@ -5,6 +5,7 @@ import { bulkWriters } from './bulk-writer.js';
 import { caretakers } from './caretaker.js';
 import { coreClients } from './core-client.js';
 import { lockers } from './core-lock.js';
+import { listers } from './lister.js';
 import { maintainers } from './maintainer.js';
 import { operators } from './operator.js';
 import { renewers } from './renewer.js';
@@ -27,6 +28,7 @@ export const CLIENT_KINDS: readonly ClientKind[] = [
   bulkWriters,
   slowReaders,
   renewers,
+  listers,
 ];
 
 /** Draws the number of clients of each kind. */

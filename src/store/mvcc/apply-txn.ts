@@ -6,9 +6,8 @@ import { deleteRangePart, OpKind, putPart, rangePart, txnPart } from '../../base
 import { evaluate, evaluateSlices } from './compare.js';
 import { deleteRange } from './deletion.js';
 import type { Keyspace } from './keyspace.js';
-import { readRange } from './read-range.js';
+import { readRange, readSlices } from './read/blocking.js';
 import type { Slices, Turn } from './slices.js';
-import { readSlices } from './txn-range.js';
 import type { LeaseKeeper, ReadRefusal, TxnResult, WriteRefusal } from './types.js';
 import type { WriteTxn } from './write-txn.js';
 
@@ -83,7 +82,7 @@ export function* execute(txn: WriteTxn, path: TxnPath, turn: Turn): Slices<TxnRe
       const inner = yield* execute(txn, path.nested[next++] as TxnPath, turn);
       parts.push(txnPart(inner.succeeded, inner.parts));
     } else if (op.kind === OpKind.RANGE && op.request.rangeEnd !== '') {
-      const { revision, kvs, more, count } = yield* readSlices(txn, op.request, turn);
+      const { revision, kvs, more, count } = yield* readSlices(txn.space, op.request, txn.revision, turn);
       parts.push(rangePart(revision, kvs, more, count));
     } else if (op.kind !== OpKind.NONE) parts.push(executeOne(txn, op));
   }

@@ -1,6 +1,6 @@
 import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
 import type { KeyEntry } from './keys/key-entry.js';
-import { SliceSort } from './slice-sort.js';
+import { sortInSlices } from './slice-sort.js';
 import type { Slices, Turn } from './slices.js';
 import type { DeleteRangeResult } from './types.js';
 import type { WriteTxn } from './write-txn.js';
@@ -23,10 +23,9 @@ export function* deleteRange(txn: WriteTxn, req: DeleteRangeRequest, turn: Turn)
 
 /** Deletes keys in byte order. @param keys reused by the sort */
 export function* deleteKeys(txn: WriteTxn, keys: string[], turn: Turn): Slices<DeleteRangeResult> {
-  const sort = new SliceSort(keys, (a, b) => (a < b ? -1 : a > b ? 1 : 0));
-  while (!sort.step()) yield;
+  const sorted = yield* sortInSlices(keys, (a, b) => (a < b ? -1 : a > b ? 1 : 0));
   let deleted = 0;
-  for (const key of sort.sorted) {
+  for (const key of sorted) {
     if (turn.keys <= 0) yield;
     turn.keys--;
     if (txn.deleteKey(key)) deleted++;

@@ -4,7 +4,7 @@ export { FINISHED_COMPACT } from './compactor.js';
 export type { CheckpointWalk } from './keys/checkpoint.js';
 export type { Preload } from './load.js';
 export { hashRows, type OfflineRows } from './offline.js';
-export { assemble, fetchLimit, hasFilter } from './read-range.js';
+export { assemble, fetchLimit, hasFilter } from './read/select.js';
 export { encodeRevision, isVoidDeletion, mainOf } from './revision.js';
 export { type MvccStore, openMvcc, type StoreTraffic } from './store.js';
 export type * from './types.js';

@@ -1,91 +1,27 @@
-/** Items per initial run, and items that one step moves. */
-const RUN_ITEMS = 1024;
-const STEP_ITEMS = 4096;
+import type { Slices } from './slices.js';
 
-/** Stable merge sort in bounded steps. A million rows at once would block the member for seconds. */
-export class SliceSort<T> {
-  #from: T[];
-  #to: T[];
-  readonly #compare: (a: T, b: T) => number;
-  /** Length of the sorted runs; 0: the first ones are being made. */
-  #width = 0;
-  /** Start of the next run, or of the next pair of runs. */
-  #low = 0;
-  /** Within a pair: next item of the left run, next item of the right run, next place of the output. */
-  #left = 0;
-  #right = 0;
-  #out = 0;
-
-  /** @param items reused by the sort */
-  constructor(items: T[], compare: (a: T, b: T) => number) {
-    this.#from = items;
-    this.#to = [];
-    this.#compare = compare;
+/**
+ * Stable merge sort that yields after every four runs of items. A million rows at once would block the member for seconds.
+ * @param items overwritten by the sort
+ */
+export function* sortInSlices<T>(items: T[], compare: (a: T, b: T) => number, runItems = 1024): Slices<T[]> {
+  const { length } = items;
+  for (let low = 0; low < length; low += runItems) {
+    if (low > 0 && low % (4 * runItems) === 0) yield;
+    const run = items.slice(low, low + runItems).sort(compare);
+    for (let i = 0; i < run.length; i++) items[low + i] = run[i]!;
   }
-
-  /** Complete once `step` has returned true. */
-  get sorted(): T[] {
-    return this.#from;
-  }
-
-  /** @returns whether all is sorted */
-  step(): boolean {
-    if (this.#width === 0) return this.#makeRuns();
-    let left = STEP_ITEMS;
-    while (left > 0 && this.#width < this.#from.length) left = this.#merge(left);
-    return this.#width >= this.#from.length;
-  }
-
-  #makeRuns(): boolean {
-    const items = this.#from;
-    const stop = Math.min(this.#low + STEP_ITEMS, items.length);
-    while (this.#low < stop) {
-      const run = items.slice(this.#low, this.#low + RUN_ITEMS).sort(this.#compare);
-      for (let i = 0; i < run.length; i++) items[this.#low + i] = run[i] as T;
-      this.#low += run.length;
+  let [from, to]: [T[], T[]] = [items, []];
+  for (let width = runItems; width < length; width *= 2, [from, to] = [to, from]) {
+    for (let low = 0; low < length; low += 2 * width) {
+      const middle = Math.min(low + width, length);
+      const end = Math.min(middle + width, length);
+      for (let out = low, left = low, right = middle; out < end; out++) {
+        if (out % (4 * runItems) === 0) yield;
+        const takesLeft = right >= end || (left < middle && compare(from[left]!, from[right]!) <= 0);
+        to[out] = from[takesLeft ? left++ : right++]!;
+      }
     }
-    if (this.#low < items.length) return false;
-    this.#width = RUN_ITEMS;
-    this.#begin(0);
-    return this.#width >= items.length;
   }
-
-  #begin(low: number): void {
-    this.#low = low;
-    this.#left = low;
-    this.#right = low + this.#width;
-    this.#out = low;
-  }
-
-  /** Moves up to `most` items of one pair of runs. @returns how many may still be moved */
-  #merge(most: number): number {
-    const from = this.#from;
-    const to = this.#to;
-    const compare = this.#compare;
-    const middle = Math.min(this.#low + this.#width, from.length);
-    const end = Math.min(this.#low + 2 * this.#width, from.length);
-    const stop = Math.min(end, this.#out + most);
-    let left = this.#left;
-    let right = Math.min(this.#right, end);
-    let out = this.#out;
-    const before = out;
-    for (; out < stop; out++) {
-      const takesLeft = right >= end || (left < middle && compare(from[left] as T, from[right] as T) <= 0);
-      to[out] = from[takesLeft ? left++ : right++] as T;
-    }
-    this.#left = left;
-    this.#right = right;
-    this.#out = out;
-    if (out === end) this.#nextPair(end);
-    return most - (out - before);
-  }
-
-  #nextPair(end: number): void {
-    if (end < this.#from.length) return this.#begin(end);
-    const done = this.#to;
-    this.#to = this.#from;
-    this.#from = done;
-    this.#width *= 2;
-    this.#begin(0);
-  }
+  return from;
 }

@@ -21,11 +21,10 @@ import { CheckpointWalk } from './keys/checkpoint.js';
 import type { Keyspace } from './keyspace.js';
 import type { Loaded } from './load.js';
 import { loadKeyspace, Preload } from './load.js';
-import type { Reading } from './read-job.js';
-import { ReadQueue } from './read-queue.js';
-import { readRange } from './read-range.js';
+import { readRange } from './read/blocking.js';
+import type { Reading } from './read/plan.js';
+import { Reads } from './read/reads.js';
 import type { Slices, Turn } from './slices.js';
-import { isSmallTxn, readSmallGets, readSmallRange } from './small-read.js';
 import type {
   Caller,
   DeleteRangeResult,
@@ -49,6 +48,7 @@ type HashCallback = (err: BackendError | null, result: HashKvResult | ReadRefusa
 /** Bytes that take a restart as long to read as one more row. */
 const BYTES_AS_A_ROW = 4096;
 const LISTENING: Caller = {};
+const NONE: readonly never[] = [];
 
 /** Keys put and deleted, bytes put, ranges outside of transactions, and transactions. */
 export interface StoreTraffic {
@@ -89,8 +89,7 @@ export class MvccStore {
   readonly #turn: Turn = { keys: 0 };
   /** Called when that transaction is complete, before any read. */
   #then: (() => void) | null = null;
-  /** Reads in slices. */
-  readonly #queue: ReadQueue;
+  readonly #reads: Reads;
   #woken = false;
   /** A compaction pauses between two steps. */
   #resting = false;
@@ -108,7 +107,7 @@ export class MvccStore {
     this.#attachments = loaded.attachments;
     this.#newRows = loaded.rows;
     this.#compactor = this.#newCompactor();
-    this.#queue = new ReadQueue(options.rangeBytes, () => this.#wake());
+    this.#reads = new Reads(options, () => this.#wake());
     this.watch = new WatchHub(this.#space, {
       eventLogRevisions: options.eventLogRevisions,
       eventLogBytes: options.eventLogBytes,
@@ -173,22 +172,18 @@ export class MvccStore {
       this.#waiting.push(() => this.rangeLater(req, cb, caller));
       return;
     }
-    if (req.rangeEnd === '' && this.#queue.small.admit(this.#space.bytesInMemory(req.key, req.revision))) {
+    if (req.rangeEnd === '' && this.#reads.admitSmall(this.#space.bytesInMemory(req.key, req.revision), true)) {
       cb(null, this.range(req));
       return;
     }
     this.#ranges++;
-    const done: ReadCallback<RangeResult> = (err, result) => {
-      if (err === null && result === null) this.rangeLater(req, cb, caller);
-      else cb(err, result);
-    };
-    if (readSmallRange(this.#space, req, this.#queue.small, done)) return;
     // A negative revision is the current one here, and refused in a transaction.
     const success = [req.revision < 0 ? { ...req, revision: 0 } : req];
-    this.#queue.read(this.#space, { compare: [], success, failure: [] }, caller, (err, result) => {
-      if (result === null || typeof result === 'string') return done(err, result);
+    this.#reads.read(this.#space, { compare: NONE, success, failure: NONE }, caller, (err, result) => {
+      if (err === null && result === null) return this.rangeLater(req, cb, caller);
+      if (result === null || typeof result === 'string') return cb(err, result);
       const { ranges, large } = result;
-      done(null, { ...ranges[0]!, ...(large && { large }) });
+      cb(null, large === undefined ? ranges[0]! : { ...ranges[0]!, large });
     });
   }
 
@@ -199,22 +194,14 @@ export class MvccStore {
       this.#waiting.push(again);
       return;
     }
-    const space = this.#space;
-    if (isSmallTxn(space, req, this.#queue.small)) {
-      cb(null, this.readTxn(req));
-      return;
-    }
-    const done: ReadCallback<TxnResult> = (err, result) =>
-      result === null && err === null ? again() : cb(err, result);
-    if (readSmallGets(space, req, this.#queue.small, done)) return;
+    this.#txns++;
     const reading: Reading = { compare: req.compare, success: rangesOf(req.success), failure: rangesOf(req.failure) };
-    this.#queue.read(space, reading, caller, (err, result) => {
-      if (result === null || typeof result === 'string') return done(err, result);
-      const { ranges, ...rest } = result;
-      cb(null, {
-        ...rest,
-        parts: ranges.map(({ revision, kvs, more, count }) => rangePart(revision, kvs, more, count)),
-      });
+    this.#reads.read(this.#space, reading, caller, (err, result) => {
+      if (err === null && result === null) return again();
+      if (result === null || typeof result === 'string') return cb(err, result);
+      const { revision, succeeded, ranges, large } = result;
+      const parts = ranges.map(({ kvs, more, count }) => rangePart(revision, kvs, more, count));
+      cb(null, large === undefined ? { revision, succeeded, parts } : { revision, succeeded, parts, large });
     });
   }
 
@@ -250,13 +237,6 @@ export class MvccStore {
     this.#space.checkpointRev = revision;
     this.#compactor.checkpointed();
     this.#wakeCompactor();
-  }
-
-  /** Runs a transaction for which isTxnReadonly holds, outside the log and at once. The store must be readable. */
-  readTxn(req: TxnRequest): TxnResult | ReadRefusal {
-    const result = this.applyTxn(req);
-    assert(result !== 'lease-not-found' && result !== 'key-not-found', 'mvcc: a read-only transaction writes');
-    return result;
   }
 
   /** Calls back once the store is readable, which may be at once. */
@@ -380,7 +360,7 @@ export class MvccStore {
     if (this.#closed || this.#waiting !== null) return false;
     this.#stepping = true;
     let more = this.watch.step();
-    more = this.#queue.step() || more;
+    more = this.#reads.step() || more;
     if (this.#mayCompact && !this.#resting && this.#compactor.step(this.#detachBelow)) {
       if (this.#options.compactionPause === null) more = true;
       else this.#rest(this.#options.compactionPause);
@@ -393,8 +373,7 @@ export class MvccStore {
 
   /** Called now and then, to end waiting reads whose callers have left and to renew the budget of small ones. */
   tick(): void {
-    this.#queue.sweep();
-    this.#queue.small.tick();
+    this.#reads.tick();
   }
 
   /** A compaction begins once the readers below its revision have copied their part of the index. No client delays that. */
@@ -405,7 +384,7 @@ export class MvccStore {
       return false;
     }
     // Otherwise a read is at work, and its next slice brings another step.
-    return this.#queue.detachBelow(this.#space, revision);
+    return this.#reads.detachBelow(this.#space, revision);
   };
 
   #rest(pause: (resume: () => void) => void): void {
@@ -466,7 +445,7 @@ export class MvccStore {
     this.#waiting = [];
     this.#space.retired = true;
     this.watch.suspend();
-    this.#queue.retire(this.#space);
+    this.#reads.retire(this.#space);
     this.#hashes.clear();
   }
 
@@ -505,7 +484,7 @@ export class MvccStore {
   close(): void {
     this.#closed = true;
     this.watch.suspend();
-    this.#queue.close();
+    this.#reads.close();
     this.onClose?.();
   }
 
@@ -553,7 +532,9 @@ function resolve(options: MvccOptions): ResolvedOptions {
     valueCacheBytes: options.valueCacheBytes ?? 64 << 20,
     eventLogRevisions: options.eventLogRevisions ?? 4096,
     eventLogBytes: options.eventLogBytes ?? 16 << 20,
-    rangeBytes: options.rangeBytes ?? 128 << 20,
+    readMemoryBytes: options.readMemoryBytes ?? 256 << 20,
+    readSliceKeys: options.readSliceKeys ?? 1000,
+    readPieceBytes: options.readPieceBytes ?? 512 << 10,
     sliceRows: options.sliceRows ?? 1000,
     txnSliceKeys: options.txnSliceKeys ?? 2000,
     compactionSliceRows: options.compactionSliceRows ?? 1000,
@@ -568,6 +549,7 @@ function resolve(options: MvccOptions): ResolvedOptions {
     checkpoint: options.checkpoint ?? null,
   };
   assert(resolved.sliceRows > 0 && resolved.compactionSliceRows > 0, 'mvcc: slices hold at least one row');
+  assert(resolved.readSliceKeys > 0 && resolved.readPieceBytes > 0, 'mvcc: pieces hold at least one row');
   assert(resolved.eventLogRevisions >= 0 && resolved.valueCacheBytes >= 0, 'mvcc: a size is negative');
   return resolved;
 }

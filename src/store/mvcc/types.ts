@@ -38,7 +38,7 @@ export interface LargeRows {
   readonly sizes: readonly number[];
   /** Other clients wait for the memory that this answer holds. */
   readonly isWanted: boolean;
-  /** Reads the next rows, all of one range; a later turn may overwrite them. One call at a time, and none after the last row. */
+  /** Reads the next rows, all of one range. They may share a large buffer: copy a row to keep it. One call at a time, and none after the last row. */
   next(cb: RowsCallback): void;
   /** Gives the memory to the next reader. The receiver must call it, also after the last row. Idempotent. */
   close(): void;
@@ -125,8 +125,12 @@ export interface MvccOptions {
   readonly eventLogRevisions?: number;
   /** Bound of these events in bytes. Default 16 MiB. */
   readonly eventLogBytes?: number;
-  /** Bytes of the plans of all large reads, and again of the rows that they hold whole. Default 128 MiB. */
-  readonly rangeBytes?: number;
+  /** Memory of all reads outside the log, in bytes. Default 256 MiB. */
+  readonly readMemoryBytes?: number;
+  /** Approximate number of keys that such a read looks at in one turn. Default 1000. */
+  readonly readSliceKeys?: number;
+  /** Bytes of rows that such a read fetches and delivers at a time. Default 512 KiB. */
+  readonly readPieceBytes?: number;
   /** Rows read in one slice by a catch-up of watchers, a hash or a restart. Default 1000. */
   readonly sliceRows?: number;
   /** Approximate number of keys that a transaction looks at or deletes in one turn. Default 2000. */

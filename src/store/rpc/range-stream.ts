@@ -180,7 +180,7 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
 
   #take(page: RangeResult, rows: readonly Buffer[]): void {
     if (this.#sorted !== null) {
-      const fetched = rows.slice(0, fetchLimit(this.#sorted) || undefined);
+      const fetched = rows.slice(0, fetchLimit(this.#sorted));
       const { kvs, more } = assemble(this.#sorted, fetched, page.count, page.revision);
       this.#call.send(encodeRangeChunk(headerOf(this.#member, page.revision), kvs, more, page.count));
       return this.#call.end(OK);
@@ -197,7 +197,7 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
       );
       return this.#call.end(OK);
     }
-    // The store lends rows for one turn.
+    // The rows may share a large buffer, which must not stay while the other keys are counted.
     if (rest.limit > 0 && rest.limit === rows.length) this.#lastRows = kvs.map((row) => Buffer.from(row));
     this.#rest = {
       ...rest,

@@ -106,6 +106,12 @@ export interface MemberTuning {
   readonly valueCacheBytes: number;
   /** Approximate number of keys that a transaction reads or deletes in one turn. */
   readonly txnSliceKeys: number;
+  /** Memory of all ranges and read-only transactions, in bytes. */
+  readonly readMemoryBytes: number;
+  /** Approximate number of keys that such a read looks at in one turn. */
+  readonly readSliceKeys: number;
+  /** Bytes of rows that such a read fetches and delivers at a time. */
+  readonly readPieceBytes: number;
   /** Maximum size of a watch response for watchers with `fragment`. */
   readonly watchFragmentBytes: number;
   /** Rows written since the last index checkpoint before a new one is due. */
@@ -135,6 +141,9 @@ export const defaultTuning: MemberTuning = {
   stateHashCheckMs: 5000,
   valueCacheBytes: 64 << 20,
   txnSliceKeys: 2000,
+  readMemoryBytes: 256 << 20,
+  readSliceKeys: 1000,
+  readPieceBytes: 512 << 10,
   watchFragmentBytes: (1536 + 512) * 1024,
   checkpointRows: 20_000,
   checkpointIntervalMs: 120_000,

@@ -10,6 +10,8 @@ import { SimBackendWorld } from './support/sim-backend.js';
 
 const ALL = { key: '\0', rangeEnd: '\0' };
 const KEYS = 3000;
+/** A streamed answer of all keys has a share of 1.1 MB. Large reads have seven eighths of the budget. */
+const EIGHT_FOR_A_CLIENT = { readMemoryBytes: 45_000_000 };
 
 /** Writes every key once, in rows of some 270 bytes. */
 function fill(subject: TestStore, letter: string): void {
@@ -78,7 +80,7 @@ describe('a large range of scattered rows', () => {
   const COUNT = 12_000;
 
   function scattered(): TestStore {
-    const subject = new TestStore({ valueCacheBytes: 0, rangeBytes: 2 << 20 });
+    const subject = new TestStore({ valueCacheBytes: 0, readMemoryBytes: 6 << 20 });
     for (let i = 0; i < COUNT; i++)
       subject.apply((store) => store.applyPut(put(`k${(i * 7919) % COUNT}`, 'v'.repeat(i % 150))));
     subject.flush();
@@ -142,7 +144,6 @@ describe('a compaction with concurrent readers', () => {
     const revision = subject.store.currentRev;
     const requests = [{}, { revision }, { revision: 25 }, { sortOrder: 2 }, { limit: 2500 }];
     const wanted = requests.map((init) => plainRange(subject.store.range(range({ ...ALL, ...init }))));
-    // More than one client may be sent at once.
     const all = [0, 1, 2].flatMap(() => requests.map((init) => ask(subject, init, streamed('a'))));
     const compaction = compactAll(subject);
     subject.loop.run();
@@ -157,7 +158,7 @@ describe('a compaction with concurrent readers', () => {
   });
 
   it('does not wait for queued reads, and a queued read of the current revision runs later', () => {
-    const subject = filled({ rangeBytes: 100_000 });
+    const subject = filled({ readMemoryBytes: 3_500_000 });
     const revision = subject.store.currentRev;
     const hogs = ['a', 'b'].map((remote) => ask(subject, {}, streamed(remote)));
     subject.loop.run();
@@ -177,7 +178,7 @@ describe('a compaction with concurrent readers', () => {
       compare: [compare({ ...ALL, target: 3, targetUnion: 7, value: Buffer.from('a'.repeat(250)) })],
       success: [opRange(ALL), opRange({ ...ALL, revision: 20 }), opRange({ ...ALL, keysOnly: true })],
     });
-    const wanted = plainTxn(subject.store.readTxn(req));
+    const wanted = plainTxn(subject.store.applyTxn(req));
     let got: unknown;
     subject.store.txnLater(req, (_err, result) => {
       got = plainTxn(result as TxnResult);
@@ -219,8 +220,8 @@ describe('a compaction with concurrent readers', () => {
 });
 
 describe('large reads', () => {
-  it('are sent eight at a time to a client, beside those of other clients and small reads', () => {
-    const subject = filled();
+  it('of one client take at most a quarter of the budget, beside those of other clients and small reads', () => {
+    const subject = filled(EIGHT_FOR_A_CLIENT);
     const many = Array.from({ length: 20 }, () => ask(subject, {}, streamed('a')));
     const others = [ask(subject, {}, streamed('b')), ask(subject, { limit: 10 }, streamed('a'))];
     subject.loop.run();
@@ -236,39 +237,94 @@ describe('large reads', () => {
     const all = Array.from({ length: 420 }, () => ask(subject, { limit: 370 }, streamed('a')));
     const tiny = ask(subject, { limit: 1 }, streamed('a'));
     subject.loop.run();
-    expect(answered(all)).toBeLessThan(400);
+    expect(all.filter((one) => largeOf(one) === undefined).length).toBeLessThan(400);
     subject.store.tick();
     const later = ask(subject, { limit: 370 }, streamed('a'));
     subject.loop.run();
-    expect(answered([tiny, later])).toBe(2);
+    expect([tiny, later].map(largeOf)).toEqual([undefined, undefined]);
   });
 
-  it('are sent at most 256 at a time in total', () => {
-    const subject = filled();
-    const all = Array.from({ length: 300 }, (_, i) => ask(subject, {}, streamed(`${i}`)));
+  it('of all clients together stay within the budget', () => {
+    const subject = filled(EIGHT_FOR_A_CLIENT);
+    const all = Array.from({ length: 50 }, (_, i) => ask(subject, {}, streamed(`${i}`)));
     subject.loop.run();
-    expect([answered(all), largeOf(all[0]!).isWanted]).toEqual([256, true]);
+    expect([answered(all), largeOf(all[0]!).isWanted]).toEqual([34, true]);
+  });
+
+  it('wait for memory, client by client, if their callers keep them whole', () => {
+    const subject = filled({ readMemoryBytes: 3_500_000 });
+    const many = ['a', 'a', 'a', 'b', 'b'].map((remote) => ask(subject, {}, { remote, delivery: 'buffered' }));
+    subject.loop.run();
+    const other = ask(subject, {}, { remote: 'c', delivery: 'buffered' });
+    subject.loop.run();
+    expect([answered(many), answered([other])]).toEqual([2, 0]);
+    const closed = new Set<Asked>();
+    while (other.result === undefined) {
+      const next = many.find((one) => one.result !== undefined && !closed.has(one))!;
+      closed.add(next);
+      largeOf(next).close();
+      subject.loop.run();
+    }
+    expect(answered(many)).toBeLessThan(5);
+    expect(take(subject, other)).toEqual(plainRange(subject.store.range(range(ALL))));
   });
 
   it.each([
-    ['sorted', { sortTarget: 3, sortOrder: 2 }, 'streamed'],
-    ['kept whole by their callers', {}, 'buffered'],
-  ] as const)('wait for memory, client by client, if they are %s', (_, init, delivery) => {
-    const subject = filled({ rangeBytes: 2_500_000 });
-    const many = Array.from({ length: 6 }, () => ask(subject, init, { remote: 'a', delivery }));
+    ['by key, downwards', { sortOrder: 2 }],
+    ['by revision', { sortTarget: 3, sortOrder: 2 }],
+    ['by value', { sortTarget: 4, sortOrder: 1 }],
+    ['by version and without values', { sortTarget: 1, sortOrder: 1, keysOnly: true }],
+  ])('that are sorted %s do not wait for a client that is slow to take its own sorted range', (_, init) => {
+    // The rows are more than the whole budget.
+    const subject = filled({ readMemoryBytes: 700_000, readPieceBytes: 16_000 });
+    const wanted = plainRange(subject.store.range(range({ ...ALL, ...init })));
+    const slow = ask(subject, init, streamed('slow'));
     subject.loop.run();
-    const other = ask(subject, init, { remote: 'b', delivery });
-    const plain = ask(subject, {}, streamed('c'));
+    const other = ask(subject, init, streamed('other'));
     subject.loop.run();
-    expect([answered(many), answered([other]), answered([plain])]).toEqual([2, 0, 1]);
-    for (const one of many.slice(0, 2)) largeOf(one).close();
+    expect(answered([slow, other])).toBe(2);
+    expect([take(subject, other), take(subject, slow)]).toEqual([wanted, wanted]);
+  });
+
+  it('fetch sorted rows once if there is memory to spare, and again if another read has needed it', () => {
+    const subject = filled({ readMemoryBytes: 3_000_000, readPieceBytes: 16_000 });
+    const wanted = plainRange(subject.store.range(range({ ...ALL, sortOrder: 2 })));
+    const getMany = vi.spyOn(subject.backend, 'getMany');
+    const rowsFetched = (meanwhile: () => void): number => {
+      getMany.mockClear();
+      const asked = ask(subject, { sortOrder: 2 }, streamed('a'));
+      subject.loop.run();
+      meanwhile();
+      subject.loop.run();
+      expect(take(subject, asked)).toEqual(wanted);
+      return getMany.mock.calls.flatMap(([, keys]) => keys).length;
+    };
+    expect(rowsFetched(() => {})).toBe(KEYS);
+    const others = () => ['b', 'c'].map((remote) => ask(subject, {}, { remote, delivery: 'buffered' }));
+    expect(rowsFetched(others)).toBe(2 * KEYS);
+  });
+
+  it('close their view with the last fetch, before their client has taken the last rows', () => {
+    const subject = filled();
+    const open = subject.backend.view.bind(subject.backend);
+    const close = vi.fn();
+    vi.spyOn(subject.backend, 'view').mockImplementation((bucket) => {
+      const view = open(bucket);
+      return { ...view, close: close.mockImplementation(() => view.close()) };
+    });
+    const asked = ask(subject, {}, streamed('a'));
     subject.loop.run();
-    expect([answered(many), answered([other])]).toEqual([3, 1]);
-    expect(take(subject, other)).toEqual(plainRange(subject.store.range(range({ ...ALL, ...init }))));
+    compactAll(subject);
+    let rows = 0;
+    for (; rows < KEYS; subject.loop.run()) {
+      expect(close).not.toHaveBeenCalled();
+      largeOf(asked).next((_, piece) => (rows += piece.length));
+    }
+    expect(close).toHaveBeenCalledOnce();
   });
 
   it('leave the queue when their callers are gone', () => {
-    const subject = filled();
+    const subject = filled(EIGHT_FOR_A_CLIENT);
     const caller = { ...streamed('a'), isOver: false };
     const all = Array.from({ length: 10 }, () => ask(subject, {}, caller));
     subject.loop.run();

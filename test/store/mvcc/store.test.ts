@@ -206,7 +206,7 @@ describe('a big range', () => {
         opRange({ key: 'a', revision: 2 }),
       ],
     });
-    const wanted = plainTxn(subject.store.readTxn(req));
+    const wanted = plainTxn(subject.store.applyTxn(req));
     const answers: unknown[] = [];
     subject.store.txnLater(req, (err, result) => answers.push(err, plainTxn(result!)));
     for (let i = 0; answers.length === 0 && i < 50; i++) {
@@ -236,7 +236,7 @@ describe('a big range', () => {
         opRange({ key: 'a' }),
       ],
     });
-    const wanted = plainTxn(subject.store.readTxn(req));
+    const wanted = plainTxn(subject.store.applyTxn(req));
     const answers: unknown[] = [];
     subject.store.txnLater(req, (err, result) => answers.push(err, plainTxn(result!)));
     expect(answers).toEqual([]);
@@ -250,12 +250,12 @@ describe('a big range', () => {
     for (let i = 0; i < 3000; i++) subject.apply((store) => store.applyPut(put(`${i}`, 'old')));
     const snapshot = subject.snapshot(subject.loop);
     const answers: unknown[] = [];
-    const req = txn({ success: [opRange({ key: '1' }), opRange({ ...ALL, countOnly: true })] });
+    const req = txn({ success: [opRange({ key: '1' }), opRange(ALL)] });
     subject.store.txnLater(req, (_err, result) => answers.push(plainTxn(result!)));
     subject.apply((store) => store.applyPut(put('more')));
     subject.restore(snapshot, () => expect(answers).toEqual([]));
     for (let i = 0; i < 10; i++) subject.store.step();
-    expect(answers).toEqual([plainTxn(subject.store.readTxn(req))]);
+    expect(answers).toEqual([plainTxn(subject.store.applyTxn(req))]);
   });
 
   it('is given up between two slices when its caller is gone, and compaction continues', () => {
@@ -427,7 +427,7 @@ describe('a transaction', () => {
   it('takes a negative revision as compacted, unlike a range outside of it', () => {
     const subject = filled('a');
     subject.apply((store) => store.applyCompact(1));
-    expect(subject.store.readTxn(txn({ success: [opRange({ key: 'a', revision: -1 })] }))).toBe('compacted');
+    expect(subject.store.applyTxn(txn({ success: [opRange({ key: 'a', revision: -1 })] }))).toBe('compacted');
     expect(plainRange(subject.store.range(range({ key: 'a', revision: -1 })))).toMatchObject({ count: 1 });
   });
 

@@ -12,7 +12,7 @@ const NOT_EQUAL = 3;
 
 /** Every third key has a second version, with another value and a lease. */
 function filled(txnSliceKeys: number): TestStore {
-  const it = new TestStore({ txnSliceKeys });
+  const it = new TestStore({ txnSliceKeys, readSliceKeys: 10 });
   it.apply((_store, lessor) => lessor.grant(7n, 60));
   for (const key of KEYS) it.apply((store) => store.applyPut(put(key, `v${key.at(-1)}`)));
   for (const [i, key] of KEYS.entries()) {
@@ -97,8 +97,8 @@ describe('comparisons of a read-only transaction', () => {
       for (const what of targets) {
         const one = compare({ ...what, ...where });
         // The last range makes it too big for one turn.
-        const req = txn({ compare: [one], success: [opRange(ALL)], failure: [opRange({ ...ALL, countOnly: true })] });
-        const atOnce = plainTxn(test.store.readTxn(req));
+        const req = txn({ compare: [one], success: [opRange(ALL)], failure: [opRange({ ...ALL, keysOnly: true })] });
+        const atOnce = plainTxn(test.store.applyTxn(req));
         const answers: unknown[] = [];
         test.store.txnLater(req, (err, result) => answers.push(err, plainTxn(result!)));
         expect(answers).toEqual([]);

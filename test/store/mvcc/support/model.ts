@@ -68,6 +68,8 @@ export const anyBounds: fc.Arbitrary<TestOptions> = fc.record({
   sliceRows: fc.constantFrom(1, 2, 1000),
   compactionSliceRows: fc.constantFrom(1, 3, 1000),
   txnSliceKeys: fc.constantFrom(1, 2, 1000),
+  readSliceKeys: fc.constantFrom(1, 2, 1000),
+  readPieceBytes: fc.constantFrom(1, 60, 512 << 10),
   watchFragmentBytes: fc.constantFrom(100, 1 << 20),
 });
 

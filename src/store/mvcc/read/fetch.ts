@@ -1,0 +1,58 @@
+import { assert } from '../../../base/util/assert.js';
+import type { BackendError, BackendView } from '../../storage/backend/index.js';
+import { Bucket } from '../../storage/backend/index.js';
+import type { Keyspace } from '../keyspace.js';
+import { encodeRevision } from '../revision.js';
+import type { Piece } from './piece.js';
+import { STRIDE } from './piece.js';
+
+const NO_ROW = Buffer.alloc(0);
+
+/** Fetches the rows of pieces: from the cache or the overlay if they are there, the others from the backend. */
+export class Fetch {
+  /** All rows in the order of the pieces, once the fetch is complete. */
+  readonly rows: Buffer[] = [];
+  readonly #space: Keyspace;
+  /** Position, main, sub and size of each row that is not in memory. */
+  readonly #missing: number[] = [];
+
+  constructor(space: Keyspace) {
+    this.#space = space;
+  }
+
+  get isComplete(): boolean {
+    return this.#missing.length === 0;
+  }
+
+  add(piece: Piece): void {
+    for (let at = 0; at < piece.length; at += STRIDE) {
+      const row = this.#space.rowInMemory(piece[at]!, piece[at + 1]!);
+      if (row === null) this.#missing.push(this.rows.length, piece[at]!, piece[at + 1]!, piece[at + 2]!);
+      else mustMatch(row, piece[at + 2]!);
+      this.rows.push(row ?? NO_ROW);
+    }
+  }
+
+  /** Reads the missing rows as they are at this call, without blocking. */
+  complete(from: Pick<BackendView, 'getMany'>, fillCache: boolean, cb: (err: BackendError | null) => void): void {
+    const missing = this.#missing;
+    const keys: Buffer[] = [];
+    for (let at = 0; at < missing.length; at += 4) keys.push(encodeRevision(missing[at + 1]!, missing[at + 2]!, false));
+    from.getMany(Bucket.key, keys, (err, rows) => {
+      if (err !== null) return cb(err);
+      for (let k = 0, at = 0; k < keys.length; k++, at += 4) {
+        const row = rows[k];
+        assert(row !== undefined, () => `mvcc: no row at revision ${keys[k]!.toString('hex')}`);
+        mustMatch(row, missing[at + 3]!);
+        this.rows[missing[at]!] = row;
+        if (fillCache) this.#space.cache.set(missing[at + 1]!, missing[at + 2]!, row);
+      }
+      cb(null);
+    });
+  }
+}
+
+/** The length of an answer is sent before its rows are read. */
+function mustMatch(row: Buffer, size: number): void {
+  assert(row.length === size, 'mvcc: a row differs in size from its entry in the index');
+}

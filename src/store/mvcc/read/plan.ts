@@ -1,0 +1,103 @@
+import type { Compare } from '../../../base/wire/compare.js';
+import type { RangeRequest } from '../../../base/wire/range.js';
+import { refuseRevision } from '../apply-txn.js';
+import type { Hits, KeyIndex } from '../keys/key-index.js';
+import { rangeEndOf } from '../keyspace.js';
+import type { LargeRows, RangeResult, ReadRefusal } from '../types.js';
+import type { Piece, ReadLimits } from './piece.js';
+import { bytesOf, cutPieces, STRIDE } from './piece.js';
+import { fetchLimit, isPlain } from './select.js';
+
+/** Read-only transaction. A range is one without comparisons. */
+export interface Reading {
+  readonly compare: readonly Compare[];
+  readonly success: readonly RangeRequest[];
+  readonly failure: readonly RangeRequest[];
+}
+
+export interface ReadingResult {
+  readonly revision: number;
+  readonly succeeded: boolean;
+  /** Their `kvs` are empty if there is `large`. */
+  readonly ranges: readonly RangeResult[];
+  readonly large?: LargeRows;
+}
+
+/** Checks the revisions of a branch's ranges, and begins their plans. */
+export function planBranch(
+  requests: readonly RangeRequest[],
+  currentRev: number,
+  compactRev: number,
+  pageSize: number | undefined,
+): RangePlan[] | ReadRefusal {
+  for (const { revision } of requests) {
+    const refusal = refuseRevision(revision, currentRev, compactRev);
+    if (refusal !== null) return refusal;
+  }
+  return requests.map((req) => new RangePlan(req, currentRev, pageSize));
+}
+
+/**
+ * Rows of a range at a revision, as the index names them. A complete plan no longer needs the index. Unless its rows
+ * need a Selection, it knows the size of the answer before any row is read.
+ */
+export class RangePlan {
+  readonly req: RangeRequest;
+  /** Whether the planned rows must still be filtered, sorted or stripped of their values. */
+  needsSelection: boolean;
+  /** Pieces that are not fetched yet. */
+  readonly pieces: Piece[] = [];
+  /** Number of all keys in the range, and of the planned rows. */
+  count = 0;
+  rows = 0;
+  /** Bytes of the planned rows as fields of a RangeResponse. */
+  bytes = 0;
+  more = false;
+  isComplete = false;
+  /** Key at which the walk continues. In a complete plan it is the first key of the next page, if there is one. */
+  #next: string | undefined;
+  #slicesLeft: number;
+  readonly #pageSize: number;
+  readonly #revision: number;
+  readonly #limit: number;
+
+  /** @param currentRev revision to read if the request names none */
+  constructor(req: RangeRequest, currentRev: number, pageSize = Number.POSITIVE_INFINITY) {
+    this.req = req;
+    this.#revision = req.revision <= 0 ? currentRev : req.revision;
+    this.needsSelection = !isPlain(req);
+    this.#next = req.key;
+    this.#slicesLeft = this.#pageSize = pageSize;
+    this.#limit = isPlain(req) && req.limit > 0 ? Math.min(req.limit, fetchLimit(req)) : fetchLimit(req);
+  }
+
+  /** Adds one slice of the range. */
+  walk(index: KeyIndex, limits: ReadLimits): void {
+    const { key, rangeEnd, countOnly } = this.req;
+    const sizes: number[] = [];
+    const hits: Hits = { mains: [], subs: [], sizes, count: 0 };
+    const end = rangeEndOf(rangeEnd) ?? `${key}\0`;
+    this.#next = index.walk(this.#next!, end, this.#revision, this.#limit - this.rows, limits.readSliceKeys, hits);
+    const slice = new Float64Array(sizes.length * STRIDE);
+    for (let i = 0, at = 0; i < sizes.length; i++) {
+      slice[at++] = hits.mains[i]!;
+      slice[at++] = hits.subs[i]!;
+      slice[at++] = sizes[i]!;
+    }
+    for (const piece of cutPieces(slice, limits)) {
+      if (this.pieces.length >= this.#pageSize) break;
+      this.pieces.push(piece);
+      this.rows += piece.length / STRIDE;
+      this.bytes += bytesOf(piece);
+    }
+    this.count += hits.count;
+    this.more = !countOnly && this.count > this.rows;
+    this.isComplete = this.#next === undefined || --this.#slicesLeft === 0 || this.pieces.length >= this.#pageSize;
+  }
+
+  /** @param revision of the store, for the header */
+  result(revision: number, kvs: readonly Buffer[]): RangeResult {
+    const result = { revision, kvs, more: this.more, count: this.count };
+    return this.#next === undefined ? result : { ...result, next: this.#next };
+  }
+}
