@@ -40,6 +40,8 @@ export class ApiServer {
         ...['--service-account-issuer=https://keel.test', '--service-cluster-ip-range=10.0.0.0/24'],
         ...[`--token-auth-file=${join(dir, 'tokens.csv')}`, '--authorization-mode=RBAC'],
         '--disable-admission-plugins=ServiceAccount',
+        // With a reconciler, kube-apiserver refuses to advertise a loopback address.
+        '--endpoint-reconciler-type=none',
         ...flags,
       ],
       { stdio: ['ignore', log, log] },

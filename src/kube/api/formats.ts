@@ -1,8 +1,10 @@
 /** String formats that schemas of custom resources may ask for. Source: strfmt of k8s.io/kube-openapi. */
+
 import { isIPv6 } from 'node:net';
 import { parseDuration } from '../../base/go/duration.js';
 import { requestUriProblem } from '../../base/go/net-url.js';
 import { isBase64 } from '../../base/util/base64.js';
+import { checkDnsLabel, checkDnsSubdomain } from './names.js';
 import { parseTimeText } from './time-text.js';
 
 const TIME = /^([01]\d|2[0-3]):[0-5]\d:[0-5]\d(.\d+)?(z|[+-]\d\d:\d\d)$/;
@@ -113,6 +115,8 @@ const CHECKS: Readonly<Record<string, (text: string) => boolean>> = {
   isbn: (text) => isIsbn10(text) || isIsbn13(text),
   isbn10: isIsbn10,
   isbn13: isIsbn13,
+  k8slongname: (text) => checkDnsSubdomain(text).length === 0,
+  k8sshortname: (text) => checkDnsLabel(text).length === 0,
   mac: isMac,
   password: () => true,
   rgbcolor: matching(new RegExp(String.raw`^rgb\(${COLOR_PART},${COLOR_PART},${COLOR_PART}\)$`)),

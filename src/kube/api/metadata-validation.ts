@@ -63,17 +63,17 @@ function ownerErrors(owners: readonly OwnerReference[]): FieldError[] {
   const errors: FieldError[] = [];
   let controller: string | undefined;
   let controllers = 0;
-  for (const owner of owners) {
+  for (const [i, owner] of owners.entries()) {
     if (errors.length >= ERRORS_MAX) break;
     const [version, ...more] = (owner.apiVersion ?? '').split('/').reverse();
-    if (version === '' || more.length > 1) {
-      errors.push(invalid(`${field}.apiVersion`, owner.apiVersion ?? '', 'version must not be empty'));
+    if (owner.apiVersion && (version === '' || more.length > 1)) {
+      errors.push(invalid(`${field}[${i}].apiVersion`, owner.apiVersion, 'must be <group>/<version> or <version>'));
     }
-    for (const property of ['kind', 'name', 'uid'] as const) {
-      if (!owner[property]) errors.push(invalid(`${field}.${property}`, owner[property] ?? '', 'must not be empty'));
+    for (const property of ['apiVersion', 'kind', 'name', 'uid'] as const) {
+      if (!owner[property]) errors.push(required(`${field}[${i}].${property}`, 'must not be empty'));
     }
     if (owner.kind === 'Event' && owner.apiVersion === 'v1') {
-      errors.push(invalid(field, owner, '/v1, Kind=Event is disallowed from being an owner'));
+      errors.push(invalid(`${field}[${i}]`, owner, '/v1, Kind=Event is disallowed from being an owner'));
     }
     if (owner.controller !== true) continue;
     // Told once, since the error repeats the whole list.

@@ -43,12 +43,12 @@ describe('metadata validation', () => {
   it('requires complete owner references, with one controller at most', () => {
     expect(texts({ ownerReferences: [owner({ controller: true }), owner({ name: 'b' })] })).toEqual([]);
     expect(texts({ ownerReferences: [owner({ kind: '', name: '', uid: '' })] })).toEqual([
-      'metadata.ownerReferences.kind: Invalid value: "": must not be empty',
-      'metadata.ownerReferences.name: Invalid value: "": must not be empty',
-      'metadata.ownerReferences.uid: Invalid value: "": must not be empty',
+      'metadata.ownerReferences[0].kind: Required value: must not be empty',
+      'metadata.ownerReferences[0].name: Required value: must not be empty',
+      'metadata.ownerReferences[0].uid: Required value: must not be empty',
     ]);
     expect(texts({ ownerReferences: [owner({ apiVersion: '' })] })).toEqual([
-      'metadata.ownerReferences.apiVersion: Invalid value: "": version must not be empty',
+      'metadata.ownerReferences[0].apiVersion: Required value: must not be empty',
     ]);
     expect(texts({ ownerReferences: [owner({ apiVersion: 'v1', kind: 'Event' })] })[0]).toMatch(
       /: \/v1, Kind=Event is disallowed from being an owner$/,

@@ -76,7 +76,7 @@ export async function resultsOf(api: Api, schema: JSONSchemaProps, self: unknown
   if (causes.length > 0) throw new Error(JSON.stringify(causes));
   const said = causesOf(await create(Object.fromEntries(all.map((_, i) => [`p${i}`, self]))));
   return all.map((_, i) => {
-    const text = about(said, i)[0]?.message.replace('Invalid value: "object": ', '') ?? JSON.stringify(said[0]);
+    const text = about(said, i)[0]?.message.replace(/^Invalid value: ("object": )?/, '') ?? JSON.stringify(said[0]);
     return isRefused(i) ? 'refused' : /rule: no text$/.test(text) ? `fails: ${text}` : text;
   });
 }

@@ -8,8 +8,6 @@ import { shown } from './variants.js';
 const MATCHED_WORDS = [
   'field is immutable',
   'may not change once set',
-  'cannot change roleRef',
-  'updates to statefulset spec for fields other than',
   'pod updates may not change fields other than',
   'the object has been modified',
   'already exists',

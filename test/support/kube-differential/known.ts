@@ -82,9 +82,30 @@ export const KNOWN: readonly Known[] = [
       'Templates have `creationTimestamp: null`, as before Kubernetes 1.34: stored revisions of workloads have it too.',
   },
   {
-    line: /^ResourceSlice .*=> object: .metadata.generation |^ResourceClaim .*\.shareID\b.*=> (object|managed): /,
+    line: /^ResourceSlice .*=> object: .metadata.generation /,
     reason:
       'kube-apiserver compares alpha fields of devices with the stored object before it drops them. Keel drops them first.',
+  },
+  {
+    line: /^ResourceClaim (update|patch|apply) spec\b.*=> causes: adds spec\./,
+    reason: 'Both servers refuse any change of the spec of a claim. Keel also lists what is wrong in the new spec.',
+  },
+  {
+    line: /^ResourceClaim\w* .*\.(firstAvailable|exactly)\b.*=> causes: lacks \S+\.(firstAvailable|exactly)\b/,
+    reason:
+      'Both servers refuse a request that has `exactly` and `firstAvailable`. kube-apiserver also checks some of their fields.',
+  },
+  {
+    line: /\.restartPolicyRules(\.0 = absent| = \[\]) .*=> causes: lacks \S+\.restartPolicyRules FieldValueForbidden/,
+    reason: 'kube-apiserver refuses an empty list of restart rules in an ephemeral container. For Keel it is no list.',
+  },
+  {
+    line: /^(CSINode \w+ status\b|Pod .* status.nodeAllocatableResourceClaimStatuses\b).*=> managed: /,
+    reason: 'Both servers drop these alpha fields, and record different owners of them.',
+  },
+  {
+    line: / metadata.managedFields = .*=> managed: .abc\/Update\/ is .*, not absent$/,
+    reason: 'kube-apiserver drops an entry of managedFields whose apiVersion is not one of the kind. Keel keeps it.',
   },
   {
     line: /^ResourceClaim .*\.adminAccess = true .*=> causes: lacks /,
@@ -95,7 +116,7 @@ export const KNOWN: readonly Known[] = [
     reason: 'kube-apiserver may write an object again only for a new time in its managedFields. Keel does not.',
   },
   {
-    line: /^ServiceAccount create secrets\b.*=> managed: .third\/Update\/ is .*, not absent$/,
+    line: /^ServiceAccount (create|update) secrets\b.*=> managed: .(third\/Update\/ is .*, not absent$|first\/Apply\/ is absent)/,
     reason: 'kube-apiserver records no owners if an item of a list lacks its key. Keel records the list as one field.',
   },
   {

@@ -437,6 +437,7 @@ export class Checker {
     if (hasTest) this.#expect(BOOL, checked[0]!.type, steps[0]!);
     const made = TESTS.has(macro) ? undefined : checked.at(-1);
     if (macro === 'transformMapEntry') this.#expect(mapOf(DYN, DYN), made!.type, steps.at(-1)!);
+    if (macro === 'sortBy') this.#expect(listOf(DYN), of.type, range);
     const rounds = macroOf(macro, hasTest ? checked[0]!.step : undefined, made?.step, slot);
     const step = looping(of.step, rounds, names.length === 2, slot, id, this.#count, this.#parts - partsBefore);
     return { type: foldType(macro, types, made && this.#types.apply(made.type)), step };
@@ -457,7 +458,7 @@ function isOpen({ kind }: CelType): boolean {
 }
 
 function foldType(macro: string, [key = DYN]: readonly CelType[], made: CelType | undefined): CelType {
-  if (macro === 'filter') return listOf(key);
+  if (macro === 'filter' || macro === 'sortBy') return listOf(key);
   if (made === undefined) return BOOL;
   if (macro === 'transformMap') return mapOf(key, made);
   return macro === 'transformMapEntry' ? (made.kind === 'map' ? made : mapOf(DYN, DYN)) : listOf(made);

@@ -1,4 +1,5 @@
 /** Estimated costs of functions, and the sizes of their results. */
+import { NEW_LIST_COST } from './functions/new-lists.js';
 import type { Overload } from './functions/overload.js';
 import type { CelType } from './types.js';
 import type { Value } from './values.js';
@@ -89,6 +90,23 @@ const containing =
   (cost: number): Rule =>
   ([, other], { params }) => ({ cost: cost + (isText(params[1]) ? reading(other.size) : 0) });
 
+const newList = (size: Size, times = 1): Required<CallEstimate> => ({
+  cost: NEW_LIST_COST + Math.ceil(product(size.most, times)),
+  size,
+});
+const squared = ({ least, most }: Size): Size => ({ least: product(least, least), most: product(most, most) });
+/** The value of a constant argument. */
+const countOf = ({ literal }: Operand, otherwise: number): number =>
+  typeof literal === 'bigint' ? Math.max(0, Number(literal)) : otherwise;
+
+/** cel-go takes the number of comparisons for the size of the result too. */
+export const sortEstimate = (size: Size, key: CelType | undefined) => newList(squared(size), isText(key) ? 2.1 : 2);
+
+const slicing: Rule = ([list, start, end]) => {
+  const length = countOf(end, list.size.most) - countOf(start, 0);
+  return newList(exactly(length < 0 ? HUGE : length));
+};
+
 /** Rules by the names of their functions. Those of the authorizer are left out: no rule of a definition has one. */
 const RULES: readonly (readonly [names: string, rule: Rule])[] = [
   ['_==_', equality],
@@ -105,7 +123,7 @@ const RULES: readonly (readonly [names: string, rule: Rule])[] = [
   ['strings.quote', ([{ size }]) => ({ cost: reading(size), size: upTo(2 * size.most + 2) })],
   ['startsWith endsWith', ([, part]) => ({ cost: reading(part.size) })],
   ['contains', ([text, part]) => ({ cost: product(reading(text.size), reading(part.size)) })],
-  ['matches', ([text, pattern], { isMethod }) => (isMethod ? { cost: searching(text, pattern) } : undefined)],
+  ['matches', ([text, pattern]) => ({ cost: searching(text, pattern) })],
   ['find findAll', ([text, pattern]) => ({ cost: searching(text, pattern), size: upTo(text.size.most) })],
   ['isSorted sum max min indexOf lastIndexOf', walking],
   ['url lowerAscii upperAscii substring trim', ([{ size }]) => ({ cost: reading(size), size })],
@@ -118,6 +136,12 @@ const RULES: readonly (readonly [names: string, rule: Rule])[] = [
   ['split', splitting],
   ['join', joining],
   ['validate', ([, text]) => ({ cost: 32 * reading(text.size) })],
+  ['slice', slicing],
+  ['lists.range', ([size]) => newList(exactly(countOf(size, HUGE)))],
+  ['reverse', ([{ size }]) => newList(size)],
+  ['flatten', ([{ size }, depth]) => newList(size, depth ? countOf(depth, HUGE) : 1)],
+  ['distinct', ([{ size }]) => newList(squared(size), 2)],
+  ['sort', ([{ size }], { params }) => sortEstimate(size, params[0]!.params[0])],
   ['sets.contains sets.intersects', pairs(1)],
   ['sets.equivalent', pairs(2)],
 ];

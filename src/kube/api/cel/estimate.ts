@@ -5,7 +5,7 @@
  */
 import type { Fact } from './check.js';
 import type { Operand, Size } from './estimate-calls.js';
-import { callEstimate, exactly, product, UNKNOWN, union } from './estimate-calls.js';
+import { callEstimate, exactly, product, sortEstimate, UNKNOWN, union } from './estimate-calls.js';
 import type { Call, Collection, Expr, Fold, Select } from './parse.js';
 import type { CelType } from './types.js';
 import { BOOL, DYN, isOptional } from './types.js';
@@ -39,6 +39,8 @@ interface Estimate {
 
 const SCALARS = new Set(['bool', 'double', 'int', 'uint', 'google.protobuf.Duration', 'google.protobuf.Timestamp']);
 const [LIST_COST, MAP_COST] = [10, 30];
+/** Cost of the steps by which cel-go gives the list of `sortBy` a name and reads it again. */
+const SORT_BY_COST = 12;
 /** Costs of a macro's own steps: once, and in each round. Those that make a list are left out. */
 const MACRO_COSTS: Readonly<Record<string, readonly [number, number]>> = {
   all: [1, 3],
@@ -236,8 +238,13 @@ class Estimator {
     const item = type.kind === 'list' ? union(exactly(0), this.#size(parts.at(-1)!)) : undefined;
     const [once, each] = MACRO_COSTS[macro] ?? [LIST_COST + 1, LIST_COST + 2];
     const count = this.#size(over);
+    const cost = over.cost + once + product(count.most, each + total(parts));
+    if (macro === 'sortBy') {
+      const sorted = sortEstimate(count, parts[0]!.type);
+      return { cost: cost + sorted.cost + SORT_BY_COST, type, size: sorted.size };
+    }
     return {
-      cost: over.cost + once + product(count.most, each + total(parts)),
+      cost,
       type,
       size: type.kind === 'bool' ? exactly(1) : count,
       contents: item && { kind: 'list', key: exactly(1), value: item },

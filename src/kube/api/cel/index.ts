@@ -1,4 +1,4 @@
-/** Expressions of the Common Expression Language, in the dialect of Kubernetes 1.34. */
+/** Expressions of the Common Expression Language, in the dialect of Kubernetes 1.37. */
 export { countMax, declaredType, escapedName } from './declared.js';
 export { compileForWrite, compileVariables, type PolicyVariables, WRITE_VARIABLES } from './for-writes.js';
 export { AuthorizerValue } from './functions/authorizer.js';

@@ -1,4 +1,5 @@
 /** Macros that go through a list or map. Costs of a round are those of the steps by which cel-go builds the result. */
+import { sortedBy } from './functions/new-lists.js';
 import type { Kept, Run, Step } from './run.js';
 import type { CelMap, Value } from './values.js';
 import { ComputedMap, Failure, isList, isMap, NO_OVERLOAD } from './values.js';
@@ -6,7 +7,7 @@ import { ComputedMap, Failure, isList, isMap, NO_OVERLOAD } from './values.js';
 interface Rounds {
   /** Takes the next item, whose variables are set. Returns the result if it is known now. */
   readonly round: (run: Run) => Value | undefined;
-  readonly end: () => Value;
+  readonly end: (run: Run) => Value;
 }
 type Macro = () => Rounds;
 
@@ -34,6 +35,16 @@ export function macroOf(name: string, test: Step | undefined, made: Step | undef
         const add = (first: Value, value: Value, run: Run) =>
           name === 'transformMap' ? map.add(first, value) : addEntries(map, value, run);
         return { round: taking(MAP_COST, test, made, slot, add), end: () => map };
+      };
+    case 'sortBy':
+      return () => {
+        const [items, keys]: [Value[], Value[]] = [[], []];
+        const add = (item: Value, key: Value) => {
+          items.push(item);
+          keys.push(key);
+          return undefined;
+        };
+        return { round: taking(LIST_COST, test, made, slot, add), end: ({ meter }) => sortedBy(items, keys, meter) };
       };
     default:
       return () => {
@@ -146,6 +157,6 @@ export function looping(
       for (let inner = id + 1; inner < end; inner++) kept[inner] = undefined;
       meter.breathe();
     }
-    return (loop.result ??= rounds.end());
+    return (loop.result ??= rounds.end(run));
   };
 }

@@ -65,6 +65,7 @@ const MACROS: Readonly<Record<string, Readonly<Record<number, number>>>> = {
   map: { 2: 1, 3: 1 },
   optMap: { 2: 1 },
   optFlatMap: { 2: 1 },
+  sortBy: { 2: 1 },
   transformList: { 3: 2, 4: 2 },
   transformMap: { 3: 2, 4: 2 },
   transformMapEntry: { 3: 2, 4: 2 },

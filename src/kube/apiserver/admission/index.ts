@@ -1,4 +1,5 @@
 /** Public entry of admission. */
+
 import type { Kinds, ObjectReader } from '../kinds/kind.js';
 import type { AdmissionPlugin } from '../rest/admission.js';
 import type { Resources } from '../rest/resource.js';
@@ -21,6 +22,7 @@ import { runtimeClass } from './runtime-class.js';
 import { ServiceAccountPlugin } from './service-account.js';
 import { storageProtection } from './storage-protection.js';
 import { taintNodes } from './taint-nodes.js';
+import { topologyLabels } from './topology-labels.js';
 import { ValidatingPolicies } from './validating-policies.js';
 import { validatingWebhooks } from './validating-webhooks.js';
 import type { ServiceResolver } from './webhook-client.js';
@@ -62,6 +64,7 @@ export const ADMISSION_PLUGINS: readonly string[] = [
   'DefaultIngressClass',
   'PersistentVolumeClaimResize',
   'RuntimeClass',
+  'PodTopologyLabels',
   'MutatingAdmissionPolicy',
   'MutatingAdmissionWebhook',
   'NodeRestriction',
@@ -94,6 +97,7 @@ export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions):
     defaultIngressClass(cached),
     claimResize(cached),
     runtimeClass(cached, live),
+    topologyLabels(cached),
     policies,
   ].filter(enabled);
   const reviewer = new WebhookReviewer(services);

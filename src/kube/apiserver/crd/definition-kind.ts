@@ -12,7 +12,7 @@ import {
   validateDefinitionStatus,
   validateDefinitionUpdate,
 } from './definition-validation.js';
-import { checkSchemas, warnOfFormats } from './schema-validation.js';
+import { checkSchemas, warnOfSchemas } from './schema-validation.js';
 
 export const definitionKind: Kind<Definition> = {
   ...customResourceDefinitionKind,
@@ -27,6 +27,6 @@ export const definitionKind: Kind<Definition> = {
   validateCreate: (object) => errorsOf(object, validateDefinitionName),
   validateStatusUpdate: (object, old) => errorsOf(object, validateDefinitionStatus, old),
   checkRules: checkSchemas,
-  warnings: warnOfFormats,
+  warnings: warnOfSchemas,
   validateUpdate: (object, old) => errorsOf(object, (field) => validateDefinitionUpdate(field, old)),
 };

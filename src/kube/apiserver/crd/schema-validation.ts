@@ -4,7 +4,7 @@ import type { JSONSchemaProps } from '../../api/api-types.js';
 import type { FieldError } from '../../api/field-error.js';
 import { ERRORS_MAX, invalid, notAmong } from '../../api/field-error.js';
 import { isKnownFormat } from '../../api/formats.js';
-import { equalJson } from '../../api/json-value.js';
+import { equalJson, getOwn } from '../../api/json-value.js';
 import type { JsonValue } from '../../api/object.js';
 import { conform, TypeMismatchError } from '../../api/schema/conform.js';
 import type { Schema } from '../../api/schema/schema.js';
@@ -147,24 +147,35 @@ function hasUnknownFields(schema: Schema, value: JsonValue): boolean {
   }
 }
 
-/** Warns of new string formats that nothing checks. */
-export function warnOfFormats(definition: Definition, old: Definition | null): string[] {
-  const unknownIn = (one: Definition | null): Set<string> => {
+const NUMBER_FORMATS: Readonly<Record<string, readonly string[]>> = {
+  integer: ['int32', 'int64'],
+  number: ['float', 'double'],
+};
+
+function* warningsOfSchema({ type = '', format, items, ...rest }: JSONSchemaProps): Generator<string> {
+  const isKnown = (name: string) =>
+    type === '' || type === 'string' ? isKnownFormat(name) : getOwn(NUMBER_FORMATS, type)?.includes(name);
+  if (format && !isKnown(format)) yield `unrecognized format ${JSON.stringify(format)}`;
+  const itemType = (items as JSONSchemaProps | undefined)?.type;
+  if (rest['x-kubernetes-list-type'] === 'set' && (itemType === 'object' || itemType === 'array')) {
+    yield `x-kubernetes-list-type: set for items of type "${itemType}" is not supported by server-side apply or CEL validation rules`;
+  }
+}
+
+/** Warns of formats that nothing checks, and of sets that nothing can merge, unless the stored definition has them too. */
+export function warnOfSchemas(definition: Definition, old: Definition | null): string[] {
+  const warningsIn = (one: Definition | null): Set<string> => {
     const found = new Set<string>();
     for (const { source } of one === null ? [] : rootsOf(one)) {
       errorsOf(source, (root) =>
-        eachSchema(
-          root,
-          ({ value: { type, format } }) =>
-            void (type === 'string' && format && !isKnownFormat(format) && found.add(format)),
-        ),
+        eachSchema(root, ({ value }) => {
+          for (const warning of warningsOfSchema(value)) found.add(warning);
+        }),
       );
     }
     return found;
   };
   if (old !== null && equalJson(definition.spec, old.spec)) return [];
-  const known = unknownIn(old);
-  return [...unknownIn(definition)]
-    .filter((format) => !known.has(format))
-    .map((format) => `unrecognized format ${JSON.stringify(format)}`);
+  const known = warningsIn(old);
+  return [...warningsIn(definition)].filter((warning) => !known.has(warning));
 }

@@ -169,9 +169,9 @@ export function validateConditions(conditions: Field<Condition[] | undefined>): 
   const types = new Set();
   for (const condition of conditions.items()) {
     const { reason, message } = condition.value;
-    condition.at('type').once(types);
-    condition.at('type').matches(checkQualifiedName);
-    condition.at('status').oneOf(['False', 'True', 'Unknown']);
+    condition.once(types, condition.value.type);
+    condition.at('type').mandatory(checkQualifiedName);
+    condition.at('status').mandatoryOneOf(['False', 'True', 'Unknown']);
     condition.notNegative('observedGeneration');
     condition.at('lastTransitionTime').mandatory();
     condition.at('reason').mandatory(checkReason);

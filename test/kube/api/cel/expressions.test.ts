@@ -33,7 +33,7 @@ async function expectTable(name: string, answer: (expression: string) => unknown
 }
 
 // `npm run test:cel` holds both tables against a real kube-apiserver.
-test('CEL expressions have the same results as in kube-apiserver 1.34', () => expectTable('expressions.txt', resultOf));
+test('CEL expressions have the same results as in kube-apiserver 1.37', () => expectTable('expressions.txt', resultOf));
 
-test('CEL expressions have the same estimated costs as in kube-apiserver 1.34', () =>
+test('CEL expressions have the same estimated costs as in kube-apiserver 1.37', () =>
   expectTable('costs.txt', (expression) => Math.min(1e12, compile(expression, variables, { bounds: type }).estimate)));

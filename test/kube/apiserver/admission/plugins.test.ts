@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { forbidden } from '../../../../src/kube/api/api-error.js';
 import type { KubeObject } from '../../../../src/kube/api/object.js';
+import type { CachedReader } from '../../../../src/kube/apiserver/admission/cached-reader.js';
 import { AdmissionChain } from '../../../../src/kube/apiserver/admission/chain.js';
 import { claimResize } from '../../../../src/kube/apiserver/admission/claim-resize.js';
 import { defaultIngressClass, defaultStorageClass } from '../../../../src/kube/apiserver/admission/default-class.js';
@@ -10,6 +11,7 @@ import { priority } from '../../../../src/kube/apiserver/admission/priority.js';
 import { ServiceAccountPlugin } from '../../../../src/kube/apiserver/admission/service-account.js';
 import { storageProtection } from '../../../../src/kube/apiserver/admission/storage-protection.js';
 import { taintNodes } from '../../../../src/kube/apiserver/admission/taint-nodes.js';
+import { topologyLabels } from '../../../../src/kube/apiserver/admission/topology-labels.js';
 import type { AdmissionPlugin } from '../../../../src/kube/apiserver/rest/admission.js';
 import { admissionRequest, FakeCluster, refused } from '../../support/fake-cluster.js';
 
@@ -408,4 +410,14 @@ describe('default class admission', () => {
     await plugin.admit(create(volume, ''));
     expect(volume.metadata.finalizers).toEqual(['kubernetes.io/pv-protection']);
   });
+});
+
+it('gives a pod, or its binding, the zone of its node and no other label', async () => {
+  const zone = { 'topology.kubernetes.io/zone': 'a' };
+  const nodes = { get: async () => ({ metadata: { labels: { ...zone, disk: 'ssd' } } }) } as unknown as CachedReader;
+  const [placed, waiting] = [pod({ nodeName: 'n' }), pod()];
+  const binding = { apiVersion: 'v1', kind: 'Binding', metadata: { name: 'p' }, target: { name: 'n' } } as KubeObject;
+  const bind = admissionRequest({ kind: 'Pod', object: binding, subresource: 'binding' });
+  for (const request of [create(placed), create(waiting), bind]) await topologyLabels(nodes).admit(request);
+  expect([placed, waiting, binding].map(({ metadata }) => metadata.labels)).toEqual([zone, undefined, zone]);
 });

@@ -240,7 +240,7 @@ describe('ResourceQuota', () => {
   });
 });
 
-describe('quotas for the kinds of Kubernetes 1.34', () => {
+describe('quotas for devices and classes of volume attributes', () => {
   it('a claim for devices counts with its largest alternative of each class', () => {
     const wish = (deviceClassName: string, count?: number) => ({ deviceClassName, ...(count && { count }) });
     const requests = [{ exactly: wish('a', 2) }, { firstAvailable: [wish('a', 3), wish('a', 1), wish('b')] }];

@@ -473,7 +473,7 @@ describe('authorization reviews', () => {
     [
       'SubjectAccessReview',
       { user: 'bob' },
-      'spec.resourceAttributes: Invalid value: null: exactly one of nonResourceAttributes or resourceAttributes must be specified',
+      'spec: Invalid value: null: exactly one of nonResourceAttributes or resourceAttributes must be specified',
     ],
     [
       'SubjectAccessReview',
@@ -488,7 +488,7 @@ describe('authorization reviews', () => {
     [
       'SelfSubjectAccessReview',
       {},
-      'spec.resourceAttributes: Invalid value: null: exactly one of nonResourceAttributes or resourceAttributes must be specified',
+      'spec: Invalid value: null: exactly one of nonResourceAttributes or resourceAttributes must be specified',
     ],
   ])('%s %j is refused', async (kind, spec, message) => {
     expect(await refused(review(kind, spec))).toMatchObject({

@@ -100,3 +100,19 @@ describe('CertificateSigningRequests', () => {
     expect(signed.subject).toBe('O=dev');
   });
 });
+
+it('lets a bundle of CAs name a signer only if its user may attest for that signer', async () => {
+  const create = (signerName: string) => {
+    const authorizer = {
+      authorize: async ({ verb, name }) => ({ allowed: `${verb} ${name}` === 'attest example.com/*', reason: '' }),
+    } as Authorizer;
+    const kind = fakeKind('certificates.k8s.io', 'clustertrustbundles', 'ClusterTrustBundle', false);
+    return signerGuard(authorizer).validate({
+      ...admissionRequest({ kind: 'Pod', object: request(signerName) }),
+      kind,
+    });
+  };
+  await create('');
+  await create('example.com/a');
+  await expect(create('example.org/a')).rejects.toMatchObject({ code: 403 });
+});

@@ -24,7 +24,7 @@ const ruled = (type: object, ...rules: (string | object)[]): any => ({
 const keyed = { type: 'array', 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['n'] };
 const widget = (spec: object, more: object = {}): any => ({ kind: 'Widget', metadata: { name: 'a' }, spec, ...more });
 
-/** Errors of an object, as kube-apiserver 1.34 words them; warnings begin with `warning:`. */
+/** Errors of an object, as kube-apiserver 1.37 words them; warnings begin with `warning:`. */
 async function judged(schema: any, spec: object, old?: object, root: string[] = []): Promise<string[]> {
   const rules = runSync(compileRules(schemaFrom(struct({ spec: schema }, ...root)), true))!;
   const warnings: string[] = [];

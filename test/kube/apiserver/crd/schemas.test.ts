@@ -27,7 +27,7 @@ async function created(kind: Kind, sent: Loose): Promise<{ code: number; body: L
 }
 
 // `npm run test:cel -- --write` gets the answers from a real kube-apiserver.
-test('schemas and their objects get the answers of kube-apiserver 1.34', async () => {
+test('schemas and their objects get the answers of kube-apiserver 1.37', async () => {
   const { text, questions } = tableOf(new URL('schemas.txt', import.meta.url));
   let latest: Loose;
   const call = async (_method: string, _path: string, sent: Loose) => {

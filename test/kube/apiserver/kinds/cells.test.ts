@@ -444,7 +444,25 @@ const ROWS: readonly Row[] = [
     AGE,
   ],
   ['ValidatingWebhookConfiguration', WEBHOOKS, 'web', 1, AGE],
-  ['CustomResourceDefinition', {}, 'web', BORN],
+  [
+    'CustomResourceDefinition',
+    {
+      spec: {
+        group: 'a.b',
+        scope: 'Cluster',
+        names: { kind: 'Web' },
+        versions: [{ name: 'v1', served: true, storage: true }],
+      },
+    },
+    'web',
+    'Cluster',
+    'v1(storage)',
+    BORN,
+    'a.b',
+    'Web',
+    '',
+    false,
+  ],
   [
     'APIService',
     { spec: {}, status: { conditions: [{ type: 'Available', status: 'False', reason: 'MissingEndpoints' }] } },

@@ -53,6 +53,16 @@ test.each([
   expect(fieldsOf(updateRefusals(kind, body, withPaths(body, { [path]: 'other' })))).toEqual([cause]);
 });
 
+test('a device may be shared only in the steps of its policy', () => {
+  const shared = (usual: string) =>
+    withPaths(SLICE, {
+      'spec.devices.0.allowMultipleAllocations': true,
+      'spec.devices.0.capacity.memory.requestPolicy': { default: usual, validRange: { min: '1Gi', step: '2Gi' } },
+    });
+  expect(refusals('ResourceSlice', shared('3Gi'))).toEqual([]);
+  expect(refusals('ResourceSlice', shared('2Gi'))).toEqual([expect.stringContaining('not a multiple of a given step')]);
+});
+
 test('a request is for one device by default, and fields of alpha features are dropped', () => {
   const claim = created(
     'ResourceClaim',

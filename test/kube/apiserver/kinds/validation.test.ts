@@ -507,7 +507,6 @@ const CASES: Record<string, readonly [Body, readonly Case[]]> = {
       [{}],
       [
         { 'spec.minReplicas': 0 },
-        'spec.minReplicas: Invalid value: 0: must be greater than or equal to 1',
         'spec.metrics: Forbidden: must specify at least one Object or External metric to support scaling to zero replicas',
       ],
       [{ 'spec.minReplicas': 9 }, 'spec.maxReplicas: Invalid value: 5: must be greater than or equal to `minReplicas`'],
@@ -690,7 +689,7 @@ const CASES: Record<string, readonly [Body, readonly Case[]]> = {
       [{}],
       [
         { spec: {} },
-        'spec.resourceAttributes: Invalid value: null: exactly one of nonResourceAttributes or resourceAttributes must be specified',
+        'spec: Invalid value: null: exactly one of nonResourceAttributes or resourceAttributes must be specified',
       ],
     ],
   ],
@@ -733,7 +732,7 @@ const UPDATES: readonly (readonly [kind: string, sample: Body, fields: Body, ...
     'StatefulSet',
     STATEFUL,
     { 'spec.serviceName': 'other' },
-    "spec: Forbidden: updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', 'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' are forbidden",
+    'spec.serviceName: Invalid value: "other": field is immutable',
   ],
   ['Secret', { type: 'a/b' }, { type: 'c/d' }, 'type: Invalid value: "c/d": field is immutable'],
   [
@@ -778,13 +777,13 @@ const UPDATES: readonly (readonly [kind: string, sample: Body, fields: Body, ...
     'RoleBinding',
     BINDING,
     { 'roleRef.name': 'other' },
-    'roleRef: Invalid value: {"apiGroup":"rbac.authorization.k8s.io","kind":"Role","name":"other"}: cannot change roleRef',
+    'roleRef: Invalid value: {"apiGroup":"rbac.authorization.k8s.io","kind":"Role","name":"other"}: field is immutable',
   ],
   [
     'StorageClass',
     { provisioner: 'a/b' },
     { provisioner: 'c/d' },
-    'provisioner: Forbidden: updates to provisioner are forbidden.',
+    'provisioner: Invalid value: "c/d": field is immutable',
   ],
   ['PriorityClass', { value: 1 }, { value: 2 }, 'value: Forbidden: may not be changed in an update.'],
   [

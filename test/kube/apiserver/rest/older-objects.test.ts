@@ -30,11 +30,12 @@ afterAll(async () => {
 });
 
 /** Writes an object past all validation. */
-async function plant(kindName: string, name: string, body: Record<string, any>) {
+async function plant(kindName: string, name: string, body: Record<string, any>, apiVersion?: string) {
   const kind = kindOf(kindName);
   const admission = { admit: async () => {}, validate: async () => {} };
   const resource = openResources({ registry: registry.registry, kinds: builtinKinds(), admission }).of(kind);
   const object = stored(kindName, withPaths(body, { 'metadata.name': name }));
+  if (apiVersion) object.apiVersion = apiVersion;
   const namespace = object.metadata.namespace ?? '';
   await registry.registry.store(storeSpecOf(kind)).create(namespace, name, object, {});
   return {
@@ -104,4 +105,26 @@ test('a stored field behind a feature gate stays, and another one is dropped', a
   const { spec } = await deployment.update({ [`${CONTAINERS}.0.lifecycle.stopSignal`]: 'SIGINT' });
   expect(spec.template.spec.schedulingGroup.podGroupName).toBe('a');
   expect(spec.template.spec.containers[0]).not.toHaveProperty('lifecycle');
+});
+
+test('an address with leading zeros, which Kubernetes 1.34 took, may stay and may not be added', async () => {
+  const policy = await plant('NetworkPolicy', 'zeros', {
+    spec: { egress: [{ to: [{ ipBlock: { cidr: '010.0.0.1/8' } }] }] },
+  });
+  await policy.update({ 'metadata.labels.team': 'a' });
+  await expect(policy.update({ 'spec.egress.0.to.1': { ipBlock: { cidr: '011.0.0.0/8' } } })).rejects.toMatchObject({
+    details: { causes: [{ field: 'spec.egress[0].to[1].ipBlock.cidr' }] },
+  });
+});
+
+test('a policy binding that was stored as v1beta1 is read and updated as v1', async () => {
+  const group = 'admissionregistration.k8s.io';
+  const binding = await plant(
+    'MutatingAdmissionPolicyBinding',
+    'beta',
+    { spec: { policyName: 'a' } },
+    `${group}/v1beta1`,
+  );
+  expect((await binding.get()).apiVersion).toBe(`${group}/v1`);
+  expect((await binding.update({ 'spec.policyName': 'b' })).spec.policyName).toBe('b');
 });

@@ -1,4 +1,5 @@
-/** All functions of Kubernetes 1.34, by name. Sources: cel-spec, and pkg/cel/library of k8s.io/apiserver. */
+/** All functions of Kubernetes 1.37, by name. Sources: cel-spec, and pkg/cel/library of k8s.io/apiserver. */
+
 import type { CelType } from '../types.js';
 import type { Value } from '../values.js';
 import { kindOf } from '../values.js';
@@ -6,6 +7,7 @@ import { authorizer } from './authorizer.js';
 import { kubernetes } from './kubernetes.js';
 import { lists, optionals } from './lists.js';
 import { network } from './network.js';
+import { newLists } from './new-lists.js';
 import { conversions, operators } from './operators.js';
 import type { Overload } from './overload.js';
 import { quantities } from './quantities.js';
@@ -17,6 +19,7 @@ const libraries = [
   conversions,
   strings,
   lists,
+  newLists,
   optionals,
   times,
   network,

@@ -1,13 +1,13 @@
 /** Functions of lists and optional values. */
+
 import type { Meter } from '../run.js';
 import { TIME_MIN } from '../times.js';
 import type { Value } from '../values.js';
 import { equal, Failure, isBytes, isList, isMap, Optional, Span, Time, Uint } from '../values.js';
+import { ORDERED } from './new-lists.js';
 import { compare, intOf, member, orElse, spanOf, uintOf } from './operators.js';
 import type { Cost, Overload } from './overload.js';
 import { failureCost, fn, PAID } from './overload.js';
-
-const ORDERED = ['int', 'uint', 'double', 'bool', 'string', 'bytes', 'timestamp', 'duration'];
 
 /** Cost of reading a list of scalars. Short texts are free upstream. */
 const walking: Cost = ([list]) =>

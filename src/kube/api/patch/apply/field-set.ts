@@ -224,5 +224,7 @@ export function itemElement(list: Schema, item: JsonValue): string | undefined {
 export function keyDefault(list: Schema, key: string): JsonValue | undefined {
   // The empty name of such a reference is not printed, so it is no default of the type.
   if (list.items?.ref === 'core.v1/LocalObjectReference') return '';
-  return list.items?.properties?.().get(key)?.default as JsonValue | undefined;
+  const field = list.items?.properties?.().get(key);
+  const isEmptyByDefault = field?.type === 'string' && field.always && !list.items?.required?.includes(key);
+  return (field?.default as JsonValue | undefined) ?? (isEmptyByDefault ? '' : undefined);
 }

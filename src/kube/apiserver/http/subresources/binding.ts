@@ -32,7 +32,8 @@ export async function bindByName(parts: ServerParts, exchange: Exchange, binding
 
 async function bind(parts: ServerParts, exchange: Exchange, pods: Kind, name: string, binding: Binding): Promise<void> {
   const context = writeContext(exchange, 'CreateOptions');
-  const { metadata = {}, target } = binding;
+  binding.metadata ??= {};
+  const { metadata, target } = binding;
   if (metadata.name !== name) throw badRequest('name in URL does not match name in Binding object');
   const { user, warn } = exchange;
   // Plug-ins must see a binding, not a new pod, whichever path it came by.
@@ -68,6 +69,7 @@ async function bind(parts: ServerParts, exchange: Exchange, pods: Kind, name: st
       if (metadata.annotations !== undefined) {
         pod.metadata.annotations = { ...pod.metadata.annotations, ...metadata.annotations };
       }
+      if (metadata.labels !== undefined) pod.metadata.labels = { ...pod.metadata.labels, ...metadata.labels };
       setScheduled(pod, parts.now());
       return { object: pod };
     },
@@ -80,4 +82,5 @@ function setScheduled(pod: Pod, now: number): void {
   const others = pod.status.conditions?.filter((one) => one.type !== 'PodScheduled') ?? [];
   const scheduled = { type: 'PodScheduled', status: 'True', lastProbeTime: null, lastTransitionTime: timeText(now) };
   pod.status = { ...pod.status, conditions: [...others, scheduled as unknown as PodCondition] };
+  delete pod.status.nominatedNodeName;
 }

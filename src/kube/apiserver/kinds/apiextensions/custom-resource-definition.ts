@@ -1,6 +1,15 @@
 import type { CustomResourceDefinition } from '../../../api/api-types.js';
-import { CREATED_AT, NAME } from '../columns.js';
+import { hasCondition } from '../../../api/conditions.js';
+import { CREATED_AT, flag, NAME, text, wide } from '../columns.js';
 import { defineKind } from '../define.js';
+
+function versionsText({ spec }: CustomResourceDefinition): string {
+  const served = (spec.versions ?? []).filter((version) => version.served);
+  return served
+    .map(({ name, storage }) => (storage ? `${name}(storage)` : name))
+    .sort()
+    .join(',');
+}
 
 /** Accepts the requested names. kube/crd checks whether they are free, and maintains the status. */
 export const customResourceDefinitionKind = defineKind<CustomResourceDefinition>({
@@ -33,5 +42,14 @@ export const customResourceDefinitionKind = defineKind<CustomResourceDefinition>
     const { storedVersions = [] } = old.status;
     if (stored !== undefined && !storedVersions.includes(stored)) status.storedVersions = [...storedVersions, stored];
   },
-  columns: [NAME, CREATED_AT],
+  columns: [
+    NAME,
+    text('Scope', 'Cluster or Namespaced.', ({ spec }) => spec.scope),
+    text('Versions', 'Versions that are served.', versionsText),
+    CREATED_AT,
+    wide(text('Group', 'API group.', ({ spec }) => spec.group)),
+    wide(text('Kind', 'Kind of its objects.', ({ spec }) => spec.names.kind)),
+    wide(text('ShortNames', 'Short names for kubectl.', ({ spec }) => (spec.names.shortNames ?? []).join(','))),
+    wide(flag('Established', 'Whether it is served.', (definition) => hasCondition(definition, 'Established'))),
+  ],
 });

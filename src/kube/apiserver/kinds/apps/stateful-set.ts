@@ -4,7 +4,6 @@ import type {
   StatefulSetSpec,
   StatefulSetUpdateStrategy,
 } from '../../../api/api-types.js';
-import { equalJson } from '../../../api/json-value.js';
 import { checkDnsLabel } from '../../../api/names.js';
 import { AGE, NAME, text, WORKLOAD_COLUMNS } from '../columns.js';
 import { setTemplateDefaults } from '../core/pod/pod-defaults.js';
@@ -14,21 +13,10 @@ import { validateClaimSpec, warnOfClaimSpec } from '../core/volume-claim-rules.j
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { warningsOf } from '../field.js';
+import { isZero, validateHundredAtMost, validateIntOrPercent } from '../field-rules.js';
 import { dropGatedOfWorkload, SCALE, validateEndless, validateSelector, validateWorkloadStatus } from '../workload.js';
 
-const FORBIDDEN =
-  "updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', 'updateStrategy', 'revisionHistoryLimit', 'persistentVolumeClaimRetentionPolicy' and 'minReadySeconds' are forbidden";
-
-/** Hides what an update may change. */
-const MUTABLE = {
-  replicas: undefined,
-  ordinals: undefined,
-  template: undefined,
-  updateStrategy: undefined,
-  revisionHistoryLimit: undefined,
-  persistentVolumeClaimRetentionPolicy: undefined,
-  minReadySeconds: undefined,
-};
+const LASTING = ['selector', 'volumeClaimTemplates', 'serviceName', 'podManagementPolicy'] as const;
 
 function validateStrategy(strategy: Field<StatefulSetUpdateStrategy>): void {
   const { type, rollingUpdate } = strategy.value;
@@ -37,6 +25,10 @@ function validateStrategy(strategy: Field<StatefulSetUpdateStrategy>): void {
   if (type === 'OnDelete' && rollingUpdate) rolling.invalid("only allowed for updateStrategy 'RollingUpdate'");
   if (type !== 'RollingUpdate') return;
   rolling.notNegative('partition');
+  const unavailable = rolling.at('maxUnavailable');
+  validateIntOrPercent(unavailable);
+  validateHundredAtMost(unavailable);
+  if (unavailable.value !== undefined && isZero(unavailable.value)) unavailable.invalid('cannot be 0');
 }
 
 /**
@@ -100,7 +92,7 @@ export const statefulSetKind = defineKind<StatefulSet>({
   },
   validateUpdate(object, old) {
     const spec = object.at('spec');
-    if (!equalJson({ ...spec.value, ...MUTABLE }, { ...old.spec, ...MUTABLE })) spec.forbidden(FORBIDDEN);
+    for (const name of LASTING) spec.at(name).unchanged(old.spec[name]);
   },
   validateStatusUpdate: validateWorkloadStatus,
   warnings: (object, old) => [

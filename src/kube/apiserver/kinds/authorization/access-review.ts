@@ -55,12 +55,8 @@ function validateReview(review: Field<Pick<SelfSubjectAccessReview, 'metadata' |
   }
   validateSelectors(spec.at('resourceAttributes'));
   const { resourceAttributes: resource, nonResourceAttributes: path } = spec.value;
-  if (resource && path) {
-    spec.at('nonResourceAttributes').invalid('cannot be specified in combination with resourceAttributes');
-  } else if (!resource && !path) {
-    const why = 'exactly one of nonResourceAttributes or resourceAttributes must be specified';
-    spec.at('resourceAttributes').invalid(why, null);
-  }
+  if (!resource === !path)
+    spec.invalid('exactly one of nonResourceAttributes or resourceAttributes must be specified', path ?? null);
 }
 
 function validateSubject(spec: Field<SubjectAccessReviewSpec>): void {

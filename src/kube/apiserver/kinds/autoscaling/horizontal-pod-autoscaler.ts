@@ -65,6 +65,9 @@ function targetsText({ spec: { metrics = [] }, status: { currentMetrics = [] } }
 
 function validateStatus(object: Field<HorizontalPodAutoscaler | AutoscalingV1HorizontalPodAutoscaler>): void {
   object.at('status').notNegative('currentReplicas', 'desiredReplicas');
+  const { status } = object.value;
+  const conditions = object.at('status').below('conditions', 'conditions' in status ? status.conditions : []);
+  for (const condition of conditions.items()) condition.notNegative('observedGeneration');
 }
 
 /** An autoscaler without metrics watches the CPU. */

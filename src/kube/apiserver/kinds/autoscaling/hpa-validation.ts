@@ -12,7 +12,7 @@ import { checkDnsLabel, checkPathSegment } from '../../../api/names.js';
 import type { Field } from '../field.js';
 import type { Rule, Rules } from '../field-rules.js';
 import { all, each, ifSet, mandatory, oneOf, optional, struct } from '../field-rules.js';
-import { nanosOf } from '../quantities.js';
+import { nanosOf, validateNotNegative } from '../quantities.js';
 import { checkContainerResourceName } from '../resource-names.js';
 
 /** Field of each metric type. */
@@ -117,6 +117,7 @@ const SCALING = struct<HPAScalingRules>(
       bound((seconds) => seconds >= 0, 'must be greater than or equal to zero'),
       atMost(WINDOW_SECONDS_MAX),
     ),
+    tolerance: validateNotNegative,
     selectPolicy: oneOf('Disabled', 'Max', 'Min'),
     policies: each(
       struct({
@@ -131,8 +132,8 @@ const SCALING = struct<HPAScalingRules>(
 
 export const validateHpaSpec = struct<HorizontalPodAutoscalerSpec>(
   {
-    minReplicas: bound((count) => count >= 1, 'must be greater than or equal to 1'),
-    maxReplicas: positive('0'),
+    minReplicas: bound((count) => count >= 0, 'must be greater than or equal to 0'),
+    maxReplicas: (count) => (count.value ? positive('0')(count) : count.required('must be set and greater than 0')),
     scaleTargetRef: REFERENCE,
     metrics: each(validateMetric),
     behavior: struct({ scaleUp: SCALING, scaleDown: SCALING }),

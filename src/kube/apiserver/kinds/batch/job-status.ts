@@ -85,7 +85,7 @@ function validateTimes(field: Field<Job>, old: Job): void {
   }
   const isResumed = has(old, 'Suspended') && has(job, 'Suspended', 'False');
   if (old.status.startTime && old.status.startTime !== start.value && !job.spec.suspend && !isResumed) {
-    start.required('startTime cannot be removed for unsuspended job');
+    start.invalid('field is immutable for unsuspended job once set', start.value ?? null);
   }
 }
 

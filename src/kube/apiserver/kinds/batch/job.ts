@@ -1,5 +1,5 @@
 import { humanDuration } from '../../../api/age.js';
-import type { Job } from '../../../api/api-types.js';
+import type { Container, Job, PodSpec, PodTemplateSpec } from '../../../api/api-types.js';
 import { hasCondition } from '../../../api/conditions.js';
 import { equalJson } from '../../../api/json-value.js';
 import { checkDnsLabel } from '../../../api/names.js';
@@ -62,24 +62,21 @@ function validateHostNames(job: Field<Job>): void {
   job.at('metadata').at('name').invalid(`will not able to create pod with invalid DNS label: ${host}`);
 }
 
-/** The scheduling of a suspended Job may change until it has started, for queueing systems. */
-function templateChanged(
-  { spec: { template: now } }: Job,
-  { spec: { template: then, suspend }, status }: Job,
-): boolean {
-  if (!suspend || status.startTime) return !equalJson(now, then);
-  const marks = { labels: undefined, annotations: undefined };
-  const free = { nodeSelector: undefined, tolerations: undefined, schedulingGates: undefined };
-  return !equalJson(
-    [
-      { ...now.metadata, ...marks },
-      { ...withNodeAffinityOf(now.spec, then.spec), ...free },
-    ],
-    [
-      { ...then.metadata, ...marks },
-      { ...then.spec, ...free },
-    ],
-  );
+/** A queueing system may change the scheduling and the resources of a suspended Job that has no pods. */
+function validateTemplateChange(template: Field<PodTemplateSpec>, old: Job): void {
+  const { suspend, template: then } = old.spec;
+  const isIdle = suspend && (!old.status.startTime || hasCondition(old, 'Suspended')) && !old.status.active;
+  if (!isIdle) return template.unchanged(then);
+  const unsized = (containers: readonly Container[] = []) =>
+    containers.map((each) => ({ ...each, resources: undefined }));
+  const fixedPart = (spec: PodSpec) => ({
+    ...spec,
+    ...{ nodeSelector: undefined, tolerations: undefined, schedulingGates: undefined },
+    containers: unsized(spec.containers),
+    initContainers: unsized(spec.initContainers),
+  });
+  const isKept = equalJson(fixedPart(withNodeAffinityOf(template.value.spec, then.spec)), fixedPart(then.spec));
+  if (!isKept) template.at('spec').invalid(IMMUTABLE);
 }
 
 const LASTING = [
@@ -118,8 +115,8 @@ export const jobKind = defineKind<Job>({
     spec.selector.matchLabels[UID_LABEL] ??= metadata.uid ?? '';
   },
   prepareForUpdate: ({ spec }, old) => dropGatedOfJob(spec, old.spec),
+  validateCreate: validateGeneratedSelector,
   validate(job) {
-    validateGeneratedSelector(job);
     validateJobSpec(job.at('spec'));
     validateSelector(job.at('spec'));
     validateHostNames(job);
@@ -132,7 +129,7 @@ export const jobKind = defineKind<Job>({
       spec.at('completions').unchanged(old.spec.completions, 'can only be modified in tandem with spec.parallelism');
     }
     for (const property of LASTING) spec.at(property).unchanged(old.spec[property]);
-    if (templateChanged(job.value, old)) spec.at('template').invalid(IMMUTABLE);
+    validateTemplateChange(spec.at('template'), old);
   },
   validateStatusUpdate: validateJobStatus,
   warnings: (job, old) => jobWarnings(job, old, job.spec, 'spec'),

@@ -9,7 +9,7 @@ import type {
 } from '../../../api/api-types.js';
 import { equalJson } from '../../../api/json-value.js';
 import { checkDnsSubdomain } from '../../../api/names.js';
-import { labelsText, NAME, text, wide } from '../columns.js';
+import { labelsText, NAME, text } from '../columns.js';
 import { defineKind } from '../define.js';
 import type { Field } from '../field.js';
 import { validateConditions } from '../field-rules.js';
@@ -127,10 +127,8 @@ export const podCertificateRequestKind = defineKind<Request>({
     text('NodeName', 'Node of the pod.', ({ spec }) => spec.nodeName),
     text('SignerName', 'Who is to sign it.', ({ spec }) => spec.signerName),
     text('State', 'What the signer has decided.', (request) => decisionOf(request) ?? 'Pending'),
-    wide(
-      text('UnverifiedUserAnnotations', 'What the pod tells the signer.', ({ spec }) =>
-        labelsText(spec.unverifiedUserAnnotations),
-      ),
+    text('UnverifiedUserAnnotations', 'What the pod tells the signer.', ({ spec }) =>
+      labelsText(spec.unverifiedUserAnnotations),
     ),
   ],
 });

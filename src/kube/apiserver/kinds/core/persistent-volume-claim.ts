@@ -116,6 +116,8 @@ export const persistentVolumeClaimKind = defineKind<PersistentVolumeClaim>({
   deleteReturnsObject: true,
   prepareForCreate: ({ spec }) => pairSources(spec),
   prepareForUpdate: ({ spec }, old) => pairSources(spec, old.spec),
+  // The health of a volume is alpha.
+  prepareForStatusUpdate: ({ status }) => void delete status.healthStatus,
   validate: (claim) => validateClaimSpec(claim.at('spec')),
   validateUpdate: validateChange,
   validateStatusUpdate: validateStatus,

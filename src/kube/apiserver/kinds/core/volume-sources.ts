@@ -117,8 +117,8 @@ function validateFlexOptions(options: Field<Record<string, string> | undefined>)
 }
 
 export function validateDriverName(name: Field<string | undefined>): void {
-  name.mandatory();
-  if (Buffer.byteLength(name.value ?? '') > DRIVER_LENGTH_MAX) name.tooLong(DRIVER_LENGTH_MAX);
+  if (!name.value) return name.required();
+  if (Buffer.byteLength(name.value) > DRIVER_LENGTH_MAX) name.tooLong(DRIVER_LENGTH_MAX);
   name.matches((text) => checkDnsSubdomain(text.toLowerCase()));
 }
 

@@ -160,14 +160,14 @@ export const priorityLevelKind = defineKind<PriorityLevelConfiguration>({
   validate(object) {
     const spec = object.at('spec');
     const { type, limited, exempt } = spec.value;
-    spec.at('type').oneOf(['Exempt', 'Limited']);
+    spec.at('type').mandatoryOneOf(['Exempt', 'Limited']);
     if ((type === 'Exempt') !== (nameOf(object.value) === EXEMPT)) {
       spec.at('type').invalid("type must be 'Exempt' if and only if name is 'exempt'");
     }
     if (type === 'Limited' && limited === undefined)
       spec.at('limited').required('must not be empty when type is Limited');
-    if (type === 'Limited' && exempt !== undefined) spec.at('exempt').forbidden('must be nil if the type is Limited');
-    if (type === 'Exempt' && limited !== undefined) {
+    if (type !== 'Exempt' && exempt !== undefined) spec.at('exempt').forbidden('must be nil if the type is not Exempt');
+    if (type !== 'Limited' && limited !== undefined) {
       spec.at('limited').forbidden('must be nil if the type is not Limited');
     }
     if (type !== 'Limited' && type !== 'Exempt') return;
@@ -178,10 +178,10 @@ export const priorityLevelKind = defineKind<PriorityLevelConfiguration>({
     spec.at('limited').notNegative('borrowingLimitPercent');
     const response = spec.at('limited').at('limitResponse');
     const queuing = response.at('queuing');
-    response.at('type').oneOf(['Queue', 'Reject']);
+    if (response.value) response.at('type').mandatoryOneOf(['Queue', 'Reject']);
     if (response.value?.type === 'Queue' && queuing.value === undefined) queuing.required();
-    if (response.value?.type === 'Reject' && queuing.value !== undefined)
-      queuing.forbidden('must be nil if type is Reject');
+    if (response.value?.type !== 'Queue' && queuing.value !== undefined)
+      queuing.forbidden('must be nil if type is not Queue');
     if (response.value?.type !== 'Queue' || queuing.value === undefined) return;
     const { queues = 0, handSize = 0 } = queuing.value;
     queuing.at('queues').inRange(1, QUEUES_MAX);

@@ -1,11 +1,5 @@
 import type { HTTPIngressPath, Ingress, IngressBackend, IngressClass, IngressSpec } from '../../../api/api-types.js';
-import {
-  checkDns1035Label,
-  checkDnsLabel,
-  checkDnsSubdomain,
-  checkPathSegment,
-  checkWildcardSubdomain,
-} from '../../../api/names.js';
+import { checkDnsLabel, checkDnsSubdomain, checkPathSegment, checkWildcardSubdomain } from '../../../api/names.js';
 import { balancerWarnings, validateBalancerAddresses } from '../address-rules.js';
 import { AGE, cutList, NAME, NONE, nameOrDefault, text } from '../columns.js';
 import { defineKind } from '../define.js';
@@ -30,7 +24,7 @@ function validateBackend(backend: Field<IngressBackend | undefined>): void {
   if (service && resource) return backend.invalid('cannot set both resource and service backends', '');
   if (resource) return validateReference(backend.at('resource'));
   if (!service) return backend.invalid('resource or service backend is required', '');
-  backend.at('service').at('name').mandatory(checkDns1035Label);
+  backend.at('service').at('name').mandatory(checkDnsLabel);
   const port = backend.at('service').at('port');
   const { name, number } = service.port;
   if (name && number) backend.invalid('cannot set both port name & port number', '');

@@ -49,7 +49,6 @@ export const serviceCidrKind = defineKind<ServiceCIDR>({
   group: 'networking.k8s.io',
   kind: 'ServiceCIDR',
   namespaced: false,
-  keepsStatusOnCreate: true,
   validateCreate: (object) => validateRanges(object.at('spec').at('cidrs')),
   validateUpdate(object, { spec: { cidrs: before = [] } }) {
     const cidrs = object.at('spec').at('cidrs');

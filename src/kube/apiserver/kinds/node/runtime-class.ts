@@ -14,11 +14,10 @@ export const runtimeClassKind = defineKind<RuntimeClass>({
   allowCreateOnUpdate: true,
   allowUnconditionalUpdate: false,
   validate(object) {
-    object.at('handler').matches(checkDnsLabel);
+    object.at('handler').mandatory(checkDnsLabel);
     object.at('scheduling').at('nodeSelector').run(validateLabels);
     const tolerations = object.at('scheduling').at('tolerations');
-    // Kubernetes says the name twice.
-    validateTolerations(tolerations.as('scheduling.tolerations.tolerations'));
+    validateTolerations(tolerations);
     const seen = new Set();
     for (const each of tolerations.items()) {
       const { key = '', operator = '', value = '', effect = '' } = each.value;

@@ -48,8 +48,7 @@ const common = {
       if (subject.kind === 'User' || subject.kind === 'Group') subject.apiGroup ||= GROUP;
     }
   },
-  validateUpdate: (binding: Field<Binding>, old: Binding) =>
-    binding.at('roleRef').unchanged(old.roleRef, 'cannot change roleRef'),
+  validateUpdate: (binding: Field<Binding>, old: Binding) => binding.at('roleRef').unchanged(old.roleRef),
   columns: [
     NAME,
     text('Role', 'What is given.', ({ roleRef }: Binding) => `${roleRef.kind}/${roleRef.name}`),

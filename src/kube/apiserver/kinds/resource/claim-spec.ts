@@ -100,13 +100,15 @@ export function requestReference({ requests = [] }: DeviceClaim): Rule<string> {
 }
 
 function validateConstraint(constraint: Field<DeviceConstraint>): void {
-  const { matchAttribute, distinctAttribute } = constraint.value;
-  const name = matchAttribute ?? distinctAttribute;
-  if (name === undefined)
-    return constraint.required('exactly one of `matchAttribute` or `distinctAttribute` is required');
-  const attribute = constraint.at(matchAttribute === undefined ? 'distinctAttribute' : 'matchAttribute').with(name);
-  validateAttributeName(attribute);
-  if (!name.includes('/')) attribute.invalid('a fully qualified name must be a domain and a name separated by a slash');
+  const given = [constraint.at('matchAttribute'), constraint.at('distinctAttribute')].filter(
+    ({ value }) => value !== undefined,
+  );
+  if (given.length === 0) constraint.required('exactly one of `matchAttribute` or `distinctAttribute` is required');
+  for (const attribute of given as Field<string>[]) {
+    validateAttributeName(attribute);
+    if (attribute.value.includes('/')) continue;
+    attribute.invalid('a fully qualified name must be a domain and a name separated by a slash');
+  }
 }
 
 export function validateClaimSpec(spec: Field<ResourceClaimSpec>): void {

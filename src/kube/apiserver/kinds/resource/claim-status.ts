@@ -110,6 +110,7 @@ export function validateClaimStatus(claim: Field<Claim>, { status: old }: Claim)
   else if (claim.value.metadata.deletionTimestamp && reservedFor.slice(0, CONSUMERS_MAX).some(isNew)) {
     consumers.forbidden('new entries may not be added while `deallocationRequested` or `deletionTimestamp` are set');
   }
-  if (allocation && old.allocation) status.at('allocation').unchanged(old.allocation);
+  if (allocation && old.allocation)
+    status.at('allocation').unchanged(old.allocation, 'field cannot be modified once set');
   else allocationRule(claim.value)(status.at('allocation'));
 }

@@ -27,7 +27,6 @@ export const deviceTaintRuleKind = defineKind<DeviceTaintRule>({
   kind: 'DeviceTaintRule',
   namespaced: false,
   hasGeneration: true,
-  deleteReturnsObject: true,
   allowUnconditionalUpdate: false,
   setDefaults: ({ spec }) => setTaintTime(spec.taint),
   prepareForUpdate({ spec: { taint } }, { spec: { taint: then } }) {

@@ -5,7 +5,10 @@ import { nanosOf } from '../quantities.js';
 import { set } from './device-rules.js';
 
 const VALUES_MAX = 10;
-const MILLI = 1_000_000n;
+const UNIT = 1_000_000_000n;
+
+/** Shares are counted in whole units, to which an amount is rounded up. */
+const unitsOf = (text: string | undefined): bigint => (nanosOf(text) + UNIT - 1n) / UNIT;
 
 export function validateRequestPolicy(capacity: Field<DeviceCapacity>): void {
   const policy = capacity.at('requestPolicy');
@@ -25,7 +28,7 @@ function validateValues(values: Field<string[] | undefined>, usual: string, capa
   }
   const fits = (value: Field<string>) =>
     nanosOf(value.value) > nanosOf(capacity) && value.invalid(`option is larger than capacity value: ${capacity}`);
-  set<string>(VALUES_MAX, fits, (text) => String(nanosOf(text)))(values);
+  set<string>(VALUES_MAX, fits, (text) => String(unitsOf(text)))(values);
   if (amounts.length <= VALUES_MAX && amounts.includes(nanosOf(usual))) return;
   values.invalid('default value is not valid according to the requestPolicy', usual);
 }
@@ -48,15 +51,14 @@ function validateRange(range: Field<CapacityRequestPolicyRange>, usualText: stri
     if (of(max) > capacity) max.invalid(`max is larger than capacity value: ${capacityText}`);
     if (of(usual) > of(max)) usual.invalid(`default is more than max: ${max.value}`);
   }
-  const tooFine = given.filter((amount) => of(amount) % MILLI !== 0n);
-  for (const amount of tooFine) amount.invalid('value cannot be represented as a milli value');
-  if (step.value === undefined || tooFine.length > 0) return;
+  if (step.value === undefined) return;
   if (of(step) <= 0n) return step.invalid('must be greater than zero');
   if (of(min) + of(step) > capacity) step.invalid(`one step is larger than capacity value: ${capacityText}`);
   const negative = given.filter((amount) => of(amount) < 0n);
   for (const amount of negative) amount.invalid('must be greater than or equal to 0');
   for (const amount of negative.length > 0 ? [] : [usual, max]) {
-    if (amount.value === undefined || (of(amount) - of(min)) % of(step) === 0n) continue;
+    if (amount.value === undefined || (unitsOf(amount.value) - unitsOf(min.value)) % unitsOf(step.value) === 0n)
+      continue;
     step.invalid(`value is not a multiple of a given step (${step.value}) from (${min.value})`, amount.value);
   }
 }

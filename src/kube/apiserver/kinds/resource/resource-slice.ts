@@ -7,6 +7,7 @@ import type {
   ResourceSlice,
   ResourceSliceSpec,
 } from '../../../api/api-types.js';
+import { equalJson } from '../../../api/json-value.js';
 import { checkDnsLabel, checkDnsSubdomain } from '../../../api/names.js';
 import { AGE, NAME, text } from '../columns.js';
 import { validateNodeSelector } from '../core/pod/scheduling-validation.js';
@@ -89,12 +90,7 @@ function validateDevice(device: Field<Device>, hasOwnNodes = false): void {
     validateAttributeName(attributes.with(name));
     validateAttribute(attribute);
   }
-  for (const [name, capacity] of capacities.entries()) {
-    validateAttributeName(capacities.with(name));
-    if (device.value.allowMultipleAllocations) validateRequestPolicy(capacity);
-    else if (capacity.value.requestPolicy)
-      capacity.at('requestPolicy').forbidden('allowMultipleAllocations must be true');
-  }
+  for (const [name] of capacities.entries()) validateAttributeName(capacities.with(name));
   if (hasOwnNodes) validateNodes(device, NODE_FIELDS);
   else if (NODE_FIELDS.some((name) => device.value[name] !== undefined)) {
     device.invalid(
@@ -128,6 +124,19 @@ function validateSpec(spec: Field<ResourceSliceSpec>): void {
   if (devices && sharedCounters) spec.invalid('only one of `sharedCounters` or `devices` is allowed', '');
   const most = devices?.some((each) => each.taints || each.consumesCounters) ? DEVICES_MAX / 2 : DEVICES_MAX;
   set<Device>(most, (device) => validateDevice(device, perDeviceNodeSelection), byName)(spec.at('devices'));
+}
+
+/** As in Kubernetes, a device whose capacities are unchanged is not checked again. */
+function validatePolicies(slice: Field<ResourceSlice>, old?: ResourceSlice): void {
+  const before = new Map(old?.spec.devices?.map(({ name, capacity }) => [name, capacity]));
+  for (const device of slice.at('spec').at('devices').items()) {
+    if (equalJson(device.value.capacity, before.get(device.value.name))) continue;
+    for (const [, capacity] of device.at('capacity').entries()) {
+      if (device.value.allowMultipleAllocations) validateRequestPolicy(capacity);
+      else if (capacity.value.requestPolicy)
+        capacity.at('requestPolicy').forbidden('allowMultipleAllocations must be true');
+    }
+  }
 }
 
 function prepare({ spec }: ResourceSlice): void {
@@ -164,7 +173,9 @@ export const resourceSliceKind = defineKind<ResourceSlice>({
       validateSpec,
     ),
   }),
+  validateCreate: validatePolicies,
   validateUpdate(object, old) {
+    validatePolicies(object, old);
     const spec = object.at('spec');
     spec.at('pool').at('name').unchanged(old.spec.pool.name);
     for (const name of ['driver', 'nodeName'] as const) spec.at(name).unchanged(old.spec[name]);

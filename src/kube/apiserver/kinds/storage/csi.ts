@@ -27,8 +27,7 @@ const METADATA_BYTES_MAX = 256 * 1024;
 
 /** Driver names are compared in lower case. */
 function validateDriver(name: Field<string>): void {
-  name.mandatory();
-  name.matches((text) => checkDnsSubdomain(text.toLowerCase()));
+  name.mandatory((text) => checkDnsSubdomain(text.toLowerCase()));
   if (name.value.length > DRIVER_BYTES_MAX) name.tooLong(DRIVER_BYTES_MAX);
 }
 
@@ -56,7 +55,7 @@ export const volumeAttachmentKind = defineKind<VolumeAttachment>({
   kind: 'VolumeAttachment',
   validate(object) {
     const spec = object.at('spec');
-    spec.at('attacher').mandatory();
+    validateDriver(spec.at('attacher'));
     spec.at('nodeName').matches(checkDnsSubdomain);
     const source = spec.at('source');
     const { inlineVolumeSpec, persistentVolumeName } = source.value;
@@ -64,12 +63,7 @@ export const volumeAttachmentKind = defineKind<VolumeAttachment>({
     if (persistentVolumeName === undefined && !inlineVolumeSpec) source.required(why);
     else if (persistentVolumeName !== undefined && inlineVolumeSpec) source.forbidden(why);
     else if (inlineVolumeSpec) validateInline(source.at('inlineVolumeSpec').with(inlineVolumeSpec));
-    else source.at('persistentVolumeName').mandatory();
-  },
-  validateCreate(object) {
-    validateDriver(object.at('spec').at('attacher'));
-    const volume = object.at('spec').at('source').at('persistentVolumeName');
-    if (volume.value !== undefined) volume.matches(checkDnsSubdomain);
+    else source.at('persistentVolumeName').mandatory(checkDnsSubdomain);
   },
   validateUpdate: (object, old) => object.at('spec').unchanged(old.spec),
   validateStatusUpdate(object) {
@@ -141,6 +135,8 @@ export const csiNodeKind = defineKind<CSINode>({
 
 const TOKEN_SECONDS_MIN = 600;
 const PERIOD_SECONDS_MIN = 10;
+const TOKENS_IN_ATTRIBUTES =
+  'spec.serviceAccountTokenInSecrets is unset; if supported by this CSI driver, set to true to prevent possible logging of tokens in volume attributes';
 
 function validateTokenRequests(requests: Field<StorageTokenRequest[] | undefined>): void {
   const audiences = new Set();
@@ -188,6 +184,12 @@ export const csiDriverKind = defineKind<CSIDriver>({
     spec.at('attachRequired').as('spec.attachedRequired').unchanged(then.attachRequired);
     spec.at('volumeLifecycleModes').unchanged(then.volumeLifecycleModes);
   },
+  warnings: ({ spec }, old) =>
+    spec.tokenRequests &&
+    spec.serviceAccountTokenInSecrets === undefined &&
+    !equalJson(spec.tokenRequests, old?.spec.tokenRequests)
+      ? [TOKENS_IN_ATTRIBUTES]
+      : [],
   columns: [
     NAME,
     flag(

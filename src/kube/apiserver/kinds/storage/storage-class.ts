@@ -49,10 +49,8 @@ export const storageClassKind = defineKind<StorageClass>({
     }
   },
   validateUpdate(object, old) {
-    object.at('volumeBindingMode').unchanged(old.volumeBindingMode);
-    for (const field of ['parameters', 'provisioner', 'reclaimPolicy'] as const) {
-      if (equalJson(object.value[field], old[field])) continue;
-      object.at(field).forbidden(`updates to ${field} are forbidden.`);
+    for (const name of ['parameters', 'provisioner', 'reclaimPolicy', 'volumeBindingMode'] as const) {
+      object.at(name).unchanged(old[name]);
     }
   },
   warnings: ({ allowedTopologies = [] }) =>

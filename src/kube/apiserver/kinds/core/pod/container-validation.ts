@@ -54,7 +54,7 @@ export function validateContainers(spec: Field<PodSpec>, volumes: Volumes, isPod
         container.at('image').invalid('must not have leading or trailing whitespace');
       }
       validateFileVolumes(container.at('env'), spec.value.volumes);
-      if (role !== 'ephemeralContainers') validateRestartRules(container);
+      if (role !== 'ephemeralContainers') validateRestartRules(container, role === 'initContainers');
       if (role === 'ephemeralContainers') validateEphemeral(container, targets);
       else if (role === 'containers' || container.value.restartPolicy === 'Always') {
         validateLife(container, terminationGracePeriodSeconds ?? 0);

@@ -82,6 +82,9 @@ export function validatePodStatus(pod: Field<Pod>, old: Pod): void {
   validateAnnotationsUpdate(annotations, old.metadata.annotations);
   validatePodAnnotations(annotations, pod.value);
   STATUS(status);
+  if (status.value.podIPs && !status.value.podIP) {
+    status.at('podIPs').invalid('podIP and podIPs must either both be set or both be unset');
+  }
   if (old.status.qosClass) status.at('qosClass').unchanged(old.status.qosClass);
   const [first] = status.at('hostIPs').items();
   if (first && first.value.ip !== (status.value.hostIP ?? '')) first.at('ip').invalid('must be equal to `hostIP`');

@@ -15,11 +15,12 @@ const RULE = struct<ContainerRestartRule>({
   },
 });
 
-export function validateRestartRules(container: Field<Container>): void {
+export function validateRestartRules(container: Field<Container>, isInit: boolean): void {
   const [policy, rules] = [container.at('restartPolicy'), container.at('restartPolicyRules')];
   policy.oneOf(['Always', 'Never', 'OnFailure']);
   if (policy.value === undefined && rules.value?.length) {
     policy.required('must specify restartPolicy when restart rules are used');
+    if (isInit) return;
   }
   rules.atMost(RULES_MAX);
   for (const rule of rules.items()) RULE(rule);

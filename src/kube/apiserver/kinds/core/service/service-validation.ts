@@ -218,6 +218,12 @@ export function warnOfService({ metadata, spec }: Service): string[] {
     isHeadless && externalIPs.length > 0 && 'spec.externalIPs is ignored for headless services',
     isHeadless && spec.sessionAffinity !== 'None' && 'spec.SessionAffinity is ignored for headless services',
     ...externalIPs.flatMap((ip, i) => ipWarnings(`spec.externalIPs[${i}]`, ip)),
+    !isHeadless &&
+      !isExternalName(spec) &&
+      externalIPs.length > 0 &&
+      'spec.externalIPs is deprecated and may no longer be implemented in some clusters',
+    spec.trafficDistribution === 'PreferClose' &&
+      'spec.trafficDistribution: "PreferClose" is deprecated; use "PreferSameZone"',
     ...ipWarnings('spec.loadBalancerIP', loadBalancerIP),
     ...loadBalancerSourceRanges.flatMap((range, i) => cidrWarnings(`spec.loadBalancerSourceRanges[${i}]`, range)),
     isExternalName(spec) && externalIPs.length > 0 && 'spec.externalIPs is ignored when spec.type is "ExternalName"',

@@ -32,7 +32,7 @@ export function serviceKind({ serviceHooks: hooks }: KindSettings) {
         verbs: ['create', 'delete', 'get', 'patch', 'update'],
       },
     ],
-    nameRule: 'dns-1035-label',
+    nameRule: 'dns-label',
     allowCreateOnUpdate: true,
     deleteReturnsObject: true,
     setDefaults: setServiceDefaults,

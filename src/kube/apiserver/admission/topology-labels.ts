@@ -1,0 +1,20 @@
+/** Copies the zone and the region of a pod's node to the pod, which can then read them through the downward API. */
+import type { AdmissionPlugin } from '../rest/admission.js';
+import type { CachedReader } from './cached-reader.js';
+
+const LABELS = ['topology.kubernetes.io/zone', 'topology.kubernetes.io/region'];
+
+export function topologyLabels(objects: CachedReader) {
+  return {
+    name: 'PodTopologyLabels',
+    async admit({ kind, operation, subresource, object }) {
+      if (kind.group !== '' || kind.plural !== 'pods' || operation !== 'CREATE' || object === null) return;
+      // The labels of a binding go to its pod.
+      const name = subresource === 'binding' ? object.target?.name : subresource === '' && object.spec?.nodeName;
+      const labels = name ? (await objects.get('', 'nodes', '', name))?.metadata.labels : undefined;
+      for (const key of LABELS) {
+        if (labels?.[key] !== undefined) object.metadata.labels = { ...object.metadata.labels, [key]: labels[key] };
+      }
+    },
+  } satisfies AdmissionPlugin;
+}
