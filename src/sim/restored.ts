@@ -64,7 +64,7 @@ function snapshotOf(rng: Rng, ops: readonly SimpleOp[], did: (op: SimpleOp, resp
   return Buffer.concat(pages);
 }
 
-function readerOf(bytes: Buffer): BboltReader {
+export function readerOf(bytes: Buffer): BboltReader {
   return new BboltReader({ size: bytes.length, read: (offset, length) => bytes.subarray(offset, offset + length) });
 }
 

@@ -3,13 +3,16 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseAst } from 'vitest/node';
 import { FAULTS } from '../../src/sim/faults/registry.js';
+import { CLIENT_MUTANTS } from '../../src/sim/mutants/client.js';
 import { MUTANTS, mutantNamed } from '../../src/sim/mutants/index.js';
 import { applyEdit } from '../../src/sim/mutants/mutant.js';
 import { CLIENT_KINDS } from '../../src/sim/workload/client-kinds.js';
 import { REPO_ROOT } from '../support/binaries.js';
 
+const ALL = [...MUTANTS, ...CLIENT_MUTANTS];
+
 describe('the known bugs of the simulator', () => {
-  test.each(MUTANTS)('$name: each edit matches the build exactly once, and the result parses', ({ edits }) => {
+  test.each(ALL)('$name: each edit matches the build exactly once, and the result parses', ({ edits }) => {
     const files = new Map<string, string>();
     for (const edit of edits) {
       const text = files.get(edit.file) ?? readFileSync(join(REPO_ROOT, 'dist', edit.file), 'utf8');
@@ -20,7 +23,7 @@ describe('the known bugs of the simulator', () => {
   });
 
   test('have unique names', () => {
-    const names = MUTANTS.flatMap(({ name, alias }) => [name, ...(alias === undefined ? [] : [alias])]);
+    const names = ALL.flatMap(({ name, alias }) => [name, ...(alias === undefined ? [] : [alias])]);
     expect(new Set(names).size).toBe(names.length);
   });
 

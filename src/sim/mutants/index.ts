@@ -1,4 +1,5 @@
 import { AUTH_MUTANTS } from './auth.js';
+import { CLIENT_MUTANTS } from './client.js';
 import { LEASE_MUTANTS } from './lease.js';
 import type { Mutant } from './mutant.js';
 import { MVCC_MUTANTS } from './mvcc.js';
@@ -22,7 +23,9 @@ export const MUTANTS: readonly Mutant[] = [
 
 /** @throws Error with a message for the user */
 export function mutantNamed(name: string): Mutant {
-  const mutant = MUTANTS.find((candidate) => candidate.name === name || candidate.alias === name);
+  const mutant = [...MUTANTS, ...CLIENT_MUTANTS].find(
+    (candidate) => candidate.name === name || candidate.alias === name,
+  );
   if (mutant === undefined) throw new Error(`no known bug is named ${name}; npm run sim:mutants lists all`);
   return mutant;
 }

@@ -7,12 +7,15 @@ import { ROOT_NAME } from '../caller.js';
 import type { Frame } from './frames.js';
 import { decodeFrame, encodeFrame } from './frames.js';
 
-/** Opens a member's client port in the simulator: the production router behind simulated connections. */
-export function serveClients(member: Member, env: Env, address: string): void {
+/**
+ * Opens a member's client port in the simulator: the production router behind simulated connections.
+ * @param certificateName user of calls without a token; '' for none, so that clients must log in with a password
+ */
+export function serveClients(member: Member, env: Env, address: string, certificateName = ROOT_NAME): void {
   const router = new Router(member, env, { watchProgressMs: 2000 });
   env.net.listen(
     address,
-    (conn) => void new ServedConnection(router, env, conn),
+    (conn) => void new ServedConnection(router, env, conn, certificateName),
     (err) => {
       if (err !== null) env.fatal(err);
     },
@@ -23,13 +26,15 @@ type Begin = Extract<Frame, { path: string }>;
 
 class ServedConnection {
   readonly env: Env;
+  readonly certificateName: string;
   readonly #router: Router;
   readonly #conn: Conn;
   readonly #unary = new Map<number, ServedUnary>();
   readonly #streams = new Map<number, ServedStream>();
   #full = false;
 
-  constructor(router: Router, env: Env, conn: Conn) {
+  constructor(router: Router, env: Env, conn: Conn, certificateName: string) {
+    this.certificateName = certificateName;
     this.#router = router;
     this.env = env;
     this.#conn = conn;
@@ -115,7 +120,7 @@ class ServedUnary extends UnaryCall {
   }
 
   override get certificateName(): string {
-    return ROOT_NAME;
+    return this.#conn.certificateName;
   }
 
   reply(response: Buffer): void {
@@ -151,7 +156,7 @@ class ServedStream extends StreamCall {
   }
 
   override get certificateName(): string {
-    return ROOT_NAME;
+    return this.#conn.certificateName;
   }
 
   read(): void {

@@ -1,0 +1,135 @@
+import type { Mutant } from './mutant.js';
+
+/** A bug of the client's helpers. `npm run sim` does not run those: `npm run test:faults` finds it. */
+export interface ClientMutant extends Mutant {
+  /** Numbers of the promises in docs/store/client.md that it breaks. */
+  readonly promises: readonly string[];
+}
+
+const WITH_LOCK = 'client/concurrency/with-lock.js';
+const ACQUIRE = 'client/concurrency/acquire.js';
+const LIVE_MAP = 'client/live-map.js';
+
+export const CLIENT_MUTANTS: readonly ClientMutant[] = [
+  {
+    name: 'client-login-timeout-is-final',
+    breaks: 'a login that times out during an outage ends every watch',
+    promises: ['M2', 'L9', 'R2'],
+    edits: [{ file: 'client/core/stream-keeper.js', from: 'isLoginDelayed(status) ||', to: '' }],
+  },
+  {
+    name: 'client-gives-up-without-timeout',
+    breaks: 'a call without a timeout gives up after a hundred attempts',
+    promises: ['C4'],
+    edits: [
+      {
+        file: 'client/core/unary.js',
+        from: "verdict === 'final' || alone",
+        to: "verdict === 'final' || alone || (this.attempts = (this.attempts ?? 0) + 1) >= 100",
+      },
+    ],
+  },
+  {
+    name: 'client-busy-holder-succeeds',
+    breaks: 'withLock reports success after a loss that the busy process has not heard of yet',
+    promises: ['L6'],
+    edits: [
+      {
+        file: WITH_LOCK,
+        from: 'session.endIfOverdue(); stop.signal.removeEventListener',
+        to: 'stop.signal.removeEventListener',
+      },
+      { file: WITH_LOCK, from: 'await askStore(session, place)', to: "'held'" },
+    ],
+  },
+  {
+    name: 'client-wait-limit-ends-work',
+    breaks: 'the limit of the wait for a lock also aborts the work',
+    promises: ['L3'],
+    edits: [
+      {
+        file: WITH_LOCK,
+        from: 'const told = following();',
+        to: 'const told = following(); if (waitMs > 0 && waitMs < Infinity) client.caller.core.env.timers.set(waitMs, () => told.abort());',
+      },
+    ],
+  },
+  {
+    name: 'client-signal-at-release',
+    breaks: 'lock.signal reports a loss at every release',
+    promises: ['L5'],
+    edits: [{ file: WITH_LOCK, from: "stop.signal.removeEventListener('abort', tell);", to: '' }],
+  },
+  {
+    name: 'client-loss-reported-as-cancel',
+    breaks: "withLock rejects with ERR_CANCELED when a call of the client was ended by the lock's signal",
+    promises: ['L6'],
+    edits: [{ file: WITH_LOCK, from: 'const err = outcome.reason;', to: 'const err = outcome.reason; return err;' }],
+  },
+  {
+    name: 'client-loss-without-caller',
+    breaks: "the stack of a lost lock's error lacks the caller",
+    promises: ['E1'],
+    edits: [
+      {
+        file: 'client/renewed-lease.js',
+        from: 'sessionExpired(reason).calledAt(origin)',
+        to: 'sessionExpired(reason)',
+      },
+    ],
+  },
+  {
+    name: 'client-tasks-overtake',
+    breaks: 'the calls of one client join the queue of a lock in any order',
+    promises: ['L2'],
+    edits: [
+      {
+        file: ACQUIRE,
+        from: 'caller.turns.take(queue, wait.signal).then(() => (hasTurn = true))',
+        to: 'Promise.resolve()',
+      },
+    ],
+  },
+  {
+    name: 'client-lock-keys-elsewhere',
+    breaks: "a lock's keys are kept apart from the keys below its name, where Go's clients do not see them",
+    promises: ['L10'],
+    edits: [{ file: 'client/concurrency/queue-place.js', from: '(name)}/`', to: '(name)}.lock/`' }],
+  },
+  {
+    name: 'client-map-ignores-restore',
+    breaks: 'a live map shows the old store after a restore',
+    promises: ['M1', 'M3'],
+    edits: [{ file: LIVE_MAP, from: 'if (mayBeRestored)', to: 'if (false)' }],
+  },
+  {
+    name: 'client-map-trusts-revision',
+    breaks: 'a live map notices a restore only if the revision has fallen',
+    promises: ['M1', 'M3'],
+    edits: [{ file: LIVE_MAP, from: 'if (mayBeRestored)', to: 'if (createdAt < this.#revision)' }],
+  },
+  {
+    name: 'client-map-always-connected',
+    breaks: 'a live map claims to be in touch with a store that it cannot reach',
+    promises: ['M4'],
+    edits: [{ file: LIVE_MAP, from: 'this.#isConnected === isConnected ||', to: 'true ||' }],
+  },
+  {
+    name: 'client-map-stops-silently',
+    breaks: 'a live map emits no error after a revoked permission',
+    promises: ['M6'],
+    edits: [{ file: LIVE_MAP, from: "tell(this, 'error', err);", to: '' }],
+  },
+  {
+    name: 'client-rounds-long-integers',
+    breaks: 'integers of more than 21 digits are rounded',
+    promises: ['V3'],
+    edits: [{ file: 'client/formats.js', from: '{16,}', to: '{16,21}' }],
+  },
+  {
+    name: 'client-update-drops-fields',
+    breaks: 'update drops the fields that its schema does not know',
+    promises: ['T3'],
+    edits: [{ file: 'client/concurrency/stm.js', from: 'this.#format.keepHidden === undefined', to: 'true' }],
+  },
+];

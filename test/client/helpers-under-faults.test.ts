@@ -1,0 +1,84 @@
+// @module-tag extended
+/** The programs that `npm run test:faults` runs in the simulator, against processes that are killed and paused. */
+import { expect, test } from 'vitest';
+import * as api from '../../src/client/index.js';
+import { PROGRAMS } from '../sim/support/helpers/property.js';
+import { Run } from '../sim/support/helpers/run.js';
+import type { Stage } from '../sim/support/helpers/stage.js';
+import { PASSWORD } from '../sim/support/helpers/stage.js';
+import type { ClusterOptions } from '../support/cluster.js';
+import { Cluster } from '../support/cluster.js';
+import { sleep } from '../support/member-process.js';
+import { needs } from '../support/tiers.js';
+
+function stageOf({ endpoints }: Cluster): Stage {
+  return {
+    api,
+    isSimulated: false,
+    restores: 0,
+    now: () => performance.now(),
+    sleep,
+    actor: (name, user) => ({
+      name,
+      client: new api.KeelClient({ endpoints, ...(user === null ? {} : { auth: { name: user, password: PASSWORD } }) }),
+      sleep,
+      maybeBlock: async () => {},
+      stalledSince: () => false,
+      cutOffSince: () => Number.POSITIVE_INFINITY,
+      reconnect() {},
+    }),
+  };
+}
+
+async function keepsPromises(options: ClusterOptions, hasUser: boolean): Promise<void> {
+  const cluster = await Cluster.start({ ...options, flags: ['--auth-token-ttl=5', '--bcrypt-cost=4'] });
+  const run = new Run(stageOf(cluster), 1, hasUser);
+  /** Each fault hits programs that are at work. */
+  const work = async () => {
+    const kinds = ['withLock', 'withLeadership', 'Mutex', 'stm', 'scan', 'update'];
+    const before = { ...run.counts };
+    const isIdle = (kind: string) => run.counts[kind] === before[kind];
+    await run.eventually('C1', () => !kinds.some(isIdle) || `no task of ${kinds.filter(isIdle)} succeeds`);
+  };
+  const faults = async () => {
+    await work();
+    const killed = await cluster.leader();
+    await cluster.kill9(killed);
+    await work();
+    await cluster.restart(killed);
+
+    const paused = await cluster.leader();
+    cluster.pause(paused);
+    await sleep(5000);
+    await work();
+    cluster.resume(paused);
+    await work();
+
+    // Longer than a login and a token last.
+    await Promise.all(['m1', 'm2'].map((name) => cluster.kill9(name)));
+    await sleep(hasUser ? 16_000 : 4000);
+    await cluster.restart('m1', 'm2');
+    await work();
+  };
+  try {
+    await run.perform(Object.values(PROGRAMS), faults);
+    expect(run.violation).toBeNull();
+  } finally {
+    await cluster.dispose();
+  }
+}
+
+const timeout = 600_000;
+const etcd = { ...needs('etcd-3.7'), timeout };
+
+test('the helpers keep their promises against etcd 3.7', etcd, () =>
+  keepsPromises({ kind: 'etcd', etcd: 'etcd-3.7' }, false),
+);
+
+test('the helpers keep their promises against etcd 3.7, with a user', etcd, () =>
+  keepsPromises({ kind: 'etcd', etcd: 'etcd-3.7' }, true),
+);
+
+test('the helpers keep their promises against Keel, with a user', { timeout }, () =>
+  keepsPromises({ kind: 'keel' }, true),
+);

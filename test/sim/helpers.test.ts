@@ -1,0 +1,85 @@
+/** The client's helpers under faults, with fixed seeds. `npm run test:faults` draws new ones. */
+import { describe, expect, test } from 'vitest';
+import { Rng } from '../../src/base/util/rng.js';
+import { drawOptions } from '../../src/sim/draw-options.js';
+import { drawFaults } from '../../src/sim/faults/draw.js';
+import { FaultInjector } from '../../src/sim/faults/injector.js';
+import { CLIENT_MUTANTS } from '../../src/sim/mutants/client.js';
+import { extended } from '../support/tiers.js';
+import type { Scenario } from './support/helpers/property.js';
+import { describeHelperFinding, PROGRAM_NAMES, runScenario, searchHelpers } from './support/helpers/property.js';
+
+describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, () => {
+  test.each<[string, Scenario]>([
+    [
+      'a long outage with a user (C2, C4, M2, M6, L9, R2)',
+      {
+        seed: 1,
+        login: 'simple',
+        programs: ['leader', 'patient', 'register', 'revoked', 'settings'],
+        steps: [{ kind: 'no-quorum', at: 5000, forMs: 25_000, who: 0 }],
+      },
+    ],
+    [
+      'a holder that is busy, and one that is cut off (L1, L2, L3, L5, L6, L7, L8, M4)',
+      {
+        seed: 1,
+        login: 'none',
+        programs: ['lock', 'order', 'settings'],
+        steps: [
+          { kind: 'busy', at: 500, forMs: 8000, who: 0 },
+          { kind: 'cut', at: 2000, forMs: 15_000, who: 1 },
+        ],
+      },
+    ],
+    [
+      'a restore that the revisions do not show (M1, M3, S1, T2, T3)',
+      {
+        seed: 1,
+        login: 'jwt',
+        programs: ['bank', 'mutex', 'settings', 'update'],
+        steps: [{ kind: 'unseen-restore', at: 1000, forMs: 4000, who: 0 }],
+      },
+    ],
+  ])('keep their promises through %s', async (_, scenario) => {
+    const { violation, counts } = await runScenario(scenario);
+    expect(violation).toBeNull();
+    expect(Object.keys(counts).length).toBeGreaterThan(2);
+  });
+
+  test('keep their promises under the faults that fast-check draws', extended, async () => {
+    const { passed, finding } = await searchHelpers({ seed: 1, mutants: [], mayGoOn: ({ runs }) => runs < 15 });
+    if (finding !== null) throw new Error(describeHelperFinding(finding));
+    expect(Math.min(passed.restores, ...Object.values(passed.tasks))).toBeGreaterThan(0);
+  });
+
+  test.each([1, 2])(
+    "keep their promises under the simulator's faults between members, seed %i",
+    extended,
+    async (seed) => {
+      // Damaged disks need the restarts of a whole run.
+      const faultKinds = 'crash crash-all crash-busy pause isolate split one-way flap break clog swizzle stall'.split(
+        ' ',
+      );
+      const options = drawOptions(seed, { members: 3, loadMs: 30_000, faultKinds, faultEveryMs: 2500 });
+      const scenario = { seed, login: seed === 1 ? 'none' : 'simple', programs: PROGRAM_NAMES, steps: [] } as const;
+      let faults = 0;
+      const { violation } = await runScenario(scenario, undefined, async (stage) => {
+        const injector = new FaultInjector(stage.cluster, () => {});
+        const rng = new Rng(seed);
+        injector.start(drawFaults(options, rng.split('fault list')), rng.split('fault draws'));
+        await stage.sleep(options.loadMs);
+        injector.healAll();
+        faults = injector.total;
+      });
+      expect(violation).toBeNull();
+      expect(faults).toBeGreaterThan(0);
+    },
+  );
+
+  test.each(CLIENT_MUTANTS)('show the known bug $name', extended, async ({ name, promises }) => {
+    const search = { seed: 1, mutants: [name], shrinks: false };
+    const { finding } = await searchHelpers({ ...search, mayGoOn: ({ runs }) => runs < 100 });
+    expect(promises).toContain(finding?.violation.promise);
+  });
+});

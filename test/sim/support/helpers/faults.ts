@@ -1,0 +1,99 @@
+/** The faults that a client can tell apart, and how the simulator makes them. */
+import type { SimStage } from './sim-stage.js';
+import { PROCESSES } from './stage.js';
+
+export interface Step extends Timing {
+  readonly kind: HelperFault;
+}
+
+interface Timing {
+  /** Ms after the start of the programs. */
+  readonly at: number;
+  readonly forMs: number;
+  /** Which of the three members or processes. */
+  readonly who: number;
+}
+
+interface Fault {
+  /** MEMBER, PROCESS and FOR are replaced. */
+  readonly phrase: string;
+  readonly durations: readonly number[];
+  /** Resolves when the fault is over. */
+  make(stage: SimStage, step: Timing): Promise<void>;
+}
+
+const processOf = ({ who }: Timing) => PROCESSES[who] as string;
+
+export const HELPER_FAULTS = {
+  crash: {
+    phrase: 'MEMBER is down FOR',
+    durations: [100, 3000, 15_000],
+    make: (stage, { who, forMs }) => stage.takeDown([who], forMs),
+  },
+  'no-quorum': {
+    phrase: 'all members but MEMBER are down FOR',
+    durations: [4000, 25_000, 70_000],
+    make: (stage, { who, forMs }) => stage.takeDown([(who + 1) % 3, (who + 2) % 3], forMs),
+  },
+  outage: {
+    phrase: 'all members are down FOR',
+    durations: [500, 25_000, 150_000],
+    make: (stage, { forMs }) => stage.takeDown([0, 1, 2], forMs),
+  },
+  freeze: {
+    phrase: 'MEMBER is frozen FOR',
+    durations: [1500, 6000, 25_000],
+    make: (stage, { who, forMs }) => stage.freeze(who, forMs),
+  },
+  reset: {
+    phrase: 'the connections of PROCESS are reset',
+    durations: [0],
+    make: async (stage, step) => stage.reset(processOf(step)),
+  },
+  cut: {
+    phrase: 'PROCESS gets no answers FOR',
+    durations: [1000, 5000, 15_000],
+    make: (stage, step) => stage.cutOff(processOf(step), step.forMs),
+  },
+  delay: {
+    phrase: 'the requests of PROCESS take 4 s FOR',
+    durations: [1000, 7000],
+    make: (stage, step) => stage.delay(processOf(step), step.forMs),
+  },
+  pause: {
+    phrase: 'PROCESS is paused FOR',
+    durations: [1500, 6000, 15_000],
+    make: (stage, step) => stage.pause(processOf(step), step.forMs),
+  },
+  busy: {
+    phrase: 'the next holder of the lock keeps its process busy FOR',
+    durations: [2000, 8000],
+    make: (stage, { forMs }) => stage.blockNext(forMs),
+  },
+  compact: {
+    phrase: 'the history is compacted',
+    durations: [0],
+    make: (stage) => stage.compact(),
+  },
+  restore: {
+    phrase: 'a backup is made; the store runs on FOR, and is then restored from it',
+    durations: [500, 4000, 12_000],
+    make: (stage, { forMs }) => stage.restore(forMs, false),
+  },
+  'unseen-restore': {
+    phrase:
+      'a backup is made; the store runs on FOR, is restored, and passes its old revision before the clients return',
+    durations: [500, 4000],
+    make: (stage, { forMs }) => stage.restore(forMs, true),
+  },
+} as const satisfies Record<string, Fault>;
+
+export type HelperFault = keyof typeof HELPER_FAULTS;
+
+export function describeStep(step: Step): string {
+  const phrase = HELPER_FAULTS[step.kind].phrase
+    .replace('MEMBER', `m${step.who + 1}`)
+    .replace('PROCESS', processOf(step))
+    .replace('FOR', `for ${step.forMs / 1000} s`);
+  return `at ${step.at / 1000} s ${phrase}`;
+}

@@ -1,0 +1,128 @@
+/** The client's helpers as a property: fast-check draws programs, a login and faults, and the simulator runs them. */
+import fc from 'fast-check';
+import * as sound from '../../../../src/client/index.js';
+import { importMutated } from '../../../../src/sim/mutants/build-copy.js';
+import * as dataPrograms from './data-programs.js';
+import type { HelperFault, Step } from './faults.js';
+import { describeStep, HELPER_FAULTS } from './faults.js';
+import * as lockPrograms from './lock-programs.js';
+import { Run } from './run.js';
+import type { Login } from './sim-stage.js';
+import { SimStage } from './sim-stage.js';
+import type { Api } from './stage.js';
+import { Violation } from './stage.js';
+
+export const PROGRAMS = { ...lockPrograms, ...dataPrograms };
+type ProgramName = keyof typeof PROGRAMS;
+export const PROGRAM_NAMES = (Object.keys(PROGRAMS) as ProgramName[]).sort();
+
+const FAULTS_MAX = 5;
+/** Latest start of a fault, and the time that the programs go on after the last one has ended. */
+const START_MS_MAX = 12_000;
+const AFTER_MS = 3000;
+const SHRINK_RUNS_MAX = 60;
+
+export interface Scenario {
+  /** Seed of the simulator, which decides all delays and each choice of the programs. */
+  readonly seed: number;
+  readonly login: Login;
+  readonly programs: readonly ProgramName[];
+  readonly steps: readonly Step[];
+}
+
+export interface HelperSearch {
+  readonly seed: number;
+  /** Known bugs to put back. */
+  readonly mutants: readonly string[];
+  /** Default: a failure is shrunk. */
+  readonly shrinks?: boolean;
+  /** Called before each run but the first. */
+  mayGoOn(passed: Totals): boolean;
+  /** Called for the first failure, before it is shrunk. */
+  onFailure?(violation: Violation): void;
+}
+
+/** What the runs that passed have done. */
+export interface Totals {
+  runs: number;
+  faults: number;
+  restores: number;
+  /** Tasks that succeeded, by their kind. */
+  readonly tasks: Record<string, number>;
+}
+
+export interface HelperFinding {
+  readonly scenario: Scenario;
+  readonly violation: Violation;
+}
+
+/** Runs scenarios until one fails or `mayGoOn` ends the search, and shrinks the one that fails. */
+export async function searchHelpers(search: HelperSearch): Promise<{ passed: Totals; finding: HelperFinding | null }> {
+  const { mutants, shrinks = true } = search;
+  const api = mutants.length === 0 ? sound : ((await importMutated(mutants, 'client/index.js')) as Api);
+  const passed: Totals = { runs: 0, faults: 0, restores: 0, tasks: {} };
+  let finding = null as HelperFinding | null;
+  let shrinkRuns = 0;
+  const property = fc.asyncProperty(scenarios(), async (scenario) => {
+    const goesOn = finding === null ? passed.runs === 0 || search.mayGoOn(passed) : shrinkRuns++ < SHRINK_RUNS_MAX;
+    if (!goesOn) throw new fc.PreconditionFailure(true);
+    const { violation, counts, stage } = await runScenario(scenario, api);
+    if (violation === null && finding === null) {
+      passed.runs++;
+      passed.faults += scenario.steps.length;
+      passed.restores += stage.restores;
+      for (const [name, count] of Object.entries(counts)) passed.tasks[name] = (passed.tasks[name] ?? 0) + count;
+    }
+    if (violation === null || violation.promise !== (finding?.violation ?? violation).promise) return true;
+    if (finding === null) search.onFailure?.(violation);
+    finding = { scenario, violation };
+    return false;
+  });
+  const settings = { seed: search.seed, numRuns: Number.POSITIVE_INFINITY, unbiased: true, endOnFailure: !shrinks };
+  const details = await fc.check(property, settings);
+  if (details.failed && finding === null) throw details.errorInstance;
+  return { passed, finding };
+}
+
+/** @param moreFaults runs beside the scenario's steps */
+export async function runScenario(
+  { seed, login, programs, steps }: Scenario,
+  api: Api = sound,
+  moreFaults?: (stage: SimStage) => Promise<void>,
+): Promise<Run> {
+  const stage = new SimStage(api, seed, login);
+  const run = new Run(stage, seed, login !== 'none');
+  const make = (step: Step) => stage.sleep(step.at).then(() => HELPER_FAULTS[step.kind].make(stage, step));
+  const faults = () => Promise.all([...steps.map(make), moreFaults?.(stage)]).then(() => stage.sleep(AFTER_MS));
+  const chosen = programs.map((name) => PROGRAMS[name]);
+  await stage.drive(run.perform(chosen, faults)).catch((err) => (run.violation ??= new Violation('run', err.stack)));
+  return run;
+}
+
+export function describeHelperFinding({ scenario: { login, programs, steps }, violation }: HelperFinding): string {
+  const user = login === 'none' ? 'without a user' : `with a user and ${login} tokens`;
+  return [
+    `FAILED: promise ${violation.promise} of docs/store/client.md: ${violation.message}`,
+    `in the programs ${programs.join(', ')}, ${user}${steps.length === 0 ? ', without any fault' : ':'}`,
+    ...steps.map((step) => `  ${describeStep(step)}`),
+  ].join('\n');
+}
+
+function scenarios(): fc.Arbitrary<Scenario> {
+  const step = (kind: HelperFault): fc.Arbitrary<Step> =>
+    fc.record({
+      kind: fc.constant(kind),
+      at: fc.noShrink(fc.nat(START_MS_MAX)),
+      forMs: fc.constantFrom<number>(...HELPER_FAULTS[kind].durations),
+      who: fc.noShrink(fc.nat(2)),
+    });
+  const kinds = Object.keys(HELPER_FAULTS) as HelperFault[];
+  return fc.record({
+    programs: fc.subarray(PROGRAM_NAMES, { minLength: 1 }),
+    steps: fc
+      .array(fc.oneof(...kinds.map(step)), { maxLength: FAULTS_MAX, size: 'max' })
+      .map((steps) => [...steps].sort((a, b) => a.at - b.at)),
+    login: fc.constantFrom<Login>('none', 'simple', 'jwt'),
+    seed: fc.noShrink(fc.nat(999_999)),
+  });
+}

@@ -1,0 +1,274 @@
+/**
+ * The whole client against a simulated cluster. Its helpers are made of promises, which the synchronous `npm run sim`
+ * cannot wait for: here the promises settle after each event of a client.
+ */
+import { setImmediate as settled } from 'node:timers/promises';
+import type { Env } from '../../../../src/base/util/env.js';
+import { Rng } from '../../../../src/base/util/rng.js';
+import type { KeelClient } from '../../../../src/client/index.js';
+import { SimCluster } from '../../../../src/sim/cluster.js';
+import type { SimTimer } from '../../../../src/sim/engine.js';
+import { Incarnation } from '../../../../src/sim/engine.js';
+import { SimNode } from '../../../../src/sim/node.js';
+import { readerOf } from '../../../../src/sim/restored.js';
+import { SimDialer } from '../../../../src/sim/rpc/dialer.js';
+import { serveClients } from '../../../../src/sim/rpc/service.js';
+import type { Actor, Api, Stage } from './stage.js';
+import { PASSWORD, PROCESSES } from './stage.js';
+
+/** The clients have no user, or one with a token of this kind that expires after a few seconds. */
+export type Login = 'none' | 'simple' | 'jwt';
+
+const TOKEN_TTL_MS = 4000;
+const KEY_FILE = '/jwt.key';
+/** The client's transport drops a connection that is silent for its keepalive times. The simulated one has no pings. */
+const KEEPALIVE_MS = 9000;
+const RUN_MS_MAX = 1_200_000;
+
+/** Counts the faults that hold each thing, so that it comes back with the end of the last one. */
+class Holds {
+  readonly #counts = new Map<string, number>();
+
+  /** @returns whether this is the first */
+  add(name: string): boolean {
+    this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
+    return this.#counts.get(name) === 1;
+  }
+
+  /** @returns whether this was the last */
+  remove(name: string): boolean {
+    this.#counts.set(name, (this.#counts.get(name) ?? 0) - 1);
+    return !this.has(name);
+  }
+
+  has(name: string): boolean {
+    return (this.#counts.get(name) ?? 0) > 0;
+  }
+}
+
+export class SimStage implements Stage {
+  readonly api: Api;
+  readonly isSimulated = true;
+  readonly cluster: SimCluster;
+  restores = 0;
+  readonly #rng: Rng;
+  readonly #holds = new Holds();
+  readonly #lives = new Map<string, Incarnation>();
+  readonly #resumedAt = new Map<string, number>();
+  readonly #cutAt = new Map<string, number>();
+  readonly #operator: KeelClient;
+  #blockMs = 0;
+  #hasClientRun = false;
+  #crash: Error | null = null;
+
+  constructor(api: Api, seed: number, login: Login) {
+    this.api = api;
+    this.#rng = new Rng(seed);
+    const jwt = `jwt,sign-method=HS256,priv-key=${KEY_FILE},ttl=${TOKEN_TTL_MS}ms`;
+    const config = { authTokenTtlMs: TOKEN_TTL_MS, authToken: login === 'jwt' ? jwt : 'simple' };
+    this.cluster = new SimCluster({ seed, config });
+    for (const node of this.cluster.nodes) this.#prepare(node);
+    this.cluster.startAll();
+    this.#operator = this.actor('operator', login === 'none' ? null : 'root').client;
+  }
+
+  now(): number {
+    return this.cluster.engine.now / 1000;
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) =>
+      this.cluster.engine.schedule(ms * 1000, () => {
+        this.#hasClientRun = true;
+        resolve();
+      }),
+    );
+  }
+
+  actor(name: string, user: string | null): Actor {
+    const { engine, net, nodes } = this.cluster;
+    const life = new Incarnation(engine, (err) => (this.#crash ??= err));
+    this.#lives.set(name, life);
+    const run = life.run.bind(life);
+    life.run = (fn) => {
+      this.#hasClientRun = true;
+      run(fn);
+    };
+    const timers: Env['timers'] = {
+      set: (delayMs, fn) => life.schedule(delayMs * 1000, fn),
+      clear: (handle) => engine.cancel(handle as SimTimer),
+      defer: (fn) => life.schedule(0, fn),
+    };
+    const clock = { now: () => this.now(), wall: () => this.now() };
+    const client = new this.api.KeelClient({
+      endpoints: nodes.map((node) => `http://${node.name}:2379`),
+      dialer: new SimDialer(net.attach(name, life), timers),
+      env: { clock, timers, rng: this.#rng.split(name) },
+      ...(user === null ? {} : { auth: { name: user, password: PASSWORD } }),
+    });
+    return {
+      name,
+      client,
+      sleep: (ms) => new Promise((resolve) => timers.set(ms, resolve)),
+      maybeBlock: async () => {
+        const ms = this.#blockMs;
+        this.#blockMs = 0;
+        if (ms > 0) await this.pause(name, ms);
+      },
+      stalledSince: (ms) => life.paused || (this.#resumedAt.get(name) ?? -1) >= ms,
+      cutOffSince: () => this.#cutAt.get(name) ?? Number.POSITIVE_INFINITY,
+      reconnect: () => this.reset(name),
+    };
+  }
+
+  /** Advances virtual time until the promise settles. @throws the exception of a member or of a client's callback */
+  async drive<T>(promise: Promise<T>): Promise<T> {
+    const { engine } = this.cluster;
+    let isOver = false;
+    void promise.catch(() => {}).then(() => (isOver = true));
+    for (await settled(); !isOver; await settled()) {
+      if (this.#crash !== null) throw this.#crash;
+      if (this.now() >= RUN_MS_MAX) throw new Error('the run has not ended after 20 virtual minutes');
+      this.#hasClientRun = false;
+      engine.run(RUN_MS_MAX * 1000, () => this.#hasClientRun);
+    }
+    return promise;
+  }
+
+  async takeDown(members: readonly number[], ms: number): Promise<void> {
+    for (const i of members) {
+      this.#holds.add(`down ${i}`);
+      if (!this.#holds.has('restoring')) this.#node(i).crash('process');
+    }
+    await this.sleep(ms);
+    for (const i of members) this.#bringUp(i);
+  }
+
+  async freeze(member: number, ms: number): Promise<void> {
+    const node = this.#node(member);
+    this.#holds.add(`frozen ${member}`);
+    node.pause();
+    await this.#silence(ms, () => {
+      if (node.paused) for (const name of this.#lives.keys()) this.cluster.net.breakConns(name, node.name);
+    });
+    if (this.#holds.remove(`frozen ${member}`)) node.resume();
+  }
+
+  reset(name: string): void {
+    for (const node of this.cluster.nodes) this.cluster.net.breakConns(name, node.name);
+  }
+
+  /** Requests still arrive, so that writes are applied without their sender knowing. */
+  async cutOff(name: string, ms: number): Promise<void> {
+    this.#cut(name);
+    await this.#silence(ms, () => this.reset(name));
+    this.#heal(name);
+  }
+
+  /** The connections are reset at the end, which loses the answers to requests that have just arrived. */
+  async delay(name: string, ms: number): Promise<void> {
+    const { net, nodes } = this.cluster;
+    for (const node of nodes) net.clog(name, node.name, 4_000_000);
+    await this.sleep(ms);
+    for (const node of nodes) net.unclog(name, node.name);
+    this.reset(name);
+  }
+
+  /** Whoever awaits this goes on before the timers and answers that the pause has held back. */
+  async pause(name: string, ms: number): Promise<void> {
+    const life = this.#lives.get(name) as Incarnation;
+    this.#holds.add(`paused ${name}`);
+    life.pause();
+    await this.sleep(ms);
+    this.#resumedAt.set(name, this.now());
+    if (this.#holds.remove(`paused ${name}`)) life.resume();
+  }
+
+  async blockNext(ms: number): Promise<void> {
+    this.#blockMs = ms;
+    await this.sleep(ms);
+  }
+
+  async compact(): Promise<void> {
+    const compact = async () => this.#operator.compact((await this.#operator.get('any')).header.revision);
+    await compact().catch(() => {});
+  }
+
+  /**
+   * Makes a backup, and after a while replaces all machines by new ones that are restored from it, with their revisions
+   * unchanged. Nothing happens if another fault spoils the backup.
+   * @param isUnseen whether the clients return only when the restored store has passed the revision of the old one
+   */
+  async restore(afterMs: number, isUnseen: boolean): Promise<void> {
+    const backup = await this.#backup().catch(() => null);
+    await this.sleep(afterMs);
+    if (backup === null || this.#holds.has('restoring')) return;
+    const { engine, net, nodes } = this.cluster;
+    const revision = (await this.#operator.get('any').catch(() => null))?.header.revision ?? 0;
+    if (this.#holds.has('restoring')) return;
+    this.#holds.add('restoring');
+    this.restores++;
+    if (isUnseen) for (const name of PROCESSES) this.#cut(name);
+    const restored = nodes.map((old, i) => {
+      old.crash('process');
+      const node = new SimNode(engine, net, this.#rng.split(`${old.name} ${this.restores}`), { config: old.config });
+      return new Promise<void>((done) =>
+        node.restore(readerOf(backup), () => {
+          this.#prepare(node);
+          nodes[i] = node;
+          done();
+        }),
+      );
+    });
+    await Promise.all([...restored, this.sleep(6000)]);
+    this.#holds.remove('restoring');
+    for (const [i, node] of nodes.entries()) if (!this.#holds.has(`down ${i}`)) node.start();
+    if (!isUnseen) return;
+    for (let now = 0; now <= revision + 10; ) {
+      now = (await this.#operator.put('filler', '').catch(() => null))?.header.revision ?? 0;
+    }
+    for (const name of PROCESSES) this.#heal(name);
+  }
+
+  async #backup(): Promise<Buffer> {
+    // A member that lags may not have the programs' first keys yet.
+    const { header } = await this.#operator.get('any');
+    const from = this.cluster.nodes.find(({ member }) => member?.memberId === header.memberId);
+    const chunks: Buffer[] = [];
+    for await (const { blob } of this.#operator.maintenance.snapshot(`http://${from?.name}:2379`)) chunks.push(blob);
+    return Buffer.concat(chunks);
+  }
+
+  #node(i: number): SimNode {
+    return this.cluster.nodes[i] as SimNode;
+  }
+
+  #prepare(node: SimNode): void {
+    node.disk.open(KEY_FILE, { create: true });
+    node.disk.fsyncDir('/');
+    node.onFailure = (err) => (this.#crash ??= err);
+    node.serveClients((member, env) => serveClients(member, env, `${node.name}:2379`, ''));
+  }
+
+  #bringUp(i: number): void {
+    if (this.#holds.remove(`down ${i}`) && !this.#holds.has('restoring')) this.#node(i).start();
+  }
+
+  #cut(name: string): void {
+    if (this.#holds.add(`cut ${name}`)) this.#cutAt.set(name, this.now());
+    for (const node of this.cluster.nodes) this.cluster.net.cut(node.name, name);
+  }
+
+  #heal(name: string): void {
+    if (!this.#holds.remove(`cut ${name}`)) return;
+    this.#cutAt.delete(name);
+    for (const node of this.cluster.nodes) this.cluster.net.heal(node.name, name);
+  }
+
+  /** Waits, and drops the silent connections as often as the client's keepalive would. */
+  async #silence(ms: number, drop: () => void): Promise<void> {
+    let left = ms;
+    for (; left > KEEPALIVE_MS; left -= KEEPALIVE_MS) await this.sleep(KEEPALIVE_MS).then(drop);
+    await this.sleep(left);
+  }
+}
