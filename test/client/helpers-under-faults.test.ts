@@ -40,14 +40,22 @@ async function keepsPromises(options: ClusterOptions, hasUser: boolean): Promise
     const isIdle = (kind: string) => run.counts[kind] === before[kind];
     await run.eventually('C1', () => !kinds.some(isIdle) || `no task of ${kinds.filter(isIdle)} succeeds`);
   };
+  const leader = () =>
+    run.insist(async () => {
+      for (const [i, endpoint] of cluster.endpoints.entries()) {
+        const { header, leader } = await run.admin.maintenance.status(endpoint);
+        if (header.memberId === leader) return `m${i + 1}`;
+      }
+      throw new Error('no member leads');
+    });
   const faults = async () => {
     await work();
-    const killed = await cluster.leader();
+    const killed = await leader();
     await cluster.kill9(killed);
     await work();
     await cluster.restart(killed);
 
-    const paused = await cluster.leader();
+    const paused = await leader();
     cluster.pause(paused);
     await sleep(5000);
     await work();

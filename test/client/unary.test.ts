@@ -368,6 +368,21 @@ describe("the client's auth token", () => {
     expect(results).toMatchObject([{ status: { code: 0 } }]);
   });
 
+  it('with which a call timed out is replaced, and stays in use until then (C2)', () => {
+    const { time, network, call } = setUp({ auth: true });
+    const logins = () => network.calls.filter((c) => c.path.endsWith('Authenticate'));
+    call('write', 5000);
+    time.run(0);
+    logins()[0]!.ok(token('t1'));
+    time.run(5000);
+    call('write');
+    expect([logins().length, network.calls.at(-1)!.options.metadata]).toEqual([2, { token: 't1' }]);
+    logins()[1]!.ok(token('t2'));
+    time.run(0);
+    call('write');
+    expect(network.calls.at(-1)!.options.metadata).toEqual({ token: 't2' });
+  });
+
   it('that is refused again and again makes the call fail', () => {
     const { time, network, results, call } = setUp({ auth: true });
     network.answer.set('a', (c) =>

@@ -9,7 +9,7 @@ import { describeFinding } from '../sim/support/fault-report.js';
 import { describeHelperFinding, searchHelpers } from '../sim/support/helpers/property.js';
 import { positive, suiteArgs } from './suite-args.js';
 
-const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S] [--only PART] [--kinds A,B] [--mutant NAME]
+const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S] [--only PART] [--kinds A,B] [--mutant NAME] [--plain]
 
   --seconds N     time to search; default 60, or no limit with --runs
   --runs N        number of runs of each part
@@ -17,6 +17,7 @@ const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S]
   --only PART     clusters, or helpers (the client's locks, live maps and the like); default: both
   --kinds A,B     only clusters, with these kinds of faults; default: all
   --mutant NAME   put a known bug back, to see a failure; for example server-lease-wall-clock or client-tasks-overtake
+  --plain         look for a bug of the client with all programs and faults, not only those that show it soonest
 `;
 const PROGRESS_MS = 5000;
 /** The helpers' share of the time if both parts run. */
@@ -24,7 +25,7 @@ const HELPERS_SHARE = 1 / 3;
 
 function parse() {
   const text = { type: 'string' } as const;
-  const values = suiteArgs(USAGE, { seconds: text, runs: text, seed: text, only: text, kinds: text, mutant: text });
+  const values = suiteArgs(USAGE, { seconds: text, runs: text, seed: text, only: text, kinds: text, mutant: text, plain: { type: 'boolean' } });
   const limit = (name: string, value?: string): number => (value === undefined ? Infinity : positive(name, value));
   const mutants = values.mutant?.split(',').map((name) => mutantNamed(name).name) ?? [];
   const isOfClient = (name: string) => CLIENT_MUTANTS.some((mutant) => mutant.name === name);
@@ -37,6 +38,7 @@ function parse() {
   if (other !== undefined) throw new Error('--only, --kinds and --mutant ask for different parts: run them one by one');
   return {
     only,
+    isPlain: values.plain === true,
     seconds: limit('seconds', values.seconds ?? (values.runs === undefined ? '60' : undefined)),
     runs: Math.ceil(limit('runs', values.runs)),
     seed: values.seed === undefined ? randomInt(1e9) : count('--seed', values.seed),
@@ -91,12 +93,13 @@ async function checkClusters(options: Options): Promise<boolean> {
 
 async function checkHelpers(options: Options): Promise<boolean> {
   const { say, limits, mayGoOn, passed: summary } = budget(options);
-  const { seed, mutants } = options;
+  const { seed, mutants, isPlain } = options;
   print(`The client's helpers in simulated clusters, for ${limits}, with --seed ${seed}.`);
   print('Each run checks the promises of locks, elections, registrations, live maps, update, STM and scans.');
   const { passed, finding } = await searchHelpers({
     seed,
     mutants,
+    isPlain,
     mayGoOn: ({ runs, faults, restores }) => mayGoOn(runs, `${faults} faults, ${restores} restores`),
     onFailure: ({ promise }) => say(`a run fails (${promise}); shrinking it`),
   });
@@ -105,7 +108,7 @@ async function checkHelpers(options: Options): Promise<boolean> {
     print(`\ntasks that succeeded: ${tasks.sort().join(', ')}\n\n${summary(passed.runs)}`);
     return true;
   }
-  const bugs = mutants.length === 0 ? '' : ` --mutant ${mutants}`;
+  const bugs = mutants.length === 0 ? '' : ` --mutant ${mutants}${isPlain ? ' --plain' : ''}`;
   print(`\n${describeHelperFinding(finding)}`);
   print(`replay:\n  npm run test:faults -- --only helpers --seed ${seed} --runs ${passed.runs + 1}${bugs}`);
   return false;

@@ -5,7 +5,7 @@ import type { ClientEnv } from './env.js';
 import { LeaseKeeper } from './lease-keeper.js';
 import { OneStream } from './one-stream.js';
 import type { Repeat } from './status.js';
-import { CLOSED } from './status.js';
+import { CLOSED, GrpcCode } from './status.js';
 import type { Link } from './token.js';
 import { TokenSource } from './token.js';
 import type { Call, Dialer, StreamHandlers, UnaryDone } from './transport.js';
@@ -59,6 +59,7 @@ export class ClientCore {
     this.endpoints = new Endpoints(env, dialer, options.endpoints, options.balance);
     const { credentials } = options;
     const tokens = new TokenSource(
+      env.clock,
       credentials === null
         ? null
         : (done) => {
@@ -133,6 +134,10 @@ export class ClientCore {
   #start(path: string, request: Buffer, options: UnaryOptions, done: UnaryDone): UnaryCall {
     const call = new UnaryCall(this.#link, path, request, options, (status, reply) => {
       this.#open.delete(call);
+      const { tokens, closed } = this.#link;
+      const isUnanswered = status.code === GrpcCode.DEADLINE_EXCEEDED || status.code === GrpcCode.CANCELLED;
+      if (status.code === GrpcCode.OK) tokens.answered();
+      else if (isUnanswered && status.sent && !closed) tokens.doubt();
       done(status, reply);
     });
     this.#open.add(call);

@@ -3,7 +3,7 @@ import type { Endpoint } from './endpoints.js';
 import type { Status } from './status.js';
 import { cannotServe, isLoginDelayed, judgeStream } from './status.js';
 import type { Link } from './token.js';
-import { callMetadata } from './token.js';
+import { callMetadata, DOUBT_MS } from './token.js';
 import type { Stream } from './transport.js';
 
 /** Wait before another attempt after the stream failed on all endpoints; doubles each round. */
@@ -46,6 +46,11 @@ export class StreamKeeper {
   #failures = 0;
   #refreshes = 0;
   #tokenGeneration = 0;
+  #hasAnswered = false;
+  /** Runs while the open stream has a token and waits for its first answer. */
+  #doubtTimer: TimerHandle | null = null;
+  /** Doubles with each stream that was given up for its token, so that a slow line gets its time. */
+  #doubtMs = DOUBT_MS;
 
   constructor(link: Link, path: string, requireLeader: boolean, owner: StreamOwner) {
     this.#link = link;
@@ -72,7 +77,9 @@ export class StreamKeeper {
   }
 
   send(request: Buffer): void {
-    this.#stream?.send(request);
+    if (this.#stream === null) return;
+    this.#stream.send(request);
+    if (!this.#hasAnswered && this.#doubtTimer === null && this.#link.tokens.used) this.#armDoubt();
   }
 
   /** Records an answer: the endpoint is healthy. */
@@ -85,6 +92,10 @@ export class StreamKeeper {
   /** Reopens the stream with a new token, after `owner.lost`. */
   restart(): void {
     this.#link.tokens.stale(this.#tokenGeneration);
+    this.#reopen();
+  }
+
+  #reopen(): void {
     this.#drop();
     this.#owner.lost();
     if (this.#started) this.#wait(0);
@@ -116,7 +127,27 @@ export class StreamKeeper {
     this.#timer = null;
   }
 
+  /** A member may hold a stream's requests for ever because of its token: see `TokenSource.doubt`. */
+  #armDoubt(): void {
+    const { env, tokens } = this.#link;
+    this.#doubtTimer = env.timers.set(this.#doubtMs, () => {
+      this.#doubtTimer = null;
+      if (tokens.generation === this.#tokenGeneration) {
+        tokens.doubt();
+        return this.#armDoubt();
+      }
+      this.#doubtMs *= 2;
+      this.#reopen();
+    });
+  }
+
+  #endDoubt(): void {
+    if (this.#doubtTimer !== null) this.#link.env.timers.clear(this.#doubtTimer);
+    this.#doubtTimer = null;
+  }
+
   #drop(): void {
+    this.#endDoubt();
     this.#stream?.cancel();
     this.#stream = null;
     this.#endpoint = null;
@@ -154,6 +185,7 @@ export class StreamKeeper {
       return;
     }
     this.#tokenGeneration = tokens.generation;
+    this.#hasAnswered = false;
     const stream: Stream = endpoints.connection(endpoint).stream(
       this.#path,
       { timeoutMs: 0, metadata: callMetadata(tokens, this.#requireLeader) },
@@ -167,6 +199,9 @@ export class StreamKeeper {
             this.#owner.returned?.();
           }
           if (stream !== this.#stream) return;
+          this.#hasAnswered = true;
+          this.#doubtMs = DOUBT_MS;
+          this.#endDoubt();
           this.#dropSlow();
           this.#owner.message(reply);
         },
@@ -183,6 +218,7 @@ export class StreamKeeper {
 
   #ended(status: Status): void {
     const endpoint = this.#endpoint;
+    this.#endDoubt();
     this.#stream = null;
     this.#endpoint = null;
     const verdict = judgeStream(status);

@@ -1,7 +1,11 @@
+import type { Clock } from '../../base/util/env.js';
 import type { Endpoints } from './endpoints.js';
 import type { ClientEnv } from './env.js';
 import type { Status } from './status.js';
 import type { Metadata } from './transport.js';
+
+/** A token with which no call was answered for this long may be the reason. */
+export const DOUBT_MS = 3000;
 
 /** Fetches a token with the client's name and password. */
 export type Authenticate = (done: (status: Status, token: string) => void) => void;
@@ -13,7 +17,10 @@ export type Authenticate = (done: (status: Status, token: string) => void) => vo
  */
 export class TokenSource {
   readonly #authenticate: Authenticate | null;
+  readonly #clock: Clock;
   #token: string | null = null;
+  /** Clock time at which the last call succeeded, or the last login ended. */
+  #answeredAt = 0;
   #fetching = false;
   #waiting: ((status: Status | null) => void)[] = [];
   /** Counts tokens, so that several calls that failed with the same token refresh it once. */
@@ -22,7 +29,8 @@ export class TokenSource {
   #off = false;
 
   /** @param token for a client that cannot authenticate */
-  constructor(authenticate: Authenticate | null, token: string | null = null) {
+  constructor(clock: Clock, authenticate: Authenticate | null, token: string | null = null) {
+    this.#clock = clock;
     this.#token = token;
     this.#authenticate = authenticate;
   }
@@ -52,6 +60,21 @@ export class TokenSource {
     this.#off = false;
   }
 
+  /** Records that a call has succeeded. */
+  answered(): void {
+    if (this.#authenticate !== null) this.#answeredAt = this.#clock.now();
+  }
+
+  /**
+   * Records that a call got no answer, and logs in again if no other call got one lately. A simple token names an index of
+   * the log, and a member holds the call until it has applied that index, which a restored store may never reach. The old
+   * token stays in use meanwhile, because a login needs a quorum and a serializable read does not.
+   */
+  doubt(): void {
+    if (!this.used || this.#token === null || this.#fetching) return;
+    if (this.#clock.now() - this.#answeredAt >= DOUBT_MS) this.fetch(() => {});
+  }
+
   /** @param done receives null when calls may start, else the error */
   fetch(done: (status: Status | null) => void): void {
     this.#waiting.push(done);
@@ -59,9 +82,12 @@ export class TokenSource {
     this.#fetching = true;
     this.#authenticate((status, token) => {
       this.#fetching = false;
-      this.#generation++;
+      this.answered();
       this.#off = status.message === 'etcdserver: authentication is not enabled';
-      this.#token = status.code === 0 ? token : null;
+      if (status.code === 0 || this.#off) {
+        this.#generation++;
+        this.#token = this.#off ? null : token;
+      }
       const waiting = this.#waiting;
       this.#waiting = [];
       for (const wake of waiting) wake(status.code === 0 || this.#off ? null : status);

@@ -48,7 +48,7 @@ function copyBuild(copy: string): void {
   for (const file of [
     'package.json',
     ...readdirSync(join(ROOT, 'dist'), { recursive: true, encoding: 'utf8' })
-      .filter((name) => name.endsWith('.js') && !others.test(name))
+      .filter((name) => /\.c?js$/.test(name) && !others.test(name))
       .map((name) => join('dist', name)),
   ]) {
     const to = join(copy, file);

@@ -4,6 +4,8 @@ import type { Mutant } from './mutant.js';
 export interface ClientMutant extends Mutant {
   /** Numbers of the promises in docs/store/client.md that it breaks. */
   readonly promises: readonly string[];
+  /** The programs and kinds of faults under which one of a few runs shows it. */
+  readonly aim: { readonly programs: readonly string[]; readonly faults: readonly string[] };
 }
 
 const WITH_LOCK = 'client/concurrency/with-lock.js';
@@ -15,12 +17,21 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     name: 'client-login-timeout-is-final',
     breaks: 'a login that times out during an outage ends every watch',
     promises: ['M2', 'L9', 'R2'],
+    aim: { programs: ['settings', 'leader'], faults: ['no-quorum'] },
     edits: [{ file: 'client/core/stream-keeper.js', from: 'isLoginDelayed(status) ||', to: '' }],
+  },
+  {
+    name: 'client-keeps-token-after-restore',
+    breaks: 'a client keeps a token for whose index a restored store waits, so that all its calls time out',
+    promises: ['C2'],
+    aim: { programs: ['settings'], faults: ['restore'] },
+    edits: [{ file: 'client/core/token.js', from: 'this.fetch(() => { });', to: ';' }],
   },
   {
     name: 'client-gives-up-without-timeout',
     breaks: 'a call without a timeout gives up after a hundred attempts',
     promises: ['C4'],
+    aim: { programs: ['patient'], faults: ['outage'] },
     edits: [
       {
         file: 'client/core/unary.js',
@@ -33,6 +44,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     name: 'client-busy-holder-succeeds',
     breaks: 'withLock reports success after a loss that the busy process has not heard of yet',
     promises: ['L6'],
+    aim: { programs: ['lock'], faults: ['busy'] },
     edits: [
       {
         file: WITH_LOCK,
@@ -46,6 +58,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     name: 'client-wait-limit-ends-work',
     breaks: 'the limit of the wait for a lock also aborts the work',
     promises: ['L3'],
+    aim: { programs: ['lock'], faults: ['reset'] },
     edits: [
       {
         file: WITH_LOCK,
@@ -58,18 +71,21 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     name: 'client-signal-at-release',
     breaks: 'lock.signal reports a loss at every release',
     promises: ['L5'],
+    aim: { programs: ['lock'], faults: ['reset'] },
     edits: [{ file: WITH_LOCK, from: "stop.signal.removeEventListener('abort', tell);", to: '' }],
   },
   {
     name: 'client-loss-reported-as-cancel',
     breaks: "withLock rejects with ERR_CANCELED when a call of the client was ended by the lock's signal",
     promises: ['L6'],
+    aim: { programs: ['lock'], faults: ['cut'] },
     edits: [{ file: WITH_LOCK, from: 'const err = outcome.reason;', to: 'const err = outcome.reason; return err;' }],
   },
   {
     name: 'client-loss-without-caller',
     breaks: "the stack of a lost lock's error lacks the caller",
     promises: ['E1'],
+    aim: { programs: ['lock'], faults: ['cut'] },
     edits: [
       {
         file: 'client/renewed-lease.js',
@@ -82,6 +98,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     name: 'client-tasks-overtake',
     breaks: 'the calls of one client join the queue of a lock in any order',
     promises: ['L2'],
+    aim: { programs: ['order'], faults: ['reset'] },
     edits: [
       {
         file: ACQUIRE,
@@ -94,42 +111,49 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     name: 'client-lock-keys-elsewhere',
     breaks: "a lock's keys are kept apart from the keys below its name, where Go's clients do not see them",
     promises: ['L10'],
+    aim: { programs: ['leader'], faults: ['reset'] },
     edits: [{ file: 'client/concurrency/queue-place.js', from: '(name)}/`', to: '(name)}.lock/`' }],
   },
   {
     name: 'client-map-ignores-restore',
     breaks: 'a live map shows the old store after a restore',
     promises: ['M1', 'M3'],
+    aim: { programs: ['settings'], faults: ['restore'] },
     edits: [{ file: LIVE_MAP, from: 'if (mayBeRestored)', to: 'if (false)' }],
   },
   {
     name: 'client-map-trusts-revision',
     breaks: 'a live map notices a restore only if the revision has fallen',
     promises: ['M1', 'M3'],
+    aim: { programs: ['settings'], faults: ['unseen-restore'] },
     edits: [{ file: LIVE_MAP, from: 'if (mayBeRestored)', to: 'if (createdAt < this.#revision)' }],
   },
   {
     name: 'client-map-always-connected',
     breaks: 'a live map claims to be in touch with a store that it cannot reach',
     promises: ['M4'],
+    aim: { programs: ['settings'], faults: ['cut'] },
     edits: [{ file: LIVE_MAP, from: 'this.#isConnected === isConnected ||', to: 'true ||' }],
   },
   {
     name: 'client-map-stops-silently',
     breaks: 'a live map emits no error after a revoked permission',
     promises: ['M6'],
+    aim: { programs: ['revoked'], faults: ['reset'] },
     edits: [{ file: LIVE_MAP, from: "tell(this, 'error', err);", to: '' }],
   },
   {
     name: 'client-rounds-long-integers',
     breaks: 'integers of more than 21 digits are rounded',
     promises: ['V3'],
+    aim: { programs: ['update'], faults: ['reset'] },
     edits: [{ file: 'client/formats.js', from: '{16,}', to: '{16,21}' }],
   },
   {
     name: 'client-update-drops-fields',
     breaks: 'update drops the fields that its schema does not know',
     promises: ['T3'],
+    aim: { programs: ['update'], faults: ['reset'] },
     edits: [{ file: 'client/concurrency/stm.js', from: 'this.#format.keepHidden === undefined', to: 'true' }],
   },
 ];

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import * as sound from '../../../../src/client/index.js';
 import { importMutated } from '../../../../src/sim/mutants/build-copy.js';
+import { CLIENT_MUTANTS } from '../../../../src/sim/mutants/client.js';
 import * as dataPrograms from './data-programs.js';
 import type { HelperFault, Step } from './faults.js';
 import { describeStep, HELPER_FAULTS } from './faults.js';
@@ -34,6 +35,8 @@ export interface HelperSearch {
   readonly seed: number;
   /** Known bugs to put back. */
   readonly mutants: readonly string[];
+  /** Draws from all programs and faults, and not only from those that the known bugs aim at. */
+  readonly isPlain?: boolean;
   /** Default: a failure is shrunk. */
   readonly shrinks?: boolean;
   /** Called before each run but the first. */
@@ -63,7 +66,11 @@ export async function searchHelpers(search: HelperSearch): Promise<{ passed: Tot
   const passed: Totals = { runs: 0, faults: 0, restores: 0, tasks: {} };
   let finding = null as HelperFinding | null;
   let shrinkRuns = 0;
-  const property = fc.asyncProperty(scenarios(), async (scenario) => {
+  const aims = CLIENT_MUTANTS.filter(({ name }) => !search.isPlain && mutants.includes(name)).map(({ aim }) => aim);
+  const aimed = <T extends string>(all: T[], part: 'programs' | 'faults') =>
+    all.filter((name) => aims.length === 0 || aims.some((aim) => aim[part].includes(name)));
+  const drawn = scenarios(aimed(PROGRAM_NAMES, 'programs'), aimed(Object.keys(HELPER_FAULTS) as HelperFault[], 'faults'));
+  const property = fc.asyncProperty(drawn, async (scenario) => {
     const goesOn = finding === null ? passed.runs === 0 || search.mayGoOn(passed) : shrinkRuns++ < SHRINK_RUNS_MAX;
     if (!goesOn) throw new fc.PreconditionFailure(true);
     const { violation, counts, stage } = await runScenario(scenario, api);
@@ -108,7 +115,7 @@ export function describeHelperFinding({ scenario: { login, programs, steps }, vi
   ].join('\n');
 }
 
-function scenarios(): fc.Arbitrary<Scenario> {
+function scenarios(programs: ProgramName[], kinds: HelperFault[]): fc.Arbitrary<Scenario> {
   const step = (kind: HelperFault): fc.Arbitrary<Step> =>
     fc.record({
       kind: fc.constant(kind),
@@ -116,9 +123,8 @@ function scenarios(): fc.Arbitrary<Scenario> {
       forMs: fc.constantFrom<number>(...HELPER_FAULTS[kind].durations),
       who: fc.noShrink(fc.nat(2)),
     });
-  const kinds = Object.keys(HELPER_FAULTS) as HelperFault[];
   return fc.record({
-    programs: fc.subarray(PROGRAM_NAMES, { minLength: 1 }),
+    programs: fc.subarray(programs, { minLength: 1 }),
     steps: fc
       .array(fc.oneof(...kinds.map(step)), { maxLength: FAULTS_MAX, size: 'max' })
       .map((steps) => [...steps].sort((a, b) => a.at - b.at)),

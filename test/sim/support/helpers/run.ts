@@ -60,6 +60,8 @@ export class Run {
       await faults();
       this.#isLoaded = false;
       await this.eventually('C1', () => this.#running === 0 || `${this.#running} tasks have not ended`);
+      // A call or two may time out before a client has got a new token.
+      await this.eventually('C2', () => this.admin.get('ready').then(() => true as const));
       for (const check of checks) if (this.violation === null) await check();
     } finally {
       this.#isLoaded = false;
