@@ -15,6 +15,7 @@ function stageOf({ endpoints }: Cluster): Stage {
   return {
     api,
     isSimulated: false,
+    ttl: 10,
     restores: 0,
     now: () => performance.now(),
     sleep,
@@ -38,7 +39,11 @@ async function keepsPromises(options: ClusterOptions, hasUser: boolean): Promise
     const kinds = ['withLock', 'withLeadership', 'Mutex', 'stm', 'scan', 'update'];
     const before = { ...run.counts };
     const isIdle = (kind: string) => run.counts[kind] === before[kind];
-    await run.eventually('C1', () => !kinds.some(isIdle) || `no task of ${kinds.filter(isIdle)} succeeds`);
+    const withError = (kind: string) => `${kind} (${run.errors[kind]})`;
+    await run.eventually(
+      'C1',
+      () => !kinds.some(isIdle) || `no task succeeds of ${kinds.filter(isIdle).map(withError)}`,
+    );
   };
   const leader = () =>
     run.insist(async () => {
@@ -62,9 +67,9 @@ async function keepsPromises(options: ClusterOptions, hasUser: boolean): Promise
     cluster.resume(paused);
     await work();
 
-    // Longer than a login and a token last.
+    // Longer than a login, a token and a lock last.
     await Promise.all(['m1', 'm2'].map((name) => cluster.kill9(name)));
-    await sleep(hasUser ? 16_000 : 4000);
+    await sleep(16_000);
     await cluster.restart('m1', 'm2');
     await work();
   };

@@ -25,7 +25,15 @@ const HELPERS_SHARE = 1 / 3;
 
 function parse() {
   const text = { type: 'string' } as const;
-  const values = suiteArgs(USAGE, { seconds: text, runs: text, seed: text, only: text, kinds: text, mutant: text, plain: { type: 'boolean' } });
+  const values = suiteArgs(USAGE, {
+    seconds: text,
+    runs: text,
+    seed: text,
+    only: text,
+    kinds: text,
+    mutant: text,
+    plain: { type: 'boolean' },
+  });
   const limit = (name: string, value?: string): number => (value === undefined ? Infinity : positive(name, value));
   const mutants = values.mutant?.split(',').map((name) => mutantNamed(name).name) ?? [];
   const isOfClient = (name: string) => CLIENT_MUTANTS.some((mutant) => mutant.name === name);

@@ -24,7 +24,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     name: 'client-keeps-token-after-restore',
     breaks: 'a client keeps a token for whose index a restored store waits, so that all its calls time out',
     promises: ['C2'],
-    aim: { programs: ['settings'], faults: ['restore'] },
+    aim: { programs: ['update'], faults: ['restore'] },
     edits: [{ file: 'client/core/token.js', from: 'this.fetch(() => { });', to: ';' }],
   },
   {

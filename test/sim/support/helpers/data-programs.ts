@@ -3,7 +3,6 @@ import type { KeelError, LiveMap, StandardSchema } from '../../../../src/client/
 import type { Program, Run } from './run.js';
 import type { Actor } from './stage.js';
 
-const TTL = 3;
 /** The keepalive times of the client, and a little more. */
 const NOTICE_MS = 11_000;
 /** What a read at a revision may meet: a compaction, or a restore. */
@@ -135,7 +134,9 @@ export const update: Program = async (run) => {
 /** Each process registers a key, which the others delete from time to time. */
 export const register: Program = async (run) => {
   const registrations = await Promise.all(
-    run.actors.map(({ client, name }) => run.insist(() => client.register(`app/up/${name}`, '', { ttl: TTL }))),
+    run.actors.map(({ client, name }) =>
+      run.insist(() => client.register(`app/up/${name}`, '', { ttl: run.stage.ttl })),
+    ),
   );
   const lost = new Set<unknown>();
   for (const registration of registrations) {
@@ -160,7 +161,7 @@ export const register: Program = async (run) => {
     await keysAre('R2', 'c1,c2,c3');
     // A client that is closed revokes nothing, as a process that dies.
     const { client } = run.actor('dying');
-    await run.insist(() => client.register('app/up/dying', '', { ttl: TTL }));
+    await run.insist(() => client.register('app/up/dying', '', { ttl: run.stage.ttl }));
     await Promise.all([client.close(), registrations[0]?.close()]);
     await keysAre('R1', 'c2,c3');
   };

@@ -4,7 +4,6 @@ import type { Compare, HeldLock, KeelError, Session } from '../../../../src/clie
 import type { Program, Run } from './run.js';
 import type { Actor } from './stage.js';
 
-const TTL = 3;
 const LOCK_ERRORS = ['ERR_SESSION_EXPIRED', 'ERR_LOCKED'];
 /** How much later than `waitMs` a call may fail: it waits up to a second for its key to leave the queue. */
 const LEAVE_MS = 1100;
@@ -81,10 +80,12 @@ export const lock: Program = async (run) => {
         wasTold = held.signal.aborted;
       });
     };
-    const err: KeelError | null = await actor.client.withLock('app/lock', underLock, { ttl: TTL, waitMs }).then(
-      () => null,
-      (err) => err,
-    );
+    const err: KeelError | null = await actor.client
+      .withLock('app/lock', underLock, { ttl: run.stage.ttl, waitMs })
+      .then(
+        () => null,
+        (err) => err,
+      );
     const outcome = err === null ? 'resolved' : `rejected with ${err.code}`;
     const isLost = err?.code === 'ERR_SESSION_EXPIRED';
     if (holder === null) {
@@ -114,7 +115,7 @@ export const mutex: Program = async (run) => {
   const sessions = new Map<Actor, Session>();
   const task = async (actor: Actor, rng: Rng) => {
     if (!sessions.get(actor)?.alive) {
-      const opened = await Session.open(actor.client, { ttl: 10 });
+      const opened = await Session.open(actor.client, { ttl: 3 * run.stage.ttl });
       // The process's other task may have opened one meanwhile.
       if (sessions.get(actor)?.alive) opened.orphan();
       else sessions.set(actor, opened);
@@ -148,7 +149,7 @@ export const order: Program = async (run) => {
   run.repeat('calls in order', [], async ({ client, name }) => {
     const { restores } = run.stage;
     const ran: number[] = [];
-    const call = (i: number) => client.withLock(`app/inbox/${name}`, () => ran.push(i), { ttl: TTL });
+    const call = (i: number) => client.withLock(`app/inbox/${name}`, () => ran.push(i), { ttl: run.stage.ttl });
     await Promise.allSettled([0, 1, 2].map(call));
     const isInOrder = `${ran}` === `${[...ran].sort()}` || restores !== run.stage.restores;
     run.check('L2', isInOrder, () => `the calls of ${name} ran in the order ${ran}`);
@@ -176,7 +177,9 @@ export const leader: Program = async (run) => {
     follow().catch((err) => run.check('L9', false, () => `the observer in ${actor.name} ended with ${err}`));
   }
   run.repeat('withLeadership', LOCK_ERRORS, (actor, rng) =>
-    actor.client.withLeadership('app/leader', actor.name, () => actor.sleep(rng.between(0, 2000)), { ttl: TTL }),
+    actor.client.withLeadership('app/leader', actor.name, () => actor.sleep(rng.between(0, 2000)), {
+      ttl: run.stage.ttl,
+    }),
   );
   const allSee = (name: string | undefined) =>
     run.eventually('L9', () => {

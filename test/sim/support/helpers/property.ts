@@ -69,7 +69,10 @@ export async function searchHelpers(search: HelperSearch): Promise<{ passed: Tot
   const aims = CLIENT_MUTANTS.filter(({ name }) => !search.isPlain && mutants.includes(name)).map(({ aim }) => aim);
   const aimed = <T extends string>(all: T[], part: 'programs' | 'faults') =>
     all.filter((name) => aims.length === 0 || aims.some((aim) => aim[part].includes(name)));
-  const drawn = scenarios(aimed(PROGRAM_NAMES, 'programs'), aimed(Object.keys(HELPER_FAULTS) as HelperFault[], 'faults'));
+  const drawn = scenarios(
+    aimed(PROGRAM_NAMES, 'programs'),
+    aimed(Object.keys(HELPER_FAULTS) as HelperFault[], 'faults'),
+  );
   const property = fc.asyncProperty(drawn, async (scenario) => {
     const goesOn = finding === null ? passed.runs === 0 || search.mayGoOn(passed) : shrinkRuns++ < SHRINK_RUNS_MAX;
     if (!goesOn) throw new fc.PreconditionFailure(true);

@@ -23,6 +23,8 @@ export class Run {
   readonly admin: KeelClient;
   /** How often each kind of task succeeded. */
   readonly counts: Record<string, number> = {};
+  /** The last error of each kind of task. */
+  readonly errors: Record<string, unknown> = {};
   violation: Violation | null = null;
   readonly #rng: Rng;
   readonly #clients: KeelClient[] = [];
@@ -106,7 +108,7 @@ export class Run {
         while (this.#isLoaded && this.violation === null) {
           await task(actor, rng).then(
             () => (this.counts[name] = (this.counts[name] ?? 0) + 1),
-            (err) => this.#judge(`${name} in ${actor.name}`, expected, err),
+            (err) => this.#judge(`${name} in ${actor.name}`, expected, (this.errors[name] = err)),
           );
           await actor.sleep(rng.between(100, 1500));
         }
@@ -126,13 +128,15 @@ export class Run {
   /** The user `app` may use the keys below `app/`. */
   async #enableAuth(): Promise<void> {
     const { auth } = this.admin;
-    const steps = [
+    const steps: (() => Promise<unknown>)[] = [
       ...['root', 'app'].flatMap((name) => [
         () => auth.userAdd(name, PASSWORD),
         () => auth.roleAdd(name),
         () => auth.userGrantRole(name, name),
       ]),
       () => auth.roleGrantPermission('app', 'readwrite', 'app/', { prefix: true }),
+      // Tokens then name an index of the log that a restored store has not reached.
+      () => Promise.all(Array.from({ length: 30 }, () => this.admin.put('filler', ''))),
       () => auth.enable(),
     ];
     for (const step of steps) {

@@ -49,6 +49,7 @@ class Holds {
 export class SimStage implements Stage {
   readonly api: Api;
   readonly isSimulated = true;
+  readonly ttl = 3;
   readonly cluster: SimCluster;
   restores = 0;
   readonly #rng: Rng;

@@ -27,6 +27,8 @@ export interface Stage {
   readonly api: Api;
   /** Whether time is virtual, so that limits of time can be checked exactly. */
   readonly isSimulated: boolean;
+  /** Of locks and registrations, in seconds. Real processes need more time on a busy machine. */
+  readonly ttl: number;
   /** Counts the restores. Nothing is promised about the order of things on both sides of one. */
   readonly restores: number;
   /** In ms. */
