@@ -17,8 +17,13 @@ export interface PeerHub {
    * themselves while a connection lasts, and so do the others. `flush()` sends what is queued.
    */
   send(message: Message): void;
-  /** Forwards marshalled InternalRaftRequests to the leader, in one frame. False if there is no connection now. */
-  forward(to: bigint, proposals: Buffer[]): boolean;
+  /**
+   * Forwards marshalled InternalRaftRequests to the leader, in one frame. False if there is no connection now.
+   * @param term the only term in which they may be appended, if the leader `keepsTerms`; 0 for any
+   */
+  forward(to: bigint, proposals: Buffer[], term?: number): boolean;
+  /** Whether a member accepts a term with forwarded proposals. An etcd, or a Keel before 0.3, passes them on to the next leader. */
+  keepsTerms(id: bigint): boolean;
   flush(): void;
   /** Sends a small request. Calls back once; without a reply, with `ERR_PEER_UNREACHABLE` or `ERR_PEER_TIMEOUT`. */
   request(to: bigint, kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
@@ -98,8 +103,8 @@ export type PeerAnswer = (err: { code: string; message: string } | null, body: u
 /** Callbacks of the hub, implemented by the server. */
 export interface PeerHandlers {
   onMessages(from: bigint, messages: Message[]): void;
-  /** Receives proposals forwarded by a follower. */
-  onForward(from: bigint, proposals: Buffer[]): void;
+  /** Receives proposals forwarded by a follower. @param term as in `forward` */
+  onForward(from: bigint, proposals: Buffer[], term: number): void;
   /** Receives a request. Call `reply` once, now or later. `from` is 0n for a sender that is not a member yet. */
   onRequest(from: bigint, kind: string, body: unknown, reply: PeerAnswer): void;
   /** @returns null to refuse the snapshot */

@@ -144,4 +144,18 @@ export function decodeForward(payload: Buffer): Buffer[] {
   return proposals;
 }
 
+export function encodeForwardInTerm(proposals: readonly Buffer[], term: number): Buffer[] {
+  const head = Buffer.allocUnsafe(TERM_BYTES);
+  head.writeDoubleLE(term);
+  return [head, ...encodeForward(proposals).chunks];
+}
+
+/** @throws RangeError */
+export function decodeForwardInTerm(payload: Buffer): [proposals: Buffer[], term: number] {
+  const term = payload.readDoubleLE(0);
+  if (!isCount(term) || term === 0) throw new RangeError('not a term');
+  return [decodeForward(payload.subarray(TERM_BYTES)), term];
+}
+
+const TERM_BYTES = 8;
 const EMPTY = Buffer.alloc(0);

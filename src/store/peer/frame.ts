@@ -36,6 +36,8 @@ export const FrameType = {
   Pong: 13,
   /** Bytes are arriving. On a thin line a ping, or the end of a frame, may be far behind them. */
   Alive: 14,
+  /** A term as f64, then as Forward. The receiver appends them in that term or not at all. Sent only if its Welcome allows. */
+  ForwardInTerm: 15,
 } as const;
 
 export const FRAME_HEADER_BYTES = 5;

@@ -26,6 +26,8 @@ export type Purpose = 'link' | 'snapshot' | 'ask';
 export interface Welcome {
   readonly memberId: bigint;
   readonly version: string;
+  /** Whether the member knows the frame ForwardInTerm. Keel does since 0.3. */
+  readonly keepsTerms: boolean;
 }
 
 export interface Refuse {
@@ -115,13 +117,14 @@ export function checkVersions(
 }
 
 export function encodeWelcome(identity: PeerIdentity): Buffer {
-  return Buffer.from(packr.pack([hex(identity.memberId), identity.version]));
+  return Buffer.from(packr.pack([hex(identity.memberId), identity.version, true]));
 }
 
 export function decodeWelcome(payload: Buffer): Welcome | null {
   const fields = unpackArray(payload, 2);
   const id = typeof fields?.[0] === 'string' ? parseHex(fields[0]) : undefined;
-  return id === undefined || typeof fields?.[1] !== 'string' ? null : { memberId: id, version: fields[1] };
+  if (id === undefined || typeof fields?.[1] !== 'string') return null;
+  return { memberId: id, version: fields[1], keepsTerms: fields[2] === true };
 }
 
 export function encodeRefuse(refuse: Refuse): Buffer {

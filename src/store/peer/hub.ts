@@ -128,8 +128,13 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
     this.#links.get(message.to)?.send(message);
   }
 
-  forward(to: bigint, proposals: Buffer[]): boolean {
-    return this.#links.get(to)?.forward(proposals) ?? false;
+  forward(to: bigint, proposals: Buffer[], term = 0): boolean {
+    return this.#links.get(to)?.forward(proposals, term) ?? false;
+  }
+
+  keepsTerms(id: bigint): boolean {
+    const link = this.#links.get(id);
+    return link instanceof Link && link.keepsTerms;
   }
 
   flush(): void {
@@ -312,7 +317,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
       if (type === EntryType.NORMAL) proposals.push(data);
       else this.#onChange(received.from, data);
     }
-    if (proposals.length > 0) this.handlers.onForward(received.from, proposals);
+    if (proposals.length > 0) this.handlers.onForward(received.from, proposals, 0);
   }
 
   /** Passes on a configuration change that an etcd member forwards as a proposal. It expects no answer. */

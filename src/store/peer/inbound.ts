@@ -1,6 +1,6 @@
 import type { Clock, Conn, Env } from '../../base/util/env.js';
 import type { PeerHandlers, PeerIdentity, SnapshotSink } from './api.js';
-import { decodeForward, decodeMessages, decodeRequest, packr } from './envelope.js';
+import { decodeForward, decodeForwardInTerm, decodeMessages, decodeRequest, packr } from './envelope.js';
 import type { ForeignClient } from './foreign-client.js';
 import { detectForeignClient, isHttp } from './foreign-client.js';
 import { FRAME_BYTES_MAX, FrameReader, FrameType, frameHeader } from './frame.js';
@@ -110,7 +110,10 @@ export class Inbound {
         if (purpose === 'link') handlers.onMessages(from, decodeMessages(payload, from, identity.memberId));
         return;
       case FrameType.Forward:
-        if (purpose === 'link') handlers.onForward(from, decodeForward(payload));
+        if (purpose === 'link') handlers.onForward(from, decodeForward(payload), 0);
+        return;
+      case FrameType.ForwardInTerm:
+        if (purpose === 'link') handlers.onForward(from, ...decodeForwardInTerm(payload));
         return;
       case FrameType.Request:
         return this.#request(payload, purpose === 'link' ? from : 0n);

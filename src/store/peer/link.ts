@@ -6,7 +6,7 @@ import { addressesOf } from './address.js';
 import type { PeerAddress, PeerIdentity, PeerReply } from './api.js';
 import { Channel, SPEAKS_HTTP } from './channel.js';
 import { DIAL_TIMEOUT } from './dial.js';
-import { decodeReply, encodeForward, encodeMessages } from './envelope.js';
+import { decodeReply, encodeForward, encodeForwardInTerm, encodeMessages } from './envelope.js';
 import { FrameType } from './frame.js';
 import type { Refuse, Welcome } from './handshake.js';
 import type { LinkEvents, LinkMetrics, PeerLink } from './peer-link.js';
@@ -66,6 +66,8 @@ export class Link implements PeerLink {
   #activeSince = -1;
   #pingAt = 0;
   #version: string | null = null;
+  /** As the peer's last Welcome said. */
+  keepsTerms = false;
   /** Round trip of the last ping, ms; -1 before the first. */
   roundTripMs = -1;
   readonly metrics: LinkMetrics;
@@ -163,6 +165,7 @@ export class Link implements PeerLink {
   #up(welcome: Welcome): void {
     this.#retryMs = this.#times.retryMs;
     this.#version = welcome.version;
+    this.keepsTerms = welcome.keepsTerms;
     this.#activeSince = this.#env.clock.now();
     this.metrics.loggedError = null;
     this.#log.info('established a connection to a remote peer', { 'remote-peer-id': this.id.toString(16) });
@@ -229,10 +232,11 @@ export class Link implements PeerLink {
     else channel.write(FrameType.Messages, encodeMessages(messages).chunks);
   }
 
-  forward(proposals: readonly Buffer[]): boolean {
+  forward(proposals: readonly Buffer[], term: number): boolean {
     const channel = this.#bulk?.open === true ? this.#bulk : this.#control;
     if (channel?.open !== true || channel.pendingBytes > this.#times.pendingBytesMax) return false;
-    channel.write(FrameType.Forward, encodeForward(proposals).chunks);
+    if (term === 0) channel.write(FrameType.Forward, encodeForward(proposals).chunks);
+    else channel.write(FrameType.ForwardInTerm, encodeForwardInTerm(proposals, term));
     return true;
   }
 

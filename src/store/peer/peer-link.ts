@@ -19,7 +19,7 @@ export interface PeerLink {
   setUrls(urls: readonly string[]): void;
   send(message: Message): void;
   flush(): void;
-  forward(proposals: readonly Buffer[]): boolean;
+  forward(proposals: readonly Buffer[], term: number): boolean;
   request(kind: string, body: unknown, timeoutMs: number, cb: PeerReply): void;
   close(): void;
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import type { PeerIdentity } from '../../../src/store/peer/api.js';
-import { encodeForward, encodeMessages, packr } from '../../../src/store/peer/envelope.js';
+import { encodeForward, encodeForwardInTerm, encodeMessages, packr } from '../../../src/store/peer/envelope.js';
 import { FrameType, frameHeader } from '../../../src/store/peer/frame.js';
 import { encodeHello, encodeRefuse, encodeWelcome } from '../../../src/store/peer/handshake.js';
 import { PREFACE, settings } from '../../base/h2/support/wire.js';
@@ -38,6 +38,7 @@ const typed = (type: number, payload: fc.Arbitrary<Buffer>) => payload.map((one)
 
 const later = fc.oneof(
   fc.array(raftMessage, { maxLength: 3 }).map((list) => part(FrameType.Messages, ...encodeMessages(list).chunks)),
+  fc.array(bytes(), { maxLength: 3 }).map((list) => part(FrameType.ForwardInTerm, ...encodeForwardInTerm(list, 2))),
   fc.array(bytes(), { maxLength: 3 }).map((list) => part(FrameType.Forward, ...encodeForward(list).chunks)),
   typed(FrameType.Request, packed(fc.tuple(fc.nat(), anyOf([...KINDS, 'conf-change', 'constructor']), body))),
   typed(FrameType.Reply, packed(fc.tuple(fc.nat(2), mostly(fc.constant(null), anything, 3), body))),

@@ -1,19 +1,27 @@
 import type { MemberParts } from './parts.js';
 
 const POLL_MS = 10;
+/** Time for which a former leader stays once it knows its successor, so that proposals on their way to it still arrive. */
+const LINGER_MS = 50;
 
-/** Transfers leadership to `target`; calls back once this member has lost it, after `timeoutMs` at the latest. */
+/**
+ * Transfers leadership to `target`, and calls back when this member is no longer needed, after `timeoutMs` at the latest. Until
+ * then it votes, and passes on to the new leader what an etcd or an older Keel has forwarded: those never repeat a proposal.
+ */
 export function handOver(
-  parts: Pick<MemberParts, 'raft' | 'env'>,
+  parts: Pick<MemberParts, 'raft' | 'env' | 'hub'>,
   target: bigint,
   timeoutMs: number,
   cb: () => void,
 ): void {
-  const { raft, env } = parts;
+  const { raft, env, hub } = parts;
   if (!raft.isLeader || target === 0n || raft.transferLeadership(target) !== 'started') return cb();
-  const until = env.clock.now() + timeoutMs;
+  let until = env.clock.now() + timeoutMs;
   const poll = (): void => {
-    if (!raft.isLeader || env.clock.now() >= until) return cb();
+    const now = env.clock.now();
+    if (!raft.isLeader && raft.leader !== 0n) until = Math.min(until, now + LINGER_MS);
+    // The target may be stopping too, as when a whole cluster is stopped.
+    if (now >= until || hub.activeSince(target) < 0) return cb();
     env.timers.set(POLL_MS, poll);
   };
   poll();

@@ -56,11 +56,11 @@ export class PeerInbox implements PeerHandlers {
     env.fatal(new WalError('ERR_WAL_ROT', reason, logFolder(config)));
   }
 
-  onForward(from: bigint, forwarded: Buffer[]): void {
+  onForward(from: bigint, forwarded: Buffer[], term: number): void {
     const { raft, env, proposals, wake } = this.#parts;
     raft.waits(from);
     const until = env.clock.now() + this.#requestTimeoutMs;
-    for (const data of forwarded) proposals.addForeign(data, until);
+    for (const data of forwarded) proposals.addForeign(data, until, term);
     wake();
   }
 

@@ -13,10 +13,12 @@ export interface Pending {
   readonly ctx: CallContext | null;
   /** ms, monotonic */
   readonly start: number;
-  /** Bytes of the proposal. */
-  readonly size: number;
+  /** Null for a configuration change, which does not pass through the queue. */
+  readonly queued: Queued | null;
   /** Passed to raft or sent to the leader. The outcome is unknown until the entry is applied. */
   submitted: boolean;
+  /** The only term that its entry can have; 0 if that is unknown, or it is not submitted. */
+  term: number;
 }
 
 /** Proposal that was not submitted yet. */
@@ -27,6 +29,8 @@ export interface Queued {
   /** Deadline of another member's proposal, ms, monotonic; Infinity for our own, which expire by the table. */
   readonly until: number;
   readonly isUrgent: boolean;
+  /** The only term in which another member's proposal may be appended; 0 for any. */
+  readonly term: number;
 }
 
 /** Limits of the pending proposals of this member's clients. Urgent ones may exceed them by half. */
@@ -55,6 +59,7 @@ export class Proposals {
   readonly #bounds: ProposalBounds;
   #queuedBytes = 0;
   #pendingBytes = 0;
+  #appliedTerm = 0;
   /** Own proposals that failed without being applied. */
   failedCount = 0;
 
@@ -92,15 +97,16 @@ export class Proposals {
     ctx: CallContext | null = null,
     isUrgent = false,
   ): void {
-    this.#table.set(id, { done, ctx, start: now, size: data.length, submitted: false });
-    (isUrgent ? this.#urgent : this.#queue).push({ id, data, until: Number.POSITIVE_INFINITY, isUrgent });
+    const queued = { id, data, until: Number.POSITIVE_INFINITY, isUrgent, term: 0 };
+    this.#table.set(id, { done, ctx, start: now, queued, submitted: false, term: 0 });
+    (isUrgent ? this.#urgent : this.#queue).push(queued);
     this.#queuedBytes += data.length;
     this.#pendingBytes += data.length;
   }
 
   /** Tracks a configuration change, which does not pass through the queue. */
   track(id: number, done: Completion<never>, now: number): void {
-    this.#table.set(id, { done, ctx: null, start: now, size: 0, submitted: false });
+    this.#table.set(id, { done, ctx: null, start: now, queued: null, submitted: false, term: 0 });
   }
 
   /** Whether the proposal is pending. */
@@ -115,13 +121,18 @@ export class Proposals {
   }
 
   /** Queues a proposal forwarded by another member, and drops it at `until`. */
-  addForeign(data: Buffer, until: number): void {
-    this.#queue.push({ id: -1, data, until, isUrgent: false });
+  addForeign(data: Buffer, until: number, term = 0): void {
+    this.#queue.push({ id: -1, data, until, isUrgent: false, term });
     this.#queuedBytes += data.length;
   }
 
-  /** Takes queued proposals up to `maxBytes`, at least one. Drops expired and cancelled ones. */
-  take(maxBytes: number, now: number): Queued[] {
+  /**
+   * Takes queued proposals up to `maxBytes`, at least one. Drops expired and cancelled ones, and those that were forwarded for
+   * a term in which this member no longer leads: their sender repeats them.
+   * @param term the only term in which they can be appended; 0 if that is unknown
+   * @param leads whether this member is the leader of that term
+   */
+  take(maxBytes: number, now: number, term = 0, leads = false): Queued[] {
     const out: Queued[] = [];
     let bytes = 0;
     for (;;) {
@@ -133,6 +144,7 @@ export class Proposals {
       this.#queuedBytes -= head.data.length;
       if (head.id < 0) {
         if (head.until <= now) continue;
+        if (head.term !== 0 && !(leads && head.term === term)) continue;
       } else {
         const pending = this.#table.get(head.id);
         if (pending === undefined) continue;
@@ -142,6 +154,7 @@ export class Proposals {
           continue;
         }
         pending.submitted = true;
+        pending.term = term;
       }
       out.push(head);
       bytes += head.data.length;
@@ -156,8 +169,32 @@ export class Proposals {
       (queued.isUrgent ? this.#urgent : this.#queue).unshift(queued);
       this.#queuedBytes += queued.data.length;
       const pending = queued.id < 0 ? undefined : this.#table.get(queued.id);
-      if (pending !== undefined) pending.submitted = false;
+      if (pending === undefined) continue;
+      pending.submitted = false;
+      pending.term = 0;
     }
+  }
+
+  /**
+   * Queues the proposals again that were lost with their leader. Terms never fall along the log, so a proposal of an earlier
+   * term that was not applied up to here never will be.
+   * @param term of the last entry that was applied completely
+   * @returns whether there were any
+   */
+  repeatLost(term: number): boolean {
+    if (term <= this.#appliedTerm) return false;
+    this.#appliedTerm = term;
+    const lost: Queued[] = [];
+    for (const pending of this.#table.values()) {
+      if (pending.queued !== null && pending.term !== 0 && pending.term < term) lost.push(pending.queued);
+    }
+    this.putBack(lost);
+    return lost.length > 0;
+  }
+
+  /** Keeps the submitted proposals from being repeated, since a snapshot may include them. */
+  snapshotInstalled(): void {
+    for (const pending of this.#table.values()) pending.term = 0;
   }
 
   /** Fails a proposal that is certainly in no log. */
@@ -177,7 +214,7 @@ export class Proposals {
 
   #remove(id: number, pending: Pending): void {
     this.#table.delete(id);
-    this.#pendingBytes -= pending.size;
+    this.#pendingBytes -= pending.queued?.data.length ?? 0;
   }
 
   /**
@@ -206,12 +243,16 @@ export class Proposals {
     }
   }
 
+  /** Fails this member's own proposals. Those of other members stay queued, since their clients cannot be told. */
   failAll(err: ServerError): void {
     const all = [...this.#table.values()];
     this.#table.clear();
-    this.#queue.clear();
     this.#urgent.clear();
     this.#queuedBytes = 0;
+    for (let left = this.#queue.length; left > 0; left--) {
+      const { id, data, until, term } = this.#queue.shift() as Queued;
+      if (id < 0) this.addForeign(data, until, term);
+    }
     this.#pendingBytes = 0;
     this.failedCount += all.length;
     for (const pending of all) pending.done.fail(err);

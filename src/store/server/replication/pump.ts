@@ -128,20 +128,21 @@ export class Pump {
     const leads = leader === this.#raft.id;
     if (leads && this.#pacer.shouldGather(now, queuedCount, queuedBytes)) return;
     if (leads) this.#pacer.roundStarted(now);
+    const term = leads || this.#hub.keepsTerms(leader) ? this.#raft.term : 0;
     while (this.#proposals.queuedCount > 0) {
-      const batch = this.#proposals.take(BATCH_BYTES_MAX, now);
+      const batch = this.#proposals.take(BATCH_BYTES_MAX, now, term, leads);
       if (batch.length === 0) return;
-      if (!this.#accepted(leader, batch)) {
+      if (!this.#accepted(leader, batch, term)) {
         this.#proposals.putBack(batch);
         return;
       }
     }
   }
 
-  #accepted(leader: bigint, batch: readonly Queued[]): boolean {
+  #accepted(leader: bigint, batch: readonly Queued[], term: number): boolean {
     const datas = batch.map((queued) => queued.data);
     if (leader === this.#raft.id) return this.#raft.propose(datas) === 'accepted';
-    return this.#hub.forward(leader, datas);
+    return this.#hub.forward(leader, datas, term);
   }
 
   #handle(ready: Ready): void {
@@ -216,6 +217,7 @@ export class Pump {
     this.#installing = true;
     // The snapshot includes all entries that wait to be applied.
     this.#toApply.clear();
+    this.#proposals.snapshotInstalled();
     const { hardState, entries, snapshot } = flight.ready;
     assert(snapshot !== null && entries.length === 0, 'a Ready with a snapshot has no entries');
     const before = hardState === null ? null : { ...hardState, commit: this.#commitWritten };
@@ -279,7 +281,9 @@ export class Pump {
       this.#halfApplied = all ? null : entries;
       if (all) {
         count += entries.length;
-        this.#raft.applied((entries[entries.length - 1] as Entry).index);
+        const last = entries[entries.length - 1] as Entry;
+        this.#raft.applied(last.index);
+        if (this.#proposals.repeatLost(last.term)) this.#parts.waker.wake();
         if (clock.now() - start < APPLY_MS) continue;
       }
       if (!all || this.#toApply.length > 0) this.#parts.waker.wake();
