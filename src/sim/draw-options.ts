@@ -17,6 +17,10 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     profile,
     members: root.split('members').pick([1, 3, 3, 3, 3, 3, 3, 5]),
     restored: root.split('restored').chance(1, 4),
+    beginning: root.split('late start').chance(1, 5)
+      ? root.split('beginning').pick(['late-member', 'early-learner'])
+      : 'together',
+    olderMember: root.split('older member').chance(1, 6),
     loadMs: load.between(8, 24) * 1000,
     clients: load.between(3, calm ? 12 : 8),
     opsPerSecond: calm ? load.between(100, 250) : load.between(20, 120),

@@ -14,6 +14,10 @@ export interface SimOptions {
   readonly members: number;
   /** Whether the members start from a snapshot of another cluster. */
   readonly restored: boolean;
+  /** At the first start, one of three or more members may start late. A learner that never starts may be added meanwhile. */
+  readonly beginning: 'together' | 'late-member' | 'early-learner';
+  /** Whether one member reports the minor version before Keel's. */
+  readonly olderMember: boolean;
   /** Virtual ms of load with faults. Healing and final checks follow. */
   readonly loadMs: number;
   readonly clients: number;

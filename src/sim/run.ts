@@ -10,6 +10,7 @@ import type { Verdict } from './checks/progress.js';
 import { Progress } from './checks/progress.js';
 import { Settle } from './checks/settle.js';
 import { StoredRows } from './checks/stored-rows.js';
+import { Versions } from './checks/versions.js';
 import { SimCluster } from './cluster.js';
 import { drawMemberConfig } from './draw-options.js';
 import { drawFaults } from './faults/draw.js';
@@ -79,6 +80,7 @@ class Run {
   readonly #options: SimOptions;
   readonly #cluster: SimCluster;
   readonly #oracle = new Oracle();
+  readonly #versions: Versions;
   readonly #injector: FaultInjector;
   readonly #work: Workload;
   readonly #watches: WatchClient[] = [];
@@ -100,6 +102,7 @@ class Run {
     this.#oracle.onViolation = () => {
       this.#failed = true;
     };
+    this.#versions = new Versions(this.#cluster, this.#oracle, options);
     this.#injector = new FaultInjector(this.#cluster, this.#note);
     const portOptions = { maxDelayUs: options.net.maxDelayUs, lossPpm: options.clientLossPpm };
     const port = new ClientPort(engine, this.#root.split('client net'), this.#injector, portOptions);
@@ -120,7 +123,10 @@ class Run {
     };
     const adopt = (node: SimNode): void => {
       node.watcher = {
-        opened: (_node, member) => this.#oracle.attach(node, member),
+        opened: (_node, member) => {
+          this.#oracle.attach(node, member);
+          this.#versions.attach(member);
+        },
         ended: () => {
           port.ended(node);
           for (const watch of this.#watches) watch.ended(node);
@@ -188,7 +194,7 @@ class Run {
   #execute(): void {
     const settle = new Settle(this.#cluster, this.#oracle, this.#injector, this.#work, this.#watches, this.#others);
     if (this.#options.restored) this.#restore();
-    this.#cluster.startAll();
+    this.#versions.begin(() => this.#failed);
     if (!settle.firstLeader(() => this.#failed)) return;
     this.#note('the load begins');
     this.#startClients();
@@ -209,6 +215,8 @@ class Run {
     this.#note(`progress: ${this.#progress}; the load ends, and everything is healed`);
     this.#injector.healAll();
     if (!settle.afterFaults(() => this.#failed)) return;
+    this.#versions.end(() => this.#failed);
+    if (this.#failed) return;
     hasher.stop();
     rows.stop();
     finalChecks({

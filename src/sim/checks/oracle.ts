@@ -1,4 +1,5 @@
 import { crc32c } from '../../base/util/crc32c.js';
+import { decodeInternalRequest } from '../../base/wire/index.js';
 import { EntryType, Role } from '../../store/raft/index.js';
 import type { Member } from '../../store/server/index.js';
 import type { Violation } from '../checkers/index.js';
@@ -22,6 +23,7 @@ const ENTRY_OVERHEAD_BYTES = 100;
  *   I9  the applied index is dense in each process; the state after a restart or snapshot is one that the cluster had
  *   I13 auth is on or off, and has the revision, as in the model; entries that the model refuses change no revision
  *   I14 the same members at the same index, in the members' table and in raft; one change at a time
+ *   I22 no request is in the log twice
  *
  * A model of the state is driven by the first member that applies an entry.
  */
@@ -32,6 +34,10 @@ export class Oracle {
   readonly #logs = new LogWatch((rule, message) => this.report(rule, message));
   /** Called at the first violation, which ends the run. */
   onViolation: (() => void) | null = null;
+  /** Called with the data of each request when the first member applies it. */
+  onCommitted: ((data: Buffer) => void) | null = null;
+  /** Index of each committed request, by its id and checksum. */
+  readonly #requests = new Map<string, number>();
   /** Newest index that any member has applied. */
   applied = 0;
   #terms: number[] = [0];
@@ -195,12 +201,21 @@ export class Oracle {
     this.#sums[index] = sum;
     if (type === EntryType.NORMAL) {
       this.model.applyEntry(data);
+      if (data.length > 0) this.#requestCommitted(index, data, sum);
     } else {
       const wrong = this.#configurations.apply(index, data);
       if (wrong !== null) this.report('I14 configurations', wrong);
     }
     this.#revisions[index] = this.model.revision;
     this.#auths[index] = this.model.auth.text;
+  }
+
+  #requestCommitted(index: number, data: Buffer, sum: number): void {
+    const key = `${decodeInternalRequest(data).id} ${sum}`;
+    const before = this.#requests.get(key);
+    if (before !== undefined) this.report('I22 at most once', `the request at ${before} is applied again at ${index}`);
+    this.#requests.set(key, index);
+    this.onCommitted?.(data);
   }
 
   #stateIs(name: string, when: string, index: number, member: Member): void {

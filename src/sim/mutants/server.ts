@@ -74,4 +74,47 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
       { file: 'store/server/state/membership.js', from: '.withRoleIn(rows.confState)', to: '' },
     ],
   },
+  {
+    name: 'server-version-undecided',
+    breaks: 'a cluster has no version while a member has never been seen, so that no etcd joins it',
+    settings: focus([], { beginning: 'early-learner' }),
+    edits: [
+      {
+        file: 'store/server/maintenance/version-monitor.js',
+        from: 'clock.now() - this.#missingSince >= this.#electionMs',
+        to: 'false',
+      },
+    ],
+  },
+  {
+    name: 'server-version-of-the-connected',
+    breaks: 'the cluster version is decided without the members that are away, and is too high for one of them',
+    settings: focus([], { beginning: 'late-member', olderMember: true }),
+    edits: [
+      {
+        file: 'store/server/maintenance/version-monitor.js',
+        from: 'hub.activeSince(id) < 0 ? null :',
+        to: 'hub.activeSince(id) < 0 ? ETCD_VERSION :',
+      },
+    ],
+  },
+  {
+    name: 'server-forwarded-in-any-term',
+    breaks: 'a former leader passes on a proposal that its sender repeats, and it is applied twice',
+    settings: focus(['pause']),
+    edits: [
+      {
+        file: 'store/server/replication/proposals.js',
+        from: 'head.term !== 0 && !(leads && head.term === term)',
+        to: 'false',
+      },
+    ],
+  },
+  {
+    name: 'server-repeat-after-snapshot',
+    breaks: 'a proposal that a snapshot includes is taken for lost, and is applied twice',
+    settings: focus(['swamp', 'clog', 'crash'], { opsPerSecond: 120, clients: 12 }),
+    needs: keepsShortLog,
+    edits: [{ file: 'store/server/replication/pump.js', from: 'this.#proposals.snapshotInstalled();', to: '' }],
+  },
 ];

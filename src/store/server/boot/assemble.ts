@@ -98,7 +98,7 @@ export function makeMember(opened: MemberParts): Member {
     member.stop(() => member.onEnded?.());
   });
   const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal, agreement }, config.maxLearners);
-  const versions = new VersionMonitor({ ...base, proposer }, config.clusterVersionMax);
+  const versions = new VersionMonitor({ ...base, ids, proposer }, config);
   const leadership = new Leadership({ ...base, leases, proposer, calls, reads: indexer });
 
   // Upkeep, and the start of service

@@ -1,3 +1,4 @@
+import type { Clock } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
 import {
   clusterVersionOf,
@@ -6,54 +7,68 @@ import {
   MIN_CLUSTER_VERSION,
   OLDEST_VERSION,
 } from '../../../base/util/versions.js';
-import { ClusterVersionSetRequest, DowngradeInfoSetRequest, InternalKind } from '../../../base/wire/index.js';
+import {
+  ClusterVersionSetRequest,
+  DowngradeInfoSetRequest,
+  encodeInternalRequest,
+  InternalKind,
+} from '../../../base/wire/index.js';
 import type { PeerHub } from '../../peer/index.js';
 import type { Raft } from '../../raft/index.js';
 import type { Completion } from '../api.js';
+import type { MemberConfig } from '../config.js';
+import type { RequestIds } from '../ids.js';
 import type { ClusterVersion } from '../state/cluster-version.js';
 import type { Membership } from '../state/membership.js';
 
 export interface VersionMonitorParts {
   readonly log: Logger;
+  readonly clock: Clock;
+  readonly ids: RequestIds;
   readonly raft: Raft;
   readonly backend: { readonly appliedIndex: number };
   readonly hub: Pick<PeerHub, 'versionOf' | 'activeSince' | 'runsEtcd'>;
   readonly membership: Pick<Membership, 'all' | 'removed'>;
   readonly clusterVersion: ClusterVersion;
-  readonly proposer: { propose(kind: number, body: Buffer, done: Completion<unknown>): void };
+  readonly proposer: { readonly open: boolean; propose(kind: number, body: Buffer, done: Completion<unknown>): void };
 }
 
 /** Leader: decides the cluster's version, and ends a downgrade (DESIGN.md, "Versions"). */
 export class VersionMonitor {
   readonly #parts: VersionMonitorParts;
   readonly #max: string | null;
-  #isProposing = false;
+  readonly #electionMs: number;
+  /** Log position of this member's last decision. */
+  #proposed = { term: 0, index: 0 };
+  /** When this member first missed another while it led a cluster without a version; ms, monotonic. */
+  #missingSince: number | null = null;
   #hasSaid = false;
-  readonly #proposed: Completion<unknown>;
 
-  /** @param max the highest version to decide on; null: our own */
-  constructor(parts: VersionMonitorParts, max: string | null) {
+  constructor(parts: VersionMonitorParts, config: Pick<MemberConfig, 'clusterVersionMax' | 'electionMs'>) {
     this.#parts = parts;
-    this.#max = max;
-    const over = (): void => {
-      this.#isProposing = false;
-    };
-    this.#proposed = { ok: over, fail: over };
+    this.#max = config.clusterVersionMax;
+    this.#electionMs = config.electionMs;
   }
 
   tick(): void {
-    const { raft, backend, clusterVersion } = this.#parts;
-    if (!raft.isLeader || this.#isProposing) return;
+    const { raft, backend, clusterVersion, proposer } = this.#parts;
+    if (!raft.isLeader || !proposer.open) return;
+    if (this.#proposed.term === raft.term && this.#proposed.index > backend.appliedIndex) return;
     // Entries of earlier terms that are not applied yet may hold a decision. Term 1 has only the first members.
     if (raft.term > 2 && raft.termAt(Math.min(backend.appliedIndex + 1, raft.lastIndex)) !== raft.term) return;
     const wanted = this.#wanted();
     if (wanted !== null && wanted !== clusterVersion.decided) {
-      this.#isProposing = true;
-      this.setVersion(wanted, this.#proposed);
+      this.#proposeHere(InternalKind.CLUSTER_VERSION_SET, ClusterVersionSetRequest.encode({ ver: wanted }));
     } else if (this.#isDowngraded()) {
-      this.#isProposing = true;
-      this.setDowngrade(null, this.#proposed);
+      this.#proposeHere(InternalKind.DOWNGRADE_INFO_SET, DowngradeInfoSetRequest.encode({ enabled: false, ver: '' }));
     }
+  }
+
+  /** Never forwards: the next leader may have decided otherwise by the time the entry reaches it. */
+  #proposeHere(kind: number, body: Buffer): void {
+    const { raft, ids } = this.#parts;
+    if (raft.propose([encodeInternalRequest(ids.full(ids.next()), '', 0, kind, body)]) !== 'accepted') return;
+    this.#proposed = { term: raft.term, index: raft.lastIndex };
   }
 
   /**
@@ -63,6 +78,8 @@ export class VersionMonitor {
   turnEnded(): void {
     const { raft, clusterVersion } = this.#parts;
     if (clusterVersion.wasLowered && raft.appliedIndex > 0) raft.compact(1);
+    // The first version does not wait for a tick, since a script may add a member as soon as this one serves.
+    if (clusterVersion.decided === null) this.tick();
   }
 
   setVersion(ver: string, done: Completion<unknown>): void {
@@ -92,10 +109,7 @@ export class VersionMonitor {
     const { decided, downgradeTo } = this.#parts.clusterVersion;
     const highest = this.highest();
     if (decided === null || decided === MIN_CLUSTER_VERSION) {
-      // The minimum is etcd's choice while a member is unknown: no etcd joins a cluster that has no version.
-      const { hub, membership } = this.#parts;
-      const hasEtcd = membership.all().some(({ id }) => hub.runsEtcd(id) && hub.activeSince(id) >= 0);
-      return highest ?? (hasEtcd ? MIN_CLUSTER_VERSION : null);
+      return highest ?? (this.#hasWaitedEnough() ? MIN_CLUSTER_VERSION : null);
     }
     if (downgradeTo !== null) {
       const isKnown = compareVersions(downgradeTo, OLDEST_VERSION) >= 0;
@@ -110,6 +124,17 @@ export class VersionMonitor {
     }
     this.#hasSaid = true;
     return null;
+  }
+
+  /**
+   * Whether to decide on the minimum, which is etcd's choice while a member is unknown. That member may be an etcd, which
+   * refuses to join a cluster without a version. Members that start together connect within the wait.
+   */
+  #hasWaitedEnough(): boolean {
+    const { hub, membership, clock } = this.#parts;
+    this.#missingSince ??= clock.now();
+    if (clock.now() - this.#missingSince >= this.#electionMs) return true;
+    return membership.all().some(({ id }) => hub.runsEtcd(id) && hub.activeSince(id) >= 0);
   }
 
   /**

@@ -1,5 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
 import * as wire from '../../../../src/base/wire/index.js';
+import { SimCluster } from '../../../../src/sim/cluster.js';
 import type { SimNode } from '../../../../src/sim/node.js';
 import type { Member } from '../../../../src/store/server/index.js';
 import { DowngradeAction } from '../../../../src/store/server/state/downgrade.js';
@@ -9,7 +10,7 @@ const { VALIDATE, ENABLE, CANCEL } = DowngradeAction;
 const memberOf = (node: SimNode) => node.member as Member;
 
 /** The distinct versions that the running members report for their cluster, after a while. */
-function versionOf(cluster: Serving): string {
+function versionOf(cluster: SimCluster): string {
   cluster.run(10_000);
   return [...new Set(cluster.members().map(({ clientVersion }) => clientVersion.cluster))].join();
 }
@@ -39,6 +40,21 @@ function removeAMember(cluster: Serving): void {
 }
 
 describe('the version of a cluster', () => {
+  test('of one member is decided before it serves', () => {
+    const cluster = new SimCluster({ seed: 1, size: 1 });
+    cluster.startAll();
+    cluster.run(10_000, () => cluster.node('m1').ready);
+    expect(memberOf(cluster.node('m1')).clientVersion.cluster).toBe('3.7.0');
+  });
+
+  test('is 3.0 while a member has never started, and rises when it has', () => {
+    const cluster = new SimCluster({ seed: 1 });
+    for (const name of ['m1', 'm2']) cluster.node(name).start();
+    expect(versionOf(cluster)).toBe('3.0.0');
+    cluster.node('m3').start();
+    expect(versionOf(cluster)).toBe('3.7.0');
+  });
+
   test('rises from 3.6 only when all members are upgraded and connected', () => {
     const cluster = new Serving();
     peersRun(cluster, '3.6.14');
