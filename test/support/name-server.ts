@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv4 } from 'node:net';
 import type { Answer } from 'dns-packet';
-import { decode, encode } from 'dns-packet';
+import { decode, encode, RECURSION_AVAILABLE } from 'dns-packet';
 import { vi } from 'vitest';
 import { Names } from '../../src/base/util/name-lookup.js';
 import type { ResolverSettings } from '../../src/base/util/resolver-settings.js';
@@ -72,6 +72,12 @@ export class NameServer {
       .filter((data) => type === 'PTR' || type === 'SRV' || isIPv4(data) === (type === 'A'))
       .map((data) => (type === 'SRV' ? { target: data.split(':')[0], port: Number(data.split(':')[1]) } : data))
       .map((data) => ({ name, type, ttl: 60, data }) as Answer);
-    return encode({ type: 'response', id, flags: known === undefined ? NAME_ERROR : 0, questions, answers });
+    return encode({
+      type: 'response',
+      id,
+      flags: RECURSION_AVAILABLE | (known === undefined ? NAME_ERROR : 0),
+      questions,
+      answers,
+    });
   }
 }

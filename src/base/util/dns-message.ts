@@ -9,9 +9,16 @@ export type RecordType = keyof typeof TYPES;
 
 const HEADER_BYTES = 12;
 const IS_ANSWER = 0x8000;
+const AUTHORITATIVE = 0x0400;
 const TRUNCATED = 0x0200;
 const RECURSION_DESIRED = 0x0100;
+const RECURSION_AVAILABLE = 0x0080;
+const FORMAT_ERROR = 1;
 const NAME_ERROR = 3;
+const NOT_IMPLEMENTED = 4;
+const OPT = 41;
+/** The record that allows answers of 1,232 bytes over UDP in place of 512 (EDNS, RFC 6891). Go offers the same size. */
+const EDNS = Buffer.from([0, 0, OPT, 1232 >> 8, 1232 & 0xff, 0, 0, 0, 0, 0, 0]);
 const INTERNET = 1;
 /** Labels and pointers in one name; a pointer can lead in a circle. */
 const STEPS_MAX = 256;
@@ -26,18 +33,38 @@ export function encodeQuery(id: number, name: string, type: RecordType): Buffer 
   return Buffer.concat([header, ...labels, Buffer.from([0, 0, TYPES[type], 0, INTERNET])]);
 }
 
+/** Returns a result of `encodeQuery` as it is sent first. */
+export function withEdns(query: Buffer): Buffer {
+  const longer = Buffer.concat([query, EDNS]);
+  longer.writeUInt16BE(1, 10);
+  return longer;
+}
+
 /**
- * @returns the addresses, names or SRV records, also those behind an alias; 'foreign' if this is no answer to `query`
+ * @param query result of `encodeQuery`
+ * @returns the addresses, names or SRV records, also those behind an alias; 'foreign' if this is no answer to `query`;
+ * 'not understood' from a server that may not know EDNS
  * @throws Error for a failure of the server, or a malformed answer
  */
-export function decodeAnswer(bytes: Buffer, query: Buffer): string[] | 'foreign' | 'truncated' {
+export function decodeAnswer(bytes: Buffer, query: Buffer): string[] | 'foreign' | 'truncated' | 'not understood' {
   if (bytes.length < HEADER_BYTES || bytes.readUInt16BE(0) !== query.readUInt16BE(0)) return 'foreign';
   const flags = bytes.readUInt16BE(2);
   if ((flags & IS_ANSWER) === 0) return 'foreign';
-  if (flags & TRUNCATED) return 'truncated';
-  if ((flags & 0xf) !== 0 && (flags & 0xf) !== NAME_ERROR) throw new Error(`DNS error ${flags & 0xf}`);
   const question = (message: Buffer): string => message.toString('latin1', HEADER_BYTES, query.length).toLowerCase();
-  if (question(bytes) !== question(query)) return 'foreign';
+  const hasQuestion = bytes.readUInt16BE(4) > 0;
+  if (hasQuestion && question(bytes) !== question(query)) return 'foreign';
+  // Some servers leave the question out of these answers.
+  const code = flags & 0xf;
+  if (flags & TRUNCATED) return 'truncated';
+  if (code === FORMAT_ERROR || code === NOT_IMPLEMENTED) return 'not understood';
+  if (code !== 0 && code !== NAME_ERROR) throw new Error(`DNS error ${code}`);
+  if (!hasQuestion) return 'foreign';
+  if (code === NAME_ERROR) return [];
+  if (bytes.readUInt16BE(6) === 0) {
+    if (hasExtendedError(bytes, query.length)) return 'not understood';
+    const knows = (flags & (AUTHORITATIVE | RECURSION_AVAILABLE)) !== 0 || bytes.readUInt16BE(10) > 0;
+    if (!knows) throw new Error('lame referral: the server neither has the zone nor asks other servers');
+  }
   const wanted = query.readUInt16BE(query.length - 4);
   const records: string[] = [];
   for (let left = bytes.readUInt16BE(6), at = query.length; left > 0; left--) {
@@ -56,8 +83,18 @@ export function decodeAnswer(bytes: Buffer, query: Buffer): string[] | 'foreign'
   return records;
 }
 
+/** Whether a message without answers has an EDNS record with the upper bits of an error code. */
+function hasExtendedError(bytes: Buffer, start: number): boolean {
+  for (let left = bytes.readUInt16BE(8) + bytes.readUInt16BE(10), at = start; left > 0 && at < bytes.length; left--) {
+    const { end } = readName(bytes, at);
+    if (bytes.readUInt16BE(end) === OPT) return bytes.readUInt8(end + 4) !== 0;
+    at = end + 10 + bytes.readUInt16BE(end + 8);
+  }
+  return false;
+}
+
 /** Writes an SRV record as `<priority> <host>:<port>`. */
-export function srvText({ priority, name, port }: { priority: number; name: string; port: number }): string {
+function srvText({ priority, name, port }: { priority: number; name: string; port: number }): string {
   return `${priority} ${name}:${port}`;
 }
 

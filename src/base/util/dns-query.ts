@@ -1,12 +1,12 @@
 import { randomInt } from 'node:crypto';
-import type { Socket } from 'node:dgram';
 import { createSocket } from 'node:dgram';
-import type { SrvRecord } from 'node:dns';
-import { promises as dns } from 'node:dns';
-import { isIP } from 'node:net';
+import { connect, isIP } from 'node:net';
 import type { RecordType } from './dns-message.js';
-import { decodeAnswer, encodeQuery, srvText } from './dns-message.js';
+import { decodeAnswer, encodeQuery, withEdns } from './dns-message.js';
 import type { ResolverSettings } from './resolver-settings.js';
+
+/** Queries so far, for `options rotate`. */
+let rotation = 0;
 
 /**
  * Asks the name servers for the records of a full name: the next one after each timeout or failure, while late answers of
@@ -17,13 +17,12 @@ import type { ResolverSettings } from './resolver-settings.js';
 export async function queryDns(
   name: string,
   type: RecordType,
-  { servers, attempts, timeoutMs, usesTcp }: ResolverSettings,
+  { servers, attempts, timeoutMs, usesTcp, rotates }: ResolverSettings,
   signal: AbortSignal,
 ): Promise<string[]> {
   const query = encodeQuery(randomInt(0x10000), name, type);
-  const turns = Array.from({ length: attempts }, () => servers).flat();
-  const sockets: Socket[] = [];
-  const overTcp = new Set<dns.Resolver>();
+  const first = rotates ? rotation++ : 0;
+  const closers: (() => void)[] = [];
   let timer: NodeJS.Timeout | undefined;
   let abort = (): void => {};
   let isOver = false;
@@ -33,39 +32,38 @@ export async function queryDns(
     abort = () => fail('ETIMEOUT');
     const ask = (turn: number, lastFailure: string): void => {
       clearTimeout(timer);
-      const server = turns[turn];
-      if (server === undefined || signal.aborted) return fail(lastFailure);
+      if (turn >= attempts * servers.length || signal.aborted) return fail(lastFailure);
+      const server = servers[(first + turn) % servers.length]!;
       const own = setTimeout(ask, timeoutMs, turn + 1, 'ETIMEOUT');
       timer = own;
       const failed = (): void => {
         if (timer === own && !isOver) ask(turn + 1, 'ESERVFAIL');
       };
-      // Node's resolver changes to TCP for a long answer, and for `options use-vc`.
-      const askNode = (): void => {
-        const resolver = new dns.Resolver();
-        overTcp.add(resolver);
-        resolver.setServers([server]);
-        resolver.resolve(name, type).then(
-          (records) => resolve(type === 'SRV' ? (records as SrvRecord[]).map(srvText) : (records as string[])),
-          ({ code }: NodeJS.ErrnoException) => (code === 'ENOTFOUND' || code === 'ENODATA' ? resolve([]) : failed()),
+      const exchange = (send: Send, offersEdns: boolean): void => {
+        let isReplaced = false;
+        const received = (bytes: Buffer): void => {
+          if (isOver || isReplaced) return;
+          const answer = decodeAnswer(bytes, query);
+          if (Array.isArray(answer)) return resolve(answer);
+          if (answer === 'foreign' && send === overUdp) return;
+          isReplaced = true;
+          if (timer === own) own.refresh();
+          if (answer === 'truncated' && send === overUdp) exchange(overTcp, offersEdns);
+          else if (answer === 'not understood' && offersEdns) exchange(send, false);
+          else failed();
+        };
+        const guarded = (bytes: Buffer): void => {
+          try {
+            received(bytes);
+          } catch {
+            failed();
+          }
+        };
+        closers.push(
+          send(addressOf(server), offersEdns ? withEdns(query) : query, guarded, () => isReplaced || failed()),
         );
       };
-      if (usesTcp) return askNode();
-      const [, host = server, port = 53] = isIP(server) === 0 ? (/^\[?([^[\]]+)\]?:(\d+)$/.exec(server) ?? []) : [];
-      const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4');
-      sockets.push(socket);
-      socket.on('error', failed).on('connect', () => socket.send(query, (err) => err && failed()));
-      socket.on('message', (bytes) => {
-        try {
-          const answer = decodeAnswer(bytes, query);
-          if (answer === 'truncated') askNode();
-          else if (answer !== 'foreign') resolve(answer);
-        } catch {
-          failed();
-        }
-      });
-      // A connected socket receives from this server alone.
-      socket.connect(Number(port), host);
+      exchange(usesTcp ? overTcp : overUdp, true);
     };
     ask(0, 'ETIMEOUT');
   });
@@ -74,7 +72,43 @@ export async function queryDns(
     isOver = true;
     signal.removeEventListener('abort', abort);
     clearTimeout(timer);
-    for (const socket of sockets) socket.close();
-    for (const resolver of overTcp) resolver.cancel();
+    for (const close of closers) close();
   });
 }
+
+interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Sends a query. @returns the function that closes its socket */
+type Send = (to: Address, query: Buffer, received: (bytes: Buffer) => void, failed: () => void) => () => void;
+
+function addressOf(server: string): Address {
+  const [, host = server, port = 53] = isIP(server) === 0 ? (/^\[?([^[\]]+)\]?:(\d+)$/.exec(server) ?? []) : [];
+  return { host, port: Number(port) };
+}
+
+const overUdp: Send = ({ host, port }, query, received, failed) => {
+  const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4');
+  socket.on('error', failed).on('message', received);
+  socket.on('connect', () => socket.send(query, (err) => err && failed()));
+  // A connected socket receives from this server alone.
+  socket.connect(port, host);
+  return () => socket.close();
+};
+
+/** Each message follows its length in two bytes. */
+const overTcp: Send = (to, query, received, failed) => {
+  const socket = connect(to);
+  let bytes = Buffer.alloc(0);
+  socket.on('error', failed).on('end', failed);
+  socket.on('data', (chunk) => {
+    bytes = Buffer.concat([bytes, chunk]);
+    if (bytes.length < 2 || bytes.length < 2 + bytes.readUInt16BE(0)) return;
+    socket.destroy();
+    received(bytes.subarray(2, 2 + bytes.readUInt16BE(0)));
+  });
+  socket.write(Buffer.concat([Buffer.from([query.length >> 8, query.length & 0xff]), query]));
+  return () => socket.destroy();
+};

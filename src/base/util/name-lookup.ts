@@ -107,10 +107,9 @@ export class Names {
     };
     const inDns = async (): Promise<string[]> => {
       for (const full of candidates(host, settings)) {
-        const families = await Promise.all([
-          queryDns(full, 'A', settings, signal).catch(failed),
-          queryDns(full, 'AAAA', settings, signal).catch(failed),
-        ]);
+        const ipv4 = queryDns(full, 'A', settings, signal).catch(failed);
+        if (settings.asksSingly) await ipv4;
+        const families = await Promise.all([ipv4, queryDns(full, 'AAAA', settings, signal).catch(failed)]);
         if (families.flat().length > 0) return families.flat();
       }
       return [];
@@ -145,7 +144,10 @@ function reverseName(address: string): string {
 function candidates(host: string, { search, ndots }: ResolverSettings): string[] {
   const searched = host.endsWith('.') ? [] : search.map((domain) => `${host}.${domain}`);
   const names = host.split('.').length > ndots ? [plainName(host), ...searched] : [...searched, plainName(host)];
-  return names.filter((name) => name.length < 254 && name.split('.').every((label) => /^[\w-]{1,63}$/.test(label)));
+  const isValid = (name: string): boolean =>
+    name.length < 254 && name.split('.').every((label) => /^[\w-]{1,63}$/.test(label));
+  // Names of Tor must not reach DNS (RFC 7686).
+  return names.filter((name) => isValid(name) && !/\.onion$/i.test(name));
 }
 
 /** Whether `dns.lookup` may know names that the machine does not: in a pod of `keel kube`, it has those of the cluster. */

@@ -15,6 +15,10 @@ export interface ResolverSettings {
   /** Addresses of name servers, with a port unless it is 53. */
   readonly servers: readonly string[];
   readonly usesTcp: boolean;
+  /** Each query begins with the next server. */
+  readonly rotates: boolean;
+  /** IPv4 and IPv6 addresses are asked for one after the other, for servers that drop the second of two queries. */
+  readonly asksSingly: boolean;
   readonly search: readonly string[];
   /** A name with fewer dots is tried in the search domains first. */
   readonly ndots: number;
@@ -71,7 +75,9 @@ export function parseNameSettings(hostsText: string, resolverText: string, nsswi
     sources: listed?.slice(1).filter((word) => /^\w+$/.test(word)) ?? ['files', 'dns'],
     prefersSystem: false,
     servers: servers.length > 0 ? servers.slice(0, 3) : ['127.0.0.1', '::1'],
-    usesTcp: options.has('use-vc'),
+    usesTcp: ['use-vc', 'usevc', 'tcp'].some((name) => options.has(name)),
+    rotates: options.has('rotate'),
+    asksSingly: options.has('single-request') || options.has('single-request-reopen'),
     search,
     // Defaults and bounds are glibc's.
     ndots: Math.min(options.get('ndots') ?? 1, 15),
