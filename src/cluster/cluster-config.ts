@@ -156,9 +156,18 @@ function flagsAt(value: unknown, at: string, known: ReadonlySet<string>, bad: Ma
   return flags;
 }
 
-/** Returns the arguments of `keel server` for a member. */
-export function memberArgs(config: ClusterConfig, member: ClusterMember): string[] {
-  const initial = config.members.flatMap((other) => other.peerUrls.map((url) => `${other.name}=${url}`)).join(',');
+/**
+ * Returns the arguments of `keel server` for a member.
+ * @param joins all members of the running cluster that it joins; default: it begins a cluster with those of the file
+ */
+export function memberArgs(
+  config: ClusterConfig,
+  member: ClusterMember,
+  joins?: readonly Pick<ClusterMember, 'name' | 'peerUrls'>[],
+): string[] {
+  const initial = (joins ?? config.members)
+    .flatMap((other) => other.peerUrls.map((url) => `${other.name}=${url}`))
+    .join(',');
   const args = [
     `--name=${member.name}`,
     `--data-dir=${member.dataDir}`,
@@ -167,7 +176,7 @@ export function memberArgs(config: ClusterConfig, member: ClusterMember): string
     `--listen-peer-urls=${member.peerUrls.join(',')}`,
     `--initial-advertise-peer-urls=${member.peerUrls.join(',')}`,
     `--initial-cluster=${initial}`,
-    '--initial-cluster-state=new',
+    `--initial-cluster-state=${joins === undefined ? 'new' : 'existing'}`,
   ];
   for (const [name, setting] of Object.entries(member.flags)) args.push(`--${name}=${setting}`);
   return args;

@@ -39,13 +39,14 @@ export class MemberProcess {
     return this.#child?.pid;
   }
 
-  start(): void {
+  /** @param flags follow the command */
+  start(flags: readonly string[] = []): void {
     if (this.#child !== null) return;
     const [file, ...args] = this.#command as [string, ...string[]];
     // Use a separate process group, so that the supervisor, not the terminal, handles Ctrl-C and stops members in
     // order. The IPC channel closes when this process ends for any reason, and the member stops with it.
     const env = { ...process.env, [SUPERVISED]: '1' };
-    const child = spawn(file, args, {
+    const child = spawn(file, [...args, ...flags], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       detached: true,
       windowsHide: true,

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Server } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterConfig, ClusterMember } from './cluster-config.js';
 import { memberArgs } from './cluster-config.js';
 import type { ControlReply, ControlRequest } from './control.js';
@@ -9,6 +10,8 @@ import { MemberProcess } from './member-process.js';
 import { claimFolder, readRunFile, removeRunFile } from './run-file.js';
 import type { MemberStatus } from './status.js';
 import { StatusProbe, statusLine } from './status.js';
+import type { StoredList } from './stored-members.js';
+import { askStoredLists, compareMembers, hasData, isSameMember } from './stored-members.js';
 import type { PortClaim } from './taken-ports.js';
 import { claimsOf, takenPorts } from './taken-ports.js';
 
@@ -52,10 +55,9 @@ export class Supervisor {
     const width = Math.max(...config.members.map((member) => member.name.length));
     this.#members = config.members.map((member) => {
       const prefix = `${member.name.padEnd(width)} | `;
-      const command = [...options.command, ...memberArgs(config, member), ...logLevelOf(member)];
       return new MemberProcess(
         member.name,
-        command,
+        options.command,
         (line) => {
           // Hide warnings during a stop, when members lose their peers one by one.
           if (this.#stopping === null || !line.startsWith('{"level":"warn"')) options.write(prefix + line);
@@ -90,9 +92,62 @@ export class Supervisor {
       throw isRunning(dataDir, winner.pid);
     }
     this.#server = server;
-    for (const member of this.#members) member.start();
+    const { members } = this.#config;
+    const old = members.filter(hasData);
+    // Beside members with data, one without would begin a cluster of its own. It waits until their list is known.
+    for (const member of old.length > 0 ? old : members) this.#run(member);
+    if (old.length > 0) void this.#admitOthers(old);
     this.#watch(Date.now() + FIRST_STATUS_MS);
     return true;
+  }
+
+  /** @param list of the running cluster, for a member without data */
+  #run(member: ClusterMember, list?: StoredList): void {
+    // If no member has a name yet, the first start was interrupted before the first election, and begins again.
+    const joins = list?.members.some(({ name }) => name)
+      ? list.members.map((stored, i) => ({
+          name: isSameMember(member, stored) ? member.name : stored.name || `unstarted-${i}`,
+          peerUrls: stored.peerURLs,
+        }))
+      : undefined;
+    const args = memberArgs(this.#config, member, joins);
+    this.#find(member.name)?.start([...args, ...logLevelOf(member)]);
+  }
+
+  /** Says how the file differs from the data of the members in `old`, and starts the others if the cluster expects them. */
+  async #admitOthers(old: readonly ClusterMember[]): Promise<void> {
+    const { file, dataDir, members } = this.#config;
+    const { write } = this.#options;
+    const found = await this.#compare();
+    if (this.#stopping !== null) return;
+    const mismatches = found?.mismatches ?? [];
+    if (mismatches.length > 0) {
+      write(`keel: the members in ${file} do not match the data ("keelctl member list" shows their IDs):`);
+      for (const { advice } of mismatches) write(`keel: - ${advice}`);
+      write(
+        `keel: or, to begin a new cluster and lose all keys, stop this one and delete the members' data directories in ${dataDir}`,
+      );
+    }
+    for (const member of members) {
+      if (!old.includes(member) && !mismatches.some((one) => one.member === member)) this.#run(member, found?.list);
+    }
+  }
+
+  /**
+   * Compares the file with the data. A difference counts once the members have caught up, or cannot for lack of a quorum.
+   * @returns null if no member tells its list
+   */
+  async #compare(): Promise<ReturnType<typeof compareMembers> | null> {
+    let patientUntil = Number.POSITIVE_INFINITY;
+    for (; this.#stopping === null; await sleep(STATUS_MS / 4)) {
+      const isSettled = Date.now() >= patientUntil || this.#members.every(({ state }) => state !== 'starting');
+      const lists = await askStoredLists(this.#config);
+      const found = lists.length === 0 ? null : compareMembers(this.#config, lists);
+      const haveAllAnswered = lists.length === this.#members.filter(({ state }) => state !== 'down').length;
+      if (isSettled || (haveAllAnswered && found?.mismatches.length === 0)) return found;
+      if (found !== null) patientUntil = Math.min(patientUntil, Date.now() + FIRST_STATUS_MS);
+    }
+    return null;
   }
 
   #onExit(name: string, how: string, was: ProcessState): void {
@@ -101,6 +156,8 @@ export class Supervisor {
     if (was === 'up' || this.#restarted.has(name)) {
       return write(`keel: ${name} stopped unexpectedly: ${how}; "keel cluster restart ${name}" starts it again`);
     }
+    // A member ends without an error only when it has been removed.
+    if (how === 'status 0') write(`keel: ${name} was removed from the cluster; delete it from ${this.#config.file}`);
     write(`keel: ${name} failed to start: ${how}; see its last lines above. Stopping the others`);
     this.#failed = true;
     void this.stop();
@@ -159,10 +216,15 @@ export class Supervisor {
       return { ok: true, message: `killed ${member.name}` };
     }
     await member.stop(STOP_TIMEOUT_MS);
+    const settings = this.#config.members.find(({ name }) => name === member.name) as ClusterMember;
+    const lists = hasData(settings) ? [] : await askStoredLists(this.#config);
+    const found = lists.length === 0 ? null : compareMembers(this.#config, lists);
+    const mismatch = found?.mismatches.find((one) => one.member === settings);
+    if (mismatch !== undefined) return { ok: false, message: mismatch.advice };
     // Do not start a member that no one would stop.
     if (this.#stopping !== null) return { ok: false, message: 'the cluster is being stopped' };
     this.#restarted.add(member.name);
-    member.start();
+    this.#run(settings, found?.list);
     return { ok: true, message: `restarted ${member.name}` };
   }
 

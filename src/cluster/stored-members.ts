@@ -1,0 +1,100 @@
+import { existsSync } from 'node:fs';
+import { get as getPlain } from 'node:http';
+import type { RequestOptions } from 'node:https';
+import { get as getSecure } from 'node:https';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { canonicalUrl } from '../base/util/addresses.js';
+import type { ClusterConfig, ClusterMember } from './cluster-config.js';
+
+const TIMEOUT_MS = 3000;
+
+export interface StoredMember {
+  /** Missing if the member has never run. */
+  readonly name?: string;
+  readonly peerURLs: readonly string[];
+}
+
+/** The members that the data of one running member list. */
+export interface StoredList {
+  readonly of: ClusterMember;
+  readonly clusterId: string;
+  readonly members: readonly StoredMember[];
+}
+
+/** A difference between the file and the data. */
+export interface Mismatch {
+  /** Member of the file that it concerns; null for one that only the data have. */
+  readonly member: ClusterMember | null;
+  /** What differs, and what to do. */
+  readonly advice: string;
+}
+
+export function hasData({ dataDir }: ClusterMember): boolean {
+  return existsSync(join(dataDir, 'member'));
+}
+
+/** Asks at the peer port, which also answers without a quorum or a login. @returns the lists of those that answer */
+export async function askStoredLists({ members, tls }: ClusterConfig): Promise<StoredList[]> {
+  const ask = (of: ClusterMember): Promise<StoredList> =>
+    new Promise((resolve, reject) => {
+      const url = `${of.peerUrls[0]}/members`;
+      const options = { ...(tls as RequestOptions), agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) };
+      (url.startsWith('https:') ? getSecure : getPlain)(url, options, (answer) => {
+        const clusterId = String(answer.headers['x-etcd-cluster-id']);
+        json(answer).then((list) => resolve({ of, clusterId, members: list as StoredMember[] }), reject);
+      }).on('error', reject);
+    });
+  const answers = await Promise.allSettled(members.filter(hasData).map(ask));
+  return answers.flatMap((answer) =>
+    answer.status === 'fulfilled' && answer.value.members.length > 0 ? [answer.value] : [],
+  );
+}
+
+/**
+ * Compares the file with the cluster that most members belong to. A list may be out of date, so the closest one counts.
+ * @param lists at least one
+ */
+export function compareMembers(
+  config: ClusterConfig,
+  lists: readonly StoredList[],
+): { list: StoredList; mismatches: Mismatch[] } {
+  const size = ({ clusterId }: StoredList): number => lists.filter((other) => other.clusterId === clusterId).length;
+  const [best] = lists
+    .map((list) => ({ list, mismatches: mismatchesWith(config, list, lists) }))
+    .sort((a, b) => size(b.list) - size(a.list) || a.mismatches.length - b.mismatches.length);
+  return best!;
+}
+
+export function isSameMember({ peerUrls }: ClusterMember, { peerURLs }: StoredMember): boolean {
+  return peerUrls.some((url) => peerURLs.some((other) => canonicalUrl(url) === canonicalUrl(other)));
+}
+
+function mismatchesWith(config: ClusterConfig, list: StoredList, all: readonly StoredList[]): Mismatch[] {
+  const found: Mismatch[] = [];
+  const unclaimed = new Set(list.members);
+  for (const member of config.members) {
+    const { name, dataDir } = member;
+    const urls = member.peerUrls.join();
+    const byUrl = list.members.find((stored) => isSameMember(member, stored));
+    const stored = (hasData(member) ? list.members.find((one) => one.name === name) : undefined) ?? byUrl;
+    if (stored !== undefined) unclaimed.delete(stored);
+    const add = `"keelctl member add ${name} --peer-urls=${urls}" and "keel cluster restart ${name}"`;
+    let advice: string | null = null;
+    if (all.some(({ of, clusterId }) => of === member && clusterId !== list.clusterId)) {
+      advice = `${name} has the data of another cluster. To make it a member, run "keel cluster kill ${name}", delete ${dataDir}, then run ${add}`;
+    } else if (stored === undefined) {
+      advice = `${name} is not a member of the cluster. To make it one, run ${add}`;
+    } else if (stored !== byUrl) {
+      advice = `${name} has the peer URL ${urls} in the file and ${stored.peerURLs.join()} in the data. Change it back, or run "keelctl member update ID --peer-urls=${urls}" while the cluster has a leader`;
+    } else if (stored.name && !hasData(member)) {
+      advice = `${name} has no data in ${dataDir}, but its peer URL belongs to the member ${stored.name}, which has run before. Put that member's data directory there, or run "keelctl member remove ID", ${add}`;
+    }
+    if (advice !== null) found.push({ member, advice });
+  }
+  for (const { name, peerURLs } of unclaimed) {
+    const advice = `the cluster has a member ${name ? `${name} ` : ''}at ${peerURLs.join()} that is not in the file. Unless it runs elsewhere, add it to the file, or run "keelctl member remove ID" while the cluster has a leader`;
+    found.push({ member: null, advice });
+  }
+  return found;
+}
