@@ -108,6 +108,8 @@ class Drill {
   /** The space of deleted values must come back in steps, while a client still writes. */
   #nearlyFull(): void {
     this.#finishReaders();
+    // The live half of a large file must not fit.
+    if (this.#fileBytes > NEARLY_FULL_BYTES) this.#write(100);
     this.#leaveFree(NEARLY_FULL_BYTES);
     this.#compact();
     this.#cluster.run(this.#rng.below(30));
@@ -145,15 +147,19 @@ class Drill {
     }
   }
 
-  /** Ends the process in the middle of its work. A store whose log has lost its end must not point to freed bytes. */
+  /** Ends the process when it first frees space, or at any time. A store whose log has lost its end must not point to freed bytes. */
   #interruption(): void {
     this.#finishReaders();
     this.#compact();
     if (this.#rng.chance(1, 2)) this.#backend.defragment();
-    this.#cluster.run(this.#rng.below(60));
-    this.#apply(this.#newRows(3), []);
-    this.#backend.flush();
-    this.#cluster.run(this.#rng.below(6));
+    const free = this.#node.disk.free('');
+    if (this.#rng.chance(1, 2)) this.#cluster.run(200, () => this.#node.disk.free('') > free);
+    else {
+      this.#cluster.run(this.#rng.below(60));
+      this.#apply(this.#newRows(3), []);
+      this.#backend.flush();
+      this.#cluster.run(this.#rng.below(6));
+    }
     let { flushedIndex } = this.#backend;
     if (this.#rng.chance(1, 4)) this.#wait((cb) => this.#backend.close(cb));
     this.#node.crash(this.#rng.pick(['process', 'none', 'prefix', 'mixed'] as const));

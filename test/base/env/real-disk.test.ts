@@ -77,6 +77,17 @@ describe('synchronous calls of the disk', () => {
     );
   });
 
+  test('shorten a file by the time of the callback', async () => {
+    const disk = makeDisk();
+    const path = join(dir, 'values');
+    const file = disk.openBulk(path);
+    expect(await new Promise((done) => file.append(0, [Buffer.from('stays, goes')], done))).toBeNull();
+    file.close();
+    expect(await new Promise((done) => disk.shorten(path, 5, done))).toBeNull();
+    expect(disk.read(path, 0, 100).toString()).toBe('stays');
+    disk.unlink(path);
+  });
+
   test('discard a file by the time of the callback, also a missing one', async () => {
     const disk = makeDisk();
     const path = join(dir, 'large');

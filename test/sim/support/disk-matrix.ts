@@ -3,7 +3,14 @@ import type { Member } from '../../../src/store/server/index.js';
 import type { LabOptions } from './disk-lab.js';
 import { DiskLab } from './disk-lab.js';
 
-export const ROWS = ['WAL record', 'WAL header', 'snapshot chunk', 'store record', 'manifest/meta'] as const;
+export const ROWS = [
+  'WAL record',
+  'WAL header',
+  'snapshot chunk',
+  'store record',
+  'value file',
+  'manifest/meta',
+] as const;
 export const FAULTS = ['flip', 'zero', 'truncate', 'torn', 'misdirect', 'EIO', 'ENOSPC', 'fsync fail'] as const;
 export type Row = (typeof ROWS)[number];
 export type Fault = (typeof FAULTS)[number];
@@ -440,6 +447,67 @@ const storeRecord: Omit<Case, 'row'>[] = [
   },
 ];
 
+/** Every revision goes to a value file, and every read to the disk. */
+const LARGE_ROWS: Partial<LabOptions> = { tuning: { largeRowBytes: 40, valueFileBytes: 3000, valueCacheBytes: 0 } };
+const isValueFile = (path: string): boolean => path.endsWith('.val');
+
+/** Changes the oldest value file, which takes no further values; `other` is the next one. */
+function damageValues(lab: DiskLab, node: SimNode, change: Change): void {
+  const paths = node.disk.list(lab.store(node)).map((name) => `${lab.store(node)}/${name}`);
+  const [path, other] = paths.filter(isValueFile) as [string, string];
+  replace(node, path, change(read(node, path), read(node, other)));
+}
+
+const valueFile: Omit<Case, 'row' | 'lab'>[] = [
+  ...CHANGES.flatMap(([fault, , change]): Omit<Case, 'row'>[] => [
+    {
+      fault,
+      title: 'a full file, found at the start',
+      when: 'at rest',
+      act: (lab, node) => damageValues(lab, node, change),
+      says: SAYS_STORE,
+      outcome: SET_ASIDE_STORE,
+    },
+    {
+      fault,
+      title: 'a full file, found by a reader',
+      when: 'live',
+      act: (lab, node) => {
+        damageValues(lab, node, change);
+        lab.readSome(node);
+      },
+      says: /stopped.*row key\/\w+ (fails its checksum|has \d+ bytes)/,
+      outcome: SET_ASIDE_STORE,
+    },
+  ]),
+  {
+    fault: 'EIO',
+    title: 'a read at the start',
+    when: 'at rest',
+    act: (_lab, node) => node.disk.inject({ kind: 'read-error', path: isValueFile }),
+    says: /stopped.*EIO: simulated, read .*\.val/,
+    outcome: STOPPED,
+  },
+  {
+    fault: 'ENOSPC',
+    title: 'a flush',
+    when: 'live',
+    // The log may be the first to need a new page.
+    attempts: 8,
+    act: (_lab, node, attempt) => fill(node, attempt),
+    says: /stopped.*flush \d+: ENOSPC: simulated, write .*\.val/,
+    outcome: STOPPED,
+  },
+  {
+    fault: 'fsync fail',
+    title: 'a flush',
+    when: 'live',
+    act: (_lab, node) => node.disk.inject({ kind: 'sync-error', path: isValueFile }),
+    says: /stopped.*flush \d+: EIO: simulated, fdatasync .*\.val/,
+    outcome: STOPPED,
+  },
+];
+
 const keelFile = (lab: DiskLab, node: SimNode): string => `${lab.folder(node)}/keel/KEEL`;
 const markFile = (lab: DiskLab, node: SimNode): string => `${lab.folder(node)}/wal.synced`;
 
@@ -557,6 +625,7 @@ export const CASES: readonly Case[] = [
   ...of('WAL header', walHeader),
   ...of('snapshot chunk', snapshotChunk),
   ...of('store record', storeRecord),
+  ...of('value file', valueFile).map((one) => ({ ...one, lab: LARGE_ROWS })),
   ...of('manifest/meta', manifest),
 ];
 

@@ -8,6 +8,7 @@ import * as tls from 'node:tls';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import type { TlsAcceptor } from '../../../src/store/gateway/client-port.js';
+import { connectionsMax } from '../../../src/store/gateway/client-port.js';
 import { ClientPort } from '../../../src/store/gateway/index.js';
 
 const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
@@ -187,4 +188,13 @@ test('destroy closes all connections of a client port', async () => {
 
 test('a client port in use is reported with its error code', async () => {
   await expect(ClientPort.listen({ port: port.port, host: '127.0.0.1' })).rejects.toMatchObject({ code: 'EADDRINUSE' });
+});
+
+test.each([
+  [200, 64],
+  [256, 106],
+  [1024, 730],
+  [65_536, 64_446],
+])('a limit of %i open files leaves %i to client connections, and the rest to the store', (limit, connections) => {
+  expect(connectionsMax(limit)).toBe(connections);
 });

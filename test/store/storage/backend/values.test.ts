@@ -55,9 +55,9 @@ class Member {
   }
 
   /** Numbers of the rows, each checked against its value. */
-  rows(cursor: BackendCursor = this.backend.scan(Bucket.key, ...ALL)): number[] {
+  rows(cursor: BackendCursor = this.backend.scan(Bucket.key, ...ALL), atOnce = 7): number[] {
     const found: number[] = [];
-    for (let rows: KvRow[]; (rows = this.world.wait((cb) => cursor.next(7, cb))).length > 0; ) {
+    for (let rows: KvRow[]; (rows = this.world.wait((cb) => cursor.next(atOnce, cb))).length > 0; ) {
       for (const [key, value] of rows) found.push(value.equals(rowOf(Number(`${key}`))) ? Number(`${key}`) : -1);
     }
     cursor.close();
@@ -141,6 +141,24 @@ describe('large rows', () => {
     expect(member.rows(late)).toEqual(range(0, 100));
     world.runFor(10e6);
     expect(member.files).toEqual([]);
+  });
+
+  test('are read from more files than may be open at once', () => {
+    const member = new Member();
+    member.close();
+    member.open({ valueFileBytes: 1 });
+    member.fill(600);
+    expect(member.files).toHaveLength(60);
+    expect(member.rows(member.backend.scan(Bucket.key, ...ALL), 600)).toEqual(range(0, 600));
+  });
+
+  test('lose at the next start the bytes that a crash has left behind the end of a file', () => {
+    const member = new Member().fill(10);
+    member.close();
+    member.overwrite(member.files[0]!, (bytes) => Buffer.concat([bytes, Buffer.from('a secret')]));
+    member.open();
+    member.world.runFor(10e6);
+    expect([member.fileBytes, member.rows()]).toEqual([largeBytes(range(0, 10)), range(0, 10)]);
   });
 
   test(`are those of an applied index after a power cut or a close at any time (seed ${defaultSeed()})`, () => {
