@@ -7,11 +7,13 @@ interface Range {
   readonly store: ValueStore;
   readonly gte: Buffer;
   readonly lt: Buffer;
+  /** Estimate of the bytes that the compaction gives back, some of them before it needs room. */
+  readonly deadBytes: number;
   /** Defragmentations that wait for this range. With any, no table may keep a deleted row. */
   readonly purges: readonly IoCallback[];
 }
 
-const ALL_ROWS = { gte: Buffer.from([0]), lt: Buffer.from([0xff]) };
+const ALL_ROWS = { gte: Buffer.from([0]), lt: Buffer.from([0xff]), deadBytes: 0 };
 
 /**
  * Frees the space of deleted rows: first in the value files, which may leave LevelDB the room that it needs. LevelDB compacts
@@ -21,19 +23,19 @@ const ALL_ROWS = { gte: Buffer.from([0]), lt: Buffer.from([0xff]) };
 export class Reclaimer {
   readonly #log: Logger;
   /** Returns the error of a disk that is too full for LevelDB's compaction, or null. */
-  readonly #checkRoom: () => Error | null;
+  readonly #checkRoom: (deadBytes: number) => Error | null;
   #busy = false;
   #next: Range | null = null;
   /** Range that was asked for while each open snapshot kept its rows. */
   readonly #holds = new Set<{ range: Range | null }>();
 
-  constructor(log: Logger, checkRoom: () => Error | null) {
+  constructor(log: Logger, checkRoom: (deadBytes: number) => Error | null) {
     this.#log = log;
     this.#checkRoom = checkRoom;
   }
 
-  reclaim(store: ValueStore, gte: Buffer, lt: Buffer): void {
-    const range = { store, gte, lt, purges: [] };
+  reclaim(store: ValueStore, gte: Buffer, lt: Buffer, deadBytes: number): void {
+    const range = { store, gte, lt, deadBytes, purges: [] };
     for (const hold of this.#holds) hold.range = merged(hold.range, range);
     store.collect(() => this.#run(range));
   }
@@ -65,7 +67,7 @@ export class Reclaimer {
       for (const cb of dropped?.purges ?? []) cb(closed());
       return;
     }
-    const lack = this.#checkRoom();
+    const lack = this.#checkRoom(range.deadBytes);
     if (lack !== null) return done(lack);
     this.#busy = true;
     const compacted: IoCallback = (err) => {
@@ -87,6 +89,7 @@ function merged(earlier: Range | null, range: Range): Range {
     store,
     gte: earlier.gte.compare(gte) < 0 ? earlier.gte : gte,
     lt: earlier.lt.compare(lt) > 0 ? earlier.lt : lt,
+    deadBytes: Math.max(earlier.deadBytes, range.deadBytes),
     purges: [...earlier.purges, ...range.purges],
   };
 }

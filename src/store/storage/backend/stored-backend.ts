@@ -94,7 +94,7 @@ export class StoredBackend implements Backend {
     this.#confState = loaded.confState;
     this.#sizes = new Sizes(c);
     this.#hash = new StateHash(c.stateHash ?? UNKNOWN_HASH);
-    this.#reclaimer = new Reclaimer(this.#log, () => this.#checkRoom());
+    this.#reclaimer = new Reclaimer(this.#log, (deadBytes) => this.#checkRoom(deadBytes));
     this.#flusher = new Flusher(env, loaded, this.#overlay, options, {
       isApplying: () => this.#openWrites > 0,
       state: () => this.#appliedState(),
@@ -370,15 +370,19 @@ export class StoredBackend implements Backend {
   }
 
   reclaim(bucket: Bucket, gte: Buffer, lt: Buffer): void {
+    const deadBytes = this.#sizes.total - this.#sizes.inUse;
     // The last deletions must be in the store first.
     this.flush((err) => {
-      if (err === null) this.#reclaimer.reclaim(this.#store, rowKey(bucket, gte), rowKey(bucket, lt));
+      if (err === null) this.#reclaimer.reclaim(this.#store, rowKey(bucket, gte), rowKey(bucket, lt), deadBytes);
     });
   }
 
-  /** LevelDB refuses all writes once a compaction has met a full disk, so none is begun that is likely to. */
-  #checkRoom(): BackendError | null {
-    const needed = Math.min(TABLE_STEP_BYTES, this.#sizes.inUse - this.#store.liveBytes);
+  /**
+   * LevelDB refuses all writes once a compaction has met a full disk, so none is begun that is likely to. One that frees
+   * much is tried: LevelDB begins with its newest tables, which can make room for the rest.
+   */
+  #checkRoom(deadBytes: number): BackendError | null {
+    const needed = Math.min(TABLE_STEP_BYTES, this.#sizes.inUse - this.#store.liveBytes) - deadBytes;
     try {
       return this.#disk.free(this.#dir) < needed ? noRoom(`to compact the store, which needs ${needed} bytes`) : null;
     } catch (err) {

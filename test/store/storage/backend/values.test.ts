@@ -152,6 +152,18 @@ describe('large rows', () => {
     expect(member.rows(member.backend.scan(Bucket.key, ...ALL), 600)).toEqual(range(0, 600));
   });
 
+  test('are not copied on a full disk, where a defragmentation fails and says why', () => {
+    const member = new Member().fill(10);
+    const { backend, world } = member;
+    world.disk.free = () => 0;
+    member.compact([1, 2, 4]);
+    expect(() => world.wait((cb) => backend.defragment(cb))).toThrow('the disk is too full to copy');
+    expect(member.rows()).toEqual([0, 3, ...range(5, 10)]);
+    member.compact([5, 7, 8]);
+    expect(member.files).toEqual([]);
+    expect(() => world.wait((cb) => backend.defragment(cb))).toThrow('the disk is too full to compact');
+  });
+
   test('lose at the next start the bytes that a crash has left behind the end of a file', () => {
     const member = new Member().fill(10);
     member.close();
