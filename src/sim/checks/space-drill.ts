@@ -118,7 +118,7 @@ class Drill {
     this.#leaveFree(diskDefaults.capacityBytes);
   }
 
-  /** What needs no copy must be freed even now, and the rest when there is room again. */
+  /** Space that needs no copy must be freed even now, and the rest when there is room again. */
   #full(): void {
     this.#leaveFree(0);
     this.#compact();

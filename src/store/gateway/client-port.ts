@@ -36,7 +36,7 @@ const BACKLOG = 4096;
 const TCP_KEEPALIVE_MS = 30_000;
 /** File descriptors that are not for clients, as in etcd: for files, peers and monitoring. */
 const RESERVED_FILES = 150;
-/** Those of them that are not for LevelDB's tables: Node's own, the log, the value files and the peers. */
+/** File descriptors of a member beside LevelDB's tables: Node's own, the log, the value files and the peers. */
 const OWN_FILES = 90;
 /** LevelDB keeps tables open with up to a fifth of the limit of open files, and at most this many. */
 const TABLE_FILES_MAX = 1000;

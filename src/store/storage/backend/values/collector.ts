@@ -104,7 +104,7 @@ export class Collector {
       if (err !== null) return this.#end(err);
       if (next !== null) return this.#work(next);
       if (this.#purges.length > 0 && this.#doubted.size === 0) return this.#endPurges();
-      // What was freed last may make room for a copy, and more may be deleted by then.
+      // The space of the last steps may make room for a copy, and more rows may be deleted by then.
       if (this.#cuts.length > 0) return this.#free(this.#continue);
       if (this.#isAsked) return this.#step();
       this.#end(this.#stuck.size > 0 ? noRoom('to copy the values of a value file') : null);

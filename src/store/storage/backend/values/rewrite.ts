@@ -17,7 +17,7 @@ export interface LiveValue extends Pointer {
   readonly stored: Buffer;
 }
 
-/** One change of neighbouring files. Each value that a row points to is kept or moved, and all other bytes are given up. */
+/** A change of neighbouring files. Each value that a row points to is kept or moved, and all other bytes are given up. */
 export interface Rewrite {
   readonly sources: readonly ValueFile[];
   /** Values that stay where they are, all in one file, which then ends with the last of them. */
