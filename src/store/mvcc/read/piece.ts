@@ -20,7 +20,7 @@ export function cutPieces(rows: Float64Array, { readPieceBytes }: ReadLimits): P
   const pieces: Piece[] = [];
   for (let start = 0, at = 0; at < rows.length; start = at) {
     for (let bytes = 0; at < rows.length && bytes < readPieceBytes; at += STRIDE) bytes += rowFieldBytes(rows[at + 2]!);
-    pieces.push(at - start === rows.length ? rows : rows.subarray(start, at));
+    pieces.push(rows.subarray(start, at));
   }
   return pieces;
 }

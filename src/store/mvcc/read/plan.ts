@@ -1,4 +1,5 @@
 import type { Compare } from '../../../base/wire/compare.js';
+import { rowFieldBytes } from '../../../base/wire/key-value.js';
 import type { RangeRequest } from '../../../base/wire/range.js';
 import { refuseRevision } from '../apply-txn.js';
 import type { Hits, KeyIndex } from '../keys/key-index.js';
@@ -79,16 +80,19 @@ export class RangePlan {
     const end = rangeEndOf(rangeEnd) ?? `${key}\0`;
     this.#next = index.walk(this.#next!, end, this.#revision, this.#limit - this.rows, limits.readSliceKeys, hits);
     const slice = new Float64Array(sizes.length * STRIDE);
+    let bytes = 0;
     for (let i = 0, at = 0; i < sizes.length; i++) {
+      bytes += rowFieldBytes(sizes[i]!);
       slice[at++] = hits.mains[i]!;
       slice[at++] = hits.subs[i]!;
       slice[at++] = sizes[i]!;
     }
-    for (const piece of cutPieces(slice, limits)) {
+    const isOnePiece = bytes > 0 && bytes <= limits.readPieceBytes;
+    for (const piece of isOnePiece ? [slice] : cutPieces(slice, limits)) {
       if (this.pieces.length >= this.#pageSize) break;
       this.pieces.push(piece);
       this.rows += piece.length / STRIDE;
-      this.bytes += bytesOf(piece);
+      this.bytes += isOnePiece ? bytes : bytesOf(piece);
     }
     this.count += hits.count;
     this.more = !countOnly && this.count > this.rows;
