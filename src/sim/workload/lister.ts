@@ -26,6 +26,8 @@ import { pickNode } from './workload.js';
 
 /** More keys than a leaf of the index has, so that a plan takes several slices. */
 const KEYS = 400;
+/** The first keys are longer than a read of keys without values estimates. */
+const LONG_KEYS = 40;
 const FILL_TXN_KEYS = 40;
 const EVERY_MS = 400;
 const AT_A_TIME = 8;
@@ -209,7 +211,7 @@ class Lister implements SimClient {
 }
 
 function keyOf(n: number): string {
-  return `list/${String(n).padStart(3, '0')}`;
+  return `list/${String(n).padStart(3, '0')}`.padEnd(n < LONG_KEYS ? 300 : 0, '-');
 }
 
 function textOf({ key, value, create, mod, version }: Kv): string {
