@@ -99,7 +99,7 @@ export class SimLevel implements KvStores {
     this.options = { ...DEFAULTS, ...deps.options };
   }
 
-  open(dir: string, { create }: KvOpenOptions, cb: (err: Error | null, store: KvStore | null) => void): void {
+  open(dir: string, { create, rewind }: KvOpenOptions, cb: (err: Error | null, store: KvStore | null) => void): void {
     const epoch = this.#epoch;
     this.after(this.options.readUs, () => {
       if (epoch !== this.#epoch) return;
@@ -112,6 +112,15 @@ export class SimLevel implements KvStores {
         return cb(diskError as Error, null);
       }
       if (folder === undefined) return cb(ioError('ERR_MISSING', `there is no store in ${dir}`), null);
+      if (rewind !== undefined) {
+        const batches = folder.logs.flatMap((log) => log.batches);
+        try {
+          batches.length = rewind(batches.map((ops) => ops.map(({ key, value }) => [key, value] as const)));
+        } catch (damage) {
+          return cb(damage as Error, null);
+        }
+        folder.logs = [{ ...newLog(true), batches }];
+      }
       // Recovery writes the logs to tables, and fsyncs the MANIFEST with the folder.
       folder.tables = rowsOf(folder);
       folder.logs = [newLog(true)];
@@ -205,6 +214,19 @@ export class SimLevel implements KvStores {
     const row = some[at]!;
     row.value = change(Buffer.from(row.value), Buffer.from(some[(at + 1) % some.length]!.value));
     return row.key;
+  }
+
+  /** Copies a store's tables and logs as they are now. @returns the content of the copy's file CURRENT */
+  copy(dir: string): Buffer {
+    const token = `store-${++this.#tokens}`;
+    const folder = this.#find(dir)!;
+    const copied = folder.logs.map(({ batches }) => ({
+      ...newLog(true),
+      batches: [...batches],
+      synced: batches.length,
+    }));
+    this.#folders.set(token, { ...folder, deleted: structuredClone(folder.deleted), logs: copied });
+    return Buffer.from(token);
   }
 
   /** Returns the keys that the next open would find without a crash. For tests. */

@@ -1,4 +1,5 @@
 import { crc32c } from '../util/crc32c.js';
+import { withoutFlippedBit } from '../util/flipped-bit.js';
 
 /*
  * Reads the list of live tables from the MANIFEST of a LevelDB store (LevelDB 1.20: log_format.h, version_edit.cc).
@@ -23,18 +24,46 @@ export function masked(crc: number): number {
   return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
 }
 
-/** @returns the live tables; null for a damaged MANIFEST */
-export function liveTables(manifest: Buffer): TableFile[] | null {
-  const tables = new Map<number, TableFile>();
-  for (const record of logRecords(manifest)) {
-    if (record === null || !applyEdit(record, tables)) return null;
-  }
-  return [...tables.values()].sort((a, b) => a.number - b.number);
+/**
+ * Verifies bytes against their masked checksum.
+ * @param mends whether to correct a single flipped bit
+ * @returns null if they are damaged
+ */
+export function verified(bytes: Buffer, stored: number, mends: boolean): { bytes: Buffer; isMended: boolean } | null {
+  const crc = crc32c(bytes);
+  if (masked(crc) === stored) return { bytes, isMended: false };
+  if (!mends) return null;
+  const rotated = (stored - MASK_DELTA) >>> 0;
+  const inChecksum = masked(crc) ^ stored;
+  const isChecksumFlipped = (inChecksum & (inChecksum - 1)) === 0;
+  const mended = isChecksumFlipped ? bytes : withoutFlippedBit(bytes, crc ^ ((rotated >>> 17) | (rotated << 15)));
+  return mended && { bytes: mended, isMended: true };
 }
 
-/** Yields the records; null at the first damaged one. */
-function* logRecords(log: Buffer): Generator<Buffer | null, void> {
-  let parts: Buffer[] = [];
+/** @returns the live tables; null for a damaged MANIFEST */
+export function liveTables(manifest: Buffer): TableFile[] | null {
+  return parseManifest(manifest)?.tables ?? null;
+}
+
+/** @returns the live tables, and the number of the first log that is not in them; null for a damaged MANIFEST */
+export function parseManifest(manifest: Buffer): { tables: TableFile[]; firstLog: number } | null {
+  const state = { tables: new Map<number, TableFile>(), firstLog: 0 };
+  for (const { data } of logRecords(manifest)) {
+    if (data === null || !applyEdit(data, state)) return null;
+  }
+  return { ...state, tables: [...state.tables.values()].sort((a, b) => a.number - b.number) };
+}
+
+export interface LogRecord {
+  readonly at: number;
+  /** Null for a damaged record. Reading goes on in the next block. */
+  readonly data: Buffer | null;
+  readonly isMended: boolean;
+}
+
+/** Yields the records of a MANIFEST or a log. @param mends whether to correct single flipped bits */
+export function* logRecords(log: Buffer, mends = false): Generator<LogRecord, void> {
+  let record: { at: number; parts: Buffer[]; isMended: boolean } | null = null;
   for (let at = 0; at + HEADER_BYTES <= log.length; ) {
     const left = BLOCK_BYTES - (at % BLOCK_BYTES);
     if (left < HEADER_BYTES) {
@@ -42,17 +71,26 @@ function* logRecords(log: Buffer): Generator<Buffer | null, void> {
       continue;
     }
     const length = log.readUInt16LE(at + 4);
-    const type = log[at + 6] as number;
     // After a power cut a file may end in zeros instead of its last bytes. LevelDB ignores them too.
-    if (type === 0 && isZero(log.subarray(at))) return;
+    if (log[at + 6] === 0 && isZero(log.subarray(at))) return;
     const end = at + HEADER_BYTES + length;
     // The last record may be incomplete. LevelDB ignores it too.
     if (end > log.length) return;
-    if (length + HEADER_BYTES > left || type < 1 || type > 4) return yield null;
-    if (masked(crc32c(log.subarray(at + 6, end))) !== log.readUInt32LE(at)) return yield null;
-    if (type === 1 || type === 2) parts = [];
-    parts.push(log.subarray(at + HEADER_BYTES, end));
-    if (type === 1 || type === 4) yield Buffer.concat(parts);
+    const piece = end > at + left ? null : verified(log.subarray(at + 6, end), log.readUInt32LE(at), mends);
+    const type = piece?.bytes[0] ?? 0;
+    if (piece === null || type < 1 || type > 4) {
+      yield { at, data: null, isMended: false };
+      record = null;
+      at += left;
+      continue;
+    }
+    if (type === 1 || type === 2) record = { at, parts: [], isMended: false };
+    if (record !== null) {
+      record.parts.push(piece.bytes.subarray(1));
+      record.isMended ||= piece.isMended;
+      if (type === 1 || type === 4)
+        yield { at: record.at, data: Buffer.concat(record.parts), isMended: record.isMended };
+    }
     at = end;
   }
 }
@@ -61,7 +99,8 @@ function isZero(bytes: Buffer): boolean {
   return bytes.every((byte) => byte === 0);
 }
 
-function applyEdit(edit: Buffer, tables: Map<number, TableFile>): boolean {
+function applyEdit(edit: Buffer, state: { tables: Map<number, TableFile>; firstLog: number }): boolean {
+  const { tables } = state;
   const r = new Varints(edit);
   while (!r.done) {
     switch (r.next()) {
@@ -69,6 +108,8 @@ function applyEdit(edit: Buffer, tables: Map<number, TableFile>): boolean {
         r.skip();
         break;
       case TAG.log:
+        state.firstLog = r.next();
+        break;
       case TAG.next:
       case TAG.sequence:
       case TAG.previousLog:
@@ -123,6 +164,11 @@ export class Varints {
       n += (byte & 0x7f) * scale;
       if (byte < 0x80) return n;
     }
+  }
+
+  bytes(): Buffer {
+    const length = this.next();
+    return this.#buf.subarray(this.pos, (this.pos += length));
   }
 
   skip(): void {

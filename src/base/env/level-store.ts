@@ -18,6 +18,7 @@ import type { Logger } from '../util/log.js';
 import { nullLogger } from '../util/log.js';
 import { usesTrick } from '../util/tricks.js';
 import { GatheredReads } from './gathered-reads.js';
+import { rewindLogs } from './level-log.js';
 import { holdMaps } from './level-maps.js';
 import { markTables } from './level-marks.js';
 import { verifyTables } from './level-tables.js';
@@ -64,17 +65,18 @@ export class LevelStores implements KvStores {
   }
 
   open(dir: string, options: KvOpenOptions, cb: (err: Error | null, store: KvStore | null) => void): void {
-    this.#open(dir, options.create).then(
+    this.#open(dir, options).then(
       (store) => later(() => cb(null, store)),
       (err: unknown) => later(() => cb(ioError(err, `open ${dir}`), null)),
     );
   }
 
-  async #open(dir: string, create: boolean): Promise<LevelStore> {
+  async #open(dir: string, { create, rewind }: KvOpenOptions): Promise<LevelStore> {
     if (create) fs.mkdirSync(dir, { recursive: true, mode: 0o700 });
     const releaseMaps = await holdMaps(dirname(dir), this.#log);
     try {
       if (usesTrick('level-check')) await verifyTables(dir);
+      if (rewind !== undefined) await rewindLogs(dir, rewind);
       return await this.#openChecked(dir, create, releaseMaps);
     } catch (err) {
       await releaseMaps();

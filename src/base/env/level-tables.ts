@@ -15,12 +15,12 @@ import { unsnappy } from './snappy.js';
  *   index    entries: shared, unshared, value length as varints, key, value (a handle); then offsets of restarts, u32
  *            each, and their number
  */
-const FOOTER_BYTES = 48;
+export const FOOTER_BYTES = 48;
 export const TABLE_MAGIC = 0xdb4775248b80fb57n;
-const TRAILER_BYTES = 5;
+export const TRAILER_BYTES = 5;
 const WINDOW_BYTES = 1 << 20;
 
-interface Handle {
+export interface Handle {
   readonly at: number;
   readonly bytes: number;
 }
@@ -92,7 +92,7 @@ async function verifyTable(path: string, bytes: number): Promise<void> {
   }
 }
 
-function handleAt(r: Varints): Handle {
+export function handleAt(r: Varints): Handle {
   return { at: r.next(), bytes: r.next() };
 }
 

@@ -151,7 +151,12 @@ export interface KvStores {
 export interface KvOpenOptions {
   /** Create the folder and an empty store if missing. */
   readonly create: boolean;
+  /** Gets the last batches, which are not in tables yet, and returns how many of them to keep. The others are dropped for good. */
+  readonly rewind?: (batches: readonly (readonly KvChange[])[]) => number;
 }
+
+/** A put, or without a value a deletion. */
+export type KvChange = readonly [key: Buffer, value: Buffer | null];
 
 export interface KvStore {
   /** Blocks the thread, so only apply and recovery may call it. @throws IoError */

@@ -4,7 +4,10 @@ import { flag } from '../ctl/flags.js';
 const { name: NAME, advertisePeerUrls, initialClusterToken } = memberDefaults();
 const PEER_URL = advertisePeerUrls.join();
 
-export const SAVE_FLAGS = [flag('data-dir', 'string', '', 'Required. The data folder of a stopped keel member')];
+export const SAVE_FLAGS = [
+  flag('data-dir', 'string', '', 'Required. The data folder of a stopped keel member'),
+  flag('skip-damaged', 'bool', 'false', 'Save all that is intact in a damaged store, and list the keys that are lost'),
+];
 
 export const DEFRAG_FLAGS = [
   flag('data-dir', 'string', '', 'Required. Defragments a data directory not in use by etcd.'),

@@ -11,7 +11,8 @@ import type { Output } from '../ctl/printers/output.js';
 import { Printer } from '../ctl/printers/printer.js';
 import { done, withEnv } from './env.js';
 import { DatabaseFile } from './file.js';
-import { isFolder, withStore } from './stopped-store.js';
+import { withReadOnlyStore } from './read-store.js';
+import { isFolder } from './stopped-store.js';
 
 interface Hash {
   readonly hash: number;
@@ -28,7 +29,7 @@ export async function runHashKv(context: Context, args: string[]): Promise<void>
   const revision = context.flags.int('rev');
   const hash = await withEnv((env) =>
     isFolder(path)
-      ? withStore(env, context, path, (backend) => hashOf(backend, revision))
+      ? withReadOnlyStore(env, context, path, (store) => hashOf(store, revision))
       : hashOfFile(env, path, revision),
   );
   printer.print(HASH, hash);

@@ -5,7 +5,7 @@ import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { FlagError } from '../ctl/flags.js';
 import { withEnv } from './env.js';
 import { log } from './log.js';
-import { withStore } from './stopped-store.js';
+import { withReadOnlyStore } from './read-store.js';
 
 /**
  * Runs `migrate`. A data folder has the same format at every version, and its storage version follows the cluster's, which
@@ -24,7 +24,7 @@ export async function runMigrate(context: Context): Promise<void> {
     throw badArgs(`target version ${JSON.stringify(target)} not supported. Minimal "3.5"`);
   }
   const decided = await withEnv((env) =>
-    withStore(env, context, flags.string('data-dir'), async (backend) =>
+    withReadOnlyStore(env, context, flags.string('data-dir'), async (backend) =>
       backend.get(Bucket.cluster, Buffer.from('clusterVersion')),
     ),
   );

@@ -1,7 +1,8 @@
 import { closeSync, fsyncSync, openSync, renameSync, unlinkSync, writeSync } from 'node:fs';
 import { Sha256 } from '../../base/util/sha.js';
 import type { SnapshotFile } from '../../index.js';
-import { openClientSnapshot } from '../../index.js';
+import { openPinSnapshot } from '../../store/embed/offline.js';
+import type { ReadOnlyStore } from '../../store/storage/backend/index.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
@@ -9,7 +10,8 @@ import { Progress } from '../ctl/progress.js';
 import { done, withEnv } from './env.js';
 import { reason } from './file.js';
 import { log } from './log.js';
-import { withStore } from './stopped-store.js';
+import { withReadOnlyStore } from './read-store.js';
+import { withSalvagedStore } from './salvage.js';
 
 /** Runs `snapshot save`: writes the store of a stopped member to a snapshot file. */
 export async function runSave(context: Context, args: string[]): Promise<void> {
@@ -18,10 +20,10 @@ export async function runSave(context: Context, args: string[]): Promise<void> {
   const dataDir = flags.string('data-dir');
   if (dataDir === '') throw badArgs('--data-dir is required; for a running member, use `keelctl snapshot save`');
   const path = args[0]!;
-  await withEnv((env) =>
-    withStore(env, context, dataDir, async (backend) => {
+  await withEnv(async (env) => {
+    const save = async (store: ReadOnlyStore): Promise<void> => {
       const file = await done<SnapshotFile>((cb) =>
-        openClientSnapshot(backend, env.timers, { ok: (f) => cb(null, f), fail: (err) => cb(err, null) }),
+        openPinSnapshot(store, env.timers, { ok: (f) => cb(null, f), fail: (err) => cb(err, null) }),
       );
       const progress = new Progress(io);
       try {
@@ -32,9 +34,17 @@ export async function runSave(context: Context, args: string[]): Promise<void> {
       }
       log(io, 'info', 'saved', { path, size: formatBytes(file.size), 'applied-index': file.index });
       io.out(`Snapshot saved at ${path}\nServer version ${file.version}\n`);
-    }),
-  );
+    };
+    if (flags.bool('skip-damaged')) return withSalvagedStore(env, context, dataDir, save);
+    await withReadOnlyStore(env, context, dataDir, save).catch((err: Error & { code?: string }) => {
+      if (err instanceof Fail || NOT_DAMAGE.has(err.code)) throw err;
+      throw new Fail(Exit.ERROR, `${err.message}; --skip-damaged saves all that is intact, and lists what is lost`);
+    });
+  });
 }
+
+/** Codes of errors that --skip-damaged does not get past. */
+const NOT_DAMAGE: ReadonlySet<unknown> = new Set(['ERR_LOCKED', 'ERR_FORMAT', 'EACCES', 'ENOSPC', 'EDQUOT', 'EISDIR']);
 
 /** Writes to <file>.part, and renames it when it is complete and synced. */
 async function write(path: string, file: SnapshotFile, progress: Progress): Promise<void> {

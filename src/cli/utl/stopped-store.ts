@@ -13,19 +13,16 @@ export function isFolder(path: string): boolean {
 }
 
 /**
- * Opens a stopped member's store for `work`, and closes it afterwards.
+ * Opens a stopped member's store for `work` that writes to it, and closes it afterwards.
  * @throws Fail if the folder is not a member's; BackendError ERR_LOCKED if the member still runs after --timeout
  */
 export async function withStore<T>(
   env: RealEnv,
-  { flags }: Context,
+  context: Context,
   dataDir: string,
   work: (backend: StoredBackend) => Promise<T>,
 ): Promise<T> {
-  const dir = join(dataDir, 'member', 'keel');
-  // openBackend would create a missing store.
-  if (!existsSync(join(dir, 'KEEL'))) throw new Fail(Exit.ERROR, `${dataDir} is not the data folder of a keel member`);
-  const backend = await openWhenFree(env, dir, flags.duration('timeout'));
+  const backend = await openWhenFree(env, storeFolderOf(dataDir), lockDeadline(context));
   try {
     return await work(backend);
   } finally {
@@ -33,11 +30,21 @@ export async function withStore<T>(
   }
 }
 
-const LOCK_RETRY_MS = 250;
+/** @throws Fail if the directory has no store, which opening it would create */
+export function storeFolderOf(dataDir: string): string {
+  const dir = join(dataDir, 'member', 'keel');
+  if (!existsSync(join(dir, 'KEEL'))) throw new Fail(Exit.ERROR, `${dataDir} is not the data folder of a keel member`);
+  return dir;
+}
 
-/** @param timeoutMs 0 waits for ever */
-async function openWhenFree(env: RealEnv, dir: string, timeoutMs: number): Promise<StoredBackend> {
-  const end = timeoutMs === 0 ? Number.POSITIVE_INFINITY : performance.now() + timeoutMs;
+export const LOCK_RETRY_MS = 250;
+
+/** End of the wait for a running member, as `performance.now` counts. --timeout=0 waits for ever. */
+export function lockDeadline({ flags }: Context): number {
+  return performance.now() + (flags.duration('timeout') || Number.POSITIVE_INFINITY);
+}
+
+async function openWhenFree(env: RealEnv, dir: string, end: number): Promise<StoredBackend> {
   for (;;) {
     try {
       return await done<StoredBackend>((cb) => openBackend(env, dir, {}, cb));

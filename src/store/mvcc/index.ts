@@ -6,6 +6,7 @@ export type { Preload } from './load.js';
 export { hashRows, type OfflineRows } from './offline.js';
 export { assemble, fetchLimit, hasFilter } from './read/select.js';
 export { encodeRevision, isVoidDeletion, mainOf } from './revision.js';
+export { type Salvage, salvage } from './salvage.js';
 export { type MvccStore, openMvcc, type StoreTraffic } from './store.js';
 export type * from './types.js';
 export type { WatchHub } from './watch/watch-hub.js';

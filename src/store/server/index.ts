@@ -17,7 +17,8 @@ export {
 } from './config.js';
 export { refusal, ServerError, type ServerErrorCode } from './errors.js';
 export { clusterIdOf, memberIdOf } from './ids.js';
-export { openClientSnapshot } from './maintenance/client-snapshot.js';
+export { readCheckpointBlocks } from './maintenance/checkpoint-file.js';
+export { openClientSnapshot, openPinSnapshot } from './maintenance/client-snapshot.js';
 export type { MemberMetrics } from './metrics.js';
 export { INTERNAL_CALL } from './requests/auth-gate.js';
 export { checkPeerUrls, findSameUrls } from './requests/peer-urls.js';

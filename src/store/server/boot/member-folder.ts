@@ -57,7 +57,7 @@ export function refuseUnfinishedRestore(disk: Disk, { dataDir, walDir }: Folders
 
 /** Adds the way out to the error of a start on a read-only file system. */
 export function explainReadOnly(err: Error, { dataDir }: Folders): Error {
-  if (!/read-only file system/i.test(err.message)) return err;
+  if (!/EROFS|read-only file system/i.test(err.message)) return err;
   err.message += `; a member must write to its data directory: mount it read-write, copy it to another disk, or save its keys with "keelutl snapshot save FILE --data-dir ${dataDir}"`;
   return err;
 }

@@ -33,7 +33,7 @@ import { checkLogFolder, noteLogFolder } from './log-folder.js';
 import type { Member } from './member.js';
 import { explainReadOnly, makeMemberFolder, refuseForeignFolder, refuseUnfinishedRestore } from './member-folder.js';
 import type { Attempt } from './repair.js';
-import { mayReplaceLog, openRepairing } from './repair.js';
+import { mayReplaceLog, openRepairing, replayFrom } from './repair.js';
 
 type OpenCallback = (err: Error | null, member: Member | null) => void;
 
@@ -73,7 +73,7 @@ export function openMember(env: Env, config: MemberConfig, cb: OpenCallback): vo
 function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, attempt: Attempt, cb: OpenCallback): void {
   const { tuning } = config;
   const { flushIntervalMs: flushMs, flushBytes, largeRowBytes, valueFileBytes } = tuning;
-  const options = { flushMs, flushBytes, largeRowBytes, valueFileBytes };
+  const options = { flushMs, flushBytes, largeRowBytes, valueFileBytes, replayFrom: replayFrom(env.disk, config) };
   openBackend(env, `${config.dataDir}/member/keel`, options, (err, backend) => {
     if (err !== null || backend === null) return cb(err, null);
     const fail = (error: Error): void => backend.close(() => cb(error, null));

@@ -124,6 +124,13 @@ function hasPeers(disk: Disk, folders: Folders, { others }: Attempt): boolean | 
   return disk.list(member).some((name) => ASIDE.test(name) && disk.size(`${member}/${name}/wal.synced`) >= 0) || null;
 }
 
+/** Lowest index of a flush that the log can repeat. It must also have the flush before, which may be in the segment before. */
+export function replayFrom(disk: Disk, config: MemberConfig): number {
+  const [first, second] = segmentsAmong(disk.list(logFolder(config)));
+  if (config.onDiskDamage === 'stop' || first === undefined) return Number.POSITIVE_INFINITY;
+  return first.sequence === 0 ? 1 : (second ?? first).index;
+}
+
 /** Whether a missing log may be replaced by a new one, which completes an interrupted repair. */
 export function mayReplaceLog(disk: Disk, config: MemberConfig, attempt: Attempt): boolean {
   return config.onDiskDamage === 'repair' && (hasPeers(disk, config, attempt) ?? config.initialCluster.length > 1);

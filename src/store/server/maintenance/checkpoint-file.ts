@@ -100,6 +100,29 @@ export function findCheckpoint(
   return null;
 }
 
+/** Yields the blocks of a store's checkpoint up to the first that cannot be read. Writes nothing. */
+export function* readCheckpointBlocks(
+  disk: Disk,
+  dir: string,
+  store: string,
+  applied: number,
+): Generator<Buffer, void> {
+  const path = checkpointPath(dir, store);
+  try {
+    const header = readHeader(disk, path);
+    if (header === null || header.applied > applied) return;
+    for (let at = BLOCKS_AT; at < BLOCKS_AT + header.bytes; ) {
+      const head = disk.read(path, at, FRAME_BYTES);
+      const block = disk.read(path, at + FRAME_BYTES, head.readUInt32BE(0));
+      if (crc32c(block) !== head.readUInt32BE(4)) return;
+      yield block;
+      at += FRAME_BYTES + block.length;
+    }
+  } catch {
+    // A store need not have a checkpoint.
+  }
+}
+
 /** Reads a block each turn. */
 class CheckpointFile implements CheckpointSource {
   readonly revision: number;

@@ -1,5 +1,5 @@
 import type { Timers } from '../../../base/util/env.js';
-import type { StoredBackend } from '../../storage/backend/index.js';
+import type { BackendPin, StoredBackend } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
 import { BboltExport } from '../../storage/bbolt/index.js';
 import type { Completion, SnapshotFile } from '../api.js';
@@ -21,23 +21,29 @@ export function openClientSnapshot(backend: StoredBackend, timers: Timers, done:
     if (flushError !== null) return fail(flushError);
     backend.pin((pinError, pin) => {
       if (pinError !== null || pin === null) return fail(pinError);
-      readBucket(pin, Bucket.cluster, (readError, rows) => {
-        if (readError !== null) {
-          pin.close();
-          return fail(readError);
-        }
-        const { storage, edits } = fileVersions(rows);
-        const file = new BboltExport(pin, timers, [...edits, NO_DOWNGRADE]);
-        file.measure((err) => {
-          if (err !== null) return fail(err);
-          done.ok({
-            size: file.size,
-            version: storage,
-            index: pin.index,
-            next: (cb) => file.next(cb),
-            close: () => file.close(),
-          });
-        });
+      openPinSnapshot(pin, timers, done);
+    });
+  });
+}
+
+/** Exports a pinned state as an etcd database file, which takes over the pin. */
+export function openPinSnapshot(pin: BackendPin, timers: Timers, done: Completion<SnapshotFile>): void {
+  const fail = (err: Error): void => done.fail(new ServerError('ERR_INTERNAL', err.message));
+  readBucket(pin, Bucket.cluster, (readError, rows) => {
+    if (readError !== null) {
+      pin.close();
+      return fail(readError);
+    }
+    const { storage, edits } = fileVersions(rows);
+    const file = new BboltExport(pin, timers, [...edits, NO_DOWNGRADE]);
+    file.measure((err) => {
+      if (err !== null) return fail(err);
+      done.ok({
+        size: file.size,
+        version: storage,
+        index: pin.index,
+        next: (cb) => file.next(cb),
+        close: () => file.close(),
       });
     });
   });

@@ -9,3 +9,5 @@ export { buildBackend, openBackend } from './open.js';
 export type { BackendOptions } from './options.js';
 export type { StoreBuilder } from './store-builder.js';
 export type { StoredBackend } from './stored-backend.js';
+export type { ReadOnlyStore, StoredRows } from './stored-rows.js';
+export { checkedCounters, readOnlyStore, storedRow, withValues } from './stored-rows.js';

@@ -14,6 +14,7 @@ import {
   putCounters,
 } from './counters.js';
 import { BackendError } from './errors.js';
+import { rewindToValues } from './rewind.js';
 import { bucketEnd, EMPTY_BYTES, unsealed } from './row.js';
 import { CATALOG_ROWS, parseCatalog } from './values/catalog.js';
 import type { ValueOptions } from './values/value-store.js';
@@ -40,7 +41,7 @@ const EMPTY: Counters = {
   stateHash: 0,
 };
 
-type OpenOptions = ValueOptions & { readonly create: boolean };
+type OpenOptions = ValueOptions & { readonly create: boolean; readonly replayFrom?: number };
 
 /** Opens a LevelDB folder with its value files. */
 export function openStore(
@@ -49,7 +50,8 @@ export function openStore(
   options: OpenOptions,
   cb: (err: Error | null, store: ValueStore | null) => void,
 ): void {
-  env.stores.open(path, { create: options.create }, (err, level) => {
+  const { create, replayFrom = Number.POSITIVE_INFINITY } = options;
+  env.stores.open(path, { create, ...rewindToValues(env, path, replayFrom) }, (err, level) => {
     if (err !== null || level === null) return cb(err, null);
     readRows(level, CATALOG_ROWS, (scanErr, rows) => {
       let store: ValueStore;

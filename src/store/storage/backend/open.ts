@@ -9,6 +9,11 @@ import { StoredBackend } from './stored-backend.js';
 
 type OpenCallback = (err: BackendError | null, backend: StoredBackend | null) => void;
 
+interface OpenOptions extends Partial<BackendOptions> {
+  /** Lowest index of a flush that the write-ahead log can repeat, should its values be missing (rewind.ts). Default: none. */
+  readonly replayFrom?: number;
+}
+
 const FIRST_STORE = 'db-1';
 
 /**
@@ -19,7 +24,12 @@ const FIRST_STORE = 'db-1';
  *
  * A folder of another owner or a newer format is refused before anything in it is touched.
  */
-export function openBackend(env: Env, dir: string, partial: Partial<BackendOptions>, cb: OpenCallback): void {
+export function openBackend(
+  env: Env,
+  dir: string,
+  { replayFrom = Number.POSITIVE_INFINITY, ...partial }: OpenOptions,
+  cb: OpenCallback,
+): void {
   const options = backendOptions(partial);
   let file: ReturnType<typeof readKeelFile>;
   try {
@@ -32,7 +42,7 @@ export function openBackend(env: Env, dir: string, partial: Partial<BackendOptio
     return;
   }
   const name = file?.store ?? FIRST_STORE;
-  loadStore(env, `${dir}/${name}`, { ...options, create: file === undefined }, (err, loaded) => {
+  loadStore(env, `${dir}/${name}`, { ...options, create: file === undefined, replayFrom }, (err, loaded) => {
     if (err !== null || loaded === null) return cb(err, null);
     try {
       // Another process may have swapped its store and released the lock between our read and our lock.

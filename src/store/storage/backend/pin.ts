@@ -6,13 +6,15 @@ import type { BackendError } from './errors.js';
 import { rowKey } from './row.js';
 import { UNKNOWN_HASH } from './state-hash.js';
 
+export type PinCounters = Pick<Counters, 'index' | 'term' | 'sizeInUse' | 'rowCount' | 'stateHash'>;
+
 /**
  * Makes a pin of the snapshot of a store whose last flush has these counters.
  * @param onError called with any read error before the reader is
  */
 export function pinStore(
-  snapshot: KvSnapshot,
-  counters: Counters,
+  snapshot: Pick<KvSnapshot, 'scan' | 'close'>,
+  counters: PinCounters,
   confState: Buffer | undefined,
   timers: Timers,
   onError: (err: BackendError) => BackendError,

@@ -34,3 +34,7 @@ export function decodePointer(key: Buffer, stored: Buffer | undefined): Pointer 
 function checkOf(key: Buffer, stored: Buffer): number {
   return ~crc32c(stored.subarray(0, FIELDS_BYTES), crc32c(key));
 }
+
+export function valuePath(dir: string, file: number): string {
+  return `${dir}/${String(file).padStart(6, '0')}.val`;
+}

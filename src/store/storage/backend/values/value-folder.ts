@@ -4,6 +4,7 @@ import { BackendError } from '../errors.js';
 import type { ValueFile } from './catalog.js';
 import { OpenFiles } from './open-files.js';
 import type { Pointer } from './pointer.js';
+import { valuePath } from './pointer.js';
 import type { Epoch } from './readers.js';
 import { Readers } from './readers.js';
 
@@ -217,7 +218,7 @@ export class ValueFolder {
   }
 
   #path(number: number): string {
-    return `${this.#dir}/${String(number).padStart(6, '0')}.val`;
+    return valuePath(this.#dir, number);
   }
 }
 
