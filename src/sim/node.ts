@@ -129,7 +129,12 @@ export class SimNode {
 
   /** Sets --initial-cluster for the next start of a new member. */
   setInitialCluster(others: readonly InitialMember[]): void {
-    this.#options = { ...this.#options, config: { ...this.#options.config, initialCluster: others } };
+    this.configure({ initialCluster: others });
+  }
+
+  /** Changes flags for the next start. */
+  configure(config: Partial<MemberConfig>): void {
+    this.#options = { ...this.#options, config: { ...this.#options.config, ...config } };
   }
 
   get up(): boolean {

@@ -35,7 +35,11 @@ export function restoreMembers(
 }
 
 /** Runs the operations on a separate cluster and returns a snapshot of it. */
-function snapshotOf(rng: Rng, ops: readonly SimpleOp[], did: (op: SimpleOp, response: Response) => void): Buffer {
+export function snapshotOf(
+  rng: Rng,
+  ops: readonly SimpleOp[],
+  did: (op: SimpleOp, response: Response) => void,
+): Buffer {
   const old = new SimCluster({ seed: rng.u32(), size: 1 });
   old.startAll();
   const ask = <T>(what: (member: Member, done: Completion<T>) => void): T => {

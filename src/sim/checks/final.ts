@@ -11,6 +11,7 @@ import type { SimNode } from '../node.js';
 import type { SimOptions } from '../options.js';
 import { kvOf } from '../workload/requests.js';
 import type { SimClient } from '../workload/sim-client.js';
+import { dataDirDrill } from './data-dir-drill.js';
 import type { Oracle } from './oracle.js';
 import { leakedResources } from './resources.js';
 import type { Settle } from './settle.js';
@@ -46,12 +47,18 @@ export function finalChecks(input: FinalInput): void {
   if (input.failed()) return;
   checkStates(input);
   if (!input.failed()) checkSpace(input);
+  if (!input.failed()) checkDataDir(input);
   if (input.failed() || input.rng.chance(1, 2)) return;
   const { cluster, note } = input;
   note('all lose power, once more');
   for (const node of cluster.nodes) node.crash(input.rng.pick(['none', 'mixed', 'prefix'] as const));
   cluster.startAll();
   checkStates(input);
+}
+
+function checkDataDir({ oracle, options }: FinalInput): void {
+  const found = dataDirDrill(options.seed);
+  if (found !== null) oracle.report('I21 data directory', found);
 }
 
 function checkHistories({ oracle, records, watches, others, rng }: FinalInput): void {

@@ -1,3 +1,4 @@
+import { drawnState } from '../checks/data-dir-drill.js';
 import type { Edit, Mutant } from './mutant.js';
 import { focus, keepsShortLog } from './mutant.js';
 
@@ -20,6 +21,13 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
       },
       { file: 'store/storage/wal/open.js', from: ' || (cut !== null && mark === null)', to: '' },
     ],
+  },
+  {
+    name: 'copy-accepted-with-peers',
+    breaks: 'a member with peers starts from a copy that lacks acknowledged entries, and votes',
+    settings: focus([], { members: 1, loadMs: 500 }),
+    needs: ({ seed }) => drawnState(seed) === 'copied while its peers counted on it',
+    edits: [{ file: 'store/server/boot/repair.js', from: '!isAlone(disk, config, attempt)', to: 'false' }],
   },
   {
     name: 'wal-torn-as-rot',
