@@ -4,7 +4,7 @@ import type { Handle } from './level-tables.js';
 import { FOOTER_BYTES, handleAt, TRAILER_BYTES } from './level-tables.js';
 import { unsnappy } from './snappy.js';
 
-/** One write of a key. The one with the highest sequence number counts. */
+/** A write of a key. The write with the highest sequence number counts. */
 export interface Version {
   readonly key: Buffer;
   readonly sequence: number;

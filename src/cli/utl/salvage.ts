@@ -43,7 +43,7 @@ export function withSalvagedStore(
 }
 
 function lossesOf({ lostWrites, gaps, lostRows }: Salvage): string[] {
-  const unknown = 'keys that were written then may be missing, or have an older value';
+  const unknown = 'keys that were written then and are not named here may be missing, or have an older value';
   return [
     ...lostWrites.map(({ key, revision, isSuperseded }) => {
       if (key === null) return `Lost a write of revision ${revision}: ${unknown}`;

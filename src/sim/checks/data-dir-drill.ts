@@ -1,5 +1,5 @@
 /**
- * I21: from every state of its data directory, a member serves correct data or refuses with the command that helps. These states
+ * From every state of its data directory, a member serves correct data or refuses with the command that helps. These states
  * come from an operator, and some lose writes on purpose, so they are drawn in a cluster of their own, beside a seed's run.
  */
 import { Rng } from '../../base/util/rng.js';
@@ -84,7 +84,7 @@ function halfRestored(lab: DataDirLab): void {
   lab.mustHaveAll();
 }
 
-/** In the order of names, the member must start. In another order the copy may look like a damaged disk. */
+/** The member must start, unless the copy looks like a damaged disk: by its order, or since it lacks a new segment of the log. */
 function copiedAlone(lab: DataDirLab, isShuffled: boolean): void {
   lab.begin();
   const node = lab.leader();
@@ -96,10 +96,13 @@ function copiedAlone(lab: DataDirLab, isShuffled: boolean): void {
     if (writes++ < 6 || writes === files.length - 1) lab.write(1);
     lab.cluster.run(20);
   };
-  lab.putBack(node, lab.copy(node, files, between));
+  const copy = lab.copy(node, files, between);
+  const lacksSegment = lab.files(node).some((path) => path.endsWith('.wal') && !copy.has(path));
+  lab.putBack(node, copy);
   lab.acked = before;
   const failure = lab.tryStart(node);
-  if (failure !== null && isShuffled) return mustRefuse(failure, 'keelutl snapshot save --data-dir');
+  if (failure !== null && (isShuffled || lacksSegment)) return mustRefuse(failure, 'keelutl snapshot save --data-dir');
+  if (failure !== null) throw new LabFailure(failure.message);
   lab.write(2);
   node.crash('process');
   lab.mustHaveAll();

@@ -58,7 +58,7 @@ export function finalChecks(input: FinalInput): void {
 
 function checkDataDir({ oracle, options }: FinalInput): void {
   const found = dataDirDrill(options.seed);
-  if (found !== null) oracle.report('I21 data directory', found);
+  if (found !== null) oracle.report('data directory', found);
 }
 
 function checkHistories({ oracle, records, watches, others, rng }: FinalInput): void {

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
+import { LevelFiles } from '../../../src/base/env/level-files.js';
 import { liveTables, masked } from '../../../src/base/env/level-manifest.js';
 import { TABLE_MAGIC, verifyTables } from '../../../src/base/env/level-tables.js';
 import { crc32c } from '../../../src/base/util/crc32c.js';
@@ -100,6 +101,9 @@ export const levelTables: FuzzTarget = {
     const added = part([1, 7, 0, 5], varint(table.length), '\0\0');
     writeFileSync(join(dir, '000005.ldb'), table);
     writeFileSync(join(dir, 'MANIFEST-000001'), Buffer.concat([record(added), record(typed!)]));
+    // A salvage reads on, whatever is damaged. The input also serves as a batch in the log.
+    writeFileSync(join(dir, '000009.log'), record(typed!));
+    Array.from(new LevelFiles(dir, () => {}).rows(Buffer.alloc(0), Buffer.of(0xff)));
     try {
       await verifyTables(dir);
       return true;

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { ioError } from '../../../../src/sim/disk.js';
 import type { SimNode } from '../../../../src/sim/node.js';
+import { SegmentReader } from '../../../../src/store/storage/wal/segment-reader.js';
 import { DiskLab } from '../../../sim/support/disk-lab.js';
 import { TESTS_ALL } from '../../../support/slow.js';
 
@@ -257,6 +258,24 @@ describe('without a safe repair', () => {
     expect(lab.failures.at(-1)?.err.message).toMatch(/^damaged log: .*\.wal at byte \d+: .*save what its store holds/);
     expect(lab.failures.at(-1)?.err.code).toBe('ERR_DAMAGED');
     expect(node.disk.list(lab.folder(node)).filter((name) => name.startsWith('damaged'))).toEqual([]);
+  });
+
+  test.each(['last segment', 'middle'])('a single member whose log has lost its %s is not taken for a copy', (part) => {
+    const lab = new DiskLab({ seed: 7, size: 1, config: { snapshotCount: 10_000 } });
+    lab.start();
+    lab.load(1500);
+    lab.cluster.run(500);
+    const node = lab.nodes[0] as SimNode;
+    node.crash('process');
+    const { path } = lab.written(node);
+    // The zeros begin where a record does, so that the log seems to end there.
+    const reader = new SegmentReader(node.disk, path);
+    for (let i = 0; i < 4 && reader.next() === 'record'; i++) reader.accept();
+    if (part === 'middle') node.disk.overwrite(path, reader.offset, Buffer.alloc(64));
+    else node.disk.unlink(path);
+    node.start();
+    lab.cluster.run(1000);
+    expect(lab.failures.at(-1)?.err.message).toMatch(/^damaged log: .*save what its store holds/);
   });
 
   test('a single member with a complete log rebuilds its store', () => {
