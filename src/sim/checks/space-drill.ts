@@ -89,7 +89,7 @@ class Drill {
     }
     this.#finishReaders();
     this.#mustBeInBounds();
-    this.#stalePointer();
+    this.#damage();
   }
 
   get #rows(): readonly number[] {
@@ -174,7 +174,7 @@ class Drill {
     this.#write(1);
   }
 
-  /** A failure while space is freed must lose nothing, and the work must be done later. */
+  /** A failure while space is freed must lose nothing, and the work must be done later. A reader is told of its own. */
   #diskError(): void {
     const { disk, stores } = this.#node;
     this.#compact();
@@ -183,6 +183,11 @@ class Drill {
     else disk.inject({ kind, path: isValueFile });
     this.#cluster.run(500);
     disk.clearFaults();
+    stores.clearFaults();
+    this.#cluster.run(REST_MS);
+    stores.failNext('read', 'EIO');
+    const err = this.#attempt((cb) => this.#backend.getMany(Bucket.key, this.#rows.map(keyOf), cb));
+    this.#must(err === null && this.#rows.length > 0 ? 'a read that has failed gives no error' : null);
     stores.clearFaults();
   }
 
@@ -195,9 +200,9 @@ class Drill {
     this.#must(deletedRemains(this.#node, STORE));
   }
 
-  /** Brings back a pointer whose value has moved, as a LevelDB that has lost a write would. Every read must find that. */
-  #stalePointer(): void {
-    this.steps.push('a stale pointer');
+  /** Flips a bit of a value, or brings back its old pointer, as a LevelDB that has lost a write would. Every read must notice. */
+  #damage(): void {
+    this.steps.push('damage');
     this.#write(5);
     const row = this.#rows.findLast((one) => one % 5 !== 0) as number;
     const key = Buffer.concat([Buffer.from([Bucket.key]), keyOf(row)]);
@@ -205,15 +210,16 @@ class Drill {
     const pointer = stores.value(STORE, key) as Buffer;
     this.#compact(this.#rows.filter((one) => one !== row));
     this.#wait((cb) => this.#backend.defragment(cb));
-    if (stores.value(STORE, key)?.equals(pointer) === true) return;
-    stores.damage(STORE, key, () => pointer);
+    const hasMoved = stores.value(STORE, key)?.equals(pointer) !== true;
+    if (hasMoved && this.#rng.chance(1, 2)) stores.damage(STORE, key, () => pointer);
+    else this.#node.disk.flipBit(`${STORE}/${valueFiles(this.#node, STORE)[0]}`, this.#rng.below(300), 0);
     const errors = [
       this.#attempt((cb) => this.#backend.getMany(Bucket.key, [keyOf(row)], cb)),
       this.#attempt((cb) => this.#backend.scan(Bucket.key, ...ALL).next(1, cb)),
       this.#attempt((cb) => cb(null, this.#backend.get(Bucket.key, keyOf(row)))),
     ];
     const isFound = errors.every((err) => (err as { code?: string } | null)?.code === 'ERR_CORRUPT');
-    this.#must(isFound ? null : `reads through a stale pointer give ${errors.map(String).join('; ')}`);
+    this.#must(isFound ? null : `reads of a damaged value give ${errors.map(String).join('; ')}`);
   }
 
   #beginReader(): void {

@@ -11,6 +11,8 @@ import type { Cut, ValueFolder } from './value-folder.js';
 
 /** Time after which work is tried again that failed, or for which the disk had no room. */
 const RETRY_MS = 5000;
+/** A full file is copied in this many writes, by default of 4 MiB. */
+const WRITES_PER_FILE = 16;
 /** A file takes whole blocks of the disk. */
 const BLOCK_BYTES = 4096;
 
@@ -176,7 +178,7 @@ export class Collector {
       });
     if (rewrite.moved.length === 0) return replace(0);
     const target = this.#folder.create();
-    copyValues(this.#folder, rewrite.moved, target, this.#stopped, (err) => {
+    copyValues(this.#folder, rewrite.moved, target, this.#fileBytes / WRITES_PER_FILE, this.#stopped, (err) => {
       this.#folder.seal(target);
       if (err === null) return replace(target);
       this.#folder.retire([{ number: target, size: 0, until: 0 }]);

@@ -7,8 +7,6 @@ import { decodePointer } from './pointer.js';
 import type { ValueFolder } from './value-folder.js';
 
 const ROWS_AT_ONCE = 1000;
-/** Bytes in memory from which a copy reads no further value before it writes. */
-const COPY_BYTES = 4 << 20;
 
 /** A row that points to a value file. */
 export interface LiveValue extends Pointer {
@@ -65,19 +63,21 @@ export function findValues(
 
 /**
  * Copies at least one value to an empty file, with the checksums and unchecked: damage stays as plain as it was.
+ * @param memoryBytes bytes from which it reads no further value before it writes
  * @param stopped asked between writes; its error ends the copy
  */
 export function copyValues(
   folder: ValueFolder,
   values: readonly Pointer[],
   target: number,
+  memoryBytes: number,
   stopped: () => Error | null,
   cb: IoCallback,
 ): void {
   const copyFrom = (from: number, offset: number): void => {
     let to = from;
     let bytes = 0;
-    while (to < values.length && bytes < COPY_BYTES) bytes += values[to++]!.length;
+    while (to < values.length && bytes < memoryBytes) bytes += values[to++]!.length;
     folder.read(values.slice(from, to), (readError, read) => {
       const isShort = read.reduce((sum, { length }) => sum + length, 0) < bytes;
       if (isShort) return cb(readError ?? new BackendError('ERR_CORRUPT', 'backend: a value file has lost its end'));
