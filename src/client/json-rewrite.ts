@@ -44,7 +44,7 @@ export function rewrite(stored: string, seen: string, written: string): string |
     const hasNew = next.some((element, i) => origins[i] === undefined && typeof element === 'object');
     if (hasNew && [...left].some((i) => hidesFields(old[i], known[i]))) isAmbiguous = true;
     return next.map((element, i) => {
-      // What is left at the same index hides no fields, and only lends its digits to equal numbers.
+      // An unmatched element at the same index hides no fields, and only lends its digits to equal numbers.
       const from = origins[i] ?? (left.has(i) ? i : -1);
       return merge(old[from], known[from], element);
     });
