@@ -76,7 +76,8 @@ describe('kubectl: cluster scenarios', needs('kubectl'), () => {
     );
     expect(rows(await k.run('get deploy stall'))[1]?.slice(1, 4)).toEqual(['3/3', '1', '3']);
     await systems.until('get pods -l app=stall', (text) => /0\/1 +(ErrImagePull|ImagePullBackOff)/.test(text));
-    await systems.until('describe pods -l app=stall', (text) => text.includes('Failed to pull image "x:missing"'));
+    const events = 'describe pods -l app=stall --show-events';
+    await systems.until(events, (text) => text.includes('Failed to pull image "x:missing"'));
     await k.run('rollout undo deploy/stall');
     expect(await systems.ready('deploy/stall')).toContain('successfully rolled out');
   });
