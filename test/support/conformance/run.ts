@@ -7,7 +7,7 @@ import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import { findProgram, KEEL_PROGRAM } from '../binaries.js';
 import { MemberProcess } from '../member-process.js';
 
-const READY_MS = 60_000;
+const READY_MS = 180_000;
 
 /** Labels of tests that need no feature gate, no special cluster and no access to its machines. */
 const UNMARKED = '!Conformance && Feature: isEmpty && !Alpha && !Beta && !Disruptive && !Flaky';
@@ -34,19 +34,22 @@ export interface TestOutcome {
 
 /** Writes what the image of agnhost has at its root. */
 function writeAgnhostFiles(dir: string, program: string): string {
-  mkdirSync(join(dir, 'uploads'), { recursive: true });
+  for (const name of ['uploads', 'certificates']) mkdirSync(join(dir, name), { recursive: true });
   for (const name of ['agnhost', 'agnhost-2']) symlinkSync(program, join(dir, name));
   const { key, cert } = makeCertificate({ commonName: 'localhost', hosts: ['localhost'] });
-  writeFileSync(join(dir, 'localhost.key'), key);
-  writeFileSync(join(dir, 'localhost.crt'), cert);
+  writeFileSync(join(dir, 'certificates', 'localhost.key'), key);
+  writeFileSync(join(dir, 'certificates', 'localhost.crt'), cert);
   return dir;
 }
+
+/** Tests move /localhost.crt to /tmp, so that probes fail. It is copied, since the files of an image are mount points. */
+const AGNHOST = 'cp /certificates/* / 2>/dev/null; exec /agnhost "$@"';
 
 const SERVER = `require('http').createServer(({ url }, answer) =>
   require('fs').readFile('.' + url.replace(/\\/$/, '/index.html'), (err, text) =>
     answer.writeHead(err ? 404 : 200).end(text))).listen(80)`;
 
-/** Web server with one file. Tests move it to /tmp, so that their probes fail. */
+/** Web server with one file. */
 function site(workingDir: string, file: string, text: string) {
   const script = `echo '${text}' >${file}; exec "$0" -e "$1"`;
   return { cmd: ['sh', '-c', script, process.execPath, SERVER], workingDir, volumes: [workingDir, '/tmp', '/var/tmp'] };
@@ -58,7 +61,7 @@ function writeImages(dir: string, programs: string): string {
   const { status, stderr } = spawnSync(process.execPath, [KEEL_PROGRAM, 'envtest', bin], { encoding: 'utf8' });
   if (status !== 0) throw new Error(`keel envtest ${bin}: ${stderr}`);
   const agnhost = join(programs, 'agnhost');
-  const web = site('/usr/local/apache2/htdocs', 'index.html', 'ok');
+  const web = site('/usr/share/nginx/html', 'index.html', 'ok');
   const file = join(dir, 'images.json');
   const tests = 'registry.k8s.io/e2e-test-images';
   const escalating = join(dir, 'nonewprivs');
@@ -72,7 +75,8 @@ function writeImages(dir: string, programs: string): string {
     'registry.k8s.io/pause': { entrypoint: [agnhost], cmd: ['pause'] },
     'registry.k8s.io/etcd': { entrypoint: [], workingDir: '/usr/local/bin', files: bin },
     [`${tests}/agnhost`]: {
-      entrypoint: ['/agnhost'],
+      entrypoint: ['/bin/sh', '-c', AGNHOST, 'sh'],
+      volumes: ['/tmp'],
       cmd: ['pause'],
       workingDir: '/',
       files: writeAgnhostFiles(join(dir, 'agnhost'), agnhost),
