@@ -386,6 +386,18 @@ describe('the autoscaler controller', () => {
     expect(ambiguous).toMatchObject({ status: 'False', reason: 'AmbiguousSelector' });
   }, 180_000);
 
+  test('leaves a target at zero that somebody else has scaled there, also with minReplicas 0', async () => {
+    const labels = { app: 'paused' };
+    const template = { metadata: { labels }, spec: { containers: [{ name: 'c', image: 'x' }] } };
+    const head = { apiVersion: 'apps/v1', kind: 'Deployment' };
+    const spec = { replicas: 0, selector: { matchLabels: labels }, template };
+    await world.create(DEPLOYMENTS, { ...head, metadata: { name: 'paused', namespace: 'default' }, spec });
+    const external = { metric: { name: 'queue' }, target: { type: 'Value', value: '1' } };
+    await scaler('paused', { ...head, name: 'paused' }, { minReplicas: 0, metrics: [{ type: 'External', external }] });
+    const active = await world.until('a condition', () => condition('paused', 'ScalingActive'), LATE_MS);
+    expect(active).toMatchObject({ status: 'False', reason: 'ScalingDisabled' });
+  });
+
   test('scales custom resources, and reports targets that are missing or have no scale', async () => {
     const definitions: Gvr = { group: 'apiextensions.k8s.io', version: 'v1', plural: 'customresourcedefinitions' };
     const farms: Gvr = { group: 'example.com', version: 'v1', plural: 'farms' };

@@ -19,7 +19,7 @@ function plain(value: Loose, key = ''): Loose {
   if (typeof value !== 'object' || value === null) return value ?? undefined;
   if (Array.isArray(value)) {
     const items = value.map((item) => plain(item));
-    if (key === 'conditions') return Object.fromEntries(items.map((item) => [item.type, item]));
+    if (key === 'conditions' && items.length > 0) return Object.fromEntries(items.map((item) => [item.type, item]));
     return items.length === 0 ? undefined : items.sort(byText);
   }
   const members = Object.keys(value)
@@ -59,6 +59,12 @@ export function comparable(kind: string, objects: readonly Loose[]): Record<stri
     const each = plain(kind === 'Node' ? { metadata: { name }, taints: object.spec.taints } : object);
     const scheduled = each.status?.conditions?.PodScheduled;
     if (scheduled?.message) scheduled.message = reasonsIn(scheduled.message);
+    // These two depend on how often a controller has looked at the object.
+    const { DisruptionTarget: disrupted, Progressing: progressing } = each.status?.conditions ?? {};
+    if (disrupted?.observedGeneration) disrupted.observedGeneration = '<set>';
+    if (progressing?.status === 'True' && progressing.reason !== 'NewReplicaSetAvailable') {
+      Object.assign(progressing, { reason: '<under way>', message: '' });
+    }
     // Keel says in its own words what to do with a volume that it cannot reclaim.
     if (kind === 'PersistentVolume') delete each.status?.message;
     byName[each.metadata.name] = [...(byName[each.metadata.name] ?? []), each].sort(byText);

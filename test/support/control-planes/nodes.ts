@@ -1,16 +1,5 @@
 import type { Loose } from '../../../src/kube/api/object.js';
-import {
-  addNode,
-  addPod,
-  isEvicting,
-  isPlaced,
-  podSpec,
-  prefers,
-  readiness,
-  readyNodes,
-  running,
-  ZONE,
-} from './props.js';
+import { addNode, addPod, isEvicting, isPlaced, podSpec, readiness, readyNodes, running, ZONE } from './props.js';
 import type { Scenario, Stage } from './stage.js';
 
 /**
@@ -49,14 +38,15 @@ export const NODES: Readonly<Record<string, Scenario>> = {
 
   async 'out-of-service'(stage) {
     stage.compare('Pod', 'StatefulSet');
-    await readyNodes(stage, 'one', 'two');
+    await readyNodes(stage, 'one');
     const labels = { app: 'db' };
-    const template = { metadata: { labels }, spec: podSpec(stage, prefers(stage, 'one')) };
+    const template = { metadata: { labels }, spec: podSpec(stage) };
     await stage.create('StatefulSet', {
       metadata: { name: 'db' },
       spec: { selector: { matchLabels: labels }, template },
     });
     await stage.waitFor('Pod', 'db-0', isPlaced);
+    await readyNodes(stage, 'two');
     await stage.agree();
     const taints = [{ key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }];
     await stage.patch('Node', stage.own('one'), { spec: { taints } });

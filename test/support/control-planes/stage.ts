@@ -137,6 +137,8 @@ export class Stage {
     const type = method === 'PATCH' ? 'application/strategic-merge-patch+json' : 'application/json';
     const answer = await plane.call(method, path, body, { 'content-type': type });
     if (answer.code >= 200 && answer.code < 300) return answer.body;
+    // A controller may have deleted the object first.
+    if (method === 'DELETE' && answer.code === 404) return {};
     throw new Error(`${method} ${path}: ${answer.code} ${answer.body.message}`);
   }
 }

@@ -55,8 +55,9 @@ export const WORKLOADS: Readonly<Record<string, Scenario>> = {
 
   async 'daemon-set'(stage) {
     stage.compare('DaemonSet', 'Pod');
-    await readyNodes(stage, 'one', 'two', 'tainted');
+    await readyNodes(stage, 'tainted');
     await stage.patch('Node', stage.own('tainted'), { spec: { taints: [{ key: 'x', effect: 'NoExecute' }] } });
+    await readyNodes(stage, 'one', 'two');
     await stage.create('DaemonSet', workload(stage, 'agent', {}, { terminationGracePeriodSeconds: 0 }));
     await stage.wait('Pod', placed(2));
     await stage.report(isPending, RUNNING);
