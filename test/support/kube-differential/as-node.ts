@@ -165,8 +165,10 @@ function* writesOfNode(node: Loose): Generator<Request> {
   for (const pod of mirrorPods(node)) yield ['POST', `${HERE}/pods`, pod];
   const request = base64Of(certificateRequest([[COMMON_NAME, `system:node:${name}`]]));
   for (const signer of ['kube-apiserver-client-kubelet', 'kubelet-serving', 'kube-apiserver-client']) {
+    const path = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
     const spec = { request, signerName: `kubernetes.io/${signer}`, usages: ['digital signature'] };
-    yield ['POST', '/apis/certificates.k8s.io/v1/certificatesigningrequests', { metadata: { name: 'new' }, spec }];
+    yield ['POST', path, { metadata: { name: 'new' }, spec }];
+    if (signer === 'kubelet-serving') yield ['POST', path, { metadata: { name: 'new' }, spec: { ...spec, request: 'YQ==' } }];
   }
 }
 

@@ -67,6 +67,8 @@ export class NodeRestriction implements AdmissionPlugin {
 
   async admit(request: AdmissionRequest): Promise<void> {
     const { kind, user } = request;
+    // As in Kubernetes, a forbidden write gets a 403 even if it is invalid too. `validate` judges the final object.
+    await this.validate(request);
     if (kind.plural === 'nodes' && kind.group === '' && nodeOf(user) !== null)
       await noteAddresses(request, this.#objects);
   }
@@ -215,11 +217,14 @@ function judgeNode(node: string, name: string, { operation, object, oldObject }:
 }
 
 function judgeSigningRequest(node: string, request: CertificateSigningRequest): Refusal {
-  if (!KUBELET_SIGNERS.includes(request.spec.signerName)) return null;
+  if (!KUBELET_SIGNERS.includes(request.spec?.signerName)) return null;
   const own = `system:node:${node}`;
-  return isDeepStrictEqual(certificateRequestOf(request).commonNames, [own])
-    ? null
-    : `can only create a node CSR with CN=${own}`;
+  try {
+    if (isDeepStrictEqual(certificateRequestOf(request).commonNames, [own])) return null;
+  } catch (err) {
+    return `unable to parse csr: ${(err as Error).message}`;
+  }
+  return `can only create a node CSR with CN=${own}`;
 }
 
 /** Lists changed labels that a kubelet may not set. */
