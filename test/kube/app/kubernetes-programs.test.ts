@@ -1,4 +1,8 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import type { AddressInfo, Socket } from 'node:net';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -8,8 +12,8 @@ import { ChildProgram } from '../../../src/kube/app/child-program.js';
 import type { KubeOptions } from '../../../src/kube/app/index.js';
 import { checkKubernetesPrograms } from '../../../src/kube/app/kubernetes-programs.js';
 import { DEPLOYMENTS, fromKubeconfig, HttpApiClient, LEASES, NODES, PODS } from '../../../src/kube/kit/index.js';
-import { findProgram } from '../../support/binaries.js';
-import { needs, skipFor } from '../../support/tiers.js';
+import { findProgram, KEEL_PROGRAM } from '../../support/binaries.js';
+import { extended, needs, skipFor } from '../../support/tiers.js';
 import { Plane } from '../support/plane.js';
 
 const PATIENT = { timeout: 120_000, interval: 50 };
@@ -65,6 +69,33 @@ describe('--kubernetes-bin', posix, () => {
     expect(textsOf(log)[1]).toBe('sh exited, and is restarted in 1 s');
     await program.stop();
     expect(() => process.kill(pids()[1]!, 0)).toThrow('ESRCH');
+  });
+
+  test('ends both programs when keel kube is killed', { ...extended, timeout: 180_000 }, async () => {
+    const dir = mkdtempSync(join(tmpdir(), 'keel-test-bin-'));
+    onTestFinished(() => rmSync(dir, { recursive: true, maxRetries: 5 }));
+    // Each program holds a connection for as long as it lives.
+    const alive = new Set<Socket>();
+    const server = createServer((socket) => {
+      alive.add(
+        socket
+          .resume()
+          .on('error', () => {})
+          .on('close', () => alive.delete(socket)),
+      );
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const holding = `net.connect(${(server.address() as AddressInfo).port}, '127.0.0.1')`;
+    const script = `#!/bin/sh\n[ "$1" = --version ] || exec "${process.execPath}" -e "${holding}"`;
+    for (const name of ['kube-controller-manager', 'kube-scheduler'])
+      writeFileSync(join(dir, name), script, { mode: 0o755 });
+    const flags = [`--data-dir=${join(dir, 'data')}`, '--secure-port=0', `--kubernetes-bin=${dir}`];
+    const keel = spawn(process.execPath, [KEEL_PROGRAM, 'kube', ...flags], { stdio: 'ignore' });
+    onTestFinished(() => void keel.kill('SIGKILL'));
+    await expect.poll(() => alive.size, PATIENT).toBe(2);
+    keel.kill('SIGKILL');
+    await expect.poll(() => alive.size, PATIENT).toBe(0);
   });
 
   const real = { ...needs('kube-controller-manager', 'kube-scheduler'), timeout: 300_000 };
