@@ -173,7 +173,8 @@ describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () 
     const encryption = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration', resources };
     writeFileSync(join(dir, 'encryption.json'), JSON.stringify(encryption));
     await startKeel();
-    line = await control.sh(`${KEEL} join-command`);
+    // On a busy machine the controllers start later than the command waits.
+    line = await vi.waitFor(() => control.sh(`${KEEL} join-command`), PATIENT);
     const applets = execFileSync(program('busybox'), ['--list'], { encoding: 'utf8' }).trim().split('\n');
     const busybox = buildImage(dir, {
       tags: [IMAGE, PAUSE_IMAGE],

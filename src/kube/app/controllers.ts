@@ -117,12 +117,13 @@ function podRange({ clusterCidr = '10.244.0.0/16' }: ControllerSettings): string
 
 /**
  * Controllers that stay Keel's own with --kubernetes-bin. They need the keys of the cluster or the server's addresses, or
- * carry out flags of `keel kube`.
+ * carry out flags of `keel kube` and its `join-command`.
  */
 export const KEPT_CONTROLLERS: ReadonlySet<string> = new Set([
   'serviceaccount-token-controller',
   'certificatesigningrequest-signing-controller',
   'certificatesigningrequest-approving-controller',
+  'bootstrap-signer-controller',
   'kubeadm-objects-controller',
 ]);
 
