@@ -20,12 +20,27 @@ const KINDS = [
 
 const options = { ...skipFor(noNamespace()), ...needs('kube-apiserver', 'etcd'), timeout: 1_800_000 };
 
-test('keel kube answers as a real kube-apiserver when fields are set, left out and spoiled', options, async () => {
-  const args = ['kube-differential', '--seed=1', '--share=0.1', `--kind=${KINDS.join('|')}`];
-  const child = spawn(process.execPath, [join(REPO_ROOT, 'scripts', 'suite.mjs'), ...args]);
+/** @returns the output of the suite, which must succeed */
+async function differential(...args: string[]): Promise<string> {
+  const child = spawn(process.execPath, [
+    join(REPO_ROOT, 'scripts', 'suite.mjs'),
+    'kube-differential',
+    '--seed=1',
+    ...args,
+  ]);
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
   const [status] = await once(child, 'close');
   expect(status, output).toBe(0);
-  expect(output).toMatch(/ \d{4,} of them accepted by the judge/);
+  return output;
+}
+
+test('keel kube answers as a real kube-apiserver when fields are set, left out and spoiled', options, async () => {
+  expect(await differential('--share=0.1', `--kind=${KINDS.join('|')}`)).toMatch(
+    / \d{4,} of them accepted by the judge/,
+  );
+});
+
+test('keel kube allows a node what a real kube-apiserver allows it', options, async () => {
+  expect(await differential('--kind=AsNode')).toMatch(/ \d{3,} of them accepted by the judge/);
 });
