@@ -168,7 +168,8 @@ function* writesOfNode(node: Loose): Generator<Request> {
     const path = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
     const spec = { request, signerName: `kubernetes.io/${signer}`, usages: ['digital signature'] };
     yield ['POST', path, { metadata: { name: 'new' }, spec }];
-    if (signer === 'kubelet-serving') yield ['POST', path, { metadata: { name: 'new' }, spec: { ...spec, request: 'YQ==' } }];
+    if (signer === 'kubelet-serving')
+      yield ['POST', path, { metadata: { name: 'new' }, spec: { ...spec, request: 'YQ==' } }];
   }
 }
 

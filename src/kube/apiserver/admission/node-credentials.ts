@@ -61,7 +61,13 @@ export class NodeCredentials {
     const { operation, subresource, namespace } = request;
     if (operation !== 'CREATE') return `unexpected operation ${operation}`;
     if (subresource !== '') return `unexpected subresource ${subresource}`;
-    const { nodeName = '', podName = '', serviceAccountName: account = '', signerName = '', ...uids } = request.object?.spec ?? {};
+    const {
+      nodeName = '',
+      podName = '',
+      serviceAccountName: account = '',
+      signerName = '',
+      ...uids
+    } = request.object?.spec ?? {};
     if (nodeName !== node) {
       return `PodCertificateRequest.Spec.NodeName="${nodeName}", which is not the requesting node "${node}"`;
     }
