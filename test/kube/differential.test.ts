@@ -44,3 +44,7 @@ test('keel kube answers as a real kube-apiserver when fields are set, left out a
 test('keel kube allows a node what a real kube-apiserver allows it', options, async () => {
   expect(await differential('--kind=AsNode')).toMatch(/ \d{3,} of them accepted by the judge/);
 });
+
+test('keel kube finds the same users in certificate chains as a real kube-apiserver', options, async () => {
+  expect(await differential('--chains=200')).toMatch(/ \d{2,} of them accepted by the judge/);
+});
