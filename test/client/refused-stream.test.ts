@@ -29,13 +29,16 @@ async function clientOfServer(code: number) {
   return { client, seen };
 }
 
-test.each([1, 200_000])('writes of %d bytes that meet REFUSED_STREAM are sent again, and run once', async (bytes) => {
-  const { client, seen } = await clientOfServer(constants.NGHTTP2_REFUSED_STREAM);
-  await Promise.all(
-    Array.from({ length: WRITES }, () => client.put('key', Buffer.alloc(bytes), { timeoutMs: 60_000 })),
-  );
-  expect(seen).toEqual({ streams: 2 * WRITES, executed: WRITES });
-});
+test.each([1, 200_000])(
+  'writes of %d bytes that meet REFUSED_STREAM are sent again, and run once (C9)',
+  async (bytes) => {
+    const { client, seen } = await clientOfServer(constants.NGHTTP2_REFUSED_STREAM);
+    await Promise.all(
+      Array.from({ length: WRITES }, () => client.put('key', Buffer.alloc(bytes), { timeoutMs: 60_000 })),
+    );
+    expect(seen).toEqual({ streams: 2 * WRITES, executed: WRITES });
+  },
+);
 
 test('a write whose stream is reset for another reason is not sent again', async () => {
   const { client, seen } = await clientOfServer(constants.NGHTTP2_INTERNAL_ERROR);

@@ -58,7 +58,7 @@ describe("the client's retry policy", () => {
   });
 });
 
-describe('a frozen member among three', () => {
+describe('a frozen member among three (C8)', () => {
   /** Starts a write every 50 ms. @returns how many of them went to the endpoint `a` */
   function writeFor(ms: number, { time, network, call }: ReturnType<typeof setUp>, abortAfterMs?: number): number {
     const before = network.calls.length;
