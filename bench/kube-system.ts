@@ -141,6 +141,8 @@ function ownFlags(dir: string): string[] {
   return [
     `--cert-dir=${join(dir, 'certs')}`,
     '--service-account-issuer=https://kubernetes.default.svc.cluster.local',
+    // With a reconciler, kube-apiserver refuses to advertise a loopback address.
+    '--endpoint-reconciler-type=none',
     `--service-account-key-file=${key}`,
     `--service-account-signing-key-file=${key}`,
   ];

@@ -1,9 +1,11 @@
 /** The real kubectl over one object of every kind: stored, shown, unchanged by a second apply, patched, deleted. */
 import { expect, test } from 'vitest';
+import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import { apiVersionOf } from '../../../src/kube/api/object.js';
 import { builtinKindList } from '../../../src/kube/apiserver/kinds/index.js';
 import type { Kind } from '../../../src/kube/apiserver/kinds/kind.js';
 import * as samples from '../apiserver/kinds/samples.js';
+import { certificateRequest } from '../support/certificate-request.js';
 import { describeKubectl, rows } from '../support/kubectl.js';
 
 const { CONTAINER, WORKLOAD } = samples;
@@ -59,6 +61,16 @@ const BODIES: Readonly<Record<string, Record<string, unknown>>> = {
   CronJob: samples.CRON_JOB,
   Job: samples.JOB,
   CertificateSigningRequest: samples.REQUEST,
+  ClusterTrustBundle: { spec: { trustBundle: makeCertificate({ commonName: 'ca', isCa: true }).cert } },
+  PodCertificateRequest: {
+    spec: {
+      signerName: 'example.com/pods',
+      ...{ podName: 'p', podUID: '1', serviceAccountName: 's', serviceAccountUID: '2', nodeName: 'n', nodeUID: '3' },
+      stubPKCS10Request: certificateRequest().replace(/-----.*?-----|\s/g, ''),
+    },
+  },
+  DeviceTaintRule: { spec: { taint: { key: 'broken', effect: 'None' } } },
+  StorageVersionMigration: { spec: { resource: { group: '', resource: 'secrets' } } },
   IngressClass: { spec: { controller: 'example.com/c' } },
   Ingress: samples.INGRESS,
   IPAddress: {
@@ -95,6 +107,18 @@ const BODIES: Readonly<Record<string, Record<string, unknown>>> = {
     },
   },
   ValidatingAdmissionPolicyBinding: { spec: { policyName: 'none.example.com', validationActions: ['Deny'] } },
+  MutatingAdmissionPolicy: {
+    spec: {
+      matchConstraints: {
+        resourceRules: [
+          { operations: ['CREATE'], apiGroups: ['none.example.com'], apiVersions: ['v1'], resources: ['none'] },
+        ],
+      },
+      reinvocationPolicy: 'Never',
+      mutations: [{ patchType: 'ApplyConfiguration', applyConfiguration: { expression: 'Object{}' } }],
+    },
+  },
+  MutatingAdmissionPolicyBinding: { spec: { policyName: 'none.example.com' } },
   CustomResourceDefinition: {
     metadata: { name: 'widgets.sample.example.com' },
     spec: {
@@ -120,6 +144,7 @@ const RESENT = new Set([
   'ResourceClaim',
   'ResourceClaimTemplate',
   'Secret',
+  'MutatingAdmissionPolicy',
   'MutatingWebhookConfiguration',
   'ValidatingAdmissionPolicy',
   'ValidatingWebhookConfiguration',
