@@ -41,9 +41,7 @@ describeKubectl('kubectl: nodes', (k) => {
     expect(await k().field('pod bare', 'status.conditions[?(@.type=="PodScheduled")].status')).toBe('True');
     expect((await bind('n3')).stderr).toContain('pod bare is already assigned to node "n2"');
     expect(rows(await k().run('get pods --field-selector=spec.nodeName=n2 --no-headers'))[0]?.[0]).toBe('bare');
-    expect((await k().refused('drain n2')).stderr).toContain(
-      'cannot delete Pods that declare no controller',
-    );
+    expect((await k().refused('drain n2')).stderr).toContain('cannot delete Pods that declare no controller');
     await k().run(
       `patch pod bare --subresource=status --type=merge -p '{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}'`,
     );

@@ -60,7 +60,7 @@ spec:
       capacity:
         memory: { value: 8Gi, requestPolicy: { default: 2Gi, validRange: { min: 1Gi, max: 4Gi, step: 1Gi } } }
       consumesCounters: [{ counterSet: board, counters: { memory: { value: 8Gi } } }]
-      taints: [{ key: broken, effect: NoSchedule }]
+      taints: [{ key: broken, effect: NoSchedule, timeAdded: "2024-01-02T03:04:05Z" }]
       bindingConditions: [attached]
       bindingFailureConditions: [lost]
     - name: gpu-1
@@ -80,4 +80,8 @@ spec:
 apiVersion: resource.k8s.io/v1
 kind: DeviceTaintRule
 metadata: { name: broken }
-spec: { deviceSelector: { driver: gpu.example.com }, taint: { key: broken, effect: NoSchedule } }
+spec:
+  {
+    deviceSelector: { driver: gpu.example.com },
+    taint: { key: broken, effect: NoSchedule, timeAdded: "2024-01-02T03:04:05Z" },
+  }
