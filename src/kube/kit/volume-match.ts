@@ -49,7 +49,7 @@ export function mismatchReason(volume: PersistentVolume, claim: PersistentVolume
     return `the volume is marked for deletion "${volume.metadata.name}"`;
   }
   if (!isLarge(volume, claim)) return 'requested PV is too small';
-  // Whoever reserves a volume for a claim overrides the class.
+  // The class does not count for a volume that is reserved for the claim.
   if (classOf(volume) !== classOf(claim) && !isFor(volume, claim)) return 'storageClassName does not match';
   if ((volume.spec.volumeAttributesClassName ?? '') !== (claim.spec.volumeAttributesClassName ?? '')) {
     return 'volumeAttributesClassName does not match';

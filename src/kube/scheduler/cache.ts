@@ -1,10 +1,18 @@
 /** All nodes with their pods, including assumed pods: those placed here whose binding the API has not confirmed yet. */
 
-import type { Node } from '../api/api-types.js';
+import type { Node, PersistentVolume, PersistentVolumeClaim } from '../api/api-types.js';
 import type { Informers } from '../kit/index.js';
-import type { ClaimPlan } from './claim-binding.js';
 import { NodeInfo } from './node-info.js';
 import type { PodInfo } from './pod-info.js';
+
+/** How the unbound claims of a pod get their volumes on one node. */
+export interface ClaimPlan {
+  readonly node: Node;
+  /** Existing volumes, as they are to be written: with the reference to their claim. */
+  readonly volumes: PersistentVolume[];
+  /** Claims whose volume is to be provisioned for the node. */
+  readonly provisioned: PersistentVolumeClaim[];
+}
 
 /** Cluster state that plug-ins may read beside the node in question. */
 export interface Snapshot {

@@ -15,19 +15,10 @@ import {
   requestOf,
   SELECTED_NODE,
 } from '../kit/volume-match.js';
-import type { Snapshot } from './cache.js';
+import type { ClaimPlan, Snapshot } from './cache.js';
 
 const WAIT_MS = 30_000;
 const POLL_MS = 100;
-
-/** How the unbound claims of a pod get their volumes on one node. */
-export interface ClaimPlan {
-  readonly node: Node;
-  /** Existing volumes, as they are to be written: with the reference to their claim. */
-  readonly volumes: PersistentVolume[];
-  /** Claims whose volume is to be provisioned for the node. */
-  readonly provisioned: PersistentVolumeClaim[];
-}
 
 export function unboundClaims(pod: Pod, informers: Snapshot['informers']): PersistentVolumeClaim[] {
   return [...new Set(claimsOf(pod))]

@@ -13,8 +13,8 @@ import {
   SERVICES,
   STORAGE_CLASSES,
 } from '../kit/index.js';
+import type { ClaimPlan } from './cache.js';
 import { SchedulerCache } from './cache.js';
-import type { ClaimPlan } from './claim-binding.js';
 import { bindClaims, claimPlanner, unboundClaims } from './claim-binding.js';
 import { addEventHandlers } from './event-handlers.js';
 import { fitMessage, preemptionMessage } from './fit-error.js';

@@ -221,7 +221,7 @@ describe('the PersistentVolume controller', () => {
     const by = { 'pv.kubernetes.io/provisioned-by': 'rancher.io/local-path' };
     const spec = { storageClassName: 'local-path', persistentVolumeReclaimPolicy: 'Delete' };
     for (const [name, path, annotations] of [
-      ['theirs', '/opt/local-path-provisioner/theirs_default_theirs', by],
+      ['theirs', '/mnt/local-path/theirs_default_theirs', by],
       ['ours', '/var/lib/keel/volumes/ours', { ...by, 'pv.kubernetes.io/bound-by-controller': 'yes' }],
     ] as const) {
       const made = volume(name, '1Gi', { ...spec, hostPath: { path }, claimRef: { namespace: 'default', name } });

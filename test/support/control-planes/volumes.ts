@@ -127,7 +127,7 @@ export const VOLUMES: Readonly<Record<string, Scenario>> = {
     const spec = { storageClassName: stage.name, capacity: { storage: '1Gi' }, accessModes: RWO };
     await stage.create('PersistentVolume', {
       metadata: { name: stage.own('made') },
-      spec: { ...spec, hostPath: { path: '/opt/data' }, ...tiedTo(stage, 'two'), ...reservedFor(stage, 'data') },
+      spec: { ...spec, hostPath: { path: '/mnt/data' }, ...tiedTo(stage, 'two'), ...reservedFor(stage, 'data') },
     });
     await stage.waitFor('Pod', 'user', isPlaced);
   },
