@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { ignoreUserSignals } from '../base/env/user-signals.js';
+import { ignoreUserSignals } from '../base/util/user-signals.js';
 
 ignoreUserSignals();
 

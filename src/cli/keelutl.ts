@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { ignoreUserSignals } from '../base/env/user-signals.js';
+import { ignoreUserSignals } from '../base/util/user-signals.js';
 import { processIo } from './ctl/io.js';
 import { runUtility } from './utl/main.js';
 import { UTILITY } from './utl/tree.js';

@@ -26,7 +26,7 @@ export interface StoredList {
 export interface Mismatch {
   /** Member of the file that it concerns; null for one that only the data have. */
   readonly member: ClusterMember | null;
-  /** What differs, and what to do. */
+  /** Sentences that name the difference and the commands that mend it. */
   readonly advice: string;
 }
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { Worker } from 'node:worker_threads';
-import { ignoreUserSignals } from '../../base/env/user-signals.js';
+import { ignoreUserSignals } from '../../base/util/user-signals.js';
 import { drawOptions } from '../draw-options.js';
 import { count, reproduceLine } from '../runner/arguments.js';
 import type { Failure } from '../runner/seed.js';

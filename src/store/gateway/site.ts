@@ -1,4 +1,3 @@
-import type { Expiry } from '../../base/env/tls/index.js';
 import type { Logger } from '../../base/util/log.js';
 import type { MemberApi } from '../server/index.js';
 import { Access } from './access.js';
@@ -7,7 +6,7 @@ import { healthHandler } from './health.js';
 import type { HttpExchange, HttpHandler, HttpResponse } from './http.js';
 import { httpError, notFound, onlyGet } from './http.js';
 import type { JsonGateway } from './json-gateway.js';
-import type { RpcCounts } from './metrics/index.js';
+import type { Expiry, RpcCounts } from './metrics/index.js';
 import { HealthCounts, metricsHandler } from './metrics/index.js';
 import { pageHandlers, toPage } from './page.js';
 import { LIVEZ, probeHandler, READYZ } from './probes.js';

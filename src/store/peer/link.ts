@@ -66,7 +66,7 @@ export class Link implements PeerLink {
   #activeSince = -1;
   #pingAt = 0;
   #version: string | null = null;
-  /** As the peer's last Welcome said. */
+  /** Whether the peer's last Welcome allows the frame ForwardInTerm. */
   keepsTerms = false;
   /** Round trip of the last ping, ms; -1 before the first. */
   roundTripMs = -1;

@@ -43,7 +43,7 @@ export class CertificateExpiries {
           ),
         );
       } catch {
-        // Whoever uses the file reports that it cannot be read.
+        // The listener that uses the file reports that it cannot be read.
       }
     }
     if (this.#files.size === 0) return;
@@ -78,7 +78,7 @@ export class CertificateExpiries {
 
 /** @throws Error if the file has no certificate, as while it is being overwritten */
 function expiriesIn(file: string): Expiry[] {
-  // By the labels of the metric, which must not occur twice.
+  // The keys are the labels of the metric, which must not occur twice.
   const found = new Map<string, Expiry>();
   for (const [, base64] of String(read(file)).matchAll(PEM)) {
     try {

@@ -1,6 +1,5 @@
 // The whole of prom-client takes 60 ms more to load, for metrics that count by themselves and for OpenTelemetry.
 import Registry from 'prom-client/lib/registry.js';
-import type { Expiry } from '../../../base/env/tls/index.js';
 import type { MemberApi } from '../../server/index.js';
 import type { HttpHandler } from '../http.js';
 import { httpError } from '../http.js';
@@ -17,6 +16,15 @@ import { runtimeMetrics } from './runtime.js';
 export { HealthCounts } from './health.js';
 export type { RpcCounts } from './rpc.js';
 export { observeCollections } from './runtime.js';
+
+/** Certificate in one of the member's files. */
+export interface Expiry {
+  readonly file: string;
+  readonly commonName: string;
+  readonly serial: string;
+  /** Unix time in ms. */
+  readonly notAfter: number;
+}
 
 /** GET /metrics in Prometheus' text format. All values are read at the request. */
 export function metricsHandler(

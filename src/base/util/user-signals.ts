@@ -12,5 +12,5 @@ export function ignoreUserSignals(): void {
   if (process.features.inspector) void import('node:inspector').then((inspector) => inspector.close());
 }
 
-/** The same as the first statement of a short program for `node -e`. */
+/** Statement that does the same, for the start of a short program for `node -e`. */
 export const IGNORE_USER_SIGNALS = "for (const name of ['SIGUSR1', 'SIGUSR2']) process.on(name, () => {});";
