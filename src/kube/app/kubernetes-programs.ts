@@ -73,7 +73,7 @@ export function startKubernetesPrograms(options: KubeOptions, site: ProgramSite)
     `--allocate-node-cidrs=${selected.has('node-ipam-controller')}`,
     `--cluster-cidr=${site.clusterCidr}`,
     `--service-cluster-ip-range=${site.serviceCidr}`,
-    // It creates this folder, by default below /usr.
+    // The controller manager creates this folder, by default below /usr.
     `--flex-volume-plugin-dir=${resolve(options.dataDir, 'volume-plugins')}`,
     ...duration('node-monitor-grace-period', nodeGraceMs),
   ];
