@@ -500,7 +500,13 @@ class SimStore implements KvStore {
       const isRead = [...this.#readers].some(({ rows }) => rows.get(key) !== undefined);
       if (!isRead && key.compare(gte) >= 0 && key.compare(lt) < 0) deleted.delete(id);
     }
-    this.#job((done) => this.#switch(done, () => cb(this.#broken)));
+    // As with LevelDB, a close waits for the compaction.
+    this.#children++;
+    const compacted = (): void => {
+      this.#childClosed();
+      cb(this.#broken);
+    };
+    this.#job((done) => this.#switch(done, compacted));
   }
 
   close(cb: IoCallback): void {
