@@ -33,6 +33,7 @@ enforceNodeAllocatable: []
 oomScoreAdj: 0
 maxOpenFiles: 1024
 failSwapOn: false
+failCgroupV1: false
 protectKernelDefaults: true
 makeIPTablesUtilChains: false
 volumePluginDir: /var/lib/kubelet/volume-plugins
