@@ -139,7 +139,7 @@ describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () 
     expect(await kubectl('-n kube-system get configmap kube-proxy -o yaml')).toContain('maxPerCore: 0');
     // kube-proxy must load no kernel modules either.
     await kubectl(
-      '-n kube-system get daemonset kube-proxy -o yaml | sed "s,path: /lib/modules,path: /run/modules," | kubectl replace -f -',
+      '-n kube-system get daemonset kube-proxy -o yaml | sed "/resourceVersion:/d; s,path: /lib/modules,path: /run/modules," | kubectl replace -f -',
     );
     const Corefile = '.:53 {\n errors\n health\n ready\n kubernetes cluster.local in-addr.arpa\n}\n';
     await kubectl(`-n kube-system patch configmap coredns -p '${JSON.stringify({ data: { Corefile } })}'`);
