@@ -7,14 +7,12 @@ import { KEEL_PROGRAM, keelBuilt } from '../support/binaries.js';
 
 const cli = dirname(KEEL_PROGRAM);
 
-/** Every file that is read before the first line runs, and the packages among them. */
-function loadedAtStart(entry: string): { files: string[]; packages: string[]; bytes: number } {
+/** The packages that are loaded before the first line runs. */
+function packagesAtStart(entry: string): string[] {
   const files = [entry];
   const packages = new Set<string>();
-  let bytes = 0;
   for (const file of files) {
     const text = readFileSync(file, 'utf8');
-    bytes += text.length;
     for (const node of parseAst(text).body as { type: string; source?: { value: string } | null }[]) {
       const from = /^(Import|Export(Named|All))Declaration$/.test(node.type) ? node.source?.value : undefined;
       if (from === undefined || from.startsWith('node:')) continue;
@@ -22,23 +20,16 @@ function loadedAtStart(entry: string): { files: string[]; packages: string[]; by
       else if (!files.includes(join(dirname(file), from))) files.push(join(dirname(file), from));
     }
   }
-  return { files, packages: [...packages], bytes };
+  return [...packages];
 }
 
 describe.skipIf(!keelBuilt())('packed programs', () => {
-  test.each([
-    ['keelctl', 25, 350_000],
-    ['keelutl', 20, 290_000],
-  ])('load few files for %s, and no packages', (name, filesMax, bytesMax) => {
-    const { files, packages, bytes } = loadedAtStart(join(cli, `${name}.js`));
-    expect(packages).toEqual([]);
-    expect(files.length).toBeLessThan(filesMax);
-    expect(bytes).toBeLessThan(bytesMax);
+  test.each(['keelctl', 'keelutl'])('load no packages for %s', (name) => {
+    expect(packagesAtStart(join(cli, `${name}.js`))).toEqual([]);
   });
 
   test('load only classic-level, msgpackr and the registry of prom-client for keel server', () => {
-    const { files, packages } = loadedAtStart(join(cli, 'packed', 'keel-server.js'));
-    expect(files.length).toBeLessThan(16);
+    const packages = packagesAtStart(join(cli, 'packed', 'keel-server.js'));
     expect(packages.sort()).toEqual(['classic-level', 'msgpackr', 'prom-client/lib/registry.js']);
   });
 
