@@ -1,11 +1,33 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterEach, expect, test, vi } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import { startTestMember } from '../../src/testing/index.js';
 
-afterEach(() => void vi.useRealTimers());
+const inThisTest = new AsyncLocalStorage<true>();
 
-test('under fake timers a client notices a killed member, reconnects, and leaves no fake timer', async () => {
+afterEach(() => {
+  inThisTest.disable();
+  vi.restoreAllMocks();
+  vi.useRealTimers();
+});
+
+/** Collects the stacks of this test's fake timers. Earlier test files share the process, and may still set timers of theirs. */
+function watchFakeTimers(): string[] {
+  const stacks: string[] = [];
+  for (const name of ['setTimeout', 'setInterval', 'setImmediate'] as const) {
+    const fake = globalThis[name] as (...args: unknown[]) => never;
+    vi.spyOn(globalThis, name).mockImplementation((...args: unknown[]) => {
+      if (inThisTest.getStore()) stacks.push(new Error(name).stack ?? name);
+      return fake(...args);
+    });
+  }
+  inThisTest.enterWith(true);
+  return stacks;
+}
+
+test('under fake timers a client notices a killed member, reconnects, and sets no fake timer', async () => {
   vi.useFakeTimers({ now: 0 });
+  const fakeTimers = watchFakeTimers();
   const member = await startTestMember();
   const client = new KeelClient({ endpoints: member.endpoints, requestTimeoutMs: 60_000 });
   try {
@@ -16,7 +38,7 @@ test('under fake timers a client notices a killed member, reconnects, and leaves
     await expect(client.get('a', { timeoutMs: 200 })).rejects.toThrow();
     await member.restart();
     expect((await client.get('a')).count).toBe(1);
-    expect(vi.getTimerCount()).toBe(0);
+    expect(fakeTimers).toEqual([]);
   } finally {
     await client.close();
     await member.stop();
