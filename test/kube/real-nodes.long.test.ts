@@ -135,7 +135,7 @@ describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () 
       --pod-network-cidr 10.244.0.0/16 --kubernetes-version ${version} --image-repository images.test`);
     // The size of the table of connections belongs to the whole machine. This CoreDNS is older than kubeadm's Corefile.
     await kubectl(`-n kube-system get configmap kube-proxy -o yaml |
-      sed 's/maxPerCore: null/maxPerCore: 0/; s/mode: ""/mode: nftables/' | kubectl replace -f -`);
+      sed 's/maxPerCore: null/maxPerCore: 0/; s/ mode: .*/ mode: nftables/' | kubectl replace -f -`);
     expect(await kubectl('-n kube-system get configmap kube-proxy -o yaml')).toContain('maxPerCore: 0');
     // kube-proxy must load no kernel modules either.
     await kubectl(
