@@ -117,7 +117,8 @@ describe('the scheduler over the real API', () => {
     await until('low-2', bound);
     await pod('high', { priorityClassName: 'high' }, '1');
     const high = await until('high', bound);
-    expect(high.status.nominatedNodeName).toBe(high.spec.nodeName);
+    // The API server clears the nomination when it binds the pod.
+    expect(high.status.nominatedNodeName).toBeUndefined();
     const gone = await world.until(
       'a victim',
       async () => (await messages('low-1', 'Preempted')).concat(await messages('low-2', 'Preempted'))[0],
