@@ -464,7 +464,13 @@ const valueFile: Omit<Case, 'row' | 'lab'>[] = [
       fault,
       title: 'a full file, found at the start',
       when: 'at rest',
-      act: (lab, node) => damageValues(lab, node, change),
+      act: (lab, node) => {
+        // A start moves LevelDB's log to a table. Values that the log still names would just be written again.
+        node.start();
+        lab.load(200);
+        node.crash('process');
+        damageValues(lab, node, change);
+      },
       says: SAYS_STORE,
       outcome: SET_ASIDE_STORE,
     },
