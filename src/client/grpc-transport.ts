@@ -197,6 +197,10 @@ class GrpcConnection implements Connection {
     if (code === GrpcCode.DEADLINE_EXCEEDED && details.startsWith('Deadline exceeded')) {
       return makeStatus(code, 'context deadline exceeded');
     }
+    // Node may end the streams of a lost connection with CANCEL. The calls that we cancel ourselves never come here.
+    if (code === GrpcCode.CANCELLED && details === 'Call cancelled') {
+      return makeStatus(GrpcCode.UNAVAILABLE, 'Connection dropped');
+    }
     // Node opens no stream on a connection whose server has said GOAWAY.
     if (code === GrpcCode.INTERNAL && details.startsWith('Failed to start HTTP/2 stream')) {
       return makeStatus(GrpcCode.UNAVAILABLE, details, false);

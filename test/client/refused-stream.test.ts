@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 
-const WRITES = 20;
+const CALLS = 20;
 
 function answer(stream: ServerHttp2Stream): void {
   stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
@@ -17,7 +17,7 @@ async function clientOfServer(code: number) {
   const seen = { streams: 0, executed: 0 };
   const server = createServer().on('stream', (stream: ServerHttp2Stream) => {
     stream.on('error', () => {});
-    if (seen.streams++ < WRITES) return stream.close(code);
+    if (seen.streams++ < CALLS) return stream.close(code);
     stream.resume().on('end', () => {
       seen.executed++;
       answer(stream);
@@ -34,9 +34,9 @@ test.each([1, 200_000])(
   async (bytes) => {
     const { client, seen } = await clientOfServer(constants.NGHTTP2_REFUSED_STREAM);
     await Promise.all(
-      Array.from({ length: WRITES }, () => client.put('key', Buffer.alloc(bytes), { timeoutMs: 60_000 })),
+      Array.from({ length: CALLS }, () => client.put('key', Buffer.alloc(bytes), { timeoutMs: 60_000 })),
     );
-    expect(seen).toEqual({ streams: 2 * WRITES, executed: WRITES });
+    expect(seen).toEqual({ streams: 2 * CALLS, executed: CALLS });
   },
 );
 
@@ -44,4 +44,15 @@ test('a write whose stream is reset for another reason is not sent again', async
   const { client, seen } = await clientOfServer(constants.NGHTTP2_INTERNAL_ERROR);
   await expect(client.put('key', 'value')).rejects.toMatchObject({ mayHaveHappened: true });
   expect(seen.streams).toBe(1);
+});
+
+test('a read whose stream ends with CANCEL, as at the death of a member, is sent again (E2)', async () => {
+  const { client, seen } = await clientOfServer(constants.NGHTTP2_CANCEL);
+  await Promise.all(Array.from({ length: CALLS }, () => client.get('key', { timeoutMs: 60_000 })));
+  expect(seen.executed).toBe(CALLS);
+});
+
+test('a write whose stream ends with CANCEL fails as unavailable, since nobody canceled it', async () => {
+  const { client } = await clientOfServer(constants.NGHTTP2_CANCEL);
+  await expect(client.put('key', 'value')).rejects.toMatchObject({ code: 'ERR_UNAVAILABLE', mayHaveHappened: true });
 });
