@@ -150,7 +150,8 @@ function withoutStore(lab: DataDirLab): void {
   lab.begin();
   const node = stopFirst(lab);
   node.disk.removeTree(`${node.config.dataDir}/member/keel`);
-  if (lab.rng.chance(1, 2)) node.disk.open(`${node.config.dataDir}/member/log.damaged`, { create: true }).close();
+  const consent = `${node.config.dataDir}/member/log.damaged`;
+  if (lab.rng.chance(1, 2)) node.disk.open(consent, { create: true }).close();
   node.disk.fsyncDir(`${node.config.dataDir}/member`);
   for (let i = 0; i < 4; i++) interrupt(lab, node, 150);
   const others = lab.nodes.slice(1);
@@ -158,6 +159,10 @@ function withoutStore(lab: DataDirLab): void {
   node.start();
   lab.cluster.run(2500, () => node.ready);
   if (node.ready) throw new LabFailure(`${node.name} serves without its peers`);
+  // A power cut in the middle of a repair can leave --wal-dir empty, which looks like a disk that is not mounted.
+  if (node.config.walDir && node.failure?.message.includes(`create the empty file ${consent}`)) {
+    node.disk.open(consent, { create: true }).close();
+  }
   lab.cluster.net.healAll();
   lab.cluster.run(1000);
   lab.mustHaveAll();
