@@ -162,6 +162,8 @@ function withoutStore(lab: DataDirLab): void {
   // A power cut in the middle of a repair can leave --wal-dir empty, which looks like a disk that is not mounted.
   if (node.config.walDir && node.failure?.message.includes(`create the empty file ${consent}`)) {
     node.disk.open(consent, { create: true }).close();
+    // The operator's program exits. No process runs the disk's queue now, so the close would block the member's writes.
+    node.disk.crash('process');
   }
   lab.cluster.net.healAll();
   lab.cluster.run(1000);
