@@ -103,6 +103,8 @@ async function buildRelease(dir, commit) {
   await run('git', ['archive', '--output', join(dir, 'source.tar'), commit], root);
   await run('tar', ['-xf', 'source.tar'], dir);
   await run(...npmCommand(['ci', '--include=dev', '--no-audit', '--no-fund']), dir);
+  // Biome refuses to lint a project that has a second configuration in any folder below it.
+  rmSync(join(dir, 'biome.json'));
   for (const name of ['keel', 'keelutl']) symlinkSync(join('..', 'dist', 'cli', `${name}.js`), join(dir, 'bin', name));
 }
 
