@@ -98,7 +98,7 @@ export const definitions: FuzzTarget = {
   inputs: drawn((draw) => jsonText(versionAndSpec(draw))),
   words: [...JSON_WORDS, '"default":{},', '"type":"object",', '"items":[],', '"additionalProperties":true,'],
   // Defaults and rules have limits of their own, whatever the size of the object.
-  costFactor: 4,
+  costFactor: 12,
   quickInputs: 100,
   async run(input) {
     try {
