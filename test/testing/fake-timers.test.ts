@@ -32,7 +32,8 @@ test('under fake timers a client notices a killed member, reconnects, and sets n
   const client = new KeelClient({ endpoints: member.endpoints, requestTimeoutMs: 60_000 });
   try {
     const put = client.put('a', '1');
-    vi.advanceTimersByTime(3_600_000);
+    // The fake timers that fire here belong to earlier test files, and so do the timers that they set.
+    inThisTest.exit(() => vi.advanceTimersByTime(3_600_000));
     await put;
     await member.kill();
     await expect(client.get('a', { timeoutMs: 200 })).rejects.toThrow();
