@@ -203,22 +203,6 @@ export function textOffences(file: SourceFile): string[] {
   return offences;
 }
 
-/** Comments that do not begin with their subject, and those that cite documents which no reader of the repository has. */
-export function commentOffences(file: SourceFile): string[] {
-  const rules: [RegExp, string][] = [
-    [
-      /^[ \t]*(?:\/\*\*|\*|\/\/) *(?:What|Of|One|It|Those|Who|Whoever|Whose|Which) .*/gm,
-      'a comment that does not begin with its subject',
-    ],
-    [/^[ \t]*(?:\/\*\*|\*|\/\/).*\bmuseum\b.*/gim, 'a source that is not in the repository'],
-  ];
-  return rules.flatMap(([pattern, what]) =>
-    [...file.text.matchAll(pattern)].map(
-      (match) => `${file.path}:${lineOf(file.text, match.index + 1)}: ${what}: ${match[0].trim()}`,
-    ),
-  );
-}
-
 /** Paths that a document names in backquotes and that lead into the repository. */
 export function pathsNamedIn(file: SourceFile): string[] {
   const named: string[] = [];

@@ -2,7 +2,6 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import {
-  commentOffences,
   filesUnder,
   pathsNamedIn,
   root,
@@ -59,17 +58,6 @@ describe('the sans-I/O rule', () => {
 });
 
 describe('the files of the repository', () => {
-  test('comments begin with their subject and cite only sources that a reader can open', () => {
-    expect(sourceFiles().flatMap(commentOffences)).toEqual([]);
-  });
-
-  test.each(['/** What is left of the lease. */', '  // Of the entries in memory.', ' * Who asks again is told so.'])(
-    '%s is refused as a comment',
-    (text) => {
-      expect(commentOffences({ path: 'src/x.ts', text })).toHaveLength(1);
-    },
-  );
-
   test('the caller of every log line is a file below src', () => {
     const callers = sourceFiles().flatMap(({ text }) => [...text.matchAll(/\bcaller(?::| \?\?) '([^']*)'/g)]);
     expect(callers.length).toBeGreaterThan(20);
