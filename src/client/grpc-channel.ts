@@ -3,9 +3,9 @@ import type { Socket } from 'node:net';
 import { isIP } from 'node:net';
 import type { SecureContext } from 'node:tls';
 import type { ChannelCredentials, ClientOptions, experimental, Client as GrpcClient } from '@grpc/grpc-js';
+import type { Names } from '../base/dns/name-lookup.js';
 import { connectTls } from '../base/pki/x509/connect.js';
 import type { Trust } from '../base/pki/x509/trust.js';
-import type { Names } from '../base/util/name-lookup.js';
 import { clearInterval, clearTimeout, performance, setInterval, setTimeout } from '../base/util/real-timers.js';
 import { TIMEOUT_MS_MAX } from '../base/util/timeout.js';
 

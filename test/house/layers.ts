@@ -15,10 +15,10 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   kube: ['app', 'controllers scheduler', 'node', 'kit', 'apiserver', 'api', 'util'],
   'kube/apiserver': ['http', 'crd', 'authn+authz+admission', 'rest', 'kinds', 'registry'],
   'kube/api': ['cel', '*'],
-  base: ['h2 wire', 'env', 'pki', 'go', 'util'],
+  base: ['h2 wire', 'env', 'dns leveldb pki', 'go', 'util'],
 };
 
-const HELPERS = ['base/pki', 'base/go', 'base/util'];
+const HELPERS = ['base/dns', 'base/pki', 'base/go', 'base/util'];
 
 /** Folders for which lower is not enough, and all that they see outside of themselves. */
 const SEES_ONLY: Readonly<Record<string, readonly string[]>> = {
@@ -40,6 +40,7 @@ const SEES_ONLY: Readonly<Record<string, readonly string[]>> = {
 const SEEN_ONLY_BY: Readonly<Record<string, readonly string[]>> = {
   // The real machine is chosen at the top and handed down as an Env.
   'base/env': ['cli', 'cluster', 'index', 'store/embed'],
+  'base/leveldb': ['cli', 'base/env'],
   'base/h2': ['sim', 'kube', 'store/embed', 'store/gateway', 'store/rpc'],
   client: ['sim', 'cli', 'testing', 'kube', 'cluster', 'index', 'store/embed'],
   // The page's code runs in browsers.
@@ -52,7 +53,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   '@grpc/proto-loader': ['store/embed'],
   bcryptjs: ['base/env'],
   '@preact/signals': ['ui'],
-  'classic-level': ['base/env'],
+  'classic-level': ['base/env', 'base/leveldb'],
   'dns-packet': ['kube'],
   msgpackr: ['store/peer', 'base/wire'],
   jose: ['kube'],

@@ -4,9 +4,9 @@ import { isIPv4 } from 'node:net';
 import type { Answer } from 'dns-packet';
 import { decode, encode, RECURSION_AVAILABLE } from 'dns-packet';
 import { vi } from 'vitest';
-import { Names } from '../../src/base/util/name-lookup.js';
-import type { ResolverSettings } from '../../src/base/util/resolver-settings.js';
-import { parseNameSettings } from '../../src/base/util/resolver-settings.js';
+import { Names } from '../../src/base/dns/name-lookup.js';
+import type { ResolverSettings } from '../../src/base/dns/resolver-settings.js';
+import { parseNameSettings } from '../../src/base/dns/resolver-settings.js';
 
 const NAME_ERROR = 3;
 

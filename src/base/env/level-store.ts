@@ -1,6 +1,11 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { ClassicLevel } from 'classic-level';
+import { rewindLogs } from '../leveldb/log.js';
+import { holdMaps } from '../leveldb/memory-maps.js';
+import { middleKey } from '../leveldb/middle-key.js';
+import { markTables } from '../leveldb/table-marks.js';
+import { verifyTables } from '../leveldb/tables.js';
 import type {
   CompactOptions,
   IoCallback,
@@ -18,11 +23,6 @@ import type { Logger } from '../util/log.js';
 import { nullLogger } from '../util/log.js';
 import { usesTrick } from '../util/tricks.js';
 import { GatheredReads } from './gathered-reads.js';
-import { rewindLogs } from './level-log.js';
-import { holdMaps } from './level-maps.js';
-import { markTables } from './level-marks.js';
-import { verifyTables } from './level-tables.js';
-import { middleKey } from './middle-key.js';
 import { OpenFolder, syncFolderLater } from './open-folder.js';
 
 /** Sizes in bytes. The defaults suit a member with some millions of keys. */

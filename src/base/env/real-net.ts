@@ -1,9 +1,9 @@
 import * as net from 'node:net';
+import { Names } from '../dns/name-lookup.js';
 import { trustIn } from '../pki/authorities.js';
 import { connectTls } from '../pki/x509/connect.js';
 import { isEveryAddress, remoteOf } from '../util/addresses.js';
 import type { Conn, IoError, Net, NetListener } from '../util/env.js';
-import { Names } from '../util/name-lookup.js';
 import type { TlsDialer, TlsServer } from './tls/index.js';
 import { tlsErrorText } from './tls/index.js';
 

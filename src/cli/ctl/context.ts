@@ -1,7 +1,7 @@
+import { findSrvUrls } from '../../base/dns/srv.js';
 import { readAuthorities, readPair } from '../../base/env/tls/files.js';
 import { TlsError } from '../../base/env/tls/settings.js';
 import { GRPC_CODE_NAMES } from '../../base/go/grpc-codes.js';
-import { findSrvUrls } from '../../base/util/srv.js';
 import type { KeelClientOptions } from '../../client/index.js';
 import { KeelClient, KeelError } from '../../client/index.js';
 import { badArgs, Exit, Fail } from './fail.js';

@@ -1,8 +1,8 @@
 /** Reads a stopped member's store without writing to its data directory, which may be on a read-only or failing disk. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LevelFiles } from '../../base/env/level-files.js';
-import { lockStore } from '../../base/env/level-lock.js';
 import type { RealEnv } from '../../base/env/real-env.js';
+import { lockStore } from '../../base/leveldb/lock.js';
+import { LevelFiles } from '../../base/leveldb/stored-files.js';
 import type { ReadOnlyStore, StoredRows } from '../../store/storage/backend/index.js';
 import {
   BackendError,

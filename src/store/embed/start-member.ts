@@ -1,9 +1,9 @@
-import { lockFolder } from '../../base/env/folder-lock.js';
 import type { LineSink } from '../../base/env/line-file.js';
 import { LineFile, RotatingLines } from '../../base/env/line-file.js';
 import { RealEnv } from '../../base/env/real-env.js';
 import type { Rotation } from '../../base/env/rotating-file.js';
 import { CertificateExpiries } from '../../base/env/tls/index.js';
+import { lockFolder } from '../../base/leveldb/folder-lock.js';
 import type { Logger } from '../../base/util/log.js';
 import type { Dialer } from '../../client/index.js';
 import type { PortServers } from '../gateway/index.js';

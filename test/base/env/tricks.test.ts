@@ -131,8 +131,8 @@ test('the trick level-check refuses a damaged table before LevelDB reads it', as
 });
 
 test("the trick own-dns knows Node's own dns.lookup, and does without it", async () => {
-  const program = `import { parseNameSettings } from ${built('dist/base/util/resolver-settings.js')};
-     import { Names } from ${built('dist/base/util/name-lookup.js')};
+  const program = `import { parseNameSettings } from ${built('dist/base/dns/resolver-settings.js')};
+     import { Names } from ${built('dist/base/dns/name-lookup.js')};
      const settings = parseNameSettings('127.0.0.9 localhost', '', 'hosts: files');
      console.log((await new Names(() => settings).lookup('localhost')).includes('127.0.0.9'));`;
   expect(await onAndOff('own-dns', program)).toEqual(['true', 'false']);

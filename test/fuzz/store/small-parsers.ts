@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
+import { decodeAnswer, encodeQuery } from '../../../src/base/dns/message.js';
+import { parseNameSettings } from '../../../src/base/dns/resolver-settings.js';
 import { parseDurationMs } from '../../../src/base/go/duration.js';
 import { parseInteger } from '../../../src/base/go/strconv.js';
 import { parseUrls } from '../../../src/base/go/url.js';
 import { binaryFault } from '../../../src/base/h2/grpc/binary-metadata.js';
 import { decodeTimeout } from '../../../src/base/h2/grpc/timeout.js';
 import { canonicalUrl } from '../../../src/base/util/addresses.js';
-import { decodeAnswer, encodeQuery } from '../../../src/base/util/dns-message.js';
 import { parseHex } from '../../../src/base/util/hex.js';
-import { parseNameSettings } from '../../../src/base/util/resolver-settings.js';
 import { Compare } from '../../../src/base/wire/index.js';
 import { parseCompare } from '../../../src/cli/ctl/commands/txn.js';
 import { splitWords } from '../../../src/cli/ctl/commands/words.js';

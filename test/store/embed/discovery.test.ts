@@ -1,9 +1,9 @@
 // @module-tag extended
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { findSrvUrls } from '../../../src/base/dns/srv.js';
 import type { LogLine } from '../../../src/base/util/log.js';
 import { memoryLogger } from '../../../src/base/util/log.js';
-import { findSrvUrls } from '../../../src/base/util/srv.js';
 import type { StartOptions } from '../../../src/index.js';
 import { Authority } from '../../support/certificates.js';
 import { runKeelctl } from '../../support/ctl.js';

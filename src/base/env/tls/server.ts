@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
 import type { SecureContextOptions } from 'node:tls';
 import { TLSSocket } from 'node:tls';
+import { Names } from '../../dns/name-lookup.js';
 import { altNames } from '../../pki/x509/hosts.js';
 import { Certificate } from '../../pki/x509/parse.js';
 import type { Trust } from '../../pki/x509/trust.js';
 import { presentedBy } from '../../pki/x509/trust.js';
 import { canonicalHost, remoteOf } from '../../util/addresses.js';
 import type { Logger } from '../../util/log.js';
-import { Names } from '../../util/name-lookup.js';
 import { checkAllowed, checkOrigin } from './check.js';
 import { tlsErrorText } from './error-texts.js';
 import { readAuthorities, readPair } from './files.js';

@@ -4,8 +4,8 @@ import { createServer } from 'node:net';
 import type { Answer, Packet } from 'dns-packet';
 import { decode, encode, RECURSION_AVAILABLE, streamDecode, streamEncode, TRUNCATED_RESPONSE } from 'dns-packet';
 import { afterEach, expect, test } from 'vitest';
-import { Names } from '../../../src/base/util/name-lookup.js';
-import { parseNameSettings } from '../../../src/base/util/resolver-settings.js';
+import { Names } from '../../../src/base/dns/name-lookup.js';
+import { parseNameSettings } from '../../../src/base/dns/resolver-settings.js';
 import { freePorts } from '../../support/ports.js';
 
 const closers: (() => void)[] = [];

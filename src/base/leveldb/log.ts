@@ -1,8 +1,8 @@
 import { closeSync, fsyncSync, ftruncateSync, openSync, readdirSync, readFileSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KvChange, KvOpenOptions } from '../util/env.js';
-import { lockStore } from './level-lock.js';
-import { logRecords, Varints } from './level-manifest.js';
+import { lockStore } from './lock.js';
+import { logRecords, Varints } from './manifest.js';
 
 /*
  * A record of LevelDB's log is one batch (write_batch.cc):

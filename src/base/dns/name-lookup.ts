@@ -3,11 +3,11 @@ import dns from 'node:dns';
 import { setMaxListeners } from 'node:events';
 import type { LookupFunction } from 'node:net';
 import { isIP } from 'node:net';
-import { addressBytes, canonicalHost } from './addresses.js';
-import { queryDns } from './dns-query.js';
+import { addressBytes, canonicalHost } from '../util/addresses.js';
+import { usesTrick } from '../util/tricks.js';
+import { queryDns } from './query.js';
 import type { ResolverSettings } from './resolver-settings.js';
 import { plainName, systemResolverSettings } from './resolver-settings.js';
-import { usesTrick } from './tricks.js';
 
 /** Look-ups that libuv runs at once, in half of its four threads. Further ones would wait behind them. */
 const SYSTEM_LOOKUPS_MAX = 2;

@@ -12,8 +12,8 @@ import { ClassicLevel } from 'classic-level';
 import { crc32c } from '../util/crc32c.js';
 import type { Logger } from '../util/log.js';
 import { usesTrick } from '../util/tricks.js';
-import { masked } from './level-manifest.js';
-import { TABLE_MAGIC } from './level-tables.js';
+import { masked } from './manifest.js';
+import { TABLE_MAGIC } from './tables.js';
 
 /** Number of tables that LevelDB maps into memory in a process (env_posix.cc, MaxMmaps). It reads all others. */
 const MAPS = 1000;
@@ -136,7 +136,7 @@ function keyOf(i: number): Buffer {
   return Buffer.from([i >>> 8, i & 0xff]);
 }
 
-/** A table of one empty block, used as index and metaindex, and the footer (format: level-tables.ts). */
+/** A table of one empty block, used as index and metaindex, and the footer (format: tables.ts). */
 function emptyTable(): Buffer {
   const block = Buffer.from([0, 0, 0, 0, 1, 0, 0, 0, 0]);
   const footer = Buffer.alloc(48);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { expect, onTestFinished, test } from 'vitest';
-import { LevelFiles } from '../../../src/base/env/level-files.js';
+import { LevelFiles } from '../../../src/base/leveldb/stored-files.js';
 import { Rng } from '../../../src/base/util/rng.js';
 import { defaultSeed, TESTS_ALL } from '../../support/slow.js';
 

@@ -1,8 +1,8 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs';
-import { Varints, verified } from './level-manifest.js';
-import type { Handle } from './level-tables.js';
-import { FOOTER_BYTES, handleAt, TRAILER_BYTES } from './level-tables.js';
+import { Varints, verified } from './manifest.js';
 import { unsnappy } from './snappy.js';
+import type { Handle } from './tables.js';
+import { FOOTER_BYTES, handleAt, TRAILER_BYTES } from './tables.js';
 
 /** A write of a key. The write with the highest sequence number counts. */
 export interface Version {
@@ -22,7 +22,7 @@ export function compareVersions(a: Version, b: Version): number {
   return a.key.compare(b.key) || b.sequence - a.sequence;
 }
 
-/** Reads a table of LevelDB from its file (format: level-tables.ts), and verifies each block. */
+/** Reads a table of LevelDB from its file (format: tables.ts), and verifies each block. */
 export class TableFile {
   readonly #path: string;
   readonly #onDamage: ((what: string) => void) | undefined;

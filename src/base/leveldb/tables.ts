@@ -2,7 +2,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { open, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32c } from '../util/crc32c.js';
-import { liveTables, masked, Varints } from './level-manifest.js';
+import { liveTables, masked, Varints } from './manifest.js';
 import { unsnappy } from './snappy.js';
 
 /*

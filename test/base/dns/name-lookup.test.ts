@@ -1,10 +1,10 @@
 import { promises as dns } from 'node:dns';
 import { encode } from 'dns-packet';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { decodeAnswer, encodeQuery } from '../../../src/base/dns/message.js';
+import { Names } from '../../../src/base/dns/name-lookup.js';
+import { parseNameSettings } from '../../../src/base/dns/resolver-settings.js';
 import { canonicalUrl, isEveryAddress, remoteOf } from '../../../src/base/util/addresses.js';
-import { decodeAnswer, encodeQuery } from '../../../src/base/util/dns-message.js';
-import { Names } from '../../../src/base/util/name-lookup.js';
-import { parseNameSettings } from '../../../src/base/util/resolver-settings.js';
 import { NameServer } from '../../support/name-server.js';
 
 let server: NameServer;

@@ -1,4 +1,4 @@
-import { Varints } from './level-manifest.js';
+import { Varints } from './manifest.js';
 
 /**
  * Uncompresses a block of Snappy's raw format (snappy/format_description.txt).

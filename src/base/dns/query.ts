@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { connect, isIP } from 'node:net';
-import type { RecordType } from './dns-message.js';
-import { decodeAnswer, encodeQuery, withEdns } from './dns-message.js';
+import type { RecordType } from './message.js';
+import { decodeAnswer, encodeQuery, withEdns } from './message.js';
 import type { ResolverSettings } from './resolver-settings.js';
 
 /** Queries so far, for `options rotate`. */

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KvRow } from '../util/env.js';
-import { readLoggedBatches } from './level-log.js';
-import { parseManifest } from './level-manifest.js';
-import type { Version } from './level-table-file.js';
-import { compareVersions, TableFile } from './level-table-file.js';
+import { readLoggedBatches } from './log.js';
+import { parseManifest } from './manifest.js';
+import type { Version } from './table-file.js';
+import { compareVersions, TableFile } from './table-file.js';
 
 /**
  * Reads the rows of a closed LevelDB store from its files. LevelDB itself writes to every store that it opens, and stops at the

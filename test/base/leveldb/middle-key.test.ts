@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { middleKey } from '../../../src/base/env/middle-key.js';
+import { middleKey } from '../../../src/base/leveldb/middle-key.js';
 import { check } from '../../support/fc.js';
 
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');
