@@ -1,0 +1,35 @@
+import type { IoCallback } from './env.js';
+
+/**
+ * The destination of backups: a folder, or a prefix in an S3 bucket. Names are relative to it, and may contain `/`.
+ * Callbacks follow the contract of `Env`. A call that fails may still have taken effect.
+ */
+export interface ObjectStore {
+  /** Stores a small object. Readers see it whole or not at all, and it is durable at the callback. */
+  put(name: string, bytes: Buffer, done: IoCallback): void;
+  /** Stores an object of any size in bounded memory. */
+  upload(name: string): ObjectUpload;
+  /** Reads at most `length` bytes from `offset`; fewer at the end of the object. A missing object fails with the code ENOENT. */
+  read(name: string, offset: number, length: number, done: (err: Error | null, bytes: Buffer) => void): void;
+  /** Lists all objects whose names begin with `prefix`, sorted by name. */
+  list(prefix: string, done: (err: Error | null, objects: StoredObject[]) => void): void;
+  /** A missing object is no error. */
+  delete(name: string, done: IoCallback): void;
+  /** Gives up the calls in flight, which may then never call back. */
+  close(): void;
+}
+
+export interface StoredObject {
+  readonly name: string;
+  readonly size: number;
+}
+
+/** An object that is being written front to back. It takes one call at a time, and only `abort` after a failure. */
+export interface ObjectUpload {
+  /** Do not change the buffer before the callback. */
+  write(bytes: Buffer, done: IoCallback): void;
+  /** Makes the object visible and durable. */
+  finish(done: IoCallback): void;
+  /** Discards what was written. */
+  abort(): void;
+}
