@@ -26,6 +26,7 @@ const KUBERNETES_PROGRAMS = [
 
 const TOOLS = {
   'etcd-3.5': { version: '3.5.16', install: installOldEtcd },
+  'etcd-3.6': { version: '3.6.18', install: buildEtcd },
   'etcd-3.7': { version: '3.7.5', install: buildEtcd },
   kubernetes: { version: KUBERNETES.version, install: buildKubernetes },
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
