@@ -51,6 +51,8 @@ export interface MemberConfig {
   readonly autoPromote: boolean;
   /** Starts as a cluster of this member alone, with its data (boot/force-new-cluster.ts) */
   readonly forceNewCluster: boolean;
+  /** Converts a data directory of etcd, and starts as the same member; default false */
+  readonly importEtcdData: boolean;
   /**
    * Reaction to a damaged log or store. `repair`: sets it aside and rebuilds it from the log or the peers, if that is safe.
    * `stop`: leaves everything in place and does not start. Default repair
@@ -193,6 +195,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     maxLearners: 1,
     autoPromote: false,
     forceNewCluster: false,
+    importEtcdData: false,
     onDiskDamage: 'repair',
     clusterVersionMax: null,
     authToken: 'simple',

@@ -70,6 +70,12 @@ export const UNSAFE = group('Unsafe feature', [
 /** Flags that only Keel has. */
 export const OWN = group('Keel', [
   [
+    'import-etcd-data',
+    'bool',
+    { config: 'importEtcdData' },
+    "Convert a data directory of etcd 3.5, 3.6 or 3.7, and start as the same member. Does nothing to an empty directory, or to Keel's.",
+  ],
+  [
     'auto-promote',
     'bool',
     { config: 'autoPromote' },
