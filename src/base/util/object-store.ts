@@ -11,12 +11,19 @@ export interface ObjectStore {
   upload(name: string): ObjectUpload;
   /** Reads at most `length` bytes from `offset`; fewer at the end of the object. A missing object fails with the code ENOENT. */
   read(name: string, offset: number, length: number, done: (err: Error | null, bytes: Buffer) => void): void;
-  /** Lists all objects whose names begin with `prefix`, sorted by name. */
-  list(prefix: string, done: (err: Error | null, objects: StoredObject[]) => void): void;
+  /** Lists the objects whose names begin with `prefix`, sorted by name: all of them, or one page. */
+  list(prefix: string, done: (err: Error | null, objects: StoredObject[]) => void, page?: ListPage): void;
   /** A missing object is no error. */
   delete(name: string, done: IoCallback): void;
   /** Gives up the calls in flight, which may then never call back. */
   close(): void;
+}
+
+/** Part of a list. An answer with fewer than `limit` objects is the last one. */
+export interface ListPage {
+  /** Only names that sort after this one, which need not exist; empty for the first page. S3 calls it start-after. */
+  readonly after: string;
+  readonly limit: number;
 }
 
 export interface StoredObject {
