@@ -1,4 +1,4 @@
-// Settings that follow the store. Change them with `npx keelctl put config/color '"red"'`.
+// Settings that follow the store. Change them with `keelctl put config/color '"red"'`.
 import { KeelClient } from 'keel/client';
 
 const endpoints = process.env.ENDPOINTS ?? '127.0.0.1:2379,127.0.0.1:22379,127.0.0.1:32379';
