@@ -1,7 +1,12 @@
 #!/usr/bin/env node
 import { ignoreUserSignals } from '../base/util/user-signals.js';
+import { isStartedAs, showAs } from './as-etcd.js';
+import { obeyStopSignalsAsPid1 } from './stop-signals.js';
 
 ignoreUserSignals();
+obeyStopSignalsAsPid1();
+const isEtcd = isStartedAs('etcd');
+if (isEtcd) showAs('etcd');
 
 const USAGE = `keel: an etcd v3 in TypeScript
 
@@ -26,7 +31,8 @@ if (words.length === 2 && words.includes('help') && !words[0]?.startsWith('__'))
   words = [...words.filter((word) => word !== 'help'), '--help'];
 const [command, ...rest] = words;
 if (command === undefined || command === 'server' || command.startsWith('-')) {
-  if (command === '-h' || command === '--help') process.stdout.write(USAGE);
+  // Scripts search the output of `etcd --help` for flags.
+  if (!isEtcd && (command === '-h' || command === '--help')) process.stdout.write(USAGE);
   else {
     const { serverCommand } = await import('./keel/server.js');
     await serverCommand(command === 'server' || command === undefined ? rest : words);

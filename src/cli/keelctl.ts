@@ -1,12 +1,18 @@
 #!/usr/bin/env node
 import { ignoreUserSignals } from '../base/util/user-signals.js';
+import { isStartedAs, showAs } from './as-etcd.js';
 import { processIo } from './ctl/io.js';
 import { runCommandLine } from './ctl/main.js';
 import { rawArguments } from './ctl/raw-text.js';
 import { ROOT } from './ctl/tree.js';
+import { obeyStopSignalsAsPid1 } from './stop-signals.js';
 
 ignoreUserSignals();
+obeyStopSignalsAsPid1();
 // grpc-js names servers by their addresses, which Node notes on stderr: scripts read that.
 process.noDeprecation = true;
 
-process.exit(await runCommandLine(ROOT, rawArguments(process.argv.slice(2)), processIo()));
+// The arguments are read first, because the new name overwrites them.
+const words = rawArguments(process.argv.slice(2));
+if (isStartedAs('etcdctl')) showAs('etcdctl');
+process.exit(await runCommandLine(ROOT, words, processIo()));

@@ -1,8 +1,12 @@
 #!/usr/bin/env node
 import { ignoreUserSignals } from '../base/util/user-signals.js';
+import { isStartedAs, showAs } from './as-etcd.js';
 import { processIo } from './ctl/io.js';
+import { obeyStopSignalsAsPid1 } from './stop-signals.js';
 import { runUtility } from './utl/main.js';
 import { UTILITY } from './utl/tree.js';
 
 ignoreUserSignals();
+obeyStopSignalsAsPid1();
+if (isStartedAs('etcdutl')) showAs('etcdutl');
 process.exit(await runUtility(UTILITY, process.argv.slice(2), processIo()));

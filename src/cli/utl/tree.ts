@@ -1,10 +1,11 @@
+import { isStartedAs } from '../as-etcd.js';
 import { API_VERSION, VERSION } from '../ctl/about.js';
 import type { Command } from '../ctl/command.js';
 import { completionOf } from '../ctl/commands/completion.js';
 import { flag, WRITE_OUT } from '../ctl/flags.js';
 import { DEFRAG_FLAGS, HASHKV_FLAGS, MIGRATE_FLAGS, RESTORE_FLAGS, SAVE_FLAGS } from './flags.js';
 
-const PROGRAM = 'keelutl';
+const PROGRAM = isStartedAs('etcdutl') ? 'etcdutl' : 'keelutl';
 
 // A command's code, and the store with it, is loaded when the command runs.
 const SNAPSHOT: Command = {

@@ -29,7 +29,7 @@ import { Inbound } from './inbound.js';
 import type { LinkTimes } from './link.js';
 import { Link, linkTimes } from './link.js';
 import type { LinkEvents, PeerLink } from './peer-link.js';
-import { LinkMetrics } from './peer-link.js';
+import { LinkMetrics, logRefusal } from './peer-link.js';
 import { peerError } from './pending-requests.js';
 import { sendSnapshotStream } from './snapshot-stream.js';
 
@@ -250,11 +250,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
   }
 
   onRefused(hello: Hello | null, refuse: Refuse, remote: string): void {
-    this.#log.warn('rejected connection on peer endpoint', {
-      'remote-addr': remote,
-      'remote-peer-id': hello === null ? '' : hex(hello.from),
-      error: refuse.message,
-    });
+    logRefusal(this.#log, hello === null ? '' : hex(hello.from), remote, refuse.message);
   }
 
   onForeignClient(error: string, remote: string): void {
@@ -302,11 +298,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
   }
 
   onRefusedClient(error: string, from: bigint, remote: string): void {
-    this.#log.warn('rejected connection on peer endpoint', {
-      'remote-addr': remote,
-      'remote-peer-id': from === 0n ? '' : hex(from),
-      error,
-    });
+    logRefusal(this.#log, from === 0n ? '' : hex(from), remote, error);
   }
 
   onEtcdMessage(received: Received): void {

@@ -10,7 +10,7 @@ import { decodeReply, encodeForward, encodeForwardInTerm, encodeMessages } from 
 import { FrameType } from './frame.js';
 import type { Refuse, Welcome } from './handshake.js';
 import type { LinkEvents, LinkMetrics, PeerLink } from './peer-link.js';
-import { GONE, logFailure } from './peer-link.js';
+import { CONNECTED, GONE, logFailure } from './peer-link.js';
 import { PendingRequests, peerError } from './pending-requests.js';
 
 export interface LinkTimes {
@@ -168,7 +168,7 @@ export class Link implements PeerLink {
     this.keepsTerms = welcome.keepsTerms;
     this.#activeSince = this.#env.clock.now();
     this.metrics.loggedError = null;
-    this.#log.info('established a connection to a remote peer', { 'remote-peer-id': this.id.toString(16) });
+    this.#log.info(CONNECTED, { 'remote-peer-id': this.id.toString(16) });
     this.#bulk = this.#open(this.addresses.slice(0, 1), () => this.flush());
     this.#ping();
     this.#events.onUp(this.id);

@@ -48,10 +48,23 @@ export class LinkMetrics {
   readonly roundTrips = exponential(0.0001, 2, 16);
 }
 
+// After a restart, the start script of Bitnami's chart reads the log until one of these lines, or that of a removal, tells whether
+// the member still belongs to its cluster. It waits without a time limit, so these are etcd's words.
+export const CONNECTED = 'established TCP streaming connection with remote peer';
+const OTHER_MEMBER_EXPECTED = 'ignored streaming request; ID mismatch';
+const OTHER_CLUSTER = 'cluster ID mismatch';
+
+/** Logs why this member refused a dialer. @param from its id in hex; empty if it gave none */
+export function logRefusal(log: Logger, from: string, remote: string, error: string): void {
+  const what = error.startsWith('member ID mismatch') ? OTHER_MEMBER_EXPECTED : 'rejected connection on peer endpoint';
+  log.warn(what, { 'remote-addr': remote, 'remote-peer-id': from, error });
+}
+
 /** Logs why a peer is not connected, unless a retry has only repeated the error. */
 export function logFailure(log: Logger, { id, urls, metrics }: PeerLink, wasUp: boolean, error: string): void {
   if (error === metrics.loggedError) return;
   metrics.loggedError = error;
   const what = wasUp ? 'lost the connection to a remote peer' : 'cannot connect to a remote peer';
-  log.warn(what, { 'remote-peer-id': hex(id), urls, error });
+  const why = error.includes(OTHER_CLUSTER) ? { error: OTHER_CLUSTER, answer: error } : { error };
+  log.warn(what, { 'remote-peer-id': hex(id), urls, ...why });
 }

@@ -20,7 +20,9 @@ beforeAll(async () => {
 afterAll(() => member?.stop());
 
 const refusals = (): unknown[] =>
-  member.log.filter(({ msg }) => msg === 'rejected connection on peer endpoint').map(({ fields }) => fields.error);
+  member.log
+    .filter(({ msg }) => /^(rejected connection on peer|ignored streaming request)/.test(msg))
+    .map(({ fields }) => fields.error);
 
 test('a browser at the peer port is told where clients are served, and logged', async () => {
   const answer = await fetch(url);

@@ -291,7 +291,7 @@ describe('a refused peer', () => {
     run(500);
     expect(stranger.heard.filter((line) => line.startsWith('up'))).toEqual([]);
     const said = (at: string) =>
-      logs.filter((line) => line.fields.at === at).map((line) => String(line.fields.error ?? ''));
+      logs.filter((line) => line.fields.at === at).map((line) => String(line.fields.answer ?? line.fields.error));
     expect(said('b').some((error) => text.test(error))).toBe(true);
     expect(said('s').some((error) => text.test(error))).toBe(true);
   });

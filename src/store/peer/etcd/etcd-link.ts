@@ -8,7 +8,7 @@ import { addressesOf } from '../address.js';
 import type { PeerAddress, PeerIdentity, PeerReply } from '../api.js';
 import type { LinkTimes } from '../link.js';
 import type { LinkEvents, LinkMetrics, PeerLink } from '../peer-link.js';
-import { GONE, logFailure } from '../peer-link.js';
+import { CONNECTED, GONE, logFailure } from '../peer-link.js';
 import { peerError } from '../pending-requests.js';
 import { askEtcd } from './ask-etcd.js';
 import { identityHeaders } from './headers.js';
@@ -130,7 +130,7 @@ export class EtcdLink implements PeerLink {
   #up(): void {
     this.metrics.loggedError = null;
     this.#activeSince = this.#parts.env.clock.now();
-    this.#parts.log.info('established a connection to a remote peer', {
+    this.#parts.log.info(CONNECTED, {
       'remote-peer-id': hex(this.id),
       'remote-peer-version': this.#version,
     });
