@@ -1,7 +1,8 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { LOOPBACK_ONLY } from '../support/loopback-only.js';
 import type { Tally } from './fuzz.js';
 import { jazzerArgs } from './guided.js';
 import type { FuzzTarget } from './target.js';
@@ -25,23 +26,6 @@ export interface Report extends Tally {
 export const FOLDER = 'fuzz-findings';
 
 const STDERR_CHARS_KEPT = 4000;
-
-/** Runs the command behind it in a new network namespace, whose only interface is loopback. */
-export const LOOPBACK_ONLY = [
-  'unshare',
-  '--map-root-user',
-  '--net',
-  'sh',
-  '-c',
-  'ip link set lo up && exec "$@"',
-  'sh',
-];
-
-/** Returns why targets with `loopbackOnly` cannot run here, or undefined. */
-export function noNamespace(): string | undefined {
-  if (spawnSync(LOOPBACK_ONLY[0]!, [...LOOPBACK_ONLY.slice(1), 'true']).status === 0) return undefined;
-  return 'it needs a network namespace of its own (Linux, `unshare --map-root-user --net` and `ip`)';
-}
 
 /** Runs a target in a child process. If that dies, the finding is its last input. */
 export async function runJob(job: Job, target: FuzzTarget): Promise<Report> {

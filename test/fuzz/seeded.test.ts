@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { REPO_ROOT } from '../support/binaries.js';
+import { LOOPBACK_ONLY, noNamespace } from '../support/loopback-only.js';
 import { extended, skipFor } from '../support/tiers.js';
 import { fuzz } from './fuzz.js';
-import { LOOPBACK_ONLY, noNamespace } from './job.js';
 import { TARGETS } from './targets.js';
 
 const SEED = 1;

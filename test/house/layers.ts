@@ -49,6 +49,8 @@ const SEEN_ONLY_BY: Readonly<Record<string, readonly string[]>> = {
 
 /** Packages, and the folders that may import them. */
 const PACKAGES: Record<string, readonly string[]> = {
+  '@aws-sdk/client-s3': ['base/env/s3'],
+  '@smithy/core': ['base/env/s3'],
   '@grpc/grpc-js': ['store/rpc', 'client'],
   '@grpc/proto-loader': ['store/embed'],
   bcryptjs: ['base/env'],

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { noNamespace } from '../fuzz/job.js';
 import { REPO_ROOT } from '../support/binaries.js';
+import { noNamespace } from '../support/loopback-only.js';
 import { needs, skipFor } from '../support/tiers.js';
 
 const programs = needs('kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'etcd');

@@ -3,9 +3,10 @@ import { createHash } from 'node:crypto';
 import { accessSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { installJazzer } from '../fuzz/guided.js';
-import { FOLDER, noNamespace, runJob } from '../fuzz/job.js';
+import { FOLDER, runJob } from '../fuzz/job.js';
 import type { FuzzTarget } from '../fuzz/target.js';
 import { TARGETS, targetNamed } from '../fuzz/targets.js';
+import { noNamespace } from '../support/loopback-only.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run test:fuzz -- [--minutes M] [--only A,B] [--jobs N] [--seed S] [--guided | --replay FILE]

@@ -54,6 +54,7 @@ const PROGRAMS = {
   busybox: { tool: 'containers', names: [] },
   coredns: { tool: 'coredns' },
   helm: { tool: 'helm' },
+  weed: { tool: 'seaweedfs' },
   grpcurl: { tool: 'grpcurl' },
   chromium: { names: ['chromium', 'chromium-browser', 'google-chrome'] },
   'headlamp-server': {},

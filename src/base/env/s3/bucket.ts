@@ -1,0 +1,122 @@
+/** The requests to S3. The SDK signs each one, and retries it with backoff after a lost connection, a 5xx or SlowDown. */
+import { createHash } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import type { CompletedPart, S3Client } from '@aws-sdk/client-s3';
+import {
+  AbortMultipartUploadCommand,
+  CompleteMultipartUploadCommand,
+  CreateMultipartUploadCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  PutObjectCommand,
+  paginateListObjectsV2,
+  UploadPartCommand,
+} from '@aws-sdk/client-s3';
+import type { StoredObject } from '../../util/object-store.js';
+import { makeClient } from './client.js';
+
+/** The SDK retries a download only until its headers have come. */
+const DOWNLOAD_ATTEMPTS = 3;
+
+/** An upload in parts that has begun. */
+export interface Multipart {
+  readonly key: string;
+  readonly id: string;
+  readonly parts: CompletedPart[];
+}
+
+export class Bucket {
+  readonly #client: S3Client;
+  readonly #name: string;
+  readonly #closed = new AbortController();
+  readonly #untilClosed = { abortSignal: this.#closed.signal };
+
+  constructor(name: string, silenceMs: number) {
+    this.#name = name;
+    this.#client = makeClient(silenceMs);
+    setMaxListeners(0, this.#closed.signal);
+  }
+
+  async put(key: string, bytes: Buffer): Promise<void> {
+    await this.#client.send(new PutObjectCommand({ ...this.#at(key), ...bodyOf(bytes) }), this.#untilClosed);
+  }
+
+  async begin(key: string): Promise<Multipart> {
+    const answer = await this.#client.send(new CreateMultipartUploadCommand(this.#at(key)), this.#untilClosed);
+    if (answer.UploadId === undefined) throw new Error('the server gave the upload no id');
+    return { key, id: answer.UploadId, parts: [] };
+  }
+
+  async addPart(upload: Multipart, bytes: Buffer): Promise<void> {
+    const PartNumber = upload.parts.length + 1;
+    const part = { ...this.#at(upload.key), UploadId: upload.id, PartNumber, ...bodyOf(bytes) };
+    const { ETag } = await this.#client.send(new UploadPartCommand(part), this.#untilClosed);
+    upload.parts.push({ PartNumber, ETag });
+  }
+
+  async complete({ key, id, parts }: Multipart): Promise<void> {
+    const whole = { ...this.#at(key), UploadId: id, MultipartUpload: { Parts: parts } };
+    await this.#client.send(new CompleteMultipartUploadCommand(whole), this.#untilClosed);
+  }
+
+  async abort({ key, id }: Multipart): Promise<void> {
+    await this.#client.send(new AbortMultipartUploadCommand({ ...this.#at(key), UploadId: id }), this.#untilClosed);
+  }
+
+  async read(key: string, offset: number, length: number): Promise<Buffer> {
+    // A range has at least one byte.
+    const range = { ...this.#at(key), Range: `bytes=${offset}-${offset + Math.max(length, 1) - 1}` };
+    for (let attempt = 1; ; attempt++) {
+      const answer = await this.#client.send(new GetObjectCommand(range), this.#untilClosed).catch((error) => {
+        if (error.$metadata?.httpStatusCode !== 416) throw error;
+      });
+      // The offset is at or behind the end of the object.
+      if (answer?.Body === undefined) return Buffer.alloc(0);
+      try {
+        const bytes = await answer.Body.transformToByteArray();
+        // HTTP lets a server answer a range with the whole object.
+        const start = answer.ContentRange === undefined ? offset : 0;
+        return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).subarray(start, start + length);
+      } catch (error) {
+        if (attempt === DOWNLOAD_ATTEMPTS) throw error;
+      }
+    }
+  }
+
+  async list(prefix: string): Promise<StoredObject[]> {
+    const objects: StoredObject[] = [];
+    const request = { Bucket: this.#name, Prefix: prefix };
+    for await (const page of paginateListObjectsV2({ client: this.#client }, request, this.#untilClosed)) {
+      for (const { Key = '', Size = 0 } of page.Contents ?? []) objects.push({ name: Key, size: Size });
+    }
+    return objects;
+  }
+
+  async delete(key: string): Promise<void> {
+    await this.#client.send(new DeleteObjectCommand(this.#at(key)), this.#untilClosed).catch((error) => {
+      // Amazon's S3 answers 204 for a missing object, but Google's answers 404.
+      if (error.name !== 'NoSuchKey') throw error;
+    });
+  }
+
+  /** Takes the credentials out of a message. */
+  async withoutSecrets(message: string): Promise<string> {
+    const identity = await this.#client.config.credentials().catch(() => undefined);
+    const secrets = [identity?.sessionToken, identity?.secretAccessKey, identity?.accessKeyId];
+    return secrets.reduce<string>((text, secret) => (secret ? text.replaceAll(secret, '[hidden]') : text), message);
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#client.destroy();
+  }
+
+  #at(key: string) {
+    return { Bucket: this.#name, Key: key };
+  }
+}
+
+/** With the MD5 a server refuses a damaged upload. A bucket with Object Lock demands it. */
+function bodyOf(bytes: Buffer) {
+  return { Body: bytes, ContentMD5: createHash('md5').update(bytes).digest('base64') };
+}

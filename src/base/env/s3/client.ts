@@ -1,0 +1,32 @@
+/** The AWS SDK, set up as the AWS command line would be. Importing this file loads the SDK. */
+import { S3Client } from '@aws-sdk/client-s3';
+import { loadConfig, NODE_REGION_CONFIG_FILE_OPTIONS, NODE_REGION_CONFIG_OPTIONS } from '@smithy/core/config';
+
+/** Servers other than Amazon's take this region, and Amazon's redirect from it to the bucket's own. */
+const DEFAULT_REGION = 'us-east-1';
+
+/** @param silenceMs how long a connection may be silent before its request is tried again */
+export function makeClient(silenceMs: number): S3Client {
+  // On Node 20 the SDK would print a notice of many lines into a log of JSON lines.
+  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
+  const region = loadConfig(
+    {
+      ...NODE_REGION_CONFIG_OPTIONS,
+      environmentVariableSelector: (env) => env.AWS_REGION || env.AWS_DEFAULT_REGION || undefined,
+      default: DEFAULT_REGION,
+    },
+    NODE_REGION_CONFIG_FILE_OPTIONS,
+  );
+  const resolveEndpoint = new S3Client({ region }).config.endpointProvider;
+  return new S3Client({
+    region,
+    followRegionRedirects: true,
+    // A server of one's own seldom has a DNS name for each bucket.
+    endpointProvider: (params, context) =>
+      resolveEndpoint({ ...params, ForcePathStyle: params.Endpoint !== undefined }, context),
+    // Many servers refuse the newer checksums. Uploads carry Content-MD5, and the files have checksums of their own.
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    responseChecksumValidation: 'WHEN_REQUIRED',
+    requestHandler: { connectionTimeout: silenceMs, socketTimeout: silenceMs },
+  });
+}

@@ -1,0 +1,236 @@
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { promisify } from 'node:util';
+import fc from 'fast-check';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { openS3 } from '../../../src/base/env/s3/index.js';
+import { describeIsolated } from '../../support/isolated.js';
+import type { Seaweedfs } from '../../support/seaweedfs.js';
+import { ACCESS_KEY, BUCKET, S3_PORT, SECRET_KEY, startSeaweedfs } from '../../support/seaweedfs.js';
+import { needs } from '../../support/tiers.js';
+
+const MIB = 1024 * 1024;
+const FAULTS = ['none', 'slow down', 'internal error', 'lost request', 'lost answer', 'half an answer'] as const;
+type Fault = (typeof FAULTS)[number] | 'silence';
+
+function open(prefix: string, silenceMs?: number) {
+  const store = openS3(`s3://${BUCKET}/${prefix}`, silenceMs);
+  onTestFinished(() => store.close());
+  return {
+    put: promisify(store.put.bind(store)),
+    read: promisify(store.read.bind(store)),
+    list: promisify(store.list.bind(store)),
+    delete: promisify(store.delete.bind(store)),
+    upload(name: string) {
+      const { write, finish, abort } = store.upload(name);
+      return { write: promisify(write), finish: promisify(finish), abort };
+    },
+  };
+}
+
+async function serve(handler: (req: IncomingMessage, res: ServerResponse) => void): Promise<string> {
+  const server = createServer(handler).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+function refuse(res: ServerResponse, status: number, code: string, message = 'Try again.'): void {
+  res.writeHead(status).end(`<Error><Code>${code}</Code><Message>${message}</Message></Error>`);
+}
+
+/** Puts a proxy in front of the server. Each request meets the next of `faults`. */
+async function proxy() {
+  const line = { faults: [] as Fault[], requests: [] as IncomingMessage[] };
+  const url = await serve(async (req, res) => {
+    line.requests.push(req);
+    const fault = line.faults.shift();
+    const body = await buffer(req);
+    if (fault === 'silence') return;
+    if (fault === 'lost request') return res.destroy();
+    if (fault === 'slow down') return refuse(res, 503, 'SlowDown');
+    if (fault === 'internal error') return refuse(res, 500, 'InternalError');
+    const onward = request({
+      host: '127.0.0.1',
+      port: S3_PORT,
+      method: req.method,
+      path: req.url,
+      headers: req.headers,
+    });
+    const [answer] = (await once(onward.end(body), 'response')) as [IncomingMessage];
+    const bytes = await buffer(answer);
+    if (fault === 'lost answer') return res.destroy();
+    res.writeHead(answer.statusCode!, answer.headers);
+    if (fault !== 'half an answer' || bytes.length === 0) return res.end(bytes);
+    res.write(bytes.subarray(0, bytes.length >> 1), () => res.destroy());
+  });
+  vi.stubEnv('AWS_ENDPOINT_URL', url);
+  return line;
+}
+
+function writeTemporary(text: string): string {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-aws-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  writeFileSync(join(dir, 'file'), text);
+  return join(dir, 'file');
+}
+
+function forget(...variables: string[]): void {
+  for (const name of variables) vi.stubEnv(name, undefined);
+}
+
+describeIsolated(import.meta.url, 'S3 works as the destination of backups', needs('weed'), () => {
+  let server: Seaweedfs;
+  beforeAll(async () => {
+    server = await startSeaweedfs();
+  });
+  afterAll(() => server?.stop());
+  beforeEach(() => {
+    for (const [name, value] of Object.entries(server.env)) vi.stubEnv(name, value);
+    for (const name of ['AWS_CONFIG_FILE', 'AWS_SHARED_CREDENTIALS_FILE']) vi.stubEnv(name, writeTemporary(''));
+  });
+  afterEach(() => vi.unstubAllEnvs());
+
+  test('generated calls do what they do in a map, although requests fail and answers are lost', async () => {
+    const line = await proxy();
+    const step = fc.record({
+      verb: fc.constantFrom('put', 'upload', 'read', 'list', 'delete'),
+      name: fc.constantFrom('a', 'log/1', 'log/2 +%&<ü'),
+      bytes: fc.uint8Array({ maxLength: 20 }).map((bytes) => Buffer.from(bytes)),
+      offset: fc.nat(25),
+      length: fc.nat(25),
+      fault: fc.constantFrom(...FAULTS),
+    });
+    let runs = 0;
+    const property = fc.asyncProperty(fc.array(step, { minLength: 8, maxLength: 12 }), async (steps) => {
+      const store = open(`generated/${runs++} +%&ü`);
+      const model = new Map<string, Buffer>();
+      for (const { verb, name, bytes, offset, length, fault } of steps) {
+        line.faults = [fault];
+        const stored = model.get(name);
+        if (verb === 'put' || verb === 'upload') model.set(name, bytes);
+        if (verb === 'put') await store.put(name, bytes);
+        else if (verb === 'upload') {
+          const upload = store.upload(name);
+          await upload.write(bytes.subarray(0, offset));
+          await upload.write(bytes.subarray(offset));
+          await upload.finish();
+        } else if (verb === 'delete') {
+          model.delete(name);
+          await store.delete(name);
+        } else if (verb === 'list') {
+          const prefix = name.slice(0, offset % 5);
+          const names = [...model.keys()].filter((key) => key.startsWith(prefix)).sort();
+          expect(await store.list(prefix)).toEqual(names.map((key) => ({ name: key, size: model.get(key)!.length })));
+        } else if (stored)
+          expect(await store.read(name, offset, length)).toEqual(stored.subarray(offset, offset + length));
+        else await expect(store.read(name, offset, length)).rejects.toMatchObject({ code: 'ENOENT' });
+      }
+    });
+    await fc.assert(property, { numRuns: 8, endOnFailure: true });
+  });
+
+  test('a large object goes in parts, and is visible only when it is finished', async () => {
+    const line = await proxy();
+    const store = open('large');
+    const bytes = randomBytes(18 * MIB);
+    const upload = store.upload('snapshot');
+    line.faults = ['none', 'lost answer', 'slow down'];
+    for (let at = 0; at < bytes.length; at += 3 * MIB) await upload.write(bytes.subarray(at, at + 3 * MIB));
+    expect(await store.list('')).toEqual([]);
+    await upload.finish();
+    const parts = line.requests.flatMap((req) => /partNumber=(\d)/.exec(req.url!)?.[1] ?? []);
+    expect(parts).toEqual(['1', '1', '1', '2', '3']);
+    expect((await store.read('snapshot', 0, 20 * MIB)).equals(bytes)).toBe(true);
+  });
+
+  test('an upload that is given up has its parts deleted', async () => {
+    const line = await proxy();
+    const store = open('given-up');
+    const upload = store.upload('snapshot');
+    await upload.write(Buffer.alloc(9 * MIB));
+    upload.abort();
+    await expect.poll(() => line.requests.find((req) => req.method === 'DELETE')?.url).toContain('uploadId=');
+    expect(await store.list('')).toEqual([]);
+  });
+
+  test('a list has all pages, and nothing of a prefix that begins alike', async () => {
+    const store = open('paged');
+    await open('paged-too').put('0', Buffer.alloc(0));
+    const names = Array.from({ length: 1020 }, (_, i) => String(i).padStart(4, '0'));
+    for (let at = 0; at < names.length; at += 20) {
+      await Promise.all(names.slice(at, at + 20).map((name) => store.put(name, Buffer.alloc(0))));
+    }
+    const line = await proxy();
+    expect((await open('paged').list('')).map(({ name }) => name)).toEqual(names);
+    expect(line.requests.at(-1)!.url).toContain('continuation-token=');
+  });
+
+  test('a request that meets silence is tried again', async () => {
+    const line = await proxy();
+    vi.stubEnv('AWS_MAX_ATTEMPTS', '10');
+    line.faults = ['silence'];
+    await open('silent', 1000).put('a', Buffer.from('x'));
+    expect(await open('silent').list('')).toEqual([{ name: 'a', size: 1 }]);
+  });
+
+  test('a refusal is not retried, and names the object but no credentials', async () => {
+    let requests = 0;
+    const url = await serve((_, res) => {
+      requests++;
+      refuse(res, 403, 'InvalidAccessKeyId', `${ACCESS_KEY} with ${SECRET_KEY} is unknown`);
+    });
+    vi.stubEnv('AWS_ENDPOINT_URL', url);
+    await expect(open('p').put('a', Buffer.alloc(1))).rejects.toThrow(
+      /^cannot write s3:\/\/backups\/p\/a: InvalidAccessKeyId: \[hidden\] with \[hidden\] is unknown$/,
+    );
+    expect(requests).toBe(1);
+  });
+
+  test('the server checks the signature', async () => {
+    vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'wrong');
+    await expect(open('p').list('')).rejects.toThrow('SignatureDoesNotMatch');
+  });
+
+  test('missing credentials are explained', async () => {
+    forget('AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY');
+    vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
+    await expect(open('p').list('')).rejects.toThrow(/no AWS credentials were found.*AWS_ACCESS_KEY_ID/);
+  });
+
+  test('a profile gives the credentials, the region and the endpoint', async () => {
+    const line = await proxy();
+    const endpoint = process.env.AWS_ENDPOINT_URL!.replace('127.0.0.1', 'localhost');
+    forget('AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_ENDPOINT_URL');
+    const keys = `[ops]\naws_access_key_id = ${ACCESS_KEY}\naws_secret_access_key = ${SECRET_KEY}\n`;
+    vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', writeTemporary(keys));
+    vi.stubEnv('AWS_CONFIG_FILE', writeTemporary(`[profile ops]\nregion = eu-north-1\nendpoint_url = ${endpoint}\n`));
+    vi.stubEnv('AWS_PROFILE', 'ops');
+    await open('profile').put('a', Buffer.alloc(1));
+    expect(line.requests[0]!.url).toMatch(/^\/backups\/profile\/a/);
+    expect(line.requests[0]!.headers.authorization).toContain('/eu-north-1/s3/');
+  });
+
+  test('a web identity token is exchanged for credentials', async () => {
+    let asked = new URLSearchParams();
+    const sts = await serve(async (req, res) => {
+      asked = new URLSearchParams(String(await buffer(req)));
+      const keys = `<AccessKeyId>${ACCESS_KEY}</AccessKeyId><SecretAccessKey>${SECRET_KEY}</SecretAccessKey>`;
+      const result = `<AssumeRoleWithWebIdentityResult><Credentials>${keys}</Credentials></AssumeRoleWithWebIdentityResult>`;
+      res.end(`<AssumeRoleWithWebIdentityResponse>${result}</AssumeRoleWithWebIdentityResponse>`);
+    });
+    forget('AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY');
+    vi.stubEnv('AWS_ENDPOINT_URL_STS', sts);
+    vi.stubEnv('AWS_ROLE_ARN', 'arn:aws:iam::123456789012:role/backup');
+    vi.stubEnv('AWS_WEB_IDENTITY_TOKEN_FILE', writeTemporary('token-of-the-pod'));
+    await open('identity').put('a', Buffer.alloc(1));
+    expect(asked.get('WebIdentityToken')).toBe('token-of-the-pod');
+  });
+});

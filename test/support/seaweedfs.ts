@@ -1,0 +1,66 @@
+/** A real S3 server. It starts only inside `describeIsolated`, where the AWS SDK cannot dial its default addresses. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
+import { vi } from 'vitest';
+import { findProgram } from './binaries.js';
+import { isIsolated } from './isolated.js';
+
+/** The namespace is new, so all of SeaweedFS's default ports are free. */
+export const S3_PORT = 8333;
+export const BUCKET = 'backups';
+export const ACCESS_KEY = 'test-access-key';
+export const SECRET_KEY = 'test-secret-key';
+
+export interface Seaweedfs {
+  /** The variables with which a program reaches `s3://backups/`. */
+  readonly env: Record<string, string>;
+  stop(): Promise<void>;
+}
+
+export async function startSeaweedfs(): Promise<Seaweedfs> {
+  if (!isIsolated()) throw new Error('start SeaweedFS inside describeIsolated');
+  const dir = mkdtempSync(join(tmpdir(), 'keel-s3-'));
+  const credentials = [{ accessKey: ACCESS_KEY, secretKey: SECRET_KEY }];
+  const identities = [{ name: 'test', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }];
+  writeFileSync(join(dir, 's3.json'), JSON.stringify({ identities }));
+  const log = openSync(join(dir, 'log'), 'w');
+  const flags = ['-dir=.', '-ip=127.0.0.1', '-s3', '-s3.config=s3.json', '-master.telemetry=false'];
+  const small = ['-master.volumeSizeLimitMB=1024', '-volume.max=32', '-volume.minFreeSpace=0'];
+  const sockets = ['-s3.localSocket=s3.sock', '-filer.localSocket=filer.sock'];
+  const argv = ['server', ...flags, ...small, ...sockets];
+  const child = spawn(findProgram('weed')!, argv, { cwd: dir, stdio: ['ignore', log, log] });
+  closeSync(log);
+  const exited = once(child, 'exit');
+  const stop = async () => {
+    child.kill('SIGKILL');
+    await exited;
+    rmSync(dir, { recursive: true, force: true });
+  };
+  const endpoint = `http://127.0.0.1:${S3_PORT}`;
+  await createBucket(endpoint).catch(async (error) => {
+    const said = readFileSync(join(dir, 'log'), 'utf8').slice(-2000);
+    await stop();
+    throw new Error(`SeaweedFS does not start: ${error.message}\n${said}`);
+  });
+  return {
+    env: { AWS_ENDPOINT_URL: endpoint, AWS_ACCESS_KEY_ID: ACCESS_KEY, AWS_SECRET_ACCESS_KEY: SECRET_KEY },
+    stop,
+  };
+}
+
+/** Returns once the server has stored an object, which it does some time after it listens. */
+async function createBucket(endpoint: string): Promise<void> {
+  const credentials = { accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY };
+  const client = new S3Client({ endpoint, region: 'us-east-1', credentials });
+  const patiently = { timeout: 100_000, interval: 200 };
+  try {
+    await vi.waitFor(() => client.send(new CreateBucketCommand({ Bucket: BUCKET })), patiently);
+    await vi.waitFor(() => client.send(new PutObjectCommand({ Bucket: BUCKET, Key: 'ready', Body: 'x' })), patiently);
+  } finally {
+    client.destroy();
+  }
+}
