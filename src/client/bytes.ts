@@ -49,6 +49,7 @@ export function bytePrefixEnd(prefix: string): string {
  * among other keys, pass bytes.
  */
 export function prefixEnd(prefix: string): string;
+/** Returns the `rangeEnd` of the keys that begin with the bytes of `prefix`. */
 export function prefixEnd(prefix: Uint8Array): Buffer;
 export function prefixEnd(prefix: Bytes): Bytes {
   if (typeof prefix !== 'string') return fromKey(bytePrefixEnd(toKey(prefix)));

@@ -75,6 +75,7 @@ export class Caller {
   }
 
   /**
+   * Sends one encoded request, with retries, and decodes the reply.
    * @param endpoint the only endpoint to ask
    * @throws KeelError (as a rejection)
    */

@@ -9,6 +9,7 @@ const { Cluster } = wire;
 const checkList = callOptions('memberList', { linearizable: true }, { serializable: 'linearizable: false' });
 const checkAdd = callOptions('memberAdd', { isLearner: true }, { learner: 'isLearner', asLearner: 'isLearner' });
 
+/** A member of the cluster, with its addresses. A learner receives the log, but does not vote. */
 export interface Member {
   readonly id: bigint;
   /** Empty until the member has started. */
@@ -18,6 +19,7 @@ export interface Member {
   readonly isLearner: boolean;
 }
 
+/** Result of a call that lists or changes the members. */
 export interface MembersResult {
   readonly header: Header;
   /** All members, after the change. */
@@ -32,13 +34,17 @@ export class ClusterService {
     this.#caller = caller;
   }
 
-  /** @param options.linearizable false: answer from one member's state, which may lag. Default true */
+  /**
+   * Lists the members.
+   * @param options.linearizable false: answer from one member's state, which may lag. Default true
+   */
   async memberList(options: CallOptions & { readonly linearizable?: boolean } = {}): Promise<MembersResult> {
     checkList(options);
     const request = { linearizable: options.linearizable ?? true };
     return toMembers(await this.#caller.ask(Cluster.MemberList, request, 'read', callPart(options)));
   }
 
+  /** Announces a new member, which you start afterwards. Unless it is a learner, it counts for the quorum at once. */
   async memberAdd(
     peerUrls: readonly string[],
     options: CallOptions & { readonly isLearner?: boolean } = {},
@@ -49,10 +55,12 @@ export class ClusterService {
     return { ...toMembers(reply), member: withJson(reply.member ?? wire.Member.make()) };
   }
 
+  /** Removes a member from the cluster for good. */
   async memberRemove(id: bigint, options: CallOptions = {}): Promise<MembersResult> {
     return toMembers(await this.#caller.ask(Cluster.MemberRemove, { id }, 'write', options));
   }
 
+  /** Replaces a member's peer URLs. */
   async memberUpdate(id: bigint, peerUrls: readonly string[], options: CallOptions = {}): Promise<MembersResult> {
     return toMembers(await this.#caller.ask(Cluster.MemberUpdate, { id, peerUrls }, 'write', options));
   }

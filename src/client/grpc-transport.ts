@@ -30,6 +30,7 @@ export const REQUEST_BYTES_MAX = 2 * 1024 * 1024;
 /** An attempt to connect that has taken this long begins again, with a new look-up. The time is grpc-go's. */
 const CONNECT_MS = 20_000;
 
+/** Certificates for TLS connections. They are the contents of PEM files, not paths. */
 export interface TlsOptions {
   /**
    * PEM of the trusted authorities; an intermediate needs no root. Default: the system's, or those in SSL_CERT_FILE and
@@ -43,6 +44,7 @@ export interface TlsOptions {
   readonly insecureSkipVerify?: boolean;
 }
 
+/** Options of a GrpcDialer. A KeelClient derives them from its own options. */
 export interface GrpcDialerOptions {
   /** Timeout of a connection attempt; its calls then go to another endpoint. */
   readonly dialTimeoutMs: number;
@@ -67,6 +69,7 @@ export class GrpcDialer implements Dialer {
     this.#options = options;
   }
 
+  /** Returns a connection to one endpoint. If the endpoint is malformed, every call on that connection fails. */
   dial(endpoint: string): Connection {
     try {
       const { target, secure } = parseEndpoint(endpoint, this.#options.tls !== null);

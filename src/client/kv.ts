@@ -38,6 +38,7 @@ export class KvService {
     this.#caller = caller;
   }
 
+  /** Sets the value of a key, and creates the key if it does not exist. */
   async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<PutResult> {
     checkPut(options);
     const { prefix } = this.#caller;
@@ -46,6 +47,7 @@ export class KvService {
     return toPutResult(reply, prefix.length);
   }
 
+  /** Reads one key, or the range that the options name. If no key matches, `kvs` is empty. */
   async get(key: Bytes, options: GetOptions & CallOptions = {}): Promise<RangeResult> {
     checkGet(options);
     const { prefix } = this.#caller;
@@ -69,6 +71,7 @@ export class KvService {
     }
   }
 
+  /** Deletes one key, or the range that the options name. A missing key is no error. */
   async delete(key: Bytes, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult> {
     checkDelete(options);
     const { prefix } = this.#caller;
@@ -77,7 +80,10 @@ export class KvService {
     return toDeleteResult(reply, prefix.length);
   }
 
-  /** @param options.idempotent running it twice has the same effect as once, so it is retried like a read */
+  /**
+   * Runs a transaction atomically. `succeeded` tells whether all its conditions held.
+   * @param options.idempotent running it twice has the same effect as once, so it is retried like a read
+   */
   async txn(txn: TxnSpec, options: CallOptions & { readonly idempotent?: boolean } = {}): Promise<TxnResult> {
     checkTxn(options);
     const { prefix } = this.#caller;

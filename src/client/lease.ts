@@ -26,6 +26,7 @@ const checkTimeToLive = callOptions(
 );
 const checkKeepAlive = optionsOf<object>('lease.keepAlive', { ttl: true, signal: true }, { abortSignal: 'signal' });
 
+/** Result of `lease.grant`: the new lease. */
 export interface LeaseGrantResult {
   readonly header: Header;
   readonly id: LeaseId;
@@ -33,12 +34,14 @@ export interface LeaseGrantResult {
   readonly ttl: number;
 }
 
+/** Result of one renewal. The lease now lives for `ttl` more seconds. */
 export interface LeaseKeepAliveResult {
   readonly header: Header;
   readonly id: LeaseId;
   readonly ttl: number;
 }
 
+/** Result of `lease.timeToLive`. */
 export interface LeaseTimeToLiveResult {
   readonly header: Header;
   readonly id: LeaseId;
@@ -57,7 +60,10 @@ export class LeaseService {
     this.#caller = caller;
   }
 
-  /** @param ttl seconds. @param options.id 0n (default): the server chooses */
+  /**
+   * Creates a lease that expires after `ttl` seconds unless it is renewed.
+   * @param options.id 0n (default): the server chooses
+   */
   async grant(ttl: number, options: CallOptions & { readonly id?: LeaseId } = {}): Promise<LeaseGrantResult> {
     checkGrant(options);
     const reply = await this.#caller.ask(Lease.LeaseGrant, { ttl, id: options.id ?? 0n }, 'write', callPart(options));
@@ -70,6 +76,7 @@ export class LeaseService {
     return { header: toHeader(reply.header) };
   }
 
+  /** Returns the seconds that a lease has left. With `keys`, it also returns the attached keys. */
   async timeToLive(
     id: LeaseId,
     options: CallOptions & { readonly keys?: boolean } = {},

@@ -85,26 +85,32 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
     return this.#isConnected && !this.#stop.signal.aborted;
   }
 
+  /** Number of keys in the map. */
   get size(): number {
     return this.#values.size;
   }
 
+  /** Returns the decoded value of a key, or undefined. It reads from memory, without a call to the store. */
   get(key: string): T | undefined {
     return this.#values.get(key);
   }
 
+  /** Whether the map has this key. */
   has(key: string): boolean {
     return this.#values.has(key);
   }
 
+  /** Iterates over the keys, which lack the namespace's prefix. */
   keys(): IterableIterator<string> {
     return this.#values.keys();
   }
 
+  /** Iterates over the decoded values. */
   values(): IterableIterator<T> {
     return this.#values.values();
   }
 
+  /** Iterates over pairs of key and decoded value. */
   entries(): IterableIterator<[string, T]> {
     return this.#values.entries();
   }

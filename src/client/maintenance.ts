@@ -10,13 +10,16 @@ const { Maintenance } = wire;
 const checkHash = callOptions('hashKv', { revision: true }, { rev: 'revision' });
 const checkSnapshot = signalOnly('snapshot');
 
+/** Kind of an alarm. NOSPACE means that the database has reached its quota, and CORRUPT that the data of members differs. */
 export type AlarmName = 'NONE' | 'NOSPACE' | 'CORRUPT';
 
+/** An alarm that was raised for a member. It restricts the whole cluster until it is disarmed. */
 export interface Alarm {
   readonly memberId: bigint;
   readonly alarm: AlarmName;
 }
 
+/** State of one member: its version, the size of its database in bytes, and its position in the Raft log. */
 export interface StatusResult {
   readonly header: Header;
   readonly version: string;
@@ -36,6 +39,7 @@ export interface StatusResult {
   readonly downgrade: { readonly enabled: boolean; readonly targetVersion: string } | null;
 }
 
+/** One piece of a snapshot. The blobs, written one after the other, are the snapshot file. */
 export interface SnapshotChunk {
   /** Bytes that follow this chunk. */
   readonly remainingBytes: number;
@@ -52,6 +56,7 @@ export class MaintenanceService {
     this.#caller = caller;
   }
 
+  /** Returns the state of one member. */
   async status(endpoint?: string, options: CallOptions = {}): Promise<StatusResult> {
     const r = await this.#caller.ask(Maintenance.Status, {}, 'read', options, endpoint);
     const { downgradeInfo, header, ...rest } = r;
@@ -69,6 +74,7 @@ export class MaintenanceService {
     return { ...r, header: toHeader(r.header) };
   }
 
+  /** Lists the alarms that are raised in the cluster. */
   async alarms(options: CallOptions = {}): Promise<{ header: Header; alarms: Alarm[] }> {
     return this.#alarm({ action: wire.AlarmAction.GET, memberId: 0n, alarm: wire.AlarmType.NONE }, 'read', options);
   }
@@ -95,6 +101,7 @@ export class MaintenanceService {
     };
   }
 
+  /** Rewrites one member's database, to free the space of compacted revisions. A large database needs a longer `timeoutMs`. */
   async defragment(endpoint?: string, options: CallOptions = {}): Promise<{ header: Header }> {
     const r = await this.#caller.ask(Maintenance.Defragment, {}, 'write', options, endpoint);
     return { header: toHeader(r.header) };
@@ -106,6 +113,7 @@ export class MaintenanceService {
     return { header: toHeader(r.header) };
   }
 
+  /** Checks, starts or cancels a downgrade of the cluster to an older version of etcd, such as `3.6`. */
   async downgrade(
     action: 'validate' | 'enable' | 'cancel',
     version: string,

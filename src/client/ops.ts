@@ -19,8 +19,10 @@ import { resolveRange, toBuffer, toKey } from './bytes.js';
 import { checked, wrongType } from './encode.js';
 import { optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
 
+/** ID of a lease, a signed 64-bit integer. 0n means no lease. */
 export type LeaseId = bigint;
 
+/** Options of `put` and `Op.put`. */
 export interface PutOptions {
   /** Attach the key to this lease; 0n detaches it. */
   readonly lease?: LeaseId;
@@ -32,6 +34,7 @@ export interface PutOptions {
   readonly ignoreLease?: boolean;
 }
 
+/** Options of `get` and `Op.get`: which keys to read, at which revision, and in which order. */
 export interface GetOptions extends KeyRange {
   /** Maximum number of keys; 0 is all. */
   readonly limit?: number;
@@ -49,6 +52,7 @@ export interface GetOptions extends KeyRange {
   readonly maxCreateRevision?: number;
 }
 
+/** Options of `delete` and `Op.delete`. With `prevKv`, the result has the deleted keys and values. */
 export interface DeleteOptions extends KeyRange {
   readonly prevKv?: boolean;
 }
@@ -117,6 +121,7 @@ export interface TxnSpec {
   readonly failure?: readonly Op[];
 }
 
+/** Makes the operations of a transaction. */
 export const Op = Object.freeze({
   get(key: Bytes, options: GetOptions = {}): Op {
     checkGet(options);
@@ -136,6 +141,7 @@ export const Op = Object.freeze({
   },
 });
 
+/** Operator of a condition. The stored value is on its left, and your value on its right. */
 export type Comparison = '=' | '!=' | '<' | '>';
 
 const RESULT: Readonly<Record<Comparison, number>> = {
@@ -181,8 +187,11 @@ export const Compare = Object.freeze({
  *   await client.txn(txn);
  */
 export interface Txn extends Required<TxnSpec> {
+  /** Adds conditions, which must all hold. */
   if(...compare: Compare[]): Txn;
+  /** Adds operations that run if all conditions hold. */
   do(...success: Op[]): Txn;
+  /** Adds operations that run if a condition does not hold. */
   else(...failure: Op[]): Txn;
 }
 
@@ -197,6 +206,7 @@ function makeTxn(compare: readonly Compare[], success: readonly Op[], failure: r
   });
 }
 
+/** The empty transaction, from which `if`, `do` and `else` build others. */
 export const Txn: Txn = makeTxn([], [], []);
 
 export function putRequest(key: Bytes, value: Bytes, options: PutOptions): wire.PutRequest {

@@ -13,6 +13,7 @@ import { prefixed } from './prefixed.js';
 import type { Header, WatchEvent } from './results.js';
 import { toEvent, toHeader } from './results.js';
 
+/** Options of `watch`: which keys to watch, and from which revision. */
 export interface WatchOptions extends KeyRange {
   /** First revision to watch; 0 (default): from now on. */
   readonly startRevision?: number;
@@ -36,6 +37,7 @@ export interface WatchBatch {
   readonly events: WatchEvent[];
 }
 
+/** Events that a Watch emits, with the arguments of their listeners. */
 export interface WatchEvents {
   /** The watch was created, for the first time. @param revision of the store then */
   created: [revision: number];
