@@ -181,10 +181,15 @@ export class SimNode {
     this.busy();
     const env = this.#env(life);
     life.run(() =>
-      openMember(env, this.#options.config, (err, member) => {
-        if (err !== null || member === null) return this.#died(life, err ?? new Error('no member'));
-        this.#serve(life, member, env);
-      }),
+      openMember(
+        env,
+        this.#options.config,
+        (err, member) => {
+          if (err !== null || member === null) return this.#died(life, err ?? new Error('no member'));
+          this.#serve(life, member, env);
+        },
+        [this.#peerAddress],
+      ),
     );
   }
 
@@ -237,12 +242,14 @@ export class SimNode {
       this.#openClientPort();
       this.onReady?.();
     };
-    const { advertisePeerUrls } = this.#options.config;
-    const address = (advertisePeerUrls.at(-1) ?? '').replace(/^https?:\/\//, '');
-    member.listen(address, (err) => {
+    member.listen(this.#peerAddress, (err) => {
       if (err !== null) return this.#died(life, err);
       member.start();
     });
+  }
+
+  get #peerAddress(): string {
+    return (this.#options.config.advertisePeerUrls.at(-1) ?? '').replace(/^https?:\/\//, '');
   }
 
   #env(life: Incarnation): Env {

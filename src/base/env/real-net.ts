@@ -39,7 +39,9 @@ export class RealNet implements Net {
    * @param server does TLS on accepted connections; null for none
    */
   reserve(address: string, cb: (err: Error | null, address: string) => void, server: TlsServer | null = null): void {
-    const reservation = new Reservation(server);
+    const reservation: Reservation = new Reservation(server, () =>
+      this.#reserved.set(reservation.address, reservation),
+    );
     bind(
       address,
       (socket) => reservation.take(socket),
@@ -61,7 +63,7 @@ export class RealNet implements Net {
     if (open === 0) return cb();
     for (const reservation of left) {
       reservation.drop();
-      reservation.listener?.close(() => {
+      reservation.close(() => {
         if (--open === 0) cb();
       });
     }
@@ -107,9 +109,11 @@ class Reservation implements NetListener {
   readonly #held: net.Socket[] = [];
   #accept: ((socket: net.Socket) => void) | null = null;
   readonly #server: TlsServer | null;
+  readonly #reserveAgain: () => void;
 
-  constructor(server: TlsServer | null) {
+  constructor(server: TlsServer | null, reserveAgain: () => void) {
     this.#server = server;
+    this.#reserveAgain = reserveAgain;
   }
 
   get address(): string {
@@ -121,6 +125,13 @@ class Reservation implements NetListener {
     this.#server?.close();
     if (this.listener === null) cb();
     else this.listener.close(cb);
+  }
+
+  handBack(): void {
+    this.#accept = null;
+    // A handshake that ends before the next `listen` has no owner. Its dialer tries again.
+    if (this.#server !== null) this.#server.onSecure = (socket) => socket.destroy();
+    this.#reserveAgain();
   }
 
   take(socket: net.Socket): void {

@@ -231,6 +231,8 @@ export interface Net {
 export interface NetListener {
   readonly address: string;
   close(cb?: () => void): void;
+  /** Only for an address that was bound before `listen`: keeps it bound, with its TLS, until the next `listen`. */
+  handBack?(): void;
 }
 
 /** A connection. The owner sets the handlers before the turn ends. */

@@ -101,6 +101,8 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   tuneHeap('member');
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));
   let member: Awaited<ReturnType<typeof startMember>>;
+  // A start may wait for other members for long, and PID 1 of a container ignores a signal that has no handler.
+  if (process.pid === 1) for (const signal of STOP_SIGNALS) process.on(signal, endBySignal);
   try {
     if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
     member = await startMember({ ...config.options, config: config.member, logger });
@@ -123,7 +125,7 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
       },
     );
   };
-  for (const signal of STOP_SIGNALS) process.on(signal, stop);
+  for (const signal of STOP_SIGNALS) process.on(signal, stop).off(signal, endBySignal);
   // A member of `keel cluster up` ends with it. Other process managers may close their IPC channel at any time, so only
   // this one counts.
   const supervised = process.env[SUPERVISED] === '1';

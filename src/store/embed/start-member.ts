@@ -71,7 +71,8 @@ const DRAIN_MS = 3000;
 
 /**
  * Starts a member: opens its folder (creates it if needed), binds its ports, and joins its cluster, then resolves.
- * Clients are served from `ready` on; those that connect earlier wait.
+ * Clients are served from `ready` on; those that connect earlier wait. With `config.autoRejoin` and an empty folder, it resolves
+ * only after the other members have answered, so start all members of a new cluster before you await one.
  *
  * @throws ConfigError for an invalid configuration or a folder of another member, ListenError for a port that cannot be
  * opened, TlsError for invalid certificates, and errors of the disk. Nothing is left open then. If a port is in use,
@@ -109,8 +110,8 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     logStart(env.log, config, asked ?? moved.listenPeerUrls, clientUrls);
     if (hasSeparateLog(folders)) unlock = await lockLog(env, config);
     const openDiscovered = async (): Promise<Member> =>
-      open(env, { ...config, initialCluster: await discoverCluster(env, config, domain, discoverySrvName) });
-    const member = await (discovers ? openDiscovered() : open(env, config)).catch((err) => {
+      open(env, { ...config, initialCluster: await discoverCluster(env, config, domain, discoverySrvName) }, peers);
+    const member = await (discovers ? openDiscovered() : open(env, config, peers)).catch((err) => {
       // A restart needs no DNS, unless the store that lists the peers is damaged.
       if (domain === '' || discovers || err.code !== 'ERR_DAMAGED') throw err;
       env.log.warn('looking for peers in DNS', { error: err.message });
@@ -403,12 +404,17 @@ function completeConfig(
   };
 }
 
-function open(env: RealEnv, config: MemberConfig): Promise<Member> {
+function open(env: RealEnv, config: MemberConfig, peers: PeerAddresses): Promise<Member> {
   return new Promise((resolve, reject) => {
-    openMember(env, config, (err, member) => {
-      if (member !== null) resolve(member);
-      else reject(err ?? new Error('the member could not be opened'));
-    });
+    openMember(
+      env,
+      config,
+      (err, member) => {
+        if (member !== null) resolve(member);
+        else reject(err ?? new Error('the member could not be opened'));
+      },
+      peers.addresses,
+    );
   });
 }
 

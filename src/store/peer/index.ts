@@ -15,3 +15,4 @@ export type {
 export { ask } from './ask.js';
 export { NetPeerHub } from './hub.js';
 export { type LinkTimes, linkTimes, linkTimesFor } from './link.js';
+export { ANONYMOUS, type WaitingHandlers, WaitingPort } from './waiting-port.js';

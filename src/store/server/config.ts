@@ -49,6 +49,8 @@ export interface MemberConfig {
   readonly maxLearners: number;
   /** The leader promotes learners that have caught up; default false */
   readonly autoPromote: boolean;
+  /** A member that has lost its data directory gets a new id from the leader (boot/rejoin.ts); default false */
+  readonly autoRejoin?: boolean;
   /** Starts as a cluster of this member alone, with its data (boot/force-new-cluster.ts) */
   readonly forceNewCluster: boolean;
   /** Converts a data directory of etcd, and starts as the same member; default false */
@@ -194,6 +196,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     strictReconfigCheck: true,
     maxLearners: 1,
     autoPromote: false,
+    autoRejoin: false,
     forceNewCluster: false,
     importEtcdData: false,
     onDiskDamage: 'repair',

@@ -1,3 +1,4 @@
+import { canonicalUrl } from '../../base/util/addresses.js';
 import { sha1 } from '../../base/util/sha.js';
 
 /**
@@ -8,6 +9,21 @@ export function memberIdOf(peerUrls: readonly string[], token: string, addedAtSe
   const sorted = [...peerUrls].sort();
   const tail = addedAtSeconds === null ? token : String(addedAtSeconds);
   return sha1(sorted.join(''), tail).readBigUInt64BE(0);
+}
+
+/**
+ * Id of a member that rejoins: 32 bits of a hash, followed by the 32-bit nonce that the member has drawn. Any later leader can so
+ * tell from a learner's record alone that it replaces a voter, although etcd's record has no field for that.
+ */
+export function rejoinIdOf(peerUrls: readonly string[], nonce: number, isVoter: boolean): bigint {
+  const urls = peerUrls.map((url) => canonicalUrl(url));
+  const hash = memberIdOf(urls, `${isVoter ? 'voter' : 'learner'} ${nonce}`);
+  return ((hash >> 32n) << 32n) | BigInt(nonce);
+}
+
+/** Whether a member is a learner that has taken the place of a voter. */
+export function awaitsPromotion(member: { id: bigint; peerUrls: readonly string[]; isLearner: boolean }): boolean {
+  return member.isLearner && member.id === rejoinIdOf(member.peerUrls, Number(member.id & 0xffff_ffffn), true);
 }
 
 /** Cluster id, equal to etcd's: SHA-1 over the ascending member ids, 8 bytes each. Fixed at bootstrap. */

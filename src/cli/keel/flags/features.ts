@@ -82,6 +82,12 @@ export const OWN = group('Keel', [
     'As leader, promote learners to voters once they have caught up.',
   ],
   [
+    'auto-rejoin',
+    'bool',
+    { config: 'autoRejoin' },
+    'Rejoin the cluster under a new member ID if the data directory was lost. All members need the flag, and a new cluster waits for all of them.',
+  ],
+  [
     'on-disk-damage',
     'string',
     'repair',

@@ -32,6 +32,7 @@ import { PeerQuestions } from '../requests/peer-questions.js';
 import { Proposer } from '../requests/proposer.js';
 import { Reads } from '../requests/reads.js';
 import { Reconfiguration } from '../requests/reconfiguration.js';
+import { Rejoins } from '../requests/rejoins.js';
 import { Applier } from '../state/applier.js';
 import { ConfChanges } from '../state/conf-changes.js';
 import { SlowApplies } from '../state/slow-applies.js';
@@ -93,6 +94,7 @@ export function makeMember(opened: MemberParts): Member {
   // Members
   const peers = new PeerList(opened);
   const changes = new Reconfiguration({ ...base, ids, proposals, proposer });
+  const rejoins = config.autoRejoin ? new Rejoins({ ...base, reads, changes }) : null;
   const removal = new Removal(env.timers, log, raft, () => {
     changes.removed();
     member.stop(() => member.onEnded?.());
@@ -148,7 +150,7 @@ export function makeMember(opened: MemberParts): Member {
   // Time, in the order of the ticks
   const early = new EarlyCampaign(opened, config.initialElectionTickAdvance ? 1 + env.rng.below(4) : null);
   const withheld = new WithheldVote(opened, log);
-  const promoters = config.autoPromote ? [new AutoPromoter(raft, changes, log)] : [];
+  const promoters = config.autoPromote || rejoins ? [new AutoPromoter(raft, changes, log, config.autoPromote)] : [];
   const stalls = new Stalls({ ...base, publisher });
   const requests = [proposer, reads, leases, tokens, gate];
   const state = [
@@ -157,6 +159,7 @@ export function makeMember(opened: MemberParts): Member {
     upkeep,
     withheld,
     ...promoters,
+    ...(rejoins ? [rejoins] : []),
     versions,
     stalls,
     agreement,
@@ -166,7 +169,7 @@ export function makeMember(opened: MemberParts): Member {
   const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers
-  const questions = new PeerQuestions({ ...opened, leases, changes });
+  const questions = new PeerQuestions({ ...opened, leases, changes, rejoins });
   leadership.ticker = ticker;
   const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, upkeep, questions };
   opened.hub.handlers = new PeerInbox(inbox, timeoutMs);

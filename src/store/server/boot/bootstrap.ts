@@ -20,9 +20,11 @@ export interface Bootstrap {
 /**
  * Makes the first log of a new cluster, as etcd does: one configuration change for each member, by ascending id, committed
  * in term 1. Every member makes the same log.
+ * @param term above 1 if the others have campaigned already. This member gives them no vote in that term, since it may have
+ * voted in it with a data directory that is lost.
  * @throws ConfigError if names and URLs contradict each other
  */
-export function bootstrapNew(config: MemberConfig): Bootstrap {
+export function bootstrapNew(config: MemberConfig, term = 1): Bootstrap {
   const own = findOwn(config);
   // Members that find each other in DNS know only their own name. All leave it out, so that their logs are equal.
   const hasNames = config.initialCluster.every(({ name }) => name !== '');
@@ -44,11 +46,12 @@ export function bootstrapNew(config: MemberConfig): Bootstrap {
     const change = ConfChange.encode({ id: 0n, type: ConfChangeType.ADD_NODE, nodeId: record.id, context });
     return new Entry(EntryType.CONF_CHANGE, 1, i + 1, change);
   });
+  const memberId = memberIdOf(own.peerUrls, config.initialClusterToken);
   return {
-    memberId: memberIdOf(own.peerUrls, config.initialClusterToken),
+    memberId,
     clusterId: clusterIdOf(records.map((record) => record.id)),
     entries,
-    hardState: { term: 1, vote: 0n, commit: entries.length },
+    hardState: { term, vote: term > 1 ? memberId : 0n, commit: entries.length },
     confState: { voters: [], learners: [] },
   };
 }

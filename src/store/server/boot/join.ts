@@ -1,7 +1,7 @@
 import type { Env } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
 import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
-import { ask } from '../../peer/index.js';
+import { ANONYMOUS, ask } from '../../peer/index.js';
 import type { MemberConfig } from '../config.js';
 import { ConfigError } from '../config.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
@@ -16,7 +16,7 @@ export function joinTimeoutMs(config: MemberConfig): number {
 }
 
 /** Returns the reason why this version cannot join a cluster of that version, in etcd's words, or null. */
-function incompatible(clusterVersion: string | null): string | null {
+export function incompatible(clusterVersion: string | null): string | null {
   if (clusterVersion === null) return null;
   if (compareVersions(clusterVersion, MIN_CLUSTER_VERSION) < 0) {
     return `the running cluster version(${clusterVersion}) is lower than the minimal cluster version(${MIN_CLUSTER_VERSION}) supported`;
@@ -130,9 +130,6 @@ export function refuseWipedMember(
     });
   }
 }
-
-/** Sender of a question before this member knows its id. */
-const ANONYMOUS = { clusterId: 0n, memberId: 0n, version: ETCD_VERSION, minClusterVersion: MIN_CLUSTER_VERSION };
 
 function urlsOfOthers(config: MemberConfig): string[] {
   return config.initialCluster.filter((member) => member.name !== config.name).flatMap((member) => member.peerUrls);

@@ -32,10 +32,16 @@ import { joinExisting, refuseWipedMember } from './join.js';
 import { checkLogFolder, noteLogFolder } from './log-folder.js';
 import type { Member } from './member.js';
 import { explainReadOnly, makeMemberFolder, refuseForeignFolder, refuseUnfinishedRestore } from './member-folder.js';
+import { Rejoin } from './rejoin.js';
 import type { Attempt } from './repair.js';
 import { mayReplaceLog, openRepairing, replayFrom } from './repair.js';
 
 type OpenCallback = (err: Error | null, member: Member | null) => void;
+
+interface Start {
+  readonly attempt: Attempt;
+  readonly peerAddresses: readonly string[];
+}
 
 interface Opened {
   readonly backend: StoredBackend;
@@ -48,8 +54,15 @@ interface Opened {
  *
  *   <data-dir>/member/wal    the log (etcd's format), unless --wal-dir names another folder
  *   <data-dir>/member/keel   the backend; its lock is the member's lock, and is taken first
+ *
+ * @param peerAddresses where an empty member with --auto-rejoin listens until it has an id, as host:port
  */
-export function openMember(env: Env, config: MemberConfig, cb: OpenCallback): void {
+export function openMember(
+  env: Env,
+  config: MemberConfig,
+  cb: OpenCallback,
+  peerAddresses: readonly string[] = [],
+): void {
   let tokens: TokenProvider;
   try {
     validate(config);
@@ -65,12 +78,13 @@ export function openMember(env: Env, config: MemberConfig, cb: OpenCallback): vo
   openRepairing(
     env,
     config,
-    (attempt, done) => openFolder(env, config, tokens, attempt, done),
+    (attempt, done) => openFolder(env, config, tokens, { attempt, peerAddresses }, done),
     (err, member) => cb(err && explainReadOnly(err, config), member),
   );
 }
 
-function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, attempt: Attempt, cb: OpenCallback): void {
+function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, start: Start, cb: OpenCallback): void {
+  const { attempt } = start;
   const { tuning } = config;
   const { flushIntervalMs: flushMs, flushBytes, largeRowBytes, valueFileBytes } = tuning;
   const options = { flushMs, flushBytes, largeRowBytes, valueFileBytes, replayFrom: replayFrom(env.disk, config) };
@@ -82,7 +96,7 @@ function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, attem
     if (attempt.isNoted) return fail(new Error('damage was noted while the member ran'));
     const open = (known: MemberConfig): void => {
       try {
-        openLog(env, known, attempt, backend, (logError, opened) => {
+        openLog(env, known, start, backend, (logError, opened) => {
           if (logError !== null || opened === null) return fail(logError ?? new Error('no log'));
           assemble(env, config, tokens, opened, (assembleError, member) => {
             if (assembleError === null) return cb(null, member);
@@ -104,7 +118,7 @@ function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, attem
 function openLog(
   env: Env,
   config: MemberConfig,
-  attempt: Attempt,
+  { attempt, peerAddresses }: Start,
   backend: StoredBackend,
   cb: (err: Error | null, opened: Opened | null) => void,
 ): void {
@@ -114,7 +128,11 @@ function openLog(
     : replaceLog(env, config, attempt, backend);
   if (log !== null) {
     const isEmpty = log.hardState === null && log.entries.length === 0 && backend.appliedIndex === 0;
-    if (isEmpty && config.initialClusterState === 'new') return writeBootstrap(config, backend, log, cb);
+    if (isEmpty && config.initialClusterState === 'new') {
+      // A member that has rejoined keeps --initial-cluster-state=new, and its log is empty until the leader fills it.
+      const hasJoined = config.autoRejoin && log.metadata.nodeId !== bootstrapNew(config).memberId;
+      if (!hasJoined) return writeBootstrap(config, backend, log, cb);
+    }
     if (!config.forceNewCluster) return cb(null, { backend, log });
     return forceNewCluster(env, backend, log, config.advertisePeerUrls, (err, alone) => {
       if (alone !== null) cb(null, { backend, log: alone });
@@ -124,6 +142,20 @@ function openLog(
   if (backend.appliedIndex > 0) {
     const what = `${dir} is missing, but the store beside it is at index ${backend.appliedIndex}`;
     throw new ConfigError(`${what}; put it back, or save what the store holds (keelutl snapshot save --data-dir)`);
+  }
+  if (config.autoRejoin) {
+    // Wrong flags are reported before the wait.
+    if (config.initialClusterState === 'new') bootstrapNew(config);
+    return new Rejoin(env, config, (err, place) => {
+      if (place === null) return cb(err, null);
+      try {
+        const made = createLog(env, config, backend, dir, { nodeId: place.nodeId, clusterId: place.clusterId });
+        if (place.foundingTerm === null) cb(null, { backend, log: made });
+        else writeBootstrap(config, backend, made, cb, place.foundingTerm);
+      } catch (error) {
+        cb(error as Error, null);
+      }
+    }).start(peerAddresses);
   }
   if (config.initialClusterState === 'new') {
     const { memberId, clusterId } = bootstrapNew(config);
@@ -252,8 +284,9 @@ function writeBootstrap(
   backend: StoredBackend,
   log: WalOpened<Wal>,
   cb: (err: Error | null, opened: Opened | null) => void,
+  term = 1,
 ): void {
-  const { entries, hardState, memberId, clusterId } = bootstrapNew(config);
+  const { entries, hardState, memberId, clusterId } = bootstrapNew(config, term);
   if (memberId !== log.metadata.nodeId || clusterId !== log.metadata.clusterId) {
     const text = `${config.dataDir} belongs to member ${hex(log.metadata.nodeId)} of cluster ${hex(log.metadata.clusterId)}, whose first start did not finish; give the --initial-* flags of that start, or empty it: it holds no data yet`;
     return log.wal.close(() => cb(new ConfigError(text), null));

@@ -1,20 +1,26 @@
 import { hex } from '../../../base/util/hex.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { Raft } from '../../raft/index.js';
+import { awaitsPromotion } from '../ids.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
 
 /** Interval between checks of the learners, ms. */
 const CHECK_MS = 1000;
 
-/** --auto-promote: the leader promotes learners that are started and caught up, one at a time. */
+/**
+ * The leader promotes learners that are started and caught up, one at a time: all of them with --auto-promote, and with
+ * --auto-rejoin those that have replaced a voter.
+ */
 export class AutoPromoter {
   readonly #raft: Raft;
   readonly #changes: Reconfiguration;
   readonly #log: Logger;
+  readonly #promotesAll: boolean;
   #next = 0;
   #promoting = false;
 
-  constructor(raft: Raft, changes: Reconfiguration, log: Logger) {
+  constructor(raft: Raft, changes: Reconfiguration, log: Logger, promotesAll: boolean) {
+    this.#promotesAll = promotesAll;
     this.#raft = raft;
     this.#changes = changes;
     this.#log = log;
@@ -26,6 +32,7 @@ export class AutoPromoter {
     this.#next = now + CHECK_MS;
     const learner = this.#changes.membership
       .all()
+      .filter((member) => this.#promotesAll || awaitsPromotion(member))
       .find(
         ({ id, isLearner, name }) =>
           isLearner && name !== '' && this.#changes.activeSince(id) >= 0 && this.#changes.readiness(id) === null,

@@ -5,6 +5,8 @@ export interface MembersAnswer {
   readonly clusterVersion: string | null;
   /** Absent in answers of etcd and of older versions. */
   readonly isDowngrading?: boolean;
+  /** Absent unless the member has --auto-rejoin. */
+  readonly rejoin?: RejoinState;
   readonly members: readonly {
     readonly id: string;
     readonly name: string;
@@ -16,12 +18,29 @@ export interface MembersAnswer {
   }[];
 }
 
+export interface RejoinState {
+  /** The member knows of no leader, past or present, and holds no data: it would take part in founding the cluster. */
+  readonly isFresh: boolean;
+  readonly term: number;
+  readonly isLeader: boolean;
+}
+
+/** Checks an answer from an address at which any program may listen. */
+export function isMembersAnswer(body: unknown): body is MembersAnswer {
+  const { clusterId, clusterVersion, members, rejoin } = (body ?? {}) as MembersAnswer;
+  if (!isHexId(clusterId) || (clusterVersion !== null && typeof clusterVersion !== 'string')) return false;
+  if (rejoin !== undefined && !isInteger(rejoin?.term)) return false;
+  return Array.isArray(members) && members.every((m) => isHexId(m?.id) && isTexts(m.peerUrls) && isTexts(m.clientUrls));
+}
+
 type Check = (value: unknown) => boolean;
 
 const isInteger: Check = Number.isSafeInteger;
 /** Ids travel as decimal strings, since msgpack has no u64. Those of leases have a sign. */
 const isLeaseId: Check = (value) => isDecimal(value) && BigInt.asIntN(64, BigInt(value)) === BigInt(value);
 const isId: Check = (value) => isDecimal(value) && BigInt.asUintN(64, BigInt(value)) === BigInt(value);
+const isHexId: Check = (value) => typeof value === 'string' && /^[0-9a-f]{1,16}$/.test(value);
+const isTexts: Check = (value) => Array.isArray(value) && value.every((item) => typeof item === 'string');
 
 function isDecimal(value: unknown): value is string {
   return typeof value === 'string' && /^-?\d{1,20}$/.test(value);
@@ -32,6 +51,8 @@ const SHAPES = new Map<string, Readonly<Record<string, Check>>>([
   ['lease-renew', { id: isLeaseId }],
   ['lease-ttl', { id: isLeaseId }],
   ['member-promote', { id: isId }],
+  ['rejoin', { peerUrls: isTexts }],
+  ['give-up-id', { clusterId: isHexId, id: isHexId }],
   ['hash-kv', { revision: isInteger }],
   ['diverged', { index: isInteger, sound: (ids) => Array.isArray(ids) && ids.every(isId) }],
   [

@@ -10,6 +10,7 @@ import { memberToWire } from '../state/member-record.js';
 import type { Membership } from '../state/membership.js';
 import type { LeaseKeeper } from './lease-keeper.js';
 import type { Reconfiguration } from './reconfiguration.js';
+import type { Rejoins } from './rejoins.js';
 
 export interface PeerQuestionsParts {
   readonly clusterId: bigint;
@@ -18,6 +19,8 @@ export interface PeerQuestionsParts {
   readonly membership: Membership;
   readonly leases: LeaseKeeper;
   readonly changes: Reconfiguration;
+  /** Null without --auto-rejoin. */
+  readonly rejoins: Rejoins | null;
 }
 
 /** Answers the requests of other members, and of one that wants to join, that are not raft messages. */
@@ -31,7 +34,7 @@ export class PeerQuestions {
   answer(kind: string, body: unknown, reply: PeerAnswer): void {
     const settle = (err: ServerError | null, value: unknown): void =>
       err === null ? reply(null, value) : reply({ code: err.code, message: err.message }, null);
-    const { clusterId, clusterVersion, membership, leases, changes } = this.#parts;
+    const { clusterId, clusterVersion, membership, leases, changes, rejoins } = this.#parts;
     const { id, keys } = body as { id: string; keys?: boolean };
     switch (kind) {
       case 'members':
@@ -39,6 +42,7 @@ export class PeerQuestions {
           clusterId: hex(clusterId),
           clusterVersion: clusterVersion.decided,
           isDowngrading: isDowngrading(this.#parts.backend) && !this.#awaitsOlderMember(),
+          ...(rejoins !== null && { rejoin: rejoins.state() }),
           members: membership.all().map(({ id: own, name, peerUrls, clientUrls, isLearner }) => {
             return { id: hex(own), name, peerUrls, clientUrls, isLearner };
           }),
@@ -51,6 +55,9 @@ export class PeerQuestions {
         return leases.timeToLive(BigInt(id), keys === true, settle);
       case 'conf-change':
         return changes.onRequest(body, reply);
+      case 'rejoin':
+        if (rejoins !== null) return rejoins.onRequest((body as { peerUrls: string[] }).peerUrls, reply);
+        return reply({ code: 'ERR_UNKNOWN_REQUEST', message: 'the leader runs without --auto-rejoin' }, null);
       case 'member-promote':
         return changes.promote(BigInt(id), {
           ok: (members) => settle(null, members.map(memberToWire)),

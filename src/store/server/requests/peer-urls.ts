@@ -30,6 +30,14 @@ export function isRespelled(
   return urls.some((url) => taken.some((other) => other !== url && canonicalUrl(other) === canonicalUrl(url)));
 }
 
+/** Returns a text that is the same for all spellings and orders of a member's peer URLs. */
+export function urlsKey(urls: readonly string[]): string {
+  return urls
+    .map((url) => canonicalUrl(url))
+    .sort()
+    .join();
+}
+
 /** A name may appear in DNS some time after its host has started. Both times are etcd's. */
 const NAME_WAIT_MS = 30_000;
 const NAME_RETRY_MS = 1000;

@@ -85,7 +85,15 @@ export class Reconfiguration implements ClusterHealth {
     done: Completion<{ member: MemberInfo; members: MemberInfo[] }>,
   ): void {
     const { env } = this.#parts;
-    const id = memberIdOf(peerUrls, '', Math.floor(env.clock.wall() / 1000));
+    this.addAs(memberIdOf(peerUrls, '', Math.floor(env.clock.wall() / 1000)), peerUrls, isLearner, done);
+  }
+
+  addAs(
+    id: bigint,
+    peerUrls: readonly string[],
+    isLearner: boolean,
+    done: Completion<{ member: MemberInfo; members: MemberInfo[] }>,
+  ): void {
     if (isRespelled(peerUrls, id, this.membership.all())) return done.fail(refusal('ERR_PEER_URL_EXIST'));
     const member = new MemberRecord(id, peerUrls, isLearner);
     const type = isLearner ? ConfChangeType.ADD_LEARNER_NODE : ConfChangeType.ADD_NODE;
@@ -225,14 +233,14 @@ export class Reconfiguration implements ClusterHealth {
     if (refused !== null) return refused;
     const isLearner = change.type === ConfChangeType.ADD_LEARNER_NODE;
     raft.proposeConfChange(
-      isLearner ? { ...change, context: withMaxLearners(change.context, this.#maxLearners()) } : change,
+      isLearner ? { ...change, context: withMaxLearners(change.context, this.maxLearners()) } : change,
     );
     this.#parts.wake();
     return null;
   }
 
   /** Leader: the limit of learners for the whole cluster. An etcd 3.5 accepts one, whatever the entry says. */
-  #maxLearners(): number {
+  maxLearners(): number {
     const { hub, config, clusterVersion } = this.#parts;
     const versions = this.membership
       .all()

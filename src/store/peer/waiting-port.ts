@@ -1,0 +1,87 @@
+import type { Conn, Env, NetListener } from '../../base/util/env.js';
+import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../base/util/versions.js';
+import type { PeerAnswer, PeerHandlers, PeerIdentity } from './api.js';
+import type { Hello } from './handshake.js';
+import type { InboundOwner } from './inbound.js';
+import { Inbound } from './inbound.js';
+
+/** Identity of a member that has no id yet. */
+export const ANONYMOUS: PeerIdentity = {
+  clusterId: 0n,
+  memberId: 0n,
+  version: ETCD_VERSION,
+  minClusterVersion: MIN_CLUSTER_VERSION,
+};
+
+export interface WaitingHandlers {
+  onRequest(kind: string, body: unknown, reply: PeerAnswer): void;
+  /** A member of some cluster has dialed this address, and was refused. */
+  onDialed(by: Pick<Hello, 'clusterId' | 'from' | 'peerUrls'>): void;
+}
+
+/** The peer port of a member that has no id yet. It answers requests, and refuses the connections of raft. */
+export class WaitingPort implements InboundOwner {
+  readonly identity = ANONYMOUS;
+  readonly handlers: PeerHandlers;
+  readonly #env: Env;
+  readonly #waiting: WaitingHandlers;
+  readonly #listeners: NetListener[] = [];
+  readonly #inbound = new Set<Inbound>();
+
+  constructor(env: Env, waiting: WaitingHandlers) {
+    this.#env = env;
+    this.#waiting = waiting;
+    const ignore = (): null => null;
+    this.handlers = {
+      onRequest: (_from, kind, body, reply) => waiting.onRequest(kind, body, reply),
+      onMessages: ignore,
+      onForward: ignore,
+      onSnapshot: ignore,
+      onDatabase: ignore,
+      onPeerDown: ignore,
+      onPeerUp: ignore,
+      onRemoved: ignore,
+    };
+  }
+
+  listen([address, ...rest]: readonly string[], cb: (err: Error | null) => void): void {
+    if (address === undefined) return cb(null);
+    const accept = (conn: Conn): void => void this.#inbound.add(new Inbound(this.#env, conn, this));
+    this.#env.net.listen(address, accept, (err, listener) => {
+      if (listener === null) return cb(err);
+      this.#listeners.push(listener);
+      this.listen(rest, cb);
+    });
+  }
+
+  /** Closes the connections, and leaves the addresses to the member's hub. */
+  close(): void {
+    for (const inbound of [...this.#inbound]) inbound.close();
+    for (const listener of this.#listeners.splice(0)) {
+      if (listener.handBack === undefined) listener.close();
+      else listener.handBack();
+    }
+  }
+
+  onRefused(hello: Hello | null): void {
+    if (hello !== null) this.#waiting.onDialed(hello);
+  }
+
+  onHttp(conn: Conn): void {
+    conn.destroy();
+  }
+
+  onInboundClosed(inbound: Inbound): void {
+    this.#inbound.delete(inbound);
+  }
+
+  isRemoved(): boolean {
+    return false;
+  }
+
+  onReceived(): void {}
+
+  onForeignClient(): void {}
+
+  onLinked(): void {}
+}

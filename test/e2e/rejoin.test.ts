@@ -1,0 +1,68 @@
+// @module-tag extended
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test, vi } from 'vitest';
+import { KeelClient } from '../../src/client/index.js';
+import type { RunningMember } from '../../src/index.js';
+import { Authority } from '../support/certificates.js';
+import { withCluster } from '../support/cluster.js';
+import { freePorts } from '../support/ports.js';
+import { TlsBench } from '../support/tls-bench.js';
+
+const PATIENT = { timeout: 90_000, interval: 100 };
+
+test('a killed leader whose data directory is deleted rejoins with the same flags, with authentication on', async () => {
+  await withCluster({ kind: 'keel', keelFlags: ['--auto-rejoin', '--bcrypt-cost=4'] }, async (cluster) => {
+    const lost = cluster.member(await cluster.leader());
+    await using anybody = new KeelClient({ endpoints: cluster.endpoints });
+    await anybody.put('precious', 'kept');
+    await anybody.auth.userAdd('root', 'secret');
+    await anybody.auth.roleAdd('root');
+    await anybody.auth.userGrantRole('root', 'root');
+    await anybody.auth.enable();
+    await using root = new KeelClient({ endpoints: lost.endpoint, auth: { name: 'root', password: 'secret' } });
+    const recordOf = async () => (await root.cluster.memberList()).members.filter(({ name }) => name === lost.name);
+    const [old] = await recordOf();
+
+    await cluster.kill9(lost.name);
+    rmSync(lost.dataDir, { recursive: true });
+    await cluster.restart(lost.name);
+    await vi.waitFor(async () => expect(await recordOf()).toMatchObject([{ isLearner: false }]), PATIENT);
+    expect((await recordOf())[0]?.id).not.toBe(old?.id);
+
+    // The quorum now needs the vote of the new member.
+    await cluster.kill9(cluster.names.find((name) => name !== lost.name) as string);
+    await vi.waitFor(async () => expect(String((await root.get('precious')).kvs[0]?.value)).toBe('kept'), PATIENT);
+  });
+}, 240_000);
+
+test('members with --auto-rejoin found a cluster and rejoin it over peer TLS with client certificates', async () => {
+  const ca = Authority.make();
+  const bench = new TlsBench();
+  try {
+    const { cert, key } = ca.issue('peer', { commonName: 'member', hosts: ['127.0.0.1'] });
+    const peerTls = { certFile: cert, keyFile: key, trustedCaFile: ca.caFile, clientCertAuth: true };
+    const ports = await freePorts(3);
+    const initialCluster = ports.map((port, i) => ({ name: `m${i}`, peerUrls: [`https://127.0.0.1:${port}`] }));
+    const start = async (i: number): Promise<RunningMember> => {
+      const { name, peerUrls: listenPeerUrls } = initialCluster[i]!;
+      const config = { name, initialCluster, autoRejoin: true, electionMs: 500, heartbeatMs: 50 };
+      const running = await bench.start(
+        { listenClientUrls: ['http://127.0.0.1:0'], listenPeerUrls, peerTls, config },
+        name,
+      );
+      await running.ready;
+      return running;
+    };
+    const [first] = await Promise.all([start(0), start(1), start(2)]);
+    await first.stop();
+    rmSync(join(bench.dir, 'm0'), { recursive: true });
+    const { member } = await start(0);
+    await vi.waitFor(() => expect(member.configuration.voters).toContain(member.memberId), PATIENT);
+    expect(member.configuration.voters).toHaveLength(3);
+    expect(member.memberId).not.toBe(first.member.memberId);
+  } finally {
+    await bench.dispose();
+    ca.remove();
+  }
+}, 240_000);
