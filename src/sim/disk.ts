@@ -48,6 +48,8 @@ export class SimDisk implements Disk, FileDisk {
   /** Open BulkFiles by folder, and the most that one folder ever had. */
   #bulkFiles = new Map<string, number>();
   bulkFilesMax = 0;
+  /** Files that another program has locked. */
+  readonly locked = new Set<string>();
   /** Counters for tests and coverage. */
   readonly stats = { writes: 0, syncs: 0, dirSyncs: 0, faults: 0, crashes: 0 };
 
@@ -275,6 +277,11 @@ export class SimDisk implements Disk, FileDisk {
 
   free(_dir: string): number {
     return Math.max(0, this.#options.capacityBytes - this.#allocated(this.#root));
+  }
+
+  isLocked(path: string, _scratch: string, cb: (isLocked: boolean) => void): void {
+    const queue = this.#queue;
+    this.#schedule(this.#options.startUs[0], () => queue === this.#queue && cb(this.locked.has(path)));
   }
 
   /** @internal Returns true with a probability of `ppm` per million. */

@@ -119,6 +119,14 @@ export class RealDisk implements Disk {
     return stat.bavail * stat.bsize;
   }
 
+  isLocked(path: string, scratch: string, cb: (isLocked: boolean) => void): void {
+    void import('../leveldb/lock.js').then(async ({ lockFile }) => {
+      const unlock = await lockFile(path, scratch);
+      await unlock?.();
+      setImmediate(cb, unlock === null);
+    });
+  }
+
   keepThreadFree(): void {
     this.#inline?.pause();
   }

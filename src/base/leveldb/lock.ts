@@ -7,14 +7,18 @@ type Unlock = () => Promise<void>;
 
 const NOT_TAKEN: Unlock = async () => {};
 
+/** Takes the lock of a LevelDB store without opening the store, which would write to it. */
+export function lockStore(dir: string): Promise<Unlock | null> {
+  return lockFile(join(dir, 'LOCK'), tmpdir());
+}
+
 /**
- * Takes the lock of a LevelDB store without opening the store, which would write to it. Node has no file locks, so an empty
- * store in a temporary directory locks a link to the file LOCK. Where that is impossible, as on a read-only mount or on Windows,
- * this only checks that nobody has the lock now.
+ * Locks a file. Node has no file locks, so an empty store in a new directory below `temporary` locks a link to the file. Where that
+ * is impossible, as on a read-only mount or on Windows, this only checks that nobody has the lock now.
  * @returns the function that releases it; null if another process has it
  */
-export async function lockStore(dir: string): Promise<Unlock | null> {
-  const path = resolve(dir, 'LOCK');
+export async function lockFile(file: string, temporary: string): Promise<Unlock | null> {
+  const path = resolve(file);
   const stat = statSync(path, { bigint: true, throwIfNoEntry: false });
   if (stat === undefined) return NOT_TAKEN;
   if (process.platform === 'win32') return isBusy(path) ? null : NOT_TAKEN;
@@ -23,7 +27,7 @@ export async function lockStore(dir: string): Promise<Unlock | null> {
   try {
     // LevelDB reports a file that it cannot open for writing as locked.
     closeSync(openSync(path, 'r+'));
-    scratch = mkdtempSync(join(tmpdir(), 'keel-lock-'));
+    scratch = mkdtempSync(join(temporary, 'keel-lock-'));
     symlinkSync(path, join(scratch, 'LOCK'));
     return await lockFolder(scratch);
   } catch {

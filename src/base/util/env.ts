@@ -77,6 +77,11 @@ export interface Disk {
   openBulk(path: string): BulkFile;
   /** Free bytes on the file system of `dir`. */
   free(dir: string): number;
+  /**
+   * Finds out whether a process has locked a file; false for a missing one.
+   * @param scratch folder in which the check may make files for a moment
+   */
+  isLocked(path: string, scratch: string, cb: (isLocked: boolean) => void): void;
   /** Says that clients depend on this thread even if the disk hangs: for a while it syncs nothing by itself. */
   keepThreadFree?(): void;
 }

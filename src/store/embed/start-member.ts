@@ -1,3 +1,4 @@
+import { promisify } from 'node:util';
 import type { LineSink } from '../../base/env/line-file.js';
 import { LineFile, RotatingLines } from '../../base/env/line-file.js';
 import { RealEnv } from '../../base/env/real-env.js';
@@ -26,12 +27,15 @@ import {
   ETCD_VERSION,
   hasSeparateLog,
   hasStarted,
+  importEtcdData,
   KEEL_VERSION,
   LOG_LOCK,
   memberDefaults,
+  needsImport,
   openMember,
   refuseForeignFolder,
   refuseUnfinishedRestore,
+  validate,
 } from '../server/index.js';
 import { discoverCluster } from './discovery.js';
 import { ListenError } from './listen-url.js';
@@ -93,7 +97,8 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     const dataDir = options.config?.dataDir ?? defaults.dataDir;
     const folders = { dataDir, walDir: options.config?.walDir ?? '' };
     const { discoverySrv: domain = '', discoverySrvName = '' } = options;
-    const discovers = domain !== '' && !hasStarted(env.disk, folders);
+    const imports = needsImport(env.disk, { dataDir, importEtcdData: options.config?.importEtcdData ?? false });
+    const discovers = domain !== '' && !imports && !hasStarted(env.disk, folders);
     // A forged record could name any host with a public certificate. As in etcd, peers then need one for the domain.
     const peerTls = discovers && !options.peerTls?.trustedCaFile ? { serverName: domain } : {};
     const { asked, peers, taken } = await takePeerPorts(
@@ -137,8 +142,10 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
 
 type Unlock = () => Promise<void>;
 
-/** Locks the folder of --wal-dir. Checks it first, so that a wrong one is left as it is. */
+/** Locks the folder of --wal-dir. Imports and checks it first, so that a wrong one is left as it is. */
 async function lockLog(env: RealEnv, config: MemberConfig): Promise<Unlock> {
+  validate(config);
+  await promisify(importEtcdData)(env, config);
   refuseForeignFolder(env.disk, config.dataDir);
   refuseUnfinishedRestore(env.disk, config);
   checkLogFolder(env.disk, config);

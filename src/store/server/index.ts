@@ -1,6 +1,7 @@
 export { ETCD_VERSION, KEEL_VERSION, STORAGE_VERSION } from '../../base/util/versions.js';
 export type * from './api.js';
 export { asListed } from './boot/bootstrap.js';
+export { importEtcdData, needsImport } from './boot/import/index.js';
 export { checkLogFolder, hasSeparateLog, hasStarted, LOG_LOCK } from './boot/log-folder.js';
 export { Member } from './boot/member.js';
 export { refuseForeignFolder, refuseUnfinishedRestore } from './boot/member-folder.js';

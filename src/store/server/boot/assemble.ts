@@ -37,6 +37,7 @@ import { Applier } from '../state/applier.js';
 import { ConfChanges } from '../state/conf-changes.js';
 import { SlowApplies } from '../state/slow-applies.js';
 import { EarlyCampaign } from './early-campaign.js';
+import { wasImported } from './import/index.js';
 import { Lifecycle } from './lifecycle.js';
 import { Member } from './member.js';
 import { PeerFinder } from './peer-finder.js';
@@ -100,7 +101,10 @@ export function makeMember(opened: MemberParts): Member {
     member.stop(() => member.onEnded?.());
   });
   const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal, agreement }, config.maxLearners);
-  const versions = new VersionMonitor({ ...base, ids, proposer }, config);
+  const versions = new VersionMonitor(
+    { ...base, ids, proposer, wasImported: wasImported(env.disk, config.dataDir) },
+    config,
+  );
   const leadership = new Leadership({ ...base, leases, proposer, calls, reads: indexer });
 
   // Upkeep, and the start of service

@@ -25,17 +25,20 @@ export function makeMemberFolder(disk: Disk, dataDir: string): void {
 /** Names that only a Keel member creates in `member/`: the store and the log's mark. */
 const OWN = new Set(['keel', 'wal.synced']);
 
+export function hasOwnFiles(disk: Disk, dataDir: string): boolean {
+  return disk.list(`${dataDir}/member`).some((name) => OWN.has(name));
+}
+
 /**
  * Refuses to start on etcd's data. An etcd started by mistake on a folder of Keel leaves a database there too; such a
  * folder is still accepted.
  * @throws ConfigError
  */
 export function refuseForeignFolder(disk: Disk, dataDir: string): void {
-  const member = `${dataDir}/member`;
-  if (disk.size(`${member}/snap/db`) < 0 || disk.list(member).some((name) => OWN.has(name))) return;
+  if (disk.size(`${dataDir}/member/snap/db`) < 0 || hasOwnFiles(disk, dataDir)) return;
   throw new ConfigError(
-    `${dataDir} holds a database of etcd (member/snap/db), and is left as it is; to move it, start that etcd, save a ` +
-      'snapshot (keelctl snapshot save), and make a new folder of it (keelutl snapshot restore --data-dir)',
+    `${dataDir} holds a database of etcd (member/snap/db), and is left as it is; add --import-etcd-data to convert it and go on ` +
+      'as the same member, or make a new cluster from a snapshot of that etcd (keelutl snapshot restore)',
   );
 }
 

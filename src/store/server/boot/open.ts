@@ -1,4 +1,3 @@
-import { canonicalUrl } from '../../../base/util/addresses.js';
 import type { Env } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
 import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
@@ -21,17 +20,18 @@ import { IndexCheckpoint } from '../maintenance/index-checkpoint.js';
 import { logFolder, markFile, storeFolder } from '../replication/damage.js';
 import { Alarms } from '../state/alarms.js';
 import { parseConfState } from '../state/conf-changes.js';
-import type { MemberRecord } from '../state/member-record.js';
 import { Membership } from '../state/membership.js';
 import { loadTables } from '../state/tables.js';
 import { makeMember } from './assemble.js';
 import { asListed, bootstrapNew } from './bootstrap.js';
 import { forceNewCluster } from './force-new-cluster.js';
 import { followsAnother, hasOtherVoters } from './has-peers.js';
+import { importEtcdData, needsImport } from './import/index.js';
 import { joinExisting, refuseWipedMember } from './join.js';
 import { checkLogFolder, noteLogFolder } from './log-folder.js';
 import type { Member } from './member.js';
 import { explainReadOnly, makeMemberFolder, refuseForeignFolder, refuseUnfinishedRestore } from './member-folder.js';
+import { keepsPeerUrl, mustBeOwnName } from './own-name.js';
 import { Rejoin } from './rejoin.js';
 import type { Attempt } from './repair.js';
 import { mayReplaceLog, openRepairing, replayFrom } from './repair.js';
@@ -67,6 +67,10 @@ export function openMember(
   try {
     validate(config);
     tokens = makeTokens(config.authToken, config.authTokenTtlMs, env);
+    if (needsImport(env.disk, config)) {
+      const open = (): void => openMember(env, config, cb, peerAddresses);
+      return importEtcdData(env, config, (err) => (err === null ? open() : cb(err, null)));
+    }
     refuseForeignFolder(env.disk, config.dataDir);
     refuseUnfinishedRestore(env.disk, config);
     checkLogFolder(env.disk, config);
@@ -325,13 +329,12 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
       const text = `invalid downgrade; server version is lower than determined cluster version: ${ETCD_VERSION} < ${decided}`;
       return cb(new ConfigError(text), null);
     }
-    const known = membership.get(log.metadata.nodeId);
-    if (known !== undefined && !config.forceNewCluster && isOfAnother(known, membership, config)) {
-      const owner = `${hex(log.metadata.nodeId)} of cluster ${hex(log.metadata.clusterId)}`;
-      const wayOut = `correct --data-dir or --name. If the other members are lost for good, start it once with --force-new-cluster`;
-      const text = `${config.dataDir} belongs to member "${known.name}" (${owner}), not "${config.name}"; ${wayOut}`;
-      return cb(new ConfigError(text), null);
+    try {
+      mustBeOwnName(log.metadata, membership, config);
+    } catch (err) {
+      return cb(err as Error, null);
     }
+    const known = membership.get(log.metadata.nodeId);
     if (known !== undefined && config.forceNewCluster && !keepsPeerUrl(known, config)) {
       env.log.warn('the cluster still lists the old peer URLs of this member; update them before you add a member', {
         'listed-peer-urls': known.peerUrls,
@@ -404,21 +407,6 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
       });
     });
   });
-}
-
-/**
- * Whether the flags are meant for another member than the folder's. As in etcd, a member takes a new name from its flags:
- * after a restore, when it has not yet published client URLs, or if it keeps a peer URL.
- */
-function isOfAnother(own: MemberRecord, membership: Membership, config: MemberConfig): boolean {
-  if (own.name === '' || own.name === config.name) return false;
-  if (membership.all().some((other) => other.name === config.name)) return true;
-  return own.clientUrls.length > 0 && !keepsPeerUrl(own, config);
-}
-
-function keepsPeerUrl(own: MemberRecord, { advertisePeerUrls }: MemberConfig): boolean {
-  const advertised = advertisePeerUrls.map((url) => canonicalUrl(url));
-  return own.peerUrls.some((url) => advertised.includes(canonicalUrl(url)));
 }
 
 /** Makes the pause between slices of a compaction; null without one. */

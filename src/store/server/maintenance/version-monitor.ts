@@ -30,6 +30,8 @@ export interface VersionMonitorParts {
   readonly hub: Pick<PeerHub, 'versionOf' | 'activeSince' | 'runsEtcd'>;
   readonly membership: Pick<Membership, 'all' | 'removed'>;
   readonly clusterVersion: ClusterVersion;
+  /** This member's data directory was etcd's. */
+  readonly wasImported: boolean;
   readonly proposer: { readonly open: boolean; propose(kind: number, body: Buffer, done: Completion<unknown>): void };
 }
 
@@ -138,12 +140,13 @@ export class VersionMonitor {
   }
 
   /**
-   * Whether rising closes no way back that the user may want. Keel opens no folder of etcd, so a cluster that has come from
-   * etcd has removed members. No release of Keel begins a cluster at 3.5 unasked.
+   * Whether rising closes no way back that the user may want. A cluster that has come from etcd has imported or removed
+   * members. No release of Keel begins a cluster at 3.5 unasked.
    */
   #mayRise(decided: string): boolean {
     if (this.#max !== null) return true;
-    return this.#parts.membership.removed.length === 0 && compareVersions(decided, OLDEST_VERSION) > 0;
+    const { membership, wasImported } = this.#parts;
+    return !wasImported && membership.removed.length === 0 && compareVersions(decided, OLDEST_VERSION) > 0;
   }
 
   /**

@@ -83,7 +83,7 @@ export function isApplicable(cc: ConfChange): boolean {
   }
 }
 
-function memberChange(cc: ConfChange): MemberChange {
+export function memberChange(cc: ConfChange): MemberChange {
   const context = cc.context.length === 0 ? null : parseMember(cc.context.toString());
   const id = cc.nodeId;
   const member = context?.member ?? new MemberRecord(id, []);

@@ -65,12 +65,14 @@ export function openBackend(
 /**
  * Creates a backend in a new folder, with the rows that `fill` puts. Nothing is applied to it, and it has no file KEEL until
  * its `adopt`.
+ * @param stateHash start of the running hash, which must be equal on members that start with the same rows
  */
 export function buildBackend(
   env: Env,
   dir: string,
   fill: (builder: StoreBuilder, done: IoCallback) => void,
   cb: (err: Error | null, backend: StoredBackend | null) => void,
+  stateHash = 0,
 ): void {
   const options = backendOptions();
   openStore(env, `${dir}/${FIRST_STORE}`, { ...options, create: true }, (openError, store) => {
@@ -79,7 +81,7 @@ export function buildBackend(
     const builder = new StoreBuilder(store);
     fill(builder, (fillError) => {
       if (fillError !== null) return fail(fillError);
-      builder.finish({ index: 0, term: 0, stateHash: 0 }, (err, counters) => {
+      builder.finish({ index: 0, term: 0, stateHash }, (err, counters) => {
         if (err !== null) return fail(err);
         cb(
           null,

@@ -57,7 +57,8 @@ export function readLogWith(disk: Disk, dir: string, from: WalPoint, keep: numbe
   const start = earlier(disk, dir, segments, startAt(dir, segments, from, mark), from.index - keep);
   const first = segments[start]!;
   const last = segments[segments.length - 1]!;
-  const log = new LogReader(disk, dir, from, first, mark, keep);
+  const replay = new Replay(from, first.index, keep);
+  const log = new LogReader(disk, dir, mark, replay);
   for (let i = start; i < segments.length - 1; i++) {
     // The next segment got its name only after this one was synced to its end, so no damage here can be a torn write.
     const reader = log.read(segments[i]!);
@@ -77,7 +78,7 @@ export function readLogWith(disk: Disk, dir: string, from: WalPoint, keep: numbe
   return {
     metadata: log.metadata!,
     metadataBytes: log.metadataBytes!,
-    replay: log.replay,
+    replay,
     segments,
     mark,
     offset: tail.offset,
@@ -90,7 +91,7 @@ export function readLogWith(disk: Disk, dir: string, from: WalPoint, keep: numbe
 /** Reads the member and cluster that a log belongs to, and writes nothing. Null if no segment has a sound head. */
 export function readOwner(disk: Disk, dir: string): Metadata | null {
   for (const segment of segmentsAmong(disk.list(dir))) {
-    const log = new LogReader(disk, dir, { index: 0, term: 0 }, segment, null, 0);
+    const log = new LogReader(disk, dir, null, { add: () => null });
     try {
       log.head(new SegmentReader(disk, pathIn(dir, segment.name)), segment);
       return log.metadata;
@@ -144,23 +145,25 @@ function rot(reader: SegmentReader, reason: string, offset = reader.offset): Wal
   return new WalError('ERR_WAL_ROT', reason, reader.path, offset);
 }
 
+export const CRC_MISMATCH = 'CRC mismatch';
+
 /** Carries the CRC chain and the metadata from segment to segment. */
-class LogReader {
+export class LogReader {
   readonly #disk: Disk;
   readonly #dir: string;
   readonly #mark: Mark | null;
-  readonly replay: Replay;
+  readonly #records: Pick<Replay, 'add'>;
   crc = 0;
   /** True after the first segment: the next one's Crc record must continue the chain. */
   #chained = false;
   metadata: Metadata | null = null;
   metadataBytes: Buffer | null = null;
 
-  constructor(disk: Disk, dir: string, from: WalPoint, first: SegmentName, mark: Mark | null, keep: number) {
+  constructor(disk: Disk, dir: string, mark: Mark | null, records: Pick<Replay, 'add'>) {
     this.#disk = disk;
     this.#dir = dir;
     this.#mark = mark;
-    this.replay = new Replay(from, first.index, keep);
+    this.#records = records;
   }
 
   /** Reads a segment to its end or its first damage. The reader's `reason` is '' at a sound end. */
@@ -177,7 +180,7 @@ class LogReader {
       }
       if (found === 'damage') break;
       const crc = crc32c(reader.data, this.crc);
-      const wrong = crc !== reader.crc ? 'CRC mismatch' : this.replay.add(reader.type, reader.data);
+      const wrong = crc !== reader.crc ? CRC_MISMATCH : this.#records.add(reader.type, reader.data);
       if (wrong !== null) {
         reader.reason = wrong;
         break;
@@ -204,7 +207,7 @@ class LogReader {
     reader.accept();
     this.#mustRecord(reader, WalRecordType.METADATA, 'Metadata');
     const crc = crc32c(reader.data, this.crc);
-    if (crc !== reader.crc) throw rot(reader, 'CRC mismatch');
+    if (crc !== reader.crc) throw rot(reader, CRC_MISMATCH);
     if (this.metadataBytes === null) {
       this.metadataBytes = Buffer.from(reader.data);
       try {

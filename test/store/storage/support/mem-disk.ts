@@ -184,6 +184,10 @@ export class MemDisk implements Disk {
     };
   }
 
+  isLocked(): void {
+    throw new Error('storage asks for no locks');
+  }
+
   free(): number {
     return 1 << 30;
   }

@@ -59,6 +59,14 @@ export function memberRowsOf(v2Store: string): Map<Bucket, KvRow[]> {
   ]);
 }
 
+/** Lists the keys that clients have written to a v2 store. @throws SyntaxError */
+export function v2KeysOf(v2Store: string): string[] {
+  const root = v2Store === '' ? undefined : (JSON.parse(v2Store) as { Root?: V2Node }).Root;
+  const below = ({ Path, Children }: V2Node): string[] =>
+    Children === null ? [Path.slice('/1'.length)] : Object.values(Children).flatMap(below);
+  return Object.values(root?.Children?.['1']?.Children ?? {}).flatMap(below);
+}
+
 function attributesOf({ peerUrls, isLearner, name, clientUrls }: MemberRecord): Tree {
   return {
     raftAttributes: JSON.stringify({ peerURLs: peerUrls, ...(isLearner && { isLearner }) }),

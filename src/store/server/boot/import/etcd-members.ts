@@ -1,0 +1,135 @@
+/** Who the members are at the database's index, and whether etcd's v2 store has keys. */
+import { crc32c } from '../../../../base/util/crc32c.js';
+import type { Disk } from '../../../../base/util/env.js';
+import { hex16 } from '../../../../base/util/hex.js';
+import type { Entry, WalSnapshot } from '../../../../base/wire/index.js';
+import {
+  ClusterMemberAttrSetRequest,
+  ConfChange,
+  decodeInternalRequest,
+  EntryType,
+  InternalKind,
+  RaftSnapshot,
+  SnapFile,
+  V2Request,
+  WireError,
+} from '../../../../base/wire/index.js';
+import { Bucket, MemoryBackend } from '../../../storage/backend/index.js';
+import { memberRowsOf, v2KeysOf } from '../../replication/snapshots/v2-store.js';
+import { memberChange } from '../../state/conf-changes.js';
+import { Membership } from '../../state/membership.js';
+import { decodeV2 } from '../../state/v2-requests.js';
+
+/** The v2 store of a *.snap file, as JSON. */
+export interface V2Snapshot {
+  readonly index: number;
+  readonly store: string;
+}
+
+/** Reads the newest *.snap file that the log knows and that is intact, as etcd does. Without one, the store is empty at index 0. */
+export function readV2Snapshot(disk: Disk, dir: string, snapshots: readonly WalSnapshot[]): V2Snapshot {
+  for (const { index, term } of snapshots.toReversed()) {
+    const path = `${dir}/${hex16(term)}-${hex16(index)}.snap`;
+    if (disk.size(path) <= 0) continue;
+    try {
+      const { crc, data } = SnapFile.decode(disk.read(path, 0, disk.size(path)));
+      if (data.length > 0 && crc32c(data) === crc) return { index, store: RaftSnapshot.decode(data).data.toString() };
+    } catch (err) {
+      if (!(err instanceof WireError)) throw err;
+    }
+  }
+  return { index: 0, store: '' };
+}
+
+/** Whether an entry changes the members or the v2 store. */
+export function isAboutMembersOrV2(entry: Entry): boolean {
+  if (entry.type !== EntryType.NORMAL) return true;
+  const { kind, body } = decodeInternalRequest(entry.data);
+  // A leader logs a SYNC twice a second while v2 keys have a TTL, and a QGET for each read.
+  if (kind === InternalKind.V2) return !['SYNC', 'QGET'].includes(V2Request.decode(body).method);
+  return kind === InternalKind.CLUSTER_MEMBER_ATTR_SET;
+}
+
+/**
+ * Repeats the changes of members on a v2 store, as etcd 3.5 does at each start. Its database may have wrong rows for them.
+ * @param entries those after the snapshot, up to the database's index
+ */
+export function replayMembers({ store }: V2Snapshot, entries: readonly Entry[], maxLearners: number): Membership {
+  const rows = memberRowsOf(store);
+  const membership = membershipOf(
+    rows.get(Bucket.members)?.map(([, value]) => value) ?? [],
+    rows.get(Bucket.membersRemoved)?.map(([key]) => key.toString()) ?? [],
+  );
+  for (const entry of entries) {
+    if (entry.type === EntryType.CONF_CHANGE) {
+      const change = memberChange(ConfChange.decode(entry.data));
+      if (membership.check(change, change.maxLearners ?? maxLearners) === null) membership.apply(change);
+      continue;
+    }
+    const { kind, body } = decodeInternalRequest(entry.data);
+    if (kind === InternalKind.V2) {
+      const fact = decodeV2(body);
+      if (fact !== null && 'memberId' in fact) membership.setAttributes(fact.memberId, fact.name, fact.clientUrls);
+    } else {
+      const { memberId, memberAttributes } = ClusterMemberAttrSetRequest.decode(body);
+      membership.setAttributes(memberId, memberAttributes?.name ?? '', memberAttributes?.clientUrls ?? []);
+    }
+  }
+  return membership;
+}
+
+/**
+ * Takes the members from the rows of a database of etcd 3.6 or later. One that began with 3.5 may lack a promotion, or list a
+ * member that was removed long ago; raft's own configuration in the log's newest snapshot record corrects both.
+ * @param entries those up to the database's index
+ */
+export function storedMembers(
+  rows: { readonly members: readonly Buffer[]; readonly removed: readonly string[] },
+  snapshot: WalSnapshot | undefined,
+  entries: readonly Entry[],
+): Membership {
+  const membership = membershipOf(rows.members, rows.removed);
+  if (!snapshot?.confState?.voters.length) return membership;
+  const { voters, learners } = snapshot.confState;
+  const changed = entries
+    .filter(({ type, index }) => type === EntryType.CONF_CHANGE && index > snapshot.index)
+    .map(({ data }) => ConfChange.decode(data).nodeId);
+  const known = new Set([...voters, ...learners, ...changed]);
+  const members = membership.all().filter(({ id }) => known.has(id));
+  const corrected = members.map((member) => (voters.includes(member.id) ? member.promoted() : member));
+  return membershipOf(
+    corrected.map((member) => Buffer.from(member.json())),
+    rows.removed,
+  );
+}
+
+function membershipOf(members: readonly Buffer[], removed: readonly string[]): Membership {
+  const scratch = new MemoryBackend(() => {});
+  const membership = new Membership(scratch);
+  membership.load(scratch, { members, removed, confState: { voters: [], learners: [] } });
+  return membership;
+}
+
+/**
+ * Lists the keys that clients of the v2 API have left. Where a request's outcome is not evident, its key counts as present.
+ * @param entries those after the snapshot
+ */
+export function v2Keys({ store }: V2Snapshot, entries: readonly Entry[]): string[] {
+  const keys = new Set(v2KeysOf(store));
+  for (const entry of entries) {
+    if (entry.type !== EntryType.NORMAL) continue;
+    const { kind, body } = decodeInternalRequest(entry.data);
+    if (kind !== InternalKind.V2) continue;
+    const { method, path, dir, recursive, prevValue, prevIndex } = V2Request.decode(body);
+    if (!path.startsWith('/1/')) continue;
+    const key = path.slice(2);
+    // The key of a POST gets its name when it is applied.
+    if (method === 'POST') keys.add(`${key}/`);
+    else if (method === 'PUT' && !dir) keys.add(key);
+    else if (method === 'DELETE' && prevValue === '' && prevIndex === 0) {
+      keys.delete(key);
+      if (recursive) for (const below of keys) if (below.startsWith(`${key}/`)) keys.delete(below);
+    }
+  }
+  return [...keys];
+}

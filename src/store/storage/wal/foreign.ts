@@ -1,0 +1,56 @@
+/** Reads a log that etcd has written, which has no mark. Nothing here writes. */
+import type { Disk } from '../../../base/util/env.js';
+import type { Metadata } from '../../../base/wire/index.js';
+import { WalRecordType, WireError } from '../../../base/wire/index.js';
+import { WalError } from './errors.js';
+import { OVERHEAD_BYTES_MAX, paddingOf, segmentsAmong, WORD_BYTES } from './format.js';
+import { CRC_MISMATCH, LogReader } from './open.js';
+import type { SegmentReader } from './segment-reader.js';
+
+const SECTOR_BYTES = 512;
+const TYPES: readonly number[] = [WalRecordType.ENTRY, WalRecordType.STATE, WalRecordType.SNAPSHOT];
+
+/**
+ * Passes on the entries, hard states and snapshot records of the newest segments that follow each other. The only damage that it
+ * accepts is an interrupted last write. Any other may hide a vote or an acknowledged entry.
+ * @param each gets a view of the record's data; its WireError counts as damage
+ * @throws WalError
+ */
+export function scanForeignLog(disk: Disk, dir: string, each: (type: number, data: Buffer) => void): Metadata {
+  const all = segmentsAmong(disk.list(dir));
+  const segments = all.slice(all.findLastIndex(({ sequence }, i) => all[i - 1]?.sequence !== sequence - 1));
+  const add = (type: number, data: Buffer): string | null => {
+    if (!TYPES.includes(type)) return `a record of type ${type} does not belong here`;
+    try {
+      each(type, data);
+      return null;
+    } catch (err) {
+      if (err instanceof WireError) return `a record of type ${type} does not decode: ${err.message}`;
+      throw err;
+    }
+  };
+  const log = new LogReader(disk, dir, null, { add });
+  for (const segment of segments) {
+    const reader = log.read(segment);
+    const isSound = reader.reason === '' && reader.nonZeroBehind(reader.offset, reader.size) < 0;
+    if (isSound || (segment === segments.at(-1) && endsInInterruptedWrite(disk, reader))) continue;
+    throw new WalError('ERR_WAL_ROT', reader.reason || 'zeros amid the records', reader.path, reader.offset);
+  }
+  if (log.metadata === null) throw new WalError('ERR_WAL_MISSING', 'there is no log', dir);
+  return log.metadata;
+}
+
+/** Whether the frame at the reader's offset was written up to a sector's border, and nothing after that. */
+function endsInInterruptedWrite(disk: Disk, reader: SegmentReader): boolean {
+  const { path, offset, size } = reader;
+  const isBlankFrom = (at: number): boolean => reader.nonZeroBehind(at, size) < 0;
+  const borderBefore = (end: number): number => Math.floor((end - 1) / SECTOR_BYTES) * SECTOR_BYTES;
+  if (size - offset < WORD_BYTES) return true;
+  const recordBytes = disk.read(path, offset, WORD_BYTES).readUIntLE(0, 6);
+  const end = offset + WORD_BYTES + recordBytes + paddingOf(recordBytes);
+  // The write was enlarging a full file. A damaged length in a file with room left also points beyond its end.
+  if (end > size) return !isBlankFrom(Math.max(offset, size - SECTOR_BYTES));
+  // A frame that fails only by its CRC has a header that confirms its length. Of another, at most the header was written.
+  const border = borderBefore(reader.reason === CRC_MISMATCH ? end : Math.min(end, offset + OVERHEAD_BYTES_MAX));
+  return border > offset && isBlankFrom(border);
+}
