@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -92,6 +92,22 @@ describe("under etcd's names", { ...needsSystem('linux'), timeout: 120_000 }, ()
         expect(await run(name, 'nothing').printed()).toContain(`Run '${name} --help' for usage.`);
         expect(await run(name, 'completion', 'bash').printed()).not.toContain('keel');
       }
+    },
+  );
+
+  test(
+    "the image's variable for the import holds beside a configuration file, and yields to the flag",
+    extended,
+    async () => {
+      env.ETCD_IMPORT_ETCD_DATA = 'true';
+      const [a, b] = (await freeUrls(2)) as [string, string];
+      const settings = (await flagsOf('a', { a })).map((flag) => flag.slice(2).replace('=', ': '));
+      writeFileSync(join(dir, 'etcd.yaml'), settings.join('\n'));
+      await run('etcd', '--config-file=etcd.yaml').says('"variable-name":"ETCD_IMPORT_ETCD_DATA"');
+      const flagged = run('etcd', ...(await flagsOf('b', { b })), '--import-etcd-data=false');
+      await flagged.says('ready to serve client requests');
+      flagged.child.kill('SIGKILL');
+      expect(await flagged.printed()).not.toContain('ETCD_IMPORT_ETCD_DATA');
     },
   );
 

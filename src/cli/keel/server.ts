@@ -39,10 +39,16 @@ export async function serverCommand(args: readonly string[]): Promise<void> {
   await run(config, parsed, logger);
 }
 
-/** Collects the settings: from the configuration file alone if there is one, else from command line and variables. */
-async function settings(line: Parsed, env: NodeJS.ProcessEnv): Promise<Parsed> {
+/**
+ * Collects the settings: from the configuration file if there is one, else from command line and variables. The variable that the
+ * image sets is only a default: it also holds beside a file, and it does not conflict with its flag.
+ */
+async function settings(line: Parsed, { ETCD_IMPORT_ETCD_DATA, ...env }: NodeJS.ProcessEnv): Promise<Parsed> {
   const file = (line.values.get('config-file') as string) || env.KEEL_CONFIG_FILE || env.ETCD_CONFIG_FILE || '';
-  return file === '' ? withVariables(serverFlags, line, env, ['ETCD', 'KEEL']) : readConfigFile(serverFlags, file);
+  const parsed =
+    file === '' ? withVariables(serverFlags, line, env, ['ETCD', 'KEEL']) : await readConfigFile(serverFlags, file);
+  if (parsed.given.has('import-etcd-data')) return parsed;
+  return { ...parsed, ...withVariables(serverFlags, parsed, { ETCD_IMPORT_ETCD_DATA }, ['ETCD']) };
 }
 
 /** Prints etcd's four lines; test suites for etcd parse the first. */
