@@ -1,35 +1,12 @@
 /** Two test hosts with containerd and a kubelet join `keel kube` on a third, by the steps of docs/kubernetes/real-nodes.md. */
-import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import { findProgram, KEEL_PROGRAM, missingProgram, onPath } from '../support/binaries.js';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { skipFor } from '../support/tiers.js';
-import { installContainers, PAUSE_IMAGE } from './support/hosts/container-host.js';
-import { Host, hostsProblem, KERNEL_SETTINGS } from './support/hosts/host.js';
-import { buildImage } from './support/hosts/images.js';
-
-const PROGRAMS = [
-  'kubectl',
-  'kube-controller-manager',
-  'kube-scheduler',
-  'kubeadm',
-  'kubelet',
-  'kube-proxy',
-  'containerd',
-  'runc',
-  'ptp',
-  'busybox',
-  'coredns',
-] as const;
-const problem = PROGRAMS.map(missingProgram).find(Boolean) ?? hostsProblem();
-const program = (name: (typeof PROGRAMS)[number]): string => findProgram(name) as string;
-
-const KEEL = `${process.execPath} ${KEEL_PROGRAM} kube`;
-const IMAGE = 'images.test/busybox:1';
-const PATIENT = { timeout: 240_000, interval: 500 };
+import type { Host } from './support/hosts/host.js';
+import { KERNEL_SETTINGS } from './support/hosts/host.js';
+import { clusterProblem, HostCluster, IMAGE, joinAs, KEEL, PATIENT, program } from './support/hosts/host-cluster.js';
 
 const WEB = `
 apiVersion: apps/v1
@@ -82,10 +59,11 @@ spec:
   - { metadata: { name: data }, spec: { storageClassName: local, accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } } }
 `;
 
-describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () => {
+describe('kubelets on two hosts', { ...skipFor(clusterProblem()), timeout: 600_000 }, () => {
+  let cluster: HostCluster;
   let dir: string;
   let control: Host;
-  let nodes: Host[] = [];
+  let nodes: readonly Host[];
   let line: string;
   let settings: string[];
 
@@ -93,8 +71,8 @@ describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () 
     [...Object.keys(KERNEL_SETTINGS), 'net/netfilter/nf_conntrack_max'].map((path) =>
       readFileSync(`/proc/sys/${path}`, 'utf8'),
     );
-  const kubectl = (words: string): Promise<string> => control.sh(`kubectl ${words}`);
-  const items = async (what: string): Promise<any[]> => JSON.parse(await kubectl(`get ${what} -o json`)).items;
+  const kubectl = (words: string): Promise<string> => cluster.kubectl(words);
+  const items = (what: string): Promise<any[]> => cluster.items(what);
   const podOn = async ({ name }: Host): Promise<string> =>
     (await items(`pods -l app=web --field-selector spec.nodeName=${name}`))[0].metadata.name;
   /** Process ids of kube-controller-manager and kube-scheduler. The kernel keeps 15 characters of a name. */
@@ -106,98 +84,32 @@ describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () 
     )
       .split('\n')
       .filter(Boolean);
-  const joinAs = (host: Host, command: string): Promise<string> =>
-    host.sh(`${command} --ignore-preflight-errors=all`, 400_000);
 
   async function startKeel(...more: string[]): Promise<void> {
     const flags = [
-      `--data-dir ${dir}/kube --bind-address 0.0.0.0 --encryption-provider-config ${dir}/encryption.json`,
+      `--encryption-provider-config ${dir}/encryption.json`,
       `--kubelet-certificate-authority ${dir}/kube/pki/ca.crt --cluster-signing-duration 4m`,
-      `--kubernetes-bin ${dirname(program('kube-scheduler'))}`,
     ];
-    control.start('keel', `${KEEL} ${[...flags, ...more].join(' ')}`);
-    await vi.waitFor(() => kubectl('get --raw /readyz'), PATIENT);
-  }
-
-  /** Routes each node's pod range to it, as the manual's simplest network does. */
-  async function addRoutes(): Promise<void> {
-    for (const { metadata, spec } of await items('nodes')) {
-      const owner = nodes.find(({ name }) => name === metadata.name) as Host;
-      for (const host of [control, ...nodes])
-        if (host !== owner) await host.sh(`ip route add ${spec.podCIDR} via ${owner.address}`);
-    }
-  }
-
-  /** kubeadm's own kube-proxy and CoreDNS. @returns the archives of their images */
-  async function installAddons(): Promise<string[]> {
-    const version = JSON.parse(await kubectl('get --raw /version')).gitVersion.replace(/[-+].*/, '');
-    await control.sh(`kubeadm init phase addon all --kubeconfig $KUBECONFIG --control-plane-endpoint ${control.address}:6443 \
-      --pod-network-cidr 10.244.0.0/16 --kubernetes-version ${version} --image-repository images.test`);
-    // The size of the table of connections belongs to the whole machine. This CoreDNS is older than kubeadm's Corefile.
-    await kubectl(`-n kube-system get configmap kube-proxy -o yaml |
-      sed 's/maxPerCore: null/maxPerCore: 0/; s/ mode: .*/ mode: nftables/' | kubectl replace -f -`);
-    expect(await kubectl('-n kube-system get configmap kube-proxy -o yaml')).toContain('maxPerCore: 0');
-    // kube-proxy must load no kernel modules either.
-    await kubectl(
-      '-n kube-system get daemonset kube-proxy -o yaml | sed "/resourceVersion:/d; s,path: /lib/modules,path: /run/modules," | kubectl replace -f -',
-    );
-    const Corefile = '.:53 {\n errors\n health\n ready\n kubernetes cluster.local in-addr.arpa\n}\n';
-    await kubectl(`-n kube-system patch configmap coredns -p '${JSON.stringify({ data: { Corefile } })}'`);
-    const imageOf = (what: string) => kubectl(`-n kube-system get ${what} -o jsonpath={..image}`);
-    return [
-      buildImage(dir, {
-        tags: [await imageOf('daemonset/kube-proxy')],
-        programs: { '/usr/local/bin/kube-proxy': program('kube-proxy'), '/bin/nft': onPath('nft') as string },
-      }),
-      buildImage(dir, {
-        tags: [await imageOf('deployment/coredns')],
-        programs: { '/coredns': program('coredns') },
-        config: { Entrypoint: ['/coredns'] },
-      }),
-    ];
+    await cluster.startKeel(...flags, ...more);
   }
 
   beforeAll(async () => {
     settings = machineSettings();
-    dir = mkdtempSync(join(tmpdir(), 'keel-hosts-'));
-    const folders = (['kubectl', 'kubeadm', 'kubelet', 'containerd', 'runc'] as const).map((name) =>
-      dirname(program(name)),
-    );
-    const env = { PATH: [...new Set(folders), process.env.PATH].join(':') };
-    control = await Host.boot(dir, 'control', '192.168.77.1', { ...env, KUBECONFIG: `${dir}/kube/admin.kubeconfig` });
-    for (const [i, name] of ['one', 'two'].entries())
-      nodes.push(await Host.boot(dir, name, `192.168.77.${11 + i}`, env));
-    await control.connect(nodes);
+    cluster = await HostCluster.boot(['one', 'two']);
+    ({ dir, control, nodes } = cluster);
     const keys = [{ name: 'first', secret: randomBytes(32).toString('base64') }];
     const resources = [{ resources: ['secrets'], providers: [{ aesgcm: { keys } }] }];
     const encryption = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration', resources };
     writeFileSync(join(dir, 'encryption.json'), JSON.stringify(encryption));
     await startKeel();
-    // On a busy machine the controllers start later than the command waits.
-    line = await vi.waitFor(() => control.sh(`${KEEL} join-command`), PATIENT);
-    const applets = execFileSync(program('busybox'), ['--list'], { encoding: 'utf8' }).trim().split('\n');
-    const busybox = buildImage(dir, {
-      tags: [IMAGE, PAUSE_IMAGE],
-      programs: { '/busybox': program('busybox') },
-      links: Object.fromEntries(applets.map((name) => [`/bin/${name}`, '/busybox'])),
-      config: { Cmd: ['sleep', '86400'] },
-    });
-    const images = [busybox, ...(await installAddons())];
-    await Promise.all(nodes.map((host) => installContainers(host, images)));
+    line = await cluster.joinCommand();
+    await cluster.prepareNodes();
   }, 600_000);
 
-  beforeEach(({ onTestFailed }) =>
-    onTestFailed(async () => {
-      const logs = [control.log('keel'), ...nodes.map((host) => host.log('kubelet'))];
-      const state = await kubectl('get nodes,pods,csr,events -A -o wide').catch(String);
-      console.error([state, ...logs.map((log) => log.split('\n').slice(-30).join('\n'))].join('\n\n'));
-    }),
-  );
+  beforeEach(({ onTestFailed }) => onTestFailed(async () => console.error(await cluster.report())));
 
   afterAll(async () => {
-    await Promise.all([control, ...nodes].map((host) => host?.stop()));
-    nodes = [];
-    rmSync(dir, { recursive: true, force: true });
+    await cluster?.stop();
     expect(machineSettings()).toEqual(settings);
   }, 120_000);
 
@@ -219,7 +131,7 @@ describe('kubelets on two hosts', { ...skipFor(problem), timeout: 600_000 }, () 
     }
     await expect.poll(() => items('nodes'), PATIENT).toHaveLength(2);
     await kubectl('wait --for condition=Ready nodes --all --timeout 170s');
-    await addRoutes();
+    await cluster.addRoutes();
   });
 
   test('serving certificates wait for a person', async () => {
