@@ -32,6 +32,7 @@ const TOOLS = {
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
   seaweedfs: { version: '4.18', install: fromConda('seaweedfs') },
+  'docker-compose': { version: '5.5.1', install: fromConda('docker-compose') },
   'keel-0.1.0': { version: 'd709a91a', install: buildRelease },
   'keel-0.2.0': { version: 'bbd08b56', install: buildRelease },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },

@@ -56,6 +56,8 @@ const PROGRAMS = {
   helm: { tool: 'helm' },
   weed: { tool: 'seaweedfs' },
   grpcurl: { tool: 'grpcurl' },
+  'docker-compose': { tool: 'docker-compose' },
+  buildah: {},
   chromium: { names: ['chromium', 'chromium-browser', 'google-chrome'] },
   'headlamp-server': {},
   h2load: {},

@@ -1,0 +1,60 @@
+/** Builds deploy/Dockerfile with buildah, without a network: the base image is a stand-in, and npm installs from its cache. */
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { buildImage, withBusybox } from '../kube/support/hosts/images.js';
+import { findProgram, onPath, REPO_ROOT } from '../support/binaries.js';
+
+const run = promisify(execFile);
+
+/** The name that the manifests give the image, as containerd spells it. */
+export const KEEL_IMAGE = 'docker.io/library/keel:local';
+
+/** This machine's Node and npm with busybox. Its entry point fails, since the Dockerfile must remove that of Node's image. */
+function standInBase(dir: string): string {
+  const busybox = findProgram('busybox') as string;
+  // The bundler's native code links to this part of the C library, and Node does not.
+  const librt = /\/\S+\/librt\.so\.1/.exec(execFileSync('ldconfig', ['-p'], { encoding: 'utf8' }))?.[0] as string;
+  const spec = withBusybox(busybox, {
+    tags: ['images.test/node:1'],
+    programs: { '/usr/local/bin/node': process.execPath, [librt]: librt },
+    folders: { '/usr/local/lib/node_modules/npm': dirname(dirname(realpathSync(onPath('npm') as string))) },
+    links: { '/usr/local/bin/npm': '../lib/node_modules/npm/bin/npm-cli.js', '/usr/bin/env': '/busybox' },
+    config: { Entrypoint: ['false'] },
+  });
+  return buildImage(dir, spec);
+}
+
+/** @returns the path of an archive in `parent`, for `ctr images import` */
+export async function buildKeelImage(parent: string): Promise<string> {
+  const dir = join(parent, 'buildah');
+  mkdirSync(dir);
+  const npmSetting = async (name: string) => (await run('npm', ['config', 'get', name])).stdout.trim();
+  // The cache holds packages under the address that they came from.
+  writeFileSync(
+    join(dir, 'npmrc'),
+    `offline=true\ncache=/npm-cache\nlogs-max=0\nregistry=${await npmSetting('registry')}\n`,
+  );
+  const archive = join(parent, 'keel.tar');
+  const buildah = [
+    findProgram('buildah') as string,
+    `--root=${dir}/store`,
+    `--runroot=${dir}/run`,
+    '--storage-driver=overlay',
+  ];
+  const build = [
+    'build',
+    '--isolation=chroot',
+    '--file=deploy/Dockerfile',
+    `--build-arg=BASE=docker-archive:${standInBase(dir)}`,
+    `--volume=${await npmSetting('cache')}:/npm-cache`,
+    `--volume=${dir}/npmrc:/usr/local/etc/npmrc:ro`,
+    `--tag=docker-archive:${archive}:${KEEL_IMAGE}`,
+  ];
+  await run('unshare', ['--net', '--mount', ...buildah, ...build, '.'], {
+    cwd: REPO_ROOT,
+    maxBuffer: 64 * 1024 * 1024,
+  });
+  return archive;
+}

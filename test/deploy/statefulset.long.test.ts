@@ -1,0 +1,268 @@
+/** The image of deploy/Dockerfile on three test hosts with real kubelets, by the steps of docs/deploy/kubernetes.md and kubeadm.md. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import type { Host } from '../kube/support/hosts/host.js';
+import { clusterProblem, HostCluster, joinAs, PATIENT } from '../kube/support/hosts/host-cluster.js';
+import { buildImage } from '../kube/support/hosts/images.js';
+import { findProgram, missingProgram, REPO_ROOT } from '../support/binaries.js';
+import { skipFor } from '../support/tiers.js';
+import { buildKeelImage } from './image.js';
+
+const DEPLOY = join(REPO_ROOT, 'deploy');
+const ETCD_IMAGE = 'images.test/etcd:real';
+const problem = clusterProblem() ?? missingProgram('buildah') ?? missingProgram('etcd-3.7');
+
+/** Puts one key after the other through the Service, each until it is acknowledged, and prints its number and the time. */
+const WRITER = `
+import { existsSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { KeelClient } from '/usr/local/lib/keel/dist/client/index.js';
+const [ca, cert, key] = ['ca.crt', 'client.crt', 'client.key'].map((name) => '/client/' + name);
+const tls = existsSync(ca) && { tls: { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key) } };
+const client = new KeelClient({ endpoints: [tls ? 'https://keel:2379' : 'http://keel:2379'], ...tls });
+for (let n = 0; ; await sleep(100)) {
+  await client.put('written/' + n, '', { signal: AbortSignal.timeout(3000) }).then(
+    () => console.log('acknowledged', n++, Date.now()),
+    (err) => console.log('failed', n, Date.now(), err.message),
+  );
+}`;
+
+const WRITER_POD = {
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name: 'writer' },
+  spec: {
+    restartPolicy: 'Never',
+    terminationGracePeriodSeconds: 0,
+    volumes: [{ name: 'client', secret: { secretName: 'client', optional: true } }],
+    containers: [
+      {
+        name: 'writer',
+        image: 'keel:local',
+        command: ['node', '--input-type=module', '--eval', WRITER],
+        volumeMounts: [{ name: 'client', mountPath: '/client' }],
+      },
+    ],
+  },
+};
+
+const STORAGE_CLASS = {
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  metadata: { name: 'local', annotations: { 'storageclass.kubernetes.io/is-default-class': 'true' } },
+  provisioner: 'kubernetes.io/no-provisioner',
+  volumeBindingMode: 'WaitForFirstConsumer',
+};
+
+describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }, () => {
+  let cluster: HostCluster;
+
+  async function apply(object: object, namespace = 'default'): Promise<void> {
+    const path = join(cluster.dir, 'object.json');
+    writeFileSync(path, JSON.stringify(object));
+    await cluster.kubectl(`-n ${namespace} apply -f ${path}`);
+  }
+
+  /** Does the job of a provisioner: offers an empty folder of that host, which only root may write. */
+  async function addVolume(host: Host): Promise<void> {
+    const path = await host.sh('mktemp -d /var/lib/disk-XXXXXX');
+    const here = { key: 'kubernetes.io/hostname', operator: 'In', values: [host.name] };
+    const spec = {
+      storageClassName: 'local',
+      capacity: { storage: '8Gi' },
+      accessModes: ['ReadWriteOnce'],
+      local: { path },
+      nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [here] }] } },
+    };
+    const name = path.slice('/var/lib/'.length).toLowerCase();
+    await apply({ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name }, spec });
+  }
+
+  beforeAll(async () => {
+    cluster = await HostCluster.boot(['one', 'two', 'three']);
+    const programs = { '/usr/local/bin/etcd': findProgram('etcd-3.7') as string };
+    const images = [
+      process.env.KEEL_TEST_IMAGE ?? (await buildKeelImage(cluster.dir)),
+      buildImage(cluster.dir, { tags: [ETCD_IMAGE], programs }),
+    ];
+    await cluster.startKeel();
+    const line = await cluster.joinCommand();
+    await cluster.prepareNodes(images);
+    await Promise.all(cluster.nodes.map((host) => joinAs(host, line)));
+    await expect.poll(() => cluster.items('nodes'), PATIENT).toHaveLength(3);
+    await cluster.kubectl('wait --for condition=Ready nodes --all --timeout 170s');
+    await cluster.addRoutes();
+    await cluster.kubectl('-n kube-system rollout status deployment/coredns --timeout 170s');
+    await apply(STORAGE_CLASS);
+  }, 1_200_000);
+
+  beforeEach(({ onTestFailed }) =>
+    onTestFailed(async () => {
+      const tails = 'tail -n 30 /var/log/pods/*_keel-*/*/*.log /var/log/pods/*_etcd-*/*/*.log 2>/dev/null || true';
+      console.error(
+        [await cluster.report(), ...(await Promise.all(cluster.nodes.map((host) => host.sh(tails))))].join('\n\n'),
+      );
+    }),
+  );
+
+  afterAll(() => cluster?.stop(), 120_000);
+
+  describe.each(['tls', 'plain'])('the StatefulSet of kubernetes/%s', (namespace) => {
+    const kubectl = (words: string): Promise<string> => cluster.kubectl(`-n ${namespace} ${words}`);
+    const pods = (): Promise<any[]> => cluster.items(`-n ${namespace} pods -l app.kubernetes.io/name=keel`);
+    const etcdctl = (pod: string, words: string): Promise<string> =>
+      kubectl(`exec ${pod} -- etcdctl --command-timeout 30s ${words}`);
+    const members = async (): Promise<Record<string, string>> =>
+      Object.fromEntries(
+        [...(await etcdctl('keel-0', 'member list')).matchAll(/^(\w+), started, (\S+), .*, false$/gm)].map(
+          ([, id, name]) => [name, id],
+        ),
+      );
+    const allReady = () =>
+      expect
+        .poll(async () => (await pods()).map(({ status }) => status.containerStatuses?.[0].ready), PATIENT)
+        .toEqual([true, true, true]);
+    const hostOf = async (pod: string): Promise<Host> => {
+      const node = await kubectl(`get pod ${pod} -o jsonpath={.spec.nodeName}`);
+      return cluster.nodes.find(({ name }) => name === node) as Host;
+    };
+    const writes = async (): Promise<string[][]> =>
+      (await kubectl('logs writer')).split('\n').map((line) => line.split(' '));
+    const acknowledged = async (): Promise<number> =>
+      (await writes()).filter(([what]) => what === 'acknowledged').length;
+    async function writesGoOn(): Promise<void> {
+      const before = await acknowledged();
+      await expect.poll(acknowledged, PATIENT).toBeGreaterThan(before + 5);
+    }
+
+    /** Makes a fault under load. Afterwards all members are ready, and each has every key that was acknowledged. */
+    async function underLoad(fault: () => Promise<unknown>): Promise<void> {
+      const from = (await writes()).length - 1;
+      await fault();
+      await allReady();
+      await writesGoOn();
+      const lines = (await writes()).slice(from);
+      const count = await acknowledged();
+      for (const { metadata } of await pods()) {
+        const keys = new Set((await etcdctl(metadata.name, 'get --prefix --keys-only written/')).split('\n'));
+        expect(Array.from({ length: count }, (_, n) => `written/${n}`).filter((key) => !keys.has(key))).toEqual([]);
+      }
+      const times = lines.filter(([what]) => what === 'acknowledged').map(([, , time]) => Number(time));
+      const pause = Math.max(...times.slice(1).map((time, i) => time - times[i]!));
+      console.log(
+        `${times.length} puts acknowledged, ${lines.length - times.length} failed, longest pause ${pause} ms`,
+      );
+    }
+
+    afterAll(() => cluster.kubectl(`delete namespace ${namespace} --wait=false`));
+
+    test('forms a cluster on three nodes, as a user without a home, on a read-only file system', async () => {
+      await cluster.kubectl(`create namespace ${namespace}`);
+      for (const host of cluster.nodes) await addVolume(host);
+      if (namespace === 'tls') {
+        await cluster.control.sh(`cd ${cluster.dir}
+          ${DEPLOY}/certificates.sh keel keel.tls.svc '*.keel-members.tls.svc' '*.keel-members.tls.svc.cluster.local'
+          kubectl -n tls create secret generic keel-tls --from-file tls
+          kubectl -n tls create secret generic client --from-file ca.crt --from-file client.crt --from-file client.key`);
+      }
+      await kubectl(`apply -k ${DEPLOY}/kubernetes/${namespace}`);
+      await allReady();
+      expect(Object.keys(await members()).sort()).toEqual(['keel-0', 'keel-1', 'keel-2']);
+      expect(new Set((await pods()).map(({ spec }) => spec.nodeName)).size).toBe(3);
+      const probe = 'id -u; cat /proc/1/comm; for dir in / /tmp "$HOME"; do [ ! -w $dir ] || echo $dir; done';
+      expect(await kubectl(`exec keel-0 -- sh -c '${probe}'`)).toBe('65532\netcd');
+      await apply(WRITER_POD, namespace);
+      await expect.poll(acknowledged, PATIENT).toBeGreaterThan(5);
+    });
+
+    test('saves and checks a snapshot in a pod', async () => {
+      await etcdctl('keel-0', 'snapshot save copy.db');
+      const status = await kubectl('exec keel-0 -- etcdutl snapshot status copy.db -w json');
+      expect(JSON.parse(status).totalKey).toBeGreaterThan(5);
+      await kubectl('exec keel-0 -- etcdutl snapshot restore copy.db --data-dir restored');
+    });
+
+    test('serves through a rolling restart', async () => {
+      const [before, ids] = [(await pods()).map(({ metadata }) => metadata.uid), await members()];
+      await underLoad(async () => {
+        await kubectl('rollout restart statefulset/keel');
+        await cluster.control.sh(`kubectl -n ${namespace} rollout status statefulset/keel --timeout 600s`, 610_000);
+      });
+      expect((await pods()).filter(({ metadata }) => before.includes(metadata.uid))).toEqual([]);
+      expect(await members()).toEqual(ids);
+    });
+
+    test("serves when the leader's process is killed, and when a pod is deleted by force", async () => {
+      const ids = await members();
+      const [{ Status }] = JSON.parse(
+        (await etcdctl('keel-0', 'endpoint status -w json')).replace(/"leader":(\d+)/, '"leader":"$1"'),
+      );
+      const leader = Object.keys(ids).find((name) => BigInt(`0x${ids[name]}`) === BigInt(Status.leader)) as string;
+      await underLoad(async () => {
+        await (await hostOf(leader)).sh('kill -9 $(pidof etcd)');
+        const restarts = `get pod ${leader} -o jsonpath={.status.containerStatuses[0].restartCount}`;
+        await expect.poll(() => kubectl(restarts), PATIENT).toBe('1');
+      });
+      await underLoad(() => kubectl('delete pod keel-1 --force --grace-period 0'));
+      expect(await members()).toEqual(ids);
+    });
+
+    test('serves while a volume is deleted, and the member comes back with a new id', async () => {
+      const { 'keel-1': lost, ...others } = await members();
+      const host = await hostOf('keel-1');
+      await underLoad(async () => {
+        await kubectl('delete pvc data-keel-1 --wait=false');
+        await kubectl('delete pod keel-1');
+        // Two members serve, and the budget lets neither of them go.
+        await writesGoOn();
+        const drain = `drain ${(await hostOf('keel-0')).name} --pod-selector app.kubernetes.io/name=keel --dry-run=server --timeout 3s`;
+        await expect(cluster.kubectl(drain)).rejects.toThrow('disruption budget');
+        await addVolume(host);
+      });
+      const { 'keel-1': found, ...same } = await members();
+      expect(same).toEqual(others);
+      expect([undefined, lost]).not.toContain(found);
+    });
+  });
+
+  test("kubeadm's static pod keeps its data when its image is changed from etcd's to Keel's", async () => {
+    const host = cluster.nodes[0]!;
+    const config = [
+      { kind: 'InitConfiguration', localAPIEndpoint: { advertiseAddress: host.address } },
+      {
+        kind: 'ClusterConfiguration',
+        kubernetesVersion: await host.sh('kubeadm version -o short'),
+        etcd: { local: { imageRepository: 'images.test', imageTag: 'real' } },
+      },
+    ].map((object) => JSON.stringify({ apiVersion: 'kubeadm.k8s.io/v1beta4', ...object }));
+    writeFileSync(join(host.dir, 'kubeadm.yaml'), `---\n${config.join('\n---\n')}`);
+    for (const phase of [
+      'certs etcd-ca',
+      'certs etcd-server',
+      'certs etcd-peer',
+      'certs etcd-healthcheck-client',
+      'etcd local',
+    ])
+      await host.sh(`kubeadm init phase ${phase} --config ${host.dir}/kubeadm.yaml`);
+    const state = () =>
+      cluster.kubectl(
+        `-n kube-system get pod etcd-one -o 'jsonpath={.spec.containers[0].image} {.status.containerStatuses[0].ready}'`,
+      );
+    const pki = '/etc/kubernetes/pki/etcd';
+    const flags = `--endpoints https://127.0.0.1:2379 --cacert ${pki}/ca.crt --cert ${pki}/healthcheck-client.crt --key ${pki}/healthcheck-client.key`;
+    const etcdctl = join(findProgram('etcd-3.7') as string, '..', 'etcdctl');
+    await expect.poll(state, PATIENT).toBe(`${ETCD_IMAGE} true`);
+    await host.sh(`${etcdctl} ${flags} put written-by etcd`);
+    const before = await host.sh(`${etcdctl} ${flags} member list`);
+
+    // The kubelet would take a temporary file in its folder for a second pod.
+    await host.sh(`cd /etc/kubernetes; cp manifests/etcd.yaml etcd.yaml.before
+      sed 's|image: .*|image: keel:local|' etcd.yaml.before > etcd.yaml; mv etcd.yaml manifests/`);
+    await expect.poll(state, PATIENT).toBe('keel:local true');
+    const inPod = (words: string) => cluster.kubectl(`-n kube-system exec etcd-one -- ${words}`);
+    expect(await inPod('etcd --version')).toContain('Git SHA: keel-');
+    expect(await inPod(`etcdctl ${flags} get written-by --print-value-only`)).toBe('etcd');
+    expect(await inPod(`etcdctl ${flags} member list`)).toBe(before);
+  });
+});
