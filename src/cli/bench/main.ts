@@ -5,9 +5,9 @@ import { Auth } from '../../base/wire/index.js';
 import { KeelClient } from '../../client/index.js';
 import { formatBytes } from '../ctl/format-bytes.js';
 import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
-import { Members } from './members.js';
+import { Members, QUOTA_BYTES as OWN_QUOTA_BYTES } from './members.js';
 import type { BenchOptions, Load, Target } from './options.js';
-import { parseOptions, USAGE } from './options.js';
+import { parseOptions, USAGE, VALUE_BYTES_MAX } from './options.js';
 import type { PutsResult } from './puts.js';
 import { measurePuts, PutRefused } from './puts.js';
 
@@ -17,6 +17,8 @@ const QUOTA_BYTES = 2 * 2 ** 30;
 const ROW_BYTES = 200;
 /** Copies of a value on a disk with three members: in each log and each store. */
 const COPIES = 6;
+/** The time for removing the keys after Ctrl-C. */
+const HURRIED_MS = 1000;
 const TMPFS = 0x01021994;
 
 type Column = PutsResult & { readonly name: string };
@@ -37,7 +39,8 @@ export async function benchCommand(args: readonly string[], keel: string): Promi
     return;
   }
   const stop = new AbortController();
-  for (const signal of TERMINAL_STOP_SIGNALS) process.once(signal, () => stop.abort());
+  for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, () => stop.abort());
+  stop.signal.addEventListener('abort', () => tell('Stopping.'));
   const { target, etcd, valueBytes, clients, durationMs } = options;
   const columns: Column[] = [];
   try {
@@ -46,7 +49,7 @@ export async function benchCommand(args: readonly string[], keel: string): Promi
     else columns.push(await measureOwn('Keel', [process.execPath, keel, 'server'], options, stop.signal));
     if (etcd !== undefined) columns.push(await measureOwn('etcd', [etcd], options, stop.signal));
   } catch (err) {
-    tell(stop.signal.aborted ? 'Stopped.' : `Error: ${(err as Error).message}`);
+    if (!stop.signal.aborted) tell(`Error: ${(err as Error).message}`);
     process.exitCode = 1;
   }
   if (columns.length > 0) process.stdout.write(tableOf(columns));
@@ -60,12 +63,14 @@ async function measureOwn(
 ): Promise<Column> {
   signal.throwIfAborted();
   const { type, bavail, bsize } = statfsSync(options.dir);
+  const diskBytes = (bavail * bsize) / COPIES / 2;
+  putsWithin(Math.min(diskBytes, OWN_QUOTA_BYTES / 4), options, name);
   const inMemory = type === TMPFS ? ' That is memory, not a disk: name another folder with --dir.' : '';
   tell(`${name}: starting three members, with their data below ${options.dir}.${inMemory}`);
   const members = new Members(options.dir);
   try {
     const leader = await members.start(command, signal);
-    return await measure(name, { endpoints: [leader] }, options, (bavail * bsize) / COPIES / 2, signal);
+    return await measure(name, { endpoints: [leader] }, options, diskBytes, signal);
   } catch (err) {
     throw members.failure ?? err;
   } finally {
@@ -81,20 +86,18 @@ async function measure(
   diskBytes: number,
   signal: AbortSignal,
 ): Promise<Column> {
-  const client = new KeelClient(target);
+  const client = new KeelClient({ ...target, maxRequestBytes: 2 * VALUE_BYTES_MAX });
   const prefix = `keel-bench/${randomBytes(4).toString('hex')}/`;
-  const probe = () => client.put(`${prefix}0`, Buffer.alloc(load.valueBytes));
+  const probe = () => client.put(`${prefix}0`, Buffer.alloc(load.valueBytes), { signal });
   try {
     const { dbSize, dbSizeQuota } = await client.maintenance.status(undefined, { signal });
     // An exhausted quota would stop the writes of all the cluster's users.
     const bytesMax = Math.min(diskBytes, ((dbSizeQuota > 0 ? dbSizeQuota : QUOTA_BYTES) - dbSize) / 4);
-    const putsMax = Math.floor(bytesMax / (load.valueBytes + ROW_BYTES));
-    if (putsMax < 4 * load.clients)
-      throw new Error(`${name}: the quota or the disk has too little room; use fewer --clients`);
+    const putsMax = putsWithin(bytesMax, load, name);
     tell(`${name}: writing at most ${formatBytes(Math.floor(bytesMax))} below ${prefix}`);
-    await probe();
     try {
-      const token = target.auth && (await client.caller.ask(Auth.Authenticate, target.auth, 'read')).token;
+      await probe();
+      const token = target.auth && (await client.caller.ask(Auth.Authenticate, target.auth, 'read', { signal })).token;
       const progress = (now: PutsResult) =>
         tell(`${name}: ${Math.round(now.elapsedMs / 1000)} s, ${whole(rateOf(now))} puts/s`);
       const result = await measurePuts(load, { target, token, prefix, putsMax, signal, progress });
@@ -107,19 +110,27 @@ async function measure(
       if (err instanceof PutRefused) await probe();
       throw err;
     } finally {
-      await removePrefix(client, prefix, diskBytes === Infinity);
+      // Members that were started for the measurement are removed whole.
+      if (diskBytes === Infinity) await removePrefix(client, prefix, signal);
     }
   } finally {
     await client.close();
   }
 }
 
-async function removePrefix(client: KeelClient, prefix: string, tells: boolean): Promise<void> {
+/** @throws if they are too few for a measurement */
+function putsWithin(bytes: number, { valueBytes, clients }: Load, name: string): number {
+  const puts = Math.floor(bytes / (valueBytes + ROW_BYTES));
+  if (puts < 4 * clients) throw new Error(`${name}: the quota or the disk has too little room; use fewer --clients`);
+  return puts;
+}
+
+async function removePrefix(client: KeelClient, prefix: string, signal: AbortSignal): Promise<void> {
   try {
-    await client.delete(prefix, { prefix: true });
-    if (tells) tell(`Removed ${prefix}; its history takes room until the next compaction.`);
+    await client.delete(prefix, { prefix: true, ...(signal.aborted ? { timeoutMs: HURRIED_MS } : { signal }) });
+    tell(`Removed ${prefix}; its history takes room until the next compaction.`);
   } catch (err) {
-    if (tells) tell(`Could not remove the keys (${(err as Error).message}): run keelctl del --prefix ${prefix}`);
+    tell(`Could not remove the keys (${(err as Error).message}): run keelctl del --prefix ${prefix}`);
   }
 }
 

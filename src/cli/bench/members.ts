@@ -7,10 +7,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KeelClient } from '../../client/index.js';
 import { SUPERVISED } from '../../cluster/index.js';
+import { VALUE_BYTES_MAX } from './options.js';
 
+const KEY_BYTES_MAX = 1024;
 const NAMES = ['m1', 'm2', 'm3'];
 const START_MS = 60_000;
-const QUOTA_BYTES = 8 * 2 ** 30;
+export const QUOTA_BYTES = 8 * 2 ** 30;
 
 /** Three members of Keel or etcd on free ports, with their data in a new folder. */
 export class Members {
@@ -38,13 +40,16 @@ export class Members {
         `--initial-advertise-peer-urls=${peers[i]}`,
         `--initial-cluster=${NAMES.map((other, at) => `${other}=${peers[at]}`)}`,
         `--quota-backend-bytes=${QUOTA_BYTES}`,
+        `--max-request-bytes=${VALUE_BYTES_MAX + KEY_BYTES_MAX}`,
         '--log-level=error',
       ]);
     }
     const client = new KeelClient({ endpoints: clients, requestTimeoutMs: 1000 });
     try {
       for (const until = Date.now() + START_MS; Date.now() < until; await sleep(100, null, { signal })) {
-        const all = await Promise.all(clients.map((url) => client.maintenance.status(url).catch(() => null)));
+        const all = await Promise.all(
+          clients.map((url) => client.maintenance.status(url, { signal }).catch(() => null)),
+        );
         if (this.#failure !== null) throw this.#failure;
         const at = all.findIndex((status) => status !== null && status.leader === status.header.memberId);
         if (at >= 0 && !all.includes(null)) return clients[at]!;

@@ -1,7 +1,10 @@
-import { readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { createSecureContext } from 'node:tls';
 import { parseArgs } from 'node:util';
 import { parseDurationMs } from '../../base/go/duration.js';
+import { parseEndpoint } from '../../client/endpoint.js';
 import type { KeelClientOptions } from '../../client/index.js';
 
 export const USAGE = `Usage:
@@ -46,7 +49,8 @@ const UNITS: Readonly<Record<string, number>> = {
   m: 2 ** 20,
   mib: 2 ** 20,
 };
-const VALUE_BYTES_MAX = 10 << 20;
+export const VALUE_BYTES_MAX = 10 << 20;
+const VERSION_MS = 30_000;
 const CLIENTS_MAX = 100_000;
 /** Bytes that the default number of clients keeps in flight at most. */
 const IN_FLIGHT_BYTES = 16 << 20;
@@ -82,15 +86,55 @@ export function parseOptions(args: readonly string[]): BenchOptions {
       throw new Error(`--${name} has no effect ${endpoints === undefined ? 'without' : 'with'} --endpoints`);
   }
   const target = endpoints === undefined ? null : { endpoints: endpoints.split(','), ...accessOf(given) };
-  return { valueBytes, clients, durationMs, etcd: given.etcd, dir: given.dir ?? tmpdir(), target };
+  for (const endpoint of target?.endpoints ?? []) addressOf(endpoint, target!);
+  const { etcd, dir = tmpdir() } = given;
+  if (target === null || etcd !== undefined) checkFolder(dir);
+  if (etcd !== undefined) checkEtcd(etcd);
+  return { valueBytes, clients, durationMs, etcd, dir, target };
+}
+
+/** @throws if the load cannot connect to such an endpoint */
+export function addressOf(endpoint: string, { tls }: Target): { host: string; port: number; isTls: boolean } {
+  const { target, secure } = parseEndpoint(endpoint, tls !== undefined);
+  const [, host, port = '443'] = /^dns:\[?(.+?)\]?(?::(\d+))?$/.exec(target) ?? [];
+  if (host === undefined) throw new Error(`${endpoint}: keel bench needs a TCP port`);
+  return { host, port: Number(port), isTls: secure ?? tls !== undefined };
+}
+
+function checkFolder(dir: string): void {
+  try {
+    accessSync(dir, constants.W_OK);
+    if (statSync(dir).isDirectory()) return;
+  } catch {
+    // The advice is the same for every cause.
+  }
+  throw new Error(`--dir ${dir}: name a folder that exists, and in which you may write`);
+}
+
+function checkEtcd(program: string): void {
+  let version: string;
+  try {
+    version = execFileSync(program, ['--version'], { encoding: 'utf8', stdio: 'pipe', timeout: VERSION_MS });
+  } catch (err) {
+    const { code = 'it does not take --version' } = err as NodeJS.ErrnoException;
+    throw new Error(`--etcd ${program}: cannot run it (${code}); name the program etcd`);
+  }
+  if (!version.includes('etcd Version')) throw new Error(`--etcd ${program}: that is not the program etcd`);
 }
 
 function accessOf({ user, cacert, cert, key }: Partial<Record<string, string>>): Omit<Target, 'endpoints'> {
   const [, name, password] = /^([^:]+):(.*)$/s.exec(user ?? '') ?? [];
   if (user !== undefined && name === undefined) throw new Error('--user: write NAME:PASSWORD');
+  if ((cert === undefined) !== (key === undefined)) throw new Error('--cert and --key go together');
   const files = Object.entries({ ca: cacert, cert, key }).filter(([, path]) => path !== undefined);
+  const tls = Object.fromEntries(files.map(([field, path]) => [field, readFileSync(path!)]));
+  try {
+    if (cert !== undefined) createSecureContext(tls);
+  } catch (err) {
+    throw new Error(`--cert ${cert} and --key ${key} are no certificate with its key: ${(err as Error).message}`);
+  }
   return {
     ...(name !== undefined && { auth: { name, password: password! } }),
-    ...(files.length > 0 && { tls: Object.fromEntries(files.map(([field, path]) => [field, readFileSync(path!)])) }),
+    ...(files.length > 0 && { tls }),
   };
 }

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { encodePutRequest, KV, makePutRequest } from '../../base/wire/index.js';
-import { parseEndpoint } from '../../client/endpoint.js';
 import type { Call } from './connection.js';
 import { LoadConnection } from './connection.js';
 import { grpcMessage } from './frames.js';
 import { Histogram } from './histogram.js';
 import type { Load, Target } from './options.js';
+import { addressOf } from './options.js';
 
 const WARM_UP_MS = 2000;
 const CLIENTS_PER_CONNECTION = 20;
@@ -14,6 +14,8 @@ const KEYS = 10_000;
 const KEY_DIGITS = 4;
 /** Longest wait for any answer. */
 const SILENCE_MS = 30_000;
+/** The wait for the puts in flight after Ctrl-C. One that came later would outlive the removal of the prefix. */
+const LAST_ANSWERS_MS = 500;
 
 export interface PutsOptions {
   readonly target: Target;
@@ -90,27 +92,26 @@ export async function measurePuts(load: Load, options: PutsOptions): Promise<Put
       const [elapsedMs, { user, system }] = [performance.now() - began, process.cpuUsage(cpu)];
       return { latency, elapsedMs, ownCpu: (user + system) / 1000 / elapsedMs };
     };
-    for (let ms = 0; ms < load.durationMs && inFlight > 0 && !signal.aborted; options.progress(result())) {
+    for (let ms = 0; ms < load.durationMs && inFlight > 0 && !signal.aborted; ) {
       ms = Math.min(ms + 1000, load.durationMs);
       await wait(() => signal.aborted || performance.now() >= began + ms);
+      if (!signal.aborted) options.progress(result());
     }
     running = false;
-    await wait(() => false);
+    await wait(() => signal.aborted);
+    const givenUpAt = performance.now() + LAST_ANSWERS_MS;
+    await wait(() => performance.now() >= givenUpAt);
     return result();
   } finally {
     running = false;
     // A put that is still on its way would outlive the removal of the prefix.
-    if (failure instanceof PutRefused) for (let i = 0; inFlight > 0 && i < 1000; i++) await sleep(10);
+    if (failure instanceof PutRefused)
+      for (let i = 0; inFlight > 0 && i < 1000 && !signal.aborted; i++) await sleep(10);
     for (const connection of connections) connection.close();
   }
 }
 
-function connect(endpoint: string, { tls }: Target, token: string | undefined): LoadConnection {
-  const { target, secure } = parseEndpoint(endpoint, tls !== undefined);
-  const [, host, port = '443'] = /^dns:\[?(.+?)\]?(?::(\d+))?$/.exec(target) ?? [];
-  if (host === undefined) throw new Error(`${endpoint}: keel bench needs a TCP port`);
-  return new LoadConnection(host, Number(port), {
-    token,
-    tls: (secure ?? tls !== undefined) ? (tls ?? {}) : undefined,
-  });
+function connect(endpoint: string, target: Target, token: string | undefined): LoadConnection {
+  const { host, port, isTls } = addressOf(endpoint, target);
+  return new LoadConnection(host, port, { token, tls: isTls ? (target.tls ?? {}) : undefined });
 }

@@ -1,11 +1,14 @@
 // @module-tag extended
+
+import type { ChildProcess } from 'node:child_process';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
+import { startTestMember } from '../../../src/testing/index.js';
 import { findProgram, KEEL_PROGRAM } from '../../support/binaries.js';
 import { withCluster } from '../../support/cluster.js';
 import { needs } from '../../support/tiers.js';
@@ -18,6 +21,12 @@ function bench(...args: string[]): Promise<{ code: number; out: string; err: str
       resolve({ code: Number(failure?.code ?? 0), out, err }),
     ),
   );
+}
+
+function stderrOf(child: ChildProcess): () => string {
+  let text = '';
+  child.stderr!.on('data', (chunk) => (text += chunk));
+  return () => text;
 }
 
 let dir: string;
@@ -71,11 +80,42 @@ describe('keel bench', { timeout: 120_000 }, () => {
     });
   });
 
-  test('says why an etcd does not run, and shows what it has', async () => {
-    const { code, out, err } = await bench(...SHORT, '--dir', dir, '--etcd', join(dir, 'none'));
-    expect([code, err]).toEqual([1, expect.stringContaining(`Error: cannot run ${join(dir, 'none')}`)]);
+  test('says why an etcd exits, and shows what it has', async () => {
+    const etcd = join(dir, 'etcd');
+    writeFileSync(etcd, '#!/bin/sh\necho "etcd Version: 2.3.8"', { mode: 0o755 });
+    const { code, out, err } = await bench(...SHORT, '--value-size=2MiB', '--dir', dir, '--etcd', etcd);
+    expect([code, err]).toEqual([1, expect.stringMatching(/Error: member m. has ended: etcd Version/)]);
     expect(out).toMatch(/^ +Keel\nputs\/s/);
+    expect(readdirSync(dir)).toEqual(['etcd']);
+  });
+
+  test.each(['starting three members', 'puts/s'])('ends at Ctrl-C after "%s", and leaves nothing', async (moment) => {
+    // A terminal sends the signal to the members too.
+    const child = spawn(process.execPath, [KEEL_PROGRAM, 'bench', '--dir', dir, '--clients=1', '--duration=1h'], {
+      detached: true,
+    });
+    const said = stderrOf(child);
+    await expect.poll(said, { timeout: 90_000 }).toContain(moment);
+    process.kill(-child.pid!, 'SIGINT');
+    expect((await once(child, 'close'))[0]).toBe(1);
+    expect(said()).toMatch(/\nStopping\.\n$/);
     expect(readdirSync(dir)).toEqual([]);
+  });
+
+  test('does not wait for a frozen endpoint after Ctrl-C, and says how to remove its keys', async () => {
+    const member = await startTestMember();
+    onTestFinished(() => member.stop());
+    const args = ['bench', `--endpoints=${member.endpoints}`, '--clients=1', '--duration=1h'];
+    const child = spawn(process.execPath, [KEEL_PROGRAM, ...args]);
+    const said = stderrOf(child);
+    await expect.poll(said, { timeout: 90_000 }).toContain('puts/s');
+    await member.pause();
+    child.kill('SIGINT');
+    const signalled = performance.now();
+    await once(child, 'close');
+    // It used to wait 30 s for the answers.
+    expect(performance.now() - signalled).toBeLessThan(20_000);
+    expect(said()).toContain('run keelctl del --prefix keel-bench/');
   });
 
   test.each([
@@ -83,8 +123,16 @@ describe('keel bench', { timeout: 120_000 }, () => {
     ['--clients 0', '--clients 0: write a whole number'],
     ['--duration soon', '--duration soon: write 30s'],
     ['--user a:b', '--user has no effect without --endpoints'],
+    ['--etcd no-such-program', '--etcd no-such-program: cannot run it (ENOENT)'],
+    ['--etcd true', '--etcd true: that is not the program etcd'],
+    ['--dir no-such-folder', '--dir no-such-folder: name a folder that exists'],
+    ['--dir package.json', '--dir package.json: name a folder that exists'],
+    ['--endpoints 127.0.0.1:1,localhost', 'endpoint "localhost" has no port'],
+    ['--endpoints unix:socket', 'keel bench needs a TCP port'],
+    ['--endpoints 127.0.0.1:1 --cert package.json', '--cert and --key go together'],
+    ['--endpoints 127.0.0.1:1 --cert LICENSE --key LICENSE', 'are no certificate with its key'],
     ['--rate 5', "Unknown option '--rate'"],
-  ])('refuses %s', async (line, text) => {
+  ])('refuses %s before it starts', async (line, text) => {
     expect(await bench(...line.split(' '))).toMatchObject({ code: 2, err: expect.stringContaining(text) });
   });
 });
