@@ -28,7 +28,7 @@ describe('a whole simulated cluster under the faults that fast-check draws', { t
       kinds: ['wall-jump', 'break'],
       mutants: ['server-lease-wall-clock'],
       mayGoOn: ({ seeds }) => seeds < 200,
-      onFailure: ({ scenario }) => sizes.push(scenario.steps.length),
+      onShrink: ({ scenario }) => sizes.push(scenario.steps.length),
     });
     const { scenario, failure, replay } = finding!;
     expect(describeFinding(finding!)).toMatch(/^ {2}at [\d.]+ s .*'s wall clock jumps$/m);

@@ -4,9 +4,11 @@ import { FAULT_KINDS, faultOf } from '../../src/sim/faults/registry.js';
 import { CLIENT_MUTANTS } from '../../src/sim/mutants/client.js';
 import { mutantNamed } from '../../src/sim/mutants/index.js';
 import { count } from '../../src/sim/runner/arguments.js';
+import type { Coverage } from '../../src/sim/runner/coverage.js';
 import { searchFaults } from '../sim/support/fault-property.js';
 import { describeFinding } from '../sim/support/fault-report.js';
-import { describeHelperFinding, searchHelpers } from '../sim/support/helpers/property.js';
+import type { Totals } from '../sim/support/helpers/property.js';
+import { describeHelperFinding, searchHelpers, UNEXPECTED } from '../sim/support/helpers/property.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S] [--only PART] [--kinds A,B] [--mutant NAME] [--plain]
@@ -63,63 +65,66 @@ const print = (line: string): void => void process.stdout.write(`${line}\n`);
 function budget({ seconds, runs }: Options) {
   const began = performance.now();
   const elapsed = (): number => (performance.now() - began) / 1000;
-  const say = (line: string): void => print(`${elapsed().toFixed(0).padStart(5)} s  ${line}`);
   const limits = [`${Number(seconds.toFixed(1))} s`, `${runs} runs`].filter((limit) => !limit.startsWith('Infinity'));
   let spoke = began;
+  const say = (line: string): void => {
+    spoke = performance.now();
+    print(`${elapsed().toFixed(0).padStart(5)} s  ${line}`);
+  };
+  const isDue = (): boolean => performance.now() - spoke >= PROGRESS_MS;
   return {
-    say,
     limits: limits.join(' or '),
-    passed: (count: number) => `PASSED: ${count} runs in ${elapsed().toFixed(0)} s`,
     mayGoOn(count: number, totals: string): boolean {
-      if (performance.now() - spoke >= PROGRESS_MS) {
-        spoke = performance.now();
-        say(`${count} runs passed: ${totals}`);
-      }
+      if (isDue()) say(`${count} runs passed: ${totals}`);
       return count < runs && elapsed() < seconds;
+    },
+    shrinking(tried: number, faults: number): void {
+      if (tried === 0) say(`A run fails. Looking for a smaller one that fails in the same way; faults: ${faults}`);
+      else if (isDue()) say(`Still shrinking; runs tried: ${tried}, faults left: ${faults}`);
     },
   };
 }
 
-async function checkClusters(options: Options): Promise<boolean> {
-  const { say, limits, mayGoOn, passed: summary } = budget(options);
+/** The words of a part for the last line. */
+type Outcome = { readonly passed: string } | { readonly broken: string };
+
+async function checkClusters(options: Options): Promise<Outcome> {
+  const { limits, mayGoOn, shrinking } = budget(options);
   print(
     `Simulated clusters under ${options.kinds.length} kinds of faults, for ${limits}, with --seed ${options.seed}.`,
   );
   print('Each run checks linearizability, durability, watches, leases, and progress while faults last.');
-  let fewest = Infinity;
+  const totals = ({ faults, operations }: Coverage) => `${faults} faults, ${operations} operations`;
   const { passed, finding } = await searchFaults({
     ...options,
-    mayGoOn: ({ seeds, faults, operations }) => mayGoOn(seeds, `${faults} faults, ${operations} operations`),
-    onFailure({ failure, scenario: { steps } }) {
-      if (steps.length < fewest) say(`a run fails (${failure.rule}); shrinking it, faults left: ${steps.length}`);
-      fewest = steps.length;
-    },
+    mayGoOn: (sofar) => mayGoOn(sofar.seeds, totals(sofar)),
+    onShrink: ({ scenario }, tried) => shrinking(tried, scenario.steps.length),
   });
-  print(finding === null ? `\n${passed.table()}\n\n${summary(passed.seeds)}` : `\n${describeFinding(finding)}`);
-  return finding === null;
+  if (finding === null) return { passed: `${passed.seeds} runs of clusters (${totals(passed)})` };
+  print(`\n${describeFinding(finding)}`);
+  return { broken: `a run breaks the rule "${finding.failure.rule}" of docs/internals/simulator.md` };
 }
 
-async function checkHelpers(options: Options): Promise<boolean> {
-  const { say, limits, mayGoOn, passed: summary } = budget(options);
+async function checkHelpers(options: Options): Promise<Outcome> {
+  const { limits, mayGoOn, shrinking } = budget(options);
   const { seed, mutants, isPlain } = options;
   print(`The client's helpers in simulated clusters, for ${limits}, with --seed ${seed}.`);
   print('Each run checks the promises of locks, elections, registrations, live maps, update, STM and scans.');
+  const totals = ({ faults, restores }: Totals) => `${faults} faults, ${restores} restores`;
   const { passed, finding } = await searchHelpers({
     seed,
     mutants,
     isPlain,
-    mayGoOn: ({ runs, faults, restores }) => mayGoOn(runs, `${faults} faults, ${restores} restores`),
-    onFailure: ({ promise }) => say(`a run fails (${promise}); shrinking it`),
+    mayGoOn: (sofar) => mayGoOn(sofar.runs, totals(sofar)),
+    onShrink: ({ scenario }, tried) => shrinking(tried, scenario.steps.length),
   });
-  if (finding === null) {
-    const tasks = Object.entries(passed.tasks).map(([name, count]) => `${name}: ${count}`);
-    print(`\ntasks that succeeded: ${tasks.sort().join(', ')}\n\n${summary(passed.runs)}`);
-    return true;
-  }
+  if (finding === null) return { passed: `${passed.runs} runs of the client's helpers (${totals(passed)})` };
   const bugs = mutants.length === 0 ? '' : ` --mutant ${mutants}${isPlain ? ' --plain' : ''}`;
   print(`\n${describeHelperFinding(finding)}`);
   print(`replay:\n  npm run test:faults -- --only helpers --seed ${seed} --runs ${passed.runs + 1}${bugs}`);
-  return false;
+  const { promise } = finding.violation;
+  if (promise === UNEXPECTED) return { broken: "a run of the client's helpers ends with an unexpected error" };
+  return { broken: `a run breaks the promise ${promise} of docs/store/client.md` };
 }
 
 async function main(): Promise<number> {
@@ -130,11 +135,22 @@ async function main(): Promise<number> {
     process.stderr.write(`test:faults: ${(err as Error).message}\n${USAGE}`);
     return 2;
   }
-  if (options.only !== undefined)
-    return (await (options.only === 'helpers' ? checkHelpers : checkClusters)(options)) ? 0 : 1;
-  if (!(await checkClusters({ ...options, seconds: options.seconds * (1 - HELPERS_SHARE) }))) return 1;
-  print('');
-  return (await checkHelpers({ ...options, seconds: options.seconds * HELPERS_SHARE })) ? 0 : 1;
+  const parts = [
+    { name: 'clusters', check: checkClusters, share: 1 - HELPERS_SHARE },
+    { name: 'helpers', check: checkHelpers, share: HELPERS_SHARE },
+  ].filter(({ name }) => name === (options.only ?? name));
+  const passed: string[] = [];
+  for (const { check, share } of parts) {
+    const outcome = await check({ ...options, seconds: options.seconds * (parts.length > 1 ? share : 1) });
+    print('');
+    if ('broken' in outcome) {
+      print(`FAILED: ${outcome.broken}.`);
+      return 1;
+    }
+    passed.push(outcome.passed);
+  }
+  print(`PASSED: ${passed.join(' and ')}.`);
+  return 0;
 }
 
 process.exitCode = await main();

@@ -4,6 +4,7 @@
  * Times are from any strictly increasing clock, virtual or real. Only their order matters, except for TTLs, which use
  * the same unit.
  */
+import type { Rule } from './rules.js';
 
 /** A key with its value as the store returns it; `lease` is '0' for none. */
 export interface Kv {
@@ -172,7 +173,7 @@ export interface OpRecord {
 
 /** A violation found by a checker. `ops` are record ids, `revisions` those of the log. */
 export interface Violation {
-  rule: string;
+  rule: Rule;
   message: string;
   ops: number[];
   revisions: number[];

@@ -1,5 +1,6 @@
 import type { Kv, LogRevision, Violation } from './history.js';
 import { sameKv } from './model.js';
+import type { Rule } from './rules.js';
 
 /** A response that granted a lock or leadership. */
 export interface Holding {
@@ -102,7 +103,7 @@ export function checkLocks(log: readonly LogRevision[], { holdings, leaders, den
     return found;
   }
 
-  function report(rule: string, message: string, revision: number): void {
+  function report(rule: Rule, message: string, revision: number): void {
     // Report a violation once, though it holds at many revisions.
     if (violations.some((other) => other.rule === rule && other.message === message)) return;
     violations.push({ rule, message, ops: [], revisions: [revision] });

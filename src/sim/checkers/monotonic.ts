@@ -1,5 +1,6 @@
 import type { OpRecord, Violation } from './history.js';
 import { describe, isLinearizable } from './history.js';
+import type { Rule } from './rules.js';
 
 /**
  * Checks that revisions never decrease for a client: in responses of linearizable operations from any member, and in
@@ -23,7 +24,7 @@ export function checkMonotonic(
   }
   return violations;
 
-  function compare<K>(last: Map<K, OpRecord>, key: K, record: OpRecord, rule: string): void {
+  function compare<K>(last: Map<K, OpRecord>, key: K, record: OpRecord, rule: Rule): void {
     const before = last.get(key);
     const revision = record.response!.revision;
     if (before && revision < before.response!.revision) {

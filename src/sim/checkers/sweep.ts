@@ -3,6 +3,7 @@ import type { KvEvent, LogRevision, OpRecord, Response, Violation } from './hist
 import { describe, isLinearizable } from './history.js';
 import type { ModelState } from './model.js';
 import { applyEvents, emptyModel, evaluate, sameEvents, sameResponse } from './model.js';
+import type { Rule } from './rules.js';
 
 /**
  * Checks linearizability without search. Every change has its own dense revision, so the order is given. It remains to
@@ -78,7 +79,7 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
     else reads[revision - initial.revision]!.push(entry);
   }
 
-  function report(rule: string, message: string, ops: OpRecord[], revisions: number[]): void {
+  function report(rule: Rule, message: string, ops: OpRecord[], revisions: number[]): void {
     violations.push({
       rule,
       message: [message, ...ops.map(describe)].join('\n  '),
@@ -168,7 +169,7 @@ export function sweep({ records, log, initial = emptyModel() }: SweepInput): Swe
   return { violations, resolved };
 }
 
-type Report = (rule: string, message: string, ops: OpRecord[], revisions: number[]) => void;
+type Report = (rule: Rule, message: string, ops: OpRecord[], revisions: number[]) => void;
 
 /** Checks reads at a given revision, which return its state whenever they run. */
 function checkHistoryReads(

@@ -1,6 +1,7 @@
 import type { Kv, KvEvent, LogRevision, Violation } from './history.js';
 import { inRange } from './history.js';
 import { sameKv } from './model.js';
+import type { Rule } from './rules.js';
 
 /** A response to a watcher, in order of arrival, without control responses (created, canceled). */
 export interface WatchBatch {
@@ -117,7 +118,7 @@ function violationsOf(watch: WatchRecord, due: readonly DueEvent[]): Violation[]
   }
   return violations;
 
-  function report(rule: string, message: string, batch: number, revision: number): void {
+  function report(rule: Rule, message: string, batch: number, revision: number): void {
     violations.push({
       rule,
       message: `watch ${watch.name}, batch ${batch}: ${message}`,

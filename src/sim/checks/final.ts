@@ -6,6 +6,7 @@ import { AS_ROOT } from '../caller.js';
 import type { Kv, OpRecord, Violation, WatchRecord } from '../checkers/index.js';
 import { checkHistory, checkWatches } from '../checkers/index.js';
 import { sameKv } from '../checkers/model.js';
+import type { Rule } from '../checkers/rules.js';
 import type { SimCluster } from '../cluster.js';
 import type { SimNode } from '../node.js';
 import type { SimOptions } from '../options.js';
@@ -155,7 +156,7 @@ function checkStates(input: FinalInput): void {
 function statesNow(
   { cluster, oracle, failed }: Pick<FinalInput, 'cluster' | 'oracle' | 'failed'>,
   mayWait = true,
-): [string, string] | null {
+): [Rule, string] | null {
   const hashes = new Map<number, string>();
   for (const node of cluster.nodes) {
     if (node.leaving) continue;
@@ -180,7 +181,7 @@ function statesNow(
   return ['I11 equal hashes', `of the whole database: ${text}`];
 }
 
-function wrongRows(cluster: SimCluster, oracle: Oracle, node: SimNode): [string, string] | null {
+function wrongRows(cluster: SimCluster, oracle: Oracle, node: SimNode): [Rule, string] | null {
   const req = { ...makeRangeRequest(), key: '\0', rangeEnd: '\0', serializable: true };
   const rows = ask<readonly Buffer[]>(cluster, node, (member, done) =>
     member.range(req, AS_ROOT, { ok: ({ kvs }) => done(kvs), fail: (err) => done([], err) }),

@@ -1,4 +1,5 @@
 import { crc32c } from '../../base/util/crc32c.js';
+import type { Rule } from '../checkers/rules.js';
 
 /** Fields of an entry that are checked. */
 export interface LoggedEntry {
@@ -41,14 +42,14 @@ interface Leader {
  *       Checked for each new leader, and for current leaders when an earlier term commits late.
  */
 export class LogWatch {
-  readonly #report: (rule: string, message: string) => void;
+  readonly #report: (rule: Rule, message: string) => void;
   /** Known entries by index, one for each term. */
   readonly #known: Known[][] = [];
   readonly #leaders = new Map<string, Leader>();
   /** Term of each committed entry, and a term in which it was committed: the same or a later one. */
   readonly #committed: { readonly term: number; readonly in: number }[] = [];
 
-  constructor(report: (rule: string, message: string) => void) {
+  constructor(report: (rule: Rule, message: string) => void) {
     this.#report = report;
   }
 

@@ -3,6 +3,7 @@ import { decodeInternalRequest } from '../../base/wire/index.js';
 import { EntryType, Role } from '../../store/raft/index.js';
 import type { Member } from '../../store/server/index.js';
 import type { Violation } from '../checkers/index.js';
+import type { Rule } from '../checkers/rules.js';
 import type { SimNode } from '../node.js';
 import { authText } from './auth-model.js';
 import { Configurations, configurationText } from './configurations.js';
@@ -60,7 +61,7 @@ export class Oracle {
     return this.#leaderChanges;
   }
 
-  report(rule: string, message: string): void {
+  report(rule: Rule, message: string): void {
     this.violations.push({ rule, message, ops: [], revisions: [] });
     this.onViolation?.();
   }

@@ -118,6 +118,6 @@ export class Settle {
       if (what !== null) return what;
     }
     const { size } = this.#oracle.model.leases;
-    return size === 0 ? null : `I12: ${size} leases have not ended`;
+    return size === 0 ? null : `leases that should have expired: ${size}`;
   }
 }

@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/util/log.js';
+import type { Rule } from '../checkers/rules.js';
 import type { FaultEvent } from '../faults/kinds.js';
 import type { SimOptions } from '../options.js';
 import type { RunResult } from '../run.js';
@@ -15,7 +16,7 @@ export interface SeedInput {
 
 /** First violation of a run. */
 export interface Failure {
-  readonly rule: string;
+  readonly rule: Rule;
   readonly message: string;
 }
 

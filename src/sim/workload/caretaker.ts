@@ -3,6 +3,7 @@ import { AlarmAction, AlarmType, CompactionRequest } from '../../base/wire/index
 import type { AlarmMember, Completion, Member } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { Violation } from '../checkers/index.js';
+import type { Rule } from '../checkers/rules.js';
 import type { SimNode } from '../node.js';
 import type { ClientKind, SimClient } from './sim-client.js';
 import type { Workload } from './workload.js';
@@ -116,7 +117,7 @@ class Caretaker implements SimClient {
     }
   }
 
-  #report(rule: string, message: string): void {
+  #report(rule: Rule, message: string): void {
     this.#violations.push({ rule, message, ops: [], revisions: [] });
   }
 

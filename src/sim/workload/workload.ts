@@ -1,5 +1,6 @@
 import type { Rng } from '../../base/util/rng.js';
 import type { LogRevision } from '../checkers/index.js';
+import type { Rule } from '../checkers/rules.js';
 import type { SimCluster } from '../cluster.js';
 import type { SimNode } from '../node.js';
 import type { SimOptions } from '../options.js';
@@ -21,7 +22,7 @@ export interface Workload {
   /** Returns the number of leaders elected so far. */
   leaderChanges(): number;
   /** Reports a violation. */
-  report(rule: string, message: string): void;
+  report(rule: Rule, message: string): void;
   /** Whether a lease exists, as the cluster has applied it. */
   hasLease(id: bigint): boolean;
   /** Returns the current compact revision. */

@@ -33,8 +33,8 @@ export interface Search {
   readonly mutants: readonly string[];
   /** Called before each run but the first, with the totals of the runs that passed. */
   mayGoOn(passed: Coverage): boolean;
-  /** Called for the first failure, and for each smaller scenario that breaks the same rule. */
-  onFailure?(finding: Finding): void;
+  /** Called after the first failure and after each run that tries to shrink it, with the smallest failure so far. */
+  onShrink?(finding: Finding, tried: number): void;
 }
 
 export interface Finding {
@@ -65,10 +65,10 @@ export async function searchFaults(search: Search): Promise<{ passed: Coverage; 
       return true;
     }
     tried.add(replay);
-    if (failure === null || failure.rule !== (finding?.failure ?? failure).rule) return true;
-    finding = { scenario, failure, replay };
-    search.onFailure?.(finding);
-    return false;
+    const failsAlike = failure !== null && failure.rule === (finding?.failure ?? failure).rule;
+    if (failsAlike) finding = { scenario, failure, replay };
+    search.onShrink?.(finding!, tried.size - 1);
+    return !failsAlike;
   });
   const details = fc.check(property, { seed: search.seed, numRuns: Number.POSITIVE_INFINITY, unbiased: true });
   // A run reports its own exceptions as failures, so this one is from the code above.

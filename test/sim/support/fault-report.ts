@@ -53,7 +53,7 @@ export function describeFinding({ scenario: { overrides, steps }, failure, repla
   const load = Object.entries({ 'key clients': clients, watchers, 'lease holders': leaseHolders, ...others });
   const present = load.filter(([, count]) => count !== 0).map(([name, count]) => `${name}: ${count}`);
   return [
-    `FAILED: ${failure.rule}: ${failure.message}`,
+    `${failure.rule}: ${failure.message}`,
     `in a cluster of ${members} (${present.join(', ')})${steps.length === 0 ? ', without any fault' : ':'}`,
     ...steps.map((step) => `  ${describeStep(step)}`),
     'replay (add --trace for a timeline):',

@@ -63,7 +63,7 @@ export async function runChaos(cluster: Cluster, options: ChaosOptions): Promise
   await watchers.finish(revision);
   if (new Set(hashes.values()).size > 1) {
     const message = `HashKV at ${revision}: ${JSON.stringify([...hashes])}`;
-    violations.push({ rule: 'equal hashes', message, ops: [], revisions: [revision] });
+    violations.push({ rule: 'I11 equal hashes', message, ops: [], revisions: [revision] });
   }
   violations.push(...checkSameLogs(logs));
   const log = logs.get(cluster.names[0]!)!;

@@ -87,11 +87,11 @@ export class Epoch {
     const violations: Violation[] = [];
     if (revision < state.revision) {
       const message = `the members stand at ${revision}, the last history ended at ${state.revision}`;
-      violations.push({ rule: 'revisions never fall', message, ops: [], revisions: [revision] });
+      violations.push({ rule: 'revision of a member', message, ops: [], revisions: [revision] });
     }
     if (new Set(hashes.values()).size > 1) {
       const message = `HashKV at ${revision}: ${JSON.stringify([...hashes])}`;
-      violations.push({ rule: 'equal hashes', message, ops: [], revisions: [revision] });
+      violations.push({ rule: 'I11 equal hashes', message, ops: [], revisions: [revision] });
     }
     const logs = new Map<string, LogRevision[]>();
     for (const { name } of cluster.members) {

@@ -17,6 +17,9 @@ export const PROGRAMS = { ...lockPrograms, ...dataPrograms };
 type ProgramName = keyof typeof PROGRAMS;
 export const PROGRAM_NAMES = (Object.keys(PROGRAMS) as ProgramName[]).sort();
 
+/** Stands for the number of a promise if a run fails in another way. */
+export const UNEXPECTED = 'run';
+
 const FAULTS_MAX = 5;
 /** Latest start of a fault, and the time that the programs go on after the last one has ended. */
 const START_MS_MAX = 12_000;
@@ -41,8 +44,8 @@ export interface HelperSearch {
   readonly shrinks?: boolean;
   /** Called before each run but the first. */
   mayGoOn(passed: Totals): boolean;
-  /** Called for the first failure, before it is shrunk. */
-  onFailure?(violation: Violation): void;
+  /** Called after the first failure and after each run that tries to shrink it, with the smallest failure so far. */
+  onShrink?(finding: HelperFinding, tried: number): void;
 }
 
 /** What the runs that passed have done. */
@@ -83,10 +86,10 @@ export async function searchHelpers(search: HelperSearch): Promise<{ passed: Tot
       passed.restores += stage.restores;
       for (const [name, count] of Object.entries(counts)) passed.tasks[name] = (passed.tasks[name] ?? 0) + count;
     }
-    if (violation === null || violation.promise !== (finding?.violation ?? violation).promise) return true;
-    if (finding === null) search.onFailure?.(violation);
-    finding = { scenario, violation };
-    return false;
+    const failsAlike = violation !== null && violation.promise === (finding?.violation ?? violation).promise;
+    if (failsAlike) finding = { scenario, violation };
+    if (finding !== null) search.onShrink?.(finding, shrinkRuns);
+    return !failsAlike;
   });
   const settings = { seed: search.seed, numRuns: Number.POSITIVE_INFINITY, unbiased: true, endOnFailure: !shrinks };
   const details = await fc.check(property, settings);
@@ -105,14 +108,16 @@ export async function runScenario(
   const make = (step: Step) => stage.sleep(step.at).then(() => HELPER_FAULTS[step.kind].make(stage, step));
   const faults = () => Promise.all([...steps.map(make), moreFaults?.(stage)]).then(() => stage.sleep(AFTER_MS));
   const chosen = programs.map((name) => PROGRAMS[name]);
-  await stage.drive(run.perform(chosen, faults)).catch((err) => (run.violation ??= new Violation('run', err.stack)));
+  await stage
+    .drive(run.perform(chosen, faults))
+    .catch((err) => (run.violation ??= new Violation(UNEXPECTED, err.stack)));
   return run;
 }
 
 export function describeHelperFinding({ scenario: { login, programs, steps }, violation }: HelperFinding): string {
   const user = login === 'none' ? 'without a user' : `with a user and ${login} tokens`;
   return [
-    `FAILED: promise ${violation.promise} of docs/store/client.md: ${violation.message}`,
+    `${violation.promise}: ${violation.message}`,
     `in the programs ${programs.join(', ')}, ${user}${steps.length === 0 ? ', without any fault' : ':'}`,
     ...steps.map((step) => `  ${describeStep(step)}`),
   ].join('\n');

@@ -1,0 +1,11 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { RULES } from '../../src/sim/checkers/rules.js';
+import { REPO_ROOT } from '../support/binaries.js';
+
+test('the manual explains every rule that a failing run can name', () => {
+  const page = readFileSync(join(REPO_ROOT, 'docs/internals/simulator.md'), 'utf8');
+  const firstCells = page.match(/^\| `.*? \|/gm)!.join();
+  expect(RULES.filter((rule) => !firstCells.includes(`\`${rule}\``))).toEqual([]);
+});
