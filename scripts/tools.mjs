@@ -33,6 +33,11 @@ const TOOLS = {
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
   seaweedfs: { version: '4.18', install: fromConda('seaweedfs') },
   'docker-compose': { version: '5.5.1', install: fromConda('docker-compose') },
+  actionlint: { version: '1.7.12', install: fromConda('actionlint') },
+  'node-20': { version: '20.20.2', install: installNode },
+  'node-22': { version: '22.24.0', install: installNode },
+  'node-24': { version: '24.24.0', install: installNode },
+  'node-26': { version: '26.15.1', install: installNode },
   'keel-0.1.0': { version: 'd709a91a', install: buildRelease },
   'keel-0.2.0': { version: 'bbd08b56', install: buildRelease },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
@@ -98,6 +103,14 @@ function fromConda(...packages) {
     const specs = packages.map((name) => `${name}=${version}`);
     return run(conda, ['create', '-q', '-y', '-p', dir, '--override-channels', '-c', 'conda-forge', ...specs]);
   };
+}
+
+/** The npm package `node` has the official builds. */
+async function installNode(dir, version) {
+  mkdirSync(dir, { recursive: true });
+  await run(...npmCommand(['install', '--prefix', dir, '--no-save', '--no-audit', '--no-fund', `node@${version}`]));
+  symlinkSync(join('node_modules', 'node', 'bin'), join(dir, 'bin'));
+  await run(join(dir, 'bin', 'node'), ['--version']);
 }
 
 /** Builds an earlier release of Keel from its commit. */

@@ -1,6 +1,15 @@
 // @module-tag extended
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -103,6 +112,20 @@ describe.skipIf(lacking)('the package, installed in a project', () => {
     expect(types.length).toBeGreaterThan(100);
     // Generic since 5.7.
     expect(types.filter((file) => /<ArrayBuffer/.test(readFileSync(join(keel, file), 'utf8')))).toEqual([]);
+  });
+
+  test('has every file that its README links to', () => {
+    const links = readFileSync(join(keel, 'README.md'), 'utf8').matchAll(/\]\((?!https?:|#)([^)#]+)/g);
+    const targets = [...links].map(([, path]) => path!);
+    expect(targets).toContain('docs/tutorial.md');
+    expect(targets.filter((path) => !existsSync(join(keel, path)))).toEqual([]);
+  });
+
+  test('has the licences of the packages that its web UI contains, and NOTICE names them', () => {
+    const licences = readFileSync(join(keel, 'dist/ui/licenses.txt'), 'utf8');
+    expect(licences.match(/(?<=^== )\S+/gm)).toEqual(['@preact/signals', '@preact/signals-core', 'preact']);
+    expect(licences.match(/Permission is hereby granted/g)).toHaveLength(3);
+    expect(readFileSync(join(keel, 'NOTICE'), 'utf8')).toContain('Preact and Preact Signals');
   });
 
   test.each([

@@ -1,5 +1,6 @@
 /**
  * `npm run test:system`: uses Keel as a newcomer does, on the system that runs this program. It needs nothing but Node.
+ * KEEL_TEST_PROGRAM names the `dist/cli/keel.js` of an installed package, and `--tutorial` adds the tutorial's commands.
  * The folder's name has a space and letters outside of ASCII, as the names of users have.
  */
 import assert from 'node:assert/strict';
@@ -8,19 +9,26 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { inspect, promisify } from 'node:util';
 import type { LogLine } from '../../src/base/util/log.js';
 import { memoryLogger } from '../../src/base/util/log.js';
-import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember } from '../../src/index.js';
-import { memberDefaults, startMember } from '../../src/index.js';
-import { fromKubeconfig, HttpApiClient, PODS } from '../../src/kube/kit/index.js';
-import { REPO_ROOT } from '../support/binaries.js';
+import { KEEL_PROGRAM } from '../support/binaries.js';
+import { stepsOf } from '../support/docs.js';
+import { run as runPage } from '../support/docs-shell.js';
 import { freePorts } from '../support/ports.js';
+
+/** Imports an entry point of the package under test by its name, as a user's program does. */
+const load = <T>(name: string): Promise<T> => import(pathToFileURL(createRequire(KEEL_PROGRAM).resolve(name)).href);
+const { memberDefaults, startMember } = await load<typeof import('../../src/index.js')>('keel');
+const { KeelClient } = await load<typeof import('../../src/client/index.js')>('keel/client');
+const { fromKubeconfig, HttpApiClient, PODS } = await load<typeof import('../../src/kube/kit/index.js')>('keel/kube');
 
 const PATIENCE_MS = 120_000;
 const NAMES = ['a', 'b', 'c'];
@@ -33,7 +41,7 @@ const endpoints = `--endpoints=${urls.slice(0, 3)}`;
 const children: ChildProcess[] = [];
 let output = '';
 
-const cli = (name: string): string => join(REPO_ROOT, 'dist', 'cli', `${name}.js`);
+const cli = (name: string): string => join(dirname(KEEL_PROGRAM), `${name}.js`);
 const read = (file: string): string => (existsSync(join(dir, file)) ? readFileSync(join(dir, file), 'utf8') : '');
 const stops = (name: string): number => read(`${name}.log`).split(STOPPED).length - 1;
 
@@ -187,6 +195,7 @@ try {
   await programs();
   await step('the library cuts logs, writes checkpoints and catches up from a snapshot', library);
   await step('keel kube runs a pod on simulated nodes', kube);
+  if (process.argv.includes('--tutorial')) await step('the tutorial works', () => runPage(stepsOf('docs/tutorial.md')));
 } catch (err) {
   console.error(`${output}\nFAILED; files and logs are in ${dir}\n`, err);
   process.exitCode = 1;

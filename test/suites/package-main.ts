@@ -1,0 +1,59 @@
+/** `npm run test:package`: installs the package as a user would, and runs the system test and the tutorial on it. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import type { Program } from '../support/binaries.js';
+import { findProgram, missingProgram, REPO_ROOT } from '../support/binaries.js';
+import { suiteArgs } from './suite-args.js';
+
+const USAGE = `usage: npm run test:package -- [--nodes 20,22] [--git] [--tutorial]
+
+  --nodes A,B   run on these releases of Node, from \`npm run tools\`; default: the Node that runs this
+  --git         install the last commit by its git URL, and not the file that \`npm pack\` makes
+  --tutorial    run docs/tutorial.md too; it needs bash and kubectl
+`;
+const flags = suiteArgs(USAGE, { nodes: { type: 'string' }, git: { type: 'boolean' }, tutorial: { type: 'boolean' } });
+
+function fail(problem: string): never {
+  console.error(`test:package: ${problem}`);
+  process.exit(2);
+}
+
+function nodeOf(major: string): string {
+  if (!['20', '22', '24', '26'].includes(major)) fail('--nodes takes 20, 22, 24 and 26');
+  const program = `node-${major}` as Program;
+  return findProgram(program) ?? fail(missingProgram(program)!);
+}
+
+function npm(cwd: string, ...args: string[]): string {
+  const cli = process.env.npm_execpath ?? fail('start this with npm run test:package');
+  return execFileSync(process.execPath, [cli, ...args], {
+    cwd,
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+}
+
+const nodes = flags.nodes?.split(',').map(nodeOf) ?? [process.execPath];
+const project = mkdtempSync(join(tmpdir(), 'keel-package-'));
+process.once('exit', () => rmSync(project, { recursive: true, force: true, maxRetries: 10 }));
+
+// The scripts would build, which is done.
+const pack = () => npm(REPO_ROOT, 'pack', '--ignore-scripts', '--silent', '--pack-destination', project).trim();
+const source = flags.git ? `git+${pathToFileURL(REPO_ROOT)}` : `./${pack()}`;
+console.log(`installing ${source}`);
+writeFileSync(join(project, 'package.json'), '{}');
+npm(project, 'install', '--no-audit', '--no-fund', '--prefer-offline', source);
+
+const system = fileURLToPath(new URL('system-main.js', import.meta.url));
+for (const node of nodes) {
+  const env = {
+    ...process.env,
+    PATH: `${dirname(node)}${delimiter}${process.env.PATH}`,
+    KEEL_TEST_PROGRAM: join(project, 'node_modules', 'keel', 'dist', 'cli', 'keel.js'),
+  };
+  const { status } = spawnSync(node, [system, ...(flags.tutorial ? ['--tutorial'] : [])], { env, stdio: 'inherit' });
+  if (status !== 0) process.exit(1);
+}
