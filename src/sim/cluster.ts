@@ -8,6 +8,7 @@ import { Engine } from './engine.js';
 import type { NetOptions } from './net.js';
 import { SimNet } from './net.js';
 import { SimNode } from './node.js';
+import { SimObjects } from './objects.js';
 import type { SimLevelOptions } from './store.js';
 
 export interface ClusterOptions {
@@ -35,6 +36,8 @@ export class SimCluster {
   readonly engine: Engine;
   readonly net: SimNet;
   readonly nodes: SimNode[];
+  /** Destination of the members' backups. */
+  readonly objects: SimObjects;
   /** Limit of clock drift, in parts per million. */
   readonly driftPpm: number;
   /** Random numbers for the workload. Faults and members have their own streams. */
@@ -60,6 +63,8 @@ export class SimCluster {
     const surprise = options.surpriseOrder ?? root.chance(1, 2);
     this.engine = new Engine(surprise ? root.split('ties') : null);
     this.net = new SimNet(this.engine, root.split('net'), options.net);
+    const objects = new SimObjects(this.engine, root.split('objects'));
+    this.objects = objects;
     const names = Array.from({ length: options.size ?? 3 }, (_, i) => `m${i + 1}`);
     const { deadUrl = 'none' } = options;
     // URLs are sorted, and the last one is listened on.
@@ -86,7 +91,7 @@ export class SimCluster {
       const driftPpm = root.split(`drift ${name}`).between(-drift, drift);
       const logger = options.logger ?? nullLogger;
       const { disk = {}, store = {} } = options;
-      return new SimNode(this.engine, this.net, root.split(name), { config, driftPpm, logger, disk, store });
+      return new SimNode(this.engine, this.net, root.split(name), { config, driftPpm, logger, disk, store, objects });
     };
     this.nodes = names.map((name) => this.#make(name, null));
   }

@@ -12,6 +12,7 @@ import type { SimDiskOptions } from './disk-faults.js';
 import type { Engine, SimTimer } from './engine.js';
 import { Incarnation } from './engine.js';
 import type { SimNet } from './net.js';
+import { SimObjects } from './objects.js';
 import type { SimLevelOptions } from './store.js';
 import { SimLevel } from './store.js';
 
@@ -22,6 +23,8 @@ export interface NodeOptions {
   readonly driftPpm?: number;
   readonly disk?: Partial<SimDiskOptions>;
   readonly store?: Partial<SimLevelOptions>;
+  /** Destination of backups, whatever their URL. Default: one of its own. */
+  readonly objects?: SimObjects;
 }
 
 /** Duration from which an operation of the disk counts as a stall. */
@@ -271,6 +274,8 @@ export class SimNode {
       net: this.#net.attach(this.name, life),
       crypto: simCrypto(this.#rng.split(`secrets ${this.#lives}`), (us, fn) => life.schedule(us, fn)),
       log: this.#logger.with({ member: this.name }),
+      openObjects: () =>
+        (this.#options.objects ?? new SimObjects(engine, this.#rng.split('objects'))).open(this.name, (us, fn) => life.schedule(us, fn)),
       fatal: (err) => this.#died(life, err),
     };
   }

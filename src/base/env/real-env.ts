@@ -1,4 +1,8 @@
 import { randomBytes, randomInt } from 'node:crypto';
+import { fileURLToPath } from 'node:url';
+import type { ObjectStore } from '../util/object-store.js';
+import { openS3 } from './s3/index.js';
+import { FolderStore } from './folder-store.js';
 import type { Clock, Env, SlowCrypto, TimerHandle, Timers } from '../util/env.js';
 import type { Logger } from '../util/log.js';
 import { Rng } from '../util/rng.js';
@@ -97,6 +101,11 @@ export class RealEnv implements Env {
         log.error('the member cannot go on; the process ends', { error: err.message, stack: err.stack });
         process.exit(1);
       });
+  }
+
+  openObjects(url: string): ObjectStore {
+    if (url.startsWith('s3:')) return openS3(url);
+    return new FolderStore(fileURLToPath(url));
   }
 
   fatal(err: Error): void {

@@ -1,4 +1,5 @@
 import type { Logger } from './log.js';
+import type { ObjectStore } from './object-store.js';
 import type { Rng } from './rng.js';
 
 /**
@@ -18,6 +19,8 @@ export interface Env {
   readonly net: Net;
   readonly crypto: SlowCrypto;
   readonly log: Logger;
+  /** Opens a destination of backups, whose URL has passed `flawOfBackupUrl`. The caller closes it. */
+  openObjects(url: string): ObjectStore;
   /** Stops the member at once, after a failed fsync or assertion. In the real environment the process exits with 1. */
   fatal(err: Error): void;
 }

@@ -27,7 +27,7 @@ export async function runSave(context: Context, args: string[]): Promise<void> {
       );
       const progress = new Progress(io);
       try {
-        await write(path, file, progress);
+        await writeSnapshotFile(path, file, progress);
       } finally {
         progress.clear();
         file.close();
@@ -47,7 +47,7 @@ export async function runSave(context: Context, args: string[]): Promise<void> {
 const NOT_DAMAGE: ReadonlySet<unknown> = new Set(['ERR_LOCKED', 'ERR_FORMAT', 'EACCES', 'ENOSPC', 'EDQUOT', 'EISDIR']);
 
 /** Writes to <file>.part, and renames it when it is complete and synced. */
-async function write(path: string, file: SnapshotFile, progress: Progress): Promise<void> {
+export async function writeSnapshotFile(path: string, file: SnapshotFile, progress: Progress): Promise<void> {
   const part = `${path}.part`;
   let fd: number;
   try {

@@ -3,7 +3,7 @@ import { API_VERSION, VERSION } from '../ctl/about.js';
 import type { Command } from '../ctl/command.js';
 import { completionOf } from '../ctl/commands/completion.js';
 import { flag, WRITE_OUT } from '../ctl/flags.js';
-import { DEFRAG_FLAGS, HASHKV_FLAGS, MIGRATE_FLAGS, RESTORE_FLAGS, SAVE_FLAGS } from './flags.js';
+import { DEFRAG_FLAGS, EXPORT_FLAGS, VERIFY_FLAGS, HASHKV_FLAGS, MIGRATE_FLAGS, RESTORE_FLAGS, SAVE_FLAGS } from './flags.js';
 
 const PROGRAM = isStartedAs('etcdutl') ? 'etcdutl' : 'keelutl';
 
@@ -36,7 +36,35 @@ const SNAPSHOT: Command = {
   ],
 };
 
-/** All commands, which are etcdutl's. */
+const BACKUP: Command = {
+  name: 'backup',
+  use: 'backup',
+  short: 'Reads the continuous backup that keel members write to --backup-url',
+  commands: [
+    {
+      name: 'list',
+      use: 'list <url>',
+      short: 'Lists the ranges of revisions and times that can be restored',
+      run: async (context, args) => (await import('./backup.js')).runList(context, args),
+    },
+    {
+      name: 'export',
+      use: 'export <url> <filename> [--revision N | --time T]',
+      short: 'Writes the state at a revision or a time to a snapshot file, which keel and etcd restore',
+      flags: EXPORT_FLAGS,
+      run: async (context, args) => (await import('./backup-export.js')).runExport(context, args),
+    },
+    {
+      name: 'verify',
+      use: 'verify <url>',
+      short: 'Reads all files, and names what is missing or damaged and what can still be restored',
+      flags: VERIFY_FLAGS,
+      run: async (context, args) => (await import('./backup.js')).runVerify(context, args),
+    },
+  ],
+};
+
+/** All commands: etcdutl's, and `backup`. */
 export const UTILITY: Command = {
   name: PROGRAM,
   use: PROGRAM,
@@ -47,6 +75,7 @@ export const UTILITY: Command = {
   ],
   commands: [
     SNAPSHOT,
+    BACKUP,
     {
       name: 'hashkv',
       use: 'hashkv <filename>',

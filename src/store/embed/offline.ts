@@ -1,2 +1,3 @@
-/** Parts of the server that keelutl needs for a stopped member, and that the package does not export. */
-export { openPinSnapshot, readCheckpointBlocks } from '../server/index.js';
+/** Parts of the server that keelutl needs for a stopped member or a backup, and that the package does not export. */
+export * from '../server/backup/index.js';
+export { openClientSnapshot, openPinSnapshot, readCheckpointBlocks } from '../server/index.js';

@@ -61,6 +61,7 @@ const ALIASES = {
   'corrupt-check-time': 'config.corruptCheckMs',
   'compact-hash-check-time': 'config.compactHashCheckMs',
   'compaction-sleep-interval': 'config.compactionSleepMs',
+  'backup-retention': 'config.backupRetentionMs',
   'warning-apply-duration': 'config.warningApplyMs',
   'feature-gates': 'config.initialCorruptCheck, config.compactHashCheck or config.leaseCheckpoint',
   'compact-hash-check-enabled': 'config.compactHashCheck',

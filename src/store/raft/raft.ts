@@ -82,6 +82,10 @@ export class Raft {
   termAt(index: number): number {
     return this.#core.log.term(index);
   }
+  /** @param index from `firstIndex` to `lastIndex` */
+  entryAt(index: number): Entry {
+    return this.#core.log.at(index);
+  }
   /** Estimated bytes of the entries in memory. */
   get logBytes(): number {
     return this.#core.log.bytes;

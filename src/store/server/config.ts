@@ -1,3 +1,5 @@
+import { flawOfBackupUrl } from '../../base/util/backup-url.js';
+
 /** Configuration of a member, after flags, environment variables and files are merged. Times in ms, sizes in bytes. */
 export interface MemberConfig {
   readonly name: string;
@@ -51,6 +53,10 @@ export interface MemberConfig {
   readonly autoPromote: boolean;
   /** A member that has lost its data directory gets a new id from the leader (boot/rejoin.ts); default false */
   readonly autoRejoin?: boolean;
+  /** Destination of continuous backups, `file:///DIR` or `s3://BUCKET/PREFIX`; default '': none */
+  readonly backupUrl: string;
+  /** Time for which every state stays restorable, ms; default seven days */
+  readonly backupRetentionMs: number;
   /** Starts as a cluster of this member alone, with its data (boot/force-new-cluster.ts) */
   readonly forceNewCluster: boolean;
   /** Converts a data directory of etcd, and starts as the same member; default false */
@@ -122,6 +128,10 @@ export interface MemberTuning {
   readonly checkpointRows: number;
   /** Longest delay of a due index checkpoint on a busy member, ms. */
   readonly checkpointIntervalMs: number;
+  /** Memory for applied entries that are not in the backup yet. */
+  readonly backupTailBytes: number;
+  /** Bytes of log in the backup after which a new snapshot is written, unless the store is larger. */
+  readonly backupLogBytes: number;
 }
 
 export const defaultTuning: MemberTuning = {
@@ -151,6 +161,8 @@ export const defaultTuning: MemberTuning = {
   watchFragmentBytes: (1536 + 512) * 1024,
   checkpointRows: 20_000,
   checkpointIntervalMs: 120_000,
+  backupTailBytes: 32 << 20,
+  backupLogBytes: 256 << 20,
 };
 
 const GiB = 2 ** 30;
@@ -197,6 +209,8 @@ export function memberDefaults(name = 'default'): MemberConfig {
     maxLearners: 1,
     autoPromote: false,
     autoRejoin: false,
+    backupUrl: '',
+    backupRetentionMs: 7 * 24 * 3_600_000,
     forceNewCluster: false,
     importEtcdData: false,
     onDiskDamage: 'repair',
@@ -228,6 +242,11 @@ export function validate(config: MemberConfig): void {
   }
   if (config.snapshotCount < 1) throw new ConfigError(`--snapshot-count must be >0 (set to ${config.snapshotCount})`);
   if (config.dataDir === '') throw new ConfigError('--data-dir must not be empty');
+  const flaw = config.backupUrl === '' ? null : flawOfBackupUrl(config.backupUrl);
+  if (flaw !== null) throw new ConfigError(`--backup-url ${flaw}`);
+  if (!(config.backupRetentionMs >= 1000)) {
+    throw new ConfigError(`--backup-retention must be at least 1s (set to ${config.backupRetentionMs}ms)`);
+  }
 }
 
 /** Effective quota in bytes; Infinity if there is none. */

@@ -70,4 +70,17 @@ export interface MemberMetrics {
   readonly walBytes: number;
   readonly backendCommit: Histogram;
   readonly peers: readonly PeerMetrics[];
+  /** Null without --backup-url. */
+  readonly backup: BackupMetrics | null;
+}
+
+export interface BackupMetrics {
+  /** Newest revision that can be restored; 0 if none is known. */
+  readonly revision: number;
+  /** Age of the newest entry that can be restored; null if none is known. It grows in an idle cluster. */
+  readonly ageSeconds: number | null;
+  /** Age of the oldest applied entry that cannot be restored; 0 if all can. */
+  readonly lagSeconds: number;
+  /** Uploads and lists of this member that failed. */
+  readonly failures: number;
 }

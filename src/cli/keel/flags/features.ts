@@ -88,6 +88,18 @@ export const OWN = group('Keel', [
     'Rejoin the cluster under a new member ID if the data directory was lost. All members need the flag, and a new cluster waits for all of them.',
   ],
   [
+    'backup-url',
+    'string',
+    { config: 'backupUrl' },
+    'Back up continuously to file:///DIR or s3://BUCKET/PREFIX. Give all members the same URL.',
+  ],
+  [
+    'backup-retention',
+    'duration',
+    { config: 'backupRetentionMs' },
+    'Time for which every state in the backup stays restorable.',
+  ],
+  [
     'on-disk-damage',
     'string',
     'repair',

@@ -1,6 +1,6 @@
 import { hex } from '../../../base/util/hex.js';
 import type { Histogram } from '../../../base/util/histogram.js';
-import type { MemberApi } from '../../server/index.js';
+import type { MemberApi, MemberMetrics } from '../../server/index.js';
 import { alarmName } from '../alarm-name.js';
 import type { Labels, Metrics, Sample } from './pulled.js';
 
@@ -13,6 +13,7 @@ export function memberMetrics(metrics: Metrics, member: MemberApi): void {
   leaseMetrics(metrics, member);
   peerMetrics(metrics, member);
   keelMetrics(metrics, member);
+  backupMetrics(metrics, member);
 }
 
 /** Metrics that etcd does not have. */
@@ -38,6 +39,26 @@ function keelMetrics(metrics: Metrics, member: MemberApi): void {
     'How long the turns that applied something took for it.',
     () => [[ONE, current().applyTimes]],
   );
+}
+
+/** These have no samples without --backup-url. */
+function backupMetrics(metrics: Metrics, member: MemberApi): void {
+  const samples = (field: keyof NonNullable<MemberMetrics['backup']>) => (): Sample[] => {
+    const value = member.metrics().backup?.[field] ?? null;
+    return value === null ? [] : [{ value }];
+  };
+  metrics.gauges('keel_backup_revision', 'Newest revision that can be restored from the backup.', samples('revision'));
+  metrics.gauges(
+    'keel_backup_newest_write_age_seconds',
+    'Age of the newest write that can be restored from the backup. It also grows while nobody writes.',
+    samples('ageSeconds'),
+  );
+  metrics.gauges(
+    'keel_backup_lag_seconds',
+    'Age of the oldest write that cannot be restored from the backup yet; 0 if there is none.',
+    samples('lagSeconds'),
+  );
+  metrics.counters('keel_backup_failures_total', 'Failed uploads and lists of this member.', samples('failures'));
 }
 
 function leaseMetrics(metrics: Metrics, member: MemberApi): void {

@@ -1,3 +1,5 @@
+import { Backup } from '../backup/backup.js';
+import { forgetHistory } from '../backup/history.js';
 import { requestTimeoutMs } from '../config.js';
 import { RequestIds } from '../ids.js';
 import { Agreement } from '../maintenance/agreement.js';
@@ -118,6 +120,10 @@ export function makeMember(opened: MemberParts): Member {
   });
   const finder = new PeerFinder(env, config, opened, publisher, peers);
 
+  // Backup
+  if (config.forceNewCluster) forgetHistory(env.disk, config.dataDir);
+  const backup = config.backupUrl === '' ? null : new Backup({ ...opened, reads });
+
   // Pump
   const slowApplies = new SlowApplies(env.clock, env.log, config.warningApplyMs);
   const { quota, divergence } = upkeep;
@@ -128,6 +134,7 @@ export function makeMember(opened: MemberParts): Member {
     quota,
     confChanges,
     divergence,
+    backup,
     slowApplies,
     agreement,
   });
@@ -169,18 +176,19 @@ export function makeMember(opened: MemberParts): Member {
     agreement,
     kept,
     new DiskWatch(base),
+    ...(backup === null ? [] : [backup]),
   ];
   const ticker = new Ticker(env, raft, heartbeatMs, [early, ...requests, ...state, { tick: waker.wake }]);
 
   // Peers
   const questions = new PeerQuestions({ ...opened, leases, changes, rejoins });
   leadership.ticker = ticker;
-  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, upkeep, questions };
+  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, upkeep, questions, backup };
   opened.hub.handlers = new PeerInbox(inbox, timeoutMs);
 
   const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };
-  const lifecycle = new Lifecycle({ ...opened, ...running });
-  const counting = { transfer, proposals, indexer, pump, slowApplies, ticker, leases, changes };
+  const lifecycle = new Lifecycle({ ...opened, ...running, backup });
+  const counting = { transfer, proposals, indexer, pump, slowApplies, ticker, leases, changes, backup };
   const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, versions, quota };
   const member: Member = new Member(
     { ...opened, applier, installer, leadership },

@@ -9,6 +9,7 @@ export interface LifecycleParts extends ClosingParts {
   readonly ticker: { start(): void; stop(): void };
   readonly publisher: { start(): void; stop(): void };
   readonly finder: { start(): void; stop(): void };
+  readonly backup: { stop(done: () => void): void } | null;
   readonly refuseRequests: () => void;
 }
 
@@ -35,10 +36,11 @@ export class Lifecycle {
   stop(cb: () => void): void {
     if (this.#stopCallbacks === null) return cb();
     if (this.#stopCallbacks.push(cb) > 1) return;
-    const { raft, hub, config, publisher, refuseRequests, waker } = this.#parts;
+    const { raft, hub, config, publisher, refuseRequests, waker, backup } = this.#parts;
     publisher.stop();
     refuseRequests();
-    handOver(this.#parts, longestConnected(raft, hub), config.electionMs, () => this.#close());
+    const close = (): void => this.#close();
+    handOver(this.#parts, longestConnected(raft, hub), config.electionMs, () => (backup ? backup.stop(close) : close()));
     waker.wake();
   }
 

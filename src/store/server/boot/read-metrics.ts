@@ -1,3 +1,4 @@
+import type { Backup } from '../backup/backup.js';
 import type { MemberMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { Proposals } from '../replication/proposals.js';
@@ -19,6 +20,7 @@ export interface CounterSources {
   readonly leases: LeaseKeeper;
   readonly changes: Reconfiguration;
   readonly transfer: SnapshotTransfer;
+  readonly backup: Backup | null;
 }
 
 export function readMemberMetrics(parts: MemberParts, counting: CounterSources): MemberMetrics {
@@ -77,5 +79,6 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
     walBytes: wal.writtenBytes,
     backendCommit: backend.commits,
     peers: hub.metrics(),
+    backup: counting.backup?.metrics() ?? null,
   };
 }

@@ -62,6 +62,8 @@ export interface ApplierParts {
   readonly confChanges: { apply(entry: Entry): void };
   /** Told after each entry, before the whole batch is applied. */
   readonly divergence: { applied(index: number): void };
+  /** Told after each whole batch; absent without --backup-url. */
+  readonly backup?: { applied(entries: readonly Entry[]): void } | null;
   readonly slowApplies: SlowApplies;
   /** Throws if a peer may have applied what this member has refused. */
   readonly agreement: { check(request: InternalRequest, index: number): void };
@@ -120,7 +122,9 @@ export class Applier {
       slowApplies.applied(entry, this.#kind, this.#isSuccess);
     }
     const last = entries[entries.length - 1];
-    if (last !== undefined) backend.setApplied(last.index, last.term);
+    if (last === undefined) return true;
+    backend.setApplied(last.index, last.term);
+    this.#parts.backup?.applied(entries);
     return true;
   }
 

@@ -1,0 +1,105 @@
+import type { IoCallback } from '../base/util/env.js';
+import type { ObjectStore } from '../base/util/object-store.js';
+import type { Rng } from '../base/util/rng.js';
+import type { Engine } from './engine.js';
+
+/**
+ * What a destination does with calls.
+ * - `fails`: refuses them.
+ * - `full`: refuses writes.
+ * - `hangs`: answers after the caller's time limit with an error, and may carry the call out even later.
+ * - `loses-answers`: carries them out, and answers with an error.
+ * - `slow`: takes seconds.
+ */
+export type Trouble = 'fails' | 'full' | 'hangs' | 'loses-answers' | 'slow';
+export const TROUBLES: readonly Trouble[] = ['fails', 'full', 'hangs', 'loses-answers', 'slow'];
+
+/** Time limit of a call. The real ones are longer than a run. */
+export const OBJECTS_LIMIT_MS = 6000;
+
+/** The destination of backups that all machines share. A call takes effect even if its process has died meanwhile. */
+export class SimObjects {
+  readonly objects = new Map<string, Buffer>();
+  /** Trouble of each machine's calls, or under `*` of all. It hits `percent` of them. */
+  readonly troubles = new Map<string, { readonly kind: Trouble; readonly percent: number }>();
+  readonly calls = { put: 0, upload: 0, read: 0, list: 0, delete: 0 };
+  /** Called when an object has been stored or deleted. */
+  onChange: ((name: string) => void) | null = null;
+  readonly #engine: Engine;
+  readonly #rng: Rng;
+
+  constructor(engine: Engine, rng: Rng) {
+    this.#engine = engine;
+    this.#rng = rng;
+  }
+
+  /** @param schedule runs a function in the calling process after some µs */
+  open(machine: string, schedule: (delayUs: number, fn: () => void) => void): ObjectStore {
+    let isClosed = false;
+    const call = <T>(isWrite: boolean, effect: () => T, none: T, done: (err: Error | null, value: T) => void): void => {
+      const trouble = this.troubles.get(machine) ?? this.troubles.get('*');
+      const kind = trouble !== undefined && this.#rng.chance(trouble.percent, 100) ? trouble.kind : null;
+      const delayUs = kind === 'slow' ? this.#rng.between(200_000, 4_000_000) : this.#rng.between(200, 20_000);
+      const answer = (afterUs: number, err: Error | null, value: T): void =>
+        schedule(afterUs, () => isClosed || done(err, value));
+      const failure = new Error(`simulated destination ${kind}`);
+      if (kind === 'fails' || (kind === 'full' && isWrite)) return answer(delayUs, failure, none);
+      if (kind === 'hangs') answer(OBJECTS_LIMIT_MS * 1000, failure, none);
+      if (kind === 'hangs' && this.#rng.chance(1, 2)) return;
+      this.#engine.schedule(kind === 'hangs' ? this.#rng.between(1, 2 * OBJECTS_LIMIT_MS) * 1000 : delayUs, () => {
+        const value = effect();
+        const err = value instanceof Error ? value : kind === 'loses-answers' ? failure : null;
+        if (kind !== 'hangs') answer(this.#rng.between(200, 20_000), err, err === null ? value : none);
+      });
+    };
+    const change = (name: string, bytes: Buffer | null, done: IoCallback): void => {
+      const effect = (): void => {
+        if (bytes === null) this.objects.delete(name);
+        else this.objects.set(name, bytes);
+        this.onChange?.(name);
+      };
+      call(bytes !== null, effect, undefined, (err) => done(err));
+    };
+    return {
+      put: (name, bytes, done) => {
+        this.calls.put++;
+        change(name, Buffer.from(bytes), done);
+      },
+      upload: (name) => {
+        const parts: Buffer[] = [];
+        this.calls.upload++;
+        return {
+          write: (bytes, done) => {
+            parts.push(Buffer.from(bytes));
+            call(true, () => {}, undefined, (err) => done(err));
+          },
+          finish: (done) => change(name, Buffer.concat(parts), done),
+          abort: () => {},
+        };
+      },
+      read: (name, offset, length, done) => {
+        this.calls.read++;
+        const missing = Object.assign(new Error(`no object ${name}`), { code: 'ENOENT' });
+        const effect = () => this.objects.get(name)?.subarray(offset, offset + length) ?? missing;
+        call<Buffer | Error>(false, effect, Buffer.alloc(0), (err, bytes) => done(err, Buffer.from(bytes as Buffer)));
+      },
+      list: (prefix, done, page) => {
+        this.calls.list++;
+        const effect = () =>
+          [...this.objects.keys()]
+            .filter((name) => name.startsWith(prefix) && name > (page?.after ?? ''))
+            .sort()
+            .slice(0, page?.limit)
+            .map((name) => ({ name, size: (this.objects.get(name) as Buffer).length }));
+        call(false, effect, [], done);
+      },
+      delete: (name, done) => {
+        this.calls.delete++;
+        change(name, null, done);
+      },
+      close: () => {
+        isClosed = true;
+      },
+    };
+  }
+}

@@ -1,0 +1,6 @@
+export { type Catalog, missingFiles, type Range, rangesOf, readCatalogs, restorableText } from './catalog.js';
+export { planFor, rebuild, type Target } from './export.js';
+export type { Mark } from './layout.js';
+export { Replica } from './replica.js';
+export { runTask, type Task } from './task.js';
+export { verifyHistory } from './verify.js';

@@ -1,0 +1,145 @@
+import type { Env, IoCallback } from '../../../base/util/env.js';
+import { nullLogger } from '../../../base/util/log.js';
+import type { ObjectStore } from '../../../base/util/object-store.js';
+import { ConfChange } from '../../../base/wire/index.js';
+import { AuthStore, makeTokens } from '../../auth/index.js';
+import type { LeaseRow } from '../../lease/index.js';
+import { Lessor, readLeases } from '../../lease/index.js';
+import type { MvccStore } from '../../mvcc/index.js';
+import { openMvcc } from '../../mvcc/index.js';
+import type { Entry } from '../../raft/index.js';
+import type { StoredBackend } from '../../storage/backend/index.js';
+import { openBackend } from '../../storage/backend/index.js';
+import { SnapshotImport } from '../../storage/snapshot/index.js';
+import { RequestIds } from '../ids.js';
+import { Alarms } from '../state/alarms.js';
+import { Applier } from '../state/applier.js';
+import type { ClusterVersion } from '../state/cluster-version.js';
+import { confStateJson, memberChange } from '../state/conf-changes.js';
+import { Membership } from '../state/membership.js';
+import { Quota } from '../state/quota.js';
+import { SlowApplies } from '../state/slow-applies.js';
+import { loadTables } from '../state/tables.js';
+import type { BackupFile } from './layout.js';
+import { readSnapshot } from './snapshot-file.js';
+import type { Task } from './task.js';
+import { wait } from './task.js';
+
+const CACHE_BYTES = 8 << 20;
+/** Bytes of entries that are applied before the flushes get a turn. */
+const TURN_BYTES = 128 << 10;
+
+/** A member's state without raft, peers or clients, in a folder of its own. It applies entries with the member's applier. */
+export class Replica {
+  readonly backend: StoredBackend;
+  readonly mvcc: MvccStore;
+  readonly #env: Env;
+  readonly #lessor: Lessor;
+  #applier: Applier | null = null;
+  #turnBytes = 0;
+  #failure: Error | null = null;
+  /** Callback of a wait that a failed flush would never end. */
+  #waiter: IoCallback | null = null;
+
+  private constructor(env: Env, backend: StoredBackend, mvcc: MvccStore, lessor: Lessor) {
+    this.#env = env;
+    this.backend = backend;
+    this.mvcc = mvcc;
+    this.#lessor = lessor;
+    backend.onError = (err) => {
+      this.#failure ??= err;
+      this.#wake();
+    };
+    backend.onDrain = () => this.#wake();
+  }
+
+  /** Creates an empty one in `dir`. */
+  static *create(env: Env, dir: string): Task<Replica> {
+    const backend = yield* wait<StoredBackend>((done) => openBackend(env, dir, { overlayBytesMax: 8 << 20 }, done));
+    const lessor = new Lessor(backend, {});
+    const options = { leases: lessor, valueCacheBytes: CACHE_BYTES, eventLogRevisions: 0 };
+    return new Replica(env, backend, yield* wait<MvccStore>((done) => openMvcc(backend, options, done)), lessor);
+  }
+
+  /** Takes the state of a snapshot. @throws DamagedFile, after which another snapshot may be loaded */
+  *load(store: ObjectStore, file: BackupFile, onRead: (bytes: number) => void): Task<void> {
+    const { backend, mvcc } = this;
+    const preload = mvcc.preload();
+    const incoming = new SnapshotImport(this.#env, backend, preload);
+    try {
+      yield* readSnapshot(store, file, (chunk) => wait((done) => incoming.write(chunk, done)), onRead);
+      yield* wait((done) => incoming.end((err) => done(err)));
+    } catch (err) {
+      yield* wait((done) => incoming.abort(() => done(null)));
+      throw err;
+    }
+    mvcc.suspend();
+    yield* wait((done) => incoming.install(done));
+    yield* wait((done) => mvcc.restore(backend, done, preload));
+    const leases = yield* wait<LeaseRow[]>((done) => readLeases(backend, done));
+    this.#lessor.reset(backend, leases, mvcc.attachments(), this.#env.clock.now());
+    this.#applier = yield* this.#makeApplier();
+  }
+
+  *#makeApplier(): Task<Applier> {
+    const { backend, mvcc } = this;
+    const [membership, alarms, auth] = [new Membership(backend), new Alarms(backend), new AuthStore(backend)];
+    const clusterVersion = yield* wait<ClusterVersion>((done) => loadTables(backend, membership, alarms, auth, done));
+    const tokens = makeTokens('simple', 1, this.#env);
+    auth.tokens = tokens;
+    const changeMembers = (entry: Entry): void => {
+      const change = memberChange(ConfChange.decode(entry.data));
+      if (membership.check(change, change.maxLearners ?? Number.POSITIVE_INFINITY) !== null) return;
+      membership.apply(change);
+      const ids = (areLearners: boolean) => membership.all().flatMap(({ id, isLearner }) => (isLearner === areLearners ? [id] : []));
+      backend.setConfState(Buffer.from(confStateJson({ voters: ids(false), learners: ids(true) })));
+    };
+    return new Applier(
+      { backend, mvcc, lessor: this.#lessor, membership, alarms, auth, tokens, clusterVersion },
+      {
+        log: nullLogger,
+        ids: new RequestIds(0n, 0),
+        proposals: { applied: () => undefined },
+        quota: new Quota(Number.POSITIVE_INFINITY, { memberId: 0n, size: 0, proposeAlarm: () => {} }, alarms),
+        confChanges: { apply: changeMembers },
+        divergence: { applied: () => {} },
+        slowApplies: new SlowApplies(this.#env.clock, nullLogger, Number.POSITIVE_INFINITY),
+        agreement: { check: () => {} },
+      },
+    );
+  }
+
+  /** Applies entries, and finishes a compaction among them. */
+  *apply(entries: readonly Entry[]): Task<void> {
+    const applier = this.#applier as Applier;
+    if (!applier.apply(entries)) while (!applier.resume());
+    for (const entry of entries) this.#turnBytes += entry.dataBytes + 100;
+    if (this.#turnBytes >= TURN_BYTES) yield* this.#rest();
+    yield* this.compact();
+  }
+
+  /** Deletes the rows that a compaction has made unreachable. */
+  *compact(): Task<void> {
+    while (this.mvcc.step()) yield* this.#rest();
+  }
+
+  *#rest(): Task<void> {
+    this.#turnBytes = 0;
+    yield* wait((done) => {
+      this.#waiter = done;
+      if (!this.backend.full || this.#failure !== null) this.#env.timers.defer(() => this.#wake());
+    });
+  }
+
+  #wake(): void {
+    const waiter = this.#waiter;
+    this.#waiter = null;
+    waiter?.(this.#failure);
+  }
+
+  *close(): Task<void> {
+    this.mvcc.close();
+    // The folder is thrown away, so a failure to flush it does not matter.
+    yield* wait((done) => this.backend.close(() => done(null)));
+  }
+}

@@ -1,0 +1,117 @@
+import type { Clock } from '../../../base/util/env.js';
+import { RingBuffer } from '../../../base/util/ring-buffer.js';
+import { Slab } from '../../../base/wire/slab.js';
+import type { Entry, Raft } from '../../raft/index.js';
+import type { Mark } from './layout.js';
+import { linkOf } from './layout.js';
+import { recordBytes, writeRecord } from './log-file.js';
+
+/** Entries that were applied together, as a record of a log file. Its mark is that of the last entry. */
+export interface Piece extends Mark {
+  readonly first: number;
+  readonly linkBefore: number;
+  /** Monotonic time of the apply. */
+  readonly appliedAt: number;
+  readonly record: Buffer;
+}
+
+/** Memory of a piece besides its record. */
+const PIECE_BYTES = 250;
+
+type Log = Pick<Raft, 'firstIndex' | 'lastIndex' | 'entryAt'>;
+
+/**
+ * Copies of the applied entries that are not known to be in the backup, in bounded memory. Every member keeps them, since any
+ * may have to upload them. A full tail takes no entries until it is empty again: the oldest ones continue what the backup has,
+ * and later ones are of no use without a new snapshot.
+ */
+export class Tail {
+  /** The state after the newest entry that was applied, kept or not. */
+  last: Mark;
+  bytes = 0;
+  /** Called with the mark after each apply. */
+  onMark: ((mark: Mark) => void) | null = null;
+  readonly #clock: Clock;
+  readonly #log: Log;
+  readonly #bytesMax: number;
+  readonly #pieces = new RingBuffer<Piece>();
+  readonly #slab = new Slab();
+  readonly #opened: Mark;
+  /** Entries that an earlier process has applied, up to `#opened`. Kept until it is known how far the backup reaches. */
+  #earlier: Entry[] = [];
+  #isFull = false;
+
+  constructor(clock: Clock, log: Log, { index, revision }: Pick<Mark, 'index' | 'revision'>, bytesMax: number) {
+    this.#clock = clock;
+    this.#log = log;
+    this.#bytesMax = bytesMax;
+    for (let i = index, bytes = 0; i >= log.firstIndex && bytes < bytesMax; i--) {
+      this.#earlier.push(log.entryAt(i));
+      bytes += log.entryAt(i).dataBytes + PIECE_BYTES;
+    }
+    this.#earlier.reverse();
+    const entry = this.#earlier.at(-1);
+    this.#opened = { index, revision, time: this.#wall(), link: entry === undefined ? 0 : linkOf(entry) };
+    this.last = this.#opened;
+  }
+
+  get oldest(): Piece | undefined {
+    return this.#pieces.peek();
+  }
+
+  /** @param revision of the store after these entries */
+  add(entries: readonly Entry[], revision: number): void {
+    const first = (entries[0] as Entry).index;
+    const entry = entries[entries.length - 1] as Entry;
+    // A snapshot from the leader may have come in between.
+    const linkBefore = this.last.index === first - 1 ? this.last.link : 0;
+    this.last = { index: entry.index, revision, time: this.#wall(), link: linkOf(entry) };
+    this.onMark?.(this.last);
+    this.#isFull = this.bytes >= this.#bytesMax || (this.#isFull && this.#pieces.length > 0);
+    if (!this.#isFull) this.#pieces.push(this.#piece(entries, this.last, linkBefore));
+  }
+
+  #wall(): number {
+    return Math.max(0, Math.floor(this.#clock.wall()));
+  }
+
+  #piece(entries: readonly Entry[], mark: Mark, linkBefore: number): Piece {
+    const record = writeRecord(this.#slab.take(recordBytes(entries)), mark, entries);
+    this.bytes += record.length + PIECE_BYTES;
+    const { index, revision, time, link } = mark;
+    const first = index - entries.length + 1;
+    return { index, revision, time, link, first, linkBefore, appliedAt: this.#clock.now(), record };
+  }
+
+  /** Drops what the backup has. The first call also takes in the entries of an earlier process that it lacks. */
+  keepAfter(index: number): void {
+    const lacking = this.#earlier.filter((entry) => entry.index > index);
+    if (lacking[0]?.index === index + 1) this.#pieces.unshift(this.#piece(lacking, this.#opened, this.linkAt(index)));
+    this.#earlier = [];
+    for (let piece = this.oldest; piece !== undefined && piece.index <= index; piece = this.oldest) {
+      this.bytes -= piece.record.length + PIECE_BYTES;
+      this.#pieces.shift();
+    }
+  }
+
+  /** Returns the oldest pieces, as far as they follow each other, up to about `bytesMax`. */
+  take(bytesMax: number): Piece[] {
+    const taken: Piece[] = [];
+    for (let bytes = 0; taken.length < this.#pieces.length && bytes < bytesMax; ) {
+      const piece = this.#pieces.at(taken.length);
+      if (taken.length > 0 && piece.first !== (taken.at(-1) as Piece).index + 1) break;
+      taken.push(piece);
+      bytes += piece.record.length + PIECE_BYTES;
+    }
+    return taken;
+  }
+
+  /** Returns the link of an applied entry; 0 if this member no longer has the entry. */
+  linkAt(index: number): number {
+    if (index === this.last.index) return this.last.link;
+    const log = this.#log;
+    if (index >= log.firstIndex && index <= log.lastIndex) return linkOf(log.entryAt(index));
+    const entry = this.#earlier[index - (this.#earlier[0]?.index ?? 0)];
+    return entry === undefined ? 0 : linkOf(entry);
+  }
+}
