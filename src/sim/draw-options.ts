@@ -21,6 +21,9 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
       ? root.split('beginning').pick(['late-member', 'early-learner'])
       : 'together',
     olderMember: root.split('older member').chance(1, 6),
+    backup: root.split('backup').chance(1, 4)
+      ? root.split('destination').pick(['steady', 'troubled', 'troubled'])
+      : 'none',
     loadMs: load.between(8, 24) * 1000,
     clients: load.between(3, calm ? 12 : 8),
     opsPerSecond: calm ? load.between(100, 250) : load.between(20, 120),

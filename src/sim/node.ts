@@ -275,7 +275,9 @@ export class SimNode {
       crypto: simCrypto(this.#rng.split(`secrets ${this.#lives}`), (us, fn) => life.schedule(us, fn)),
       log: this.#logger.with({ member: this.name }),
       openObjects: () =>
-        (this.#options.objects ?? new SimObjects(engine, this.#rng.split('objects'))).open(this.name, (us, fn) => life.schedule(us, fn)),
+        (this.#options.objects ?? new SimObjects(engine, this.#rng.split('objects'))).open(this.name, (us, fn) =>
+          life.schedule(us, fn),
+        ),
       fatal: (err) => this.#died(life, err),
     };
   }

@@ -71,7 +71,12 @@ export class SimObjects {
         return {
           write: (bytes, done) => {
             parts.push(Buffer.from(bytes));
-            call(true, () => {}, undefined, (err) => done(err));
+            call(
+              true,
+              () => {},
+              undefined,
+              (err) => done(err),
+            );
           },
           finish: (done) => change(name, Buffer.concat(parts), done),
           abort: () => {},

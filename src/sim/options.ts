@@ -18,6 +18,8 @@ export interface SimOptions {
   readonly beginning: 'together' | 'late-member' | 'early-learner';
   /** Whether one member reports the minor version before Keel's. */
   readonly olderMember: boolean;
+  /** Whether the members write a backup, and whether its destination has trouble (checks/backups.ts). */
+  readonly backup: 'none' | 'steady' | 'troubled';
   /** Virtual ms of load with faults. Healing and final checks follow. */
   readonly loadMs: number;
   readonly clients: number;

@@ -3,6 +3,7 @@ import { nullLogger } from '../base/util/log.js';
 import { Rng } from '../base/util/rng.js';
 import { bootstrapNew } from '../store/server/boot/bootstrap.js';
 import type { Violation } from './checkers/index.js';
+import { Backups, drawBackupSettings } from './checks/backups.js';
 import { finalChecks } from './checks/final.js';
 import { Hasher } from './checks/hasher.js';
 import { Oracle } from './checks/oracle.js';
@@ -193,6 +194,10 @@ class Run {
 
   #execute(): void {
     const settle = new Settle(this.#cluster, this.#oracle, this.#injector, this.#work, this.#watches, this.#others);
+    const backups =
+      this.#options.backup === 'none'
+        ? null
+        : new Backups(this.#cluster, this.#oracle, this.#root.split('backups'), this.#note);
     if (this.#options.restored) this.#restore();
     this.#versions.begin(() => this.#failed);
     if (!settle.firstLeader(() => this.#failed)) return;
@@ -202,6 +207,7 @@ class Run {
     hasher.start();
     const rows = new StoredRows(this.#cluster, this.#oracle, this.#root.split('rows'));
     rows.start();
+    if (this.#options.backup === 'troubled') backups?.startTrouble();
     this.#injector.start(this.#faults, this.#root.split('fault draws'));
     this.#cluster.run(this.#options.loadMs, () => this.#failed);
     if (this.#failed) return;
@@ -214,11 +220,14 @@ class Run {
     this.#work.stopping = true;
     this.#note(`progress: ${this.#progress}; the load ends, and everything is healed`);
     this.#injector.healAll();
+    backups?.heal();
     if (!settle.afterFaults(() => this.#failed)) return;
     this.#versions.end(() => this.#failed);
     if (this.#failed) return;
     hasher.stop();
     rows.stop();
+    backups?.check(() => this.#failed);
+    if (this.#failed) return;
     finalChecks({
       options: this.#options,
       cluster: this.#cluster,
@@ -267,13 +276,14 @@ class Run {
 }
 
 function makeCluster(options: SimOptions, logger: Logger): SimCluster {
+  const backup = options.backup === 'none' ? null : drawBackupSettings(new Rng(options.seed).split('backup settings'));
   return new SimCluster({
     seed: options.seed,
     size: options.members,
-    config: options.config,
+    config: { ...options.config, ...backup?.config },
     ...(options.mixedConfig ? { configOf: drawMemberConfig } : {}),
     deadUrl: options.deadUrl,
-    tuning: options.tuning,
+    tuning: { ...options.tuning, ...backup?.tuning },
     net: options.net,
     disk: { syncUs: [50, options.disk.syncUsMax] },
     store: options.store,

@@ -11,7 +11,16 @@ import { importsOf } from './house.js';
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
   '': ['sim', 'cli', 'testing', 'kube', 'cluster', 'index', 'store', 'client', 'base', 'ui'],
   store: ['embed', 'gateway', 'rpc', 'server', 'peer', 'auth lease mvcc', 'storage', 'raft'],
-  'store/server': ['index', 'boot', 'backup', 'maintenance', 'requests', 'replication', 'state', 'api+config+errors+ids+metrics'],
+  'store/server': [
+    'index',
+    'boot',
+    'backup',
+    'maintenance',
+    'requests',
+    'replication',
+    'state',
+    'api+config+errors+ids+metrics',
+  ],
   kube: ['app', 'controllers scheduler', 'node', 'kit', 'apiserver', 'api', 'util'],
   'kube/apiserver': ['http', 'crd', 'authn+authz+admission', 'rest', 'kinds', 'registry'],
   'kube/api': ['cel', '*'],

@@ -111,7 +111,9 @@ export class FolderStore implements ObjectStore {
   }
 
   #timedOut(): Error {
-    return Object.assign(new Error(`${this.#root} has not answered for ${this.#limitMs / 1000} s`), { code: 'ETIMEDOUT' });
+    return Object.assign(new Error(`${this.#root} has not answered for ${this.#limitMs / 1000} s`), {
+      code: 'ETIMEDOUT',
+    });
   }
 
   #start(): Worker {

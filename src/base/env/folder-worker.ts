@@ -5,7 +5,13 @@ import type { ListPage, StoredObject } from '../util/object-store.js';
 
 /** `part` is the name under which an object is written until it is complete. */
 export type FolderCall =
-  | { readonly op: 'write'; readonly name: string; readonly part: string; readonly bytes: Uint8Array; readonly isLast: boolean }
+  | {
+      readonly op: 'write';
+      readonly name: string;
+      readonly part: string;
+      readonly bytes: Uint8Array;
+      readonly isLast: boolean;
+    }
   | { readonly op: 'abort'; readonly part: string }
   | { readonly op: 'read'; readonly name: string; readonly offset: number; readonly length: number }
   | { readonly op: 'list'; readonly prefix: string; readonly page: ListPage }
@@ -108,7 +114,8 @@ export function folderWorker(load: (name: string) => unknown): void {
     try {
       const bytes = new Uint8Array(Math.max(0, Math.min(length, fs.fstatSync(fd).size - offset)));
       let at = 0;
-      for (let got = -1; at < bytes.length && got !== 0; at += got) got = fs.readSync(fd, bytes, at, bytes.length - at, offset + at);
+      for (let got = -1; at < bytes.length && got !== 0; at += got)
+        got = fs.readSync(fd, bytes, at, bytes.length - at, offset + at);
       return bytes.subarray(0, at);
     } finally {
       fs.closeSync(fd);
@@ -123,7 +130,8 @@ export function folderWorker(load: (name: string) => unknown): void {
       for (let entry = folder?.readSync(); entry; entry = folder?.readSync()) {
         if (entry.name === PARTS || entry.name === 'lost+found') continue;
         const name = `${dir}${entry.name}${entry.isDirectory() ? '/' : ''}`;
-        if (name.startsWith(prefix) && (name > after || (entry.isDirectory() && after.startsWith(name)))) names.push(name);
+        if (name.startsWith(prefix) && (name > after || (entry.isDirectory() && after.startsWith(name))))
+          names.push(name);
       }
     } finally {
       folder?.closeSync();

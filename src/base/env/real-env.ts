@@ -1,19 +1,19 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
-import type { ObjectStore } from '../util/object-store.js';
-import { openS3 } from './s3/index.js';
-import { FolderStore } from './folder-store.js';
 import type { Clock, Env, SlowCrypto, TimerHandle, Timers } from '../util/env.js';
 import type { Logger } from '../util/log.js';
+import type { ObjectStore } from '../util/object-store.js';
 import { Rng } from '../util/rng.js';
 import { setLongTimeout } from '../util/timeout.js';
 import { BcryptThread } from './bcrypt.js';
+import { FolderStore } from './folder-store.js';
 import { InlinePolicy } from './inline-policy.js';
 import { JsonLogger } from './json-logger.js';
 import type { LevelOptions } from './level-store.js';
 import { LevelStores } from './level-store.js';
 import { RealDisk } from './real-disk.js';
 import { RealNet } from './real-net.js';
+import { openS3 } from './s3/index.js';
 import { makeTokenSigner } from './token-signer.js';
 
 export interface RealEnvOptions {

@@ -5,7 +5,7 @@
 export function flawOfBackupUrl(text: string): string | null {
   const [, scheme, host = '', path = ''] = /^([a-z0-9]+):\/\/([^/]*)(.*)$/s.exec(text) ?? [];
   if (scheme !== 'file' && scheme !== 's3') return 'must be file:///DIR or s3://BUCKET/PREFIX';
-  if (scheme === 's3' && /[@:?#]/.test(host + path.replaceAll(':', ''))) {
+  if (scheme === 's3' && (/[@:?#]/.test(host) || /[?#]/.test(path))) {
     return 'must be s3://BUCKET/PREFIX and no more: credentials, region and endpoint come from the AWS variables and files';
   }
   if (scheme === 's3') return host === '' ? 'names no bucket: write s3://BUCKET/PREFIX' : null;

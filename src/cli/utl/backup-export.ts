@@ -21,13 +21,17 @@ import { writeSnapshotFile } from './save.js';
 export async function runExport(context: Context, args: string[]): Promise<void> {
   const { flags, io } = context;
   const [url, path] = args;
-  if (!url || !path || args.length > 2) throw badArgs('backup export requires two arguments, the URL and the file to write');
+  if (!url || !path || args.length > 2)
+    throw badArgs('backup export requires two arguments, the URL and the file to write');
   const target = targetOf(context);
   mustNotExist(path);
   await withBackup(url, flags.string('history'), async (catalogs, store, env) => {
     const catalog = catalogs[0] as Catalog;
     if (catalogs.length > 1) {
-      throw new Fail(Exit.ERROR, `${url} has several histories; choose one with --history NAME:\n${listText(catalogs).trimEnd()}`);
+      throw new Fail(
+        Exit.ERROR,
+        `${url} has several histories; choose one with --history NAME:\n${listText(catalogs).trimEnd()}`,
+      );
     }
     planFor(catalog, new Set(), target);
     const dir = makeFolder(path);
@@ -71,11 +75,14 @@ function targetOf({ flags }: Context): Target {
 
 /** Takes RFC 3339. A time without a zone is refused: an hour's error would restore the mistake along with the data. */
 function parseTime(text: string): number {
-  const [, day, clock, zone] = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(Z|[+-]\d\d:?\d\d)$/i.exec(text) ?? [];
+  const [, day, clock, zone] =
+    /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(Z|[+-]\d\d:?\d\d)$/i.exec(text) ?? [];
   const time = Date.parse(`${day}T${clock?.replace(',', '.')}${zone?.toUpperCase()}`);
   // Date.parse takes 30 February for a day in March.
   if (Number.isNaN(time) || !isoTime(Date.parse(day as string)).startsWith(day as string)) {
-    throw badArgs(`--time ${JSON.stringify(text)} is no time with a zone, such as 2026-12-26T17:00:00Z or 2026-12-26T18:00:00+01:00`);
+    throw badArgs(
+      `--time ${JSON.stringify(text)} is no time with a zone, such as 2026-12-26T17:00:00Z or 2026-12-26T18:00:00+01:00`,
+    );
   }
   return time;
 }

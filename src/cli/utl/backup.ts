@@ -3,7 +3,14 @@ import { flawOfBackupUrl } from '../../base/util/backup-url.js';
 import { isoTime } from '../../base/util/iso-time.js';
 import type { ObjectStore } from '../../base/util/object-store.js';
 import type { Catalog, Range, Task } from '../../store/embed/offline.js';
-import { missingFiles, rangesOf, readCatalogs, restorableText, runTask, verifyHistory } from '../../store/embed/offline.js';
+import {
+  missingFiles,
+  rangesOf,
+  readCatalogs,
+  restorableText,
+  runTask,
+  verifyHistory,
+} from '../../store/embed/offline.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
@@ -34,7 +41,8 @@ export function withBackup(
       const all = await finish(readCatalogs(store));
       if (all.length === 0) throw new Fail(Exit.ERROR, `${url} has no backup; give the --backup-url of the members`);
       const catalogs = all.filter(({ history }) => chosen === '' || history === chosen);
-      if (catalogs.length === 0) throw new Fail(Exit.ERROR, `${url} has no history ${chosen}. It has:\n${listText(all)}`.trimEnd());
+      if (catalogs.length === 0)
+        throw new Fail(Exit.ERROR, `${url} has no history ${chosen}. It has:\n${listText(all)}`.trimEnd());
       await work(catalogs, store, env);
     } finally {
       store.close();
@@ -61,15 +69,24 @@ export function listText(catalogs: readonly Catalog[]): string {
     `history ${catalog.history} (snapshots: ${catalog.snapshots.length}, log files: ${catalog.logs.length}, ${formatBytes(bytesOf(catalog))})`,
     ...rangesOf(catalog).flatMap(({ from, to }, i, ranges) => {
       const before = ranges[i - 1]?.to;
-      const gap = before && `  gap after revision ${before.revision}, from ${isoTime(before.time)} to ${isoTime(from.time)}`;
-      return [...(gap ? [gap] : []), `  revisions ${from.revision} to ${to.revision}, from ${isoTime(from.time)} to ${isoTime(to.time)}`];
+      const gap =
+        before && `  gap after revision ${before.revision}, from ${isoTime(before.time)} to ${isoTime(from.time)}`;
+      return [
+        ...(gap ? [gap] : []),
+        `  revisions ${from.revision} to ${to.revision}, from ${isoTime(from.time)} to ${isoTime(to.time)}`,
+      ];
     }),
   ]);
   return lines.map((line) => `${line}\n`).join('');
 }
 
 function rangeFields({ from, to }: Range) {
-  return { firstRevision: from.revision, lastRevision: to.revision, firstTime: isoTime(from.time), lastTime: isoTime(to.time) };
+  return {
+    firstRevision: from.revision,
+    lastRevision: to.revision,
+    firstTime: isoTime(from.time),
+    lastTime: isoTime(to.time),
+  };
 }
 
 const LIST: Output<readonly Catalog[]> = {
@@ -103,7 +120,8 @@ export async function runVerify({ flags, io }: Context, args: string[]): Promise
       let bytes = 0;
       const onRead = (more: number): void => progress.show('Verifying', (bytes += more), total, formatBytes);
       const { problems, intact } = await finish(verifyHistory(store, catalog, onRead)).finally(() => progress.clear());
-      const verdict = problems.length === 0 ? ' no file is missing or damaged' : problems.map((text) => `\n  ${text}`).join('');
+      const verdict =
+        problems.length === 0 ? ' no file is missing or damaged' : problems.map((text) => `\n  ${text}`).join('');
       io.out(`history ${catalog.history}:${verdict}\n${restorableText(intact)}\n`);
       count += problems.length;
     }

@@ -9,13 +9,23 @@ export const SAVE_FLAGS = [
   flag('skip-damaged', 'bool', 'false', 'Save all that is intact in a damaged store, and list the keys that are lost'),
 ];
 
-const HISTORY = flag('history', 'string', '', 'Name of a history, as `backup list` shows it, if the backup has several');
+const HISTORY = flag(
+  'history',
+  'string',
+  '',
+  'Name of a history, as `backup list` shows it, if the backup has several',
+);
 
 export const VERIFY_FLAGS = [HISTORY];
 
 export const EXPORT_FLAGS = [
   flag('revision', 'int', '0', 'Export the state right after this revision (default: the newest state)'),
-  flag('time', 'string', '', 'Export the state at this time, such as 2026-12-26T17:00:00Z or 2026-12-26T18:00:00+01:00'),
+  flag(
+    'time',
+    'string',
+    '',
+    'Export the state at this time, such as 2026-12-26T17:00:00Z or 2026-12-26T18:00:00+01:00',
+  ),
   HISTORY,
 ];
 

@@ -3,7 +3,15 @@ import { API_VERSION, VERSION } from '../ctl/about.js';
 import type { Command } from '../ctl/command.js';
 import { completionOf } from '../ctl/commands/completion.js';
 import { flag, WRITE_OUT } from '../ctl/flags.js';
-import { DEFRAG_FLAGS, EXPORT_FLAGS, VERIFY_FLAGS, HASHKV_FLAGS, MIGRATE_FLAGS, RESTORE_FLAGS, SAVE_FLAGS } from './flags.js';
+import {
+  DEFRAG_FLAGS,
+  EXPORT_FLAGS,
+  HASHKV_FLAGS,
+  MIGRATE_FLAGS,
+  RESTORE_FLAGS,
+  SAVE_FLAGS,
+  VERIFY_FLAGS,
+} from './flags.js';
 
 const PROGRAM = isStartedAs('etcdutl') ? 'etcdutl' : 'keelutl';
 

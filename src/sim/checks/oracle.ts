@@ -37,6 +37,8 @@ export class Oracle {
   onViolation: (() => void) | null = null;
   /** Called with the data of each request when the first member applies it. */
   onCommitted: ((data: Buffer) => void) | null = null;
+  /** Called when the model has applied the entry at `index`. */
+  onModelled: ((index: number) => void) | null = null;
   /** Index of each committed request, by its id and checksum. */
   readonly #requests = new Map<string, number>();
   /** Newest index that any member has applied. */
@@ -209,6 +211,7 @@ export class Oracle {
     }
     this.#revisions[index] = this.model.revision;
     this.#auths[index] = this.model.auth.text;
+    this.onModelled?.(index);
   }
 
   #requestCommitted(index: number, data: Buffer, sum: number): void {

@@ -1,4 +1,5 @@
 import { AUTH_MUTANTS } from './auth.js';
+import { BACKUP_MUTANTS } from './backup.js';
 import { CLIENT_MUTANTS } from './client.js';
 import { LEASE_MUTANTS } from './lease.js';
 import type { Mutant } from './mutant.js';
@@ -19,6 +20,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORAGE_MUTANTS,
   ...VALUE_MUTANTS,
   ...PROGRESS_MUTANTS,
+  ...BACKUP_MUTANTS,
 ];
 
 /** @throws Error with a message for the user */

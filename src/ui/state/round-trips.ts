@@ -1,5 +1,6 @@
 import { signal } from '@preact/signals';
 import { metricsOf } from '../api/call.js';
+import { readBackup } from './backup.js';
 import { leaderId, members } from './members.js';
 import { whileVisible } from './while-visible.js';
 
@@ -27,7 +28,9 @@ async function poll(): Promise<void> {
   if (leader === undefined) return;
   const now = new Map<string, Totals>();
   const means = new Map<string, number>();
-  for (const [, part, to, value] of (await metricsOf(leader.origin)).matchAll(HISTOGRAM)) {
+  const metrics = await metricsOf(leader.origin);
+  readBackup(metrics);
+  for (const [, part, to, value] of metrics.matchAll(HISTOGRAM)) {
     const id = String(BigInt(`0x${to}`));
     const totals = now.get(`${leader.id} ${id}`) ?? { seconds: 0, count: 0 };
     now.set(`${leader.id} ${id}`, totals);

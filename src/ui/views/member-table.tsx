@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import type { MemberRow } from '../state/members.js';
 import { commitIndex, leaderId, members } from '../state/members.js';
 import { roundTrips } from '../state/round-trips.js';
+import { BackupLine } from './backup-line.js';
 import { grouped, size } from './number-formats.js';
 
 export function MemberTable(): JSX.Element | null {
@@ -31,6 +32,7 @@ export function MemberTable(): JSX.Element | null {
           ))}
         </tbody>
       </table>
+      <BackupLine />
     </section>
   );
 }

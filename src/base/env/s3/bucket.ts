@@ -83,13 +83,16 @@ export class Bucket {
     }
   }
 
-  async list(prefix: string): Promise<StoredObject[]> {
+  async list(prefix: string, after: string, limit: number): Promise<StoredObject[]> {
     const objects: StoredObject[] = [];
-    const request = { Bucket: this.#name, Prefix: prefix };
+    const request = { Bucket: this.#name, Prefix: prefix, ...(after === '' ? {} : { StartAfter: after }) };
     for await (const page of paginateListObjectsV2({ client: this.#client }, request, this.#untilClosed)) {
-      for (const { Key = '', Size = 0 } of page.Contents ?? []) objects.push({ name: Key, size: Size });
+      // Web consoles make an empty object for each folder.
+      for (const { Key = '', Size = 0 } of page.Contents ?? [])
+        if (!Key.endsWith('/')) objects.push({ name: Key, size: Size });
+      if (objects.length >= limit) break;
     }
-    return objects;
+    return objects.slice(0, limit);
   }
 
   async delete(key: string): Promise<void> {

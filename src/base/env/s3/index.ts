@@ -1,6 +1,6 @@
 /** A prefix in an S3 bucket as the destination of backups. The AWS SDK is loaded when one is opened. */
 import type { IoCallback } from '../../util/env.js';
-import type { ObjectStore, ObjectUpload, StoredObject } from '../../util/object-store.js';
+import type { ListPage, ObjectStore, ObjectUpload, StoredObject } from '../../util/object-store.js';
 import type { Bucket, Multipart } from './bucket.js';
 
 /** S3 wants parts of at least 5 MiB, and at most 10,000 of them. Some servers want all but the last of one size. */
@@ -66,11 +66,10 @@ class S3Store implements ObjectStore {
     this.#call('read', name, read, (err, bytes) => done(err, bytes ?? Buffer.alloc(0)));
   }
 
-  list(prefix: string, done: (err: Error | null, objects: StoredObject[]) => void): void {
+  list(prefix: string, done: (err: Error | null, objects: StoredObject[]) => void, page?: ListPage): void {
+    const after = page?.after ? this.#prefix + page.after : '';
     const list = async (bucket: Bucket, key: string) =>
-      (await bucket.list(key))
-        // Web consoles make an empty object for each folder.
-        .filter(({ name }) => !name.endsWith('/'))
+      (await bucket.list(key, after, page?.limit ?? Number.POSITIVE_INFINITY))
         .map(({ name, size }) => ({ name: name.slice(this.#prefix.length), size }))
         .sort((a, b) => (a.name < b.name ? -1 : 1));
     this.#call('list', prefix, list, (err, objects) => done(err, objects ?? []));

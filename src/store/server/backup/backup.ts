@@ -13,7 +13,8 @@ import type { Progress } from './shipper.js';
 import { isProgress, Shipper } from './shipper.js';
 import { Tail } from './tail.js';
 
-export interface BackupParts extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc'> {
+export interface BackupParts
+  extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc'> {
   readonly reads: KeeperParts['reads'];
 }
 
@@ -187,14 +188,20 @@ export class Backup {
     const onDone = (err: Error | null, foreign: string | null = null): void => this.#callEnded(err, foreign);
     const shipper = new Shipper({ ...common, clock: env.clock, fileBytes: this.#fileBytes, onDone }, history.name);
     const earliestWall = (): number => env.clock.wall() + Math.min(0, ...this.#clockOffsets.values());
-    const keeper = new Keeper({ ...common, env, config, backend, reads, earliestWall, onDone }, history.name, shipper, isNew);
+    const keeper = new Keeper(
+      { ...common, env, config, backend, reads, earliestWall, onDone },
+      history.name,
+      shipper,
+      isNew,
+    );
     this.#current = { history, shipper, keeper };
     this.#log.info('backing up', { 'backup-url': config.backupUrl, history: history.name });
   }
 
   #change(history: History, isNew: boolean): void {
     const failed = (err: Error | null): void => {
-      if (err !== null) this.#log.warn('cannot note the name of the backup in the data directory', { error: err.message });
+      if (err !== null)
+        this.#log.warn('cannot note the name of the backup in the data directory', { error: err.message });
     };
     this.#use(history, isNew);
     try {
@@ -220,9 +227,12 @@ export class Backup {
     const now = this.#env.clock.now();
     if (this.#stopping !== null) return this.#stopping();
     if (foreign !== null) {
-      this.#log.warn('the backup has writes that this cluster has not, so this is a copy or was set back; a new history begins', {
-        file: foreign,
-      });
+      this.#log.warn(
+        'the backup has writes that this cluster has not, so this is a copy or was set back; a new history begins',
+        {
+          file: foreign,
+        },
+      );
       this.#change(newHistory(this.#env, this.#parts.clusterId, (this.#current?.history.epoch ?? 0) + 1), true);
     }
     if (err === null) return;
@@ -251,7 +261,12 @@ export class Backup {
     const shipper = this.#current?.shipper;
     const works = shipper?.failure === null && clock.now() - (shipper.busySince ?? clock.now()) < HANGS_MS;
     const { backupUrl: url } = this.#parts.config;
-    return { history: this.#current?.history ?? null, url, progress: works ? shipper.progress : null, wall: clock.wall() };
+    return {
+      history: this.#current?.history ?? null,
+      url,
+      progress: works ? shipper.progress : null,
+      wall: clock.wall(),
+    };
   }
 
   #heard(from: bigint, { history, url, progress, wall }: Status): void {

@@ -55,7 +55,8 @@ export function without(catalog: Catalog, files: ReadonlySet<BackupFile>): Catal
 /** Returns what can be restored, as the end of a message. */
 export function restorableText(catalog: Catalog): string {
   const lines = rangesOf(catalog).map(
-    ({ from, to }) => `\n  revisions ${from.revision} to ${to.revision}, from ${isoTime(from.time)} to ${isoTime(to.time)}`,
+    ({ from, to }) =>
+      `\n  revisions ${from.revision} to ${to.revision}, from ${isoTime(from.time)} to ${isoTime(to.time)}`,
   );
   return lines.length === 0 ? 'Nothing can be restored.' : `These can be restored:${lines.join('')}`;
 }
@@ -69,7 +70,9 @@ export function missingFiles(catalog: Catalog): string[] {
   let end = oldest;
   for (const file of [...logs].sort((a, b) => a.first - b.first || Number(b.isResumed) - Number(a.isResumed))) {
     if (file.first > end.index + 1 && !file.isResumed) {
-      missing.push(`the log from entry ${end.index + 1} to ${file.first - 1} is missing, between ${end.name} and ${file.name}`);
+      missing.push(
+        `the log from entry ${end.index + 1} to ${file.first - 1} is missing, between ${end.name} and ${file.name}`,
+      );
     }
     if (file.index > end.index) end = file;
   }

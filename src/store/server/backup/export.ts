@@ -32,7 +32,13 @@ interface Plan {
  * @returns the point that it has reached
  * @throws Error that says what can be restored instead
  */
-export function* rebuild(replica: Replica, store: ObjectStore, catalog: Catalog, target: Target, events: RebuildEvents): Task<Mark> {
+export function* rebuild(
+  replica: Replica,
+  store: ObjectStore,
+  catalog: Catalog,
+  target: Target,
+  events: RebuildEvents,
+): Task<Mark> {
   const damaged = new Set<BackupFile>();
   const passOver = (file: BackupFile, err: unknown): void => {
     if (!(err instanceof DamagedFile)) throw err;
@@ -69,7 +75,9 @@ export function* rebuild(replica: Replica, store: ObjectStore, catalog: Catalog,
       at = yield* applyRecord(replica, record, target);
       if (isRevision(target) && at.revision >= target.revision) return at;
       if (at.revision !== record.revision) {
-        throw new Error(`${file.name} gives revision ${at.revision} here, and gave ${record.revision} in the cluster; use the keelutl of the cluster's version`);
+        throw new Error(
+          `${file.name} gives revision ${at.revision} here, and gave ${record.revision} in the cluster; use the keelutl of the cluster's version`,
+        );
       }
     }
     events.onProgress('log', (bytes += file.size), total);
@@ -86,7 +94,8 @@ function isRevision(target: Target): target is { readonly revision: number } {
 function* applyRecord(replica: Replica, { entries, revision, time }: LogRecord, target: Target): Task<Mark> {
   let count = 0;
   if (isRevision(target) && revision >= target.revision) {
-    while (count < entries.length && replica.mvcc.currentRev < target.revision) yield* replica.apply(entries.slice(count, ++count));
+    while (count < entries.length && replica.mvcc.currentRev < target.revision)
+      yield* replica.apply(entries.slice(count, ++count));
   } else {
     count = entries.length;
     yield* replica.apply(entries);
@@ -127,9 +136,11 @@ export function planFor(catalog: Catalog, damaged: ReadonlySet<BackupFile>, targ
 
 function unreachable(catalog: Catalog, damaged: ReadonlySet<BackupFile>, target: Target): Error {
   let what = 'the newest write';
-  if (target !== 'newest') what = isRevision(target) ? `revision ${target.revision}` : `the state at ${isoTime(target.time)}`;
+  if (target !== 'newest')
+    what = isRevision(target) ? `revision ${target.revision}` : `the state at ${isoTime(target.time)}`;
   const why = [...[...damaged].map(({ name }) => `${name} is damaged`), ...missingFiles(catalog)];
-  const text = why.length === 0 ? `the backup does not have ${what}.` : `${what} cannot be restored: ${why.join('; ')}.`;
+  const text =
+    why.length === 0 ? `the backup does not have ${what}.` : `${what} cannot be restored: ${why.join('; ')}.`;
   const intact = without(catalog, damaged);
   const wayOut = intact.snapshots.length === 0 ? '' : '\nChoose one with --revision or --time.';
   return new Error(`${text}\n${restorableText(intact)}${wayOut}`);

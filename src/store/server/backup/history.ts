@@ -1,21 +1,20 @@
 import { crc32c } from '../../../base/util/crc32c.js';
 import type { Disk, Env } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
-import { isoTime } from '../../../base/util/iso-time.js';
 import { memberFolder } from '../replication/damage.js';
 
 /** Identity of one line of writes, which has a folder of its own in the destination (DESIGN.md, "Histories"). */
 export interface History {
-  /** Time of its beginning, cluster id and random digits: `20261226T170000Z-cdf818194e3a8c32-5be0c1d7`. */
+  /** Unix time of its beginning, cluster id and random digits: `1798304400-cdf818194e3a8c32-5be0c1d7`. */
   readonly name: string;
   /** Rises when a cluster finds that another one writes to its folder, and leaves it. */
   readonly epoch: number;
 }
 
-const NAME = /^\d{8}T\d{6}Z-[0-9a-f]{1,16}-[0-9a-f]{8}$/;
+const NAME = /^\d{10,13}-[0-9a-f]{1,16}-[0-9a-f]{8}$/;
 
 export function newHistory(env: Env, clusterId: bigint, epoch: number): History {
-  const time = isoTime(env.clock.wall()).replace(/[-:]|\.\d+/g, '');
+  const time = String(Math.max(0, Math.floor(env.clock.wall() / 1000))).padStart(10, '0');
   return { name: `${time}-${hex(clusterId)}-${env.crypto.randomBytes(4).toString('hex')}`, epoch };
 }
 

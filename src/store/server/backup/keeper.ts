@@ -75,7 +75,8 @@ export class Keeper {
     const { env, config, onDone } = this.#parts;
     const start = env.clock.now();
     const { progress } = this.#shipper;
-    const isDue = progress === null || (isInCharge && (start >= this.#dueAt || progress.gapAt >= 0 || this.#hasMuchLog));
+    const isDue =
+      progress === null || (isInCharge && (start >= this.#dueAt || progress.gapAt >= 0 || this.#hasMuchLog));
     if (this.#isBusy || start < this.#restUntil || !isDue) return;
     this.#isBusy = true;
     this.#cancel = runTask(this.#round(isInCharge), (err, foreign) => {
@@ -100,7 +101,9 @@ export class Keeper {
   /** Whether the log since the newest snapshot would take longer to apply than a snapshot to write. */
   get #hasMuchLog(): boolean {
     const { backend, config } = this.#parts;
-    return this.#shipper.uploadedBytes - this.#bytesAtSnapshot >= Math.max(backend.sizeInUse, config.tuning.backupLogBytes);
+    return (
+      this.#shipper.uploadedBytes - this.#bytesAtSnapshot >= Math.max(backend.sizeInUse, config.tuning.backupLogBytes)
+    );
   }
 
   /** @returns the name of a foreign file, if it finds one */

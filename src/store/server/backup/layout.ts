@@ -157,7 +157,10 @@ export function reach(start: BackupFile, logs: readonly BackupFile[]): BackupFil
 /** Begins to read a part of a file. @returns a task that waits for the bytes */
 export function readPart(store: ObjectStore, file: BackupFile, offset: number, length: number): Task<Buffer> {
   if (length === 0) return wait((done) => done(null, Buffer.alloc(0)));
-  return unlessGone(file, begin<Buffer>((done) => store.read(file.name, offset, length, done)));
+  return unlessGone(
+    file,
+    begin<Buffer>((done) => store.read(file.name, offset, length, done)),
+  );
 }
 
 function* unlessGone(file: BackupFile, reading: Task<Buffer>): Task<Buffer> {

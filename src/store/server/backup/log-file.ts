@@ -61,7 +61,11 @@ export function encodeLogFile(linkBefore: number, records: readonly Buffer[]): B
  * @param after the state that it is to continue, if any. Entries up to that are left out
  * @throws DamagedFile
  */
-export function decodeLogFile(file: BackupFile, bytes: Buffer, after: Pick<Mark, 'index' | 'link'> | null): LogRecord[] {
+export function decodeLogFile(
+  file: BackupFile,
+  bytes: Buffer,
+  after: Pick<Mark, 'index' | 'link'> | null,
+): LogRecord[] {
   const end = bytes.length - CRC_BYTES;
   if (end < HEAD_BYTES || crc32c(bytes.subarray(0, end)) >>> 0 !== bytes.readUInt32BE(end)) {
     throw new DamagedFile(file, 'fails its checksum: it is cut short or changed');
@@ -69,7 +73,11 @@ export function decodeLogFile(file: BackupFile, bytes: Buffer, after: Pick<Mark,
   const records = MAGIC.equals(bytes.subarray(0, MAGIC.length)) ? readRecords(bytes.subarray(HEAD_BYTES, end)) : [];
   const entries = records.flatMap((record) => record.entries);
   const last = entries.at(-1);
-  if (last?.index !== file.index || linkOf(last) !== file.link || entries.some(({ index }, i) => index !== file.first + i)) {
+  if (
+    last?.index !== file.index ||
+    linkOf(last) !== file.link ||
+    entries.some(({ index }, i) => index !== file.first + i)
+  ) {
     throw new DamagedFile(file, 'does not hold the entries that its name says');
   }
   if (after === null) return records;

@@ -91,7 +91,8 @@ export class Replica {
       const change = memberChange(ConfChange.decode(entry.data));
       if (membership.check(change, change.maxLearners ?? Number.POSITIVE_INFINITY) !== null) return;
       membership.apply(change);
-      const ids = (areLearners: boolean) => membership.all().flatMap(({ id, isLearner }) => (isLearner === areLearners ? [id] : []));
+      const ids = (areLearners: boolean) =>
+        membership.all().flatMap(({ id, isLearner }) => (isLearner === areLearners ? [id] : []));
       backend.setConfState(Buffer.from(confStateJson({ voters: ids(false), learners: ids(true) })));
     };
     return new Applier(

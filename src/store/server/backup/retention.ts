@@ -16,7 +16,12 @@ const FIRST_PAGE_NAMES = 1000;
  * a snapshot that seems old at once.
  * @returns the number of deleted files
  */
-export function* prune(store: ObjectStore, history: string, snapshots: readonly BackupFile[], cutoff: number): Task<number> {
+export function* prune(
+  store: ObjectStore,
+  history: string,
+  snapshots: readonly BackupFile[],
+  cutoff: number,
+): Task<number> {
   const isRecent = (file: BackupFile): boolean => file.time > cutoff;
   const firstRecent = snapshots.findIndex(isRecent);
   let old = firstRecent < 0 ? snapshots : snapshots.slice(0, firstRecent);
@@ -30,7 +35,10 @@ export function* prune(store: ObjectStore, history: string, snapshots: readonly 
   const base = old.at(-1);
   if (base === undefined) return 0;
   // Snapshots go first. If this is interrupted, log without a snapshot is left, and no range with a hole.
-  let deleted = yield* deleteAll(store, snapshots.filter(({ index }) => index < base.index));
+  let deleted = yield* deleteAll(
+    store,
+    snapshots.filter(({ index }) => index < base.index),
+  );
   const logs = Listing.from(store, history, 'log', 0);
   for (let limit: number | undefined = FIRST_PAGE_NAMES; !logs.isOver; limit = undefined) {
     const files = yield* logs.next(limit);

@@ -116,12 +116,16 @@ export class Shipper {
     const { first, linkBefore } = tail.oldest;
     const { index, revision, time, link } = pieces.at(-1) as Piece;
     const mark = { index, revision, time, link };
-    const bytes = encodeLogFile(linkBefore, pieces.map((piece) => piece.record));
+    const bytes = encodeLogFile(
+      linkBefore,
+      pieces.map((piece) => piece.record),
+    );
     this.busySince = now;
     store.put(logName(this.#history, first, mark, this.progress.isResumed), bytes, (err) => {
       if (this.#isClosed) return;
       this.busySince = null;
-      this.#dueAt = err === null ? now + FILE_EVERY_MS : clock.now() + (this.failure === null ? RETRY_MS : FILE_EVERY_MS);
+      this.#dueAt =
+        err === null ? now + FILE_EVERY_MS : clock.now() + (this.failure === null ? RETRY_MS : FILE_EVERY_MS);
       this.failure = err;
       if (err === null) this.#uploaded(mark, bytes.length);
       onDone(err);
@@ -141,10 +145,13 @@ export class Shipper {
   #skipTo(index: number): void {
     const own = this.progress as Progress;
     if (index <= own.shipped) return;
-    this.#parts.log.warn('the backup has a gap: this member no longer has the log that is missing there; a new snapshot follows', {
-      'first-index': own.shipped + 1,
-      'last-index': index,
-    });
+    this.#parts.log.warn(
+      'the backup has a gap: this member no longer has the log that is missing there; a new snapshot follows',
+      {
+        'first-index': own.shipped + 1,
+        'last-index': index,
+      },
+    );
     this.#lastUploaded = null;
     this.#set({ ...own, shipped: index, isResumed: true, gapAt: index });
   }

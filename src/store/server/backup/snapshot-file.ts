@@ -71,7 +71,8 @@ export function* readSnapshot(
   try {
     for (let type = 0; type !== ChunkType.end; ) {
       const frame = yield* bytesOf(FRAME_BYTES);
-      if (frame.readInt32BE(0) !== ~frame.readInt32BE(4)) throw new DamagedFile(file, 'has a damaged length of a chunk');
+      if (frame.readInt32BE(0) !== ~frame.readInt32BE(4))
+        throw new DamagedFile(file, 'has a damaged length of a chunk');
       const chunk = yield* bytesOf(frame.readUInt32BE(0));
       if (type === 0 && decodeHeader(new ChunkReader().read(chunk).payload).index !== file.index) {
         throw new DamagedFile(file, 'does not hold the state that its name says');

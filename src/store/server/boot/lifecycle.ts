@@ -40,7 +40,9 @@ export class Lifecycle {
     publisher.stop();
     refuseRequests();
     const close = (): void => this.#close();
-    handOver(this.#parts, longestConnected(raft, hub), config.electionMs, () => (backup ? backup.stop(close) : close()));
+    handOver(this.#parts, longestConnected(raft, hub), config.electionMs, () =>
+      backup ? backup.stop(close) : close(),
+    );
     waker.wake();
   }
 

@@ -49,6 +49,7 @@ export class SimWorld {
       stores: this.stores,
       net: unused,
       crypto: unused,
+      openObjects: () => unused,
       log: nullLogger,
       fatal: (err) => {
         throw err;

@@ -1,0 +1,90 @@
+/** A simulated cluster with a backup, for stories that take minutes or days of virtual time. */
+import { expect } from 'vitest';
+import type { LogFields, Logger } from '../../../../src/base/util/log.js';
+import { Rng } from '../../../../src/base/util/rng.js';
+import { encodePutRequest, makePutRequest } from '../../../../src/base/wire/index.js';
+import type { Exported } from '../../../../src/sim/checks/backup-export.js';
+import { exported, runTool } from '../../../../src/sim/checks/backup-export.js';
+import type { ClusterOptions } from '../../../../src/sim/cluster.js';
+import { SimCluster } from '../../../../src/sim/cluster.js';
+import type { SimNode } from '../../../../src/sim/node.js';
+import type { Trouble } from '../../../../src/sim/objects.js';
+import type { Catalog, Target } from '../../../../src/store/server/backup/index.js';
+import { rangesOf } from '../../../../src/store/server/backup/index.js';
+import { parseFile } from '../../../../src/store/server/backup/layout.js';
+
+export class World {
+  readonly cluster: SimCluster;
+  /** Warnings of all members, with their fields. */
+  readonly warnings: string[] = [];
+
+  constructor(options: Partial<ClusterOptions> = {}) {
+    const warn = (msg: string, fields?: LogFields) => void this.warnings.push(`${msg} ${fields?.reason ?? ''}`);
+    const logger: Logger = { debug() {}, info() {}, warn, error: warn, with: () => logger, enabled: () => false };
+    const config = { backupUrl: 'file:///backup', ...options.config };
+    this.cluster = new SimCluster({ seed: 1, logger, ...options, config });
+  }
+
+  start(nodes: readonly SimNode[] = this.cluster.nodes): this {
+    for (const node of nodes) node.start();
+    this.until(() => nodes.every((node) => node.ready) && this.cluster.leader() !== null);
+    return this;
+  }
+
+  get leader(): SimNode {
+    this.until(() => this.cluster.leader() !== null);
+    return this.cluster.leader() as SimNode;
+  }
+
+  until(isDone: () => boolean, limitMs = 60_000): void {
+    for (let ms = 0; !isDone() && ms < limitMs; ms += 10) this.cluster.run(10);
+    expect(isDone(), `not within ${limitMs} ms: ${isDone}`).toBe(true);
+  }
+
+  /** @returns the revision, at the moment of the answer */
+  put(key: string, value = 'v'): number {
+    const req = { ...makePutRequest(), key, value: Buffer.from(value) };
+    let revision = 0;
+    const done = { ok: (result: { revision: number }) => void (revision = result.revision), fail: expect.fail };
+    this.leader.enter((member) => member.put(req, encodePutRequest(req), { deadline: 0 }, done as never));
+    this.cluster.run(1000, () => revision > 0);
+    expect(revision).toBeGreaterThan(0);
+    return revision;
+  }
+
+  trouble(kind: Trouble | null, machine = '*'): void {
+    if (kind === null) this.cluster.objects.troubles.clear();
+    else this.cluster.objects.troubles.set(machine, { kind, percent: 100 });
+  }
+
+  catalogs(): Catalog[] {
+    const objects = [...this.cluster.objects.objects].sort(([a], [b]) => (a < b ? -1 : 1));
+    const files = objects.map(([name, { length }]) => parseFile({ name, size: length })!);
+    return [...new Set(files.map(({ name }) => name.split('/')[1]!))].map((history) => {
+      const own = files.filter(({ name }) => name.includes(history));
+      return { history, snapshots: own.filter(({ first }) => first === 0), logs: own.filter(({ first }) => first > 0) };
+    });
+  }
+
+  /** First and last revision of each range of the newest history. */
+  ranges(catalog = this.catalogs().at(-1)): number[][] {
+    return catalog === undefined ? [] : rangesOf(catalog).map(({ from, to }) => [from.revision, to.revision]);
+  }
+
+  has(revision: number): boolean {
+    return (this.ranges().at(-1)?.[1] ?? 0) >= revision;
+  }
+
+  export(target: Target, catalog = this.catalogs().at(-1)!): Exported {
+    return runTool(this.cluster, new Rng(1), (store, env) => exported(store, env, catalog, target));
+  }
+
+  keys(target: Target, catalog?: Catalog): string[] {
+    return this.export(target, catalog).kvs.map(({ key }) => key);
+  }
+
+  /** Unix time by a clock that is right. */
+  get wall(): number {
+    return 1_700_000_000_000 + Math.floor(this.cluster.engine.now / 1000);
+  }
+}
