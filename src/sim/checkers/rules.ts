@@ -21,6 +21,7 @@ export const RULES = [
   'I20 space',
   'I21 cluster version',
   'I22 at most once',
+  'I23 backup',
   'W1 ordered',
   'W2 unique',
   'W3 atomic',

@@ -49,7 +49,7 @@ export class Backup {
   readonly #tail: Tail;
   readonly #fileBytes: number;
   #current: { readonly history: History; readonly shipper: Shipper; readonly keeper: Keeper } | null = null;
-  /** Peers' clocks minus this member's, ms. */
+  /** Peers' wall clocks minus this member's monotonic one, ms. */
   readonly #clockOffsets = new Map<bigint, number>();
   #isFinding = false;
   #isAsking = false;
@@ -187,7 +187,8 @@ export class Backup {
     const common = { log: this.#log, store: this.#store, tail: this.#tail };
     const onDone = (err: Error | null, foreign: string | null = null): void => this.#callEnded(err, foreign);
     const shipper = new Shipper({ ...common, clock: env.clock, fileBytes: this.#fileBytes, onDone }, history.name);
-    const earliestWall = (): number => env.clock.wall() + Math.min(0, ...this.#clockOffsets.values());
+    const earliestWall = (): number =>
+      Math.min(env.clock.wall(), env.clock.now() + Math.min(...this.#clockOffsets.values()));
     const keeper = new Keeper(
       { ...common, env, config, backend, reads, earliestWall, onDone },
       history.name,
@@ -272,7 +273,7 @@ export class Backup {
   #heard(from: bigint, { history, url, progress, wall }: Status): void {
     if (this.#stopping !== null) return;
     const { raft, config } = this.#parts;
-    if (Number.isFinite(wall)) this.#clockOffsets.set(from, wall - this.#env.clock.wall());
+    if (Number.isFinite(wall)) this.#clockOffsets.set(from, wall - this.#env.clock.now());
     for (const id of this.#clockOffsets.keys()) if (!this.#peers().includes(id)) this.#clockOffsets.delete(id);
     if (!isHistory(history)) return;
     if (supersedes(history, this.#current?.history ?? null)) this.#change(history, false);
