@@ -1,9 +1,11 @@
 #!/usr/bin/env node
+import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/user-signals.js';
 import { isStartedAs, showAs } from './as-etcd.js';
 import { obeyStopSignalsAsPid1 } from './stop-signals.js';
 
 ignoreUserSignals();
+useOwnResolver();
 obeyStopSignalsAsPid1();
 const isEtcd = isStartedAs('etcd');
 if (isEtcd) showAs('etcd');

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/user-signals.js';
 import { isStartedAs, showAs } from './as-etcd.js';
 import { processIo } from './ctl/io.js';
@@ -8,6 +9,7 @@ import { ROOT } from './ctl/tree.js';
 import { obeyStopSignalsAsPid1 } from './stop-signals.js';
 
 ignoreUserSignals();
+useOwnResolver();
 obeyStopSignalsAsPid1();
 // grpc-js names servers by their addresses, which Node notes on stderr: scripts read that.
 process.noDeprecation = true;

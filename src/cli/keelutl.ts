@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { useOwnResolver } from '../base/dns/own-resolver.js';
 import { ignoreUserSignals } from '../base/util/user-signals.js';
 import { isStartedAs, showAs } from './as-etcd.js';
 import { processIo } from './ctl/io.js';
@@ -7,6 +8,7 @@ import { runUtility } from './utl/main.js';
 import { UTILITY } from './utl/tree.js';
 
 ignoreUserSignals();
+useOwnResolver();
 obeyStopSignalsAsPid1();
 if (isStartedAs('etcdutl')) showAs('etcdutl');
 process.exit(await runUtility(UTILITY, process.argv.slice(2), processIo()));

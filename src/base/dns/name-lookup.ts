@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events';
 import type { LookupFunction } from 'node:net';
 import { isIP } from 'node:net';
 import { addressBytes, canonicalHost } from '../util/addresses.js';
-import { usesTrick } from '../util/tricks.js';
+import { usesOwnResolver } from './own-resolver.js';
 import { queryDns } from './query.js';
 import type { ResolverSettings } from './resolver-settings.js';
 import { plainName, systemResolverSettings } from './resolver-settings.js';
@@ -17,18 +17,23 @@ const NO_SUCH_HOST = 'no such host';
 const TIMED_OUT = 'i/o timeout';
 
 /**
- * Looks names up as Go does on Linux: in the hosts file and in DNS, on the event loop. `dns.lookup` would block a thread of
- * libuv's pool for each silent name, cannot be cancelled, and delays the end of the process. So it is asked only for what
- * the C library alone knows. Nothing is cached.
+ * Looks names up. In a user's program that is the job of `dns.lookup`, which the program may have replaced.
+ *
+ * Keel's own programs do as Go does on Linux: they read the hosts file and ask DNS, on the event loop. `dns.lookup` would block
+ * a thread of libuv's pool for each silent name, cannot be cancelled, and delays the end of the process. So they ask it only
+ * for what the C library alone knows. Nothing is cached.
  */
 export class Names {
   readonly #settings: () => ResolverSettings;
+  readonly #asksNode: boolean;
   /** Look-ups in progress, which all callers of a name share. */
   readonly #pending = new Map<string, Promise<string[]>>();
   readonly #closing = new AbortController();
 
-  constructor(settings: () => ResolverSettings = systemResolverSettings) {
-    this.#settings = settings;
+  /** @param settings for our own resolver, in place of the machine's */
+  constructor(settings?: () => ResolverSettings) {
+    this.#settings = settings ?? systemResolverSettings;
+    this.#asksNode = settings === undefined && !usesOwnResolver();
     setMaxListeners(0, this.#closing.signal);
   }
 
@@ -94,7 +99,12 @@ export class Names {
   }
 
   async #find(host: string): Promise<string[]> {
-    if (mustAskNode()) return lookUpInSystem(host);
+    if (this.#asksNode) {
+      return lookUpInSystem(host).catch((err: NodeJS.ErrnoException) => {
+        if (err.code === 'ENOTFOUND') throw lookupError(host, NO_SUCH_HOST);
+        throw err.code === 'EAI_AGAIN' ? lookupError(host, 'server misbehaving') : err;
+      });
+    }
     const settings = this.#settings();
     const { signal } = this.#closing;
     const name = plainName(host);
@@ -130,9 +140,13 @@ export class Names {
       if (found.length === 0 && hasModules && mayAskSystem()) found = await lookUpInSystem(host).catch(failed);
     }
     if (found.length > 0) return [...new Set(found)].sort((a, b) => isIP(a) - isIP(b));
-    const code = reason === NO_SUCH_HOST ? 'ENOTFOUND' : 'EAI_AGAIN';
-    throw Object.assign(new Error(`lookup ${host}: ${reason}`), { code });
+    throw lookupError(host, reason);
   }
+}
+
+function lookupError(host: string, reason: string): Error {
+  const code = reason === NO_SUCH_HOST ? 'ENOTFOUND' : 'EAI_AGAIN';
+  return Object.assign(new Error(`lookup ${host}: ${reason}`), { code });
 }
 
 function reverseName(address: string): string {
@@ -150,26 +164,18 @@ function candidates(host: string, { search, ndots }: ResolverSettings): string[]
   return names.filter((name) => isValid(name) && !/\.onion$/i.test(name));
 }
 
-/** Whether `dns.lookup` may know names that the machine does not: in a pod of `keel kube`, it has those of the cluster. */
-function mustAskNode(): boolean {
-  if (!usesTrick('own-dns') || process.env.KEEL_POD_IP) return true;
-  return isReplaced(dns.lookup) || isReplaced(dns.promises.lookup);
-}
-
-/** Whether the program has put its own function in place of Node's, maybe before this module was loaded. */
-function isReplaced(lookup: object): boolean {
-  return !String(lookup).includes('validateOneOf(');
-}
+/** `dns.promises.lookup` as this module found it. A program may replace that function and leave `dns.lookup` alone. */
+const promisedLookup = dns.promises.lookup;
 
 async function lookUpInSystem(host: string): Promise<string[]> {
   systemLookups++;
   try {
-    const found = await (isReplaced(dns.promises.lookup)
+    const found = await (dns.promises.lookup !== promisedLookup
       ? dns.promises.lookup(host, { all: true })
       : new Promise<LookupAddress[]>((resolve, reject) =>
           dns.lookup(host, { all: true }, (err, all) => (err ? reject(err) : resolve(all))),
         ));
-    return found.map(({ address }) => address);
+    return found.map(({ address }) => address).sort((a, b) => isIP(a) - isIP(b));
   } finally {
     systemLookups--;
   }

@@ -1,4 +1,4 @@
-import { promises as dns } from 'node:dns';
+import callbackDns, { promises as dns } from 'node:dns';
 import { encode } from 'dns-packet';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { decodeAnswer, encodeQuery } from '../../../src/base/dns/message.js';
@@ -14,7 +14,6 @@ beforeEach(async () => {
 afterEach(() => {
   server.close();
   vi.restoreAllMocks();
-  vi.unstubAllEnvs();
 });
 
 test('many unanswered look-ups delay no other name, take no thread, and end with their owner', async () => {
@@ -67,17 +66,19 @@ test('the hosts file and DNS are asked in the order of nsswitch.conf', async () 
   expect(await server.names({ hosts, nsswitch: 'hosts: dns files' }).lookup('m.test')).toEqual(['10.0.0.2']);
 });
 
-test("a program's own dns.lookup is asked instead of DNS", async () => {
-  vi.spyOn(dns, 'lookup').mockResolvedValue([{ address: '10.0.0.7', family: 4 }] as never);
-  expect(await server.names().lookup('web.default.svc')).toEqual(['10.0.0.7']);
-  expect(server.asked).toEqual([]);
+test("in a user's program dns.lookup is asked, even if its replacement has the source text of Node's", async () => {
+  const answer = (_host: string, _options: unknown, cb: (err: null, all: unknown) => void) =>
+    cb(null, [{ address: 'fd00::7' }, { address: '10.0.0.7' }]);
+  const text = String(callbackDns.lookup);
+  vi.spyOn(callbackDns, 'lookup').mockImplementation(answer as never).toString = () => text;
+  expect(await new Names().lookup('localhost')).toEqual(['10.0.0.7', 'fd00::7']);
 });
 
-// The C library reads 127.1 as an address, and asks no server for it.
-test("in a pod of keel kube a name is asked of dns.lookup, which has the cluster's", async () => {
-  vi.stubEnv('KEEL_POD_IP', '127.244.0.5');
-  expect(await server.names().lookup('127.1')).toEqual(['127.0.0.1']);
-  expect(server.asked).toEqual([]);
+test("a user's program may replace dns.promises.lookup alone", async () => {
+  const lookup = vi.spyOn(dns, 'lookup').mockResolvedValue([{ address: '10.0.0.7', family: 4 }] as never);
+  expect(await new Names().lookup('localhost')).toEqual(['10.0.0.7']);
+  lookup.mockRejectedValue(Object.assign(new Error('getaddrinfo ENOTFOUND'), { code: 'ENOTFOUND' }));
+  await expect(new Names().lookup('localhost')).rejects.toThrow('lookup localhost: no such host');
 });
 
 test('a name that DNS does not know is asked of other modules in nsswitch.conf', async () => {

@@ -130,12 +130,17 @@ test('the trick level-check refuses a damaged table before LevelDB reads it', as
   expect(await onAndOff('level-check', program)).toEqual(['ERR_CORRUPT', 'opened']);
 });
 
-test("the trick own-dns knows Node's own dns.lookup, and does without it", async () => {
-  const program = `import { parseNameSettings } from ${built('dist/base/dns/resolver-settings.js')};
+test("the trick own-dns does without dns.lookup in Keel's programs, but not in a pod of keel kube", async () => {
+  const program = `import dns from 'node:dns';
      import { Names } from ${built('dist/base/dns/name-lookup.js')};
-     const settings = parseNameSettings('127.0.0.9 localhost', '', 'hosts: files');
-     console.log((await new Names(() => settings).lookup('localhost')).includes('127.0.0.9'));`;
-  expect(await onAndOff('own-dns', program)).toEqual(['true', 'false']);
+     import { useOwnResolver } from ${built('dist/base/dns/own-resolver.js')};
+     dns.lookup = (host, options, cb) => cb(null, [{ address: '127.0.0.9', family: 4 }]);
+     const asksNode = async () => (await new Names().lookup('localhost')).includes('127.0.0.9');
+     useOwnResolver();
+     const outside = await asksNode();
+     process.env.KEEL_POD_IP = '127.244.0.5';
+     console.log(outside, await asksNode());`;
+  expect(await onAndOff('own-dns', program)).toEqual(['false true', 'true true']);
 });
 
 test('the trick pod-net preloads its file into Node programs', async () => {
