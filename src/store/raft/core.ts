@@ -57,9 +57,14 @@ export class Core {
   pendingConfIndex = 0;
   /** Leader: some member may need an append. Sent when the next Ready is taken. */
   mustReplicate = false;
-  /** Leader: commit indexes travel with the next entries, unless a member waits or `noticesDue`. */
+  /** Leader: commit indexes travel with the next entries, unless a member waits or `heldIsDue`. */
   holdsNotices = false;
-  noticesDue = false;
+  /** Leader: unattended members get only the entries that the quorum needs from them, unless `heldIsDue`. */
+  sparesUnattended = false;
+  /** Leader: the next appends carry all that was held back. */
+  heldIsDue = false;
+  /** No client watches or reads at this member. Its acknowledgements say so. */
+  isUnattended = false;
 
   messages: Message[] = [];
   messagesAfterPersist: Message[] = [];
@@ -205,12 +210,17 @@ export class Core {
     const p = this.tracker.get(id);
     if (p === undefined) return;
     p.waiting = this.config.electionTicks;
-    if (p.sentCommit < this.log.committed) this.mustReplicate = true;
+    if (p.sentCommit < this.log.committed || p.next <= this.log.lastIndex) this.mustReplicate = true;
   }
 
   /** Leader: an entry of our term is committed, so our commit index covers all earlier terms. */
   get hasCommittedInTerm(): boolean {
     return this.log.term(this.log.committed) === this.term;
+  }
+
+  /** Leader: a configuration change is not applied yet, or leadership is being handed over. */
+  get isChanging(): boolean {
+    return this.pendingConfIndex > this.log.applied || this.leavingIndex > 0 || this.leadTransferee !== NONE;
   }
 
   /** Leader: appends entries of its own. */
@@ -229,6 +239,7 @@ export class Core {
     const index = this.tracker.quorumMatch();
     if (index <= this.log.committed || this.log.term(index) !== this.term) return false;
     this.log.commitTo(index);
+    for (const p of this.tracker.peers) p.isInQuorum = !p.isLearner && p.match >= index;
     this.mustReplicate = true;
     return true;
   }

@@ -119,4 +119,9 @@ export function handleVote(r: Core, m: Message): void {
     }
   }
   r.send(resp);
+  if (isPre && free && !grant && r.leaderDown && r.eagerCampaigns > 0 && r.role === Role.Follower) {
+    // The voter whose turn came first after the leader's death lacks entries, so our turn moves up by one.
+    r.electionTimeout -= 2;
+    if (r.electionElapsed >= r.electionTimeout) maybeCampaign(r);
+  }
 }

@@ -2,36 +2,46 @@ import type { Core } from './core.js';
 import { name } from './core.js';
 import { maybeCampaign } from './election.js';
 import type { Message } from './message.js';
-import { MessageKind } from './message.js';
+import { MessageKind, NEEDS_NO_ANSWER, UNATTENDED } from './message.js';
 import type { SnapshotMeta } from './types.js';
-import { Role } from './types.js';
+import { NONE, Role } from './types.js';
 
 export function handleAppend(r: Core, m: Message): void {
-  const resp = r.message(MessageKind.AppResp, m.from);
-  if (m.index < r.log.committed) {
-    // Committed entries match in any case: report how far we are.
-    resp.session = r.session;
-    resp.index = r.log.committed;
-    resp.commit = r.log.committed;
-    r.send(resp);
-    return;
-  }
+  // Committed entries match in any case: report how far we are.
+  if (m.index < r.log.committed) return acknowledge(r, r.log.committed);
   const last = r.log.maybeAppend(m.index, m.logTerm, m.entries);
   if (last >= 0) {
     if (r.log.commitTo(Math.min(m.commit, last))) r.trace?.(`commits up to ${r.log.committed}`);
-    resp.session = r.session;
-    resp.index = last;
-  } else {
-    // The logs can only match up to our end, and not where our term is above the leader's.
-    const hint = r.log.findConflictByTerm(Math.min(m.index, r.log.lastIndex), m.logTerm);
-    resp.index = m.index;
-    resp.reject = true;
-    resp.rejectHint = hint;
-    resp.logTerm = Math.max(r.log.term(hint), 0);
-    r.trace?.(`refuses the append behind ${m.logTerm}/${m.index}: try ${resp.logTerm}/${hint}`);
+    if (m.context !== NEEDS_NO_ANSWER) acknowledge(r, last);
+    return;
   }
+  // The logs can only match up to our end, and not where our term is above the leader's.
+  const hint = r.log.findConflictByTerm(Math.min(m.index, r.log.lastIndex), m.logTerm);
+  const resp = r.message(MessageKind.AppResp, m.from);
+  resp.index = m.index;
+  resp.reject = true;
+  resp.rejectHint = hint;
+  resp.logTerm = Math.max(r.log.term(hint), 0);
+  r.trace?.(`refuses the append behind ${m.logTerm}/${m.index}: try ${resp.logTerm}/${hint}`);
   resp.commit = r.log.committed;
   r.send(resp);
+}
+
+/** Tells the leader that our log matches its own up to `index`. */
+function acknowledge(r: Core, index: number): void {
+  const resp = r.message(MessageKind.AppResp, r.leader);
+  resp.session = r.session;
+  resp.index = index;
+  resp.commit = r.log.committed;
+  if (r.isUnattended) resp.context = UNATTENDED;
+  r.send(resp);
+}
+
+/** Notes whether clients watch or read here. The leader hears of the first one at once, since it may be holding entries back. */
+export function setAttended(r: Core, isAttended: boolean): void {
+  const isNews = isAttended && r.isUnattended;
+  r.isUnattended = !isAttended;
+  if (isNews && r.role === Role.Follower && r.leader !== NONE) acknowledge(r, r.log.committed);
 }
 
 export function handleHeartbeat(r: Core, m: Message): void {

@@ -36,6 +36,10 @@ export class Progress {
   sentCommit = 0;
   /** Ticks left in which commits are sent at once, even without entries. */
   waiting = 0;
+  /** The member reported that no client watches or reads there. */
+  isUnattended = false;
+  /** The member was part of the quorum that committed last, so the next commit is expected to need it. */
+  isInQuorum = true;
   /** Commit index that the member reported. */
   commit = 0;
   /** Newest round of reads that the member confirmed. */
@@ -65,6 +69,8 @@ export class Progress {
     this.recentActive = false;
     this.sentCommit = 0;
     this.waiting = 0;
+    this.isUnattended = false;
+    this.isInQuorum = true;
     this.commit = 0;
     this.readRound = 0;
     this.session = 0;

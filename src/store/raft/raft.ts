@@ -4,7 +4,7 @@ import { validate } from './config.js';
 import { Core, name } from './core.js';
 import { countVotes, maybeCampaign } from './election.js';
 import { ConfChange, Entry, EntryType } from './entry.js';
-import { tickElection } from './follower.js';
+import { setAttended, tickElection } from './follower.js';
 import { afterMatch, tickLeader } from './leader.js';
 import { entryBytes } from './log.js';
 import { applyConfChange } from './membership.js';
@@ -12,7 +12,7 @@ import type { Message } from './message.js';
 import { MessageKind } from './message.js';
 import { flushReads, leadRead } from './read-index.js';
 import { Ready } from './ready.js';
-import { flushAppends, hasUnsentCommit, sendTimeoutNow } from './replication.js';
+import { flushAppends, hasUnsent, sendTimeoutNow } from './replication.js';
 import type { RaftStatus } from './status.js';
 import { ProgressState } from './status.js';
 import { step } from './step.js';
@@ -269,11 +269,11 @@ export class Raft {
     this.#core.mustReplicate = true;
   }
 
-  // --- notices: empty appends that only carry the commit index ---
+  // --- holding back what nobody waits for ---
 
   /**
-   * Leader: holds notices back while further entries are expected, which will carry the commit index. Members with
-   * waiting clients (`waits`) still get them at once.
+   * Leader: holds back notices, the empty appends that only carry the commit index, while further entries are expected.
+   * Members with waiting clients (`waits`) still get them at once.
    */
   holdNotices(hold: boolean): void {
     if (hold === this.#core.holdsNotices) return;
@@ -281,15 +281,30 @@ export class Raft {
     this.#core.mustReplicate = true;
   }
 
-  /** Leader: whether some member does not know the commit index yet. */
-  get hasUnsentCommit(): boolean {
-    return this.#core.role === Role.Leader && hasUnsentCommit(this.#core);
+  /**
+   * Leader: holds back the commit index from unattended members, and also the entries from those that the last commit did not
+   * need. Call `sendHeld` soon: if a member of the quorum stalls, nothing is committed before that or the next heartbeat.
+   */
+  spareUnattended(spare: boolean): void {
+    if (spare === this.#core.sparesUnattended) return;
+    this.#core.sparesUnattended = spare;
+    this.#core.mustReplicate = true;
   }
 
-  /** Sends the held notices, because the expected entries did not come. */
-  sendNotices(): void {
-    this.#core.noticesDue = true;
+  /** Leader: whether the commit index or entries are held back from some member. */
+  get hasUnsent(): boolean {
+    return this.#core.role === Role.Leader && hasUnsent(this.#core);
+  }
+
+  /** Leader: sends all that was held back with the next Ready. */
+  sendHeld(): void {
+    this.#core.heldIsDue = true;
     this.#core.mustReplicate = true;
+  }
+
+  /** Reports whether clients watch or read at this member, so that it needs every commit without delay. At first they do. */
+  setAttended(isAttended: boolean): void {
+    setAttended(this.#core, isAttended);
   }
 
   /** Leader: notes that `id` forwarded a proposal and waits for its commit. */

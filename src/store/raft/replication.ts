@@ -3,13 +3,15 @@ import type { Core } from './core.js';
 import { name } from './core.js';
 import type { Entry } from './entry.js';
 import { entryBytes } from './log.js';
-import { MessageKind, NO_ENTRIES } from './message.js';
+import { MessageKind, NEEDS_NO_ANSWER, NO_ENTRIES } from './message.js';
 import type { Progress } from './progress.js';
 import { ProgressState } from './status.js';
 import { NONE } from './types.js';
 
 /** Bytes of entries up to which a probe is repeated with them. */
 const SMALL_PROBE_BYTES = 1024;
+/** Most entries that are held back from one member. */
+const HELD_ENTRIES_MAX = 64;
 
 /** Sends each member the entries that it lacks. Called once a turn, when the Ready is taken. */
 export function flushAppends(r: Core): void {
@@ -22,15 +24,15 @@ export function flushAppends(r: Core): void {
       // until its window is full or nothing is left
     }
   }
-  r.noticesDue = false;
+  r.heldIsDue = false;
 }
 
-/** Whether some reachable member does not know the commit index yet. */
-export function hasUnsentCommit(r: Core): boolean {
+/** Whether some reachable member has not been sent the commit index or the last entries. */
+export function hasUnsent(r: Core): boolean {
   const peers = r.tracker.peers;
   for (let i = 0; i < peers.length; i++) {
     const p = peers[i] as Progress;
-    if (p.id !== r.id && p.sentCommit < r.log.committed && !p.isPaused) return true;
+    if (p.id !== r.id && (p.sentCommit < r.log.committed || p.next <= r.log.lastIndex) && !p.isPaused) return true;
   }
   return false;
 }
@@ -46,9 +48,14 @@ export function maybeSendAppend(r: Core, p: Progress, evenIfEmpty: boolean): boo
     if (!(evenIfEmpty && p.state === ProgressState.Replicate)) return false;
     return sendAppend(r, p, false);
   }
-  const hasNews = p.next <= r.log.lastIndex || (p.sentCommit < r.log.committed && isTold(r, p));
-  if (!hasNews && !evenIfEmpty) return false;
-  return sendAppend(r, p, true);
+  if (evenIfEmpty) return sendAppend(r, p, true);
+  const hasEntries = p.next <= r.log.lastIndex;
+  // A spared member learns the commit index later, and then applies many entries in one turn.
+  if (isSpared(r, p)) return hasEntries && p.isInQuorum && sendAppend(r, p, true, p.sentCommit);
+  if (hasEntries) return sendAppend(r, p, true);
+  if (p.sentCommit >= r.log.committed || !isTold(r, p)) return false;
+  // A probe needs its answer, and a leader that leaves must learn who knows of the change.
+  return sendAppend(r, p, true, r.log.committed, p.state === ProgressState.Replicate && !r.isChanging);
 }
 
 /** Asks a member where its log is, in case an append or its answer was lost. */
@@ -71,10 +78,17 @@ function lacksLittle(r: Core, p: Progress): boolean {
 
 /** Whether a commit is worth an append of its own, instead of waiting for the next entries. */
 function isTold(r: Core, p: Progress): boolean {
-  return !r.holdsNotices || r.noticesDue || p.waiting > 0;
+  return !r.holdsNotices || r.heldIsDue || p.waiting > 0;
 }
 
-function sendAppend(r: Core, p: Progress, withEntries: boolean): boolean {
+/** Whether `p` gets only what the quorum needs from it, since no client waits there. */
+function isSpared(r: Core, p: Progress): boolean {
+  if (!r.sparesUnattended || r.heldIsDue || !p.isUnattended || p.waiting > 0 || r.isChanging) return false;
+  return p.state === ProgressState.Replicate && r.log.lastIndex - p.sentCommit <= HELD_ENTRIES_MAX;
+}
+
+/** @param isNotice the append has no entries, and its answer would tell us nothing */
+function sendAppend(r: Core, p: Progress, withEntries: boolean, commit = r.log.committed, isNotice = false): boolean {
   const prev = p.next - 1;
   const isOlder = p.next < r.log.firstIndex;
   const prevTerm = isOlder ? (r.olderLog?.termAt(p.id, prev) ?? -1) : r.log.term(prev);
@@ -84,8 +98,9 @@ function sendAppend(r: Core, p: Progress, withEntries: boolean): boolean {
   const m = r.message(MessageKind.App, p.id);
   m.index = prev;
   m.logTerm = prevTerm;
-  m.commit = r.log.committed;
+  m.commit = commit;
   m.entries = entries;
+  if (isNotice) m.context = NEEDS_NO_ANSWER;
   assert(prev === 0 || prevTerm > 0, () => `raft: an append behind ${prev} without its term`);
   let bytes = 0;
   for (let i = 0; i < m.entries.length; i++) bytes += entryBytes(m.entries[i] as (typeof m.entries)[number]);

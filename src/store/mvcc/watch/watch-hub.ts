@@ -36,6 +36,8 @@ export interface WatchHubOptions {
  */
 export class WatchHub implements StreamHub, RoundHub {
   space: Keyspace;
+  /** Called when `isWatched` becomes true. */
+  onWatched: (() => void) | null = null;
   readonly #options: WatchHubOptions;
   readonly #synced = new WatcherIndex();
   /** Unsynced watchers that are in no round, and whose stream may have room. */
@@ -78,6 +80,7 @@ export class WatchHub implements StreamHub, RoundHub {
   openStream(sink: WatchSink, options: WatchStreamOptions = {}): WatchStream {
     const stream = new WatchStream(this, sink, options, this.#now);
     this.#streams.add(stream);
+    if (this.#streams.size === 1) this.onWatched?.();
     return stream;
   }
 

@@ -148,8 +148,11 @@ export function makeMember(opened: MemberParts): Member {
     kept.turnEnded();
   };
   const answered = (): void => member.onAnswered?.();
+  const isAttended = (now: number): boolean => mvcc.watch.isWatched || reads.expectsSerializable(now);
+  mvcc.watch.onWatched = waker.wake;
+  const hooks = { isAttended, answered, turnEnded };
   const pump = new Pump(
-    { ...opened, waker, proposals, reads: indexer, applier, leadership, transfer, installer, answered, turnEnded },
+    { ...opened, ...hooks, waker, proposals, reads: indexer, applier, leadership, transfer, installer },
     opened.commit,
   );
   backend.onError = (err) => {

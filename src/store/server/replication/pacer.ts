@@ -9,8 +9,10 @@ const GATHER_COUNT = 64;
 const GATHER_BYTES = 64 << 10;
 /** Mean gap between rounds, ms, below which the commit index is sent with the next round. */
 const CLOSE_MS = 2;
-/** Longest time that a commit index waits for the next round, before it is sent alone. */
+/** Longest wait for the next round, before what was held back is sent alone. With longer gaps nothing is held back. */
 const HOLD_MS = 5;
+/** Time after which a round goes to all members again, which also shows which of them are the fastest now. */
+const SPARE_MS = 10;
 /** Longest time until it is written to our log alone. Shorter than until the store is flushed, which should not be ahead of it. */
 const SAVE_MS = 50;
 /** Upper bound of one gap in the mean. */
@@ -18,7 +20,7 @@ const GAP_MS_MAX = 50;
 const GAP_WEIGHT = 0.25;
 
 /**
- * Decides when a leader starts a round (append, replicate, commit), and whether the commit index waits for the next one. Each
+ * Decides when a leader starts a round (append, replicate, commit), and what is held back for a later one. Each
  * round wakes several threads on every member, however little it carries: under load, fewer and larger rounds cost less
  * and take no longer.
  */
@@ -28,12 +30,14 @@ export class Pacer {
   readonly #wake: () => void;
   /** Start of this leader's last round. */
   #roundAt = Number.NEGATIVE_INFINITY;
+  /** Start of the last round that went to all members. */
+  #fullRoundAt = Number.NEGATIVE_INFINITY;
   #writtenAt = Number.NEGATIVE_INFINITY;
   /** Moving average of the time between writes of entries to our log, ms. */
   #gap = GAP_MS_MAX;
   #gathering = false;
-  /** Sends the commit index to the followers. */
-  readonly #notice: DelayedAction;
+  /** Sends the followers what was held back. */
+  readonly #release: DelayedAction;
   /** Writes the commit index to our log. */
   readonly #commit: DelayedAction;
 
@@ -43,9 +47,9 @@ export class Pacer {
     this.#env = env;
     this.#wake = wake;
     this.#commit = new DelayedAction(env, SAVE_MS, saveCommit);
-    this.#notice = new DelayedAction(env, HOLD_MS, () => {
-      if (!raft.hasUnsentCommit) return;
-      raft.sendNotices();
+    this.#release = new DelayedAction(env, HOLD_MS, () => {
+      if (!raft.hasUnsent) return;
+      raft.sendHeld();
       wake();
     });
   }
@@ -65,11 +69,17 @@ export class Pacer {
     return true;
   }
 
-  /** Leader: called when a round starts. Its messages carry the commit index, so no separate notice is due. */
+  /** Leader: called before the entries of a round are appended. */
   roundStarted(now: number): void {
     this.#roundAt = now;
-    this.#notice.cancel();
-    this.#raft.holdNotices(this.#isBusy);
+    this.#release.cancel();
+    const raft = this.#raft;
+    raft.holdNotices(this.#gap < CLOSE_MS);
+    raft.spareUnattended(this.#gap < HOLD_MS);
+    // If the last round is still in flight, a member of its quorum may have stalled.
+    if (raft.lastIndex === raft.commitIndex && now - this.#fullRoundAt < SPARE_MS) return;
+    this.#fullRoundAt = now;
+    raft.sendHeld();
   }
 
   /** Called when entries are written to our log, together with the newest commit index. */
@@ -86,10 +96,6 @@ export class Pacer {
 
   /** Called when all messages of this turn are sent. */
   turnEnded(now: number): void {
-    if (this.#raft.hasUnsentCommit) this.#notice.schedule(now);
-  }
-
-  get #isBusy(): boolean {
-    return this.#gap < CLOSE_MS;
+    if (this.#raft.hasUnsent) this.#release.schedule(now);
   }
 }

@@ -38,6 +38,8 @@ export interface PumpParts {
   readonly transfer: { send(message: Message): void };
   /** Installs the snapshot of a Ready. The pump pauses until `done`. */
   readonly installer: { install(ready: Ready, done: () => void): void };
+  /** Whether clients watch or read at this member. */
+  readonly isAttended: (now: number) => boolean;
   /** Called after entries were applied and reads confirmed. */
   readonly answered: () => void;
   /** Called once all work of a turn is started. */
@@ -109,6 +111,7 @@ export class Pump {
   #run(): void {
     if (this.#installing) return;
     const now = this.#env.clock.now();
+    this.#raft.setAttended(this.#parts.isAttended(now));
     this.#submit(now);
     this.#reads.startRound(now);
     while (!this.#installing && this.#raft.hasReady()) this.#handle(this.#raft.ready());

@@ -16,11 +16,15 @@ export interface ReadsLimits {
   readonly requestTimeoutMs: number;
 }
 
+/** Time after a serializable read in which the next one is expected. */
+const EXPECTED_MS = 10_000;
+
 /** Runs reads when they may see the local state. */
 export class Reads {
   readonly #parts: ReadsParts;
   readonly #limits: ReadsLimits;
   #open = true;
+  #serializableAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ReadsParts, limits: ReadsLimits) {
     this.#parts = parts;
@@ -31,9 +35,19 @@ export class Reads {
   read(reader: Reader, serializable: boolean): void {
     if (!this.#open) return reader.fail(refusal('ERR_STOPPED'));
     const { indexer, local, clock, wake } = this.#parts;
-    if (serializable) return local.whenReadable(() => reader.ready(clock.now()));
-    indexer.add(reader, clock.now());
+    const now = clock.now();
+    if (serializable) {
+      if (!this.expectsSerializable(now)) wake();
+      this.#serializableAt = now;
+      return local.whenReadable(() => reader.ready(clock.now()));
+    }
+    indexer.add(reader, now);
     wake();
+  }
+
+  /** Whether clients read this member's state without asking the leader, who then cannot know of them. */
+  expectsSerializable(now: number): boolean {
+    return now - this.#serializableAt < EXPECTED_MS;
   }
 
   /** Calls `go` after a round of ReadIndex: all that was committed before is applied here. */

@@ -34,6 +34,7 @@ export const ACTIONS = [
   'confChange',
   'transfer',
   'notices',
+  'spare',
   'peerDown',
   'unreachable',
   'cut',
@@ -58,6 +59,7 @@ export const BASE_WEIGHTS: [Action, number][] = [
   ['applyAll', 8],
   ['read', 5],
   ['notices', 3],
+  ['spare', 4],
   ['flush', 1],
 ];
 export const FAULTS: [Action, number][] = [
@@ -194,11 +196,15 @@ export class Chaos {
         break;
       case 'notices': {
         const raft = this.cluster.leader()?.up;
-        if (step.b % 4 === 0) raft?.sendNotices();
+        if (step.b % 4 === 0) raft?.sendHeld();
         else if (step.b % 4 === 1) raft?.waits(member.id);
         else raft?.holdNotices(step.b % 2 === 0);
         break;
       }
+      case 'spare':
+        member.raft?.setAttended(step.b % 4 === 0);
+        this.cluster.leader()?.up.spareUnattended(step.b % 5 !== 0);
+        break;
       case 'peerDown':
         member.raft?.peerDown(BigInt((step.b % all.length) + 1));
         break;

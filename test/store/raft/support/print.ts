@@ -24,12 +24,14 @@ export function printMessage(m: Message): string {
       words.push(`prev=${m.logTerm}/${m.index}`);
       add('commit', m.commit);
       if (m.entries.length > 0) words.push(printEntries(m.entries));
+      if (m.context !== 0) words.push('needs-no-answer');
       break;
     case MessageKind.AppResp:
       add('index', m.index);
       if (m.reject) words.push(`hint=${m.logTerm}/${m.rejectHint}`);
       else add('session', m.session === 0 ? 0 : 'yes');
       add('commit', m.commit);
+      if (m.context !== 0) words.push('unattended');
       break;
     case MessageKind.Vote:
     case MessageKind.PreVote:

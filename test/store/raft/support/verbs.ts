@@ -17,6 +17,8 @@ type Verb = (s: Script, c: Command) => void;
  *   conf N add=M | learner=M | remove=M | update=M
  *   read N ctx=C
  *   notices N hold | free | now
+ *   spare N on | off            N spares unattended members; `notices N now` sends them everything
+ *   attended N yes | no
  *   waits N of=M
  *   transfer N to=M
  *   peerdown N of=M, unreachable N of=M
@@ -105,8 +107,18 @@ export const VERBS: Record<string, Verb> = {
   notices(s, c) {
     const raft = s.cluster.get(c.id()).up;
     const what = c.words[1];
-    if (what === 'now') raft.sendNotices();
+    if (what === 'now') raft.sendHeld();
     else raft.holdNotices(what === 'hold');
+    s.pump();
+  },
+
+  spare(s, c) {
+    s.cluster.get(c.id()).up.spareUnattended(c.words[1] === 'on');
+    s.pump();
+  },
+
+  attended(s, c) {
+    s.cluster.get(c.id()).up.setAttended(c.words[1] === 'yes');
     s.pump();
   },
 

@@ -4,12 +4,18 @@ import { Pacer } from '../../../../src/store/server/replication/pacer.js';
 /** A leader's log whose indexes the test moves, and a clock that it advances. */
 function setUp() {
   const calls: string[] = [];
+  let isStarting = false;
   const raft = {
     lastIndex: 10,
     commitIndex: 10,
-    hasUnsentCommit: false,
+    hasUnsent: false,
     holdNotices: (hold: boolean) => calls.push(hold ? 'hold' : 'free'),
-    sendNotices: () => calls.push('notices'),
+    spares: false,
+    spareUnattended(spare: boolean) {
+      raft.spares = spare;
+    },
+    fullRounds: 0,
+    sendHeld: () => (isStarting ? raft.fullRounds++ : calls.push('notices')),
   };
   let now = 1000;
   let timers: { at: number; fn: () => void }[] = [];
@@ -34,7 +40,9 @@ function setUp() {
       for (const end = now + ms; now < end; ) {
         now += every || 0.5;
         if (every > 0) {
+          isStarting = true;
           pacer.roundStarted(now);
+          isStarting = false;
           pacer.entriesWritten(now);
         }
         const due = timers.filter((t) => t.at <= now);
@@ -96,7 +104,7 @@ describe('the commit index for followers', () => {
     pass(20, 1);
     expect(calls.at(-1)).toBe('hold');
     calls.length = 0;
-    raft.hasUnsentCommit = true;
+    raft.hasUnsent = true;
     pacer.turnEnded(now());
     pass(4);
     expect(calls).toEqual([]);
@@ -107,14 +115,14 @@ describe('the commit index for followers', () => {
   it('is never sent alone while rounds follow each other, and needs one timer in 5 ms', () => {
     const { pacer, raft, calls, now, timers, pass } = setUp();
     pass(20, 1);
-    raft.hasUnsentCommit = true;
+    raft.hasUnsent = true;
     for (let i = 0; i < 100; i++) {
       pass(1, 1);
       pacer.turnEnded(now());
       expect(timers()).toBeLessThanOrEqual(1);
     }
     expect(calls).not.toContain('notices');
-    raft.hasUnsentCommit = false;
+    raft.hasUnsent = false;
     pass(20);
     expect(timers()).toBe(0);
     expect(calls).not.toContain('notices');
@@ -125,6 +133,29 @@ describe('the commit index for followers', () => {
     pass(100, 1);
     pass(20, 10);
     expect(calls.at(-1)).toBe('free');
+  });
+});
+
+describe('unattended members', () => {
+  it('are spared from 200 rounds a second on', () => {
+    const { raft, pass } = setUp();
+    pass(200, 6);
+    expect(raft.spares).toBe(false);
+    pass(200, 4);
+    expect(raft.spares).toBe(true);
+  });
+
+  it('get a round every 10 ms', () => {
+    const { raft, pass } = setUp();
+    pass(100, 1);
+    expect(raft.fullRounds).toBe(10);
+  });
+
+  it('get every round that starts before the last one is committed', () => {
+    const { raft, pass } = setUp();
+    raft.lastIndex++;
+    pass(100, 2);
+    expect(raft.fullRounds).toBe(50);
   });
 });
 
