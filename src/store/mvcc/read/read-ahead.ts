@@ -9,6 +9,8 @@ const AHEAD_PART = 1 / 8;
 const PIECES_MIN = 4;
 /** Stored rows for each wanted one from which a piece counts as scattered. */
 const SPREAD = 4;
+/** Mean number of rows between two jumps from which they share the store's blocks well enough. */
+const RUN_ROWS = 32;
 
 /** Chooses the first pieces for reading ahead. @returns none unless their rows are small and lie far apart */
 export function piecesToReadAhead(pieces: readonly Piece[], limits: ReadLimits): Piece[] {
@@ -32,7 +34,12 @@ function isScattered(piece: Piece, { readSliceKeys }: ReadLimits): boolean {
   }
   const rows = piece.length / STRIDE;
   // A piece of few rows has large rows, which do not share the blocks of the store.
-  return rows >= readSliceKeys / 8 && (high - low) * (subMax + 1) > SPREAD * rows;
+  if (rows < readSliceKeys / 8 || (high - low) * (subMax + 1) <= SPREAD * rows) return false;
+  // A few keys that were written again widen the span, although nearly all rows lie together.
+  let jumps = 0;
+  for (let at = STRIDE; at < piece.length; at += STRIDE)
+    if (Math.abs(piece[at]! - piece[at - STRIDE]!) * (subMax + 1) > SPREAD) jumps++;
+  return jumps * RUN_ROWS > rows;
 }
 
 /**
