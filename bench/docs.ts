@@ -1,9 +1,7 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPO_ROOT } from '../test/support/binaries.js';
-import { plot } from './plot.js';
-import type { Report } from './report.js';
-import { headLines, roundRows } from './report.js';
+import type { Report, RoundReport } from './report.js';
 import { ceilingRows, summaryRows } from './summary.js';
 
 const path = (extension: string): string => join(REPO_ROOT, `docs/internals/benchmarks.${extension}`);
@@ -16,7 +14,6 @@ export function readDocs(): Report {
 export function writeDocs(report: Report): void {
   writeJson(path('json'), report);
   writeFileSync(path('md'), markdown(report));
-  writeFileSync(path('svg'), plot(report));
 }
 
 /** Writes a line for each run, and replaces the file in one step. */
@@ -26,43 +23,57 @@ export function writeJson(file: string, report: Report): void {
   renameSync(`${file}.new`, file);
 }
 
-export function markdown(report: Report): string {
-  const { rounds } = report;
-  const builds = [...new Set(rounds.map(({ build }) => build.replace('-dirty', '')))].join(' and ');
-  const counts = [...new Set(rounds.flatMap(({ runs }) => Object.values(runs).map(({ length }) => length)))];
+export const publishedTable = (rounds: readonly RoundReport[]): string => rows(summaryRows(rounds));
+
+export function markdown({ machine, versions, rounds }: Report): string {
   return `# Benchmarks
 
-\`npm run bench -- --write-docs\` measured the build ${builds} and wrote this page.
+Keel beside etcd ${versions.etcd}. \`npm run bench -- --write-docs\` measures both and writes this page.
 
-Three members of each store, or one below kube-apiserver, share one machine with the load, with fsync, so only the ratios
-apply elsewhere. Each figure is the median of ${counts.sort().join(' or ')} runs in which Keel and etcd alternate; the span is that of the single
-pairs of runs. Rates are those of etcd's own \`benchmark\` tool, but for the rows of h2load and of watch events: these
-clients cost the machine less, and leave more of it to the stores. [The method](../../bench/README.md) has the details.
+Three members of each store share one machine with the load generator, and sync their logs to its disk. Only the ratios apply to
+other machines. Each figure is a median of runs in which Keel and etcd alternate, on members that have been warmed up.
 
-## Wins and losses
+## Results
 
-"Even" is within 15 %.
+${publishedTable(rounds)}
 
-${rows(summaryRows(rounds))}
+- **Span** is the lowest and the highest result among the pairs of runs. **Even** means within 15 %.
+- **Generator's CPU** is the load generator's share of the CPU time, with Keel and with etcd. These rows saturate the machine, so a
+  large share narrows the ratio. The generator is etcd's own \`benchmark\` tool, except in the rows of h2load and of watch events.
+- **Light load** is 1,000 puts a second of 3 KB to 20,000 keys, with a list of 5,000 keys every 5 s and a compaction every 10 s.
+  Its clients and the single client use the leader. Followers that have clients of their own get each write at once, which costs more.
+- **The container** has one new member, which is told of a limit of 256 MiB. One watcher follows 8,000 keys of 10 KB with their
+  previous values, while they are rewritten, listed and compacted. Anonymous memory is what the kernel cannot reclaim.
+- **Under kube-apiserver** the store is one member.
 
-![ratios](benchmarks.svg)
+[The method](../../bench/README.md) has the details of the other rows.
 
 ## On larger machines
 
 Few shared cores reward little CPU time for a call. With cores to spare, etcd spreads its work over them, while a member of
 Keel does most of it on one thread. The ceiling is the rate at which that thread of the leader is always busy. It is
-computed from the thread's CPU time, not measured, and more cores do not raise it: there etcd may be ahead.
+computed from the thread's CPU time, and more cores do not raise it, so etcd may be ahead on a large machine.
 
 ${rows(ceilingRows(rounds))}
 
-## All rounds
+## Machine and builds
 
-\`\`\`text
-${headLines(report).join('\n')}
-\`\`\`
+${machine.cpu}, ${machine.memory} of memory, Linux ${machine.kernel}, ${machine.disk}. A load average above 1 at the start means that other
+programs were running.
 
-${rows(roundRows(rounds))}
+${rows(originRows(rounds))}
 `;
+}
+
+/** Says how each group of rounds was measured. Groups that were measured together share a line. With its head. */
+function originRows(rounds: readonly RoundReport[]): string[][] {
+  const groups = new Map<string, Set<string>>();
+  for (const { group = '', build, node = '', load = '', runs } of rounds) {
+    const origin = [build.replace('-dirty', ''), node, Object.values(runs)[0]?.length, load].join('|');
+    groups.set(origin, (groups.get(origin) ?? new Set()).add(group));
+  }
+  const lines = [...groups].map(([origin, names]) => [[...names].join(', '), ...origin.split('|')]);
+  return [['groups of rounds', 'build', 'Node', 'runs', 'load average at the start'], ...lines];
 }
 
 function rows([head, ...body]: string[][]): string {

@@ -27,7 +27,7 @@ export function largeStages(options: BenchOptions): Stage<System>[] {
       round('CPU for a watcher that reads 300 MB late', watchLate),
       round('CPU for a new member, 300 MB', addMember),
     ]),
-    toolStage(options, [round('time to revoke a lease with 30,000 keys', revoke)]),
+    { ...toolStage(options, [round('time to revoke a lease with 30,000 keys', revoke)]), isReused: true },
   ];
 }
 
@@ -54,7 +54,7 @@ async function save(system: System): Promise<string> {
 async function restore(system: System): Promise<Metrics> {
   const file = snapshots.get(system) ?? (await save(system));
   const args = ['snapshot', 'restore', file, '--data-dir', join(system.cluster.dir, 'restored')];
-  const keelutl = join(dirname(KEEL_PROGRAM), 'keelutl.js');
+  const keelutl = join(dirname(system.cluster.members[0]!.process.spec.program ?? KEEL_PROGRAM), 'keelutl.js');
   const isKeel = system.cluster.kind === 'keel';
   const run = () => (isKeel ? output(process.execPath, [keelutl, ...args]) : output(etcdutlBinary()!, args));
   return system.cpuOf(run, childrenMicros);
@@ -76,6 +76,8 @@ async function addMember(system: System): Promise<Metrics> {
   const { cluster } = system;
   const others = cluster.members.map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`);
   const member = await newcomer(cluster, 'm4');
+  const { program } = cluster.members[0]!.process.spec;
+  if (program) member.process.spec.program = program;
   await system.call('Cluster/MemberAdd', 'MemberAdd', { peerURLs: [member.peerUrl] });
   // In a cluster without writes, etcd 3.7 has the data but never gets ready: its own request is lost in the snapshot.
   if (cluster.kind === 'etcd') member.process.spec.ready = 'applied snapshot';

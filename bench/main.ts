@@ -3,16 +3,17 @@
  * within a run mean anything on another machine.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findProgram, KEEL_PROGRAM, missing, missingProgram, REPO_ROOT } from '../test/support/binaries.js';
-import { readDocs, writeDocs, writeJson } from './docs.js';
+import { publishedTable, readDocs, writeDocs, writeJson } from './docs.js';
 import { fullStages } from './full.js';
 import { measureHops } from './hops.js';
 import { kubeStage } from './kube.js';
 import { scheduleRounds } from './kube-schedule.js';
 import { largeStages } from './large.js';
+import { lightStages } from './light.js';
 import { manyRounds } from './many.js';
 import type { BenchOptions } from './options.js';
 import { parseOptions, USAGE } from './options.js';
@@ -24,7 +25,7 @@ import { smallStages } from './rounds.js';
 import type { Stage } from './stage.js';
 import { runStage } from './stage.js';
 import { isPublished } from './summary.js';
-import { storeStage } from './system.js';
+import { OLDER, storeStage } from './system.js';
 import { toolStages } from './tool.js';
 
 async function main(): Promise<number> {
@@ -57,13 +58,17 @@ async function main(): Promise<number> {
   }
   const report = await measure(stages, options);
   console.log(table(report));
+  if (options.writeDocs) console.log(`\n${publishedTable(readDocs().rounds)}`);
   if (options.svg) writeFileSync(options.svg, plot(report));
   return report.rounds.some(({ runs }) => Object.values(runs).some((all) => all.some((run) => run.failed > 0))) ? 1 : 0;
 }
 
 /** Completes the options by what `npm run tools` has installed. @returns why the run is impossible */
 function findPrograms(options: BenchOptions): string | undefined {
-  if (options.isTable) {
+  if (options.writeDocs && Number.parseInt(process.versions.node, 10) < 24)
+    return `the published table is measured on Node 24, and this is ${process.version}; --table runs on any`;
+  if (options.older && !existsSync(options.older)) return `--older: ${options.older} is missing; build that copy first`;
+  if (options.isTable && !options.hasNoEtcd) {
     options.etcd ??= findProgram('etcd-3.7');
     options.kubeApiserver ??= findProgram('kube-apiserver');
     if (!options.etcd) return missingProgram('etcd-3.7');
@@ -71,10 +76,11 @@ function findPrograms(options: BenchOptions): string | undefined {
     if (!options.kubeApiserver && !options.isPart) return missingProgram('kube-apiserver');
   }
   if (options.etcd) process.env.KEEL_TEST_ETCD_BIN = options.etcd;
-  else console.error('bench: no etcd is named (--etcd PATH or KEEL_BENCH_ETCD), so there is nothing to compare with');
+  else if (!options.older)
+    console.error('bench: no etcd is named (--etcd PATH or KEEL_BENCH_ETCD), so there is nothing to compare with');
   const noTool = missingProgram('benchmark');
   if (noTool && options.isTable) return noTool;
-  if (noTool) console.error(`bench: the groups tool and large are left out: ${noTool}`);
+  if (noTool) console.error(`bench: the groups light, tool and large are left out: ${noTool}`);
   return missing(options.subject) ?? (options.etcd ? missing('etcd') : undefined);
 }
 
@@ -87,7 +93,7 @@ function firstFigures({ etcd, dir }: BenchOptions): void {
 
 function chosenStages(options: BenchOptions): Stage[] {
   const all: Stage[] = [
-    ...(findProgram('benchmark') ? [...toolStages(options), ...largeStages(options)] : []),
+    ...(findProgram('benchmark') ? [...lightStages(options), ...toolStages(options), ...largeStages(options)] : []),
     kubeStage(options),
     ...smallStages(options),
     ...fullStages(options),
@@ -100,30 +106,41 @@ function chosenStages(options: BenchOptions): Stage[] {
     .map((stage) => ({ ...stage, rounds: stage.rounds.filter((round) => round.isNeeded || isChosen(round)) }));
 }
 
-/** Saves after every result. A part of the published table replaces only its own rounds. */
+/** Writes the JSON file after every result, and the published table after every stage, so that Ctrl-C loses little. */
 async function measure(stages: Stage[], options: BenchOptions): Promise<Report> {
   const git = ['describe', '--always', '--abbrev=8', '--dirty'];
   const build = options.writeDocs ? execFileSync('git', git, { cwd: REPO_ROOT, encoding: 'utf8' }).trim() : '';
   const report: Report = { machine: machine(options.dir ?? tmpdir()), versions: {}, rounds: [] };
-  const published = options.writeDocs && options.isPart ? readDocs() : { ...report, rounds: [] };
+  const run = { build, node: process.version, load: Math.round(loadavg()[0]!) };
   const total = options.repeat * stages.reduce((sum, { labels, rounds }) => sum + labels.length * rounds.length, 0);
   let done = 0;
   const progress = (): string => `[${++done}/${total}, ${Math.round(process.uptime())} s]`;
   for (const stage of stages) {
     const empty = () => Object.fromEntries(stage.labels.map((label) => [label, []]));
-    const rounds = stage.rounds.map(({ name, group }): RoundReport => ({ name, group, build, runs: empty() }));
+    const rounds = stage.rounds.map(({ name, group }): RoundReport => ({ name, group, ...run, runs: empty() }));
     report.rounds.push(...rounds);
     await runStage(stage, options.repeat, progress, (name, label, metrics, version) => {
       const round = rounds.find((other) => other.name === name)!;
       round.runs[label]!.push(metrics);
-      if (version !== '') report.versions[label] = published.versions[label] = version;
+      if (version !== '') report.versions[label] = version;
       if (options.json) writeJson(options.json, withFigures(report));
-      const at = published.rounds.findIndex((other) => other.name === name);
-      published.rounds[at < 0 ? published.rounds.length : at] = round;
-      if (options.writeDocs) writeDocs(published);
     });
+    if (options.writeDocs) publish(report);
   }
   return report;
+}
+
+/** Replaces these rounds in the published table. An older Keel is left out of it. */
+function publish({ machine, versions, rounds }: Report): void {
+  const published = readDocs();
+  const current = <T>(byLabel: Record<string, T>) =>
+    Object.fromEntries(Object.entries(byLabel).filter(([label]) => label !== OLDER));
+  const kept = published.rounds.filter(({ name }) => !rounds.some((round) => round.name === name));
+  writeDocs({
+    machine,
+    versions: current({ ...published.versions, ...versions }),
+    rounds: [...kept, ...rounds.map((round) => ({ ...round, runs: current(round.runs) }))],
+  });
 }
 
 process.exitCode = await main();

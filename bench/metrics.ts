@@ -17,8 +17,13 @@ export interface Metrics {
   generator: 'h2load' | 'etcdctl' | 'own' | 'benchmark' | 'none';
   /** Further figures of the published table. CPU times are per operation. */
   figures?: Partial<
-    Record<'leaderMicros' | 'mainMicros' | 'peakMiB' | 'diskBytes' | 'storeMicros' | 'storeMiB', number>
+    Record<
+      'leaderMicros' | 'mainMicros' | 'peakMiB' | 'anonymousMiB' | 'diskBytes' | 'storeMicros' | 'storeMiB',
+      number
+    >
   >;
+  /** The load generator's part of the CPU time that it and the members took together, from 0 to 1. */
+  generatorShare?: number;
   note?: string;
 }
 

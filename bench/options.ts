@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
 export interface Load {
@@ -8,6 +9,7 @@ export interface Load {
 
 /** Names for `--only`. Each is a group of rounds with one subject. */
 export const GROUPS = [
+  'light',
   'tool',
   'large',
   'put',
@@ -35,6 +37,9 @@ export type Group = (typeof GROUPS)[number];
 export interface BenchOptions {
   /** Path of a real etcd to compare with. */
   etcd: string | undefined;
+  hasNoEtcd: boolean;
+  /** Path of `dist/cli/keel.js` of an earlier release to compare with. */
+  older: string | undefined;
   /** Path of a real kube-apiserver to compare with; it runs on that etcd. */
   kubeApiserver: string | undefined;
   /** System under test. `etcd` puts a second etcd in Keel's place, which shows how much of a difference is noise. */
@@ -68,6 +73,8 @@ export interface BenchOptions {
 
 export const USAGE = `npm run bench -- [options]
   --etcd PATH         a real etcd to run beside, with the same load in the same run (or KEEL_BENCH_ETCD)
+  --older FOLDER      a built copy of an earlier Keel to run beside, in all groups but kube and hops
+  --no-etcd           leaves etcd out of the table's rounds, to compare with --older in less time
   --kube-apiserver PATH
                       a real kube-apiserver to run beside ours in the group kube, on the etcd that is named
   --only LIST         groups of rounds, comma-separated: ${GROUPS.join(', ')}
@@ -88,8 +95,8 @@ export const USAGE = `npm run bench -- [options]
   --json FILE         where the metrics go as JSON
   --svg FILE          where the plot of the ratios goes
   --table             only the rounds of the published table, five times, beside the programs of npm run tools
-  --write-docs        the same, and writes docs/internals/benchmarks.md, .json and .svg;
-                      with --only or --match it replaces those rounds and keeps the others
+  --write-docs        the same, and writes docs/internals/benchmarks.md and .json; needs Node 24.
+                      It replaces the rounds that it has finished and keeps the others
   --page              measures nothing, and writes that page again from its .json`;
 
 /** @throws Error with a line for the user */
@@ -98,6 +105,8 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
     args,
     options: {
       etcd: { type: 'string' },
+      older: { type: 'string' },
+      'no-etcd': { type: 'boolean', default: false },
       'kube-apiserver': { type: 'string' },
       only: { type: 'string' },
       match: { type: 'string' },
@@ -125,13 +134,16 @@ export function parseOptions(args: string[], env: NodeJS.ProcessEnv): BenchOptio
   if (values.help) return 'help';
   if (values.page) return 'page';
   const isTable = values.table || values['write-docs'];
+  if (values['write-docs'] && values['no-etcd']) throw new Error('--write-docs needs etcd: leave --no-etcd out');
   const { subject, generator, quick } = values;
   const seconds =
     values.duration === undefined ? (quick ? 1 : isTable ? 2 : 4) : positive('--duration', values.duration);
   if (subject !== 'keel' && subject !== 'etcd') throw new Error(`--subject ${subject}: keel or etcd is meant`);
   if (generator !== 'auto' && generator !== 'own') throw new Error(`--generator ${generator}: auto or own is meant`);
   return {
-    etcd: values.etcd ?? env.KEEL_BENCH_ETCD,
+    etcd: values['no-etcd'] ? undefined : (values.etcd ?? env.KEEL_BENCH_ETCD),
+    hasNoEtcd: values['no-etcd'],
+    older: values.older && resolve(values.older, 'dist/cli/keel.js'),
     kubeApiserver: values['kube-apiserver'],
     subject,
     durationMs: seconds * 1000,

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { arch, cpus, release, totalmem } from 'node:os';
 
 const TICKS_PER_SECOND = 100; // USER_HZ, the same on every Linux that Node runs on
@@ -9,6 +9,9 @@ export const cpuMicros = (pid: number): number => statMicros(pid, 14);
 
 /** @returns the same for the children of this process that have ended */
 export const childrenMicros = (): number => statMicros(process.pid, 16);
+
+/** @returns CPU time of the load generators so far: this process, and its children that have ended */
+export const generatorMicros = (): number => cpuMicros(process.pid) + childrenMicros();
 
 /** Adds two fields of stat, numbered as in proc(5). */
 function statMicros(pid: number, field: number): number {
@@ -37,12 +40,19 @@ export interface ProcessMemory {
   peak: number;
   /** Resident pages of mapped files, which the system can reclaim. A memory-mapped store counts here. */
   files: number;
+  /** Resident pages that the system cannot reclaim, and for which a container is killed. */
+  anonymous: number;
 }
 
 export function processMemory(pid: number): ProcessMemory {
   const status = readFileSync(`/proc/${pid}/status`, 'latin1');
   const of = (name: string): number => Number(new RegExp(`${name}:\\s+(\\d+) kB`).exec(status)?.[1] ?? 0) * 1024;
-  return { resident: of('VmRSS'), peak: of('VmHWM'), files: of('RssFile') + of('RssShmem') };
+  return { resident: of('VmRSS'), peak: of('VmHWM'), files: of('RssFile') + of('RssShmem'), anonymous: of('RssAnon') };
+}
+
+/** Lets the peak memory of a process begin again at what is resident now. */
+export function resetPeak(pid: number): void {
+  writeFileSync(`/proc/${pid}/clear_refs`, '5');
 }
 
 /** Describes the machine of a run, one line for each property. */

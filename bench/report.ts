@@ -1,12 +1,15 @@
 import type { Metrics } from './metrics.js';
 import { medianOf } from './metrics.js';
-import { ceilingRows, summaryRows } from './summary.js';
+import { ceilingRows, olderRows, summaryRows } from './summary.js';
 
 export interface RoundReport {
   group?: string;
   name: string;
   /** Commit that was measured, where the round is published. */
   build: string;
+  node?: string;
+  /** The machine's load average when the run began. */
+  load?: number;
   /** Every repetition, by system: ours first, the last is what the others are compared with. */
   runs: Record<string, Metrics[]>;
 }
@@ -48,7 +51,7 @@ const HEAD = [
 
 /** The report as tables for a terminal. */
 export function table(report: Report): string {
-  const tables = [roundRows, ceilingRows, summaryRows].map((rows) => rows(report.rounds));
+  const tables = [roundRows, ceilingRows, olderRows, summaryRows].map((rows) => rows(report.rounds));
   const texts = tables.filter((rows) => rows.length > 1).map((rows, i) => align(rows, i === 0 ? 2 : 1));
   return [headLines(report), ...texts].map((lines) => lines.join('\n')).join('\n\n');
 }

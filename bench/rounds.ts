@@ -32,7 +32,7 @@ const WARM_PUTS = 30_000;
 const WARM_MS_MAX = 20_000;
 /** Answers to a closed round's own load before it is measured: with one client, the compiler needs seconds for them. */
 const WARM_ANSWERS = 8000;
-/** An idle cluster is left alone for so many times the duration, and then measured for a quarter of that. */
+/** An idle cluster is left alone for so many times the duration, and then measured for an eighth of that. */
 const REST_FACTOR = 10;
 
 /** Rounds on a small store, driven by h2load or our own generator. */
@@ -156,8 +156,9 @@ async function measureClosed(
   while (done < WARM_ANSWERS && performance.now() < warmBy);
   const revision = writes ? await system.revision() : 0;
   const cpu = system.cpu();
+  const share = system.countGenerator();
   const result = await drive(options.durationMs);
-  const metrics = toMetrics(result, system.cpu() - cpu, h2load ? 'h2load' : 'own');
+  const metrics = { ...toMetrics(result, system.cpu() - cpu, h2load ? 'h2load' : 'own'), generatorShare: share() };
   if (writes) {
     // The generator does not read the answers, so check that the acknowledged writes happened.
     const made = (await system.revision()) - revision;
@@ -212,9 +213,10 @@ async function measureFanOut(system: System, options: BenchOptions, watchers: nu
     });
   await drive(Math.max(300, options.durationMs / 5));
   const cpu = system.cpu();
+  const share = system.countGenerator();
   const { puts, failed, events, missing, elapsedMs, latency } = await drive(options.durationMs);
   const metrics = toMetrics({ done: events, failed: failed + missing, elapsedMs, latency }, system.cpu() - cpu, 'own');
-  return { ...metrics, note: `${puts} puts, metrics per event` };
+  return { ...metrics, generatorShare: share(), note: `${puts} puts, metrics per event` };
 }
 
 /** Renewals by many clients of a lease each, on a stream each, as `lease keep-alive --once` does. */
@@ -240,8 +242,8 @@ async function measureIdle(system: System, options: BenchOptions, isUnused = fal
   if (isUnused) rested.add(system);
   const cpu = () => system.pids.reduce((sum, pid) => sum + threadMicros(pid), 0);
   const before = cpu();
-  await delay(restMs / 4);
-  const perSecond = (cpu() - before) / (restMs / 4000);
+  await delay(restMs / 8);
+  const perSecond = (cpu() - before) / (restMs / 8000);
   const files = Math.round(Math.max(...system.memory().map(({ files }) => files)) / 2 ** 20);
   const memory = system.resident().map((bytes) => Math.round(bytes / 2 ** 20));
   return {

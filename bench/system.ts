@@ -14,7 +14,7 @@ import type { Metrics } from './metrics.js';
 import { amountOf } from './metrics.js';
 import type { BenchOptions } from './options.js';
 import type { ProcessMemory } from './proc.js';
-import { cpuMicros, processMemory, residentBytes } from './proc.js';
+import { cpuMicros, generatorMicros, processMemory, residentBytes } from './proc.js';
 import type { Round, Stage } from './stage.js';
 
 const PROBE = new URL('./probe.mjs', import.meta.url).href;
@@ -39,7 +39,25 @@ const SLOW_DISK = [
   `--inject=fsync,fdatasync:delay_exit=${SLOW_SYNC_MS * 1000}`,
 ];
 
+/**
+ * Shows a process a memory limit in stand-in cgroup files, in a mount namespace of its own. Nothing enforces the limit, and the
+ * machine's cgroups stay as they are. The first argument is the limit in bytes.
+ */
+const STAND_IN_LIMIT = `
+  mount -t tmpfs none /sys/fs/cgroup && cd /sys/fs/cgroup || exit
+  v1=./memory$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup) v2=.$(sed -n 's/^0:://p' /proc/self/cgroup)
+  mkdir -p "$v1" "$v2"
+  echo "$0" | tee "$v1/memory.limit_in_bytes" "$v1/memory.soft_limit_in_bytes" "$v2/memory.max" "$v2/memory.high" >/dev/null
+  cd "$OLDPWD" && exec "$@"`;
+
+/** Label of the earlier release that `--older` names. */
+export const OLDER = 'older keel';
+
 export interface Setup {
+  /** Members. Default 3. */
+  readonly size?: number;
+  /** Bytes that each member is told to be its container's limit. */
+  readonly memoryLimit?: number;
   /** Clients and peers use TLS, and both sides show a certificate. */
   readonly hasTls?: boolean;
   readonly hasSlowDisk?: boolean;
@@ -51,9 +69,13 @@ export interface Setup {
 /** Rounds on three members of the subject, and of etcd where one is named. */
 export function storeStage(options: BenchOptions, rounds: Round<System>[], setup: Setup = {}): Stage<System> {
   return {
-    labels: [options.subject === 'keel' ? 'keel' : 'etcd (2)', ...(options.etcd ? ['etcd'] : [])],
+    labels: [
+      ...(options.older ? [OLDER] : []),
+      options.subject === 'keel' ? 'keel' : 'etcd (2)',
+      ...(options.etcd ? ['etcd'] : []),
+    ],
     rounds,
-    start: (label) => System.start(label, label === 'keel' ? 'keel' : 'etcd', options, setup),
+    start: (label) => System.start(label, label.endsWith('keel') ? 'keel' : 'etcd', options, setup),
   };
 }
 
@@ -76,12 +98,14 @@ export class System {
   }
 
   /** Starts it with the defaults that a user of `keel cluster` gets, time-outs included, but for the quota. */
-  static async start(label: string, kind: StoreKind, { dir, nodeArgs }: BenchOptions, setup: Setup): Promise<System> {
+  static async start(label: string, kind: StoreKind, options: BenchOptions, setup: Setup): Promise<System> {
+    const { dir, nodeArgs, older } = options;
     if (setup.hasSlowDisk && !onPath('strace')) throw new Error('no strace: put it on PATH');
     const ca = setup.hasTls ? Authority.make() : undefined;
     const certificate = ca?.issue('both', { commonName: 'bench', hosts: ['127.0.0.1'] });
     const cluster = await Cluster.create({
       kind,
+      size: setup.size ?? 3,
       heartbeatMs: 100,
       electionMs: 1000,
       // Five million keys come close to the default quota.
@@ -95,6 +119,17 @@ export class System {
     const peerUrl = new RegExp(`http(?=://[\\d.]+:(${cluster.members.map((m) => m.peerPort).join('|')})\\b)`, 'g');
     for (const { process: member } of cluster.members) {
       if (setup.hasSlowDisk) member.spec.wrapper = SLOW_DISK;
+      if (setup.memoryLimit)
+        member.spec.wrapper = [
+          'unshare',
+          '--map-root-user',
+          '--mount',
+          'sh',
+          '-c',
+          STAND_IN_LIMIT,
+          `${setup.memoryLimit}`,
+        ];
+      if (label === OLDER) member.spec.program = older!;
       if (ca && certificate) {
         member.spec.flags = [
           ...member.spec.flags.map((flag) => flag.replace(peerUrl, 'https')),
@@ -156,6 +191,23 @@ export class System {
   /** CPU time of all members so far, microseconds. */
   cpu(): number {
     return this.pids.reduce((sum, pid) => sum + cpuMicros(pid), 0);
+  }
+
+  /** Starts counting CPU time. @returns a function that tells the load generator's share of it since then */
+  countGenerator(): () => number {
+    const [members, generator] = [this.cpu(), generatorMicros()];
+    return () => {
+      const own = generatorMicros() - generator;
+      return own / (own + this.cpu() - members || 1);
+    };
+  }
+
+  /** Waits for at most 3 s until the members are nearly idle, so that their leftover work is in nobody's measurement. */
+  async rest(): Promise<void> {
+    for (let i = 0, before = Number.NEGATIVE_INFINITY; i < 30 && this.cpu() - before > 20_000; i++) {
+      before = this.cpu();
+      await sleep(100);
+    }
   }
 
   /** Measures the CPU time of one piece of work, by default that of all members. */
@@ -226,9 +278,9 @@ export class System {
     }
   }
 
-  /** Compacts at the revision of now. */
-  async compact(): Promise<void> {
-    await this.call('KV/Compact', 'Compaction', { revision: await this.revision(), physical: false });
+  /** Compacts all but the last `kept` revisions. */
+  async compact(kept = 0): Promise<void> {
+    await this.call('KV/Compact', 'Compaction', { revision: (await this.revision()) - kept, physical: false });
   }
 
   /** Calls the leader. @param type name of the messages, without Request and Response */

@@ -22,10 +22,15 @@ export function rangeMessage(key: Buffer, rangeEnd: Buffer, serializable: boolea
   return grpcMessage(Buffer.concat([bytes(1, key), end, flag]));
 }
 
+/** One page of a linearizable list. */
+export function pageMessage(key: Buffer, rangeEnd: Buffer, limit: number): Buffer {
+  return grpcMessage(Buffer.concat([bytes(1, key), bytes(2, rangeEnd), integer(3, limit)]));
+}
+
 /** Creates a watcher of one key, or of a range. @param revision the first to be sent; 0 for the next */
-export function watchMessage(key: Buffer, rangeEnd: Buffer = Buffer.alloc(0), revision = 0): Buffer {
+export function watchMessage(key: Buffer, rangeEnd: Buffer = Buffer.alloc(0), revision = 0, prevKv = false): Buffer {
   const end = rangeEnd.length > 0 ? bytes(2, rangeEnd) : Buffer.alloc(0);
-  return grpcMessage(bytes(1, Buffer.concat([bytes(1, key), end, integer(3, revision)])));
+  return grpcMessage(bytes(1, Buffer.concat([bytes(1, key), end, integer(3, revision), integer(6, +prevKv)])));
 }
 
 /** Puts of one transaction, without a condition. */

@@ -3,6 +3,7 @@ import { markdown } from '../../bench/docs.js';
 import type { Metrics } from '../../bench/metrics.js';
 import { amountOf, FAILED } from '../../bench/metrics.js';
 import { withFigures } from '../../bench/report.js';
+import { olderRows } from '../../bench/summary.js';
 
 const rate = (perSecond: number): Metrics => ({ ...FAILED, failed: 0, note: '', perSecond });
 
@@ -12,8 +13,23 @@ function page(name: string, keel: Metrics[], etcd: Metrics[]): string {
 
 test('the benchmark page names its build, and shows medians with the span of the pairs of runs', () => {
   const text = page('lease renewals, 200 clients', [3000, 2000, 1500].map(rate), [1000, 800, 1000].map(rate));
-  expect(text).toContain('the build abc123');
+  expect(text).toContain('| abc123 |');
   expect(text).toContain('| lease renewals, 200 clients | 2,000 /s | 1,000 /s | 2.00x | 1.50 to 3.00 | better |');
+});
+
+test("the benchmark page shows the generator's share of the CPU only where the load saturates the machine", () => {
+  const runs = (generatorShare: number) => [{ ...rate(10), generatorShare }];
+  expect(page('lease renewals, 200 clients', runs(0.6), runs(0.35))).toContain('| even | 60 and 35 % |');
+  expect(page('puts of 256 B, 1 client', runs(0.6), runs(0.35))).toContain('| even |  |');
+});
+
+test('the comparison with an older Keel marks a loss of more than a tenth', () => {
+  const verdict = (perSecond: number) => {
+    const runs = { 'older keel': [rate(100)], keel: [rate(perSecond)], etcd: [rate(1)] };
+    return olderRows([{ name: 'puts of 256 B, 1 client', build: '', runs }])[1]!.slice(3);
+  };
+  expect(verdict(95)).toEqual(['0.95x', '0.95 to 0.95', '']);
+  expect(verdict(85)).toEqual(['0.85x', '0.85 to 0.85', 'WORSE']);
 });
 
 test('the benchmark page shows a loss where less is better', () => {
