@@ -1,0 +1,119 @@
+/** The whole way of a backup: three members under load, a real S3 server, and a restore into Keel and into etcd. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { findProgram, KEEL_PROGRAM } from '../support/binaries.js';
+import { Cluster } from '../support/cluster.js';
+import { runKeelctl, runProgram } from '../support/ctl.js';
+import { describeIsolated } from '../support/isolated.js';
+import { ACCESS_KEY, BUCKET, SECRET_KEY, startSeaweedfs } from '../support/seaweedfs.js';
+import { needs } from '../support/tiers.js';
+
+const URL = `s3://${BUCKET}/cluster`;
+const WAIT = { timeout: 120_000, interval: 100 };
+const KEELUTL = join(dirname(KEEL_PROGRAM), 'keelutl.js');
+
+async function ctl(cluster: Cluster, ...args: string[]): Promise<string> {
+  const endpoints = cluster.endpoints.join(',');
+  const { code, out, err } = await runKeelctl({ args: ['--endpoints', endpoints, '--command-timeout=60s', ...args] });
+  expect(code, err).toBe(0);
+  return out;
+}
+
+async function stateOf(cluster: Cluster) {
+  const hash = await cluster.client('m1').hashKv(0, 60_000);
+  expect(hash.ok).toBe(true);
+  const [users, roles] = [await ctl(cluster, 'user', 'list'), await ctl(cluster, 'role', 'list')];
+  return { hash, users, roles, leases: await ctl(cluster, 'lease', 'list') };
+}
+
+/** Writes through every member until `stop` is called. */
+function startLoad(cluster: Cluster) {
+  let isOver = false;
+  const stop = async (): Promise<void> => {
+    isOver = true;
+    await Promise.all(writers);
+  };
+  const load = { acknowledged: 0, stop };
+  const writers = [...cluster.members, ...cluster.members].map(async ({ name }, writer) => {
+    for (let i = 0; !isOver; i++) {
+      const [key, value] = [`/app/${writer}/${i % 50}`, String(i).padEnd(i % 20 === 0 ? 6000 : 100)];
+      const { ok } = await cluster.client(name).run({ kind: 'put', key, value, lease: '0' } as never, 10_000);
+      if (ok) load.acknowledged++;
+      else await new Promise((resolve) => setTimeout(resolve, 50));
+    }
+  });
+  return load;
+}
+
+describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7'), () => {
+  test('has the state before a deletion when two leaders were killed and all members are gone', { timeout: 800_000 }, async () => {
+    const s3 = await startSeaweedfs();
+    onTestFinished(() => s3.stop());
+    const dir = mkdtempSync(join(tmpdir(), 'keel-backup-'));
+    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+    const run = async (program: string, ...args: string[]): Promise<string> => {
+      const { code, out, err } = await runProgram(program, { args, env: s3.env }, 180_000);
+      expect(code, err).toBe(0);
+      return out;
+    };
+    const keelutl = (...args: string[]) => run(process.execPath, KEELUTL, ...args);
+    const cluster = await Cluster.start({ kind: 'keel', keelFlags: ['--backup-url', URL], env: s3.env, electionMs: 2000, lossyDisk: true });
+    onTestFinished(() => cluster.dispose());
+    const backedUp = (revision: number) =>
+      vi.waitFor(async () => {
+        const metrics = await (await fetch(`http://${cluster.member(await cluster.leader()).endpoint}/metrics`)).text();
+        expect(Number(/^keel_backup_revision (\d+)$/m.exec(metrics)?.[1])).toBeGreaterThanOrEqual(revision);
+      }, WAIT);
+    await backedUp(1);
+
+    const load = startLoad(cluster);
+    onTestFinished(load.stop);
+    const write = (count: number) => {
+      const until = load.acknowledged + count;
+      return vi.waitFor(() => expect(load.acknowledged).toBeGreaterThan(until), WAIT);
+    };
+    await ctl(cluster, 'role', 'add', 'reader');
+    await ctl(cluster, 'user', 'add', 'ada:secret');
+    await ctl(cluster, 'put', '/leased', 'x', `--lease=${(await ctl(cluster, 'lease', 'grant', '3600')).split(' ')[1]}`);
+    await write(300);
+    await ctl(cluster, 'compaction', '100', '--physical');
+    const logs: string[] = [];
+    for (let i = 0; i < 2; i++) {
+      const leader = await cluster.leader();
+      await cluster.kill9(leader);
+      logs.push(cluster.member(leader).process.log());
+      await write(300);
+      await cluster.restart(leader);
+    }
+    await load.stop();
+    // A put that failed may still be applied, but not after a later write through the same member.
+    for (const { name } of cluster.members) {
+      const put = () => cluster.client(name).run({ kind: 'put', key: '/last', value: name, lease: '0' } as never, 60_000);
+      await vi.waitFor(async () => expect((await put()).ok).toBe(true), WAIT);
+    }
+    const revision = await cluster.converged();
+    const time = new Date();
+    const recorded = await stateOf(cluster);
+    await ctl(cluster, 'del', '--prefix', '/app/');
+    await backedUp(revision + 1);
+    logs.push(...cluster.members.map((member) => member.process.log()));
+    await cluster.dispose();
+
+    for (const secret of [ACCESS_KEY, SECRET_KEY]) expect(logs.join()).not.toContain(secret);
+    expect(await keelutl('backup', 'verify', URL)).toContain(`revisions 1 to ${revision + 1},`);
+    const file = join(dir, 'before.db');
+    expect(await keelutl('backup', 'export', URL, file, '--time', time.toISOString())).toContain(`revision ${revision} `);
+    for (const kind of ['keel', 'etcd'] as const) {
+      const restored = await Cluster.create({ kind, etcd: 'etcd-3.7', size: 1 });
+      onTestFinished(() => restored.dispose());
+      const { dataDir, peerPort } = restored.member('m1');
+      const peer = `http://127.0.0.1:${peerPort}`;
+      const args = ['snapshot', 'restore', file, `--data-dir=${dataDir}`, '--name=m1', `--initial-cluster=m1=${peer}`, `--initial-advertise-peer-urls=${peer}`];
+      await (kind === 'keel' ? keelutl(...args) : run(join(dirname(findProgram('etcd-3.7')!), 'etcdutl'), ...args));
+      await restored.restart('m1');
+      expect(await stateOf(restored), kind).toEqual(recorded);
+    }
+  });
+});
