@@ -1,5 +1,10 @@
 /** The store's page in a real browser, on a cluster of three. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { Cluster } from '../support/cluster.js';
 import { needs } from '../support/tiers.js';
 import { StoreWorld } from './store-world.js';
 
@@ -23,6 +28,16 @@ describe("the store's page", needs('chromium'), () => {
     await page.getByRole('treeitem', { name: '/app/' }).waitFor(WAIT);
     await ctl('del', '/app/colour');
     await changes.getByRole('button', { name: 'deleted /app/colour' }).waitFor(WAIT);
+    await page.close();
+  });
+
+  test('shows the age of the newest write in the backup', async () => {
+    const dir = mkdtempSync(join(tmpdir(), 'keel-page-backup-'));
+    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+    const cluster = await Cluster.start({ kind: 'keel', size: 1, keelFlags: [`--backup-url=${pathToFileURL(dir)}`] });
+    onTestFinished(() => cluster.dispose());
+    const page = await world.browser.open(`http://${cluster.endpoints[0]}/ui/`);
+    await page.getByText(/^Backup: the newest write is \d+ s old \(revision 1\)$/).waitFor(WAIT);
     await page.close();
   });
 
