@@ -48,7 +48,9 @@ function startLoad(cluster: Cluster) {
 }
 
 describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7'), () => {
-  test('has the state before a deletion when two leaders were killed and all members are gone', { timeout: 800_000 }, async () => {
+  test('has the state before a deletion when two leaders were killed and all members are gone', {
+    timeout: 800_000,
+  }, async () => {
     const s3 = await startSeaweedfs();
     onTestFinished(() => s3.stop());
     const dir = mkdtempSync(join(tmpdir(), 'keel-backup-'));
@@ -59,7 +61,13 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7'), (
       return out;
     };
     const keelutl = (...args: string[]) => run(process.execPath, KEELUTL, ...args);
-    const cluster = await Cluster.start({ kind: 'keel', keelFlags: ['--backup-url', URL], env: s3.env, electionMs: 2000, lossyDisk: true });
+    const cluster = await Cluster.start({
+      kind: 'keel',
+      keelFlags: ['--backup-url', URL],
+      env: s3.env,
+      electionMs: 2000,
+      lossyDisk: true,
+    });
     onTestFinished(() => cluster.dispose());
     const backedUp = (revision: number) =>
       vi.waitFor(async () => {
@@ -76,7 +84,13 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7'), (
     };
     await ctl(cluster, 'role', 'add', 'reader');
     await ctl(cluster, 'user', 'add', 'ada:secret');
-    await ctl(cluster, 'put', '/leased', 'x', `--lease=${(await ctl(cluster, 'lease', 'grant', '3600')).split(' ')[1]}`);
+    await ctl(
+      cluster,
+      'put',
+      '/leased',
+      'x',
+      `--lease=${(await ctl(cluster, 'lease', 'grant', '3600')).split(' ')[1]}`,
+    );
     await write(300);
     await ctl(cluster, 'compaction', '100', '--physical');
     const logs: string[] = [];
@@ -90,7 +104,8 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7'), (
     await load.stop();
     // A put that failed may still be applied, but not after a later write through the same member.
     for (const { name } of cluster.members) {
-      const put = () => cluster.client(name).run({ kind: 'put', key: '/last', value: name, lease: '0' } as never, 60_000);
+      const put = () =>
+        cluster.client(name).run({ kind: 'put', key: '/last', value: name, lease: '0' } as never, 60_000);
       await vi.waitFor(async () => expect((await put()).ok).toBe(true), WAIT);
     }
     const revision = await cluster.converged();
@@ -104,13 +119,23 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7'), (
     for (const secret of [ACCESS_KEY, SECRET_KEY]) expect(logs.join()).not.toContain(secret);
     expect(await keelutl('backup', 'verify', URL)).toContain(`revisions 1 to ${revision + 1},`);
     const file = join(dir, 'before.db');
-    expect(await keelutl('backup', 'export', URL, file, '--time', time.toISOString())).toContain(`revision ${revision} `);
+    expect(await keelutl('backup', 'export', URL, file, '--time', time.toISOString())).toContain(
+      `revision ${revision} `,
+    );
     for (const kind of ['keel', 'etcd'] as const) {
       const restored = await Cluster.create({ kind, etcd: 'etcd-3.7', size: 1 });
       onTestFinished(() => restored.dispose());
       const { dataDir, peerPort } = restored.member('m1');
       const peer = `http://127.0.0.1:${peerPort}`;
-      const args = ['snapshot', 'restore', file, `--data-dir=${dataDir}`, '--name=m1', `--initial-cluster=m1=${peer}`, `--initial-advertise-peer-urls=${peer}`];
+      const args = [
+        'snapshot',
+        'restore',
+        file,
+        `--data-dir=${dataDir}`,
+        '--name=m1',
+        `--initial-cluster=m1=${peer}`,
+        `--initial-advertise-peer-urls=${peer}`,
+      ];
       await (kind === 'keel' ? keelutl(...args) : run(join(dirname(findProgram('etcd-3.7')!), 'etcdutl'), ...args));
       await restored.restart('m1');
       expect(await stateOf(restored), kind).toEqual(recorded);

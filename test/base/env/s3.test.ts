@@ -11,6 +11,7 @@ import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openS3 } from '../../../src/base/env/s3/index.js';
+import type { ListPage, StoredObject } from '../../../src/base/util/object-store.js';
 import { describeIsolated } from '../../support/isolated.js';
 import type { Seaweedfs } from '../../support/seaweedfs.js';
 import { ACCESS_KEY, BUCKET, S3_PORT, SECRET_KEY, startSeaweedfs } from '../../support/seaweedfs.js';
@@ -26,7 +27,8 @@ function open(prefix: string, silenceMs?: number) {
   return {
     put: promisify(store.put.bind(store)),
     read: promisify(store.read.bind(store)),
-    list: promisify(store.list.bind(store)),
+    list: (prefix: string) => promisify<StoredObject[]>((done) => store.list(prefix, done))(),
+    page: (page: ListPage) => promisify<StoredObject[]>((done) => store.list('', done, page))(),
     delete: promisify(store.delete.bind(store)),
     upload(name: string) {
       const { write, finish, abort } = store.upload(name);
@@ -170,6 +172,8 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     }
     const line = await proxy();
     expect((await open('paged').list('')).map(({ name }) => name)).toEqual(names);
+    const page = await open('paged').page({ after: names[0]!, limit: names.length - 2 });
+    expect(page.map(({ name }) => name)).toEqual(names.slice(1, -1));
     expect(line.requests.at(-1)!.url).toContain('continuation-token=');
   });
 

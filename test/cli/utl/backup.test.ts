@@ -1,7 +1,17 @@
 /** `keelutl backup` on the files of a real member. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -26,8 +36,16 @@ let history: string;
 let between: string;
 let metrics: string;
 
-async function withMember(config: object, work: (ctl: (...args: string[]) => Promise<string>, origin: string) => Promise<void>) {
-  const keel = await startMember({ config, listenPeerUrls: [], listenClientUrls: ['http://127.0.0.1:0'], logger: nullLogger });
+async function withMember(
+  config: object,
+  work: (ctl: (...args: string[]) => Promise<string>, origin: string) => Promise<void>,
+) {
+  const keel = await startMember({
+    config,
+    listenPeerUrls: [],
+    listenClientUrls: ['http://127.0.0.1:0'],
+    logger: nullLogger,
+  });
   try {
     await keel.ready;
     const origin = keel.clientUrls[0]!;
@@ -44,7 +62,9 @@ async function withMember(config: object, work: (ctl: (...args: string[]) => Pro
 
 function files(kind: 'snapshots' | 'log', root = dir): string[] {
   const folder = join(root, 'v1', readdirSync(join(root, 'v1'))[0]!, kind);
-  return readdirSync(folder).sort().flatMap((name) => (name.startsWith('.') ? [] : [join(folder, name)]));
+  return readdirSync(folder)
+    .sort()
+    .flatMap((name) => (name.startsWith('.') ? [] : [join(folder, name)]));
 }
 
 /** Makes revisions 2 to 6 in five runs of a member, so that each is in a file of its own, and snapshots at revision 1 and at revision 5. */
@@ -66,13 +86,16 @@ beforeAll(async () => {
   await withMember(config, async (ctl) => void (await ctl('del', 'a')));
   await withMember(config, async (ctl) => void (await ctl('put', 'b', '2')));
   // A request that changes nothing makes the log larger than the store, so that a snapshot is due.
-  await withMember({ ...config, tuning: { ...memberDefaults().tuning, backupLogBytes: 50_000 } }, async (ctl, origin) => {
-    await ctl('del', 'x'.repeat(50_000));
-    await vi.waitFor(() => expect(files('snapshots', made)).toHaveLength(2), WAIT);
-    await ctl('put', 'c', '1');
-    const scrape = async () => (metrics = await (await fetch(`${origin}/metrics`)).text());
-    await vi.waitFor(async () => expect(await scrape()).toContain('keel_backup_revision 6\n'), WAIT);
-  });
+  await withMember(
+    { ...config, tuning: { ...memberDefaults().tuning, backupLogBytes: 50_000 } },
+    async (ctl, origin) => {
+      await ctl('del', 'x'.repeat(50_000));
+      await vi.waitFor(() => expect(files('snapshots', made)).toHaveLength(2), WAIT);
+      await ctl('put', 'c', '1');
+      const scrape = async () => (metrics = await (await fetch(`${origin}/metrics`)).text());
+      await vi.waitFor(async () => expect(await scrape()).toContain('keel_backup_revision 6\n'), WAIT);
+    },
+  );
   history = readdirSync(join(made, 'v1'))[0]!;
 }, 180_000);
 afterAll(() => rmSync(base, { recursive: true, force: true }));
@@ -103,7 +126,9 @@ function flip(path: string, at: number): void {
 
 describe('an intact backup', () => {
   test('is listed as one range, in each format', async () => {
-    expect((await backup('list', url)).out).toMatch(/^history \S+ \(snapshots: 2, .*\n {2}revisions 1 to 6, from 2\S+Z to 2\S+Z\n$/);
+    expect((await backup('list', url)).out).toMatch(
+      /^history \S+ \(snapshots: 2, .*\n {2}revisions 1 to 6, from 2\S+Z to 2\S+Z\n$/,
+    );
     const [listed] = JSON.parse((await backup('list', url, '-w', 'json')).out);
     expect(listed).toMatchObject({ history, ranges: [{ firstRevision: 1, lastRevision: 6 }] });
     expect((await backup('list', url, '-w', 'table')).out).toContain('LAST REVISION');
@@ -185,7 +210,10 @@ describe('a damaged backup', () => {
   test('does not pass an older state off as the newest', async () => {
     rmSync(files('snapshots')[1]!);
     rmSync(logOf(4));
-    expect(await exportTo()).toMatchObject({ code: 1, err: expect.stringContaining('the newest write cannot be restored') });
+    expect(await exportTo()).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('the newest write cannot be restored'),
+    });
     expect((await backup('list', url)).err).toContain('Warning: the log from entry');
   });
 
@@ -227,7 +255,10 @@ describe('keelutl backup export', () => {
   test('asks which of several histories is meant', async () => {
     cpSync(join(dir, 'v1', history), join(dir, 'v1', 'copy'), { recursive: true });
     const { code, err } = await exportTo();
-    expect([code, err]).toEqual([1, expect.stringMatching(/choose one with --history NAME:\nhistory .*\nhistory copy /s)]);
+    expect([code, err]).toEqual([
+      1,
+      expect.stringMatching(/choose one with --history NAME:\nhistory .*\nhistory copy /s),
+    ]);
     expect((await exportTo('--history', history)).code).toBe(0);
   });
 

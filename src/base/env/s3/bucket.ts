@@ -25,7 +25,8 @@ export interface Multipart {
   readonly parts: CompletedPart[];
 }
 
-export class Bucket {
+/** Not named Bucket: the compiler would rename the requests' field of that name along with the class. */
+export class S3Bucket {
   readonly #client: S3Client;
   readonly #name: string;
   readonly #closed = new AbortController();

@@ -1,7 +1,7 @@
 /** A prefix in an S3 bucket as the destination of backups. The AWS SDK is loaded when one is opened. */
 import type { IoCallback } from '../../util/env.js';
 import type { ListPage, ObjectStore, ObjectUpload, StoredObject } from '../../util/object-store.js';
-import type { Bucket, Multipart } from './bucket.js';
+import type { Multipart, S3Bucket } from './bucket.js';
 
 /** S3 wants parts of at least 5 MiB, and at most 10,000 of them. Some servers want all but the last of one size. */
 const PART_BYTES = 8 * 1024 * 1024;
@@ -35,7 +35,7 @@ export function openS3(url: string, silenceMs = SILENCE_MS): ObjectStore {
 }
 
 class S3Store implements ObjectStore {
-  readonly #bucket: Promise<Bucket>;
+  readonly #bucket: Promise<S3Bucket>;
   readonly #url: string;
   readonly #prefix: string;
   #isClosed = false;
@@ -43,7 +43,7 @@ class S3Store implements ObjectStore {
   constructor({ bucket, prefix }: { bucket: string; prefix: string }, silenceMs: number) {
     this.#url = `s3://${bucket}/${prefix}`;
     this.#prefix = prefix;
-    this.#bucket = import('./bucket.js').then(({ Bucket }) => new Bucket(bucket, silenceMs));
+    this.#bucket = import('./bucket.js').then(({ S3Bucket }) => new S3Bucket(bucket, silenceMs));
     // Each call reports a failure to load the SDK.
     this.#bucket.catch(() => {});
   }
@@ -62,13 +62,13 @@ class S3Store implements ObjectStore {
   }
 
   read(name: string, offset: number, length: number, done: (err: Error | null, bytes: Buffer) => void): void {
-    const read = (bucket: Bucket, key: string) => bucket.read(key, offset, length);
+    const read = (bucket: S3Bucket, key: string) => bucket.read(key, offset, length);
     this.#call('read', name, read, (err, bytes) => done(err, bytes ?? Buffer.alloc(0)));
   }
 
   list(prefix: string, done: (err: Error | null, objects: StoredObject[]) => void, page?: ListPage): void {
     const after = page?.after ? this.#prefix + page.after : '';
-    const list = async (bucket: Bucket, key: string) =>
+    const list = async (bucket: S3Bucket, key: string) =>
       (await bucket.list(key, after, page?.limit ?? Number.POSITIVE_INFINITY))
         .map(({ name, size }) => ({ name: name.slice(this.#prefix.length), size }))
         .sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -87,7 +87,7 @@ class S3Store implements ObjectStore {
   #call<T>(
     verb: string,
     name: string,
-    work: (bucket: Bucket, key: string) => Promise<T>,
+    work: (bucket: S3Bucket, key: string) => Promise<T>,
     done: (err: Error | null, result?: T) => void,
   ): void {
     // Outside of the promise, an exception of the callback is an ordinary crash.
@@ -120,7 +120,7 @@ class Upload {
   #multipart: Promise<Multipart> | undefined;
   #isAborted = false;
 
-  async write(bucket: Bucket, key: string, bytes: Buffer): Promise<void> {
+  async write(bucket: S3Bucket, key: string, bytes: Buffer): Promise<void> {
     for (let offset = 0; offset < bytes.length && !this.#isAborted; ) {
       this.#part ??= Buffer.allocUnsafe(PART_BYTES);
       const copied = bytes.copy(this.#part, this.#filled, offset);
@@ -130,18 +130,18 @@ class Upload {
     }
   }
 
-  async finish(bucket: Bucket, key: string): Promise<void> {
+  async finish(bucket: S3Bucket, key: string): Promise<void> {
     if (this.#multipart === undefined) return bucket.put(key, this.#gathered());
     if (this.#filled > 0) await this.#sendPart(bucket, key);
     await bucket.complete(await this.#multipart);
   }
 
-  async abort(bucket: Bucket): Promise<void> {
+  async abort(bucket: S3Bucket): Promise<void> {
     this.#isAborted = true;
     if (this.#multipart !== undefined) await bucket.abort(await this.#multipart);
   }
 
-  async #sendPart(bucket: Bucket, key: string): Promise<void> {
+  async #sendPart(bucket: S3Bucket, key: string): Promise<void> {
     this.#multipart ??= bucket.begin(key);
     await bucket.addPart(await this.#multipart, this.#gathered());
     this.#filled = 0;
