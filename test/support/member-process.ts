@@ -32,7 +32,7 @@ export interface MemberSpec {
   /** Another build of it. Default: `KEEL_PROGRAM`. */
   program?: string;
   /** Release of etcd (kind etcd only). Default: 3.5. */
-  etcd?: 'etcd' | 'etcd-3.7' | undefined;
+  etcd?: 'etcd' | 'etcd-3.6' | 'etcd-3.7' | undefined;
   /** Text that the process logs when it serves. */
   ready?: string;
   /** Output goes straight into this file: a pipe would stall the member while the test's event loop is busy. */
@@ -156,7 +156,7 @@ function withParentDeathSignal(program: string, args: string[]): [string, string
   return SETPRIV ? [SETPRIV, ['--pdeathsig', 'KILL', program, ...args]] : [program, args];
 }
 
-function requireEtcd(release: 'etcd' | 'etcd-3.7' = 'etcd'): string {
+function requireEtcd(release: 'etcd' | 'etcd-3.6' | 'etcd-3.7' = 'etcd'): string {
   const path = findProgram(release);
   if (!path) throw new Error(missingProgram(release));
   return path;

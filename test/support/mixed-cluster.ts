@@ -141,6 +141,16 @@ export class MixedCluster {
     await this.remove(old);
   }
 
+  /** Starts Keel with the flags of a stopped member and some more, and waits until it serves. */
+  async startAsKeel(name: string, more: readonly string[]): Promise<void> {
+    const old = this.member(name);
+    const { spec } = old.process;
+    const process = new MemberProcess({ ...spec, kind: 'keel', flags: [...spec.flags, ...more] });
+    this.#members.set(name, { ...old, kind: 'keel', process });
+    process.start();
+    await process.ready(60_000);
+  }
+
   /** Removes a member and stops it. */
   async remove(name: string): Promise<void> {
     const { process } = this.member(name);

@@ -266,7 +266,11 @@ export class RawClient {
       if (r.canceled) handlers.canceled?.(Number(r.compact_revision), r.cancel_reason);
       if (!r.created && !r.canceled) handlers.batch(revision, r.events.map(watchEvent), r.fragment);
     });
-    stream.on('error', (err: grpc.ServiceError) => handlers.end({ code: err.code, message: err.details }));
+    stream.on('error', (err: grpc.ServiceError) => {
+      // A member that starts again has forgotten its simple tokens.
+      if (err.code === grpc.status.UNAVAILABLE) this.#token = undefined;
+      handlers.end({ code: err.code, message: err.details });
+    });
     const { key, rangeEnd, startRevision, prev = false, progressNotify = false, fragment = false } = options;
     const create_request = {
       key: binary(key),

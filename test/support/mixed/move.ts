@@ -43,7 +43,7 @@ export interface MoveStep {
 }
 
 const ROOT = 'root:secret';
-const APP = 'app:pw';
+export const APP = 'app:pw';
 
 /** Replaces the members of a cluster one at a time under load, and checks all that its clients saw. */
 export async function runMove(options: MoveOptions): Promise<MoveStep[]> {
@@ -106,7 +106,7 @@ async function replaceAll(cluster: MixedCluster, kind: StoreKind, prefix: string
   return unequal;
 }
 
-async function addUsers(cluster: MixedCluster): Promise<void> {
+export async function addUsers(cluster: MixedCluster): Promise<void> {
   await cluster.ctl('user', 'add', ROOT);
   await cluster.ctl('user', 'grant-role', 'root', 'root');
   await cluster.ctl('role', 'add', 'app');

@@ -1,29 +1,33 @@
 /** Reads a log that etcd has written, which has no mark. Nothing here writes. */
 import type { Disk } from '../../../base/util/env.js';
-import type { Metadata } from '../../../base/wire/index.js';
-import { WalRecordType, WireError } from '../../../base/wire/index.js';
+import type { Entry, HardState, Metadata } from '../../../base/wire/index.js';
+import { decodeEntry, WalRecordType, WalSnapshot, WireError } from '../../../base/wire/index.js';
 import { WalError } from './errors.js';
 import { OVERHEAD_BYTES_MAX, paddingOf, segmentsAmong, WORD_BYTES } from './format.js';
 import { CRC_MISMATCH, LogReader } from './open.js';
+import { decodeState, faultOf } from './replay.js';
 import type { SegmentReader } from './segment-reader.js';
 
 const SECTOR_BYTES = 512;
-const TYPES: readonly number[] = [WalRecordType.ENTRY, WalRecordType.STATE, WalRecordType.SNAPSHOT];
+
+/** Takes the records of a log in their order. A WireError that it throws counts as damage of the record. */
+export interface LogVisitor {
+  entry?(entry: Entry): void;
+  hardState?(hardState: HardState): void;
+  snapshot?(snapshot: WalSnapshot): void;
+}
 
 /**
  * Passes on the entries, hard states and snapshot records of the newest segments that follow each other. The only damage that it
  * accepts is an interrupted last write. Any other may hide a vote or an acknowledged entry.
- * @param each gets a view of the record's data; its WireError counts as damage
  * @throws WalError
  */
-export function scanForeignLog(disk: Disk, dir: string, each: (type: number, data: Buffer) => void): Metadata {
+export function scanForeignLog(disk: Disk, dir: string, visitor: LogVisitor): Metadata {
   const all = segmentsAmong(disk.list(dir));
   const segments = all.slice(all.findLastIndex(({ sequence }, i) => all[i - 1]?.sequence !== sequence - 1));
   const add = (type: number, data: Buffer): string | null => {
-    if (!TYPES.includes(type)) return `a record of type ${type} does not belong here`;
     try {
-      each(type, data);
-      return null;
+      return visit(visitor, type, data);
     } catch (err) {
       if (err instanceof WireError) return `a record of type ${type} does not decode: ${err.message}`;
       throw err;
@@ -38,6 +42,23 @@ export function scanForeignLog(disk: Disk, dir: string, each: (type: number, dat
   }
   if (log.metadata === null) throw new WalError('ERR_WAL_MISSING', 'there is no log', dir);
   return log.metadata;
+}
+
+/** @returns why no raft log can contain the record, or null */
+function visit(visitor: LogVisitor, type: number, data: Buffer): string | null {
+  if (type === WalRecordType.ENTRY) {
+    // A copy, since a view would keep a megabyte of the file in memory.
+    const entry = decodeEntry(visitor.entry === undefined ? data : Buffer.from(data));
+    const fault = faultOf(entry);
+    if (fault !== null) return fault;
+    visitor.entry?.(entry);
+  } else if (type === WalRecordType.STATE) {
+    const hardState = decodeState(data);
+    if (typeof hardState === 'string') return hardState;
+    visitor.hardState?.(hardState);
+  } else if (type === WalRecordType.SNAPSHOT) visitor.snapshot?.(WalSnapshot.decode(data));
+  else return `a record of type ${type} does not belong here`;
+  return null;
 }
 
 /** Whether the frame at the reader's offset was written up to a sector's border, and nothing after that. */

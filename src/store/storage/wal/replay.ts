@@ -66,10 +66,8 @@ export class Replay {
 
   #entry(e: Entry): string | null {
     const { index, term } = e;
-    if (!isOrdinal(index) || !isOrdinal(term)) return `an entry has index ${index} and term ${term}`;
-    if (e.type !== EntryType.NORMAL && (e.type < 0 || e.type > 2 || e.dataBytes === 0)) {
-      return `entry ${index} is of type ${e.type} with ${e.dataBytes} bytes of data`;
-    }
+    const fault = faultOf(e);
+    if (fault !== null) return fault;
     if (index > this.lastIndex + 1) return `entry ${index} follows ${this.lastIndex}`;
     if (e.type === EntryType.NORMAL) this.#written = true;
     const before = this.#termBefore(index);
@@ -110,13 +108,8 @@ export class Replay {
   }
 
   #state(data: Buffer): string | null {
-    const r = new Reader(data);
-    const hs: HardState = { term: 0, vote: 0n, commit: 0 };
-    if (take(r, 0x08)) hs.term = r.uint();
-    if (take(r, 0x10)) hs.vote = r.uid();
-    if (take(r, 0x18)) hs.commit = r.uint();
-    if (r.pos !== r.end) return 'a hard state has fields that are not its own';
-    if (!isOrdinal(hs.term)) return `a hard state has term ${hs.term}`;
+    const hs = decodeState(data);
+    if (typeof hs === 'string') return hs;
     const before = this.hardState;
     if (before !== null && hs.term < before.term)
       return `a hard state of term ${hs.term} follows one of ${before.term}`;
@@ -182,6 +175,28 @@ export class Replay {
     this.lastIndex = index;
     return true;
   }
+}
+
+/** @returns why no raft log can contain the entry, or null */
+export function faultOf(e: Entry): string | null {
+  const { index, term } = e;
+  if (!isOrdinal(index) || !isOrdinal(term)) return `an entry has index ${index} and term ${term}`;
+  if (e.type !== EntryType.NORMAL && (e.type < 0 || e.type > 2 || e.dataBytes === 0)) {
+    return `entry ${index} is of type ${e.type} with ${e.dataBytes} bytes of data`;
+  }
+  return null;
+}
+
+/** @returns the hard state, or why the data are none */
+export function decodeState(data: Buffer): HardState | string {
+  const r = new Reader(data);
+  const hs: HardState = { term: 0, vote: 0n, commit: 0 };
+  if (take(r, 0x08)) hs.term = r.uint();
+  if (take(r, 0x10)) hs.vote = r.uid();
+  if (take(r, 0x18)) hs.commit = r.uint();
+  if (r.pos !== r.end) return 'a hard state has fields that are not its own';
+  if (!isOrdinal(hs.term)) return `a hard state has term ${hs.term}`;
+  return hs;
 }
 
 function isOrdinal(n: number): boolean {

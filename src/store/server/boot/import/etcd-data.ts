@@ -20,7 +20,7 @@ import type { Membership } from '../../state/membership.js';
 import { mustBeOwnName } from '../own-name.js';
 import type { LogEnd } from './etcd-log.js';
 import { readEnd, readOutline } from './etcd-log.js';
-import { isAboutMembersOrV2, readV2Snapshot, replayMembers, storedMembers, v2Keys } from './etcd-members.js';
+import { asInRaft, isAboutMembersOrV2, membershipOf, readV2Snapshot, replayMembers, v2Keys } from './etcd-members.js';
 import { snapFolder } from './layout.js';
 
 /** The state that etcd would start with. */
@@ -65,9 +65,9 @@ export function readEtcdData(
   // etcd 3.6 and later, which name their schema, start with the members of the database and have no v2 keys.
   const membership =
     storageVersion !== ''
-      ? storedMembers(
-          { members: [...rows('members').values()], removed: [...rows('members_removed').keys()] },
-          snapshot,
+      ? asInRaft(
+          membershipOf([...rows('members').values()], [...rows('members_removed').keys()]),
+          snapshot ?? { index: 0, confState: null },
           applied,
         )
       : replayV2(applied);

@@ -1,12 +1,6 @@
 import type { Disk } from '../../../../base/util/env.js';
 import type { Entry, HardState, Metadata, WalSnapshot } from '../../../../base/wire/index.js';
-import {
-  decodeEntry,
-  entryWire,
-  HardState as HardStateCodec,
-  WalRecordType,
-  WalSnapshot as WalSnapshotCodec,
-} from '../../../../base/wire/index.js';
+import { entryWire } from '../../../../base/wire/index.js';
 import type { WalPoint } from '../../../storage/wal/index.js';
 import { scanForeignLog, WalError } from '../../../storage/wal/index.js';
 
@@ -22,9 +16,11 @@ export interface LogOutline {
 export function readOutline(disk: Disk, dir: string): LogOutline {
   let hardState: HardState = { term: 0, vote: 0n, commit: 0 };
   const snapshots: WalSnapshot[] = [];
-  const metadata = scanForeignLog(disk, dir, (type, data) => {
-    if (type === WalRecordType.STATE) hardState = HardStateCodec.decode(data);
-    else if (type === WalRecordType.SNAPSHOT) snapshots.push(WalSnapshotCodec.decode(data));
+  const metadata = scanForeignLog(disk, dir, {
+    hardState: (newer) => {
+      hardState = newer;
+    },
+    snapshot: (snapshot) => snapshots.push(snapshot),
   });
   const committed = snapshots.filter(({ index }) => index > 0 && index <= hardState.commit);
   return { metadata, hardState, snapshots: committed.sort((a, b) => a.index - b.index) };
@@ -63,21 +59,18 @@ export function readEnd(
   const dropPickedFrom = (index: number): void => {
     while ((picked.at(-1)?.index ?? 0) >= index) picked.pop();
   };
-  scanForeignLog(disk, dir, (type, data) => {
-    if (type === WalRecordType.ENTRY) {
-      // A copy, since a view would keep a megabyte of the file in memory.
-      const entry = decodeEntry(Buffer.from(data));
+  scanForeignLog(disk, dir, {
+    entry: (entry) => {
       run.add(entry);
       dropPickedFrom(entry.index);
       if (isWanted(entry)) picked.push(entry);
-    } else if (type === WalRecordType.SNAPSHOT) {
-      const { index, term } = WalSnapshotCodec.decode(data);
+    },
+    snapshot: ({ index, term }) => {
       const counts = snapshots.some((one) => one.index === index && one.term === term);
-      if (counts && run.isReplacedBy({ index, term })) {
-        run.restartAfter(index);
-        dropPickedFrom(index + 1);
-      }
-    }
+      if (!counts || !run.isReplacedBy({ index, term })) return;
+      run.restartAfter(index);
+      dropPickedFrom(index + 1);
+    },
   });
 
   const { entries, firstIndex, lastIndex } = run;

@@ -1,7 +1,7 @@
 /** Who the members are at the database's index, and whether etcd's v2 store has keys. */
 import { crc32c } from '../../../../base/util/crc32c.js';
 import type { Disk } from '../../../../base/util/env.js';
-import { hex16 } from '../../../../base/util/hex.js';
+import { hex, hex16 } from '../../../../base/util/hex.js';
 import type { Entry, WalSnapshot } from '../../../../base/wire/index.js';
 import {
   ClusterMemberAttrSetRequest,
@@ -14,15 +14,22 @@ import {
   V2Request,
   WireError,
 } from '../../../../base/wire/index.js';
+import type { ConfState } from '../../../raft/index.js';
 import { Bucket, MemoryBackend } from '../../../storage/backend/index.js';
 import { memberRowsOf, v2KeysOf } from '../../replication/snapshots/v2-store.js';
 import { memberChange } from '../../state/conf-changes.js';
+import { MemberRecord } from '../../state/member-record.js';
 import { Membership } from '../../state/membership.js';
 import { decodeV2 } from '../../state/v2-requests.js';
 
-/** The v2 store of a *.snap file, as JSON. */
-export interface V2Snapshot {
+/** Raft's configuration at an index. */
+interface Configured {
   readonly index: number;
+  readonly confState: ConfState | null;
+}
+
+/** The v2 store of a *.snap file, as JSON. */
+export interface V2Snapshot extends Configured {
   readonly store: string;
 }
 
@@ -33,12 +40,14 @@ export function readV2Snapshot(disk: Disk, dir: string, snapshots: readonly WalS
     if (disk.size(path) <= 0) continue;
     try {
       const { crc, data } = SnapFile.decode(disk.read(path, 0, disk.size(path)));
-      if (data.length > 0 && crc32c(data) === crc) return { index, store: RaftSnapshot.decode(data).data.toString() };
+      if (data.length === 0 || crc32c(data) !== crc) continue;
+      const snapshot = RaftSnapshot.decode(data);
+      return { index, confState: snapshot.metadata?.confState ?? null, store: snapshot.data.toString() };
     } catch (err) {
       if (!(err instanceof WireError)) throw err;
     }
   }
-  return { index: 0, store: '' };
+  return { index: 0, confState: null, store: '' };
 }
 
 /** Whether an entry changes the members or the v2 store. */
@@ -54,16 +63,22 @@ export function isAboutMembersOrV2(entry: Entry): boolean {
  * Repeats the changes of members on a v2 store, as etcd 3.5 does at each start. Its database may have wrong rows for them.
  * @param entries those after the snapshot, up to the database's index
  */
-export function replayMembers({ store }: V2Snapshot, entries: readonly Entry[], maxLearners: number): Membership {
-  const rows = memberRowsOf(store);
+export function replayMembers(snapshot: V2Snapshot, entries: readonly Entry[], maxLearners: number): Membership {
+  const rows = memberRowsOf(snapshot.store);
   const membership = membershipOf(
     rows.get(Bucket.members)?.map(([, value]) => value) ?? [],
     rows.get(Bucket.membersRemoved)?.map(([key]) => key.toString()) ?? [],
   );
+  const accepted: Entry[] = [];
   for (const entry of entries) {
     if (entry.type === EntryType.CONF_CHANGE) {
       const change = memberChange(ConfChange.decode(entry.data));
-      if (membership.check(change, change.maxLearners ?? maxLearners) === null) membership.apply(change);
+      if (membership.check(change, change.maxLearners ?? maxLearners) !== null) continue;
+      membership.apply(change);
+      accepted.push(entry);
+      // etcd 3.5 forgets that a member is a learner when its URLs change, and then refuses its promotion and accepts another learner.
+      const isForgotten = change.kind === 'update' && change.member?.isLearner === false;
+      if (isForgotten) membership.apply({ ...change, kind: 'promote' });
       continue;
     }
     const { kind, body } = decodeInternalRequest(entry.data);
@@ -75,39 +90,44 @@ export function replayMembers({ store }: V2Snapshot, entries: readonly Entry[], 
       membership.setAttributes(memberId, memberAttributes?.name ?? '', memberAttributes?.clientUrls ?? []);
     }
   }
-  return membership;
+  return asInRaft(membership, snapshot, accepted);
 }
 
-/**
- * Takes the members from the rows of a database of etcd 3.6 or later. One that began with 3.5 may lack a promotion, or list a
- * member that was removed long ago; raft's own configuration in the log's newest snapshot record corrects both.
- * @param entries those up to the database's index
- */
-export function storedMembers(
-  rows: { readonly members: readonly Buffer[]; readonly removed: readonly string[] },
-  snapshot: WalSnapshot | undefined,
-  entries: readonly Entry[],
-): Membership {
-  const membership = membershipOf(rows.members, rows.removed);
-  if (!snapshot?.confState?.voters.length) return membership;
-  const { voters, learners } = snapshot.confState;
-  const changed = entries
-    .filter(({ type, index }) => type === EntryType.CONF_CHANGE && index > snapshot.index)
-    .map(({ data }) => ConfChange.decode(data).nodeId);
-  const known = new Set([...voters, ...learners, ...changed]);
-  const members = membership.all().filter(({ id }) => known.has(id));
-  const corrected = members.map((member) => (voters.includes(member.id) ? member.promoted() : member));
-  return membershipOf(
-    corrected.map((member) => Buffer.from(member.json())),
-    rows.removed,
-  );
-}
-
-function membershipOf(members: readonly Buffer[], removed: readonly string[]): Membership {
+/** Loads the rows of the buckets `members` and `members_removed`, or those of a v2 store. */
+export function membershipOf(members: readonly Buffer[], removed: readonly string[]): Membership {
   const scratch = new MemoryBackend(() => {});
   const membership = new Membership(scratch);
   membership.load(scratch, { members, removed, confState: { voters: [], learners: [] } });
   return membership;
+}
+
+/**
+ * Corrects etcd's records of its members by raft's own configuration, which decides about quorums. Records that etcd 3.5 has
+ * written may have a learner as a voter, a voter as a learner, or a member that was removed long ago.
+ * @param entries those after the snapshot, up to the database's index
+ */
+export function asInRaft(
+  membership: Membership,
+  { index, confState }: Configured,
+  entries: readonly Entry[],
+): Membership {
+  // Snapshot records of etcd 3.4 have no configuration.
+  if (index > 0 && !confState?.voters.length) return membership;
+  const [voters, learners] = [new Set(confState?.voters), new Set(confState?.learners)];
+  for (const entry of entries) {
+    if (entry.type !== EntryType.CONF_CHANGE || entry.index <= index) continue;
+    const { kind, id } = memberChange(ConfChange.decode(entry.data));
+    if (kind === 'add-learner') learners.add(id);
+    else if (kind === 'promote' || (kind === 'add' && !learners.has(id))) voters.add(id);
+  }
+  const rows = membership
+    .all()
+    .filter(({ id }) => voters.has(id) || learners.has(id))
+    .map(({ id, peerUrls, name, clientUrls }) => new MemberRecord(id, peerUrls, !voters.has(id), name, clientUrls));
+  return membershipOf(
+    rows.map((row) => Buffer.from(row.json())),
+    membership.removed.map((id) => hex(id)),
+  );
 }
 
 /**

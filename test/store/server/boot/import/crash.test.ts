@@ -1,0 +1,107 @@
+import { describe, expect, test } from 'vitest';
+import { SimCluster } from '../../../../../src/sim/cluster.js';
+import type { CrashMode } from '../../../../../src/sim/disk.js';
+import type { SimNode } from '../../../../../src/sim/node.js';
+import { wasImported } from '../../../../../src/store/server/boot/import/index.js';
+import { logFolder } from '../../../../../src/store/server/replication/damage.js';
+import { Wal } from '../../../../../src/store/storage/wal/index.js';
+import { DiskLab } from '../../../../sim/support/disk-lab.js';
+import { extended } from '../../../../support/tiers.js';
+import type { Files } from './support.js';
+import { asEtcd, changed, ENDED, filesOf, importUntil, keptAs, putFiles, wait } from './support.js';
+
+const MODES: readonly CrashMode[] = ['process', 'none', 'prefix', 'sectors', 'mixed'];
+
+/** Starts a single member. @returns what it had promised before it began to run, and its hash once it serves */
+function startAndDescribe(cluster: SimCluster, node: SimNode): string {
+  let opened = '';
+  node.watcher = {
+    opened: (_, { memberId, clusterId, inside: { raft } }) => {
+      const promise = Wal.promise(node.disk, logFolder(node.config), '/m1/member/wal.synced');
+      opened = `${memberId} of ${clusterId}, term ${promise?.term}, vote ${promise?.vote}, entries to ${raft.lastIndex}`;
+    },
+    ended: () => {},
+  };
+  node.start();
+  cluster.run(30_000, () => node.ready || !node.up);
+  expect(node.failure).toBeNull();
+  const { hash, hashRevision } = wait<{ hash: number; hashRevision: number }>(cluster, (cb) =>
+    node.enter((member) => member.hashKv(0, { ok: (value) => cb(null, value), fail: cb })),
+  );
+  node.crash('process');
+  return `${opened}, hash ${hash} at ${hashRevision}`;
+}
+
+/** An etcd must find all of its files or exit: with a database and without its log, it would begin a new cluster. */
+function expectSafeForEtcd(node: SimNode, etcd: Files): void {
+  if (wasImported(node.disk, '/m1')) return;
+  const lacking = changed(etcd, filesOf(node.disk));
+  // Between two renames there is no database. etcd then exits, or rebuilds it from a log that has all entries.
+  expect(lacking).toEqual(node.disk.isDirectory('/m1/member/snap') ? [] : ['/m1/member/snap/db']);
+}
+
+function crashAtEveryStep(seed: number, walDir: string, modesAt: (step: number) => readonly CrashMode[]): void {
+  const tuning = { walSegmentBytes: 4096 };
+  const lab = new DiskLab({ seed, size: 1, config: { walDir }, tuning });
+  lab.start();
+  lab.load(900);
+  lab.cluster.run(20);
+  const original = lab.nodes[0]!;
+  original.crash('process');
+  const etcd = asEtcd(lab.cluster, original);
+  const expected = startAndDescribe(lab.cluster, original);
+
+  let step = 0;
+  for (let isCut = true; isCut; step++) {
+    for (const mode of modesAt(step)) {
+      const cluster = new SimCluster({ seed: seed + step, size: 1, config: { walDir, importEtcdData: true }, tuning });
+      const node = cluster.nodes[0]!;
+      putFiles(node.disk, etcd);
+      isCut = importUntil(cluster, node, step, mode);
+      expectSafeForEtcd(node, etcd);
+      // The start that takes up the work may crash too.
+      importUntil(cluster, node, cluster.rng.below(step + 1), cluster.rng.pick(MODES));
+      expectSafeForEtcd(node, etcd);
+      expect(startAndDescribe(cluster, node), `after a crash (${mode}) at step ${step}`).toBe(expected);
+      const files = filesOf(node.disk);
+      expect(changed(keptAs(etcd), files)).toEqual([]);
+      expect([...files.keys()].filter((path) => path.includes('/importing/'))).toEqual([]);
+    }
+  }
+  expect(step).toBeGreaterThan(80);
+}
+
+describe('an import that crashes at any step is finished by the next start', () => {
+  test('with the same ids, vote, log and hash', () => crashAtEveryStep(1, '', (step) => [MODES[step % 5]!]), 120_000);
+
+  test.each(['', '/log'])(
+    'whatever a power cut loses, with --wal-dir=%s',
+    { ...extended, timeout: 120_000 },
+    (walDir) => crashAtEveryStep(2, walDir, () => MODES),
+  );
+});
+
+describe('a cluster whose members are killed and imported one by one under load', () => {
+  test.each([1, 4])('loses no acknowledged write and finds no divergence (seed %i)', (seed) => {
+    const tuning = { stateHashEvery: 4, stateHashCheckMs: 200 };
+    const lab = new DiskLab({ seed, config: { importEtcdData: true, walDir: seed % 2 ? '' : '/log' }, tuning });
+    const { cluster } = lab;
+    if (seed % 4 === 0) lab.restore();
+    lab.start();
+    for (const node of lab.nodes) {
+      lab.load(500);
+      lab.put(node);
+      cluster.run(cluster.rng.below(8));
+      node.crash('process');
+      putFiles(node.disk, asEtcd(cluster, node));
+      importUntil(cluster, node, cluster.rng.below(150), cluster.rng.pick(MODES));
+      node.start();
+      lab.until(30_000, `${node.name} serves`, () => node.ready);
+      expect([wasImported(node.disk, node.config.dataDir), lab.withheld(node)]).toEqual([true, false]);
+      lab.load(1500);
+    }
+    lab.settle();
+    expect(lab.failures.filter(({ err }) => err !== ENDED)).toEqual([]);
+    expect(lab.lines.filter(({ level }) => level === 'error')).toEqual([]);
+  });
+});
