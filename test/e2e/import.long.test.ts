@@ -6,7 +6,7 @@ import { importEach, importUnderLoad } from '../support/import/in-place.js';
 import { LoneEtcd, RELEASES } from '../support/import/lone-etcd.js';
 import { ApiServer } from '../support/kube-apiserver.js';
 import { sleep } from '../support/member-process.js';
-import { MixedCluster } from '../support/mixed-cluster.js';
+import { MixedCluster, shortLogFlags } from '../support/mixed-cluster.js';
 import { skipFor } from '../support/tiers.js';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -35,6 +35,33 @@ describe.each(RELEASES)('the import of %s', (release) => {
       const flags = [...lone.identity, ...bump, '--initial-cluster-token=other'];
       await lone.run('etcdutl', ['snapshot', 'restore', 'backup.db', ...flags]);
       await expectAsEtcd(lone, hasWalDir ? 1021 : 0);
+    }),
+  );
+
+  test('takes members that were all killed, one of them after a snapshot from the leader', options, async () => {
+    const cluster = await MixedCluster.start(['etcd', 'etcd', 'etcd'], { flags: shortLogFlags(50) });
+    try {
+      const { process: lagging } = cluster.member('m3');
+      await lagging.stop();
+      await cluster.fill('k', 300);
+      lagging.start();
+      await lagging.ready(60_000);
+      expect(lagging.log()).toContain('applied snapshot');
+      const expected = [await cluster.hashes(), await cluster.ctl('member', 'list')];
+      await Promise.all(cluster.members.map(({ process }) => process.kill9()));
+      await Promise.all(cluster.members.map(({ name }) => cluster.startAsKeel(name, ['--import-etcd-data'])));
+      expect([await cluster.hashes(), await cluster.ctl('member', 'list')]).toEqual(expected);
+    } finally {
+      await cluster.dispose();
+    }
+  });
+
+  test('takes a member whose database has none of its entries yet', options, () =>
+    LoneEtcd.with(release, false, async (lone) => {
+      await lone.start('etcd', ['--backend-batch-interval=1h']);
+      await fill(lone, 20);
+      await lone.kill();
+      await expectAsEtcd(lone, 0);
     }),
   );
 

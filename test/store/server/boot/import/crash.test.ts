@@ -72,7 +72,7 @@ function crashAtEveryStep(seed: number, walDir: string, modesAt: (step: number) 
 }
 
 describe('an import that crashes at any step is finished by the next start', () => {
-  test('with the same ids, vote, log and hash', () => crashAtEveryStep(1, '', (step) => [MODES[step % 5]!]), 120_000);
+  test('with the same ids, vote, log and hash', () => crashAtEveryStep(1, '', (step) => [MODES[step % 5]!]));
 
   test.each(['', '/log'])(
     'whatever a power cut loses, with --wal-dir=%s',
