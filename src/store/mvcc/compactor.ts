@@ -244,11 +244,13 @@ export class Compactor {
     const lowest = this.#lowest;
     this.#lowest = Number.POSITIVE_INFINITY;
     space.rowsMayBeGone = false;
-    if (target === space.finishedCompactRev) return;
-    space.finishedCompactRev = target;
-    failpoint('compactBeforeSetFinishedCompact');
-    putMark(space, FINISHED_COMPACT, target);
-    failpoint('compactAfterSetFinishedCompact');
+    // A walk that is repeated after a checkpoint has deleted the tombstones that waited for it.
+    if (target !== space.finishedCompactRev) {
+      space.finishedCompactRev = target;
+      failpoint('compactBeforeSetFinishedCompact');
+      putMark(space, FINISHED_COMPACT, target);
+      failpoint('compactAfterSetFinishedCompact');
+    }
     if (lowest <= target) {
       space.backend.reclaim(Bucket.key, encodeRevision(lowest, 0, false), encodeRevision(target + 1, 0, false));
     }

@@ -27,6 +27,19 @@ describe('the range that a compaction reclaims in the backend', () => {
     expect(reclaimed(subject, 7)).toEqual([]);
   });
 
+  it('has the tombstones that waited for a newer checkpoint of the index', () => {
+    const subject = new TestStore();
+    subject.apply((store) => store.applyPut(put('a')));
+    subject.store.checkpoint()!.close();
+    subject.apply((store) => store.applyDeleteRange({ key: 'a', rangeEnd: '', prevKv: false }));
+    subject.apply((store) => store.applyPut(put('b')));
+    reclaimed(subject, 4);
+    const reclaim = vi.spyOn(subject.backend, 'reclaim');
+    subject.store.checkpointed(4);
+    subject.loop.run();
+    expect(reclaim.mock.calls.map(([, gte]) => gte.toString('hex'))).toEqual([at(3)]);
+  });
+
   it('begins at the first revision if a crash interrupted the compaction', () => {
     let resting = true;
     const compactionPause = (resume: () => void): void => {
