@@ -1,9 +1,9 @@
-/** `node dist/sim/lines.js [flags of npm run sim]`: runs seeds, and prints the lines of the backend that none of them ran. */
+/** `node dist/sim/lines.js [flags of npm run sim]`: runs seeds, and prints the lines that read or free stored values and never ran. */
 import { readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
 
-const BACKEND = '/store/storage/backend/';
+const FOLDERS = /store\/(storage\/backend|mvcc\/read)\/.*/;
 
 /** Returns the numbers and texts of the lines whose first word was never run. */
 function missedLines({ url, functions }: Profiler.ScriptCoverage): string[] {
@@ -17,7 +17,7 @@ function missedLines({ url, functions }: Profiler.ScriptCoverage): string[] {
   return text.split('\n').flatMap((line, i) => {
     const isMissed = /^\s*[\w#]/.test(line) && wasRun[offset + line.search(/\S/)] === 0;
     offset += line.length + 1;
-    return isMissed ? [`${url.slice(url.indexOf(BACKEND) + 1)}:${i + 1}: ${line.trim()}`] : [];
+    return isMissed ? [`${FOLDERS.exec(url)![0]}:${i + 1}: ${line.trim()}`] : [];
   });
 }
 
@@ -28,7 +28,9 @@ await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 await import('./main.js');
 const { result } = await session.post('Profiler.takePreciseCoverage');
-// The backend in memory is for tests, and stores nothing.
-const scripts = result.filter(({ url }) => url.includes(BACKEND) && !url.endsWith('/memory-backend.js'));
+// The backend in memory stores nothing.
+const scripts = result.filter(({ url }) => FOLDERS.test(url) && !url.endsWith('/memory-backend.js'));
 const missed = scripts.flatMap(missedLines);
-process.stdout.write([`${missed.length} lines of the built backend were not run`, ...missed, ''].join('\n'));
+process.stdout.write(
+  [`${missed.length} built lines of the backend and of reads were not run`, ...missed, ''].join('\n'),
+);

@@ -1,6 +1,6 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { BackendCursor, BackendPin, StoredBackend } from '../../store/storage/backend/index.js';
-import { Bucket, openBackend } from '../../store/storage/backend/index.js';
+import type { BackendCursor, BackendPin, StoredBackend, StoredRows } from '../../store/storage/backend/index.js';
+import { Bucket, checkedCounters, openBackend, readOnlyStore, withValues } from '../../store/storage/backend/index.js';
 import { SimCluster } from '../cluster.js';
 import { diskDefaults } from '../disk-faults.js';
 import type { SimNode } from '../node.js';
@@ -9,7 +9,7 @@ import { beyondBounds, deletedRemains, measure, tooManyOpen, valueFiles } from '
 const DIR = '/drill';
 const STORE = `${DIR}/db-1`;
 const ALL = [Buffer.alloc(1), Buffer.from([0xff])] as const;
-const ROUNDS = 6;
+const ROUNDS = 7;
 /** Longer than the backend waits for a reader, and then before it tries again. */
 const REST_MS = 8000;
 /** Free space of a nearly full disk: less than the live values of a large file, and enough to copy a few. */
@@ -76,6 +76,8 @@ class Drill {
       restarts: () => this.#restarts(),
       'an interruption': () => this.#interruption(),
       'a disk error': () => this.#diskError(),
+      'a short-lived row': () => this.#shortLivedRow(),
+      'an offline tool': () => this.#offlineTool(),
       'a defragmentation': () => this.#defragment(),
     };
     this.#open();
@@ -89,7 +91,8 @@ class Drill {
     }
     this.#finishReaders();
     this.#mustBeInBounds();
-    this.#damage();
+    if (this.#rng.chance(1, 4)) this.#lostFile();
+    else this.#damage();
   }
 
   get #rows(): readonly number[] {
@@ -191,6 +194,51 @@ class Drill {
     stores.clearFaults();
   }
 
+  /** A large row that is deleted before its flush must leave neither a pointer nor bytes behind. */
+  #shortLivedRow(): void {
+    const rows = this.#newRows(3);
+    this.#apply(rows, []);
+    this.#compact(rows.slice(1, 2));
+    this.#wait((cb) => this.#backend.flush(cb));
+  }
+
+  /** keelutl reads the files of a closed store by itself. */
+  #offlineTool(): void {
+    this.#finishReaders();
+    this.#wait((cb) => this.#backend.close(cb));
+    this.#node.crash('process');
+    const { disk, timers } = this.#node.startTool();
+    const rows = withValues(disk, STORE, this.#storedRows);
+    const store = readOnlyStore(rows, checkedCounters(rows), timers);
+    this.#mustRead(store.scan(Bucket.key, ...ALL), this.#rows);
+    const values = this.#wait<(Buffer | undefined)[]>((cb) => store.getMany(Bucket.key, this.#rows.map(keyOf), cb));
+    this.#must(this.#rows.every((row, i) => values[i]?.equals(rowOf(row))) ? null : 'an offline read is wrong');
+    this.#open();
+    this.#write(1);
+  }
+
+  readonly #storedRows: StoredRows = (gte, lt) =>
+    this.#node.stores
+      .rows(STORE)
+      .filter(({ key }) => key.compare(gte) >= 0 && key.compare(lt) < 0)
+      .map(({ key, value }) => [key, value]);
+
+  /** A store that lacks a value file must not open, and a tool that salvages it must be told of each lost row. */
+  #lostFile(): void {
+    this.steps.push('a lost file');
+    this.#write(2);
+    this.#wait((cb) => this.#backend.close(cb));
+    this.#node.crash('process');
+    this.#node.disk.unlink(`${STORE}/${valueFiles(this.#node, STORE).at(-1)}`);
+    const env = this.#node.startTool();
+    const err = this.#attempt((cb) => openBackend(env, DIR, {}, cb));
+    this.#must(/is gone/.test(`${err}`) ? null : `a store that lacks a value file opens with ${err}`);
+    let told = 0;
+    const rows = [...withValues(env.disk, STORE, this.#storedRows, () => told++)(...ALL)];
+    const lost = rows.filter(([, value]) => value.length === 0).length;
+    this.#must(told > 0 && told === lost ? null : `${lost} rows are lost, and ${told} were reported`);
+  }
+
   #defragment(): void {
     if (this.#rng.chance(1, 2)) this.#beginReader();
     this.#compact(this.#rng.chance(1, 2) ? this.#rows.filter(() => this.#rng.chance(1, 12)) : undefined);
@@ -258,7 +306,7 @@ class Drill {
   #open(): void {
     if (this.#node.up) this.#node.crash('process');
     const env = this.#node.startTool();
-    const options = { paranoid: true, largeRowBytes: 100, valueFileBytes: this.#fileBytes };
+    const options = { paranoid: true, largeRowBytes: 100, valueFileBytes: this.#fileBytes, numbersMax: 16 };
     this.#backend = this.#wait((cb) => openBackend(env, DIR, options, cb));
     this.#node.disk.fsyncDir('/');
   }
