@@ -161,10 +161,3 @@ export const Health = service('grpc.health.v1.Health', {
 export const RPCS: readonly Rpc[] = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election, Health].flatMap(
   (table) => Object.values(table) as Rpc[],
 );
-
-/** Finds the rpc of a request's :path; undefined: none. */
-export function rpcAt(path: string): Rpc | undefined {
-  BY_PATH ??= new Map(RPCS.map((rpc) => [rpc.path, rpc]));
-  return BY_PATH.get(path);
-}
-let BY_PATH: Map<string, Rpc> | null = null;

@@ -205,15 +205,6 @@ export interface WatchState {
   readonly fragment: boolean;
 }
 
-/** State of a response that only has events. */
-export const WATCH_EVENTS: WatchState = {
-  created: false,
-  canceled: false,
-  compactRevision: 0,
-  cancelReason: '',
-  fragment: false,
-};
-
 /** Encodes a WatchResponse around events that all watchers share. @param events marshalled Events, copied unchanged */
 export function encodeWatchResponse(
   header: ResponseHeader | null,

@@ -16,7 +16,6 @@ export { withExpiries } from './leases.js';
 export { checkLocks, type Denial, type Holding, type LockAnswers, type SeenLeader } from './locks.js';
 export { advance, applyEvents, emptyModel, evaluate, type ModelState, sameResponse } from './model.js';
 export { checkMonotonic } from './monotonic.js';
-export { storeCalls, storeModel } from './store-model.js';
 export { type SweepInput, type SweepResult, sweep } from './sweep.js';
 export { checkWatch, checkWatches, type WatchBatch, type WatchRecord } from './watch.js';
 export { type Call, type SequentialModel, searchLinearization, type WglResult } from './wgl.js';

@@ -5,7 +5,7 @@ export { entryBytes } from './log.js';
 export { MESSAGE_NAMES, Message, MessageKind, NO_ENTRIES } from './message.js';
 export { Raft } from './raft.js';
 export { Ready } from './ready.js';
-export { type PeerStatus, PROGRESS_NAMES, ProgressState, type RaftStatus } from './status.js';
+export { type PeerStatus, ProgressState, type RaftStatus } from './status.js';
 export {
   type ConfState,
   type HardState,

@@ -4,8 +4,6 @@ import type { NodeId, Role } from './types.js';
 export const ProgressState = { Probe: 0, Replicate: 1, Snapshot: 2 } as const;
 export type ProgressState = (typeof ProgressState)[keyof typeof ProgressState];
 
-export const PROGRESS_NAMES: readonly string[] = ['probe', 'replicate', 'snapshot'];
-
 export interface PeerStatus {
   readonly id: NodeId;
   /** 0 <= match < next */

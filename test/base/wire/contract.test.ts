@@ -1,7 +1,7 @@
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import type { AnyCodec, NamedField } from '../../../src/base/wire/index.js';
-import { RPCS, rpcAt } from '../../../src/base/wire/index.js';
+import { RPCS } from '../../../src/base/wire/index.js';
 import { codecs, root, typeOf } from './oracle.js';
 
 const PROTO_TYPE: Record<string, string> = {
@@ -104,8 +104,7 @@ describe('the service table matches proto/', () => {
   });
 
   test('and has unique paths, by which rpcs are found', () => {
-    for (const rpc of RPCS) expect(rpcAt(rpc.path)).toBe(rpc);
-    expect(rpcAt('/etcdserverpb.KV/Nope')).toBeUndefined();
+    expect(new Set(RPCS.map(({ path }) => path)).size).toBe(RPCS.length);
     const paths = RPCS.flatMap((rpc) => rpc.gateway);
     expect(new Set(paths).size).toBe(paths.length);
   });

@@ -7,7 +7,7 @@ import {
   makeTxnRequest,
   OpKind,
   PutRequest,
-  rpcAt,
+  RPCS,
   TxnRequest as TxnRequestCodec,
   WireError,
 } from '../../../src/base/wire/index.js';
@@ -26,7 +26,7 @@ test('the fixture of malformed requests is complete', () => {
 test.each(lines.map((m): [string, string, string] => [m[1] ?? '', m[2] ?? '', m[3] ?? '']))(
   'a request to %s with the bytes %s has the same verdict as in etcd: %s',
   (path, hex, text) => {
-    const codec = rpcAt(path)?.request as Codec<unknown>;
+    const codec = RPCS.find((rpc) => rpc.path === path)?.request as Codec<unknown>;
     expect(verdict(codec, Buffer.from(hex === '-' ? '' : hex, 'hex'))).toBe(text);
   },
 );

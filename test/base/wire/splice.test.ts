@@ -61,7 +61,8 @@ test('an Event and a WatchResponse from marshalled parts equal the encoded messa
       expect(bytes).toEqual(wire.WatchResponse.encode({ header: h, watchId, ...s, events }));
     }),
   );
-  expect(wire.encodeWatchResponse(null, 7, wire.WATCH_EVENTS, [])).toEqual(wire.WatchResponse.encode({ watchId: 7 }));
+  const plain = { created: false, canceled: false, compactRevision: 0, cancelReason: '', fragment: false };
+  expect(wire.encodeWatchResponse(null, 7, plain, [])).toEqual(wire.WatchResponse.encode({ watchId: 7 }));
 });
 
 describe('a TxnResponse from marshalled parts', () => {

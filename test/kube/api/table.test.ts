@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ageSince, humanDuration } from '../../../src/kube/api/age.js';
-import { parseJsonPath, plainFields, readJsonPath } from '../../../src/kube/api/selectors/json-path.js';
+import { parseJsonPath, readJsonPath } from '../../../src/kube/api/selectors/json-path.js';
 import { makeTable, parseIncludeObject } from '../../../src/kube/api/table.js';
 
 describe('ages', () => {
@@ -114,7 +114,5 @@ describe('JSON paths', () => {
   it('are refused for bad syntax', () => {
     for (const text of ['.a[', '.a[x]', '.a..b', '.a[?(b)]', '.a[?(@.b==c)]'])
       expect(() => parseJsonPath(text)).toThrow();
-    expect(plainFields(parseJsonPath('.spec.replicas'))).toEqual(['spec', 'replicas']);
-    expect(plainFields(parseJsonPath('.spec.a[0]'))).toBeUndefined();
   });
 });

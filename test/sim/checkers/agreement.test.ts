@@ -1,10 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LogRevision, OpRecord, Response } from '../../../src/sim/checkers/index.js';
-import { isLinearizable, searchLinearization, storeCalls, storeModel, sweep } from '../../../src/sim/checkers/index.js';
+import { isLinearizable, searchLinearization, sweep } from '../../../src/sim/checkers/index.js';
 import { check } from '../../support/fc.js';
 import type { History } from './history-generator.js';
 import { histories } from './history-generator.js';
+import { storeCalls, storeModel } from './store-model.js';
 
 /** The search, with the log pinned by a read of it after everything else. */
 function searchAccepts({ records, log }: History): boolean {

@@ -141,13 +141,3 @@ function holds(step: Filter, item: JsonValue): boolean {
     }
   }
 }
-
-/** Fields of a path without indexes and filters (`.spec.replicas`), otherwise undefined. */
-export function plainFields(path: JsonPath): string[] | undefined {
-  const names: string[] = [];
-  for (const step of path) {
-    if (!('field' in step)) return undefined;
-    names.push(step.field);
-  }
-  return names;
-}

@@ -49,11 +49,6 @@ export function describe(ref: string, field?: string): string | undefined {
   return all().get(`${ref}.${field}`) ?? COMMON[field];
 }
 
-/** Number of types and fields with a description. */
-export function describedCount(): number {
-  return all().size;
-}
-
 /** Types and fields with a description. */
 export function describedNames(): readonly (readonly [ref: string, field?: string])[] {
   return [...all().keys()].map((name) => {

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import type { Schema } from '../../../../src/kube/api/schema/schema.js';
 import { fieldSchemaOf } from '../../../../src/kube/api/schema/schema.js';
 import { defaultNames } from '../../../../src/kube/api/types/defaults.js';
-import { describedCount, describedNames } from '../../../../src/kube/api/types/describe.js';
+import { describedNames } from '../../../../src/kube/api/types/describe.js';
 import { enumNames } from '../../../../src/kube/api/types/enums.js';
 import { allRefs, findMessage, isTopLevel, refOf } from '../../../../src/kube/api/types/groups.js';
 import { schemaOf, schemaOfKind } from '../../../../src/kube/api/types/index.js';
@@ -113,7 +113,7 @@ describe('a schema', () => {
   });
 
   test('has descriptions for commonly used fields', () => {
-    expect(describedCount()).toBeGreaterThan(450);
+    expect(describedNames().length).toBeGreaterThan(450);
     expect(at(deployment, 'spec.replicas').description).toBe('How many pods. Default 1.');
     expect(at(deployment, 'spec.template.spec.containers.[].image').description).toContain('image');
     expect(at(deployment, 'spec').description).toBe('What is wanted.');

@@ -1,7 +1,7 @@
-import type { KvEvent, LogRevision, OpRecord } from './history.js';
-import type { ModelState } from './model.js';
-import { advance, emptyModel, evaluate, sameResponse } from './model.js';
-import type { Call, SequentialModel } from './wgl.js';
+import type { KvEvent, LogRevision, OpRecord } from '../../../src/sim/checkers/history.js';
+import type { ModelState } from '../../../src/sim/checkers/model.js';
+import { advance, emptyModel, evaluate, sameResponse } from '../../../src/sim/checkers/model.js';
+import type { Call, SequentialModel } from '../../../src/sim/checkers/wgl.js';
 
 /** State of the whole store for the search, with the log that led to it. */
 export interface StoreState {
