@@ -1,7 +1,13 @@
 /** `keel ui URL...`: the page of a member, for an etcd, which has none. */
 
-import { createServer } from 'node:http';
+import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
+import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { connect } from 'node:net';
+import { json } from 'node:stream/consumers';
+import { trustIn } from '../../base/pki/authorities.js';
+import { connectTls } from '../../base/pki/x509/connect.js';
 import { PageFile } from '../../base/util/page-file.js';
 import { outliveReaders } from '../closed-pipes.js';
 
@@ -52,13 +58,12 @@ async function membersOf(urls: readonly string[]): Promise<readonly string[]> {
   const reasons: string[] = [];
   for (const url of urls) {
     try {
-      const request = { method: 'POST', body: '{}', signal: AbortSignal.timeout(ANSWER_MS) };
-      const response = await fetch(`${url}/v3/cluster/member/list`, request);
+      const response = await askForMembers(new URL('/v3/cluster/member/list', url));
       // With authentication on, only users may see the members; the given URLs do then.
-      const answer = (await response.json().catch(() => null)) as { members?: { clientURLs?: string[] }[] } | null;
+      const answer = (await json(response).catch(() => null)) as { members?: { clientURLs?: string[] }[] } | null;
       const advertised = (answer?.members ?? []).flatMap(({ clientURLs = [] }) => clientURLs);
       if (answer !== null) return advertised.filter((one) => URL.canParse(one)).map(originOf);
-      reasons.push(`${url} answers with status ${response.status} and no JSON: ${otherPort(url)}`);
+      reasons.push(`${url} answers with status ${response.statusCode} and no JSON: ${otherPort(url)}`);
     } catch (err) {
       reasons.push(whyNot(url, ((err as Error).cause ?? err) as NodeJS.ErrnoException));
     }
@@ -66,19 +71,33 @@ async function membersOf(urls: readonly string[]): Promise<readonly string[]> {
   throw new Error(reasons.join('\n'));
 }
 
+/** `fetch` would verify the certificate by Node's rules, which are not those of Keel's other commands. */
+async function askForMembers(url: URL): Promise<IncomingMessage> {
+  const isTls = url.protocol === 'https:';
+  const to = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || (isTls ? 443 : 80)) };
+  const call = request({
+    method: 'POST',
+    path: url.pathname,
+    headers: { host: url.host },
+    signal: AbortSignal.timeout(ANSWER_MS),
+    createConnection: () => (isTls ? connectTls(to, trustIn(undefined)) : connect(to)),
+  });
+  return (await once(call.end('{}'), 'response'))[0];
+}
+
 function whyNot(url: string, { code = '', message }: NodeJS.ErrnoException): string {
-  if (/ALERT_(CERTIFICATE_REQUIRED|BAD_CERTIFICATE|HANDSHAKE_FAILURE)/.test(code)) {
+  if (/alert (certificate required|bad certificate|handshake failure)/.test(message)) {
     return `${url} requires a client certificate, which the page cannot send; keelctl can, with --cert and --key`;
   }
-  if (/SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code)) {
+  if (message.includes('unknown authority')) {
     return (
-      `the certificate of ${url} is from an unknown authority (${message}). Run this command with ` +
+      `the certificate of ${url} is from an unknown authority. Run this command with ` +
       'NODE_EXTRA_CA_CERTS=<ca.pem>, and add that file to the authorities of the browser, which calls the member itself'
     );
   }
-  if (/CERT/.test(code)) return `the certificate of ${url} is refused: ${message}`;
-  if (code.startsWith('ERR_SSL')) return `${url} does not answer with TLS (${code}): try http://`;
-  if (/^(ECONNRESET|EPIPE|UND_ERR_SOCKET|HPE_)/.test(code)) return `${url} closes the connection: ${otherPort(url)}`;
+  if (message.startsWith('tls: ')) return `the certificate of ${url} is refused: ${message}`;
+  if (/^(ERR_SSL|EPROTO$)/.test(code)) return `${url} does not answer with TLS (${code}): try http://`;
+  if (/^(ECONNRESET|EPIPE|HPE_)/.test(code)) return `${url} closes the connection: ${otherPort(url)}`;
   return `nobody answers at ${url} (${message || code})`;
 }
 
@@ -97,12 +116,12 @@ function serve(urls: readonly string[], members: readonly string[], port: number
     '/page.css': new PageFile('page.css'),
     '/page.js': new PageFile('page.js'),
   };
-  const server = createServer((request, response) => {
-    const file = files[request.url ?? ''];
+  const server = createServer(({ url = '' }, response) => {
+    const file = files[url];
     if (file === undefined) return void response.writeHead(404).end();
     const { status, headers, body } = file.answer([...urls, ...members], () => undefined);
     // The URLs are origins, which hold no quotes.
-    const text = request.url === '/' ? body.toString().replace('name="members" content=""', told(urls)) : body;
+    const text = url === '/' ? body.toString().replace('name="members" content=""', told(urls)) : body;
     response.writeHead(status, { ...headers, 'Cache-Control': 'no-store' }).end(text);
   });
   server.on('error', (err) => fail(err.message, 1));
