@@ -208,6 +208,10 @@ class GrpcConnection implements Connection {
     if (code === GrpcCode.INTERNAL && details.startsWith('Failed to start HTTP/2 stream')) {
       return makeStatus(GrpcCode.UNAVAILABLE, details, false);
     }
+    // Node 24 fails the write of a large request before grpc-js sees that the server has refused its stream.
+    if (code === GrpcCode.UNAVAILABLE && /^Write error: .*NGHTTP2_REFUSED_STREAM$/.test(details)) {
+      return makeStatus(code, 'Stream refused by server', false);
+    }
     if (code !== GrpcCode.UNAVAILABLE || !NEVER_SENT.test(details)) return makeStatus(code, details);
     return makeStatus(code, connectError(details, this.#endpoint, this.#options.tls !== null), false);
   }
