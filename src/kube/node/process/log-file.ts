@@ -265,6 +265,8 @@ export class LogFile {
         if (err !== null) truncateSync(this.path, 0);
         writeFileSync(`${this.path}.times`, this.#marks.map(textOf).join(''));
       });
+      // The container may have written much meanwhile, and nothing since.
+      if (err === null && this.#size - hole > 2 * keepBytes) this.#cut();
     });
   }
 
