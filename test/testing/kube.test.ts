@@ -23,7 +23,7 @@ test.each([
   [{ node: 1 }, 'Did you mean nodes?'],
   [{ nodes: '2' }, 'nodes must be a whole number'],
   [{ flags: { node: 'process' } }, 'flag "node"'],
-  [{ flags: { controllers: 'no-such' } }, /keel kube ended with status 1\n.*no-such/],
+  [{ flags: { controllers: 'no-such' } }, /keel kube ended with status 1\n.*no-such/s],
 ])('startTestKube(%j) is refused with the reason', async (options, reason) => {
   await expect(startTestKube(options as never)).rejects.toThrow(reason);
 });

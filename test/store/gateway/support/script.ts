@@ -141,7 +141,11 @@ function ask(
       const quiet = setTimeout(done, PATIENCE_MS);
       response.on('data', (chunk: Buffer) => {
         text += chunk.toString();
-        if (text.split('\n').length > linesMax) done();
+        const lines = text.split('\n');
+        if (lines.length <= linesMax) return;
+        // Further lines may have come in the same chunk.
+        text = `${lines.slice(0, linesMax).join('\n')}\n`;
+        done();
       });
       response.on('end', done);
     });
