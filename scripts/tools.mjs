@@ -41,6 +41,7 @@ const TOOLS = {
   'keel-0.1.0': { version: 'd709a91a', install: buildRelease },
   'keel-0.2.0': { version: 'bbd08b56', install: buildRelease },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
+  'kubernetes-1.34': { version: '1.34.3', install: fromConda('kubernetes-server'), isOptional: true },
   benchmark: { version: '3.7.3', install: buildBenchmark, isOptional: true },
   coredns: { version: '1.8.4', install: fromConda('coredns'), isOptional: true },
 };

@@ -51,6 +51,7 @@ const PROGRAMS = {
   'kube-controller-manager': { tool: 'kubernetes' },
   'kube-scheduler': { tool: 'kubernetes' },
   kubeadm: { tool: 'kubernetes' },
+  'kubelet-1.34': { tool: 'kubernetes-1.34', names: [] },
   kubelet: { tool: 'kubernetes' },
   'kube-proxy': { tool: 'kubernetes' },
   containerd: { tool: 'containers', names: [] },

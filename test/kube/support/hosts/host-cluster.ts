@@ -47,8 +47,8 @@ export class HostCluster {
     this.nodes = nodes;
   }
 
-  /** Boots and connects the hosts. Nothing runs on them yet. */
-  static async boot(names: readonly string[]): Promise<HostCluster> {
+  /** Boots and connects the hosts. Nothing runs on them yet. @param nodeBin folder with another kubeadm and kubelet */
+  static async boot(names: readonly string[], nodeBin?: string): Promise<HostCluster> {
     const dir = mkdtempSync(join(tmpdir(), 'keel-hosts-'));
     const folders = (['kubectl', 'kubeadm', 'kubelet', 'containerd', 'runc'] as const).map((name) =>
       dirname(program(name)),
@@ -59,6 +59,7 @@ export class HostCluster {
       KUBECONFIG: `${dir}/kube/admin.kubeconfig`,
     });
     const nodes: Host[] = [];
+    if (nodeBin !== undefined) env.PATH = `${nodeBin}:${env.PATH}`;
     for (const [i, name] of names.entries()) nodes.push(await Host.boot(dir, name, `192.168.77.${11 + i}`, env));
     await control.connect(nodes);
     return new HostCluster(dir, control, nodes);
@@ -83,12 +84,17 @@ export class HostCluster {
 
   /** Installs kube-proxy and CoreDNS, and makes the nodes ready for `kubeadm join`. @param more archives of further images */
   async prepareNodes(more: readonly string[] = []): Promise<void> {
+    await this.installRuntime([...(await this.#installAddons()), ...more]);
+  }
+
+  /** Makes the nodes ready for `kubeadm join`, without add-ons. @param more archives of further images */
+  async installRuntime(more: readonly string[] = []): Promise<void> {
     const busybox = withBusybox(program('busybox'), {
       tags: [IMAGE, PAUSE_IMAGE],
       programs: {},
       config: { Cmd: ['sleep', '86400'] },
     });
-    const images = [buildImage(this.dir, busybox), ...(await this.#installAddons()), ...more];
+    const images = [buildImage(this.dir, busybox), ...more];
     await Promise.all(this.nodes.map((host) => installContainers(host, images)));
   }
 
