@@ -45,7 +45,7 @@ export function checkLogFolder(disk: Disk, folders: Folders): void {
     );
   }
   const consent = notePath(dataDir, 'log');
-  if (!hasStarted(disk, folders) || disk.size(consent) >= 0) return;
+  if (!hasStarted(disk, folders) || disk.size(consent) >= 0 || disk.size(replacingNote(dataDir)) >= 0) return;
   throw new ConfigError(
     `${dir} holds no log, and that of ${dataDir} was last in ${before}; mount its disk, or correct --wal-dir. If the log is lost, create the empty file ${consent} to have it rebuilt from the peers`,
   );
@@ -74,6 +74,11 @@ function nameOf({ nodeId, clusterId }: Metadata): string {
   return `member ${hex(nodeId)} of cluster ${hex(clusterId)}`;
 }
 
+/** Empty file that exists from before a repair sets the log aside until there is a new one. No disk is missing meanwhile. */
+export function replacingNote(dataDir: string): string {
+  return `${memberFolder(dataDir)}/wal.replacing`;
+}
+
 /** File in `member/` with the path of a separate log. */
 const PATH_NOTE = 'wal.path';
 
@@ -83,10 +88,14 @@ function lastFolder(disk: Disk, dataDir: string): string | null {
 }
 
 /**
- * Notes where the log is, so that a start without --wal-dir is refused.
+ * Notes where the log is, so that a start without --wal-dir, or without its disk, is refused.
  * @param member folder that is `<data-dir>/member`, or will be
  */
 export function noteLogFolder(disk: Disk, folders: Folders, member = memberFolder(folders.dataDir)): void {
+  if (disk.size(replacingNote(folders.dataDir)) >= 0) {
+    disk.unlink(replacingNote(folders.dataDir));
+    disk.fsyncDir(member);
+  }
   const now = hasSeparateLog(folders) ? resolve(logFolder(folders)) : null;
   if (now === lastFolder(disk, folders.dataDir)) return;
   const path = `${member}/${PATH_NOTE}`;

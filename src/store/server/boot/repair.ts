@@ -17,6 +17,7 @@ import {
   where,
 } from '../replication/damage.js';
 import { followsAnother, logHasOtherVoters } from './has-peers.js';
+import { replacingNote } from './log-folder.js';
 import type { Member } from './member.js';
 
 type OpenCallback = (err: Error | null, member: Member | null) => void;
@@ -187,6 +188,8 @@ function setAside(env: Env, config: Folders, parts: readonly DamagedPart[], dama
     const mark = markFile(dataDir);
     // Copy the mark, since it holds our vote and the new log needs it.
     bestEffort(() => write(disk, `${aside}/wal.synced`, disk.read(mark, 0, Math.max(0, disk.size(mark)))));
+    write(disk, replacingNote(dataDir), Buffer.alloc(0));
+    disk.fsyncDir(member);
     // Other files in the folder of --wal-dir are not ours.
     const segments = segmentsAmong(disk.list(log)).map(({ name }) => name);
     places.add(moveContent(disk, log, segments, aside, 'wal'));
