@@ -26,6 +26,8 @@ export interface MemberConfig {
   readonly maxWals: number;
   /** 0: 2 GiB; negative: no quota */
   readonly quotaBackendBytes: number;
+  /** Compacted revisions do not count against the quota, and NOSPACE clears by itself (maintenance/auto-defrag.ts); default false */
+  readonly autoDefrag?: boolean;
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
   readonly autoCompactionMode: 'periodic' | 'revision';
@@ -192,6 +194,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     snapshotCatchUpEntries: 5000,
     maxWals: 5,
     quotaBackendBytes: 0,
+    autoDefrag: false,
     maxRequestBytes: 1_572_864,
     maxTxnOps: 128,
     autoCompactionMode: 'periodic',

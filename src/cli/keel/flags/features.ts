@@ -100,6 +100,12 @@ export const OWN = group('Keel', [
     'Time for which every state in the backup stays restorable.',
   ],
   [
+    'auto-defrag',
+    'bool',
+    { config: 'autoDefrag' },
+    'Do not count space that a compaction has freed against the quota, and clear the NOSPACE alarm when there is room again.',
+  ],
+  [
     'on-disk-damage',
     'string',
     'repair',

@@ -9,13 +9,14 @@ import type { MemberParts } from '../replication/parts.js';
 import { AlarmAction, AlarmType } from '../state/alarms.js';
 import { Quota } from '../state/quota.js';
 import { AutoCompactor } from './auto-compactor.js';
+import { AutoDefrag } from './auto-defrag.js';
 import { CorruptionCheck } from './corruption-check.js';
 import { Divergence } from './divergence.js';
 import { mayRebuild, stopDiverged } from './divergence-repair.js';
 import { answerHashKv } from './hashes.js';
 
 export interface UpkeepParts
-  extends Pick<MemberParts, 'env' | 'config' | 'memberId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'alarms'> {
+  extends Pick<MemberParts, 'env' | 'config' | 'memberId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'alarms' | 'membership'> {
   readonly log: Logger;
   readonly proposer: { propose(kind: number, body: Buffer, done: Completion<never>): void };
   /** Runs `go` after a round of ReadIndex. */
@@ -31,6 +32,7 @@ export class Upkeep {
   readonly divergence: Divergence;
   readonly #parts: UpkeepParts;
   readonly #autoCompactor: AutoCompactor;
+  readonly #autoDefrag: AutoDefrag | null;
   #ending = false;
 
   constructor(parts: UpkeepParts) {
@@ -40,8 +42,9 @@ export class Upkeep {
       quotaBytes(config),
       {
         memberId,
+        clearsAlarm: config.autoDefrag === true,
         get size() {
-          return backend.size;
+          return config.autoDefrag ? backend.sizeInUse : backend.size;
         },
         proposeAlarm: (request, done) => {
           log.warn('message exceeded backend quota; raising alarm', {
@@ -53,6 +56,8 @@ export class Upkeep {
       },
       alarms,
     );
+    const proposeAlarm = this.#alarm.bind(this);
+    this.#autoDefrag = config.autoDefrag ? new AutoDefrag({ ...parts, quota: this.quota, proposeAlarm }) : null;
     this.corruption = new CorruptionCheck(
       {
         raft,
@@ -112,6 +117,7 @@ export class Upkeep {
   tick(now: number): void {
     if (this.#ending) return;
     this.#autoCompactor.tick(now);
+    this.#autoDefrag?.tick(now);
     this.corruption.tick(now);
     this.divergence.tick(now);
   }

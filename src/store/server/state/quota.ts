@@ -28,10 +28,15 @@ function branchCost(ops: readonly RequestOp[]): number {
   return cost;
 }
 
+/** Share of the quota below which --auto-defrag clears the alarm. With less room the next writes would raise it again. */
+const ROOM_BELOW = 0.95;
+
 export interface QuotaView {
   readonly memberId: bigint;
-  /** Bytes of the database: the high-water mark since the last defragmentation. */
+  /** Bytes of the database: the high-water mark since the last defragmentation, or with --auto-defrag those in use. */
   readonly size: number;
+  /** Whether this member clears its alarm as soon as it `hasRoom`. */
+  readonly clearsAlarm?: boolean;
   /** Proposes the alarm through the log. */
   proposeAlarm(request: AlarmRequest, done: Completion<unknown>): void;
 }
@@ -52,6 +57,10 @@ export class Quota {
     this.limit = limit;
     this.#view = view;
     this.#alarms = alarms;
+  }
+
+  get hasRoom(): boolean {
+    return this.#view.size < ROOM_BELOW * this.limit;
   }
 
   has(cost: number): boolean {
@@ -75,6 +84,8 @@ export class Quota {
   }
 
   #raise(done: Completion<never> | null): void {
+    // The request alone is too large. An alarm would be cleared at once, and raised again by each retry.
+    if (this.#view.clearsAlarm && this.hasRoom) return done?.fail(refusal('ERR_NO_SPACE'));
     if (this.#waiting !== null) {
       if (done !== null) this.#waiting.push(done);
       return;

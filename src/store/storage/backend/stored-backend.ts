@@ -390,9 +390,14 @@ export class StoredBackend implements Backend {
     }
   }
 
+  /** Sets `size` to `sizeInUse`, and leaves the files as they are. */
+  shrink(): void {
+    this.#sizes.total = this.#sizes.inUse;
+  }
+
   defragment(cb: Done = () => {}): void {
     this.#mustTakeWrites();
-    this.#sizes.total = this.#sizes.inUse;
+    this.shrink();
     const store = this.#store;
     this.#purge(store, (err) => {
       // A snapshot has replaced the store meanwhile, and it has no deleted rows.
