@@ -2,6 +2,7 @@ import { Rng } from '../base/util/rng.js';
 import type { MemberConfig, MemberTuning } from '../store/server/index.js';
 import { defaultTuning } from '../store/server/index.js';
 import type { FaultKind } from './faults/kinds.js';
+import { lostVolume } from './faults/lost-volume.js';
 import { FAULT_KINDS } from './faults/registry.js';
 import type { Overrides, Profile, SimOptions } from './options.js';
 import { drawClients } from './workload/client-kinds.js';
@@ -55,7 +56,25 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   // A slow reader's value, or a lister's keys, would alone exceed a small quota.
   const quota = others['slow-readers'] || others.listers ? { quotaBackendBytes: 0 } : {};
   const reads = others.listers ? drawReadLimits(root.split('read limits')) : {};
-  return { ...options, config: { ...options.config, ...quota }, tuning: { ...options.tuning, ...reads }, ...overrides };
+  const all = { ...options, config: { ...options.config, ...quota }, tuning: { ...options.tuning, ...reads } };
+  const losesVolumes =
+    overrides.faultKinds?.includes(lostVolume.name) ?? (!calm && root.split('lost volumes').chance(1, 6));
+  const mayRejoin = !overrides.others?.operators && !overrides.olderMember && overrides.beginning === undefined;
+  return { ...all, ...(losesVolumes && mayRejoin ? rejoining(all) : {}), ...overrides };
+}
+
+/**
+ * Options for members with --auto-rejoin. They start together, as they must. No operator changes the members, since a removal
+ * beside a lost volume can cost the quorum for good.
+ */
+function rejoining(drawn: SimOptions): Partial<SimOptions> {
+  return {
+    beginning: 'together',
+    olderMember: false,
+    others: { ...drawn.others, operators: 0 },
+    faultKinds: [...drawn.faultKinds, lostVolume.name],
+    config: { ...drawn.config, autoRejoin: true },
+  };
 }
 
 /** Draws limits under which a list of some hundred keys is a large read, and a few such lists fill the budget. */
@@ -117,8 +136,9 @@ function drawProfile(rng: Rng): Profile {
 
 function drawKinds(profile: Profile, rng: Rng): FaultKind[] {
   if (profile === 'calm') return [];
-  if (profile === 'storm') return [...FAULT_KINDS];
-  return rng.shuffle([...FAULT_KINDS]).slice(0, rng.between(2, 4));
+  const kinds = FAULT_KINDS.filter((kind) => kind !== lostVolume.name);
+  if (profile === 'storm') return kinds;
+  return rng.shuffle(kinds).slice(0, rng.between(2, 4));
 }
 
 function drawNet(rng: Rng): SimOptions['net'] {
@@ -149,6 +169,7 @@ function drawMaintenance(rng: Rng) {
     initialCorruptCheck: rng.chance(1, 3),
     leaseCheckpoint: rng.chance(1, 2),
     compactionSleepMs: rng.pick([0, 0, 1, 10]),
+    autoDefrag: rng.chance(1, 2),
   };
 }
 
@@ -162,7 +183,7 @@ function drawComparison(rng: Rng) {
 
 /** Draws a member's own settings for a mixed cluster. */
 export function drawMemberConfig(rng: Rng): Partial<MemberConfig> {
-  return { ...drawConfig(rng), preVote: rng.chance(1, 2), maxLearners: rng.pick([1, 2]) };
+  return { ...drawConfig(rng), preVote: rng.chance(1, 2), maxLearners: rng.pick([1, 2]), autoDefrag: rng.chance(1, 2) };
 }
 
 function drawTuning(rng: Rng): MemberTuning {

@@ -72,6 +72,11 @@ export class SimNode {
   ready = false;
   /** Whether its disk was damaged on purpose. */
   rotten = false;
+  /** Whether it has lost its volume, and may not be a voter again yet. */
+  rejoins = false;
+  /** Ids with which its member ran on volumes that are lost. */
+  readonly lostIds = new Set<bigint>();
+  #lastId: bigint | null = null;
   /** Whether it was removed from the cluster and should stop once it learns that. */
   leaving = false;
   /** Whether it has stopped for good. */
@@ -232,6 +237,7 @@ export class SimNode {
   #serve(life: Incarnation, member: Member, env: Env): void {
     this.member = member;
     this.#opened = true;
+    this.#lastId = member.memberId;
     this.watcher?.opened(this, member);
     member.onEnded = () => {
       if (this.#life !== life) return;
@@ -308,6 +314,17 @@ export class SimNode {
    */
   crash(mode: CrashMode): void {
     if (this.#life !== null) this.#end(this.#life, mode);
+  }
+
+  /** Ends the process, and gives the machine an empty volume. */
+  loseVolume(): void {
+    this.crash('process');
+    if (this.#lastId !== null) this.lostIds.add(this.#lastId);
+    this.rejoins = true;
+    for (const name of this.disk.list('/')) this.disk.removeTree(`/${name}`);
+    // Faults that wait for the next sync are meant for the member.
+    this.disk.clearFaults();
+    this.disk.fsyncDir('/');
   }
 
   /** Ends the process after `events` more of its events; 0 cancels. */

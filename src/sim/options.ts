@@ -61,8 +61,10 @@ export interface SimOptions {
     | 'leaseCheckpoint'
     | 'compactionSleepMs'
     | 'strictReconfigCheck'
+    | 'autoRejoin'
+    | 'autoDefrag'
   >;
-  /** Whether ticks, pre-vote, snapshot settings and the limit of learners differ between members. */
+  /** Whether ticks, pre-vote, snapshot settings, the limit of learners and --auto-defrag differ between members. */
   readonly mixedConfig: boolean;
   /** A first peer URL of the initial members at which nobody listens: its dials are refused, or get no answer. */
   readonly deadUrl: 'none' | 'refused' | 'silent';

@@ -7,6 +7,7 @@ import type { RunningMember } from '../../src/index.js';
 import { Authority } from '../support/certificates.js';
 import { withCluster } from '../support/cluster.js';
 import { freePorts } from '../support/ports.js';
+import { needs } from '../support/tiers.js';
 import { TlsBench } from '../support/tls-bench.js';
 
 const PATIENT = { timeout: 90_000, interval: 100 };
@@ -66,3 +67,31 @@ test('members with --auto-rejoin found a cluster and rejoin it over peer TLS wit
     ca.remove();
   }
 }, 240_000);
+
+test('beside etcd members, an empty member with --auto-rejoin waits until it is replaced by hand', {
+  ...needs('etcd'),
+  timeout: 240_000,
+}, async () => {
+  const flags = ['--strict-reconfig-check=false'];
+  await withCluster(
+    { kind: 'keel', kinds: ['keel', 'etcd', 'etcd'], flags, keelFlags: ['--auto-rejoin'] },
+    async (cluster) => {
+      const lost = cluster.member('m1');
+      await using client = new KeelClient({ endpoints: cluster.member('m2').endpoint });
+      const ownRecord = async () => (await client.cluster.memberList()).members.find(({ name }) => name === 'm1');
+      const old = await vi.waitUntil(ownRecord, PATIENT);
+      await cluster.kill9('m1');
+      rmSync(lost.dataDir, { recursive: true });
+      lost.process.start();
+      await vi.waitFor(
+        () => expect(lost.process.log()).toContain('not all members run Keel with --auto-rejoin'),
+        PATIENT,
+      );
+      expect((await ownRecord())?.id).toBe(old.id);
+
+      await client.cluster.memberRemove(old.id);
+      const { member } = await client.cluster.memberAdd([`http://127.0.0.1:${lost.peerPort}`]);
+      await vi.waitFor(async () => expect((await ownRecord())?.id).toBe(member.id), PATIENT);
+    },
+  );
+});

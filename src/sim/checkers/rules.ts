@@ -22,6 +22,7 @@ export const RULES = [
   'I21 cluster version',
   'I22 at most once',
   'I23 backup',
+  'I24 rejoin',
   'W1 ordered',
   'W2 unique',
   'W3 atomic',

@@ -8,6 +8,7 @@ import type { SimNode } from '../node.js';
 import { readerOf, snapshotOf } from '../restored.js';
 import type { LabShape } from './data-dir-lab.js';
 import { DataDirLab, LabFailure } from './data-dir-lab.js';
+import { lostAndFound, lostAtFirstStart, lostByMost } from './rejoin-drill.js';
 
 interface State {
   readonly members: readonly LabShape['members'][];
@@ -24,6 +25,9 @@ export const DATA_DIR_STATES = {
   'without its store': { members: ['three', 'grown'], run: withoutStore },
   'on another machine': { members: ['one', 'three', 'grown'], run: onAnotherMachine },
   'read-only': { members: ['one', 'three'], run: readOnly },
+  'lost at the first start': { members: ['three'], run: lostAtFirstStart },
+  'lost by most members': { members: ['three', 'grown'], run: lostByMost },
+  'lost and found again': { members: ['three', 'grown'], run: lostAndFound },
 } as const satisfies Record<string, State>;
 
 export type DataDirState = keyof typeof DATA_DIR_STATES;
@@ -150,8 +154,7 @@ function withoutStore(lab: DataDirLab): void {
   lab.begin();
   const node = stopFirst(lab);
   node.disk.removeTree(`${node.config.dataDir}/member/keel`);
-  const consent = `${node.config.dataDir}/member/log.damaged`;
-  if (lab.rng.chance(1, 2)) node.disk.open(consent, { create: true }).close();
+  if (lab.rng.chance(1, 2)) node.disk.open(`${node.config.dataDir}/member/log.damaged`, { create: true }).close();
   node.disk.fsyncDir(`${node.config.dataDir}/member`);
   for (let i = 0; i < 4; i++) interrupt(lab, node, 150);
   const others = lab.nodes.slice(1);
@@ -159,12 +162,6 @@ function withoutStore(lab: DataDirLab): void {
   node.start();
   lab.cluster.run(2500, () => node.ready);
   if (node.ready) throw new LabFailure(`${node.name} serves without its peers`);
-  // A power cut in the middle of a repair can leave --wal-dir empty, which looks like a disk that is not mounted.
-  if (node.config.walDir && node.failure?.message.includes(`create the empty file ${consent}`)) {
-    node.disk.open(consent, { create: true }).close();
-    // The operator's program exits. No process runs the disk's queue now, so the close would block the member's writes.
-    node.disk.crash('process');
-  }
   lab.cluster.net.healAll();
   lab.cluster.run(1000);
   lab.mustHaveAll();

@@ -25,6 +25,7 @@ const ENTRY_OVERHEAD_BYTES = 100;
  *   I13 auth is on or off, and has the revision, as in the model; entries that the model refuses change no revision
  *   I14 the same members at the same index, in the members' table and in raft; one change at a time
  *   I22 no request is in the log twice
+ *   I24 a member that has lost its volume never runs under its old id
  *
  * A model of the state is driven by the first member that applies an entry.
  */
@@ -71,6 +72,9 @@ export class Oracle {
   /** Wraps the methods of a member that has just opened, to check each call. */
   attach(node: SimNode, member: Member): void {
     const { name } = node;
+    if (node.lostIds.has(member.memberId)) {
+      this.report('I24 rejoin', `${name} runs as ${member.memberId.toString(16)}, whose volume is lost`);
+    }
     this.installing.delete(name);
     let applied = member.status().raftAppliedIndex;
     this.#stateIs(name, 'opened its folder', applied, member);

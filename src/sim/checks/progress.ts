@@ -72,7 +72,10 @@ export class Progress {
     const cluster = this.#cluster;
     const conditions = new Conditions(cluster);
     const bounds = new Bounds(cluster, conditions, this.#oracle);
-    const members = conditions.reachable.filter((node) => !node.rotten && !node.leaving);
+    // Members rejoin one at a time, so one that is cut off may keep another waiting.
+    const mayWait = (node: SimNode): boolean =>
+      node.rejoins && cluster.nodes.some((other) => other !== node && other.rejoins);
+    const members = conditions.reachable.filter((node) => !node.rotten && !node.leaving && !mayWait(node));
     const owed = new Set<string>();
     const behind = new Set(members);
     const round = { isOver: false };
@@ -157,7 +160,7 @@ class Bounds {
     const compactionMs = most((config) => (rows / config.compactionBatchLimit) * config.compactionSleepMs);
     // A new member asks one more peer URL for its id each second, and each may be silent.
     const urls = configs.flatMap((config) => config.advertisePeerUrls).length;
-    const joinMs = active.some((node) => node.joins) ? urls * 1000 + most(joinTimeoutMs) : 0;
+    const joinMs = active.some((node) => node.joins || node.rejoins) ? urls * 1000 + most(joinTimeoutMs) : 0;
     const electionsMs = 10 * most((config) => config.electionMs);
     this.fixedMs = electionsMs + 2 * most(requestTimeoutMs) + 5 * dialMs + compactionMs + joinMs;
     this.lagMs = 2 * most((config) => config.heartbeatMs) + 2 * this.#roundTripMs;

@@ -1,6 +1,8 @@
+import { AlarmType } from '../../store/server/state/alarms.js';
 import type { SimCluster } from '../cluster.js';
 import type { FaultInjector } from '../faults/injector.js';
 import { skewed } from '../faults/skew.js';
+import type { SimNode } from '../node.js';
 import type { ClientPort } from '../workload/client-port.js';
 import type { SimClient } from '../workload/sim-client.js';
 import type { WatchClient } from '../workload/watch-client.js';
@@ -93,6 +95,8 @@ export class Settle {
       for (const node of nodes) if (!node.up) node.start();
       return `${down.join(' ')} not ready`;
     }
+    const learner = nodes.find(({ config, member }) => config.autoRejoin && member?.isLearner);
+    if (learner !== undefined) return `${learner.name} has rejoined, and is not promoted`;
     return this.#cluster.leader() === null ? 'there is no leader' : skewed(this.#cluster);
   }
 
@@ -117,7 +121,15 @@ export class Settle {
       const what = client.waitsFor?.() ?? null;
       if (what !== null) return what;
     }
+    const alarmed = this.#cluster.nodes.find(keepsNeedlessAlarm);
+    if (alarmed !== undefined) return `${alarmed.name} has --auto-defrag and room, and keeps its NOSPACE alarm`;
     const { size } = this.#oracle.model.leases;
     return size === 0 ? null : `leases that should have expired: ${size}`;
   }
+}
+
+function keepsNeedlessAlarm({ config, member, leaving }: SimNode): boolean {
+  if (!config.autoDefrag || member === null || leaving) return false;
+  const isRaised = member.alarms().some(({ memberId, alarm }) => memberId === member.memberId && alarm === AlarmType.NOSPACE);
+  return isRaised && member.status().dbSizeInUse < 0.95 * config.quotaBackendBytes;
 }

@@ -4,6 +4,7 @@ import type { FaultKind, FaultSpec } from './kinds.js';
 import { lateSnapshot } from './late-snapshot.js';
 import { longLine, slowName, thinLine } from './lines.js';
 import { breakLinks, clientCut, clog, flap, isolate, oneWay, split, swamp, swizzle } from './links.js';
+import { lostVolume } from './lost-volume.js';
 import { clockRate, crash, crashAcked, crashAll, crashBusy, pause, wallJump } from './processes.js';
 import { skew } from './skew.js';
 import { thinQuorum, thinRot } from './thin-quorum.js';
@@ -48,6 +49,7 @@ export const FAULTS: readonly FaultSpec[] = [
   freeze,
   snapshotCut,
   diskHang,
+  lostVolume,
 ];
 
 export const FAULT_KINDS: readonly FaultKind[] = FAULTS.map((fault) => fault.name);

@@ -100,6 +100,10 @@ export class FaultScene {
    */
   mayDamage(node: SimNode): boolean {
     const { nodes } = this.cluster;
-    return !this.cluster.changing && nodes.length >= 3 && !nodes.some((other) => other.rotten && other !== node);
+    return (
+      !this.cluster.changing &&
+      nodes.length >= 3 &&
+      !nodes.some((other) => (other.rotten || other.rejoins) && other !== node)
+    );
   }
 }

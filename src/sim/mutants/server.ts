@@ -37,6 +37,13 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
+    name: 'server-nospace-stays',
+    breaks: '--auto-defrag does not clear the alarm after a compaction',
+    settings: focus([], { others: { maintainers: 1 }, valueBytesMax: 2000, keys: 4 }),
+    needs: ({ config, mixedConfig }) => config.autoDefrag === true && config.quotaBackendBytes > 0 && !mixedConfig,
+    edits: [{ file: 'store/server/maintenance/upkeep.js', from: 'this.#autoDefrag?.tick(now);', to: '' }],
+  },
+  {
     name: 'server-lease-wall-clock',
     alias: '59',
     breaks: 'leases expire by the wall clock, which may jump',

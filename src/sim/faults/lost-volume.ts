@@ -1,0 +1,77 @@
+import { parseConfState } from '../../store/server/state/conf-changes.js';
+import type { SimCluster } from '../cluster.js';
+import type { SimNode } from '../node.js';
+import type { FaultSpec } from './kinds.js';
+import type { FaultScene } from './scene.js';
+
+/** Interval and number of the looks for a step of the rejoin. */
+const LOOK_MS = 5;
+const LOOKS = 3000;
+
+/**
+ * A machine gets an empty volume, and its member starts with the same flags. In most cases a second fault hits a step of its
+ * rejoin. Only in seeds with --auto-rejoin, and only while a majority keeps its data.
+ */
+export const lostVolume: FaultSpec = {
+  name: 'lost-volume',
+  victims: 'one',
+  durations: [0, 0, 300, 1500],
+  act(scene, { n, forMs }, [node], rng) {
+    if (!node.config.autoRejoin || !mayWipe(scene.cluster, node)) return;
+    const old = node.member?.memberId;
+    wipe(scene, node, forMs);
+    const hasRemoved = ({ member }: SimNode): boolean =>
+      old !== undefined && member?.inside.membership.isRemoved(old) === true;
+    const crash = (victim: SimNode, events: number): void => {
+      victim.crashAfterEvents(events, rng.pick(['process', 'none', 'mixed'] as const));
+      for (const ms of [500, 3000]) scene.restart(victim, ms);
+    };
+    const wipeAgain = (): void => (mayWipe(scene.cluster, node) ? wipe(scene, node, 0) : undefined);
+    switch (n % 6) {
+      case 0:
+        return scene.later(forMs + 1, () => crash(node, rng.between(1, 150)));
+      case 1:
+        return when(
+          scene,
+          () => node.member !== null,
+          () => crash(node, rng.between(1, 20)),
+        );
+      case 2:
+        return when(
+          scene,
+          () => node.member !== null,
+          () => scene.later(rng.pick([0, 5, 20, 100, 1000]), wipeAgain),
+        );
+      case 3:
+        return when(
+          scene,
+          () => scene.cluster.nodes.some(hasRemoved),
+          () => crash(scene.cluster.nodes.find(hasRemoved) as SimNode, 1),
+        );
+      case 4:
+        return scene.keepAway(node, forMs + rng.pick([1000, 4000]));
+    }
+  },
+};
+
+function wipe(scene: FaultScene, node: SimNode, downMs: number): void {
+  scene.note(`${node.name} loses its volume`);
+  node.loseVolume();
+  scene.restart(node, downMs);
+}
+
+function when(scene: FaultScene, isDue: () => boolean, then: () => void, looks = LOOKS): void {
+  if (isDue()) then();
+  else if (looks > 0) scene.later(LOOK_MS, () => when(scene, isDue, then, looks - 1));
+}
+
+/** A rejoin is over when every member would count the new voter even after a power cut. */
+function mayWipe({ nodes }: SimCluster, node: SimNode): boolean {
+  const votersOf = ({ member }: SimNode): bigint[] => parseConfState(member?.inside.backend.flushedConfState).voters;
+  for (const one of nodes) {
+    const id = one.member?.memberId;
+    if (id !== undefined)
+      one.rejoins = one.rejoins ? nodes.some((other) => !votersOf(other).includes(id)) : one.member?.isLearner === true;
+  }
+  return 2 * nodes.filter((other) => other === node || other.rejoins || other.rotten).length < nodes.length;
+}
