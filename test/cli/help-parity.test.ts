@@ -6,7 +6,10 @@ import { runEtcdctl, runKeelctl } from '../support/ctl.js';
 import { describeNewestEtcd } from '../support/stores.js';
 
 function pages({ commands = [] }: Command, words: string[] = []): string[] {
-  return [words.join(' '), ...commands.flatMap((sub) => pages(sub, [...words, sub.name]))];
+  return [
+    words.join(' '),
+    ...commands.filter(({ isOwn }) => !isOwn).flatMap((sub) => pages(sub, [...words, sub.name])),
+  ];
 }
 
 /** Leaves out the prose, which is each program's own: description, examples, and what a flag is for. */
@@ -14,6 +17,7 @@ function outline(help: string): string {
   return help
     .slice(help.indexOf('Usage:'))
     .replace(/etcdctl(?!-)/g, 'keelctl')
+    .replace(/^ {2}usage .*\n/m, '')
     .replace(/Examples:\n( {2}.*\n)+\n/, '')
     .replace(/^( +(?:-\w, )?--\S+(?: \w+)?) {2,}.*?( \(default .*\))?$/gm, '$1$2');
 }

@@ -10,6 +10,8 @@ export interface Command {
   /** Usage from the command's name on: `get [options] <key> [range_end]`. */
   readonly use: string;
   readonly short: string;
+  /** Whether etcdctl lacks this command. It then leaves abbreviations to those that etcdctl has: `us` stays `user`. */
+  readonly isOwn?: boolean;
   /** The only values of its argument, for completion. */
   readonly choices?: readonly string[];
   readonly long?: string;
@@ -98,7 +100,8 @@ export function match(commands: readonly Command[], word: string): Command | und
   const exact = commands.find((c) => c.name === word || c.aliases?.includes(word));
   if (exact !== undefined) return exact;
   const begun = commands.filter((c) => c.name.startsWith(word) || c.aliases?.some((a) => a.startsWith(word)));
-  return begun.length === 1 ? begun[0] : undefined;
+  const meant = begun.length === 1 ? begun : begun.filter((c) => c.isOwn !== true);
+  return meant.length === 1 ? meant[0] : undefined;
 }
 
 /** @returns commands that begin with the word, or differ from it by at most two letters */

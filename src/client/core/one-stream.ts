@@ -21,6 +21,7 @@ export class OneStream implements Call {
   #attempts = 0;
   #connectingMs = 0;
   #over = false;
+  #staysOpen = false;
 
   constructor(link: Link, path: string, request: Buffer, endpoint: string | null, handlers: StreamHandlers) {
     this.#link = link;
@@ -33,6 +34,17 @@ export class OneStream implements Call {
   start(): this {
     this.#link.env.timers.defer(() => this.#open());
     return this;
+  }
+
+  /** Allows `send` after the first request. Call it in the turn of `start`. */
+  keepOpen(): this {
+    this.#staysOpen = true;
+    return this;
+  }
+
+  /** Drops the request while there is no connection. */
+  send(request: Buffer): void {
+    if (!this.#over) this.#stream?.send(request);
   }
 
   cancel(): void {
@@ -81,6 +93,7 @@ export class OneStream implements Call {
         end: (status) => {
           if (this.#over) return;
           if (!status.sent) {
+            this.#stream = null;
             endpoints.lost(endpoint);
             const tookMs = env.clock.now() - startedAt;
             if (tookMs < SLOW_MS) this.#attempts++;
@@ -97,6 +110,6 @@ export class OneStream implements Call {
     );
     this.#stream = stream;
     stream.send(this.#request);
-    stream.finish();
+    if (!this.#staysOpen) stream.finish();
   }
 }

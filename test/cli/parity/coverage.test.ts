@@ -24,6 +24,7 @@ const FAMILIES_ELSEWHERE: Readonly<Record<string, string>> = {
 
 function leaves(command: Command, path: string[] = []): string[] {
   const here = path.join(' ');
+  if (command.isOwn) return [];
   if (command.commands === undefined) return [here];
   return command.commands.flatMap((sub) => leaves(sub, [...path, sub.name]));
 }

@@ -74,6 +74,19 @@ export const MAKE_MIRROR: Command = {
   run: lazy(async () => (await import('./run/make-mirror.js')).runMakeMirror),
 };
 
+export const USAGE: Command = {
+  name: 'usage',
+  use: 'usage [options] [prefix]',
+  short: 'Shows keys, bytes and old revisions by prefix, largest first',
+  long: 'Reads all keys below the prefix and their history since the last compaction, and groups them at their slashes.',
+  isOwn: true,
+  flags: [
+    flag('depth', 'int', '1', 'Number of path segments behind the prefix by which keys are grouped'),
+    flag('limit', 'int', '20', 'Number of prefixes to list; the others are summed up in one line'),
+  ],
+  run: lazy(async () => (await import('./run/usage/run.js')).runUsage),
+};
+
 function checkFlags(what: string, prefix: string) {
   return [
     {

@@ -1,0 +1,81 @@
+import { quoteLatin1 } from '../../../../../base/go/quote.js';
+import { formatBytes } from '../../../format-bytes.js';
+import type { JsonFields } from '../../../printers/json.js';
+import { jsonObject } from '../../../printers/json.js';
+import type { FieldLine, Output, Rows } from '../../../printers/output.js';
+import type { Ranking, Usage } from './tally.js';
+
+export interface Report {
+  readonly ranking: Ranking;
+  readonly revision: number;
+  /** Whether the user may read only a part of the prefix. */
+  readonly isPartial: boolean;
+}
+
+export const USAGE_OUTPUT: Output<Report> = {
+  simple(report, hex) {
+    const { header, rows } = rowsOf(report, hex);
+    const lines = [header.map((title) => title.toUpperCase()), ...rows];
+    const widths = header.map((_, i) => Math.max(...lines.map((line) => line[i]!.length)));
+    const aligned = (line: readonly string[]) =>
+      line.map((cell, i) => (i === line.length - 1 ? cell : cell.padStart(widths[i]!)));
+    return lines.map((line) => `${aligned(line).join('  ')}\n`).join('');
+  },
+  rows: (report) => rowsOf(report, false),
+  json({ ranking: { largest, others, total }, revision, isPartial }) {
+    const base64 = (name: string): string => Buffer.from(name, 'latin1').toString('base64');
+    return jsonObject([
+      ['revision', revision],
+      ['partial', isPartial],
+      ['prefixes', largest.map((group) => jsonObject([['prefix', base64(group.name)], ...jsonOf(group)]))],
+      ['others', jsonObject([['prefixes', others.groups], ...jsonOf(others)])],
+      ['total', jsonObject(jsonOf(total))],
+    ]);
+  },
+  fields: ({ ranking: { largest, others, total }, revision, isPartial }) => [
+    ['Revision', revision],
+    ['Partial', isPartial],
+    ...fieldsOf(total, 'Total'),
+    ['OtherPrefixes', others.groups],
+    ...largest.flatMap((group): FieldLine[] => ['', ['Prefix', quoteLatin1(group.name)], ...fieldsOf(group, '')]),
+  ],
+};
+
+function rowsOf({ ranking: { largest, others, total } }: Report, hex: boolean): Rows {
+  const row = ({ keys, bytes, oldRevisions, oldBytes }: Usage, name: string): string[] => [
+    `${keys}`,
+    formatBytes(bytes),
+    `${oldRevisions}`,
+    formatBytes(oldBytes),
+    name,
+  ];
+  return {
+    header: ['keys', 'size', 'old revisions', 'old size', 'prefix'],
+    rows: [
+      ...largest.map((group) => row(group, shown(group.name, hex))),
+      ...(others.groups > 0 ? [row(others, `(${others.groups} more)`)] : []),
+      row(total, '(total)'),
+    ],
+  };
+}
+
+/** Quotes a name that has control characters or is not UTF-8, or that could be taken for a sum. */
+function shown(name: string, hex: boolean): string {
+  const bytes = Buffer.from(name, 'latin1');
+  if (hex) return bytes.toString('hex').replace(/../g, '\\x$&');
+  const [text, quoted] = [bytes.toString(), quoteLatin1(name)];
+  return quoted === `"${text}"` && !/^\(|\s/.test(text) ? text : quoted;
+}
+
+function jsonOf({ keys, bytes, oldRevisions, oldBytes }: Usage): JsonFields {
+  return Object.entries({ keys, bytes, old_revisions: oldRevisions, old_bytes: oldBytes });
+}
+
+function fieldsOf({ keys, bytes, oldRevisions, oldBytes }: Usage, of: string): FieldLine[] {
+  return [
+    [`${of}Keys`, keys],
+    [`${of}Bytes`, bytes],
+    [`${of}OldRevisions`, oldRevisions],
+    [`${of}OldBytes`, oldBytes],
+  ];
+}
