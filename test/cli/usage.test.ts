@@ -92,7 +92,10 @@ describeStores('keelctl usage', (kind) => {
     await cluster?.dispose();
   });
 
-  test('equals a model of the history, for generated keys and any budget of memory', { ...extended, timeout: 240_000 }, async () => {
+  test('equals a model of the history, for generated keys and any budget of memory', {
+    ...extended,
+    timeout: 240_000,
+  }, async () => {
     const question = fc.record({ prefix: text(0, 1), depth: fc.constantFrom(1, 1, 2), limit: fc.constantFrom(2, 100) });
     const steps = fc.array(step, { maxLength: 40, size: 'max' });
     const property = fc.asyncProperty(

@@ -130,6 +130,8 @@ export class Settle {
 
 function keepsNeedlessAlarm({ config, member, leaving }: SimNode): boolean {
   if (!config.autoDefrag || member === null || leaving) return false;
-  const isRaised = member.alarms().some(({ memberId, alarm }) => memberId === member.memberId && alarm === AlarmType.NOSPACE);
+  const isRaised = member
+    .alarms()
+    .some(({ memberId, alarm }) => memberId === member.memberId && alarm === AlarmType.NOSPACE);
   return isRaised && member.status().dbSizeInUse < 0.95 * config.quotaBackendBytes;
 }

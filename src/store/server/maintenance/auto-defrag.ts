@@ -77,6 +77,9 @@ export class AutoDefrag {
       'quota-size-bytes': quota.limit,
       'current-db-size-bytes': backend.sizeInUse,
     });
-    this.#parts.proposeAlarm({ action: AlarmAction.DEACTIVATE, memberId, alarm: AlarmType.NOSPACE }, { ok: end, fail: end });
+    this.#parts.proposeAlarm(
+      { action: AlarmAction.DEACTIVATE, memberId, alarm: AlarmType.NOSPACE },
+      { ok: end, fail: end },
+    );
   }
 }

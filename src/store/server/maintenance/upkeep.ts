@@ -16,7 +16,10 @@ import { mayRebuild, stopDiverged } from './divergence-repair.js';
 import { answerHashKv } from './hashes.js';
 
 export interface UpkeepParts
-  extends Pick<MemberParts, 'env' | 'config' | 'memberId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'alarms' | 'membership'> {
+  extends Pick<
+    MemberParts,
+    'env' | 'config' | 'memberId' | 'raft' | 'hub' | 'backend' | 'mvcc' | 'alarms' | 'membership'
+  > {
   readonly log: Logger;
   readonly proposer: { propose(kind: number, body: Buffer, done: Completion<never>): void };
   /** Runs `go` after a round of ReadIndex. */
