@@ -22,7 +22,6 @@ export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
   ['docs/store/migrating.md', ['etcd', 'etcdctl']],
   ['docs/deploy/import.md', ['etcd', 'etcdctl', 'etcdutl']],
   ['docs/store/troubleshooting.md', []],
-  ['docs/store/quota.md', []],
   ['docs/store/runbook.md', []],
   ['docs/store/versions.md', ['keel-0.1.0', 'keel-0.2.0']],
 ]);
