@@ -1,7 +1,10 @@
-/** The image of deploy/Dockerfile on three test hosts with real kubelets, by the steps of docs/deploy/kubernetes.md and kubeadm.md. */
+/**
+ * The image of deploy/Dockerfile on three test hosts with real kubelets, by the steps of docs/deploy/kubernetes.md and kubeadm.md.
+ * KEEL_TEST_IMAGE names an archive of keel:local to use instead of building one.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Host } from '../kube/support/hosts/host.js';
 import { clusterProblem, HostCluster, joinAs, PATIENT } from '../kube/support/hosts/host-cluster.js';
 import { buildImage } from '../kube/support/hosts/images.js';
@@ -90,7 +93,7 @@ describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }
     const line = await cluster.joinCommand();
     await cluster.prepareNodes(images);
     await Promise.all(cluster.nodes.map((host) => joinAs(host, line)));
-    await expect.poll(() => cluster.items('nodes'), PATIENT).toHaveLength(3);
+    await vi.waitFor(() => cluster.kubectl('get nodes one two three'), PATIENT);
     await cluster.kubectl('wait --for condition=Ready nodes --all --timeout 170s');
     await cluster.addRoutes();
     await cluster.kubectl('-n kube-system rollout status deployment/coredns --timeout 170s');
@@ -106,7 +109,7 @@ describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }
     }),
   );
 
-  afterAll(() => cluster?.stop(), 120_000);
+  afterAll(() => cluster?.stop(), 600_000);
 
   describe.each(['tls', 'plain'])('the StatefulSet of kubernetes/%s', (namespace) => {
     const kubectl = (words: string): Promise<string> => cluster.kubectl(`-n ${namespace} ${words}`);
@@ -189,7 +192,16 @@ describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }
         await kubectl('rollout restart statefulset/keel');
         await cluster.control.sh(`kubectl -n ${namespace} rollout status statefulset/keel --timeout 600s`, 610_000);
       });
-      expect((await pods()).filter(({ metadata }) => before.includes(metadata.uid))).toEqual([]);
+      const after = await pods();
+      expect(after.filter(({ metadata }) => before.includes(metadata.uid))).toEqual([]);
+      // Each pod was replaced only after the one with the next higher number had started again.
+      const times = after
+        .reverse()
+        .flatMap(({ metadata, status }) => [
+          metadata.creationTimestamp,
+          status.containerStatuses[0].state.running.startedAt,
+        ]);
+      expect(times).toEqual(times.toSorted());
       expect(await members()).toEqual(ids);
     });
 

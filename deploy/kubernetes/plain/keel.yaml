@@ -44,16 +44,16 @@ spec:
   # ETCD_INITIAL_CLUSTER lists the same members.
   replicas: 3
   serviceName: keel-members
-  # The first member cannot become ready alone.
+  # The first member cannot become ready alone. Do not add minReadySeconds: with this policy, an update in Kubernetes 1.37
+  # deletes all pods at once that have been ready for less than that time.
   podManagementPolicy: Parallel
-  # A new pod has a new address. A rolling restart waits until DNS caches have forgotten the old one.
-  minReadySeconds: 30
   selector:
     matchLabels: { app.kubernetes.io/name: keel }
   template:
     metadata:
       labels: { app.kubernetes.io/name: keel }
     spec:
+      terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       # Otherwise a Service named keel or etcd sets variables that look like settings.
       enableServiceLinks: false
@@ -113,9 +113,10 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-          # The endpoints of the Service are updated while the pod stops. The member serves until that is done.
+          # A deleted pod goes on serving and voting for 30 s. Meanwhile the Service stops sending it clients, and DNS caches
+          # learn the new address of the member that restarted before it.
           lifecycle:
-            preStop: { sleep: { seconds: 5 } }
+            preStop: { sleep: { seconds: 30 } }
           resources:
             requests: { cpu: 250m, memory: 1Gi }
             limits: { memory: 1Gi }
