@@ -111,6 +111,51 @@ describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }
 
   afterAll(() => cluster?.stop(), 600_000);
 
+  test("kubeadm's static pod keeps its data when its image is changed from etcd's to Keel's", async () => {
+    const host = cluster.nodes[0]!;
+    // The usual folder has the node's ca.crt without its key, which kubeadm takes for an external CA.
+    const certificatesDir = '/etc/kubernetes/etcd-pki';
+    const config = [
+      { kind: 'InitConfiguration', localAPIEndpoint: { advertiseAddress: host.address } },
+      {
+        kind: 'ClusterConfiguration',
+        certificatesDir,
+        kubernetesVersion: await host.sh('kubeadm version -o short'),
+        etcd: { local: { imageRepository: 'images.test', imageTag: 'real' } },
+      },
+    ].map((object) => JSON.stringify({ apiVersion: 'kubeadm.k8s.io/v1beta4', ...object }));
+    writeFileSync(join(host.dir, 'kubeadm.yaml'), `---\n${config.join('\n---\n')}`);
+    for (const phase of [
+      'certs etcd-ca',
+      'certs etcd-server',
+      'certs etcd-peer',
+      'certs etcd-healthcheck-client',
+      'etcd local',
+    ])
+      await host.sh(`kubeadm init phase ${phase} --config ${host.dir}/kubeadm.yaml`);
+    const state = () =>
+      cluster.kubectl(
+        `-n kube-system get pod etcd-one -o 'jsonpath={.spec.containers[0].image} {.status.containerStatuses[0].ready}'`,
+      );
+    const pki = `${certificatesDir}/etcd`;
+    const flags = `--endpoints https://127.0.0.1:2379 --cacert ${pki}/ca.crt --cert ${pki}/healthcheck-client.crt --key ${pki}/healthcheck-client.key`;
+    const etcdctl = join(findProgram('etcd-3.7') as string, '..', 'etcdctl');
+    await expect.poll(state, PATIENT).toBe(`${ETCD_IMAGE} true`);
+    await host.sh(`${etcdctl} ${flags} put written-by etcd`);
+    const before = await host.sh(`${etcdctl} ${flags} member list`);
+
+    // The kubelet would take a temporary file in its folder for a second pod.
+    await host.sh(`cd /etc/kubernetes; cp manifests/etcd.yaml etcd.yaml.before
+      sed 's|image: .*|image: keel:local|' etcd.yaml.before > etcd.yaml; mv etcd.yaml manifests/`);
+    await expect.poll(state, PATIENT).toBe('keel:local true');
+    const inPod = (words: string) => cluster.kubectl(`-n kube-system exec etcd-one -- ${words}`);
+    expect(await inPod('etcd --version')).toContain('Git SHA: keel-');
+    expect(await inPod(`etcdctl ${flags} get written-by --print-value-only`)).toBe('etcd');
+    expect(await inPod(`etcdctl ${flags} member list`)).toBe(before);
+    // The tests below find a member's process by its name.
+    await host.sh('rm /etc/kubernetes/manifests/etcd.yaml; while pidof etcd; do sleep 0.5; done');
+  });
+
   describe.each(['tls', 'plain'])('the StatefulSet of kubernetes/%s', (namespace) => {
     const kubectl = (words: string): Promise<string> => cluster.kubectl(`-n ${namespace} ${words}`);
     const pods = (): Promise<any[]> => cluster.items(`-n ${namespace} pods -l app.kubernetes.io/name=keel`);
@@ -236,45 +281,5 @@ describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }
       expect(same).toEqual(others);
       expect([undefined, lost]).not.toContain(found);
     });
-  });
-
-  test("kubeadm's static pod keeps its data when its image is changed from etcd's to Keel's", async () => {
-    const host = cluster.nodes[0]!;
-    const config = [
-      { kind: 'InitConfiguration', localAPIEndpoint: { advertiseAddress: host.address } },
-      {
-        kind: 'ClusterConfiguration',
-        kubernetesVersion: await host.sh('kubeadm version -o short'),
-        etcd: { local: { imageRepository: 'images.test', imageTag: 'real' } },
-      },
-    ].map((object) => JSON.stringify({ apiVersion: 'kubeadm.k8s.io/v1beta4', ...object }));
-    writeFileSync(join(host.dir, 'kubeadm.yaml'), `---\n${config.join('\n---\n')}`);
-    for (const phase of [
-      'certs etcd-ca',
-      'certs etcd-server',
-      'certs etcd-peer',
-      'certs etcd-healthcheck-client',
-      'etcd local',
-    ])
-      await host.sh(`kubeadm init phase ${phase} --config ${host.dir}/kubeadm.yaml`);
-    const state = () =>
-      cluster.kubectl(
-        `-n kube-system get pod etcd-one -o 'jsonpath={.spec.containers[0].image} {.status.containerStatuses[0].ready}'`,
-      );
-    const pki = '/etc/kubernetes/pki/etcd';
-    const flags = `--endpoints https://127.0.0.1:2379 --cacert ${pki}/ca.crt --cert ${pki}/healthcheck-client.crt --key ${pki}/healthcheck-client.key`;
-    const etcdctl = join(findProgram('etcd-3.7') as string, '..', 'etcdctl');
-    await expect.poll(state, PATIENT).toBe(`${ETCD_IMAGE} true`);
-    await host.sh(`${etcdctl} ${flags} put written-by etcd`);
-    const before = await host.sh(`${etcdctl} ${flags} member list`);
-
-    // The kubelet would take a temporary file in its folder for a second pod.
-    await host.sh(`cd /etc/kubernetes; cp manifests/etcd.yaml etcd.yaml.before
-      sed 's|image: .*|image: keel:local|' etcd.yaml.before > etcd.yaml; mv etcd.yaml manifests/`);
-    await expect.poll(state, PATIENT).toBe('keel:local true');
-    const inPod = (words: string) => cluster.kubectl(`-n kube-system exec etcd-one -- ${words}`);
-    expect(await inPod('etcd --version')).toContain('Git SHA: keel-');
-    expect(await inPod(`etcdctl ${flags} get written-by --print-value-only`)).toBe('etcd');
-    expect(await inPod(`etcdctl ${flags} member list`)).toBe(before);
   });
 });
