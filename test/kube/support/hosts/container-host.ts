@@ -62,7 +62,7 @@ ${Object.entries(files)
 chmod +x /etc/containerd/runc
 echo 1 > /proc/sys/net/ipv4/ip_forward`);
   host.start('containerd', 'containerd');
-  await host.sh(`until ctr version >/dev/null 2>&1; do sleep 0.2; done
-    for image in ${images.join(' ')}; do ctr -n k8s.io images import $image; done`);
+  await host.sh('until ctr version >/dev/null 2>&1; do sleep 0.2; done');
+  for (const image of images) await host.sh(`ctr -n k8s.io images import ${image}`, 400_000);
   host.start('kubelet', 'sh /etc/kubelet.sh');
 }
