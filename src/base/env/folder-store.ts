@@ -24,7 +24,8 @@ export class FolderStore implements ObjectStore {
   #timer: NodeJS.Timeout | undefined;
   /** The oldest call has passed the time limit. Until it returns, new calls fail at once and hold no memory. */
   #hangs = false;
-  #spare: ArrayBuffer | null = null;
+  /** Memory of finished writes, for the next ones. It is shared: once a buffer is transferred, V8 checks all others at each access. */
+  readonly #spare: SharedArrayBuffer[] = [];
 
   /** @param limitMs time without an answer after which all calls fail */
   constructor(root: string, limitMs = 60_000) {
@@ -78,12 +79,18 @@ export class FolderStore implements ObjectStore {
   }
 
   #write(name: string, part: string, source: Buffer, isLast: boolean, done: IoCallback): void {
-    const spare = this.#spare;
-    this.#spare = null;
-    const memory = spare !== null && spare.byteLength >= source.length ? spare : new ArrayBuffer(source.length);
+    if (this.#hangs) return void setImmediate(done, this.#timedOut());
+    const spare = this.#spare.findIndex(({ byteLength }) => byteLength >= source.length);
+    // A size that is a power of two fits many later writes. If none fits, one that is too small is dropped.
+    const [unused] = this.#spare.splice(Math.max(spare, 0), 1);
+    const memory = spare < 0 ? new SharedArrayBuffer(2 ** Math.ceil(Math.log2(source.length + 1))) : unused!;
     const bytes = new Uint8Array(memory, 0, source.length);
     bytes.set(source);
-    this.#call({ op: 'write', name, part, bytes, isLast }, (err) => done(err));
+    this.#call({ op: 'write', name, part, bytes, isLast }, (err) => {
+      // After a timeout the thread may still read it.
+      if (!this.#hangs) this.#spare.push(memory);
+      done(err);
+    });
   }
 
   #call(call: FolderCall, done: Answered): void {
@@ -94,7 +101,7 @@ export class FolderStore implements ObjectStore {
   #send(call: FolderCall, done: Answered): void {
     if (call.op === 'abort' && this.#worker === null) return;
     this.#worker ??= this.#start();
-    this.#worker.postMessage(call, call.op === 'write' ? [call.bytes.buffer as ArrayBuffer] : []);
+    this.#worker.postMessage(call);
     if (this.#waiting.push(done) === 1) this.#watch();
   }
 
@@ -124,11 +131,7 @@ export class FolderStore implements ObjectStore {
       env: {},
       resourceLimits: { maxYoungGenerationSizeMb: 2, stackSizeMb: 1 },
     });
-    worker.on('message', (answer: FolderAnswer | ArrayBuffer) => {
-      if (!('error' in answer)) {
-        this.#spare = answer;
-        return;
-      }
+    worker.on('message', (answer: FolderAnswer) => {
       const done = this.#waiting.shift();
       this.#hangs = false;
       this.#watch();

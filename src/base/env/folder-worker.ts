@@ -170,7 +170,5 @@ export function folderWorker(load: (name: string) => unknown): void {
       const { code = 'EIO', message } = err as NodeJS.ErrnoException;
       port.postMessage({ error: { code, message }, value: null });
     }
-    // The memory goes back for the next write: this thread allocates so little that it seldom collects its garbage.
-    if (call.op === 'write') port.postMessage(call.bytes.buffer, [call.bytes.buffer as ArrayBuffer]);
   });
 }

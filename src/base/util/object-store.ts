@@ -1,11 +1,11 @@
-import type { IoCallback } from './env.js';
+type IoCallback = (err: Error | null) => void;
 
 /**
  * The destination of backups: a folder, or a prefix in an S3 bucket. Names are relative to it, and may contain `/`.
  * Callbacks follow the contract of `Env`. A call that fails may still have taken effect.
  */
 export interface ObjectStore {
-  /** Stores a small object. Readers see it whole or not at all, and it is durable at the callback. */
+  /** Stores a small object. Readers see it whole or not at all, and it is durable at the callback, after which `bytes` may change. */
   put(name: string, bytes: Buffer, done: IoCallback): void;
   /** Stores an object of any size in bounded memory. */
   upload(name: string): ObjectUpload;

@@ -49,8 +49,15 @@ export function writeRecord(out: Buffer, { time, revision }: Mark, entries: read
   return out;
 }
 
-export function encodeLogFile(linkBefore: number, records: readonly Buffer[]): Buffer {
-  const out = Buffer.concat([MAGIC, Buffer.alloc(4), ...records, Buffer.alloc(CRC_BYTES)]);
+export function logFileBytes(records: readonly Buffer[]): number {
+  return records.reduce((bytes, record) => bytes + record.length, HEAD_BYTES + CRC_BYTES);
+}
+
+/** @param out has the length of `logFileBytes` */
+export function writeLogFile(out: Buffer, linkBefore: number, records: readonly Buffer[]): Buffer {
+  let at = HEAD_BYTES;
+  for (const record of records) at += record.copy(out, at);
+  MAGIC.copy(out);
   out.writeUInt32BE(linkBefore, MAGIC.length);
   out.writeUInt32BE(crc32c(out.subarray(0, -CRC_BYTES)) >>> 0, out.length - CRC_BYTES);
   return out;

@@ -3,7 +3,7 @@ import type { Logger } from '../../../base/util/log.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { BackupFile, Mark } from './layout.js';
 import { logName } from './layout.js';
-import { encodeLogFile } from './log-file.js';
+import { logFileBytes, writeLogFile } from './log-file.js';
 import type { Piece, Tail } from './tail.js';
 
 /** How far a history is in the destination. The leader tells it to its followers. */
@@ -53,6 +53,8 @@ export class Shipper {
   readonly #history: string;
   /** End of the last file that this member has uploaded. */
   #lastUploaded: Mark | null = null;
+  /** Memory of the file in flight, which files of a like size use again. */
+  #memory = Buffer.alloc(0);
   #dueAt = 0;
   #isClosed = false;
 
@@ -116,10 +118,11 @@ export class Shipper {
     const { first, linkBefore } = tail.oldest;
     const { index, revision, time, link } = pieces.at(-1) as Piece;
     const mark = { index, revision, time, link };
-    const bytes = encodeLogFile(
-      linkBefore,
-      pieces.map((piece) => piece.record),
-    );
+    const records = pieces.map((piece) => piece.record);
+    const length = logFileBytes(records);
+    if (this.#memory.length < length || this.#memory.length > 8 * length)
+      this.#memory = Buffer.allocUnsafeSlow(Math.ceil(1.25 * length));
+    const bytes = writeLogFile(this.#memory.subarray(0, length), linkBefore, records);
     this.busySince = now;
     store.put(logName(this.#history, first, mark, this.progress.isResumed), bytes, (err) => {
       if (this.#isClosed) return;

@@ -1,9 +1,10 @@
 import type { Clock } from '../../../base/util/env.js';
 import { RingBuffer } from '../../../base/util/ring-buffer.js';
-import { Slab } from '../../../base/wire/slab.js';
 import type { Entry, Raft } from '../../raft/index.js';
 import type { Mark } from './layout.js';
 import { linkOf } from './layout.js';
+import type { Page } from './pages.js';
+import { Pages } from './pages.js';
 import { recordBytes, writeRecord } from './log-file.js';
 
 /** Entries that were applied together, as a record of a log file. Its mark is that of the last entry. */
@@ -12,7 +13,9 @@ export interface Piece extends Mark {
   readonly linkBefore: number;
   /** Monotonic time of the apply. */
   readonly appliedAt: number;
+  /** Valid until the piece is dropped. */
   readonly record: Buffer;
+  readonly page: Page;
 }
 
 /** Memory of a piece besides its record. */
@@ -35,7 +38,7 @@ export class Tail {
   readonly #log: Log;
   readonly #bytesMax: number;
   readonly #pieces = new RingBuffer<Piece>();
-  readonly #slab = new Slab();
+  readonly #pages = new Pages();
   readonly #opened: Mark;
   /** Entries that an earlier process has applied, up to `#opened`. Kept until it is known how far the backup reaches. */
   #earlier: Entry[] = [];
@@ -76,11 +79,13 @@ export class Tail {
   }
 
   #piece(entries: readonly Entry[], mark: Mark, linkBefore: number): Piece {
-    const record = writeRecord(this.#slab.take(recordBytes(entries)), mark, entries);
+    const length = recordBytes(entries);
+    const page = this.#pages.take(length);
+    const record = writeRecord(page.memory.subarray(page.used - length, page.used), mark, entries);
     this.bytes += record.length + PIECE_BYTES;
     const { index, revision, time, link } = mark;
     const first = index - entries.length + 1;
-    return { index, revision, time, link, first, linkBefore, appliedAt: this.#clock.now(), record };
+    return { index, revision, time, link, first, linkBefore, appliedAt: this.#clock.now(), record, page };
   }
 
   /** Drops what the backup has. The first call also takes in the entries of an earlier process that it lacks. */
@@ -90,6 +95,7 @@ export class Tail {
     this.#earlier = [];
     for (let piece = this.oldest; piece !== undefined && piece.index <= index; piece = this.oldest) {
       this.bytes -= piece.record.length + PIECE_BYTES;
+      this.#pages.release(piece.page);
       this.#pieces.shift();
     }
   }
