@@ -23,6 +23,7 @@ export const LONG_PAGES: ReadonlyMap<string, Program[]> = new Map([
   ['docs/deploy/import.md', ['etcd', 'etcdctl', 'etcdutl']],
   ['docs/store/troubleshooting.md', []],
   ['docs/store/runbook.md', []],
+  ['docs/store/backup.md', []],
   ['docs/store/versions.md', ['keel-0.1.0', 'keel-0.2.0']],
 ]);
 

@@ -3,9 +3,9 @@ import { RingBuffer } from '../../../base/util/ring-buffer.js';
 import type { Entry, Raft } from '../../raft/index.js';
 import type { Mark } from './layout.js';
 import { linkOf } from './layout.js';
+import { recordBytes, writeRecord } from './log-file.js';
 import type { Page } from './pages.js';
 import { Pages } from './pages.js';
-import { recordBytes, writeRecord } from './log-file.js';
 
 /** Entries that were applied together, as a record of a log file. Its mark is that of the last entry. */
 export interface Piece extends Mark {
