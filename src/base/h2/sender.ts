@@ -102,11 +102,13 @@ export class Sender {
   }
 
   reset(streamId: number, code: ErrorCode): void {
-    this.#controlEnd = putUint32(this.#control, this.#head(4, FrameType.RST_STREAM, 0, streamId), code);
+    const at = this.#head(4, FrameType.RST_STREAM, 0, streamId);
+    this.#controlEnd = putUint32(this.#control, at, code);
   }
 
   windowUpdate(streamId: number, increment: number): void {
-    this.#controlEnd = putUint32(this.#control, this.#head(4, FrameType.WINDOW_UPDATE, 0, streamId), increment);
+    const at = this.#head(4, FrameType.WINDOW_UPDATE, 0, streamId);
+    this.#controlEnd = putUint32(this.#control, at, increment);
   }
 
   goaway(lastId: number, code: ErrorCode, text: string): void {
@@ -116,6 +118,7 @@ export class Sender {
     this.#controlEnd = at + this.#control.write(text, at, 'latin1');
   }
 
+  /** Begins a frame. It may replace `#control`, so read that field only afterwards. */
   #head(length: number, type: number, flags: number, streamId: number): number {
     this.#roomFor(FRAME_HEAD_BYTES + length);
     return putFrameHead(this.#control, this.#controlEnd, length, type, flags, streamId);

@@ -307,3 +307,15 @@ describe('back-pressure on handlers', () => {
     expect(client.body(1)).toHaveLength(200 * 405);
   });
 });
+
+test('many control frames in one turn all keep their payloads, although their buffer grows meanwhile', () => {
+  const ids = Array.from({ length: 200 }, (_, i) => 2 * i + 1);
+  const holding = (id: number) => headers(id, request({ ':path': '/t.T/Hold' }));
+  const client = new TestServer({ streamWindowBytes: 100 }).dial();
+  client.send(...ids.flatMap((id) => [holding(id), data(id, message('x'.repeat(55)))]));
+  const updates = ids.map((id) => client.log.of(T.WINDOW_UPDATE, id).map(({ payload }) => payload.readUInt32BE(0)));
+  expect(updates).toEqual(ids.map(() => [60]));
+  const other = new TestServer().dial();
+  other.send(...ids.flatMap((id) => [holding(id), windowUpdate(id, 0)]));
+  expect(ids.map((id) => other.resetOf(id))).toEqual(ids.map(() => E.PROTOCOL_ERROR));
+});
