@@ -42,7 +42,11 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     net: drawNet(root.split('net')),
     disk: { syncUsMax: root.split('disk').pick([1_000, 3_000, 10_000]) },
     store: { writeBufferBytes: root.split('store').pick([4, 16, 64]) * 1024 },
-    config: { ...drawConfig(root.split('config')), ...drawMaintenance(root.split('care')) },
+    config: {
+      ...drawConfig(root.split('config')),
+      ...drawMaintenance(root.split('care')),
+      ...drawBudget(root.split('budget')),
+    },
     mixedConfig: root.split('mixed config').chance(1, 6),
     deadUrl: root.split('dead url').chance(1, 12) ? root.split('dead how').pick(['refused', 'silent']) : 'none',
     tuning: { ...drawTuning(root.split('tuning')), ...drawComparison(root.split('comparison')) },
@@ -75,6 +79,11 @@ function rejoining(drawn: SimOptions): Partial<SimOptions> {
     faultKinds: [...drawn.faultKinds, lostVolume.name],
     config: { ...drawn.config, autoRejoin: true },
   };
+}
+
+/** Draws no memory budget, or one in which the log in memory, the caches and the intake hold a few entries each. */
+function drawBudget(rng: Rng) {
+  return { memoryBudget: rng.chance(1, 4) ? rng.pick([100_000, 400_000, 2_000_000]) : 0 };
 }
 
 /** Draws limits under which a list of some hundred keys is a large read, and a few such lists fill the budget. */
@@ -112,7 +121,7 @@ function loaded(drawn: SimOptions, isWide: boolean): Partial<SimOptions> {
   const { maxAppendBytes, maxInflightMessages, peerPendingBytesMax } = defaultTuning;
   return {
     others,
-    config: { ...drawn.config, quotaBackendBytes: 0 },
+    config: { ...drawn.config, quotaBackendBytes: 0, memoryBudget: 0 },
     tuning: { ...drawn.tuning, maxAppendBytes, maxInflightMessages, peerPendingBytesMax },
   };
 }

@@ -238,6 +238,8 @@ export class SimNode {
     this.member = member;
     this.#opened = true;
     this.#lastId = member.memberId;
+    // The process seems to grow from half of its budget to all of it, again and again.
+    member.memory.measure = () => member.memory.budget * (0.5 + (env.clock.now() % 5000) / 10_000);
     this.watcher?.opened(this, member);
     member.onEnded = () => {
       if (this.#life !== life) return;

@@ -54,6 +54,7 @@ export interface SimOptions {
     | 'compactionBatchLimit'
     | 'preVote'
     | 'quotaBackendBytes'
+    | 'memoryBudget'
     | 'corruptCheckMs'
     | 'compactHashCheck'
     | 'compactHashCheckMs'

@@ -41,13 +41,19 @@ export interface LevelOptions {
 }
 
 export const LEVEL_DEFAULTS: LevelOptions = {
-  writeBufferSize: 32 << 20,
-  cacheSize: 64 << 20,
+  writeBufferSize: 16 << 20,
+  cacheSize: 8 << 20,
   maxFileSize: 16 << 20,
   blockSize: 16 << 10,
   scanBytesMax: 4 << 20,
   compactBytesMax: 32 << 20,
 };
+
+/**
+ * Size of rows whose blocks are not cached. A block has few of them, so the cache would gain little, and its blocks would
+ * pile up in the allocator's arena of each reading thread.
+ */
+const UNCACHED_ROW_BYTES = 2 << 10;
 
 /** Stops the halving of a range whose single row is larger than a piece. */
 const HALVINGS_MAX = 60;
@@ -120,6 +126,9 @@ class LevelStore implements KvStore {
   readonly #options: LevelOptions;
   readonly #key = Object.freeze({ keyEncoding: 'buffer', valueEncoding: 'buffer' } as const);
   readonly #reads: GatheredReads;
+  readonly #uncached = Object.freeze({ ...this.#key, fillCache: false });
+  /** Options of point reads, which depend on the size of the rows that were read last. */
+  #reading: { readonly keyEncoding: 'buffer'; readonly valueEncoding: 'buffer' } = this.#key;
   #writes: (() => Promise<void>)[] = [];
   #closing = false;
   /** Open scans and snapshots, and pending operations: a close waits for them. */
@@ -128,15 +137,26 @@ class LevelStore implements KvStore {
 
   constructor(db: Level, folder: OpenFolder, releaseMaps: () => Promise<void>, options: LevelOptions) {
     this.#db = db;
-    this.#reads = new GatheredReads((keys) => db.getMany(keys, this.#key));
+    this.#reads = new GatheredReads((keys) => db.getMany(keys, this.#reading).then(this.#noteSizes));
     this.#folder = folder;
     this.#releaseMaps = releaseMaps;
     this.#options = options;
   }
 
+  #noteSize(rowBytes: number): void {
+    this.#reading = rowBytes >= UNCACHED_ROW_BYTES ? this.#uncached : this.#key;
+  }
+
+  readonly #noteSizes = (values: (Buffer | undefined)[]): (Buffer | undefined)[] => {
+    this.#noteSize(values.reduce((sum, value) => sum + (value?.length ?? 0), 0) / values.length);
+    return values;
+  };
+
   getSync(key: Buffer): Buffer | undefined {
     try {
-      return this.#db.getSync(key, this.#key) as Buffer | undefined;
+      const value = this.#db.getSync(key, this.#reading) as Buffer | undefined;
+      if (value !== undefined) this.#noteSize(value.length);
+      return value;
     } catch (err) {
       throw ioError(err, 'read');
     }
@@ -186,10 +206,13 @@ class LevelStore implements KvStore {
     let open = true;
     return {
       getMany: (keys, cb) =>
-        void this.#db.getMany(keys, { ...this.#key, snapshot }).then(
-          (values) => later(() => cb(null, values)),
-          (err: unknown) => later(() => cb(ioError(err, 'read'), [])),
-        ),
+        void this.#db
+          .getMany(keys, { ...this.#reading, snapshot })
+          .then(this.#noteSizes)
+          .then(
+            (values) => later(() => cb(null, values)),
+            (err: unknown) => later(() => cb(ioError(err, 'read'), [])),
+          ),
       scan: (range) => this.#iterate(range, { snapshot }),
       close: () => {
         if (!open) return;

@@ -12,6 +12,7 @@ import type { UnaryStream } from './grpc/unary-stream.js';
 import type { Handlers } from './handlers.js';
 import { HpackEncoder } from './hpack/encoder.js';
 import type { Inflow } from './inflow.js';
+import type { Intake } from './intake.js';
 import type { Limits } from './limits.js';
 import { RAPID_MS, STREAM_BYTES } from './limits.js';
 import type { PingAnswersOwner } from './ping-answers.js';
@@ -35,6 +36,7 @@ export interface ConnectionHost {
   readonly handlers: Handlers;
   readonly slab: Slab;
   readonly inflow: Inflow;
+  readonly intake: Intake;
   /** Calls `turn` at the end of this turn of the event loop. */
   schedule(connection: Connection): void;
   /** Called with the reason when a client is cut off. */
@@ -69,6 +71,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly clock: Clock;
   readonly wheel: DeadlineWheel;
   readonly handlers: Handlers;
+  readonly intake: Intake;
   readonly peer = new PeerSettings();
   readonly encoder = new HpackEncoder();
   readonly blocks = new ResponseBlocks(this.encoder);
@@ -97,7 +100,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly #socket: Socket;
   readonly #receiver: Receiver;
   readonly #pingAnswers = new PingAnswers(this);
-  /** Bytes received after this turn's time was used up. */
+  /** Bytes received after this turn's time was used up, or while the server had no room for them. */
   #inbox = NOTHING;
   readonly #awake: Stream[] = [];
   readonly #held = new RingBuffer<UnaryStream>(4);
@@ -136,6 +139,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     this.clock = host.clock;
     this.wheel = host.wheel;
     this.handlers = host.handlers;
+    this.intake = host.intake;
     const now = host.clock.now();
     this.#openedAt = now;
     this.#heardAt = now;
@@ -157,6 +161,11 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   get isOpen(): boolean {
     return this.#state === 'open';
+  }
+
+  /** A client assumes the default window until it has our SETTINGS (section 6.9.3). */
+  get streamWindow(): number {
+    return Math.max(this.limits.streamWindowBytes, this.#settingsAcked ? 0 : WINDOW_DEFAULT);
   }
 
   get refusesStreams(): boolean {
@@ -192,13 +201,20 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   onData(chunk: Buffer): void {
     const { inflow } = this.#host;
-    if (inflow.isOpen) return this.#take(chunk);
+    const hasTime = inflow.isOpen;
+    if (hasTime && this.intake.takes(chunk.length)) return this.#take(chunk);
     this.#inbox = chunk;
     this.#socket.pause();
-    inflow.wait(this);
+    if (hasTime) this.intake.hold(this);
+    else inflow.wait(this);
   }
 
   takeHeld(): void {
+    if (this.intake.takes(this.#inbox.length)) this.takeChunk();
+    else this.intake.hold(this);
+  }
+
+  takeChunk(): void {
     this.#take(this.#inbox);
     this.#inbox = NOTHING;
     this.#socket.resume();
@@ -327,7 +343,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   credit(stream: Stream, bytes: number): void {
     if (stream.remoteEnded || stream.closed) return;
     stream.recvCredit += bytes;
-    if (stream.recvCredit * 2 < this.limits.streamWindowBytes) return;
+    if (stream.recvCredit * 2 < this.limits.streamWindowBytes || stream.waitsForRoom) return;
     this.sender.windowUpdate(stream.id, stream.recvCredit);
     stream.recvWindow += stream.recvCredit;
     stream.recvCredit = 0;

@@ -10,6 +10,7 @@ export type {
   StreamListener,
   UnaryCall,
 } from './handlers.js';
+export { Intake, type IntakeLimits } from './intake.js';
 export { LIMITS, type Limits } from './limits.js';
 export { NodeSocket } from './node-socket.js';
 export { H2Server, type H2ServerOptions } from './server.js';

@@ -5,6 +5,8 @@ import type { CutOff } from './cut-off.js';
 import { DeadlineWheel } from './deadline-wheel.js';
 import type { Handlers } from './handlers.js';
 import { Inflow } from './inflow.js';
+import type { IntakeLimits } from './intake.js';
+import { Intake } from './intake.js';
 import type { Limits } from './limits.js';
 import { LIMITS } from './limits.js';
 import { enforceMemoryLimit } from './memory-limit.js';
@@ -15,6 +17,8 @@ export interface H2ServerOptions {
   readonly handlers: Handlers;
   /** Fields that are not given have the defaults of LIMITS. */
   readonly limits?: Partial<Limits>;
+  /** Default: clients are never slowed down. */
+  readonly intake?: IntakeLimits | null;
   readonly clock: Clock;
   readonly timers: Timers;
   /** Called for every connection that is closed because of its client's behaviour. */
@@ -37,6 +41,7 @@ export class H2Server implements ConnectionHost {
   readonly wheel: DeadlineWheel;
   readonly slab = new Slab();
   readonly inflow: Inflow;
+  readonly intake: Intake;
   readonly onCutOff: (cutOff: CutOff) => void;
   readonly onError: ConnectionHost['onError'];
   readonly #timers: Timers;
@@ -70,7 +75,15 @@ export class H2Server implements ConnectionHost {
     this.#spare = turns;
   };
 
-  constructor({ handlers, limits, clock, timers, onCutOff = () => {}, onError = rethrow }: H2ServerOptions) {
+  constructor({
+    handlers,
+    limits,
+    intake = null,
+    clock,
+    timers,
+    onCutOff = () => {},
+    onError = rethrow,
+  }: H2ServerOptions) {
     this.handlers = handlers;
     this.limits = { ...LIMITS, ...limits };
     this.clock = clock;
@@ -78,6 +91,7 @@ export class H2Server implements ConnectionHost {
     this.onError = onError;
     this.#timers = timers;
     this.inflow = new Inflow(clock, timers);
+    this.intake = new Intake(intake, clock, timers);
     this.wheel = new DeadlineWheel(clock, timers);
   }
 
@@ -141,6 +155,7 @@ export class H2Server implements ConnectionHost {
     this.#graceTimer = null;
     this.#ticker = null;
     this.wheel.stop();
+    this.intake.stop();
     for (const cb of this.#onClosed.splice(0)) this.#timers.defer(cb);
   }
 }

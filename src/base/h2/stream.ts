@@ -13,6 +13,8 @@ export const MESSAGE_HEAD_BYTES = 5;
 /** Connection as its streams see it. */
 export interface StreamOwner {
   readonly limits: Limits;
+  /** Bytes that the client may send on a new stream. */
+  readonly streamWindow: number;
   readonly peer: PeerSettings;
   /** Inflow.turnAt. */
   readonly turnAt: number;
@@ -90,6 +92,8 @@ export abstract class Stream implements Timed {
   isPaced = false;
   /** The listener waits for `onDrain`. */
   isFull = false;
+  /** The request waits for room in the server, so its window is not renewed (intake.ts). */
+  waitsForRoom = false;
 
   // --- the deadline ---
   deadline = 0;
@@ -102,7 +106,7 @@ export abstract class Stream implements Timed {
     this.id = id;
     this.head = head;
     this.openedAt = connection.turnAt;
-    this.recvWindow = connection.limits.streamWindowBytes;
+    this.recvWindow = connection.streamWindow;
     this.sendWindow = connection.peer.windowBytes;
   }
 

@@ -1,10 +1,7 @@
 /** Tricks that can be turned off. docs/internals/tricks.md explains each. */
 export const TRICKS = [
-  'heap-growth',
   'small-young',
-  'serial-scavenge',
-  'early-compile',
-  'idle-gc',
+  'buffer-gc',
   'level-maps',
   'level-check',
   'own-dns',
@@ -13,7 +10,7 @@ export const TRICKS = [
 ] as const;
 
 /** Tricks of earlier releases. Their names are accepted without a warning. */
-const REMOVED = ['level-reads'];
+const REMOVED = ['heap-growth', 'serial-scavenge', 'early-compile', 'idle-gc', 'level-reads'];
 
 export type Trick = (typeof TRICKS)[number];
 

@@ -1,4 +1,5 @@
 import { parseUrls } from '../../base/go/url.js';
+import { parseByteSize } from '../../base/util/byte-size.js';
 import { nearest } from '../../base/util/did-you-mean.js';
 import { own } from '../../base/util/own.js';
 import { readText } from '../../base/util/text-file.js';
@@ -149,6 +150,11 @@ function convert(flag: Flag, key: string, value: unknown): FlagValue {
       return value;
     case 'duration':
       return integer(key, value, 'time.Duration') / 1e6;
+    case 'size': {
+      const bytes = parseByteSize(String(value));
+      if (bytes === null) throw new FlagError(`${key} must be a size such as 256MiB, not ${JSON.stringify(value)}`);
+      return bytes;
+    }
     case 'int':
       return integer(key, value, flag.name === 'quota-backend-bytes' ? 'int64' : 'int');
     case 'uint':

@@ -121,6 +121,7 @@ const WANTED: Readonly<Record<FlagKind, string>> = {
   int: 'a whole number',
   uint: 'a whole number from 0 on',
   milliseconds: 'a whole number of milliseconds, without a unit',
+  size: 'a size with its unit, as 256MiB or 1GiB',
   duration: 'a duration with its unit, as 500ms, 10s or 1h30m',
 };
 

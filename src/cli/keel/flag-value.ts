@@ -1,9 +1,10 @@
 import { parseDurationMs } from '../../base/go/duration.js';
 import { parseBool } from '../../base/go/strconv.js';
 import { parseUrls } from '../../base/go/url.js';
+import { parseByteSize } from '../../base/util/byte-size.js';
 
 /** Type of a flag's value. Durations are Go's (`1h30m`, `500ms`); `milliseconds` are plain integers. */
-export type FlagKind = 'string' | 'bool' | 'int' | 'uint' | 'milliseconds' | 'duration' | 'urls';
+export type FlagKind = 'string' | 'bool' | 'int' | 'uint' | 'milliseconds' | 'duration' | 'size' | 'urls';
 
 export interface Flag {
   readonly name: string;
@@ -50,6 +51,11 @@ export function parseValue(flag: Flag, text: string): FlagValue {
       const ms = parseDurationMs(text);
       if (typeof ms === 'string') throw new Error('parse error');
       return ms;
+    }
+    case 'size': {
+      const bytes = parseByteSize(text);
+      if (bytes === null) throw new Error('parse error');
+      return bytes;
     }
     case 'urls':
       return parseUrls(text);

@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { tuneHeap } from '../../base/env/heap.js';
 import { JsonLogger } from '../../base/env/json-logger.js';
 import type { LogLevel } from '../../base/util/log.js';
 import { readPem, readText } from '../../base/util/text-file.js';
@@ -248,7 +247,6 @@ function portList(flag: string, ports: readonly string[]): number[] {
 const ELSEWHERE = 'Is --etcd-servers right? Without it, state is kept in a store of its own below --data-dir.\n';
 
 async function run({ options, endpoints, embeddedUrl, level, notes }: Settings): Promise<void> {
-  tuneHeap();
   const startedAt = performance.now();
   const log = new JsonLogger({ level, caller: 'cli/keel/kube.ts' });
   for (const note of notes) log.warn(note);

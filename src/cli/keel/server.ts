@@ -1,8 +1,12 @@
-import { tuneHeap } from '../../base/env/heap.js';
+import { collectBuffers } from '../../base/env/buffer-gc.js';
+import { keepYoungGenerationSmall } from '../../base/env/heap.js';
 import { JsonLogger } from '../../base/env/json-logger.js';
+import { anonymousBytes } from '../../base/env/process-memory.js';
 import type { Logger } from '../../base/util/log.js';
 import { SERVES, SUPERVISED } from '../../cluster/index.js';
 import { ETCD_VERSION, KEEL_VERSION, startMember } from '../../index.js';
+import { memoryBudgetOf } from '../../store/embed/memory-budget.js';
+import { memoryShares } from '../../store/server/index.js';
 import { outliveReaders } from '../closed-pipes.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
 import { readConfigFile } from './config-file.js';
@@ -104,14 +108,18 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   const log = logger.with({ caller: 'cli/keel/server.ts' });
   outliveReaders();
   logSettings(log, parsed);
-  tuneHeap('member');
+  keepYoungGenerationSmall();
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));
   let member: Awaited<ReturnType<typeof startMember>>;
   // A start may wait for other members for long, and PID 1 of a container ignores a signal that has no handler.
   if (process.pid === 1) for (const signal of STOP_SIGNALS) process.on(signal, endBySignal);
   try {
     if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
+    const budget = memoryBudgetOf(config.member.memoryBudget);
+    collectBuffers(memoryShares(budget).garbage, budget);
     member = await startMember({ ...config.options, config: config.member, logger });
+    // This program is the member alone, so even a budget from the flag is that of the whole process.
+    member.member.memory.measure = anonymousBytes;
   } catch (err) {
     log.error('failed to start the member', { error: (err as Error).message });
     process.exitCode = 1;

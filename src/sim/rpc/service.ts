@@ -1,3 +1,4 @@
+import { Intake } from '../../base/h2/index.js';
 import type { Conn, Env } from '../../base/util/env.js';
 import { StreamCall, UnaryCall } from '../../store/rpc/call.js';
 import type { Status, StreamRoute, UnaryRoute } from '../../store/rpc/index.js';
@@ -13,9 +14,10 @@ import { decodeFrame, encodeFrame } from './frames.js';
  */
 export function serveClients(member: Member, env: Env, address: string, certificateName = ROOT_NAME): void {
   const router = new Router(member, env, { watchProgressMs: 2000 });
+  const intake = new Intake(member.memory.intake, env.clock, env.timers);
   env.net.listen(
     address,
-    (conn) => void new ServedConnection(router, env, conn, certificateName),
+    (conn) => void new ServedConnection(router, env, conn, intake, certificateName),
     (err) => {
       if (err !== null) env.fatal(err);
     },
@@ -32,18 +34,24 @@ class ServedConnection {
   readonly #unary = new Map<number, ServedUnary>();
   readonly #streams = new Map<number, ServedStream>();
   #full = false;
+  #isClosed = false;
 
-  constructor(router: Router, env: Env, conn: Conn, certificateName: string) {
+  constructor(router: Router, env: Env, conn: Conn, intake: Intake, certificateName: string) {
     this.certificateName = certificateName;
     this.#router = router;
     this.env = env;
     this.#conn = conn;
-    conn.onData = (chunk) => this.#take(chunk);
+    conn.onData = (chunk) => {
+      // Simulated requests are small, so each counts as large: otherwise none would ever wait.
+      if (intake.takes(Number.POSITIVE_INFINITY)) this.#take(chunk);
+      else intake.hold({ takeChunk: () => this.#isClosed || this.#take(chunk) });
+    };
     conn.onDrain = () => {
       this.#full = false;
       for (const stream of [...this.#streams.values()]) stream.drained();
     };
     conn.onClose = () => {
+      this.#isClosed = true;
       this.#unary.clear();
       for (const stream of [...this.#streams.values()]) stream.gone();
       this.#streams.clear();

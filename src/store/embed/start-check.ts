@@ -1,6 +1,7 @@
 /** Checks the options of startMember as a JavaScript program may write them: without types, and often as the flags do. */
 import { fileURLToPath } from 'node:url';
 import { tlsDefaults } from '../../base/env/tls/settings.js';
+import { parseByteSize } from '../../base/util/byte-size.js';
 import { nullLogger } from '../../base/util/log.js';
 import type { OptionNames } from '../../base/util/option-check.js';
 import { optionCheck } from '../../base/util/option-check.js';
@@ -166,6 +167,9 @@ function typed(value: unknown, sample: unknown, path: string): unknown {
   if (typeof sample === 'number') {
     // The flag counts a bare number in hours, so its text has no one meaning here.
     if (name === 'autoCompactionRetention' && typeof value !== 'number') return refuse('a number of ms or revisions');
+    if (name === 'memoryBudget' && typeof value === 'string') {
+      return parseByteSize(value) ?? refuse('a number of bytes, or a size such as "256MiB"');
+    }
     const number = typeof value === 'bigint' || /^-?\d+$/.test(String(value)) ? Number(value) : value;
     if (typeof number === 'number' && !Number.isNaN(number)) return number;
     return refuse(name.endsWith('Ms') ? 'a number of milliseconds' : 'a number');

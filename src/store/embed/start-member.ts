@@ -1,6 +1,7 @@
 import { promisify } from 'node:util';
 import type { LineSink } from '../../base/env/line-file.js';
 import { LineFile, RotatingLines } from '../../base/env/line-file.js';
+import { anonymousBytes } from '../../base/env/process-memory.js';
 import { RealEnv } from '../../base/env/real-env.js';
 import type { Rotation } from '../../base/env/rotating-file.js';
 import { CertificateExpiries } from '../../base/env/tls/index.js';
@@ -31,6 +32,7 @@ import {
   KEEL_VERSION,
   LOG_LOCK,
   memberDefaults,
+  memoryShares,
   needsImport,
   openMember,
   refuseForeignFolder,
@@ -42,6 +44,7 @@ import { ListenError } from './listen-url.js';
 import type { OpenPort, PeerAddresses, PortGroup } from './listeners.js';
 import { openClientPorts, reservePeerPorts } from './listeners.js';
 import { LocalDialer } from './local-dialer.js';
+import { memoryBudgetOf } from './memory-budget.js';
 import { checkedOptions } from './start-check.js';
 import type { StartOptions } from './start-options.js';
 import { moved, withLegacyOptions } from './start-options.js';
@@ -84,7 +87,10 @@ const DRAIN_MS = 3000;
  */
 export async function startMember(given: StartOptions = {}): Promise<RunningMember> {
   const options = withLegacyOptions(checkedOptions(given));
+  const memoryBudget = memoryBudgetOf(options.config?.memoryBudget);
+  const shares = memoryShares(memoryBudget);
   const env = new RealEnv({
+    level: { writeBufferSize: shares.levelWriteBuffer, cacheSize: shares.levelCache, scanBytesMax: shares.levelScan },
     inlineSync: options.inlineSync ?? false,
     ...(options.logger === undefined ? {} : { log: options.logger }),
     ...(options.onFatal === undefined ? {} : { fatal: options.onFatal }),
@@ -111,7 +117,7 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
 
     const clientUrls = ports.filter(({ serves }) => serves === 'all' || serves === 'grpc').map(({ url }) => url);
     const peerUrls = asked === undefined || peers.urls.length === 0 ? defaults.advertisePeerUrls : peers.urls;
-    const config = completeConfig(defaults, options.config ?? {}, clientUrls, peerUrls);
+    const config = completeConfig(defaults, { ...options.config, memoryBudget }, clientUrls, peerUrls);
     logStart(env.log, config, asked ?? moved.listenPeerUrls, clientUrls);
     if (hasSeparateLog(folders)) unlock = await lockLog(env, config);
     const openDiscovered = async (): Promise<Member> =>
@@ -206,7 +212,10 @@ class Running implements RunningMember {
       slowCalls: new SlowCalls(warningUnaryMs, env.log, env.clock),
       ...(this.#auditFile === null ? {} : { auditSink: (line) => this.#auditFile?.write(line) }),
     });
+    // A container's limit is for the whole process, whatever else runs in it.
+    if (!options.config?.memoryBudget) member.memory.measure = anonymousBytes;
     const grpcOptions = {
+      memory: member.memory,
       receiveBytesMax: member.limits.maxRequestBytes + (512 << 10),
       concurrentStreamsMax: options.maxConcurrentStreams ?? GRPC_DEFAULTS.concurrentStreamsMax,
       pingMinMs: options.grpcKeepaliveMinTimeMs ?? GRPC_DEFAULTS.pingMinMs,
@@ -352,7 +361,8 @@ function siteOf(
   expiries: CertificateExpiries,
 ): Site {
   const { corsOrigins, hostWhitelist, gatewayLegacyErrors: legacyErrors = false } = options;
-  const gateway = options.gateway === false ? null : new JsonGateway(router, env, { receiveBytesMax, legacyErrors });
+  const json = { receiveBytesMax, legacyErrors, bodiesBytesMax: member.memory.shares.connections / 2 };
+  const gateway = options.gateway === false ? null : new JsonGateway(router, env, json);
   return new Site(member, env.log, {
     rpcs: router,
     certificates: () => expiries.list(),
@@ -466,6 +476,7 @@ function logStart(
     'initial-cluster-state': config.initialClusterState,
     'initial-cluster-token': config.initialClusterToken,
     'quota-backend-bytes': config.quotaBackendBytes,
+    'memory-budget': config.memoryBudget,
     'max-request-bytes': config.maxRequestBytes,
     'pre-vote': config.preVote,
     'auto-compaction-mode': config.autoCompactionMode,

@@ -22,22 +22,24 @@ export interface GatewayContext {
 
 /** Bytes of JSON per byte of protobuf: base64 adds a third, and names and white space add more. */
 const JSON_FACTOR = 4;
-/** Bytes of incomplete bodies over all requests. */
+/** Bytes of incomplete bodies over all requests, unless a memory budget allows less. */
 const BODIES_MAX = 256 << 20;
 
 /** Counts the bytes held for incomplete bodies. */
 export class BodyBudget {
   /** Limit for one body, or for one message of a stream. */
   readonly bytesMax: number;
+  readonly #totalMax: number;
   #used = 0;
 
-  constructor(receiveBytesMax: number) {
+  constructor(receiveBytesMax: number, totalMax = BODIES_MAX) {
     this.bytesMax = receiveBytesMax * JSON_FACTOR;
+    this.#totalMax = Math.max(totalMax, this.bytesMax);
   }
 
   /** @returns false: no room, and nothing was taken */
   take(bytes: number): boolean {
-    if (this.#used + bytes > BODIES_MAX) return false;
+    if (this.#used + bytes > this.#totalMax) return false;
     this.#used += bytes;
     return true;
   }

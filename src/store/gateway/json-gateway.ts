@@ -12,6 +12,8 @@ import { timeoutOf } from './metadata.js';
 export interface JsonGatewayOptions {
   /** Largest request in bytes as protobuf: the same limit as for gRPC. */
   readonly receiveBytesMax: number;
+  /** Bytes of all bodies that are being read. Default 256 MiB. */
+  readonly bodiesBytesMax?: number;
   /** Whether errors have the format of etcd 3.5; default false. */
   readonly legacyErrors?: boolean;
 }
@@ -34,7 +36,7 @@ export class JsonGateway {
       timers: env.timers,
       receiveBytesMax: options.receiveBytesMax,
       legacyErrors: options.legacyErrors ?? false,
-      bodies: new BodyBudget(options.receiveBytesMax),
+      bodies: new BodyBudget(options.receiveBytesMax, options.bodiesBytesMax),
       open: new OpenCalls(),
     };
     for (const rpc of RPCS) {

@@ -63,6 +63,11 @@ export class Lessor {
     return this.#leases.size;
   }
 
+  /** Estimated memory of the leases and of their lists of keys. */
+  get bytes(): number {
+    return 1000 * this.#leases.size + 150 * this.#keys.size;
+  }
+
   get isPrimary(): boolean {
     return this.#primary;
   }

@@ -16,7 +16,7 @@ const REPACK_PLACES = 16;
  * not read since its last pass.
  */
 export class RowCache {
-  readonly bytesMax: number;
+  #bytesMax: number;
   #bytes = 0;
   #length = 0;
   #hand = 0;
@@ -34,7 +34,16 @@ export class RowCache {
   #repackHand = 0;
 
   constructor(bytesMax: number) {
-    this.bytesMax = bytesMax;
+    this.#bytesMax = bytesMax;
+  }
+
+  get bytesMax(): number {
+    return this.#bytesMax;
+  }
+
+  resize(bytesMax: number): void {
+    this.#bytesMax = bytesMax;
+    while (this.#bytes > bytesMax) this.#advance();
   }
 
   get bytes(): number {

@@ -134,6 +134,17 @@ export class MvccStore {
     return this.#space.index.countLive();
   }
 
+  /** Memory of the index of the keys. */
+  get indexBytes(): number {
+    return this.#space.index.countBytes();
+  }
+
+  /** Gives the row cache and the recent events this part of their configured sizes. */
+  scaleCaches(scale: number): void {
+    this.#space.cache.resize(this.#options.valueCacheBytes * scale);
+    this.watch.resizeLog(this.#options.eventLogBytes * scale);
+  }
+
   /** Rows that compactions deleted since the start, for metrics. */
   get compactedRows(): number {
     return this.#compactor.removed;

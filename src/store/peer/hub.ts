@@ -153,7 +153,7 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
 
   sendSnapshot(to: bigint, source: SnapshotSource, cb: (err: Error | null) => void): void {
     this.#transfer(to, source, cb, ({ addresses }, done) =>
-      sendSnapshotStream(this.#env, this.identity, { to, addresses, source }, done),
+      sendSnapshotStream(this.#env, this.identity, { to, addresses, source }, done, this.#times.snapshotWindowBytes),
     );
   }
 

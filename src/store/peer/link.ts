@@ -21,6 +21,8 @@ export interface LinkTimes {
   readonly silenceMs: number;
   /** Unsent bytes of a connection beyond which raft messages are dropped; raft retries where needed. */
   readonly pendingBytesMax: number;
+  /** Unacknowledged bytes of a snapshot from which its sender waits; the default is in snapshot-stream.ts. */
+  readonly snapshotWindowBytes?: number;
 }
 
 export const linkTimes: LinkTimes = {

@@ -21,6 +21,7 @@ export function sendSnapshotStream(
   identity: PeerIdentity,
   { to, addresses, source }: { to: bigint; addresses: readonly string[]; source: SnapshotSource },
   cb: (err: Error | null) => void,
+  windowBytes = WINDOW_BYTES,
 ): (why: Error) => void {
   /** Unacknowledged chunks. */
   const inFlight = new RingBuffer<Buffer>();
@@ -36,7 +37,7 @@ export function sendSnapshotStream(
     cb(err);
   };
   const pull = (): void => {
-    if (settled || reading || ended || inFlightBytes >= WINDOW_BYTES) return;
+    if (settled || reading || ended || inFlightBytes >= windowBytes) return;
     reading = true;
     source.next((err, chunk) => {
       reading = false;

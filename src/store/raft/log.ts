@@ -331,6 +331,13 @@ export class RaftLog {
     return before;
   }
 
+  /** Lowest index whose compaction leaves at most `bytes`, but none that is not applied. */
+  compactableTo(bytes: number): number {
+    let index = this.#offset;
+    for (let left = this.#bytes; left > bytes && index < this.#applied; ) left -= entryBytes(this.at(++index));
+    return index;
+  }
+
   compact(index: number): void {
     assert(index <= this.#applied, () => `raft: compaction at ${index}, applied is ${this.#applied}`);
     if (index <= this.#offset) return;

@@ -90,6 +90,10 @@ export class Raft {
   get logBytes(): number {
     return this.#core.log.bytes;
   }
+  /** Lowest index whose compaction leaves at most `bytes` in memory, or else the applied index. */
+  compactableTo(bytes: number): number {
+    return this.#core.log.compactableTo(bytes);
+  }
   /** Whether this member is a learner. Read at every client call. */
   get isLearner(): boolean {
     return this.#core.tracker.get(this.id)?.isLearner === true;

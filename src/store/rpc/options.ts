@@ -1,3 +1,5 @@
+import type { MemoryKeeper } from '../server/index.js';
+
 export interface GrpcServerOptions {
   /** Largest message that a client may send, bytes. */
   readonly receiveBytesMax: number;
@@ -8,6 +10,8 @@ export interface GrpcServerOptions {
   /** --grpc-keepalive-interval and --grpc-keepalive-timeout, ms: the server's pings on idle connections. */
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
+  /** The member's memory budget, which bounds what connections hold. Default: none. */
+  readonly memory?: Pick<MemoryKeeper, 'shares' | 'intake'>;
 }
 
 export const GRPC_DEFAULTS: GrpcServerOptions = {

@@ -28,6 +28,11 @@ export interface MemberConfig {
   readonly quotaBackendBytes: number;
   /** Compacted revisions do not count against the quota, and NOSPACE clears by itself (maintenance/auto-defrag.ts); default false */
   readonly autoDefrag?: boolean;
+  /**
+   * Memory that the member may use, from which its caches and buffers get their sizes (memory-shares.ts). Default 0: the
+   * limit of the container, if there is one.
+   */
+  readonly memoryBudget?: number;
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
   readonly autoCompactionMode: 'periodic' | 'revision';
@@ -86,7 +91,7 @@ export interface InitialMember {
   readonly peerUrls: readonly string[];
 }
 
-/** Internal constants. The simulator picks random ones for each seed. */
+/** Internal constants. The simulator picks random ones for each seed. A memory budget lowers the sizes further. */
 export interface MemberTuning {
   readonly walSegmentBytes: number;
   /** Age and size at which unflushed rows of the backend are written. */
@@ -195,6 +200,7 @@ export function memberDefaults(name = 'default'): MemberConfig {
     maxWals: 5,
     quotaBackendBytes: 0,
     autoDefrag: false,
+    memoryBudget: 0,
     maxRequestBytes: 1_572_864,
     maxTxnOps: 128,
     autoCompactionMode: 'periodic',

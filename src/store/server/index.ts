@@ -20,6 +20,8 @@ export { refusal, ServerError, type ServerErrorCode } from './errors.js';
 export { clusterIdOf, memberIdOf } from './ids.js';
 export { readCheckpointBlocks } from './maintenance/checkpoint-file.js';
 export { openClientSnapshot, openPinSnapshot } from './maintenance/client-snapshot.js';
+export type { MemoryKeeper } from './maintenance/memory-keeper.js';
+export { MEMORY_BUDGET_MIN, memoryShares } from './memory-shares.js';
 export type { MemberMetrics } from './metrics.js';
 export { INTERNAL_CALL } from './requests/auth-gate.js';
 export { checkPeerUrls, findSameUrls } from './requests/peer-urls.js';

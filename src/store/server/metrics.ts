@@ -57,6 +57,8 @@ export interface MemberMetrics {
   readonly authRevision: number;
   /** Bytes of the backend that are not flushed yet. */
   readonly overlayBytes: number;
+  /** Bytes of the budget (0: none), of the keys and of their share, and the part of their size that the caches have. */
+  readonly memory: Readonly<Record<'budget' | 'keys' | 'keysMax' | 'scale', number>>;
   /** Rows of the backend. */
   readonly rows: number;
   /** Entries in one write to the log. */

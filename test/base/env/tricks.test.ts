@@ -27,24 +27,10 @@ function onAndOff(trick: Trick, program: string): Promise<string[]> {
   );
 }
 
-test('the trick heap-growth makes V8 set a higher limit for the next full collection', async () => {
-  const program = `import { setFlagsFromString } from 'node:v8';
-     import { compactHeap, tuneHeap } from ${built('dist/base/env/heap.js')};
-     tuneHeap();
-     globalThis.kept = new Array(2 << 20).fill(0);
-     setFlagsFromString('--trace-gc-verbose');
-     compactHeap();`;
-  const [on, off] = (await onAndOff('heap-growth', program)).map((trace) => {
-    const [, size, limit] = /old size: (\d+) KB, new limit: (\d+) KB/.exec(trace) ?? [];
-    return Number(limit) / Number(size);
-  });
-  expect(on).toBeGreaterThan(off! + 0.5);
-});
-
 test('the trick small-young keeps the young generation of a member from growing to its limit', async () => {
   const program = `import { getHeapSpaceStatistics } from 'node:v8';
-     import { tuneHeap } from ${built('dist/base/env/heap.js')};
-     tuneHeap('member');
+     import { keepYoungGenerationSmall } from ${built('dist/base/env/heap.js')};
+     keepYoungGenerationSmall();
      const kept = [];
      let most = 0;
      for (let turn = 0; turn < 400; turn++) {
@@ -56,46 +42,25 @@ test('the trick small-young keeps the young generation of a member from growing 
   expect(await onAndOff('small-young', program)).toEqual(['true', 'false']);
 });
 
-const hasSlowCompiler = skipFor(!/^2[02]\./.test(process.versions.node) && 'is for Node 20 and 22');
-
-test('the trick early-compile sets a flag that V8 knows', hasSlowCompiler, async () => {
-  const program = `import { syncBuiltinESMExports } from 'node:module';
-     import v8 from 'node:v8';
-     import { tuneHeap } from ${built('dist/base/env/heap.js')};
-     const set = v8.setFlagsFromString;
-     const flags = [];
-     v8.setFlagsFromString = (flag) => flags.push(flag) && set(flag);
-     syncBuiltinESMExports();
-     tuneHeap('member');
-     console.log(/budget|turbofan/.test(flags.join()));`;
-  expect(await onAndOff('early-compile', program)).toEqual(['true', 'false']);
-});
-
-test('the trick serial-scavenge sets a flag that V8 knows, on two cores', async () => {
-  const program = `import { syncBuiltinESMExports } from 'node:module';
-     import os from 'node:os';
-     import v8 from 'node:v8';
-     import { tuneHeap } from ${built('dist/base/env/heap.js')};
-     const set = v8.setFlagsFromString;
-     const flags = [];
-     v8.setFlagsFromString = (flag) => flags.push(flag) && set(flag);
-     os.availableParallelism = () => 2;
-     syncBuiltinESMExports();
-     tuneHeap();
-     console.log(flags.includes('--no-parallel-scavenge'));`;
-  expect(await onAndOff('serial-scavenge', program)).toEqual(['true', 'false']);
-});
-
-test('the trick idle-gc finds the flags and the gc function of V8', async () => {
-  const program = `import { compactHeap, tuneHeap } from ${built('dist/base/env/heap.js')};
-     let timers = 0;
-     globalThis.setInterval = () => ({ unref: () => timers++ });
-     tuneHeap();
-     const garbage = new WeakRef({});
-     await new Promise(setImmediate);
-     compactHeap();
-     console.log(timers, garbage.deref());`;
-  expect(await onAndOff('idle-gc', program)).toEqual(['2 undefined', '1 undefined']);
+test('the trick buffer-gc makes V8 begin to mark the heap after a few MiB of old buffers', async () => {
+  const program = `import { constants, PerformanceObserver } from 'node:perf_hooks';
+     import { collectBuffers } from ${built('dist/base/env/buffer-gc.js')};
+     let hasBegun = false;
+     new PerformanceObserver((list) => {
+       hasBegun ||= list.getEntries().some(({ detail }) => detail.kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL);
+     }).observe({ entryTypes: ['gc'] });
+     // Each step is one look of the trick, however slow the machine is.
+     let look = null;
+     globalThis.setTimeout = (fn) => ((look = fn), { unref() {} });
+     collectBuffers(3 << 20, 0);
+     const kept = [];
+     for (let step = 0; step < 3; step++) {
+       kept.push(Buffer.alloc(2 << 20));
+       look?.();
+     }
+     for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
+     console.log(hasBegun);`;
+  expect(await onAndOff('buffer-gc', program)).toEqual(['true', 'false']);
 });
 
 const OPEN_STORE = `import * as fs from 'node:fs';

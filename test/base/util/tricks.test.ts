@@ -6,7 +6,7 @@ afterEach(() => vi.restoreAllMocks());
 
 test('KEEL_TRICKS_OFF turns off the tricks that it names, or all', () => {
   expect([...parseTricksOff(undefined)]).toEqual([]);
-  expect([...parseTricksOff('own-dns, idle-gc')]).toEqual(['idle-gc', 'own-dns']);
+  expect([...parseTricksOff('own-dns, small-young')]).toEqual(['small-young', 'own-dns']);
   expect([...parseTricksOff('all')]).toEqual(TRICKS);
 });
 
@@ -18,7 +18,9 @@ test('an unknown name in KEEL_TRICKS_OFF causes a warning, and the others still 
 
 test('KEEL_TRICKS_OFF accepts the name of a removed trick without a warning', () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  expect([...parseTricksOff('level-reads,pod-net')]).toEqual(['pod-net']);
+  expect([...parseTricksOff('level-reads,heap-growth,serial-scavenge,early-compile,idle-gc,pod-net')]).toEqual([
+    'pod-net',
+  ]);
   expect(warn).not.toHaveBeenCalled();
 });
 

@@ -1,6 +1,7 @@
 import { uint32 } from '../../util/uint32.js';
 import { ErrorCode } from '../error-code.js';
 import type { GrpcHandler, PartedReply, Status, UnaryCall } from '../handlers.js';
+import type { Intake } from '../intake.js';
 import type { RequestHead } from '../request-head.js';
 import { MESSAGE_HEAD_BYTES } from '../stream.js';
 import type { GrpcStreamOwner } from './grpc-stream.js';
@@ -18,6 +19,7 @@ type UnaryHandler = GrpcHandler & { kind: 'unary' };
 export interface UnaryStreamOwner extends GrpcStreamOwner {
   /** Bytes of the requests of open unary calls. */
   requestBytes: number;
+  readonly intake: Intake;
   /** Runs a call whose request is complete. It waits first if too many answers are queued. */
   dispatch(stream: UnaryStream): void;
 }
@@ -31,6 +33,7 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
   #reader: MessageReader | null = null;
   #waiting = true;
   #answered = false;
+  #isLarge = false;
   #listener: PartListener | null = null;
 
   constructor(connection: UnaryStreamOwner, id: number, head: RequestHead, handler: UnaryHandler) {
@@ -133,6 +136,12 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     if (!this.#answered) this.#handler.onCall(this);
   }
 
+  /** Called by the intake once the server has room for a large request. */
+  admit(bytes: number): void {
+    this.waitsForRoom = false;
+    this.connection.credit(this, bytes);
+  }
+
   #keep(buf: Buffer, start: number, end: number): void {
     const { connection } = this;
     this.#reader ??= new MessageReader();
@@ -144,6 +153,9 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     if (!hadHead) {
       const refusal = this.refusalOf(reader.flag, reader.messageLength);
       if (refusal !== null) return this.refuse(refusal);
+      this.#isLarge = reader.messageLength + MESSAGE_HEAD_BYTES > connection.limits.streamWindowBytes;
+      this.waitsForRoom = this.#isLarge;
+      if (this.#isLarge) connection.intake.ask(this, reader.messageLength);
     }
     const { flag } = reader;
     const message = reader.take();
@@ -159,6 +171,8 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     if (this.#reader === null) return;
     this.connection.partialBytes -= this.#reader.length + taken;
     this.#reader = null;
+    this.waitsForRoom = false;
+    if (this.#isLarge) this.connection.intake.release(this);
   }
 
   #complete(flag: number, message: Buffer): void {

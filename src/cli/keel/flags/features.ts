@@ -119,6 +119,12 @@ export const OWN = group('Keel', [
     { option: 'inlineSync' },
   ],
   [
+    'memory-budget',
+    'size',
+    { config: 'memoryBudget' },
+    "Memory that the member may use, such as 256MiB; it sizes all caches and buffers. 0 means the container's limit, if any.",
+  ],
+  [
     'cluster-version-max',
     'string',
     '',

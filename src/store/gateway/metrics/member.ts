@@ -31,6 +31,26 @@ function keelMetrics(metrics: Metrics, member: MemberApi): void {
     'What has been applied and is not in the store yet.',
     () => current().overlayBytes,
   );
+  metrics.gauge(
+    'keel_memory_budget_bytes',
+    'Memory budget of this member; 0 if it has none.',
+    () => current().memory.budget,
+  );
+  metrics.gauge(
+    'keel_memory_keys_bytes',
+    'Memory of the index of the keys, and of the leases.',
+    () => current().memory.keys,
+  );
+  metrics.gauge(
+    'keel_memory_keys_ratio',
+    'Memory of the keys, divided by their share of the budget. Above 1 the member needs more memory or fewer keys.',
+    () => current().memory.keys / current().memory.keysMax,
+  );
+  metrics.gauge(
+    'keel_memory_cache_ratio',
+    'Part of their usual size that the caches have. Below 1 the member is near its budget, and takes fewer writes at once.',
+    () => current().memory.scale,
+  );
   metrics.gauge('keel_backend_rows', 'Rows of the backend, of all buckets.', () => current().rows);
   metrics.histograms('keel_wal_batch_entries', 'Entries of one write to the log.', () => [[ONE, current().walBatches]]);
   metrics.histograms('keel_apply_batch_entries', 'Entries applied in one turn.', () => [[ONE, current().applyBatches]]);

@@ -34,6 +34,10 @@ export class Histories {
   /** First unit that was never used. */
   #next = 1;
 
+  get memoryBytes(): number {
+    return this.#chunks.reduce((sum, chunk) => sum + chunk.u32.byteLength, 0);
+  }
+
   mainAt(unit: number): number {
     return (this.#chunks[unit >>> 16] as Chunk).f64[(unit & 0xffff) * 2] as number;
   }

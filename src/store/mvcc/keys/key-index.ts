@@ -4,6 +4,8 @@ import { KeyEntry } from './key-entry.js';
 import { LEAF_KEYS_MAX, Leaf } from './leaf.js';
 import { PackedLeaf } from './packed-leaf.js';
 
+/** Heap of one leaf's objects and of its bound. */
+const LEAF_OBJECT_BYTES = 800;
 const ALL = Number.POSITIVE_INFINITY;
 
 /** States found in a range, in key order. */
@@ -48,6 +50,11 @@ export class KeyIndex {
   /** Number of keys that exist now, added up over all leaves. */
   countLive(): number {
     return this.#leaves.reduce((sum, leaf) => sum + leaf.live, 0);
+  }
+
+  /** Memory of all keys and their revisions, added up over all leaves. */
+  countBytes(): number {
+    return this.#leaves.reduce((sum, leaf) => sum + leaf.memoryBytes + LEAF_OBJECT_BYTES, this.histories.memoryBytes);
   }
 
   get(key: string): KeyEntry | undefined {

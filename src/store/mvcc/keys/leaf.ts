@@ -52,6 +52,10 @@ export class Leaf {
     return this.key(this.count - 1);
   }
 
+  get memoryBytes(): number {
+    return this.#f64.byteLength + this.#keys.length;
+  }
+
   get keyBytes(): number {
     return this.#keysUsed - this.#keysDead;
   }

@@ -46,6 +46,10 @@ export class PackedLeaf {
     block.copy(this.bytes, 0, from, entry.at);
   }
 
+  get memoryBytes(): number {
+    return this.bytes.length;
+  }
+
   open(histories: Histories): Leaf {
     const { bytes } = this;
     const leaf = new Leaf(this.#keyBytes);

@@ -34,7 +34,7 @@ function isScattered(piece: Piece, { readSliceKeys }: ReadLimits): boolean {
   }
   const rows = piece.length / STRIDE;
   // A piece of few rows has large rows, which do not share the blocks of the store.
-  if (rows < readSliceKeys / 8 || (high - low) * (subMax + 1) <= SPREAD * rows) return false;
+  if (rows < readSliceKeys / 4 || (high - low) * (subMax + 1) <= SPREAD * rows) return false;
   // A few keys that were written again widen the span, although nearly all rows lie together.
   let jumps = 0;
   for (let at = STRIDE; at < piece.length; at += STRIDE)

@@ -8,7 +8,7 @@ import type { Change } from '../change.js';
  */
 export class EventLog {
   readonly #revisionsMax: number;
-  readonly #bytesMax: number;
+  #bytesMax: number;
   #revisions = new RingBuffer<readonly Change[]>();
   #bytes = 0;
   /** Main revision of the first entry, or of the next one if the log is empty. */
@@ -33,6 +33,15 @@ export class EventLog {
     assert(main === this.#first + this.#revisions.length, 'event log: not the next revision');
     this.#revisions.push(changes);
     for (const change of changes) this.#bytes += change.bytes;
+    this.#evict();
+  }
+
+  resize(bytesMax: number): void {
+    this.#bytesMax = bytesMax;
+    this.#evict();
+  }
+
+  #evict(): void {
     while (
       this.#revisions.length > this.#revisionsMax ||
       (this.#bytes > this.#bytesMax && this.#revisions.length > 0)

@@ -338,6 +338,10 @@ export class WatchHub implements StreamHub, RoundHub {
     watcher.stream.blocked.add(watcher);
   }
 
+  resizeLog(bytes: number): void {
+    this.#log.resize(bytes);
+  }
+
   #newLog(): EventLog {
     const { eventLogRevisions, eventLogBytes } = this.#options;
     return new EventLog(eventLogRevisions, eventLogBytes, this.space.currentRev);

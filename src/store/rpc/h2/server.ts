@@ -4,6 +4,7 @@ import { NodeSocket, H2Server as Server } from '../../../base/h2/index.js';
 import type { Clock, Timers } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
 import { nullLogger } from '../../../base/util/log.js';
+import { memoryShares } from '../../server/index.js';
 import type { CallMetrics } from '../call-metrics.js';
 import type { GrpcServerOptions } from '../options.js';
 import { GRPC_DEFAULTS } from '../options.js';
@@ -35,7 +36,13 @@ export class H2GrpcServer {
       ...(http === undefined ? {} : { http }),
     };
     const log = (env.log ?? nullLogger).with({ caller: 'store/rpc/h2/server.ts' });
+    const { memory } = options;
+    const shares = memory?.shares ?? memoryShares(0);
+    const streamWindow = Math.min(Math.max(options.receiveBytesMax, STREAM_WINDOW_MIN), STREAM_WINDOW_MAX);
+    // The largest request must fit, however small the budget is.
+    const connectionsBytes = Math.max(shares.connections, 4 * options.receiveBytesMax);
     this.#server = new Server({
+      intake: memory?.intake ?? null,
       handlers,
       clock: env.clock,
       timers: env.timers,
@@ -43,7 +50,12 @@ export class H2GrpcServer {
       onError: router.failed,
       limits: {
         messageBytesMax: options.receiveBytesMax,
-        streamWindowBytes: Math.min(Math.max(options.receiveBytesMax, STREAM_WINDOW_MIN), STREAM_WINDOW_MAX),
+        streamWindowBytes: Math.min(streamWindow, shares.streamWindow),
+        connectionPendingBytesMax: shares.connection,
+        holdCallsBytes: 2 * shares.connection,
+        unreadBytesMax: 2 * shares.connection,
+        partialBytesMax: connectionsBytes / 2,
+        serverBytesMax: connectionsBytes,
         connectionWindowBytes: CONNECTION_WINDOW,
         concurrentStreamsMax: options.concurrentStreamsMax,
         pingMinMs: options.pingMinMs,

@@ -4,8 +4,10 @@ import { requestTimeoutMs } from '../config.js';
 import { RequestIds } from '../ids.js';
 import { Agreement } from '../maintenance/agreement.js';
 import { AutoPromoter } from '../maintenance/auto-promoter.js';
+import { MemoryKeeper } from '../maintenance/memory-keeper.js';
 import { Upkeep } from '../maintenance/upkeep.js';
 import { VersionMonitor } from '../maintenance/version-monitor.js';
+import { memoryShares } from '../memory-shares.js';
 import { damageOf, noteDamage } from '../replication/damage.js';
 import { DiskWatch } from '../replication/disk-watch.js';
 import { Leadership } from '../replication/leadership.js';
@@ -22,6 +24,7 @@ import { SnapshotInstaller } from '../replication/snapshots/snapshot-install.js'
 import { SnapshotTransfer } from '../replication/snapshots/snapshot-transfer.js';
 import { Stalls } from '../replication/stalls.js';
 import { Ticker } from '../replication/ticker.js';
+import { TrimmedLog } from '../replication/trimmed-log.js';
 import { Waker } from '../replication/waker.js';
 import { WithheldVote } from '../replication/withheld-vote.js';
 import { AuthCalls } from '../requests/auth-calls.js';
@@ -59,9 +62,11 @@ export function makeMember(opened: MemberParts): Member {
 
   // Requests
   const ids = new RequestIds(opened.memberId, env.clock.wall());
-  const proposals = new Proposals(tuning);
+  const shares = memoryShares(config.memoryBudget);
+  const proposals = new Proposals({ ...tuning, maxPendingBytes: Math.min(tuning.maxPendingBytes, shares.proposals) });
   const indexer = new ReadIndexer((ctx) => raft.readIndex(ctx), env.rng.below(0x7fff_ffff));
-  const kept = new KeptLog(base);
+  const trimmed = new TrimmedLog(base, shares);
+  const kept = new KeptLog(base, trimmed);
   raft.useOlderLog(kept);
   const transfer = new SnapshotTransfer({ ...base, kept });
   const deadlines = new Deadlines(env.clock, timeoutMs);
@@ -111,6 +116,7 @@ export function makeMember(opened: MemberParts): Member {
 
   // Upkeep, and the start of service
   const upkeep = new Upkeep({ ...base, proposer, reads, refuseRequests });
+  const memory = new MemoryKeeper({ ...base, proposals, trimmed }, config.memoryBudget ?? 0, shares);
   const publisher = new Publisher({ ...base, proposer }, () => {
     peers.forgetFound();
     upkeep.corruption.initial((why) => {
@@ -138,7 +144,7 @@ export function makeMember(opened: MemberParts): Member {
     slowApplies,
     agreement,
   });
-  const compactor = new LogCompactor({ ...base, kept }, config);
+  const compactor = new LogCompactor({ ...base, raft: trimmed, kept }, config);
   const installer = new SnapshotInstaller({ ...base, transfer, peers, divergence });
   const turnEnded = (now: number): void => {
     if (gate.isWaiting) gate.tick(now);
@@ -146,6 +152,7 @@ export function makeMember(opened: MemberParts): Member {
     versions.turnEnded();
     transfer.turnEnded();
     kept.turnEnded();
+    trimmed.turnEnded();
   };
   const answered = (): void => member.onAnswered?.();
   const isAttended = (now: number): boolean => mvcc.watch.isWatched || reads.expectsSerializable(now);
@@ -178,6 +185,7 @@ export function makeMember(opened: MemberParts): Member {
     stalls,
     agreement,
     kept,
+    memory,
     new DiskWatch(base),
     ...(backup === null ? [] : [backup]),
   ];
@@ -187,11 +195,11 @@ export function makeMember(opened: MemberParts): Member {
   const questions = new PeerQuestions({ ...opened, leases, changes, rejoins });
   leadership.ticker = ticker;
   const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, upkeep, questions, backup };
-  opened.hub.handlers = new PeerInbox(inbox, timeoutMs);
+  opened.hub.handlers = new PeerInbox({ ...inbox, backlogBytes: shares.backlog }, timeoutMs);
 
   const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };
   const lifecycle = new Lifecycle({ ...opened, ...running, backup });
-  const counting = { transfer, proposals, indexer, pump, slowApplies, ticker, leases, changes, backup };
+  const counting = { memory, transfer, proposals, indexer, pump, slowApplies, ticker, leases, changes, backup };
   const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, versions, quota };
   const member: Member = new Member(
     { ...opened, applier, installer, leadership },

@@ -32,6 +32,7 @@ import { refusal, ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import { openClientSnapshot } from '../maintenance/client-snapshot.js';
 import { answerHash, answerHashKv } from '../maintenance/hashes.js';
+import type { MemoryKeeper } from '../maintenance/memory-keeper.js';
 import { memberStatus } from '../maintenance/status.js';
 import type { VersionMonitor } from '../maintenance/version-monitor.js';
 import type { MemberMetrics } from '../metrics.js';
@@ -113,6 +114,10 @@ export class Member implements MemberApi, MemberEvents {
       requestTimeoutMs: requestTimeoutMs(config),
       electionTimeoutMs: config.electionMs,
     };
+  }
+
+  get memory(): MemoryKeeper {
+    return this.#services.counting.memory;
   }
 
   /** Starts to accept peers at host:port; port 0 picks a free one. */

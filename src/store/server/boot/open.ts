@@ -17,6 +17,7 @@ import type { MemberConfig } from '../config.js';
 import { ConfigError, leaseTtlMin, validate } from '../config.js';
 import { findCheckpoint } from '../maintenance/checkpoint-file.js';
 import { IndexCheckpoint } from '../maintenance/index-checkpoint.js';
+import { memoryShares } from '../memory-shares.js';
 import { logFolder, markFile, storeFolder } from '../replication/damage.js';
 import { Alarms } from '../state/alarms.js';
 import { parseConfState } from '../state/conf-changes.js';
@@ -90,8 +91,10 @@ export function openMember(
 function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, start: Start, cb: OpenCallback): void {
   const { attempt } = start;
   const { tuning } = config;
-  const { flushIntervalMs: flushMs, flushBytes, largeRowBytes, valueFileBytes } = tuning;
-  const options = { flushMs, flushBytes, largeRowBytes, valueFileBytes, replayFrom: replayFrom(env.disk, config) };
+  const { flushIntervalMs: flushMs, largeRowBytes, valueFileBytes } = tuning;
+  const shares = memoryShares(config.memoryBudget);
+  const sizes = { flushBytes: Math.min(tuning.flushBytes, shares.flush), overlayBytesMax: shares.overlay };
+  const options = { ...sizes, flushMs, largeRowBytes, valueFileBytes, replayFrom: replayFrom(env.disk, config) };
   openBackend(env, `${config.dataDir}/member/keel`, options, (err, backend) => {
     if (err !== null || backend === null) return cb(err, null);
     const fail = (error: Error): void => backend.close(() => cb(error, null));
@@ -189,6 +192,7 @@ function walOptions(config: MemberConfig): WalOptions {
     segmentBytes,
     maxWals: config.maxWals,
     keepEntries: config.snapshotCatchUpEntries,
+    keepBytes: memoryShares(config.memoryBudget).logForFollowers,
     markFile: markFile(config.dataDir),
   };
 }
@@ -308,6 +312,7 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
   const alarms = new Alarms(backend);
   const auth = new AuthStore(backend);
   const { tuning } = config;
+  const shares = memoryShares(config.memoryBudget);
   const lessor = new Lessor(backend, {
     minTtl: leaseTtlMin(config),
     checkpointMs: config.leaseCheckpoint ? tuning.leaseCheckpointMs : 0,
@@ -347,9 +352,10 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
     const options = {
       leases: lessor,
       checkpoint: findCheckpoint(env, folder, storeName() ?? '', { index, term }),
-      valueCacheBytes: tuning.valueCacheBytes,
+      valueCacheBytes: Math.min(tuning.valueCacheBytes, shares.rowCache),
+      eventLogBytes: shares.events,
       txnSliceKeys: tuning.txnSliceKeys,
-      readMemoryBytes: tuning.readMemoryBytes,
+      readMemoryBytes: Math.min(tuning.readMemoryBytes, shares.reads),
       readSliceKeys: tuning.readSliceKeys,
       readPieceBytes: tuning.readPieceBytes,
       watchFragmentBytes: tuning.watchFragmentBytes,
@@ -377,7 +383,8 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
           };
           const hub = new NetPeerHub(env, identity, {
             ...linkTimesFor(config.electionMs),
-            pendingBytesMax: tuning.peerPendingBytesMax,
+            pendingBytesMax: Math.min(tuning.peerPendingBytesMax, shares.peerQueue),
+            snapshotWindowBytes: shares.snapshotWindow,
           });
           const hardState = log.hardState ?? { term: 0, vote: 0n, commit: 0 };
           const raft = makeRaft(env, config, opened, hardState, backend);
@@ -437,6 +444,7 @@ function makeRaft(
     preVote: config.preVote,
     maxAppendBytes: tuning.maxAppendBytes,
     maxInflightMessages: tuning.maxInflightMessages,
+    maxInflightBytes: Math.max(tuning.maxAppendBytes, memoryShares(config.memoryBudget).inflight),
     maxCommittedBytesPerReady: tuning.maxCommittedBytesPerReady,
     initial: {
       hardState: { ...hardState, term: Math.max(hardState.term, appliedTerm), commit },

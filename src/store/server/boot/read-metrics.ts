@@ -1,4 +1,5 @@
 import type { Backup } from '../backup/backup.js';
+import type { MemoryKeeper } from '../maintenance/memory-keeper.js';
 import type { MemberMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { Proposals } from '../replication/proposals.js';
@@ -12,6 +13,7 @@ import type { SlowApplies } from '../state/slow-applies.js';
 
 /** Sources of the counters that are not in MemberParts. */
 export interface CounterSources {
+  readonly memory: MemoryKeeper;
   readonly proposals: Proposals;
   readonly indexer: ReadIndexer;
   readonly pump: Pump;
@@ -25,7 +27,7 @@ export interface CounterSources {
 
 export function readMemberMetrics(parts: MemberParts, counting: CounterSources): MemberMetrics {
   const { raft, wal, backend, mvcc, hub, lessor, auth, config } = parts;
-  const { proposals, indexer, pump, leases, ticker, slowApplies, changes, transfer } = counting;
+  const { memory, proposals, indexer, pump, leases, ticker, slowApplies, changes, transfer } = counting;
   return {
     isLeader: raft.isLeader,
     leaderChanges: indexer.leaderChanges,
@@ -71,6 +73,7 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
     leases: lessor.size,
     authRevision: auth.revision,
     overlayBytes: backend.overlayBytes,
+    memory: { budget: memory.budget, keys: memory.keysBytes, keysMax: memory.shares.keys, scale: memory.scale },
     rows: backend.rowCount,
     walBatches: pump.walBatches,
     applyBatches: pump.applyBatches,

@@ -13,7 +13,10 @@ export interface LogCompactorOptions {
   readonly snapshotCatchUpEntries: number;
 }
 
-/** Bytes of entries in memory above which fewer are kept. */
+/** The log as the compactor sees it, including the entries that are no longer in memory (trimmed-log.ts). */
+type Log = Pick<Raft, 'logBytes' | 'appliedIndex' | 'firstIndex' | 'compact'>;
+
+/** Bytes of entries above which fewer are kept. */
 const LOG_BYTES_MAX = 64 << 20;
 
 /** Minimum number of entries to keep, whatever their size. */
@@ -24,7 +27,7 @@ const KEPT_MIN = 16;
  * then drop entries in memory and old segments. So each entry is in the log or in the durable backend at any time.
  */
 export class LogCompactor {
-  readonly #raft: Raft;
+  readonly #raft: Log;
   readonly #backend: StoredBackend;
   readonly #wal: Wal;
   readonly #kept: { readonly neededAfter: number };
@@ -37,7 +40,7 @@ export class LogCompactor {
 
   constructor(
     parts: {
-      raft: Raft;
+      raft: Log;
       backend: StoredBackend;
       wal: Wal;
       kept: { readonly neededAfter: number };

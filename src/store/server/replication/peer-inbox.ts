@@ -21,6 +21,8 @@ export interface PeerInboxParts {
   readonly backup: { answer(from: bigint, body: unknown, reply: PeerAnswer): void } | null;
   readonly ticker: { heartbeat(): void; hurry(): void };
   readonly wake: () => void;
+  /** Bytes of entries in memory above which a member that is behind in applying takes no more. */
+  readonly backlogBytes: number;
 }
 
 /** Hands on what arrives from the other members. */
@@ -40,9 +42,16 @@ export class PeerInbox implements PeerHandlers {
         this.#checkLogEnd(message);
         ticker.heartbeat();
       }
-      raft.step(message);
+      if (!this.#hasNoRoomFor(message)) raft.step(message);
     }
     wake();
+  }
+
+  /** A leader waits only for a quorum, so a slow follower would pile up entries. Raft sends dropped ones again. */
+  #hasNoRoomFor({ kind, entries }: Message): boolean {
+    const { raft, backlogBytes } = this.#parts;
+    if (kind !== MessageKind.App || entries.length === 0) return false;
+    return raft.logBytes > backlogBytes && raft.appliedIndex < raft.commitIndex;
   }
 
   /**

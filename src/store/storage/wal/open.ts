@@ -46,19 +46,34 @@ export interface Found {
  *
  * @throws WalError
  */
-export function readLog(disk: Disk, dir: string, from: WalPoint, keep = 0, markFile?: string): Found {
+export function readLog(
+  disk: Disk,
+  dir: string,
+  from: WalPoint,
+  keep = 0,
+  markFile?: string,
+  keepBytes?: number,
+): Found {
   const mark = readMark(disk, dir, markFile);
-  return readLogWith(disk, dir, from, keep, mark);
+  return readLogWith(disk, dir, from, keep, mark, keepBytes);
 }
 
 /** Like `readLog`, with the mark that the caller gives. */
-export function readLogWith(disk: Disk, dir: string, from: WalPoint, keep: number, mark: Mark | null): Found {
+export function readLogWith(
+  disk: Disk,
+  dir: string,
+  from: WalPoint,
+  keep: number,
+  mark: Mark | null,
+  keepBytes?: number,
+): Found {
   const segments = segmentsAmong(disk.list(dir));
   const start = earlier(disk, dir, segments, startAt(dir, segments, from, mark), from.index - keep);
   const first = segments[start]!;
   const last = segments[segments.length - 1]!;
   const replay = new Replay(from, first.index, keep);
   const log = new LogReader(disk, dir, mark, replay);
+  if (keepBytes !== undefined) replay.keepBytes = keepBytes;
   for (let i = start; i < segments.length - 1; i++) {
     // The next segment got its name only after this one was synced to its end, so no damage here can be a torn write.
     const reader = log.read(segments[i]!);

@@ -22,6 +22,10 @@ export class Replay {
   /** The newest entries up to from.index, without gaps, the last at from.index; at most `keep` of them at the end. */
   readonly older: Entry[] = [];
   readonly #keep: number;
+  /** Bytes of `older` above which its oldest entries are dropped. */
+  keepBytes = Number.POSITIVE_INFINITY;
+  /** Bytes of `older`, or more if entries were replaced. */
+  #olderBytes = 0;
   readonly snapshots: WalSnapshot[] = [];
   hardState: HardState | null = null;
   /** Index of the newest entry, or of the snapshot that replaced the log; -1 before the first record. */
@@ -97,6 +101,12 @@ export class Replay {
     older.push(e);
     // Trimmed only at twice the limit, since each splice moves all entries.
     if (older.length >= 2 * this.#keep) older.splice(0, older.length - this.#keep);
+    this.#olderBytes += e.dataBytes;
+    if (this.#olderBytes <= this.keepBytes) return;
+    this.#olderBytes = older.reduce((sum, entry) => sum + entry.dataBytes, 0);
+    let dropped = 0;
+    while (this.#olderBytes > (3 * this.keepBytes) / 4) this.#olderBytes -= (older[dropped++] as Entry).dataBytes;
+    older.splice(0, dropped);
   }
 
   /** Returns the term of the entry at index - 1; 0 if unknown. */

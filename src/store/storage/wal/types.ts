@@ -16,6 +16,8 @@ export interface WalPromise {
 export interface WalOptions {
   /** Number of entries up to `from` that open() returns too. Default 0. */
   readonly keepEntries?: number;
+  /** Approximate bytes of those entries, at most. Default: no limit. */
+  readonly keepBytes?: number;
   /** Size in bytes at which a segment ends and the next begins. Default 64,000,000, as in etcd. */
   readonly segmentBytes?: number;
   /** `release` leaves at least this many segments. Default 5. */

@@ -126,7 +126,7 @@ export class Wal {
    */
   static open(disk: Disk, dir: string, from: WalPoint, options: WalOptions = {}): WalOpened<Wal> {
     const { markFile = markPath(dir) } = options;
-    const found = readLog(disk, dir, from, options.keepEntries ?? 0, markFile);
+    const found = readLog(disk, dir, from, options.keepEntries ?? 0, markFile, options.keepBytes);
     const { replay, segments, cut } = found;
     const fresh = replay.settle();
     if (replay.gap > 0) {

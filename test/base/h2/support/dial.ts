@@ -3,6 +3,7 @@ import type {
   Handlers,
   HttpListener,
   HttpRequest,
+  IntakeLimits,
   Limits,
   Socket,
   SocketListener,
@@ -129,7 +130,7 @@ export class TestServer {
   /** Requests of /t.T/Hold, to be answered by the test. */
   readonly held: { reply(response: Buffer): void }[] = [];
 
-  constructor(limits: Partial<Limits> = {}, withHttp = false) {
+  constructor(limits: Partial<Limits> = {}, withHttp = false, intake: IntakeLimits | null = null) {
     const handlers: Handlers = {
       lookup: (path) => {
         switch (path) {
@@ -200,7 +201,14 @@ export class TestServer {
         : {}),
     };
     const onCutOff = (cutOff: CutOff): void => void this.cutOffs.push(cutOff);
-    this.server = new H2Server({ handlers, limits, clock: this.time.clock, timers: this.time.timers, onCutOff });
+    this.server = new H2Server({
+      handlers,
+      limits,
+      intake,
+      clock: this.time.clock,
+      timers: this.time.timers,
+      onCutOff,
+    });
   }
 
   /** Opens a connection and exchanges SETTINGS. */

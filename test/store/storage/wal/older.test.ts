@@ -50,6 +50,15 @@ describe('entries before the point from which a log is opened', () => {
     expect(names(open(written(log), 12, 1, 50).older)).toEqual(names(log.slice(3)));
   });
 
+  test('are the newest ones that fit into keepBytes', () => {
+    const options = { segmentBytes: 2048, keepEntries: 50, keepBytes: 40 };
+    const { older, entries } = Wal.open(written(hundred), DIR, { index: 60, term: 1 }, options);
+    // Each entry has four bytes of data.
+    expect(older.length).toBeGreaterThanOrEqual(7);
+    expect(older.length).toBeLessThanOrEqual(10);
+    expect(names([...older, ...entries])).toEqual(names(hundred.slice(60 - older.length)));
+  });
+
   test('exclude those that were overwritten', () => {
     const log = [entry(1, 1), entry(1, 2), entry(1, 3), entry(2, 2), entry(2, 3), entry(2, 4)];
     expect(names(open(written(log), 3, 2, 10).older)).toEqual(['1.1', '2.2', '2.3']);

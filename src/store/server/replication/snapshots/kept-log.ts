@@ -43,12 +43,15 @@ interface Hold {
  */
 export class KeptLog implements OlderLog {
   readonly #parts: KeptLogParts;
+  readonly #rest: OlderLog;
   readonly #holds = new Map<bigint, Hold>();
   /** Bytes of log that are kept for a member at most. */
   readonly #bytesMax: number;
   #checkAt = 0;
 
-  constructor(parts: KeptLogParts) {
+  /** @param rest serves the members for which nothing is kept */
+  constructor(parts: KeptLogParts, rest: OlderLog) {
+    this.#rest = rest;
     this.#parts = parts;
     this.#bytesMax = Math.max(parts.config.quotaBackendBytes, defaultQuotaBytes);
   }
@@ -75,14 +78,16 @@ export class KeptLog implements OlderLog {
 
   termAt(id: bigint, index: number): number {
     const hold = this.#holds.get(id);
-    if (hold === undefined || hold.term !== this.#parts.raft.term || index < hold.index) return -1;
+    if (hold === undefined) return this.#rest.termAt(id, index);
+    if (hold.term !== this.#parts.raft.term || index < hold.index) return -1;
     return hold.terms.findLast((run) => run.index <= index)?.term ?? -1;
   }
 
   read(id: bigint, from: number, last: number, maxBytes: number): readonly Entry[] {
     const hold = this.#holds.get(id);
+    if (hold === undefined) return this.#rest.read(id, from, last, maxBytes);
     // A turn has one read, so that clients and heartbeats are served in between.
-    if (hold === undefined || hold.hasRead) return [];
+    if (hold.hasRead) return [];
     hold.hasRead = true;
     try {
       return hold.cursor.read({ from, last, maxBytes, termAt: (index) => this.termAt(id, index) });

@@ -1,0 +1,64 @@
+const KiB = 1 << 10;
+const MiB = 1 << 20;
+
+/** Memory of a busy member that no setting changes: Node, compiled code, the young generation and the disk's thread. */
+const BASE_BYTES = 56 * MiB;
+
+/** Smallest budget in which a member can work. */
+export const MEMORY_BUDGET_MIN = 96 * MiB;
+
+/**
+ * Divides a member's memory budget among its caches and buffers, in bytes. Each gets a fraction of the room that the
+ * base leaves, up to the size that it has without a budget. The fractions add up to more than one, since no load fills
+ * all of them at once; maintenance/memory-keeper.ts shrinks the caches when the total comes near the budget.
+ * @param budget bytes; 0: none
+ */
+export function memoryShares(budget = 0) {
+  // The simulator's budgets are far below the base.
+  const room = budget > 0 ? Math.max(budget - BASE_BYTES, budget / 4) : Number.POSITIVE_INFINITY;
+  const share = (divisor: number, max = Number.POSITIVE_INFINITY): number => Math.min(Math.ceil(room / divisor), max);
+  return {
+    /** The index of the keys, and the leases. They cannot shrink, so the member warns when they outgrow this. */
+    keys: share(2),
+
+    rowCache: share(12, 64 * MiB),
+    /** Recent changes, for watchers that are slightly behind. */
+    events: share(48, 16 * MiB),
+    /** Applied entries of the log that stay in memory: usually, and while a follower still needs them. */
+    log: share(48, 8 * MiB),
+    logForFollowers: share(16, 64 * MiB),
+
+    /** Writes in progress above which clients are slowed down, and above which they are refused. */
+    intake: share(48, 32 * MiB),
+    proposals: share(8, 128 * MiB),
+    /** Entries that a follower holds in memory before it takes no more from its leader. */
+    backlog: share(8, 256 * MiB),
+    /** Entries that a leader sends to one follower ahead of its answers, and all that may be queued for a peer. */
+    inflight: share(32, 64 * MiB),
+    peerQueue: share(8, 128 * MiB),
+    /** Chunks of a snapshot that are sent ahead of their acknowledgement. */
+    snapshotWindow: share(64, 16 * MiB),
+
+    /** Applied rows that begin a flush, and that pause the applier. */
+    flush: share(96, 4 * MiB),
+    overlay: share(24, 32 * MiB),
+    /** LevelDB has up to two write buffers at once. */
+    levelWriteBuffer: share(40, 16 * MiB),
+    /** Small, since the row cache has the rows that are read often, and the system caches the files. */
+    levelCache: share(48, 8 * MiB),
+    levelScan: share(128, 4 * MiB),
+
+    /** All ranges and read-only transactions in progress. */
+    reads: share(12, 256 * MiB),
+    /** Unsent answers and events of one connection, and all that the connections of clients hold together. */
+    connection: share(96, 8 * MiB),
+    connections: share(4, 512 * MiB),
+    /** Bytes of a request that a client may send before the member has room for it. */
+    streamWindow: Math.max(16 * KiB, share(16 * KiB)),
+
+    /** Dead buffers that may wait for the garbage collector. */
+    garbage: share(8, 24 * MiB),
+  };
+}
+
+export type MemoryShares = Readonly<ReturnType<typeof memoryShares>>;

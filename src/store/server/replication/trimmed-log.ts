@@ -1,0 +1,138 @@
+import { hex } from '../../../base/util/hex.js';
+import type { Logger } from '../../../base/util/log.js';
+import type { PeerHub } from '../../peer/index.js';
+import type { Entry, OlderLog, Raft } from '../../raft/index.js';
+import type { Wal, WalCursor } from '../../storage/wal/index.js';
+import type { MemoryShares } from '../memory-shares.js';
+
+export interface TrimmedLogParts {
+  readonly log: Logger;
+  readonly raft: Raft;
+  readonly wal: Pick<Wal, 'cursor'>;
+  readonly hub: Pick<PeerHub, 'activeSince'>;
+  readonly wake: () => void;
+}
+
+/**
+ * Keeps raft's memory small without shortening the log. Applied entries are dropped from memory early, and a follower
+ * that needs them gets them from the WAL's segments, until the log compactor gives them up.
+ *
+ *     compacted | in the WAL alone | in raft's memory
+ *   ------------+------------------+------------------>
+ *             #base              #end
+ */
+export class TrimmedLog implements OlderLog {
+  /** Part of its shares that the log may use (maintenance/memory-keeper.ts). */
+  scale = 1;
+  readonly #parts: TrimmedLogParts;
+  readonly #shares: Pick<MemoryShares, 'log' | 'logForFollowers'>;
+  #base = 0;
+  /** Nothing is trimmed unless raft's memory begins right after this index: a snapshot may have replaced the log. */
+  #end = -1;
+  #bytes = 0;
+  /** Terms from #base to #end, each with the first index that has it. */
+  #terms: { readonly index: number; readonly term: number }[] = [];
+  /** Raft's bytes after the last attempt to trim. */
+  #left = 0;
+  readonly #cursors = new Map<bigint, WalCursor>();
+  /** Followers for which entries were read in this turn. */
+  readonly #served = new Set<bigint>();
+
+  constructor(parts: TrimmedLogParts, shares: Pick<MemoryShares, 'log' | 'logForFollowers'>) {
+    this.#parts = parts;
+    this.#shares = shares;
+  }
+
+  get #hasTrimmed(): boolean {
+    return this.#end === this.#parts.raft.firstIndex - 1;
+  }
+
+  get firstIndex(): number {
+    return this.#hasTrimmed ? this.#base + 1 : this.#parts.raft.firstIndex;
+  }
+
+  get appliedIndex(): number {
+    return this.#parts.raft.appliedIndex;
+  }
+
+  /** Estimated bytes of the whole log, in memory or not. */
+  get logBytes(): number {
+    return this.#parts.raft.logBytes + (this.#hasTrimmed ? this.#bytes : 0);
+  }
+
+  /** Gives up the entries up to `index`. */
+  compact(index: number): void {
+    if (!this.#hasTrimmed || index >= this.#end) {
+      this.#end = -1;
+      return this.#parts.raft.compact(index);
+    }
+    this.#bytes *= (this.#end - index) / (this.#end - this.#base);
+    this.#base = index;
+    this.#terms = this.#terms.slice(this.#terms.findLastIndex((run) => run.index <= index));
+  }
+
+  termAt(_id: bigint, index: number): number {
+    if (!this.#hasTrimmed || index < this.#base) return -1;
+    return this.#terms.findLast((run) => run.index <= index)?.term ?? -1;
+  }
+
+  read(id: bigint, from: number, last: number, maxBytes: number): readonly Entry[] {
+    // A turn has one read for a follower, so that clients and heartbeats are served in between.
+    if (this.#served.has(id)) return [];
+    this.#served.add(id);
+    const cursor = this.#cursors.get(id) ?? this.#parts.wal.cursor();
+    this.#cursors.set(id, cursor);
+    try {
+      return cursor.read({ from, last, maxBytes, termAt: (index) => this.termAt(id, index) });
+    } catch (err) {
+      this.#end = -1;
+      this.#cursors.clear();
+      this.#parts.log.warn('the log cannot be read back for a member, which will get a snapshot', {
+        'remote-peer-id': hex(id),
+        error: (err as Error).message,
+      });
+      return [];
+    }
+  }
+
+  turnEnded(): void {
+    const { raft, wake } = this.#parts;
+    if (this.#served.size > 0) {
+      this.#served.clear();
+      raft.replicate();
+      wake();
+    }
+    const wanted = this.#shares.log * this.scale;
+    this.#left = Math.min(this.#left, raft.logBytes);
+    // The log is trimmed in steps, since each step copies raft's list of entries.
+    if (raft.logBytes <= Math.max(wanted, this.#left + wanted / 4)) return;
+    const forced = raft.compactableTo(this.#shares.logForFollowers * this.scale);
+    this.#trim(Math.max(forced, Math.min(raft.compactableTo((3 * wanted) / 4), this.#replicated())));
+    // Entries that are not applied yet are trimmed as soon as they are, even if no further ones come.
+    this.#left = raft.appliedIndex < raft.commitIndex && forced === raft.appliedIndex ? 0 : raft.logBytes;
+  }
+
+  /** Last index that every connected follower has; Infinity unless this member leads. */
+  #replicated(): number {
+    const { raft, hub } = this.#parts;
+    const followers = raft.isLeader ? raft.status().progress.filter(({ id }) => id !== raft.id) : [];
+    return Math.min(...followers.filter(({ id }) => hub.activeSince(id) >= 0).map(({ match }) => match));
+  }
+
+  #trim(to: number): void {
+    const { raft } = this.#parts;
+    if (to < raft.firstIndex) return;
+    if (!this.#hasTrimmed) {
+      this.#base = raft.firstIndex - 1;
+      this.#bytes = 0;
+      this.#terms = [{ index: this.#base, term: raft.termAt(this.#base) }];
+    }
+    for (let index = raft.firstIndex; this.#terms.at(-1)?.term !== raft.termAt(to); index++) {
+      if (raft.termAt(index) !== this.#terms.at(-1)?.term) this.#terms.push({ index, term: raft.termAt(index) });
+    }
+    const before = raft.logBytes;
+    raft.compact(to);
+    this.#bytes += before - raft.logBytes;
+    this.#end = to;
+  }
+}

@@ -1,0 +1,121 @@
+import { describe, expect, test } from 'vitest';
+import { encodePutRequest, makePutRequest } from '../../../src/base/wire/index.js';
+import type { SimNode } from '../../../src/sim/node.js';
+import { MessageKind } from '../../../src/store/raft/index.js';
+import type { Member } from '../../../src/store/server/index.js';
+import { MEMORY_BUDGET_MIN, memoryShares } from '../../../src/store/server/index.js';
+import { PeerInbox } from '../../../src/store/server/replication/peer-inbox.js';
+import { NO_DEADLINE, Serving } from './requests/members-support.js';
+
+const BUDGET = 2_000_000;
+const SHARES = memoryShares(BUDGET);
+
+const memberOf = (node: SimNode) => node.member as Member;
+const raftOf = (node: SimNode) => memberOf(node).inside.raft;
+
+class Cluster extends Serving {
+  #keys = 0;
+
+  constructor(config = {}, size = 3) {
+    super({ config: { memoryBudget: BUDGET, ...config }, size });
+  }
+
+  fill(count: number, valueBytes: number, keyBytes = 0): void {
+    for (let i = 0; i < count; i++) {
+      const key = `k${this.#keys++}`.padEnd(keyBytes, '-');
+      const request = { ...makePutRequest(), key, value: Buffer.alloc(valueBytes, 'v') };
+      const put = encodePutRequest(request);
+      expect(this.call(this.lead, (member, done) => member.put(request, put, NO_DEADLINE, done))).toBe('ok');
+    }
+  }
+
+  /** Starts a member again. @returns the number of snapshots that it needed */
+  catchUp(node: SimNode): number {
+    node.start();
+    this.run(20_000, () => node.ready && raftOf(node).appliedIndex === raftOf(this.lead).commitIndex);
+    expect(memberOf(node).metrics().keys).toBe(this.#keys);
+    return this.lines.filter(({ msg }) => msg === 'receiving database snapshot').length;
+  }
+}
+
+test('no share of the memory falls as the budget grows, and each is above zero', () => {
+  const budgets = [1000, MEMORY_BUDGET_MIN, 128 << 20, 256 << 20, 2 ** 30, 2 ** 36, 0];
+  const all = budgets.map((budget) => Object.values(memoryShares(budget)));
+  for (const [i, shares] of all.entries()) {
+    for (const [k, bytes] of shares.entries()) expect(bytes).toBeGreaterThanOrEqual(all[i - 1]?.[k] ?? 1);
+  }
+});
+
+describe('the log of a member with a memory budget', () => {
+  test('stays small in memory, and a follower that was away gets the rest from the WAL', () => {
+    const cluster = new Cluster();
+    const away = cluster.follower;
+    away.crash('process');
+    cluster.fill(200, 2000);
+    for (const member of cluster.members()) expect(member.inside.raft.logBytes).toBeLessThan(SHARES.logForFollowers);
+    expect(cluster.catchUp(away)).toBe(0);
+  });
+
+  test('is read from the WAL across terms, by a leader that was a follower', () => {
+    const cluster = new Cluster({}, 5);
+    const away = cluster.follower;
+    away.crash('process');
+    cluster.fill(50, 2000);
+    cluster.lead.crash('process');
+    cluster.run(10_000, () => Boolean(cluster.leader()));
+    cluster.fill(50, 2000);
+    expect(cluster.catchUp(away)).toBe(0);
+  });
+
+  test('is still compacted as the flags say, so that a follower that is further behind gets a snapshot', () => {
+    const cluster = new Cluster({ snapshotCount: 50, snapshotCatchUpEntries: 40 });
+    const away = cluster.follower;
+    away.crash('process');
+    cluster.fill(150, 2000);
+    expect(cluster.catchUp(away)).toBe(1);
+  });
+
+  test('takes no further entries while it is full of entries that are not applied', () => {
+    const stepped: unknown[] = [];
+    const raft = { logBytes: 101, appliedIndex: 1, commitIndex: 2, step: (message: unknown) => stepped.push(message) };
+    const inbox = new PeerInbox({ raft, backlogBytes: 100, wake: () => {} } as never, 1000);
+    const [append, empty] = [[{}], []].map((entries) => ({ kind: MessageKind.App, entries }));
+    inbox.onMessages(1n, [append, empty] as never);
+    expect(stepped).toEqual([empty]);
+    raft.appliedIndex = 2;
+    inbox.onMessages(1n, [append] as never);
+    expect(stepped).toEqual([empty, append]);
+  });
+});
+
+describe('a member with a memory budget', () => {
+  test('shrinks its caches while its process is near the budget, and lets them grow again', () => {
+    const cluster = new Cluster({}, 1);
+    const member = memberOf(cluster.lead);
+    const scaleAt = (part: number): number => {
+      member.memory.measure = () => part * BUDGET;
+      cluster.run(500);
+      return member.metrics().memory.scale;
+    };
+    expect(scaleAt(0.5)).toBe(1);
+    expect(scaleAt(0.775)).toBeCloseTo(0.5);
+    expect(scaleAt(2)).toBe(1 / 8);
+    cluster.fill(50, 200);
+    expect(member.inside.raft.logBytes).toBeLessThan(SHARES.log / 4);
+    expect(scaleAt(0.5)).toBe(1);
+  });
+
+  test('warns once when its keys outgrow their share, and goes on serving', () => {
+    const cluster = new Cluster({}, 1);
+    const warnings = () => cluster.warnings(cluster.lead, 'the keys are outgrowing the memory budget');
+    cluster.fill(20, 1, 2000);
+    cluster.run(2000);
+    expect(warnings()).toEqual([]);
+    cluster.fill(150, 1, 2000);
+    cluster.run(5000);
+    expect(warnings()).toHaveLength(1);
+    const { keys, keysMax } = memberOf(cluster.lead).metrics().memory;
+    expect(keys).toBeGreaterThan(Math.max(keysMax, 170 * 2000));
+    expect(keys).toBeLessThan(BUDGET / 2);
+  });
+});
