@@ -28,6 +28,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
     loadMs: load.between(8, 24) * 1000,
     clients: load.between(3, calm ? 12 : 8),
     opsPerSecond: calm ? load.between(100, 250) : load.between(20, 120),
+    inSeries: false,
     watchers: load.between(0, 5),
     leaseHolders: load.between(0, 3),
     others: drawClients(root.split('other clients'), profile),
@@ -55,7 +56,9 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   const distant = profile === 'swarm' && root.split('distant').chance(1, 25);
   const isThin = profile === 'swarm' && (overrides.faultKinds ?? drawn.faultKinds).includes('thin-line');
   const bulk = isThin ? loaded(drawn, root.split('wide').chance(2, 3)) : {};
-  const options = { ...drawn, ...bulk, ...(narrow ? narrowed(drawn) : distant ? spread(drawn) : {}) };
+  const inSeries = overrides.inSeries ?? (overrides.opsPerSecond === undefined && root.split('series').chance(1, 6));
+  const series = inSeries ? serial(drawn) : {};
+  const options = { ...drawn, ...series, ...bulk, ...(narrow ? narrowed(drawn) : distant ? spread(drawn) : {}) };
   const others = overrides.others ?? options.others;
   // A slow reader's value, or a lister's keys, would alone exceed a small quota.
   const quota = others['slow-readers'] || others.listers ? { quotaBackendBytes: 0 } : {};
@@ -123,6 +126,17 @@ function loaded(drawn: SimOptions, isWide: boolean): Partial<SimOptions> {
     others,
     config: { ...drawn.config, quotaBackendBytes: 0, memoryBudget: 0 },
     tuning: { ...drawn.tuning, maxAppendBytes, maxInflightMessages, peerPendingBytesMax },
+  };
+}
+
+/** Options under which rounds follow each other quickly, and some followers have no client. */
+function serial(drawn: SimOptions): Partial<SimOptions> {
+  return {
+    inSeries: true,
+    watchers: Math.min(drawn.watchers, 1),
+    leaseHolders: Math.min(drawn.leaseHolders, 1),
+    net: { ...drawn.net, maxDelayUs: 500 },
+    disk: { syncUsMax: 1000 },
   };
 }
 

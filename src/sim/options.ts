@@ -24,6 +24,8 @@ export interface SimOptions {
   readonly loadMs: number;
   readonly clients: number;
   readonly opsPerSecond: number;
+  /** Whether the clients of keys send their calls to the leader in quick series, in which it spares the followers. */
+  readonly inSeries: boolean;
   readonly watchers: number;
   readonly leaseHolders: number;
   /** Number of clients of each other kind, by name (workload/client-kinds.ts). */

@@ -8,6 +8,9 @@ import { dropOldReads, send, withoutOldReads } from './requests.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';
 
+/** Mean number of calls between two pauses, with the option `inSeries`. */
+const SERIES_CALLS = 30;
+
 /**
  * A client that runs one operation after the other, with pauses. It changes its member after failures, and sometimes
  * without a reason.
@@ -35,14 +38,16 @@ export class KvClient {
   }
 
   #pause(): void {
-    const { clients, opsPerSecond } = this.#work.options;
+    const { clients, opsPerSecond, inSeries } = this.#work.options;
     const meanUs = Math.floor((clients * 1_000_000) / opsPerSecond);
-    this.#work.port.later(this.#rng.below(2 * meanUs + 1), () => this.#next());
+    const calls = !inSeries ? 1 : this.#rng.chance(1, SERIES_CALLS) ? SERIES_CALLS : 0;
+    this.#work.port.later(this.#rng.below(2 * calls * meanUs + 1), () => this.#next());
   }
 
   #next(): void {
     if (this.#work.stopping) return;
     if (this.#rng.chance(1, 40)) this.#node = pickNode(this.#work, this.#rng);
+    else if (this.#work.options.inSeries) this.#node = this.#work.cluster.leader() ?? this.#node;
     if (this.#rng.chance(1, 60)) return this.#compact();
     this.#run(this.#draw());
   }

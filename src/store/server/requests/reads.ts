@@ -17,7 +17,7 @@ export interface ReadsLimits {
 }
 
 /** Time after a serializable read in which the next one is expected. */
-const EXPECTED_MS = 10_000;
+const EXPECTED_MS = 1000;
 
 /** Runs reads when they may see the local state. */
 export class Reads {
