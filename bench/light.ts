@@ -26,7 +26,7 @@ export function lightStages(options: BenchOptions): Stage<System>[] {
   };
   const rounds = [
     round('1,000 puts a second of 3 KB', (system) => steady(system, 5 * options.durationMs)),
-    round('puts of 256 B, 1 client', (system) => single(system, 3000)),
+    round('puts of 256 B, 1 client', (system) => single(system, 500).then(() => single(system, 3000))),
   ];
   const container = round('one member in a container of 256 MiB', inContainer);
   return [
@@ -52,6 +52,7 @@ async function steady(system: System, durationMs: number): Promise<Metrics> {
       isRunning = false;
     });
   const [[metrics], anonymousMiB] = await withMemory(system, () => Promise.all([puts(), beside()]));
+  await system.rest();
   return { ...metrics, figures: { anonymousMiB }, note: `${Math.round(anonymousMiB)} MiB of anonymous memory` };
 }
 

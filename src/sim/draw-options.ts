@@ -137,6 +137,7 @@ function serial(drawn: SimOptions): Partial<SimOptions> {
     leaseHolders: Math.min(drawn.leaseHolders, 1),
     net: { ...drawn.net, maxDelayUs: 500 },
     disk: { syncUsMax: 1000 },
+    tuning: { ...drawn.tuning, spareGapMs: 100 },
   };
 }
 

@@ -111,6 +111,8 @@ export interface MemberTuning {
   readonly maxPendingProposals: number;
   readonly maxPendingBytes: number;
   readonly readIndexRetryMs: number;
+  /** Mean time between a leader's rounds below which it spares followers without clients. */
+  readonly spareGapMs: number;
   readonly leaseCheckMs: number;
   /** Maximum number of leases revoked per second (etcd: 1,000) */
   readonly leaseRevokeRate: number;
@@ -155,6 +157,7 @@ export const defaultTuning: MemberTuning = {
   maxPendingProposals: 50_000,
   maxPendingBytes: 128 << 20,
   readIndexRetryMs: 500,
+  spareGapMs: 5,
   leaseCheckMs: 500,
   leaseRevokeRate: 1000,
   leaseCheckpointMs: 300_000,

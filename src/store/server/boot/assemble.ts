@@ -157,9 +157,9 @@ export function makeMember(opened: MemberParts): Member {
   const answered = (): void => member.onAnswered?.();
   const isAttended = (now: number): boolean => mvcc.watch.isWatched || reads.expectsSerializable(now);
   mvcc.watch.onWatched = waker.wake;
-  const hooks = { isAttended, answered, turnEnded };
+  const pacing = { isAttended, answered, turnEnded, spareGapMs: tuning.spareGapMs };
   const pump = new Pump(
-    { ...opened, ...hooks, waker, proposals, reads: indexer, applier, leadership, transfer, installer },
+    { ...opened, ...pacing, waker, proposals, reads: indexer, applier, leadership, transfer, installer },
     opened.commit,
   );
   backend.onError = (err) => {

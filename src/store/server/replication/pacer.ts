@@ -9,7 +9,7 @@ const GATHER_COUNT = 64;
 const GATHER_BYTES = 64 << 10;
 /** Mean gap between rounds, ms, below which the commit index is sent with the next round. */
 const CLOSE_MS = 2;
-/** Longest wait for the next round, before what was held back is sent alone. With longer gaps nothing is held back. */
+/** Longest wait for the next round, before what was held back is sent alone. */
 const HOLD_MS = 5;
 /** Time after which a round goes to all members again, which also shows which of them are the fastest now. */
 const SPARE_MS = 10;
@@ -28,6 +28,7 @@ export class Pacer {
   readonly #raft: Raft;
   readonly #env: Env;
   readonly #wake: () => void;
+  readonly #spareGapMs: number;
   /** Start of this leader's last round. */
   #roundAt = Number.NEGATIVE_INFINITY;
   /** Start of the last round that went to all members. */
@@ -41,8 +42,12 @@ export class Pacer {
   /** Writes the commit index to our log. */
   readonly #commit: DelayedAction;
 
-  /** @param saveCommit writes the current commit index to the log */
-  constructor(env: Env, raft: Raft, wake: () => void, saveCommit: () => void) {
+  /**
+   * @param saveCommit writes the current commit index to the log
+   * @param spareGapMs mean gap between rounds below which unattended members are spared
+   */
+  constructor(env: Env, raft: Raft, wake: () => void, saveCommit: () => void, spareGapMs: number) {
+    this.#spareGapMs = spareGapMs;
     this.#raft = raft;
     this.#env = env;
     this.#wake = wake;
@@ -75,7 +80,7 @@ export class Pacer {
     this.#release.cancel();
     const raft = this.#raft;
     raft.holdNotices(this.#gap < CLOSE_MS);
-    raft.spareUnattended(this.#gap < HOLD_MS);
+    raft.spareUnattended(this.#gap < this.#spareGapMs);
     // If the last round is still in flight, a member of its quorum may have stalled.
     if (raft.lastIndex === raft.commitIndex && now - this.#fullRoundAt < SPARE_MS) return;
     this.#fullRoundAt = now;

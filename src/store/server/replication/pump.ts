@@ -30,6 +30,7 @@ export interface PumpParts {
   /** Nothing is applied while the backend is full. */
   readonly backend: { readonly full: boolean };
   readonly waker: Waker;
+  readonly spareGapMs: number;
   readonly proposals: Proposals;
   readonly reads: ReadIndexer;
   readonly applier: Applier;
@@ -93,7 +94,7 @@ export class Pump {
     this.#proposals = parts.proposals;
     this.#reads = parts.reads;
     this.#applier = parts.applier;
-    this.#pacer = new Pacer(parts.env, parts.raft, parts.waker.wake, () => this.#saveCommit());
+    this.#pacer = new Pacer(parts.env, parts.raft, parts.waker.wake, () => this.#saveCommit(), parts.spareGapMs);
     this.#commitWritten = commit;
     parts.waker.run = () => this.#run();
   }

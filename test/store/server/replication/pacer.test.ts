@@ -28,6 +28,7 @@ function setUp() {
     raft as never,
     () => calls.push('wake'),
     () => calls.push('save'),
+    5,
   );
   return {
     pacer,
