@@ -58,8 +58,8 @@ ${rows(ceilingRows(rounds))}
 
 ## Machine and builds
 
-${machine.cpu}, ${machine.memory} of memory, Linux ${machine.kernel}, ${machine.disk}. A load average above 1 at the start means that other
-programs were running.
+The last run had ${machine.memory} of memory, Linux ${machine.kernel}, ${machine.disk}. A load average above 1 at the start
+means that other programs were running.
 
 ${rows(originRows(rounds))}
 `;
@@ -68,12 +68,12 @@ ${rows(originRows(rounds))}
 /** Says how each group of rounds was measured. Groups that were measured together share a line. With its head. */
 function originRows(rounds: readonly RoundReport[]): string[][] {
   const groups = new Map<string, Set<string>>();
-  for (const { group = '', build, node = '', load = '', runs } of rounds) {
-    const origin = [build.replace('-dirty', ''), node, Object.values(runs)[0]?.length, load].join('|');
+  for (const { group = '', build, node = '', cpu = '', load = '', runs } of rounds) {
+    const origin = [build.replace('-dirty', ''), node, cpu, Object.values(runs)[0]?.length, load].join('|');
     groups.set(origin, (groups.get(origin) ?? new Set()).add(group));
   }
   const lines = [...groups].map(([origin, names]) => [[...names].join(', '), ...origin.split('|')]);
-  return [['groups of rounds', 'build', 'Node', 'runs', 'load average at the start'], ...lines];
+  return [['groups of rounds', 'build', 'Node', 'CPU', 'runs', 'load average at the start'], ...lines];
 }
 
 function rows([head, ...body]: string[][]): string {

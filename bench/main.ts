@@ -111,7 +111,7 @@ async function measure(stages: Stage[], options: BenchOptions): Promise<Report> 
   const git = ['describe', '--always', '--abbrev=8', '--dirty'];
   const build = options.writeDocs ? execFileSync('git', git, { cwd: REPO_ROOT, encoding: 'utf8' }).trim() : '';
   const report: Report = { machine: machine(options.dir ?? tmpdir()), versions: {}, rounds: [] };
-  const run = { build, node: process.version, load: Math.round(loadavg()[0]!) };
+  const run = { build, node: process.version, cpu: report.machine.cpu, load: Math.round(loadavg()[0]!) };
   const total = options.repeat * stages.reduce((sum, { labels, rounds }) => sum + labels.length * rounds.length, 0);
   let done = 0;
   const progress = (): string => `[${++done}/${total}, ${Math.round(process.uptime())} s]`;

@@ -8,6 +8,7 @@ export interface RoundReport {
   /** Commit that was measured, where the round is published. */
   build: string;
   node?: string;
+  cpu?: string | undefined;
   /** The machine's load average when the run began. */
   load?: number;
   /** Every repetition, by system: ours first, the last is what the others are compared with. */
