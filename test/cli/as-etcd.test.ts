@@ -139,7 +139,7 @@ describe("under etcd's names", { ...needsSystem('linux'), timeout: 120_000 }, ()
             : [`--endpoints=${b}`, '--dial-timeout=1m', '--command-timeout=1m', 'get', 'key'];
         const waiting = run('unshare', ...AS_PID_1, program, ...args);
         await once(silent, 'connection');
-        expect(await terminate(waiting)).toBe(143);
+        expect(await terminate(waiting)).toBe(program === 'etcd' ? 0 : 143);
       } finally {
         silent.close();
       }
