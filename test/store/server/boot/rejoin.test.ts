@@ -5,6 +5,7 @@ import { memoryLogger } from '../../../../src/base/util/log.js';
 import { PutRequest } from '../../../../src/base/wire/index.js';
 import { SimCluster } from '../../../../src/sim/cluster.js';
 import type { SimNode } from '../../../../src/sim/node.js';
+import { readerOf, snapshotOf } from '../../../../src/sim/restored.js';
 import { ANONYMOUS, ask } from '../../../../src/store/peer/index.js';
 import type { MemberInfo } from '../../../../src/store/server/index.js';
 import { memberIdOf } from '../../../../src/store/server/index.js';
@@ -79,6 +80,17 @@ describe('the first start with --auto-rejoin', () => {
     cluster.node('m3').start();
     cluster.run(10_000);
     expect(cluster.nodes.map(({ ready }) => ready)).toEqual([true, true, true]);
+  });
+
+  test.each([0, 1])('two empty members found no cluster beside one that was restored with %i keys', (keys) => {
+    const cluster = new SimCluster({ seed: 1, config });
+    const [restored, ...empty] = cluster.nodes as [SimNode, SimNode, SimNode];
+    const ops = [{ kind: 'put', key: 'k', value: 'v', lease: '0', prev: false } as const].slice(0, keys);
+    restored.restore(readerOf(snapshotOf(cluster.rng, ops, () => {})), () => {});
+    cluster.run(1000, () => !restored.up);
+    cluster.startAll();
+    cluster.run(10_000);
+    expect([restored.member !== null, ...empty.map(({ member }) => member)]).toEqual([true, null, null]);
   });
 
   test('members with and without the flag found a cluster together', () => {
