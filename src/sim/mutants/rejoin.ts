@@ -1,3 +1,4 @@
+import { drawnState } from '../checks/data-dir-drill.js';
 import type { Mutant } from './mutant.js';
 import { focus } from './mutant.js';
 
@@ -8,7 +9,8 @@ export const REJOIN_MUTANTS: readonly Mutant[] = [
   {
     name: 'rejoin-founds-alone',
     breaks: 'an empty member that reaches nobody starts under its old id',
-    settings,
+    settings: focus([], { loadMs: 1000 }),
+    needs: ({ seed }) => drawnState(seed) === 'lost by most members',
     edits: [
       { file: EMPTY_MEMBER, from: 'answer?.rejoin?.isFresh === true;', to: 'answer?.rejoin?.isFresh !== false;' },
     ],
@@ -17,6 +19,7 @@ export const REJOIN_MUTANTS: readonly Mutant[] = [
     name: 'rejoin-ignores-dialers',
     breaks: 'the first member of a grown cluster founds a second one',
     settings: focus([], { loadMs: 1000 }),
+    needs: ({ seed }) => drawnState(seed) === 'lost and found again',
     edits: [{ file: EMPTY_MEMBER, from: 'this.#founding.ids.includes(from)', to: 'true' }],
   },
   {
