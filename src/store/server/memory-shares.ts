@@ -28,6 +28,9 @@ export function memoryShares(budget = 0) {
     log: share(48, 8 * MiB),
     logForFollowers: share(16, 64 * MiB),
 
+    /** Applied entries that wait for the backup. A few seconds of writes must fit, or it would have gaps. */
+    backupTail: Math.max(4 * MiB, share(12, 32 * MiB)),
+
     /** Writes in progress above which clients are slowed down, and above which they are refused. */
     intake: share(48, 32 * MiB),
     proposals: share(8, 128 * MiB),

@@ -3,6 +3,7 @@ import type { Logger } from '../../../base/util/log.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { PeerAnswer } from '../../peer/index.js';
 import type { Entry } from '../../raft/index.js';
+import { memoryShares } from '../memory-shares.js';
 import type { BackupMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { History } from './history.js';
@@ -74,7 +75,7 @@ export class Backup {
     this.#env = env;
     this.#log = env.log.with({ caller: 'store/server/backup/backup.ts' });
     this.#store = env.openObjects(config.backupUrl);
-    const { backupTailBytes } = config.tuning;
+    const backupTailBytes = Math.min(config.tuning.backupTailBytes, memoryShares(config.memoryBudget).backupTail);
     this.#tail = new Tail(env.clock, raft, { index: backend.appliedIndex, revision: mvcc.currentRev }, backupTailBytes);
     this.#fileBytes = backupTailBytes / 8;
     this.#calmAt = env.clock.now();
