@@ -1,4 +1,4 @@
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { findProgram, missingProgram, REPO_ROOT } from '../support/binaries.js';
@@ -143,6 +143,8 @@ describe('the import', { ...skipFor(missingProgram('etcd')), timeout: 900_000 },
       const hash = async (): Promise<number> => (await lone.http('/v3/maintenance/hashkv', {})).hash;
       const expected = [await hash(), await lone.ctl('member list')];
       await lone.kill();
+      // The log's files are mostly zeros, which each step would copy and hash.
+      for (const name of readdirSync(`${lone.files}/log`)) truncateSync(`${lone.files}/log/${name}`, 1 << 20);
       const [putBack, files] = [lone.save(), lone.checksums()];
       const nodeArgs = ['--require', join(REPO_ROOT, 'test/support/import/kill-at-step.cjs')];
       let step = 0;

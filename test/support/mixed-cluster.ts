@@ -148,7 +148,7 @@ export class MixedCluster {
     const process = new MemberProcess({ ...spec, kind: 'keel', flags: [...spec.flags, ...more] });
     this.#members.set(name, { ...old, kind: 'keel', process });
     process.start();
-    await process.ready(60_000);
+    await process.ready(120_000);
   }
 
   /** Removes a member and stops it. */

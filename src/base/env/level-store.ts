@@ -23,6 +23,7 @@ import type { Logger } from '../util/log.js';
 import { nullLogger } from '../util/log.js';
 import { usesTrick } from '../util/tricks.js';
 import { GatheredReads } from './gathered-reads.js';
+import { chainedBatch, listedBatch } from './level-batch.js';
 import { OpenFolder, syncFolderLater } from './open-folder.js';
 
 /** Sizes in bytes. The defaults suit a member with some millions of keys. */
@@ -166,11 +167,11 @@ class LevelStore implements KvStore {
     this.#reads.add(keys, (err, values) => cb(err === null ? null : ioError(err, 'read'), values));
   }
 
-  newBatch(): KvBatch {
-    const batch = this.#db.batch();
+  newBatch(isBulk = false): KvBatch {
+    const batch = isBulk ? listedBatch(this.#db) : chainedBatch(this.#db);
     return {
-      put: (key, value) => void batch.put(key, value),
-      del: (key) => void batch.del(key),
+      put: batch.put,
+      del: batch.del,
       write: ({ sync }, cb) => {
         this.#reads.issue();
         this.#children++;

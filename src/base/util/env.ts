@@ -171,8 +171,11 @@ export interface KvStore {
   getSync(key: Buffer): Buffer | undefined;
   /** Reads the values as of this call, in the order of `keys`. */
   getMany(keys: Buffer[], cb: (err: Error | null, values: (Buffer | undefined)[]) => void): void;
-  /** Creates a batch, which may be filled over several turns. Invisible to reads until its write. */
-  newBatch(): KvBatch;
+  /**
+   * Creates a batch, which may be filled over several turns. Invisible to reads until its write.
+   * @param isBulk frees its memory with its write, at more CPU time for each row. `isKept` of its `put` then holds for the key too
+   */
+  newBatch(isBulk?: boolean): KvBatch;
   /** Iterates over rows with gte <= key < lt in key order, as of this call. */
   scan(range: KvRange): KvScan;
   /** Pins the current state until it is closed. */

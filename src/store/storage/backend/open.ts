@@ -78,7 +78,7 @@ export function buildBackend(
   openStore(env, `${dir}/${FIRST_STORE}`, { ...options, create: true }, (openError, store) => {
     if (openError !== null || store === null) return cb(BackendError.from(openError, `backend: ${dir}`), null);
     const fail = (err: Error): void => store.close(() => cb(err, null));
-    const builder = new StoreBuilder(store);
+    const builder = new StoreBuilder(store, true);
     fill(builder, (fillError) => {
       if (fillError !== null) return fail(fillError);
       builder.finish({ index: 0, term: 0, stateHash }, (err, counters) => {

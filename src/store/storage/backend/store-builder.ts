@@ -6,6 +6,9 @@ import { CRC_BYTES, EMPTY_BYTES, rowBytes } from './row.js';
 
 /** Bytes of rows in one batch, each of which costs up to three fsyncs. */
 const BATCH_BYTES = 8 << 20;
+/** Limits of a bulk batch, which must fit a small container. Each of its rows takes some hundred bytes of the heap. */
+const BULK_BYTES = 2 << 20;
+const BULK_ROWS = 8000;
 const MEMORY_BYTES_FIRST = 16 << 10;
 
 /**
@@ -16,7 +19,9 @@ export class StoreBuilder {
   rowCount = 0;
   sizeInUse = EMPTY_BYTES;
   readonly store: KvStore;
+  readonly #isBulk: boolean;
   #batch: KvBatch | null = null;
+  #batchRows = 0;
   #batchBytes = 0;
   #memory = Buffer.allocUnsafeSlow(MEMORY_BYTES_FIRST);
   #used = 0;
@@ -26,8 +31,10 @@ export class StoreBuilder {
   #onWritten: (() => void) | null = null;
   #failure: Error | null = null;
 
-  constructor(store: KvStore) {
+  /** @param isBulk as in KvStore.newBatch */
+  constructor(store: KvStore, isBulk = false) {
     this.store = store;
+    this.#isBulk = isBulk;
   }
 
   /** Adds a copy of a row. @param crc its rowCrc */
@@ -44,16 +51,20 @@ export class StoreBuilder {
     memory.set(key, start + 1);
     memory.set(value, valueAt);
     this.#used = putUint32(memory, valueAt + value.length, crc);
-    this.#batch ??= this.store.newBatch();
+    this.#batch ??= this.store.newBatch(this.#isBulk);
     this.#batch.put(memory.subarray(start, valueAt), memory.subarray(valueAt, this.#used), true);
     this.#batchBytes += bytes;
+    this.#batchRows++;
     this.rowCount++;
     this.sizeInUse += rowBytes(key.length, value.length);
   }
 
   /** Begins to write a full batch. Calls back, possibly at once, when more rows may be put. */
   whenRoom(cb: IoCallback): void {
-    if (this.#batchBytes < BATCH_BYTES) cb(this.#failure);
+    const isFull = this.#isBulk
+      ? this.#batchBytes >= BULK_BYTES || this.#batchRows >= BULK_ROWS
+      : this.#batchBytes >= BATCH_BYTES;
+    if (!isFull) cb(this.#failure);
     else this.#write(cb);
   }
 
@@ -87,6 +98,7 @@ export class StoreBuilder {
     [this.#memory, this.#otherMemory] = [this.#otherMemory, this.#memory];
     this.#batch = null;
     this.#batchBytes = 0;
+    this.#batchRows = 0;
     this.#used = 0;
     this.#isWriting = true;
     // LevelDB may lose an unsynced batch and keep a later synced one.

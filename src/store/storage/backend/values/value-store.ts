@@ -127,8 +127,8 @@ export class ValueStore implements KvStore {
     };
   }
 
-  newBatch(): KvBatch {
-    const batch = this.#store.newBatch();
+  newBatch(isBulk = false): KvBatch {
+    const batch = this.#store.newBatch(isBulk);
     const large: LargeRows = { puts: [], deletions: [] };
     const isLarge = (key: Buffer, bytes: number) => bytes >= this.#options.largeRowBytes && key[0] === Bucket.key;
     // Pointers are added last, and must not undo a later change of their row.
@@ -145,7 +145,7 @@ export class ValueStore implements KvStore {
           large.puts.push({ id, value: isKept === true ? value : Buffer.from(value) });
         } else {
           forget(key);
-          batch.put(key, value);
+          batch.put(key, value, isBulk && isKept);
         }
       },
       del: (key, valueBytes = 0) => {
