@@ -19,7 +19,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'requests',
     'replication',
     'state',
-    'api+config+errors+ids+metrics',
+    'api+config+errors+ids+memory-shares+metrics',
   ],
   kube: ['app', 'controllers scheduler', 'node', 'kit', 'apiserver', 'api', 'util'],
   'kube/apiserver': ['http', 'crd', 'authn+authz+admission', 'rest', 'kinds', 'registry'],
