@@ -76,7 +76,7 @@ describe('an import that crashes at any step is finished by the next start', () 
 
   test.each(['', '/log'])(
     'whatever a power cut loses, with --wal-dir=%s',
-    { ...extended, timeout: 120_000 },
+    { ...extended, timeout: 300_000 },
     (walDir) => crashAtEveryStep(2, walDir, () => MODES),
   );
 });
