@@ -18,7 +18,7 @@ Usage:
   keel cluster COMMAND   the local cluster of cluster.config.json
   keel kube [flags]      a Kubernetes API for kubectl, on a member of its own or on any etcd v3
   keel bench [flags]     measure writes: of three members that it starts, beside an etcd, or of a running cluster
-  keel ui [URL...]       the page of a member, for a running etcd
+  keel ui [URL...]       serve the web UI for a running etcd
   keel envtest DIR       programs with which envtest runs tests of operators on Keel
   keel sim [flags]       the simulator: production code under every fault, from one seed
   keel completion SHELL  print the completion script for bash, zsh, fish or powershell

@@ -13,7 +13,7 @@ import { outliveReaders } from '../closed-pipes.js';
 
 const USAGE = `Usage:
 
-  keel ui [--port N] [URL...]    a page for browsers that shows a running etcd, at this machine alone
+  keel ui [--port N] [URL...]    serve the web UI for a running etcd, to browsers on this machine
 
   URL       client URL of a member. Default: http://127.0.0.1:2379
   --port    default: any free one
@@ -21,7 +21,7 @@ const USAGE = `Usage:
 The browser calls the members itself. Over https it must trust their authority, and so must this program
 (NODE_EXTRA_CA_CERTS=ca.pem). Members that require a client certificate cannot be shown.
 
-A member of Keel has the page itself, at /ui/.
+A member of Keel serves the web UI itself, at /ui/.
 `;
 
 const ANSWER_MS = 20_000;

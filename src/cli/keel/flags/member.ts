@@ -87,7 +87,7 @@ export const MEMBER = group('Member', [
     'Tell anybody the schema of the API by gRPC reflection, for grpcurl and the like.',
     { option: 'reflection' },
   ],
-  ['ui', 'bool', 'true', 'Serve a page for browsers at /ui/. It needs the JSON gateway.', { option: 'ui' }],
+  ['ui', 'bool', 'true', 'Serve the web UI at /ui/. It needs the JSON gateway.', { option: 'ui' }],
   [
     'gateway-legacy-errors',
     'bool',
