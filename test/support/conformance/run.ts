@@ -79,6 +79,8 @@ function writeImages(dir: string, programs: string): string {
       volumes: ['/tmp'],
       cmd: ['pause'],
       workingDir: '/',
+      // A pod with a command of its own skips the copy in the entrypoint.
+      env: { CERT_FILE: '/certificates/localhost.crt', KEY_FILE: '/certificates/localhost.key' },
       files: writeAgnhostFiles(join(dir, 'agnhost'), agnhost),
     },
     [`${tests}/busybox`]: { entrypoint: [], cmd: ['sh'] },
