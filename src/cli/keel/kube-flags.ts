@@ -77,7 +77,7 @@ export const kubeFlags: readonly Flag[] = [
     kind: 'bool',
     initial: 'true',
     group: SERVING,
-    help: 'Serve a page for browsers at /ui/.',
+    help: 'Serve the web UI at /ui/.',
   },
   {
     name: 'max-requests-inflight',

@@ -87,7 +87,7 @@ export interface KubeOptions {
   readonly disableAdmission?: readonly string[];
   /** Serves MutatingAdmissionPolicies in admissionregistration.k8s.io/v1beta1, besides v1. Default false. */
   readonly mutatingPolicies?: boolean;
-  /** --ui: a page for browsers at /ui/. Default true. */
+  /** --ui: the web UI at /ui/. Default true. */
   readonly ui?: boolean;
   /** Limits of requests in flight. Default 400 and 200; 0: no limit. */
   readonly maxInflight?: number;

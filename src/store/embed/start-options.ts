@@ -47,7 +47,7 @@ export interface StartOptions {
   readonly hostWhitelist?: readonly string[];
   /** --enable-grpc-gateway: JSON API below /v3/. Default true. */
   readonly gateway?: boolean;
-  /** --ui: a page for browsers at /ui/. Default true. */
+  /** --ui: the web UI at /ui/. Default true. */
   readonly ui?: boolean;
   /** --enable-grpc-reflection: tells anybody the schema of the API, for grpcurl and the like. Default true. */
   readonly reflection?: boolean;
