@@ -1,5 +1,6 @@
 /** Tricks that can be turned off. docs/internals/tricks.md explains each. */
 export const TRICKS = [
+  'heap-growth',
   'small-young',
   'buffer-gc',
   'level-maps',
@@ -10,7 +11,7 @@ export const TRICKS = [
 ] as const;
 
 /** Tricks of earlier releases. Their names are accepted without a warning. */
-const REMOVED = ['heap-growth', 'serial-scavenge', 'early-compile', 'idle-gc', 'level-reads'];
+const REMOVED = ['serial-scavenge', 'early-compile', 'idle-gc', 'level-reads'];
 
 export type Trick = (typeof TRICKS)[number];
 

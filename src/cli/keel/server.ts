@@ -1,5 +1,5 @@
 import { collectBuffers } from '../../base/env/buffer-gc.js';
-import { keepYoungGenerationSmall } from '../../base/env/heap.js';
+import { growHeapFreely, keepYoungGenerationSmall } from '../../base/env/heap.js';
 import { JsonLogger } from '../../base/env/json-logger.js';
 import { anonymousBytes } from '../../base/env/process-memory.js';
 import type { Logger } from '../../base/util/log.js';
@@ -115,7 +115,9 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   try {
     if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
     const budget = memoryBudgetOf(config.member.memoryBudget);
-    collectBuffers(memoryShares(budget).garbage, budget);
+    const { garbage, heapGrowth } = memoryShares(budget);
+    growHeapFreely(heapGrowth);
+    collectBuffers(garbage, budget);
     member = await startMember({ ...config.options, config: config.member, logger });
     // This program is the member alone, so even a budget from the flag is that of the whole process.
     member.member.memory.measure = anonymousBytes;

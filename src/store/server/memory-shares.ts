@@ -61,6 +61,8 @@ export function memoryShares(budget = 0) {
 
     /** Dead buffers that may wait for the garbage collector. */
     garbage: share(8, 24 * MiB),
+    /** Growth of the heap at which V8 begins a full collection by itself. */
+    heapGrowth: share(4, 96 * MiB),
   };
 }
 

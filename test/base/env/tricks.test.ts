@@ -27,6 +27,22 @@ function onAndOff(trick: Trick, program: string): Promise<string[]> {
   );
 }
 
+test('the trick heap-growth makes V8 set a higher limit for the next full collection', async () => {
+  const program = `import { setFlagsFromString } from 'node:v8';
+     import { runInNewContext } from 'node:vm';
+     import { growHeapFreely } from ${built('dist/base/env/heap.js')};
+     growHeapFreely(96 << 20);
+     globalThis.kept = new Array(2 << 20).fill(0);
+     setFlagsFromString('--trace-gc-verbose');
+     setFlagsFromString('--expose-gc');
+     runInNewContext('gc')();`;
+  const [on, off] = (await onAndOff('heap-growth', program)).map((trace) => {
+    const [, size, limit] = /old size: (\d+) KB, new limit: (\d+) KB/.exec(trace) ?? [];
+    return Number(limit) / Number(size);
+  });
+  expect(on).toBeGreaterThan(off! + 0.5);
+});
+
 test('the trick small-young keeps the young generation of a member from growing to its limit', async () => {
   const program = `import { getHeapSpaceStatistics } from 'node:v8';
      import { keepYoungGenerationSmall } from ${built('dist/base/env/heap.js')};

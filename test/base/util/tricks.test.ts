@@ -18,9 +18,7 @@ test('an unknown name in KEEL_TRICKS_OFF causes a warning, and the others still 
 
 test('KEEL_TRICKS_OFF accepts the name of a removed trick without a warning', () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  expect([...parseTricksOff('level-reads,heap-growth,serial-scavenge,early-compile,idle-gc,pod-net')]).toEqual([
-    'pod-net',
-  ]);
+  expect([...parseTricksOff('level-reads,serial-scavenge,early-compile,idle-gc,pod-net')]).toEqual(['pod-net']);
   expect(warn).not.toHaveBeenCalled();
 });
 
