@@ -48,7 +48,16 @@ describe('keelutl completion', () => {
   test('offers commands and their flags', async () => {
     const words = async (...args: string[]) =>
       (await runKeelutl(['__completeNoDesc', ...args])).out.split('\n').slice(0, -2);
-    expect(await words('')).toEqual(['completion', 'defrag', 'hashkv', 'help', 'migrate', 'snapshot', 'version']);
+    expect(await words('')).toEqual([
+      'backup',
+      'completion',
+      'defrag',
+      'hashkv',
+      'help',
+      'migrate',
+      'snapshot',
+      'version',
+    ]);
     expect(await words('snapshot', 're')).toEqual(['restore']);
     expect(await words('snapshot', 'restore', '--data')).toEqual(['--data-dir']);
   });
