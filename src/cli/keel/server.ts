@@ -81,8 +81,14 @@ function reportFlagError(err: unknown): void {
     log.log('fatal', err.message, { 'environment-variable': err.variable });
     return;
   }
-  log.info('Running: ', { args: process.argv.slice(1) });
+  log.info('Running: ', { args: process.argv.slice(1).map(withoutCredentials) });
   log.warn('failed to verify flags', { error: err.message });
+}
+
+/** Hides a URL that has a user or a query. --backup-url is refused for those, which are likely to be keys for S3. */
+function withoutCredentials(arg: string): string {
+  const at = arg.indexOf('://');
+  return at >= 0 && /[@?]/.test(arg.slice(at)) ? `${arg.slice(0, at)}://***` : arg;
 }
 
 function logSettings(log: Logger, { given, notes, values }: Parsed): void {

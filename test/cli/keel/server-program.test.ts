@@ -75,6 +75,13 @@ describe.skipIf(!keelBuilt())('keel server', () => {
     expect(error).not.toBe('undefined');
   });
 
+  test('refuses a --backup-url with credentials, and does not log them', () => {
+    const { status, lines } = run(keel, ['--backup-url=s3://key:hunter2@bucket/prefix']);
+    expect(status).toBe(1);
+    expect(JSON.stringify(lines)).toContain('--backup-url=s3://***');
+    expect(JSON.stringify(lines)).not.toContain('hunter2');
+  });
+
   test('refuses a flag that an environment variable contradicts', () => {
     const { status, lines } = run(keel, ['--name=a'], { ETCD_NAME: 'b' });
     expect(status).toBe(1);
