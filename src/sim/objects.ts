@@ -19,7 +19,7 @@ export const OBJECTS_LIMIT_MS = 6000;
 
 /** The destination of backups that all machines share. A call takes effect even if its process has died meanwhile. */
 export class SimObjects {
-  readonly objects = new Map<string, Buffer>();
+  readonly objects: Map<string, Buffer> = new Map();
   /** Trouble of each machine's calls, or under `*` of all. It hits `percent` of them. */
   readonly troubles = new Map<string, { readonly kind: Trouble; readonly percent: number }>();
   readonly calls = { put: 0, upload: 0, read: 0, list: 0, delete: 0 };
