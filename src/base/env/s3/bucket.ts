@@ -2,18 +2,8 @@
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { CompletedPart, S3Client } from '@aws-sdk/client-s3';
-import {
-  AbortMultipartUploadCommand,
-  CompleteMultipartUploadCommand,
-  CreateMultipartUploadCommand,
-  DeleteObjectCommand,
-  GetObjectCommand,
-  PutObjectCommand,
-  paginateListObjectsV2,
-  UploadPartCommand,
-} from '@aws-sdk/client-s3';
 import type { StoredObject } from '../../util/object-store.js';
-import { makeClient } from './client.js';
+import type { Sdk } from './client.js';
 
 /** The SDK retries a download only until its headers have come. */
 const DOWNLOAD_ATTEMPTS = 3;
@@ -27,23 +17,28 @@ export interface Multipart {
 
 /** Not named Bucket: the compiler would rename the requests' field of that name along with the class. */
 export class S3Bucket {
+  readonly #sdk: Sdk;
   readonly #client: S3Client;
   readonly #name: string;
   readonly #closed = new AbortController();
   readonly #untilClosed = { abortSignal: this.#closed.signal };
 
-  constructor(name: string, silenceMs: number) {
+  constructor(name: string, sdk: Sdk, client: S3Client) {
     this.#name = name;
-    this.#client = makeClient(silenceMs);
+    this.#sdk = sdk;
+    this.#client = client;
     setMaxListeners(0, this.#closed.signal);
   }
 
   async put(key: string, bytes: Buffer): Promise<void> {
-    await this.#client.send(new PutObjectCommand({ ...this.#at(key), ...bodyOf(bytes) }), this.#untilClosed);
+    await this.#client.send(new this.#sdk.PutObjectCommand({ ...this.#at(key), ...bodyOf(bytes) }), this.#untilClosed);
   }
 
   async begin(key: string): Promise<Multipart> {
-    const answer = await this.#client.send(new CreateMultipartUploadCommand(this.#at(key)), this.#untilClosed);
+    const answer = await this.#client.send(
+      new this.#sdk.CreateMultipartUploadCommand(this.#at(key)),
+      this.#untilClosed,
+    );
     if (answer.UploadId === undefined) throw new Error('the server gave the upload no id');
     return { key, id: answer.UploadId, parts: [] };
   }
@@ -51,26 +46,31 @@ export class S3Bucket {
   async addPart(upload: Multipart, bytes: Buffer): Promise<void> {
     const PartNumber = upload.parts.length + 1;
     const part = { ...this.#at(upload.key), UploadId: upload.id, PartNumber, ...bodyOf(bytes) };
-    const { ETag } = await this.#client.send(new UploadPartCommand(part), this.#untilClosed);
+    const { ETag } = await this.#client.send(new this.#sdk.UploadPartCommand(part), this.#untilClosed);
     upload.parts.push({ PartNumber, ETag });
   }
 
   async complete({ key, id, parts }: Multipart): Promise<void> {
     const whole = { ...this.#at(key), UploadId: id, MultipartUpload: { Parts: parts } };
-    await this.#client.send(new CompleteMultipartUploadCommand(whole), this.#untilClosed);
+    await this.#client.send(new this.#sdk.CompleteMultipartUploadCommand(whole), this.#untilClosed);
   }
 
   async abort({ key, id }: Multipart): Promise<void> {
-    await this.#client.send(new AbortMultipartUploadCommand({ ...this.#at(key), UploadId: id }), this.#untilClosed);
+    await this.#client.send(
+      new this.#sdk.AbortMultipartUploadCommand({ ...this.#at(key), UploadId: id }),
+      this.#untilClosed,
+    );
   }
 
   async read(key: string, offset: number, length: number): Promise<Buffer> {
     // A range has at least one byte.
     const range = { ...this.#at(key), Range: `bytes=${offset}-${offset + Math.max(length, 1) - 1}` };
     for (let attempt = 1; ; attempt++) {
-      const answer = await this.#client.send(new GetObjectCommand(range), this.#untilClosed).catch((error) => {
-        if (error.$metadata?.httpStatusCode !== 416) throw error;
-      });
+      const answer = await this.#client
+        .send(new this.#sdk.GetObjectCommand(range), this.#untilClosed)
+        .catch((error) => {
+          if (error.$metadata?.httpStatusCode !== 416) throw error;
+        });
       // The offset is at or behind the end of the object.
       if (answer?.Body === undefined) return Buffer.alloc(0);
       try {
@@ -87,7 +87,7 @@ export class S3Bucket {
   async list(prefix: string, after: string, limit: number): Promise<StoredObject[]> {
     const objects: StoredObject[] = [];
     const request = { Bucket: this.#name, Prefix: prefix, ...(after === '' ? {} : { StartAfter: after }) };
-    for await (const page of paginateListObjectsV2({ client: this.#client }, request, this.#untilClosed)) {
+    for await (const page of this.#sdk.paginateListObjectsV2({ client: this.#client }, request, this.#untilClosed)) {
       // Web consoles make an empty object for each folder.
       for (const { Key = '', Size = 0 } of page.Contents ?? [])
         if (!Key.endsWith('/')) objects.push({ name: Key, size: Size });
@@ -97,7 +97,7 @@ export class S3Bucket {
   }
 
   async delete(key: string): Promise<void> {
-    await this.#client.send(new DeleteObjectCommand(this.#at(key)), this.#untilClosed).catch((error) => {
+    await this.#client.send(new this.#sdk.DeleteObjectCommand(this.#at(key)), this.#untilClosed).catch((error) => {
       // Amazon's S3 answers 204 for a missing object, but Google's answers 404.
       if (error.name !== 'NoSuchKey') throw error;
     });

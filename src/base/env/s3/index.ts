@@ -1,7 +1,9 @@
 /** A prefix in an S3 bucket as the destination of backups. The AWS SDK is loaded when one is opened. */
 import type { IoCallback } from '../../util/env.js';
 import type { ListPage, ObjectStore, ObjectUpload, StoredObject } from '../../util/object-store.js';
-import type { Multipart, S3Bucket } from './bucket.js';
+import type { Multipart } from './bucket.js';
+import { S3Bucket } from './bucket.js';
+import { makeClient } from './client.js';
 
 /** S3 wants parts of at least 5 MiB, and at most 10,000 of them. Some servers want all but the last of one size. */
 const PART_BYTES = 8 * 1024 * 1024;
@@ -43,7 +45,7 @@ class S3Store implements ObjectStore {
   constructor({ bucket, prefix }: { bucket: string; prefix: string }, silenceMs: number) {
     this.#url = `s3://${bucket}/${prefix}`;
     this.#prefix = prefix;
-    this.#bucket = import('./bucket.js').then(({ S3Bucket }) => new S3Bucket(bucket, silenceMs));
+    this.#bucket = makeClient(silenceMs).then(({ sdk, client }) => new S3Bucket(bucket, sdk, client));
     // Each call reports a failure to load the SDK.
     this.#bucket.catch(() => {});
   }
