@@ -408,7 +408,8 @@ export const LINES: readonly Line[] = [
 
   { args: 'version' },
   { args: 'options' },
-  { args: 'help nope' },
+  // Only keelctl has the command usage.
+  { args: 'help nope', hide: /(?<=node snapshots\n)( {2}usage .*\n)?/ },
   { args: 'downgrade validate' },
   { args: 'downgrade validate 3.1' },
   { args: 'downgrade enable a b' },
