@@ -177,6 +177,14 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     expect(line.requests.at(-1)!.url).toContain('continuation-token=');
   });
 
+  test('a download that breaks off several times is tried again', async () => {
+    const line = await proxy();
+    const store = open('broken-off');
+    await store.put('a', Buffer.from('whole'));
+    line.faults = Array(4).fill('half an answer');
+    expect(String(await store.read('a', 0, 100))).toBe('whole');
+  });
+
   test('a request that meets silence is tried again', async () => {
     const line = await proxy();
     vi.stubEnv('AWS_MAX_ATTEMPTS', '10');

@@ -1,12 +1,15 @@
 /** The requests to S3. The SDK signs each one, and retries it with backoff after a lost connection, a 5xx or SlowDown. */
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { CompletedPart, S3Client } from '@aws-sdk/client-s3';
 import type { StoredObject } from '../../util/object-store.js';
 import type { Sdk } from './client.js';
 
 /** The SDK retries a download only until its headers have come. */
-const DOWNLOAD_ATTEMPTS = 3;
+const DOWNLOAD_ATTEMPTS = 8;
+/** The wait before the second attempt. It doubles each time, to some 13 s in all. */
+const DOWNLOAD_BACKOFF_MS = 100;
 
 /** An upload in parts that has begun. */
 export interface Multipart {
@@ -80,6 +83,7 @@ export class S3Bucket {
         return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).subarray(start, start + length);
       } catch (error) {
         if (attempt === DOWNLOAD_ATTEMPTS) throw error;
+        await sleep(DOWNLOAD_BACKOFF_MS * 2 ** (attempt - 1), undefined, { signal: this.#closed.signal });
       }
     }
   }
