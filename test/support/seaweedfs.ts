@@ -15,6 +15,12 @@ export const BUCKET = 'backups';
 export const ACCESS_KEY = 'test-access-key';
 export const SECRET_KEY = 'test-secret-key';
 
+/**
+ * SeaweedFS's parts talk through sockets in /tmp that are named after their ports, so two servers would use each other's. This
+ * script gives the server its folder as /tmp. It opens the program first, which may itself lie below /tmp.
+ */
+const WITH_OWN_TMP = 'exec 3<"$0" && mount --bind . /tmp && cd /tmp && exec /proc/self/fd/3 "$@"';
+
 export interface Seaweedfs {
   /** The variables with which a program reaches `s3://backups/`. */
   readonly env: Record<string, string>;
@@ -30,9 +36,8 @@ export async function startSeaweedfs(): Promise<Seaweedfs> {
   const log = openSync(join(dir, 'log'), 'w');
   const flags = ['-dir=.', '-ip=127.0.0.1', '-s3', '-s3.config=s3.json', '-master.telemetry=false'];
   const small = ['-master.volumeSizeLimitMB=1024', '-volume.max=32', '-volume.minFreeSpace=0'];
-  const sockets = ['-s3.localSocket=s3.sock', '-filer.localSocket=filer.sock'];
-  const argv = ['server', ...flags, ...small, ...sockets];
-  const child = spawn(findProgram('weed')!, argv, { cwd: dir, stdio: ['ignore', log, log] });
+  const argv = ['--mount', 'sh', '-c', WITH_OWN_TMP, findProgram('weed')!, 'server', ...flags, ...small];
+  const child = spawn('unshare', argv, { cwd: dir, stdio: ['ignore', log, log] });
   closeSync(log);
   const exited = once(child, 'exit');
   const stop = async () => {
