@@ -1,3 +1,4 @@
+export { blockReader } from './block-reader.js';
 export type { BboltErrorCode } from './errors.js';
 export { BboltError } from './errors.js';
 export { BboltExport } from './export.js';

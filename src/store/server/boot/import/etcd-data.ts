@@ -8,8 +8,7 @@ import {
 } from '../../../../base/util/versions.js';
 import type { Entry, HardState, Metadata } from '../../../../base/wire/index.js';
 import { rowBytes } from '../../../storage/backend/row.js';
-import type { RandomRead } from '../../../storage/bbolt/index.js';
-import { BboltError, BboltReader, mustBeReadable } from '../../../storage/bbolt/index.js';
+import { BboltError, BboltReader, blockReader, mustBeReadable } from '../../../storage/bbolt/index.js';
 import { Wal, WalError } from '../../../storage/wal/index.js';
 import type { MemberConfig } from '../../config.js';
 import { ConfigError } from '../../config.js';
@@ -122,7 +121,7 @@ function openState(disk: Disk, dir: string, snapshotIndex: number): Database {
 
 function openDatabase(disk: Disk, path: string): Database {
   if (disk.size(path) < 0) throw new BboltError('ERR_FORMAT', `${path} is missing`);
-  const reader = naming(path, () => new BboltReader(blockReader(disk, path)));
+  const reader = naming(path, () => new BboltReader(blockReader(disk, path, BLOCK_BYTES)));
   const rows = (bucket: string): Map<string, Buffer> =>
     naming(path, () => {
       const found = reader.buckets().find(({ name }) => name === bucket);
@@ -159,18 +158,3 @@ function naming<T>(path: string, read: () => T): T {
 
 /** Bytes of one read. Pages that follow each other in a bucket often do in the file, but only for short stretches. */
 const BLOCK_BYTES = 32 << 10;
-
-function blockReader(disk: Disk, path: string): RandomRead {
-  let start = 0;
-  let block: Buffer = Buffer.alloc(0);
-  return {
-    size: disk.size(path),
-    read: (offset, length) => {
-      if (offset < start || offset + length > start + block.length) {
-        start = offset;
-        block = disk.read(path, offset, Math.max(length, BLOCK_BYTES));
-      }
-      return block.subarray(offset - start, offset - start + length);
-    },
-  };
-}

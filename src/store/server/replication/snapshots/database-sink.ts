@@ -1,7 +1,7 @@
-import type { Disk, DiskFile, Env } from '../../../../base/util/env.js';
+import type { DiskFile, Env } from '../../../../base/util/env.js';
 import type { SnapshotSink } from '../../../peer/index.js';
 import type { SnapshotMeta } from '../../../raft/index.js';
-import { BboltReader, FilePin } from '../../../storage/bbolt/index.js';
+import { BboltReader, blockReader, FilePin } from '../../../storage/bbolt/index.js';
 import { exportSnapshot } from '../../../storage/snapshot/index.js';
 import { confStateJson } from '../../state/conf-changes.js';
 import { memberRowsOf } from './v2-store.js';
@@ -47,7 +47,7 @@ export class DatabaseSink implements SnapshotSink {
     const { index, term, confState, v2Store } = this.#meta;
     let pin: FilePin;
     try {
-      const reader = new BboltReader(readerOf(this.#env.disk, this.#path));
+      const reader = new BboltReader(blockReader(this.#env.disk, this.#path, READ_BYTES));
       const position = { index, term, confState: Buffer.from(confStateJson(confState)) };
       pin = new FilePin(reader, position, this.#env.timers, memberRowsOf(v2Store));
     } catch (err) {
@@ -76,20 +76,4 @@ export class DatabaseSink implements SnapshotSink {
     this.#isOver = true;
     this.#file.close(() => this.#env.disk.discard(this.#path, () => {}));
   }
-}
-
-/** Reads ahead, as most neighbours of a page are used soon. */
-function readerOf(disk: Disk, path: string): { size: number; read(offset: number, length: number): Buffer } {
-  let start = 0;
-  let block: Buffer = Buffer.alloc(0);
-  return {
-    size: disk.size(path),
-    read: (offset, length) => {
-      if (offset < start || offset + length > start + block.length) {
-        start = offset;
-        block = disk.read(path, offset, Math.max(length, READ_BYTES));
-      }
-      return block.subarray(offset - start, offset - start + length);
-    },
-  };
 }
