@@ -46,10 +46,11 @@ export function startControllerThread({ program, job, serve, log }: ControllerTh
     if ('connection' in told) serve(new PortSocket(told.connection));
     else log[told.level](told.text, told.fields);
   });
-  thread.on('error', (error) => {
-    throw error;
-  });
+  // An error that is thrown in this listener can come later than that of the exit, which would hide the cause.
+  let failure: Error | undefined;
+  thread.on('error', (error) => (failure ??= error));
   thread.on('exit', (code) => {
+    if (failure !== undefined) throw failure;
     if (stopping === undefined) throw new Error(`the thread of the controllers ended with ${code}`);
   });
   return {

@@ -6,7 +6,7 @@ import { KEEL_PROGRAM, missing } from '../../support/binaries.js';
 const MODULE = new URL('../kube/app/controller-thread.js', pathToFileURL(KEEL_PROGRAM));
 
 /** Runs a thread of this program in a process of its own, and stops it after the line `ready`. */
-function run(program: string) {
+function run(program: string, afterStart = '') {
   const script = `
     import { startControllerThread } from ${JSON.stringify(MODULE)};
     const thread = startControllerThread({
@@ -14,7 +14,8 @@ function run(program: string) {
       job: {},
       serve() {},
       log: { info: (text) => text === 'ready' && thread.stop().then(() => console.log('stopped')) },
-    });`;
+    });
+    ${afterStart}`;
   return spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8', timeout: 60_000 });
 }
 
@@ -25,6 +26,16 @@ test.skipIf(missing('keel'))('an uncaught error in the controller thread ends th
   const left = run('process.exit(3);');
   expect(left.stderr).toContain('the thread of the controllers ended with 3');
   expect(left.status).toBe(1);
+});
+
+test.skipIf(missing('keel'))('the error of the controller thread is shown although the main thread was busy', () => {
+  // The main thread is blocked until the other has ended, so that it learns of the error and of the end at once.
+  const { status, stderr } = run(
+    "throw new TypeError('a controller failed');",
+    'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);',
+  );
+  expect(stderr).toMatch(/TypeError.*: a controller failed/);
+  expect(status).toBe(1);
 });
 
 test.skipIf(missing('keel'))('the controller thread stops on request without an error', () => {
