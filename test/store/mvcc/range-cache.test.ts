@@ -36,10 +36,6 @@ test('a range that is requested again is read from memory', () => {
   expect(rowsRead(1500, 64 << 20)).toEqual([1500, 0, 0]);
 });
 
-test('a range larger than an eighth of the cache leaves the rest of it alone', () => {
-  const [first, second] = rowsRead(3000, 8 << 20) as [number, number];
-  expect(first).toBe(3000);
-  // The range fills its megabyte, and the rest of a piece.
-  expect((first - second) * ROW_BYTES).toBeGreaterThan(0.9 * 2 ** 20);
-  expect((first - second) * ROW_BYTES).toBeLessThan(1.5 * 2 ** 20);
+test('a range larger than an eighth of the cache adds nothing to it, however often it is requested', () => {
+  expect(rowsRead(1500, 16 << 20)).toEqual([1500, 1500, 1500]);
 });

@@ -14,7 +14,7 @@ import { planBranch, RangePlan } from './plan.js';
 import { piecesToReadAhead, ReadAhead } from './read-ahead.js';
 import { Selection } from './select.js';
 
-/** Part of the cache that one read may fill, so that it does not evict everything else. */
+/** A read of more than this part of the cache adds nothing to it, since it would evict the rows that are read often. */
 const CACHE_PART = 1 / 8;
 /** Bytes of rows in one answer: gRPC's largest message in etcd, less room for the other fields. */
 const ANSWER_BYTES_MAX = 2 ** 31 - (1 << 20);
@@ -67,7 +67,7 @@ export class LargeRead implements LargeRows {
   /** Rows of the answer that were fetched for a Selection, by plan. The last row comes first. */
   readonly #kept = new Map<RangePlan, Loan<(Buffer | null)[]>>();
   #ahead: Loan<ReadAhead> | null = null;
-  #fetchedBytes = 0;
+  #fillsCache = false;
   #onRows: RowsCallback | null = null;
   /** Error that ended the read after its answer. */
   #failure: BackendError | null = null;
@@ -150,6 +150,8 @@ export class LargeRead implements LargeRows {
     if (typeof plans === 'string') return this.end(null, plans);
     if (this.#work === null) return;
     this.isPlanned = true;
+    const storedBytes = sumOf(plans, ({ bytes, rows }) => bytes + rows * ROW_BYTES);
+    this.#fillsCache = storedBytes <= this.#space.cache.bytesMax * CACHE_PART;
     for (const plan of plans) {
       if (plan.needsSelection) yield* this.#select(plan);
       this.sizes.push(plan.bytes);
@@ -274,11 +276,9 @@ export class LargeRead implements LargeRows {
     const space = this.#space;
     const wanted = new Fetch(space);
     wanted.add(piece);
-    const fillCache = this.view === null && this.#fetchedBytes < space.cache.bytesMax * CACHE_PART;
-    this.#fetchedBytes += bytesOf(piece) + wanted.rows.length * ROW_BYTES;
     if (wanted.isComplete) return wanted.rows;
     this.#owner.fetching(1);
-    wanted.complete(this.view ?? space.backend, fillCache, (err) => {
+    wanted.complete(this.view ?? space.backend, this.#fillsCache && this.view === null, (err) => {
       this.#owner.fetching(-1);
       if (err === null) this.step();
       else this.end(err, null);
