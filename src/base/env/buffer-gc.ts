@@ -5,18 +5,14 @@ import { runInNewContext } from 'node:vm';
 import { usesTrick } from '../util/tricks.js';
 import { anonymousBytes } from './process-memory.js';
 
-/** Intervals between looks at the buffers: at rest, and while they change by more than BUSY_BYTES_PER_MS. */
-const REST_MS = 100;
+/** Intervals between looks at the buffers at rest. With a budget, a sudden load must be seen before it takes too much. */
+const REST_MS = 1000;
+const REST_WITH_BUDGET_MS = 100;
+/** Interval between looks while the buffers change by more than BUSY_BYTES_PER_MS. It then doubles with each calm look. */
 const BUSY_MS = 10;
 const BUSY_BYTES_PER_MS = 1 << 10;
-/** Estimated time of a collection of the young generation, and of a full one for each MiB of the heap. */
-const MINOR_MS = 1;
-const FULL_MS_PER_MIB = 1;
-/** Parts of the busy and of the idle time that collections may take while memory is plenty. */
-const BUSY_PART = 0.01;
-const IDLE_PART = 0.06;
-/** How much of that time may be saved up for a burst. */
-const SAVED_MS_MAX = 400;
+/** Pause after a full collection while memory is plenty, for each MiB of the heap. It bounds their cost under heavy load. */
+const PAUSE_MS_PER_MIB = 40;
 /** Part of the budget in use from which memory counts for more than time. */
 const SCARCE = 0.4;
 
@@ -33,30 +29,32 @@ export function collectBuffers(garbageBytes: number, budget: number): void {
   setFlagsFromString('--expose-gc');
   /** Collects all generations only if there is no argument at all. */
   const collect = runInNewContext('globalThis.gc') as (options?: { type: 'minor' }) => void;
+  const restMs = budget > 0 ? REST_WITH_BUDGET_MS : REST_MS;
   let last = bufferBytes();
   /** Smallest size of the buffers since the last collection of any kind, and since the last full one. */
   let afterAny = last;
   let afterFull = last;
   let isMarking = false;
-  let savedMs = SAVED_MS_MAX;
-  let loop = performance.eventLoopUtilization();
+  let lookedAt = performance.now();
+  let busyAt = lookedAt;
+  let markedAt = Number.NEGATIVE_INFINITY;
 
   new PerformanceObserver((list) => {
     const kinds = list.getEntries().map((entry) => (entry.toJSON().detail as NodeGCPerformanceDetail).kind);
     if (!kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) return;
     isMarking = false;
+    markedAt = performance.now();
     afterFull = bufferBytes();
   }).observe({ entryTypes: ['gc'] });
 
   const collectSome = (isScarce: boolean): void => {
+    const pauseMs = isScarce ? 0 : (PAUSE_MS_PER_MIB * getHeapStatistics().used_heap_size) / 2 ** 20;
+    const beginsMarking = !isMarking && afterAny - afterFull > garbageBytes / 2 && lookedAt - markedAt >= pauseMs;
     // V8 looks at this flag after a minor collection. It then marks in the background, where `collect()` would stop the program.
-    const beginsMarking = !isMarking && afterAny - afterFull > garbageBytes / 2;
     if (beginsMarking) setFlagsFromString('--stress-incremental-marking');
     collect({ type: 'minor' });
     if (beginsMarking) setFlagsFromString('--no-stress-incremental-marking');
     isMarking ||= beginsMarking;
-    const fullMs = (FULL_MS_PER_MIB * getHeapStatistics().used_heap_size) / 2 ** 20;
-    savedMs = Math.max(-SAVED_MS_MAX, savedMs - MINOR_MS - (beginsMarking ? fullMs : 0));
     afterAny = bufferBytes();
     if (!isScarce || afterAny - afterFull < (3 * garbageBytes) / 2) return;
     // The buffers grow faster than the marking proceeds.
@@ -65,18 +63,13 @@ export function collectBuffers(garbageBytes: number, budget: number): void {
   };
 
   const look = (): void => {
-    const [now, bytes] = [performance.eventLoopUtilization(), bufferBytes()];
-    const [busyMs, idleMs] = [now.active - loop.active, now.idle - loop.idle];
-    const isBusy = Math.abs(bytes - last) > (busyMs + idleMs) * BUSY_BYTES_PER_MS;
-    savedMs = Math.min(SAVED_MS_MAX, savedMs + busyMs * BUSY_PART + idleMs * IDLE_PART);
-    [loop, last] = [now, bytes];
+    const [now, bytes] = [performance.now(), bufferBytes()];
+    if (Math.abs(bytes - last) > (now - lookedAt) * BUSY_BYTES_PER_MS) busyAt = now;
+    [lookedAt, last] = [now, bytes];
     afterAny = Math.min(afterAny, bytes);
     afterFull = Math.min(afterFull, bytes);
-    if (bytes - afterAny > garbageBytes / 3) {
-      const isScarce = budget > 0 && anonymousBytes() > budget * SCARCE;
-      if (isScarce || savedMs > 0) collectSome(isScarce);
-    }
-    setTimeout(look, isBusy ? BUSY_MS : REST_MS).unref();
+    if (bytes - afterAny > garbageBytes / 3) collectSome(budget > 0 && anonymousBytes() > budget * SCARCE);
+    setTimeout(look, Math.min(BUSY_MS + now - busyAt, restMs)).unref();
   };
   setTimeout(look, BUSY_MS).unref();
 }

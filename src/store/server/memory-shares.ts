@@ -45,8 +45,8 @@ export function memoryShares(budget = 0) {
     /** Applied rows that begin a flush, and that pause the applier. */
     flush: share(96, 4 * MiB),
     overlay: share(24, 32 * MiB),
-    /** LevelDB has up to two write buffers at once. */
-    levelWriteBuffer: share(40, 16 * MiB),
+    /** LevelDB has up to two write buffers at once, and the allocator keeps their pages for each thread that filled one. */
+    levelWriteBuffer: share(40, 8 * MiB),
     /** Small, since the row cache has the rows that are read often, and the system caches the files. */
     levelCache: share(48, 8 * MiB),
     levelScan: share(128, 4 * MiB),
