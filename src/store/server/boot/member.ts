@@ -362,6 +362,7 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   hash(done: Completion<number>): void {
+    if (this.inside.mvcc.closed) return done.fail(refusal('ERR_STOPPED'));
     answerHash(this.inside.backend, done);
   }
 
@@ -382,6 +383,7 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   snapshot(done: Completion<SnapshotFile>): void {
+    if (this.inside.mvcc.closed) return done.fail(refusal('ERR_STOPPED'));
     openClientSnapshot(this.inside.backend, this.inside.env.timers, done);
   }
 }

@@ -6,6 +6,7 @@ import { hashDatabase } from './database-hash.js';
 
 /** Answers HashKV at `revision`, computed in slices. */
 export function answerHashKv(mvcc: MvccStore, revision: number, done: Completion<HashKvResult>): void {
+  if (mvcc.closed) return done.fail(refusal('ERR_STOPPED'));
   mvcc.hashKv(revision, (err, result) => {
     if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
     else if (result === 'compacted') done.fail(refusal('ERR_COMPACTED'));

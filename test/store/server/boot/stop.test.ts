@@ -21,6 +21,17 @@ test('every caller of stop() is called back once the member has stopped', () => 
   expect(heard).toEqual([true, true, true, true]);
 });
 
+test.each(['hashKv', 'hash', 'defragment', 'snapshot'] as const)('a member that has stopped refuses %s', (call) => {
+  const lab = new DiskLab({ seed: 1 });
+  lab.start();
+  const node = lab.leader as SimNode;
+  const answers: string[] = [];
+  const done = { ok: () => void answers.push('ok'), fail: ({ code }: { code: string }) => void answers.push(code) };
+  node.enter((member) => member.stop(() => (call === 'hashKv' ? member.hashKv(0, done) : member[call](done))));
+  lab.until(10_000, 'it answers', () => answers.length + lab.failures.length > 0);
+  expect(answers).toEqual(['ERR_STOPPED']);
+});
+
 /**
  * Writes at the followers every millisecond while the leader ends, and starts it again.
  * @returns the longest wait of a write in virtual ms
