@@ -18,6 +18,8 @@ export async function runCatchUp(
 ): Promise<CatchUpReport[]> {
   const count = Math.max(10, Math.floor(entries / 10));
   const flags = entries < 10_000 ? shortLogFlags(count) : [`--snapshot-count=${count}`];
+  // The chosen leader must stay. A Keel hands leadership over if its disk hangs for half of this time.
+  flags.push('--election-timeout=6000');
   const cluster = await MixedCluster.start(['etcd', 'etcd', 'keel'], { flags });
   const reports: CatchUpReport[] = [];
   let keep = true;
