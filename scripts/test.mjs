@@ -32,7 +32,8 @@ if (args.length === 0) {
 await ensureInstalled();
 await ensureBuilt();
 env.KEEL_TEST_SHIPPED = '1';
-// Node reads them at every start, a tenth of a second in each of thousands of processes; the tests speak to this machine alone.
+// Node would read these at every start, for a tenth of a second in each of thousands of processes. Only npm needs them.
+env.KEEL_TEST_NPM_CA_CERTS ??= env.NODE_EXTRA_CA_CERTS;
 delete env.NODE_EXTRA_CA_CERTS;
 
 const folder = mkdtempSync(join(tmpdir(), 'keel-test-'));

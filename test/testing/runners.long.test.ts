@@ -17,7 +17,8 @@ beforeAll(async () => {
   const tarball = (await run('npm', pack, { cwd: REPO_ROOT, shell })).stdout.trim().split('\n').at(-1);
   writeFileSync(join(dir, 'package.json'), '{}');
   const install = ['install', '--no-audit', '--no-fund', '--legacy-peer-deps', `./${tarball}`, 'vitest@4', 'jest@30'];
-  await run('npm', install, { cwd: dir, shell });
+  const NODE_EXTRA_CA_CERTS = process.env.KEEL_TEST_NPM_CA_CERTS ?? process.env.NODE_EXTRA_CA_CERTS;
+  await run('npm', install, { cwd: dir, shell, env: { ...process.env, NODE_EXTRA_CA_CERTS } });
 }, 600_000);
 
 type Moment = 'before the import' | 'before the start' | 'after the start';
