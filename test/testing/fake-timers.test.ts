@@ -1,7 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterEach, expect, test, vi } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
-import { startTestMember } from '../../src/testing/index.js';
+import { NAMESPACES } from '../../src/kube/kit/index.js';
+import { startTestKube, startTestMember } from '../../src/testing/index.js';
 
 const inThisTest = new AsyncLocalStorage<true>();
 
@@ -44,4 +45,10 @@ test('under fake timers a client notices a killed member, reconnects, and sets n
     await client.close();
     await member.stop();
   }
+});
+
+test('a certificate is judged by the real clock, whatever the fake one shows', async () => {
+  vi.useFakeTimers({ now: 0, toFake: ['Date'] });
+  await using kube = await startTestKube();
+  expect((await kube.client.resource(NAMESPACES).get('', 'default')).status?.phase).toBe('Active');
 });

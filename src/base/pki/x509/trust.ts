@@ -1,4 +1,5 @@
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import { RealDate } from '../../util/real-timers.js';
 import { checkConstraints, checkHost } from './hosts.js';
 import { Certificate, idOf } from './parse.js';
 import { hasValidPolicies } from './policies.js';
@@ -45,7 +46,7 @@ export class Trust {
     const verified = (all: readonly Buffer[]): Certificate[] => {
       try {
         const certificates = all.map((raw) => new Certificate(raw));
-        return [...new Set([...certificates, ...this.verify(certificates, role, Date.now())])];
+        return [...new Set([...certificates, ...this.verify(certificates, role, RealDate.now())])];
       } catch (err) {
         throw new Error(`tls: failed to verify certificate: ${(err as Error).message}`);
       }
