@@ -3,7 +3,7 @@ import type { KvRow } from '../../base/util/env.js';
 import { decodeKeyValue } from '../../base/wire/key-value.js';
 import type { BackendCursor, BackendError } from '../storage/backend/index.js';
 import { Bucket } from '../storage/backend/index.js';
-import { noHits } from './keys/key-index.js';
+import { Hits } from './keys/key-index.js';
 import type { Keyspace } from './keyspace.js';
 import { encodeRevision, isTombstone, mainOf, subOf } from './revision.js';
 import type { HashKvResult, ReadRefusal } from './types.js';
@@ -61,7 +61,7 @@ export class HashKvJob {
    */
   detachBelow(revision: number): boolean {
     if (this.#copyFrom === undefined || revision <= this.#keptAt || this.#main > this.#compactRev) return true;
-    const hits = noHits();
+    const hits = new Hits();
     const all = Number.POSITIVE_INFINITY;
     this.#copyFrom = this.#space.index.walk(this.#copyFrom, '', this.#keptAt, all, this.#sliceRows, hits);
     for (const [i, main] of hits.mains.entries()) {

@@ -8,18 +8,30 @@ import { PackedLeaf } from './packed-leaf.js';
 const LEAF_OBJECT_BYTES = 800;
 const ALL = Number.POSITIVE_INFINITY;
 
-/** States found in a range, in key order. */
-export interface Hits {
-  readonly mains: number[];
-  readonly subs: number[];
-  /** Bytes of their rows, which a walk adds; null: not wanted. */
-  readonly sizes: number[] | null;
+/** Receives the states that a walk finds in a range, in key order. */
+export interface HitList {
+  /** Number of the states that were added. */
+  readonly length: number;
   /** Number of all keys that exist in the range at the revision, also beyond the limit. */
   count: number;
+  /** @param size bytes of the state's row */
+  add(main: number, sub: number, size: number): void;
 }
 
-export function noHits(): Hits {
-  return { mains: [], subs: [], sizes: null, count: 0 };
+/** Revisions of the states found in a range. */
+export class Hits implements HitList {
+  readonly mains: number[] = [];
+  readonly subs: number[] = [];
+  count = 0;
+
+  get length(): number {
+    return this.mains.length;
+  }
+
+  add(main: number, sub: number): void {
+    this.mains.push(main);
+    this.subs.push(sub);
+  }
 }
 
 /**
@@ -175,12 +187,11 @@ export class KeyIndex {
    * @param limit number of states to return, 0 for all; `count` includes the rest
    */
   range(key: string, end: string | undefined, revision: number, limit: number): Hits {
-    const hits = noHits();
+    const hits = new Hits();
     if (end === undefined) {
       const state = this.get(key)?.at(revision) ?? null;
       if (state === null) return hits;
-      hits.mains.push(state.main);
-      hits.subs.push(state.sub);
+      hits.add(state.main, state.sub);
       hits.count = 1;
       return hits;
     }
@@ -190,7 +201,7 @@ export class KeyIndex {
 
   count(key: string, end: string | undefined, revision: number): number {
     if (end === undefined) return this.range(key, end, revision, 0).count;
-    const hits = noHits();
+    const hits = new Hits();
     this.walk(key, end, revision, 0, ALL, hits);
     return hits.count;
   }
@@ -202,7 +213,7 @@ export class KeyIndex {
         if (live > 0) return true;
         continue;
       }
-      const hits = noHits();
+      const hits = new Hits();
       const leaf = this.#leafAt(index);
       this.#gather(leaf, 0, leaf.count, revision, 0, hits);
       if (hits.count > 0) return true;
@@ -257,13 +268,13 @@ export class KeyIndex {
    * @param budget approximate number of keys to look at
    * @returns the key to continue from; undefined at the end
    */
-  walk(key: string, end: string, revision: number, limit: number, budget: number, hits: Hits): string | undefined {
+  walk(key: string, end: string, revision: number, limit: number, budget: number, hits: HitList): string | undefined {
     let index = this.#leafIndex(key);
     let position = from(this.#leafAt(index).search(key));
     let left = budget;
     for (; index < this.#leaves.length; index++, position = 0) {
       const next = this.#leaves[index] as Leaf | PackedLeaf;
-      if (next instanceof PackedLeaf && left > 0 && hits.mains.length >= limit && revision >= next.mainMax) {
+      if (next instanceof PackedLeaf && left > 0 && hits.length >= limit && revision >= next.mainMax) {
         if (end === '' || next.last < end) {
           hits.count += next.live;
           left--;
@@ -274,7 +285,7 @@ export class KeyIndex {
       const { count } = leaf;
       if (left <= 0 && position < count) return leaf.key(position);
       const stop = stopOf(leaf, end);
-      if (hits.mains.length >= limit && position === 0 && stop === count && revision >= leaf.mainMax) {
+      if (hits.length >= limit && position === 0 && stop === count && revision >= leaf.mainMax) {
         hits.count += leaf.live;
         left--;
         continue;
@@ -286,7 +297,7 @@ export class KeyIndex {
     return undefined;
   }
 
-  #gather(leaf: Leaf, position: number, stop: number, revision: number, limit: number, hits: Hits): void {
+  #gather(leaf: Leaf, position: number, stop: number, revision: number, limit: number, hits: HitList): void {
     const { histories } = this;
     for (let i = position; i < stop; i++) {
       let main = leaf.main(i);
@@ -304,11 +315,7 @@ export class KeyIndex {
         sub = mark >>> 1;
       }
       hits.count++;
-      if (hits.mains.length < limit) {
-        hits.mains.push(main);
-        hits.subs.push(sub);
-        hits.sizes?.push(unit === 0 ? leaf.size(i) : histories.sizeAt(unit));
-      }
+      if (hits.length < limit) hits.add(main, sub, unit === 0 ? leaf.size(i) : histories.sizeAt(unit));
     }
   }
 

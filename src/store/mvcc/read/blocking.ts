@@ -1,7 +1,7 @@
 /** Ranges that block if a row is not in memory. Apply uses them, and so does the shortcut for a key that is in memory. */
 
 import type { RangeRequest } from '../../../base/wire/range.js';
-import { noHits } from '../keys/key-index.js';
+import { Hits } from '../keys/key-index.js';
 import type { Keyspace } from '../keyspace.js';
 import { rangeEndOf } from '../keyspace.js';
 import type { Slices, Turn } from '../slices.js';
@@ -33,7 +33,7 @@ export function* readSlices(space: Keyspace, req: RangeRequest, currentRev: numb
   let count = 0;
   for (let from: string | undefined = req.key; from !== undefined; ) {
     if (turn.keys <= 0) yield;
-    const hits = noHits();
+    const hits = new Hits();
     from = space.index.walk(from, end, revision, fetchLimit(req) - rows.length, turn.keys, hits);
     // At the end of the range only the found keys count, before it the whole budget.
     turn.keys = from === undefined ? turn.keys - hits.count : 0;

@@ -25,11 +25,14 @@ export class Fetch {
   }
 
   add(piece: Piece): void {
+    const { rows } = this;
+    let position = rows.length;
+    rows.length += piece.length / STRIDE;
     for (let at = 0; at < piece.length; at += STRIDE) {
       const row = this.#space.rowInMemory(piece[at]!, piece[at + 1]!);
-      if (row === null) this.#missing.push(this.rows.length, piece[at]!, piece[at + 1]!, piece[at + 2]!);
+      if (row === null) this.#missing.push(position, piece[at]!, piece[at + 1]!, piece[at + 2]!);
       else mustMatch(row, piece[at + 2]!);
-      this.rows.push(row ?? NO_ROW);
+      rows[position++] = row ?? NO_ROW;
     }
   }
 

@@ -1,4 +1,5 @@
 import { rowFieldBytes } from '../../../base/wire/key-value.js';
+import type { HitList } from '../keys/key-index.js';
 
 /** The unit of work: rows that are fetched and delivered together, as the main, sub and size of each. */
 export type Piece = Float64Array;
@@ -13,6 +14,30 @@ export interface ReadLimits {
   readonly readSliceKeys: number;
   /** Bytes of rows from which a piece takes no further row. A read of at most so many bytes is small. */
   readonly readPieceBytes: number;
+}
+
+/** Memory that all SliceRows share, since arrays that grow anew for each range cost a tenth of its time. */
+let scratch = new Float64Array(STRIDE);
+
+/** Rows that the walk of one slice finds. Only the newest instance is valid, so copy them in the same call. */
+export class SliceRows implements HitList {
+  length = 0;
+  count = 0;
+  /** Bytes of the rows as fields of a RangeResponse. */
+  bytes = 0;
+
+  add(main: number, sub: number, size: number): void {
+    const at = this.length++ * STRIDE;
+    if (at === scratch.length) scratch = joinPieces([scratch, scratch]);
+    scratch[at] = main;
+    scratch[at + 1] = sub;
+    scratch[at + 2] = size;
+    this.bytes += rowFieldBytes(size);
+  }
+
+  copy(): Float64Array {
+    return scratch.slice(0, this.length * STRIDE);
+  }
 }
 
 /** Cuts the rows of one slice into pieces. */
@@ -33,7 +58,7 @@ export function bytesOf(piece: Piece): number {
 }
 
 /** Copies pieces into one table of rows. */
-export function joinPieces(pieces: readonly Piece[]): Float64Array {
+export function joinPieces(pieces: readonly Piece[]): Float64Array<ArrayBuffer> {
   const rows = new Float64Array(sumOf(pieces, (piece) => piece.length));
   for (let i = 0, at = 0; i < pieces.length; at += pieces[i++]!.length) rows.set(pieces[i]!, at);
   return rows;

@@ -1,12 +1,11 @@
 import type { Compare } from '../../../base/wire/compare.js';
-import { rowFieldBytes } from '../../../base/wire/key-value.js';
 import type { RangeRequest } from '../../../base/wire/range.js';
 import { refuseRevision } from '../apply-txn.js';
-import type { Hits, KeyIndex } from '../keys/key-index.js';
+import type { KeyIndex } from '../keys/key-index.js';
 import { rangeEndOf } from '../keyspace.js';
 import type { LargeRows, RangeResult, ReadRefusal } from '../types.js';
 import type { Piece, ReadLimits } from './piece.js';
-import { bytesOf, cutPieces, STRIDE } from './piece.js';
+import { bytesOf, cutPieces, SliceRows, STRIDE } from './piece.js';
 import { fetchLimit, isPlain } from './select.js';
 
 /** Read-only transaction. A range is one without comparisons. */
@@ -75,18 +74,11 @@ export class RangePlan {
   /** Adds one slice of the range. */
   walk(index: KeyIndex, limits: ReadLimits): void {
     const { key, rangeEnd, countOnly } = this.req;
-    const sizes: number[] = [];
-    const hits: Hits = { mains: [], subs: [], sizes, count: 0 };
+    const hits = new SliceRows();
     const end = rangeEndOf(rangeEnd) ?? `${key}\0`;
     this.#next = index.walk(this.#next!, end, this.#revision, this.#limit - this.rows, limits.readSliceKeys, hits);
-    const slice = new Float64Array(sizes.length * STRIDE);
-    let bytes = 0;
-    for (let i = 0, at = 0; i < sizes.length; i++) {
-      bytes += rowFieldBytes(sizes[i]!);
-      slice[at++] = hits.mains[i]!;
-      slice[at++] = hits.subs[i]!;
-      slice[at++] = sizes[i]!;
-    }
+    const { bytes } = hits;
+    const slice = hits.copy();
     const isOnePiece = bytes > 0 && bytes <= limits.readPieceBytes;
     for (const piece of isOnePiece ? [slice] : cutPieces(slice, limits)) {
       if (this.pieces.length >= this.#pageSize) break;
