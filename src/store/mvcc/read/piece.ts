@@ -17,7 +17,7 @@ export interface ReadLimits {
 }
 
 /** Memory that all SliceRows share, since arrays that grow anew for each range cost a tenth of its time. */
-let scratch = new Float64Array(STRIDE);
+let scratch: Float64Array = new Float64Array(STRIDE);
 
 /** Rows that the walk of one slice finds. Only the newest instance is valid, so copy them in the same call. */
 export class SliceRows implements HitList {
@@ -58,7 +58,7 @@ export function bytesOf(piece: Piece): number {
 }
 
 /** Copies pieces into one table of rows. */
-export function joinPieces(pieces: readonly Piece[]): Float64Array<ArrayBuffer> {
+export function joinPieces(pieces: readonly Piece[]): Float64Array {
   const rows = new Float64Array(sumOf(pieces, (piece) => piece.length));
   for (let i = 0, at = 0; i < pieces.length; at += pieces[i++]!.length) rows.set(pieces[i]!, at);
   return rows;
