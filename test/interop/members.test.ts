@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { StoreKind } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
@@ -128,7 +129,9 @@ describe('membership changes, compared with a real etcd', needs('etcd', 'etcdctl
   let theirs: Cluster;
 
   beforeAll(async () => {
-    [ours, theirs] = await Promise.all([Cluster.start({ kind: 'keel' }), Cluster.start({ kind: 'etcd' })]);
+    // The leader must stay until the script moves it. A Keel hands over if its disk hangs for half of this timeout.
+    const start = (kind: StoreKind) => Cluster.start({ kind, electionMs: 6000 });
+    [ours, theirs] = await Promise.all([start('keel'), start('etcd')]);
     // Members are taken for healthy when they have been connected for five seconds.
     await sleep(5500);
   });
