@@ -6,17 +6,24 @@ import { needs } from '../support/tiers.js';
 
 const kind = kindUnderTest();
 
+// The check also judges speed, which a busy machine decides. `npm run bench -- --only perf` measures that.
 describe(`etcdctl check perf against ${kind}`, needs('etcdctl'), () => {
-  it('passes with the small load at every member', { timeout: 400_000 }, async () => {
+  it('runs the small load at every member without a failed request', { timeout: 400_000 }, async () => {
     await withCluster({ kind, heartbeatMs: 100, electionMs: 1000 }, async (cluster) => {
       for (const endpoint of cluster.endpoints) {
         const etcdctl = new Etcdctl(cluster, [endpoint]);
-        const { code, stdout, stderr } = await etcdctl.run(['check', 'perf', '--load', 's'], '', 120_000);
-        const lines = stdout.split(/[\r\n]+/).filter((line) => /PASS|FAIL/.test(line));
+        const { stdout, stderr } = await etcdctl.run(['check', 'perf', '--load', 's'], '', 120_000);
+        const lines = stdout.split(/[\r\n]+/).filter((line) => /PASS|FAIL|Slowest|Stddev/.test(line));
         console.log(`${endpoint}: ${lines.join('; ')}`);
-        const failed = lines.filter((line) => line.includes('FAIL'));
-        expect({ code, failed, stderr }).toEqual({ code: 0, failed: [], stderr: '' });
-        expect(lines.at(-1)).toBe('PASS');
+        expect(stderr).toBe('');
+        // Failed requests would be listed in lines before these.
+        expect(lines).toEqual([
+          expect.stringMatching(/Throughput\D+[1-9]\d* writes\/s$/),
+          expect.stringContaining('Slowest request took'),
+          expect.stringContaining('Stddev'),
+          expect.stringMatching(/^(PASS|FAIL)$/),
+        ]);
+        expect((await etcdctl.run(['get', '--prefix', '/etcdctl-check-perf/', '--keys-only'])).stdout).toBe('');
       }
     });
   });
