@@ -40,6 +40,7 @@ const TOOLS = {
   'node-26': { version: '26.15.1', install: installNode },
   'keel-0.1.0': { version: 'd709a91a', install: buildRelease },
   'keel-0.2.0': { version: 'bbd08b56', install: buildRelease },
+  'keel-0.3.0': { version: 'f71b1847', install: buildRelease },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
   'kubernetes-1.34': { version: '1.34.3', install: fromConda('kubernetes-server'), isOptional: true },
   benchmark: { version: '3.7.3', install: buildBenchmark, isOptional: true },
