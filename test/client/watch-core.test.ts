@@ -161,27 +161,57 @@ describe('a watch of the client', () => {
     expect(network.last.canceled).toBe(true);
   });
 
-  it('ends with the reason when it is refused for its start revision, range or permissions', () => {
+  it('ends with the reason when it is refused for its start revision or its range', () => {
     const { time, network, log, watch } = setUp();
     watch({ startRevision: -1 }, '1 ');
     watch({ key: 'z', rangeEnd: 'a' }, '2 ');
     watch({}, '3 ');
-    watch({}, '4 ');
     time.run(0);
     const refused = { created: true, canceled: true, watchId: -1 };
     network.last.push(answer({ ...refused, cancelReason: 'etcdserver: mvcc: required revision has been compacted' }));
     network.last.push(answer({ ...refused, cancelReason: 'mvcc: watcher range is empty' }));
-    network.last.push(
-      answer({ ...refused, cancelReason: 'rpc error: code = PermissionDenied desc = etcdserver: permission denied' }),
-    );
     network.last.push(answer({ created: true, revision: 9, watchId: 0 }));
     time.run(0);
     expect(log).toEqual([
       '1 ended 11 etcdserver: mvcc: required revision has been compacted 0',
       '2 ended 2 mvcc: watcher range is empty 0',
-      '3 ended 7 etcdserver: permission denied 0',
-      '4 created 9',
+      '3 created 9',
     ]);
+  });
+
+  describe('that is refused for its permissions', () => {
+    const cancelReason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
+    const denied = answer({ created: true, canceled: true, watchId: -1, cancelReason });
+    const refusedOnce = () => {
+      const world = setUp();
+      world.watch();
+      world.time.run(0);
+      world.network.last.push(denied);
+      world.time.run(100);
+      expect([world.log, asked(world.network.last)]).toEqual([[], ['create k@0']]);
+      expect(world.network.calls.map(({ url, path }) => url + path)).toEqual(['a/etcdserverpb.KV/Range']);
+      return world;
+    };
+
+    it.each([
+      ['is created if the member only lagged behind the grant', answer({ created: true, revision: 9 }), 'created 9'],
+      ['ends if the member still refuses it after catching up', denied, 'ended 7 etcdserver: permission denied 0'],
+    ])('%s', (_, second, outcome) => {
+      const { time, network, log } = refusedOnce();
+      network.calls[0]?.fail(3, 'etcdserver: user name is empty');
+      time.run(0);
+      expect(asked(network.last)).toEqual(['create k@0', 'create k@0']);
+      network.last.push(second);
+      time.run(0);
+      expect(log).toEqual([outcome]);
+    });
+
+    it('asks the next member if the first one cannot catch up', () => {
+      const { time, network, log } = refusedOnce();
+      network.calls[0]?.fail(14, 'etcdserver: no leader');
+      time.run(0);
+      expect([log, network.last.url, asked(network.last)]).toEqual([[], 'b', ['create k@0']]);
+    });
   });
 
   it('joins fragments, and resumes before them if the last one is missing', () => {

@@ -1,6 +1,5 @@
-import { RangeRequest } from '../../base/wire/index.js';
 import type { ClientEnv } from './env.js';
-import { cannotServe, GrpcCode } from './status.js';
+import { checkHealth } from './health.js';
 import type { Call, Connection, Dialer } from './transport.js';
 
 /** First wait after a refused connection; doubles up to the maximum, with a quarter of jitter. */
@@ -10,13 +9,6 @@ const BACKOFF_MAX_MS = 1000;
 const SILENT_MS = 500;
 /** Least time between two health checks of an endpoint. */
 const CHECK_EVERY_MS = 500;
-const CHECK_TIMEOUT_MS = 3000;
-/**
- * The linearizable read that `etcdctl endpoint health` makes. A member refuses it for want of a user only after it has
- * reached its leader, so the check needs no token.
- */
-const CHECK_PATH = '/etcdserverpb.KV/Range';
-const CHECK_KEY = 'health';
 
 export type Balance = 'round-robin' | 'pinned';
 
@@ -160,12 +152,10 @@ export class Endpoints {
   #check(endpoint: Endpoint, now: number): void {
     if (this.#list.length === 1 || endpoint.check !== null || now < endpoint.checkAt) return;
     endpoint.checkAt = now + CHECK_EVERY_MS;
-    const request = RangeRequest.encode({ key: CHECK_KEY, countOnly: true });
-    const options = { timeoutMs: CHECK_TIMEOUT_MS, metadata: { hasleader: 'true' } };
-    endpoint.check = this.connection(endpoint).unary(CHECK_PATH, request, options, (status) => {
+    endpoint.check = checkHealth(this.connection(endpoint), (health) => {
       endpoint.check = null;
-      if (!status.sent) this.lost(endpoint);
-      else if (cannotServe(status) || status.code === GrpcCode.DEADLINE_EXCEEDED) this.suspect(endpoint);
+      if (health === 'unreachable') this.lost(endpoint);
+      else if (health === 'unhealthy') this.suspect(endpoint);
       else this.good(endpoint);
     });
   }

@@ -1,10 +1,11 @@
 import type { TimerHandle } from '../../base/util/env.js';
 import type { Endpoint } from './endpoints.js';
+import { checkHealth } from './health.js';
 import type { Status } from './status.js';
 import { cannotServe, isLoginDelayed, judgeStream } from './status.js';
 import type { Link } from './token.js';
 import { callMetadata, DOUBT_MS } from './token.js';
-import type { Stream } from './transport.js';
+import type { Call, Stream } from './transport.js';
 
 /** Wait before another attempt after the stream failed on all endpoints; doubles each round. */
 const REOPEN_MIN_MS = 25;
@@ -40,6 +41,8 @@ export class StreamKeeper {
   #endpoint: Endpoint | null = null;
   /** An abandoned stream, kept until any stream answers: its member may only be far away. */
   #slow: Stream | null = null;
+  /** The checks of `catchUp` that are in flight. They end with the open stream. */
+  readonly #checks = new Set<Call>();
   #timer: TimerHandle | null = null;
   /** Counts attempts to open, so that the token for an outdated attempt is ignored. */
   #opening = 0;
@@ -95,6 +98,22 @@ export class StreamKeeper {
     this.#reopen();
   }
 
+  /**
+   * Calls `done` when the member of the open stream has applied all that is committed now. If the member cannot tell, a
+   * stream that requires a leader is reopened elsewhere, and `done` is not called.
+   */
+  catchUp(done: () => void): void {
+    const { endpoints } = this.#link;
+    const endpoint = this.#endpoint as Endpoint;
+    const check = checkHealth(endpoints.connection(endpoint), (health) => {
+      this.#checks.delete(check);
+      if (health === 'healthy' || !this.#requireLeader) return done();
+      endpoints.suspect(endpoint);
+      this.#reopen();
+    });
+    this.#checks.add(check);
+  }
+
   #reopen(): void {
     this.#drop();
     this.#owner.lost();
@@ -147,8 +166,14 @@ export class StreamKeeper {
   }
 
   #drop(): void {
-    this.#endDoubt();
     this.#stream?.cancel();
+    this.#forget();
+  }
+
+  #forget(): void {
+    this.#endDoubt();
+    for (const check of this.#checks) check.cancel();
+    this.#checks.clear();
     this.#stream = null;
     this.#endpoint = null;
   }
@@ -218,9 +243,7 @@ export class StreamKeeper {
 
   #ended(status: Status): void {
     const endpoint = this.#endpoint;
-    this.#endDoubt();
-    this.#stream = null;
-    this.#endpoint = null;
+    this.#forget();
     const verdict = judgeStream(status);
     if (endpoint !== null) {
       if (!status.sent) this.#link.endpoints.lost(endpoint);

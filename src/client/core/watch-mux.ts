@@ -102,7 +102,8 @@ export class WatchMux {
     for (const watcher of [...this.#watchers]) this.#end(watcher, endOf(CLOSED));
   }
 
-  #create(watcher: Watcher): void {
+  #create(watcher: Watcher, isMemberCurrent = false): void {
+    watcher.isMemberCurrent = isMemberCurrent;
     watcher.state = 'creating';
     this.#creating.push(watcher);
     this.#keeper.send(encodeWatchCreate(watcher.spec, watcher.nextRevision));
@@ -201,6 +202,12 @@ export class WatchMux {
     if (isTokenStale(reason.message) && this.#link.tokens.used && this.#refreshes++ < TOKEN_REFRESH_MAX) {
       watcher.state = 'queued';
       this.#keeper.restart();
+      return;
+    }
+    // A member checks a watch against its own copy of the permissions, which may lack a grant that was just made.
+    if (reason.code === GrpcCode.PERMISSION_DENIED && !watcher.isMemberCurrent) {
+      watcher.state = 'queued';
+      this.#keeper.catchUp(() => watcher.state === 'queued' && this.#create(watcher, true));
       return;
     }
     this.#end(watcher, this.#endFor(response));

@@ -69,6 +69,8 @@ export class Watcher {
   /** Pending progress requests sent before the watch was created: their answers may not cover it. */
   earlierProgressRequests = 0;
   announced = false;
+  /** Whether the member had caught up with its leader when the last create was sent, so that its refusal is final. */
+  isMemberCurrent = false;
   /** Fragments of a revision that is not complete yet. */
   fragments: Event[] | null = null;
 
