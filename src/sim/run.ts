@@ -258,8 +258,8 @@ class Run {
   #startClients(): void {
     const { clients, leaseHolders, watchers } = this.#options;
     const rng = this.#root.split('clients');
-    for (let i = 1; i <= clients; i++) new KvClient(this.#work, i, rng.split(`kv ${i}`)).start();
-    for (let i = 1; i <= leaseHolders; i++) new LeaseClient(this.#work, 100 + i, rng.split(`lease ${i}`)).start();
+    for (let i = 1; i <= clients; i++) new KvClient(this.#work, rng.split(`kv ${i}`)).start();
+    for (let i = 1; i <= leaseHolders; i++) new LeaseClient(this.#work, rng.split(`lease ${i}`)).start();
     for (let i = 1; i <= watchers; i++) {
       const watch = new WatchClient(this.#work, `w${i}`, rng.split(`watch ${i}`));
       this.#watches.push(watch);

@@ -39,8 +39,6 @@ const SETUP: readonly Change[] = [
   asked(InternalKind.AUTH_ENABLE, AuthEnableRequest, {}),
 ];
 const DISABLE = asked(InternalKind.AUTH_DISABLE, AuthDisableRequest, {});
-/** First client number of this kind in the history. */
-const FIRST_ID = 3000;
 
 /**
  * Changes users and roles all the time, so that their rows and the auth revision go through crashes, restarts and
@@ -58,10 +56,10 @@ class AuthKeeper implements SimClient {
   /** Index of the next step in SETUP. */
   #step = 0;
 
-  constructor(work: Workload, id: number, rng: Rng) {
+  constructor(work: Workload, rng: Rng) {
     this.#work = work;
     this.#rng = rng;
-    this.#user = new AuthUser(work, FIRST_ID + id, rng.split('user'));
+    this.#user = new AuthUser(work, rng.split('user'));
     this.#turnsOn = rng.chance(1, 2);
     this.#from = rng.below(6_000_000);
   }
@@ -129,5 +127,5 @@ function asked<Req>(kind: number, codec: Codec<Req>, request: Input<Req>): Chang
 export const authKeepers: ClientKind = {
   name: 'auth',
   draw: (rng, profile) => (profile === 'calm' ? rng.below(2) : rng.chance(1, 2) ? 1 : 0),
-  make: (work, id, rng) => new AuthKeeper(work, id, rng),
+  make: (work, _id, rng) => new AuthKeeper(work, rng),
 };

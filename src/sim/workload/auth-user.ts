@@ -32,9 +32,9 @@ export class AuthUser {
   #leases = 0;
   #lease = 0n;
 
-  constructor(work: Workload, id: number, rng: Rng) {
+  constructor(work: Workload, rng: Rng) {
     this.#work = work;
-    this.#id = id;
+    this.#id = work.history.newClient();
     this.#rng = rng;
   }
 

@@ -20,9 +20,9 @@ class BulkWriter implements SimClient {
   /** Bytes that are still to be written. */
   #dueBytes = 0;
 
-  constructor(work: Workload, id: number, rng: Rng) {
+  constructor(work: Workload, rng: Rng) {
     this.#work = work;
-    this.#id = 300 + id;
+    this.#id = work.history.newClient();
     this.#rng = rng;
     this.#valueBytes = rng.pick([10_000, 30_000, 100_000, 500_000]);
   }
@@ -58,5 +58,5 @@ class BulkWriter implements SimClient {
 export const bulkWriters: ClientKind = {
   name: 'bulk-writers',
   draw: (rng) => (rng.chance(1, 12) ? 1 : 0),
-  make: (work, id, rng) => new BulkWriter(work, id, rng),
+  make: (work, _id, rng) => new BulkWriter(work, rng),
 };

@@ -7,9 +7,6 @@ import { CoreWatch } from './core-watch.js';
 import type { ClientKind, SimClient } from './sim-client.js';
 import type { Workload } from './workload.js';
 
-/** First client number of this kind in the history. */
-const FIRST_ID = 2000;
-
 /** The production client (src/client/core) on its own machine: keys, watches and a lease over shared connections. */
 class CoreClient implements SimClient {
   readonly #work: Workload;
@@ -20,9 +17,8 @@ class CoreClient implements SimClient {
   constructor(work: Workload, id: number, rng: Rng) {
     this.#work = work;
     const host = new CoreHost(work, `core${id}`, rng.split('host'));
-    const first = FIRST_ID + 10 * id;
-    this.#keys = new CoreKeys(work, host, first, rng.split('keys'));
-    this.#lease = new CoreLease(work, host, first + 1, rng.split('lease'));
+    this.#keys = new CoreKeys(work, host, rng.split('keys'));
+    this.#lease = new CoreLease(work, host, rng.split('lease'));
     const watches = rng.below(4);
     this.#watches = Array.from(
       { length: watches },

@@ -21,10 +21,10 @@ export class CoreKeys {
   #sequence = 0;
   busy = false;
 
-  constructor(work: Workload, host: CoreHost, id: number, rng: Rng) {
+  constructor(work: Workload, host: CoreHost, rng: Rng) {
     this.#work = work;
     this.#host = host;
-    this.#id = id;
+    this.#id = work.history.newClient();
     this.#rng = rng;
   }
 

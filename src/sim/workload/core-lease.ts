@@ -26,10 +26,10 @@ export class CoreLease implements LeaseSink {
   #sent: number[] = [];
   busy = false;
 
-  constructor(work: Workload, host: CoreHost, id: number, rng: Rng) {
+  constructor(work: Workload, host: CoreHost, rng: Rng) {
     this.#work = work;
     this.#host = host;
-    this.#id = id;
+    this.#id = work.history.newClient();
     this.#rng = rng;
     host.dialer.onSend = (path, message) => {
       if (path !== LeaseRpc.LeaseKeepAlive.path) return;

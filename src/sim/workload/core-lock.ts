@@ -24,8 +24,6 @@ import { kvOfKeyValue } from './requests.js';
 import type { ClientKind, SimClient } from './sim-client.js';
 import type { Workload } from './workload.js';
 
-/** First client number of this kind in the history. */
-const FIRST_ID = 4000;
 // No other client deletes ranges that contain these keys.
 const LOCK = 'lock';
 const ELECTION = 'lead';
@@ -53,7 +51,7 @@ class CoreLock implements SimClient {
     this.#id = id;
     this.#rng = rng;
     this.#host = new CoreHost(work, `locker${id}`, rng.split('host'));
-    this.#session = new CoreSession(work, this.#host, FIRST_ID + id, rng.split('session'));
+    this.#session = new CoreSession(work, this.#host, rng.split('session'));
     this.#answers = answers.get(work) ?? { holdings: [], leaders: [], denials: [] };
     answers.set(work, this.#answers);
   }

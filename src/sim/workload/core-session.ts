@@ -27,10 +27,10 @@ export class CoreSession {
   readonly #rng: Rng;
   #count = 0;
 
-  constructor(work: Workload, host: CoreHost, id: number, rng: Rng) {
+  constructor(work: Workload, host: CoreHost, rng: Rng) {
     this.#work = work;
     this.#host = host;
-    this.id = id;
+    this.id = work.history.newClient();
     this.#rng = rng;
   }
 

@@ -1,3 +1,5 @@
+import { assert } from '../../base/util/assert.js';
+import { isLinearizable } from '../checkers/history.js';
 import type { Op, OpRecord, Response } from '../checkers/index.js';
 import type { Engine } from '../engine.js';
 import type { Reply } from './client-port.js';
@@ -6,9 +8,17 @@ import type { Reply } from './client-port.js';
 export class History {
   readonly records: OpRecord[] = [];
   readonly #engine: Engine;
+  #clients = 0;
+  /** The last linearizable call of each client that got an answer. */
+  readonly #answered = new Map<number, OpRecord>();
 
   constructor(engine: Engine) {
     this.#engine = engine;
+  }
+
+  /** Returns a number that no other client has. A client that has several calls in flight needs a number for each. */
+  newClient(): number {
+    return ++this.#clients;
   }
 
   /** Records an operation that is being sent. Its outcome is unknown until it ends. */
@@ -28,9 +38,20 @@ export class History {
   }
 
   ok(record: OpRecord, response: Response): void {
+    if (isLinearizable(record.op)) this.#checkSequence(record);
     record.return = this.#engine.now;
     record.outcome = 'ok';
     record.response = response;
+  }
+
+  /** The rule "revision of a client" takes a client's calls as a sequence, so it would blame the store for an overlap. */
+  #checkSequence(record: OpRecord): void {
+    const before = this.#answered.get(record.client);
+    assert(
+      before === undefined || before.return <= record.invoke,
+      () => `the workload is wrong: calls ${before?.id} and ${record.id} of client ${record.client} overlap`,
+    );
+    this.#answered.set(record.client, record);
   }
 
   fail(record: OpRecord, error: string): void {

@@ -26,9 +26,9 @@ export class KvClient {
   /** Whether an operation is in flight. */
   busy = false;
 
-  constructor(work: Workload, id: number, rng: Rng) {
+  constructor(work: Workload, rng: Rng) {
     this.#work = work;
-    this.#id = id;
+    this.#id = work.history.newClient();
     this.#rng = rng;
     this.#node = pickNode(work, rng);
   }

@@ -22,9 +22,9 @@ export class LeaseClient {
   /** Latest end of the last renewed lease, unless another leader has extended it since its grant. */
   #over: { readonly id: bigint; readonly at: number; readonly askedAt: number } | null = null;
 
-  constructor(work: Workload, id: number, rng: Rng) {
+  constructor(work: Workload, rng: Rng) {
     this.#work = work;
-    this.#id = id;
+    this.#id = work.history.newClient();
     this.#rng = rng;
     this.#node = pickNode(work, rng);
   }

@@ -52,9 +52,9 @@ class Lister implements SimClient {
   #written = 0;
   #inFlight = 0;
 
-  constructor(work: Workload, id: number, rng: Rng) {
+  constructor(work: Workload, rng: Rng) {
     this.#work = work;
-    this.#id = 700 + id;
+    this.#id = work.history.newClient();
     this.#rng = rng;
   }
 
@@ -221,5 +221,5 @@ function textOf({ key, value, create, mod, version }: Kv): string {
 export const listers: ClientKind = {
   name: 'listers',
   draw: (rng) => (rng.chance(1, 6) ? 1 : 0),
-  make: (work, id, rng) => new Lister(work, id, rng),
+  make: (work, _id, rng) => new Lister(work, rng),
 };

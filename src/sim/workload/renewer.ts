@@ -31,11 +31,11 @@ class Renewer implements SimClient {
   readonly #changes: number[] = [];
   readonly #electionMs: number;
 
-  constructor(work: Workload, id: number, rng: Rng) {
+  constructor(work: Workload, rng: Rng) {
     this.#work = work;
     this.#rng = rng;
     this.#node = pickNode(work, rng);
-    this.#id = BigInt(200 + id) * 1_000_000n;
+    this.#id = BigInt(work.history.newClient()) * 1_000_000n;
     this.#electionMs = Math.max(work.options.config.electionMs, work.options.mixedConfig ? 1000 : 0);
   }
 
@@ -106,5 +106,5 @@ class Renewer implements SimClient {
 export const renewers: ClientKind = {
   name: 'renewers',
   draw: (rng) => (rng.chance(1, 2) ? 1 : 0),
-  make: (work, id, rng) => new Renewer(work, id, rng),
+  make: (work, _id, rng) => new Renewer(work, rng),
 };

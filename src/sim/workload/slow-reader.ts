@@ -27,10 +27,10 @@ class SlowReader implements SimClient {
   readonly #free: number[];
   #node: SimNode;
 
-  constructor(work: Workload, id: number, rng: Rng) {
+  constructor(work: Workload, rng: Rng) {
     this.#work = work;
     this.#rng = rng;
-    this.#free = Array.from({ length: AT_A_TIME }, (_, i) => 400 + id * AT_A_TIME + i);
+    this.#free = Array.from({ length: AT_A_TIME }, () => work.history.newClient());
     this.#node = pickNode(work, rng);
   }
 
@@ -89,5 +89,5 @@ function takeRows(large: LargeRows, count: number, taken: Buffer[], done: Comple
 export const slowReaders: ClientKind = {
   name: 'slow-readers',
   draw: (rng) => (rng.chance(1, 8) ? 1 : 0),
-  make: (work, id, rng) => new SlowReader(work, id, rng),
+  make: (work, _id, rng) => new SlowReader(work, rng),
 };

@@ -16,13 +16,12 @@ const AT_A_TIME = 3;
  */
 class Verifier implements SimClient {
   readonly #work: Workload;
-  readonly #id: number;
   readonly #rng: Rng;
-  readonly #inFlight = new Set<number>();
+  /** The client numbers of each member that have no read in flight. */
+  readonly #free = new Map<SimNode, number[]>();
 
-  constructor(work: Workload, id: number, rng: Rng) {
+  constructor(work: Workload, rng: Rng) {
     this.#work = work;
-    this.#id = id;
     this.#rng = rng;
   }
 
@@ -34,15 +33,14 @@ class Verifier implements SimClient {
   }
 
   #read(node: SimNode, key: string): void {
-    const { history, port, cluster } = this.#work;
-    const first = 1000 * this.#id + AT_A_TIME * cluster.nodes.indexOf(node);
-    let client = first;
-    while (this.#inFlight.has(client)) client++;
-    if (client >= first + AT_A_TIME || !port.reachable(node)) return;
-    this.#inFlight.add(client);
+    const { history, port } = this.#work;
+    const free = this.#free.get(node) ?? Array.from({ length: AT_A_TIME }, () => history.newClient());
+    this.#free.set(node, free);
+    const client = port.reachable(node) ? free.pop() : undefined;
+    if (client === undefined) return;
     const op = { kind: 'range' as const, key, rangeEnd: '', revision: 0, serializable: false };
     const record = history.begin(client, node.name, op);
-    const over = (): void => void this.#inFlight.delete(client);
+    const over = (): void => void free.push(client);
     port.call<Response>(node, 8000, (member, done) => send(member, op, done), history.reply(record, over));
   }
 }
@@ -50,5 +48,5 @@ class Verifier implements SimClient {
 export const verifiers: ClientKind = {
   name: 'verifiers',
   draw: (rng) => rng.pick([0, 0, 1, 1]),
-  make: (work, id, rng) => new Verifier(work, id, rng),
+  make: (work, _id, rng) => new Verifier(work, rng),
 };
