@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { encodePutRequest, makePutRequest } from '../../src/base/wire/index.js';
+import { CompactionRequest, encodePutRequest, makePutRequest } from '../../src/base/wire/index.js';
 import { SimCluster } from '../../src/sim/cluster.js';
 import type { SimNode } from '../../src/sim/node.js';
 import type { Member } from '../../src/store/server/index.js';
+import { Bucket } from '../../src/store/storage/backend/index.js';
 
 /** Scripts for bugs that seeds of the simulator have found: each repeats the sequence of events that showed one. */
 
@@ -58,6 +59,31 @@ describe('a member with a damaged row of the cluster version', () => {
     expect(row?.toString('latin1')).toContain('clusterVersion');
     node.start();
     cluster.run(30_000, () => node.ready);
+    expect(node.failure).toBeNull();
+    expect(node.ready).toBe(true);
+  });
+});
+
+describe('a member with a damaged row of a lease', () => {
+  test('is repaired at its next start, although that start had begun to resume a compaction', () => {
+    const cluster = new SimCluster({ seed: 5, config: { compactionBatchLimit: 1, compactionSleepMs: 100 } });
+    cluster.startAll();
+    cluster.run(20_000, () => cluster.nodes.every((node) => node.ready));
+    const leader = cluster.leader() as SimNode;
+    const done = { ok: () => {}, fail: (err: Error) => expect.fail(err.message) };
+    leader.enter((member) => member.leaseGrant({ id: 1n, ttl: 600 }, { deadline: 0 }, done));
+    for (let i = 0; i < 100; i++) put(leader, 'k');
+    cluster.run(1000);
+    const req = { revision: 100, physical: false };
+    leader.enter((member) => member.compact(req, CompactionRequest.encode(req), { deadline: 0 }, done));
+    cluster.run(1000);
+    const node = cluster.nodes.find((other) => other !== leader) as SimNode;
+    node.crash('process');
+    const dir = `/${node.name}/member/keel`;
+    const db = node.disk.list(dir).find((name) => name.startsWith('db-'));
+    expect(node.stores.rot(`${dir}/${db}`, Buffer.of(Bucket.lease))).toBeDefined();
+    node.start();
+    cluster.run(30_000, () => node.ready || node.failure !== null);
     expect(node.failure).toBeNull();
     expect(node.ready).toBe(true);
   });

@@ -367,9 +367,14 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
     openMvcc(backend, options, (mvccError, mvcc) => {
       if (mvccError !== null || mvcc === null) return cb(mvccError, null);
       store = mvcc;
+      // The store may have resumed a compaction, which must not go on when the backend is closed.
+      const fail = (err: Error): void => {
+        mvcc.close();
+        cb(err, null);
+      };
       new IndexCheckpoint(env, folder, { backend, mvcc, storeName }, tuning);
       readLeases(backend, (leasesError, rows) => {
-        if (leasesError !== null) return cb(leasesError, null);
+        if (leasesError !== null) return fail(leasesError);
         lessor.reset(backend, rows, mvcc.attachments(), env.clock.now());
         try {
           noteLogFolder(env.disk, config);
@@ -409,7 +414,7 @@ function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened:
           });
           cb(null, member);
         } catch (err) {
-          cb(err as Error, null);
+          fail(err as Error);
         }
       });
     });
