@@ -7,6 +7,17 @@ import { FAULT_KINDS } from './faults/registry.js';
 import type { Overrides, Profile, SimOptions } from './options.js';
 import { drawClients } from './workload/client-kinds.js';
 
+/**
+ * The sizes of a run. Each is one of its numbers, which are in rising order, for shrinking. Seeds and the property of
+ * `npm run test:faults` both pick from these lists and from the `counts` of the kinds of clients, so they try the same mixes.
+ */
+export const SIZES = {
+  members: [1, 3, 3, 3, 3, 3, 3, 5],
+  clients: [1, 2, 3, 3, 4, 4, 5, 5, 6, 6, 7, 7, 8, 8],
+  watchers: [0, 1, 2, 3, 4, 5],
+  leaseHolders: [0, 1, 2, 3],
+} as const;
+
 /** Draws a seed's options. Each group has its own random stream, so that a new option does not change the others. */
 export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions {
   const root = new Rng(seed).split('options');
@@ -16,7 +27,7 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
   const drawn: SimOptions = {
     seed,
     profile,
-    members: root.split('members').pick([1, 3, 3, 3, 3, 3, 3, 5]),
+    members: root.split('members').pick(SIZES.members),
     restored: root.split('restored').chance(1, 4),
     beginning: root.split('late start').chance(1, 5)
       ? root.split('beginning').pick(['late-member', 'early-learner'])
@@ -26,12 +37,12 @@ export function drawOptions(seed: number, overrides: Overrides = {}): SimOptions
       ? root.split('destination').pick(['steady', 'troubled', 'troubled'])
       : 'none',
     loadMs: load.between(8, 24) * 1000,
-    clients: load.between(3, calm ? 12 : 8),
+    clients: calm ? load.between(3, 12) : load.pick(SIZES.clients),
     opsPerSecond: calm ? load.between(100, 250) : load.between(20, 120),
     inSeries: false,
-    watchers: load.between(0, 5),
-    leaseHolders: load.between(0, 3),
-    others: drawClients(root.split('other clients'), profile),
+    watchers: load.pick(SIZES.watchers),
+    leaseHolders: load.pick(SIZES.leaseHolders),
+    others: drawClients(root.split('other clients')),
     keys: load.pick([4, 10, 10, 30, 100]),
     valueBytesMax: load.pick([16, 64, 300, 2000]),
     clientLossPpm: calm ? 0 : load.pick([0, 0, 1_000, 20_000]),

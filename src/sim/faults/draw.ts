@@ -11,11 +11,12 @@ export function drawFaults(options: SimOptions, rng: Rng): FaultEvent[] {
   for (let id = 1; ; id++) {
     at += rng.between(1, 2 * options.faultEveryMs);
     if (at >= options.loadMs) return events;
-    events.push(draw(id, at, rng.pick(options.faultKinds), options.members, rng));
+    events.push(drawFault(id, at, rng.pick(options.faultKinds), options.members, rng));
   }
 }
 
-function draw(id: number, at: number, kind: FaultKind, members: number, rng: Rng): FaultEvent {
+/** Draws the victims, the duration and the variant of one fault. */
+export function drawFault(id: number, at: number, kind: FaultKind, members: number, rng: Rng): FaultEvent {
   const { victims, durations } = faultOf(kind);
   const order = rng.shuffle(Array.from({ length: members }, (_, i) => i));
   // The leader is the most interesting victim.

@@ -126,6 +126,6 @@ function asked<Req>(kind: number, codec: Codec<Req>, request: Input<Req>): Chang
 
 export const authKeepers: ClientKind = {
   name: 'auth',
-  draw: (rng, profile) => (profile === 'calm' ? rng.below(2) : rng.chance(1, 2) ? 1 : 0),
+  counts: [0, 0, 0, 0, 1, 1, 1, 2],
   make: (work, _id, rng) => new AuthKeeper(work, rng),
 };

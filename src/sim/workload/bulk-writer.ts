@@ -2,6 +2,7 @@ import type { Rng } from '../../base/util/rng.js';
 import type { Response } from '../checkers/index.js';
 import { send } from './requests.js';
 import type { ClientKind, SimClient } from './sim-client.js';
+import { rarely } from './sim-client.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';
 
@@ -57,6 +58,6 @@ class BulkWriter implements SimClient {
 
 export const bulkWriters: ClientKind = {
   name: 'bulk-writers',
-  draw: (rng) => (rng.chance(1, 12) ? 1 : 0),
+  counts: rarely(12, [1, 1, 2]),
   make: (work, _id, rng) => new BulkWriter(work, rng),
 };

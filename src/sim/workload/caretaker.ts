@@ -140,6 +140,6 @@ class Caretaker implements SimClient {
 
 export const caretakers: ClientKind = {
   name: 'caretakers',
-  draw: (rng) => (rng.chance(2, 3) ? 1 : 0),
+  counts: [0, 0, 1, 1, 1, 2],
   make: (work, _id, rng) => new Caretaker(work, rng),
 };

@@ -1,5 +1,4 @@
 import type { Rng } from '../../base/util/rng.js';
-import type { Profile } from '../options.js';
 import { authKeepers } from './auth-keeper.js';
 import { bulkWriters } from './bulk-writer.js';
 import { caretakers } from './caretaker.js';
@@ -32,6 +31,6 @@ export const CLIENT_KINDS: readonly ClientKind[] = [
 ];
 
 /** Draws the number of clients of each kind. */
-export function drawClients(rng: Rng, profile: Profile): Readonly<Record<string, number>> {
-  return Object.fromEntries(CLIENT_KINDS.map((kind) => [kind.name, kind.draw(rng.split(kind.name), profile)]));
+export function drawClients(rng: Rng): Readonly<Record<string, number>> {
+  return Object.fromEntries(CLIENT_KINDS.map(({ name, counts }) => [name, rng.split(name).pick(counts)]));
 }

@@ -50,6 +50,6 @@ class CoreClient implements SimClient {
 
 export const coreClients: ClientKind = {
   name: 'core',
-  draw: (rng) => rng.pick([0, 0, 1, 1, 2]),
+  counts: [0, 0, 1, 1, 2],
   make: (work, id, rng) => new CoreClient(work, id, rng),
 };

@@ -22,6 +22,7 @@ import { CoreHost } from './core-host.js';
 import { CoreSession } from './core-session.js';
 import { kvOfKeyValue } from './requests.js';
 import type { ClientKind, SimClient } from './sim-client.js';
+import { rarely } from './sim-client.js';
 import type { Workload } from './workload.js';
 
 // No other client deletes ranges that contain these keys.
@@ -256,6 +257,6 @@ function leaderKey({ name, key, create }: Holding, lease: bigint): NonNullable<C
 /** Rare, since their requests have unknown outcomes, which take the sweep quadratic time. */
 export const lockers: ClientKind = {
   name: 'lockers',
-  draw: (rng) => (rng.chance(1, 10) ? rng.between(2, 4) : 0),
+  counts: rarely(10, [2, 3, 4]),
   make: (work, id, rng) => new CoreLock(work, id, rng),
 };

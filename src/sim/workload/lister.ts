@@ -21,6 +21,7 @@ import { answerRange, keysAt } from '../checks/range-model.js';
 import type { SimNode } from '../node.js';
 import { kvOf, send } from './requests.js';
 import type { ClientKind, SimClient } from './sim-client.js';
+import { rarely } from './sim-client.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';
 
@@ -220,6 +221,6 @@ function textOf({ key, value, create, mod, version }: Kv): string {
 
 export const listers: ClientKind = {
   name: 'listers',
-  draw: (rng) => (rng.chance(1, 6) ? 1 : 0),
+  counts: rarely(6, [1, 1, 2]),
   make: (work, _id, rng) => new Lister(work, rng),
 };

@@ -136,6 +136,6 @@ function readPages(file: SnapshotFile, left: number, bytes: number, done: Comple
 
 export const maintainers: ClientKind = {
   name: 'maintainers',
-  draw: (rng) => rng.pick([0, 0, 1, 2]),
+  counts: [0, 0, 1, 2],
   make: (work, _id, rng) => new Maintainer(work, rng),
 };

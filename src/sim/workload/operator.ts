@@ -224,6 +224,6 @@ class Operator implements SimClient {
 
 export const operators: ClientKind = {
   name: 'operators',
-  draw: (rng) => (rng.chance(1, 3) ? 1 : 0),
+  counts: [0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 2],
   make: (work, id, rng) => new Operator(work, id, rng),
 };

@@ -105,6 +105,6 @@ class Renewer implements SimClient {
 
 export const renewers: ClientKind = {
   name: 'renewers',
-  draw: (rng) => (rng.chance(1, 2) ? 1 : 0),
+  counts: [0, 0, 0, 1, 1, 2],
   make: (work, _id, rng) => new Renewer(work, rng),
 };

@@ -1,7 +1,6 @@
 import type { Rng } from '../../base/util/rng.js';
 import type { Violation } from '../checkers/index.js';
 import type { SimNode } from '../node.js';
-import type { Profile } from '../options.js';
 import type { Workload } from './workload.js';
 
 /** A client besides those for keys, leases and watches. It reaches members through `work.port`. */
@@ -19,8 +18,13 @@ export interface SimClient {
 export interface ClientKind {
   /** The kind's key in SimOptions.others: `--set others=name:2`. */
   readonly name: string;
-  /** Draws the number of clients in a seed. @param rng stream of this kind */
-  draw(rng: Rng, profile: Profile): number;
+  /** How many clients of this kind a run has: one of these numbers, each as likely. They are in rising order, for shrinking. */
+  readonly counts: readonly number[];
   /** @param id number within the kind, from 1 on */
   make(work: Workload, id: number, rng: Rng): SimClient;
+}
+
+/** Returns the `counts` of a kind that only one run in `runs` has. */
+export function rarely(runs: number, counts: readonly number[]): number[] {
+  return [...Array<number>((runs - 1) * counts.length).fill(0), ...counts];
 }

@@ -8,6 +8,7 @@ import type { Kv, Response, SimpleOp } from '../checkers/index.js';
 import type { SimNode } from '../node.js';
 import { kvOf, send } from './requests.js';
 import type { ClientKind, SimClient } from './sim-client.js';
+import { rarely } from './sim-client.js';
 import type { Workload } from './workload.js';
 import { pickNode } from './workload.js';
 
@@ -88,6 +89,6 @@ function takeRows(large: LargeRows, count: number, taken: Buffer[], done: Comple
 
 export const slowReaders: ClientKind = {
   name: 'slow-readers',
-  draw: (rng) => (rng.chance(1, 8) ? 1 : 0),
+  counts: rarely(8, [1, 1, 2]),
   make: (work, _id, rng) => new SlowReader(work, rng),
 };

@@ -47,6 +47,6 @@ class Verifier implements SimClient {
 
 export const verifiers: ClientKind = {
   name: 'verifiers',
-  draw: (rng) => rng.pick([0, 0, 1, 1]),
+  counts: [0, 0, 0, 1, 1, 2],
   make: (work, _id, rng) => new Verifier(work, rng),
 };
