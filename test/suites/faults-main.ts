@@ -7,7 +7,8 @@ import { count } from '../../src/sim/runner/arguments.js';
 import type { Coverage } from '../../src/sim/runner/coverage.js';
 import { searchFaults } from '../sim/support/fault-property.js';
 import { describeFinding } from '../sim/support/fault-report.js';
-import type { Totals } from '../sim/support/helpers/property.js';
+import { SearchClock } from '../sim/support/search-clock.js';
+import type { HelperFinding, Totals } from '../sim/support/helpers/property.js';
 import { describeHelperFinding, searchHelpers, UNEXPECTED } from '../sim/support/helpers/property.js';
 import { positive, suiteArgs } from './suite-args.js';
 
@@ -21,7 +22,6 @@ const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S]
   --mutant NAME   put a known bug back, to see a failure; for example server-lease-wall-clock or client-tasks-overtake
   --plain         look for a bug of the client with all programs and faults, not only those that show it soonest
 `;
-const PROGRESS_MS = 5000;
 /** The helpers' share of the time if both parts run. */
 const HELPERS_SHARE = 1 / 3;
 
@@ -61,67 +61,50 @@ type Options = ReturnType<typeof parse>;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
-/** The limits and the progress of one part. */
-function budget({ seconds, runs }: Options) {
-  const began = performance.now();
-  const elapsed = (): number => (performance.now() - began) / 1000;
-  const limits = [`${Number(seconds.toFixed(1))} s`, `${runs} runs`].filter((limit) => !limit.startsWith('Infinity'));
-  let spoke = began;
-  const say = (line: string): void => {
-    spoke = performance.now();
-    print(`${elapsed().toFixed(0).padStart(5)} s  ${line}`);
-  };
-  const isDue = (): boolean => performance.now() - spoke >= PROGRESS_MS;
-  return {
-    limits: limits.join(' or '),
-    mayGoOn(count: number, totals: string): boolean {
-      if (isDue()) say(`${count} runs passed: ${totals}`);
-      return count < runs && elapsed() < seconds;
-    },
-    shrinking(tried: number, faults: number): void {
-      if (tried === 0) say(`A run fails. Looking for a smaller one that fails in the same way; faults: ${faults}`);
-      else if (isDue()) say(`Still shrinking; runs tried: ${tried}, faults left: ${faults}`);
-    },
-  };
-}
-
 /** The words of a part for the last line. */
 type Outcome = { readonly passed: string } | { readonly broken: string };
 
 async function checkClusters(options: Options): Promise<Outcome> {
-  const { limits, mayGoOn, shrinking } = budget(options);
+  const clock = new SearchClock(options, print);
   print(
-    `Simulated clusters under ${options.kinds.length} kinds of faults, for ${limits}, with --seed ${options.seed}.`,
+    `Simulated clusters under ${options.kinds.length} kinds of faults, for ${clock.limits}, with --seed ${options.seed}.`,
   );
   print('Each run checks linearizability, durability, watches, leases, and progress while faults last.');
   const totals = ({ faults, operations }: Coverage) => `${faults} faults, ${operations} operations`;
   const { passed, finding } = await searchFaults({
     ...options,
-    mayGoOn: (sofar) => mayGoOn(sofar.seeds, totals(sofar)),
-    onShrink: ({ scenario }, tried) => shrinking(tried, scenario.steps.length),
+    mayGoOn: (sofar) => clock.mayGoOn(sofar.seeds, totals(sofar)),
+    mayShrink: () => clock.mayShrink(),
+    onShrink: (found, tried) => clock.shrinking(tried, found.scenario.steps.length, describeFinding(found)),
   });
   if (finding === null) return { passed: `${passed.seeds} runs of clusters (${totals(passed)})` };
-  print(`\n${describeFinding(finding)}`);
+  print(`\nThe smallest run that fails in this way:\n${describeFinding(finding)}`);
   return { broken: `a run breaks the rule "${finding.failure.rule}" of docs/internals/simulator.md` };
 }
 
 async function checkHelpers(options: Options): Promise<Outcome> {
-  const { limits, mayGoOn, shrinking } = budget(options);
+  const clock = new SearchClock(options, print);
   const { seed, mutants, isPlain } = options;
-  print(`The client's helpers in simulated clusters, for ${limits}, with --seed ${seed}.`);
+  print(`The client's helpers in simulated clusters, for ${clock.limits}, with --seed ${seed}.`);
   print('Each run checks the promises of locks, elections, registrations, live maps, update, STM and scans.');
   const totals = ({ faults, restores }: Totals) => `${faults} faults, ${restores} restores`;
+  const bugs = mutants.length === 0 ? '' : ` --mutant ${mutants}${isPlain ? ' --plain' : ''}`;
+  let runs = 1;
+  const describe = (found: HelperFinding): string =>
+    `${describeHelperFinding(found)}\nreplay:\n  npm run test:faults -- --only helpers --seed ${seed} --runs ${runs}${bugs}`;
   const { passed, finding } = await searchHelpers({
     seed,
     mutants,
     isPlain,
-    mayGoOn: (sofar) => mayGoOn(sofar.runs, totals(sofar)),
-    onShrink: ({ scenario }, tried) => shrinking(tried, scenario.steps.length),
+    mayGoOn(sofar) {
+      runs = sofar.runs + 1;
+      return clock.mayGoOn(sofar.runs, totals(sofar));
+    },
+    mayShrink: () => clock.mayShrink(),
+    onShrink: (found, tried) => clock.shrinking(tried, found.scenario.steps.length, describe(found)),
   });
   if (finding === null) return { passed: `${passed.runs} runs of the client's helpers (${totals(passed)})` };
-  const bugs = mutants.length === 0 ? '' : ` --mutant ${mutants}${isPlain ? ' --plain' : ''}`;
-  print(`\n${describeHelperFinding(finding)}`);
-  print(`replay:\n  npm run test:faults -- --only helpers --seed ${seed} --runs ${passed.runs + 1}${bugs}`);
+  print(`\nThe smallest run that fails in this way:\n${describe(finding)}`);
   const { promise } = finding.violation;
   if (promise === UNEXPECTED) return { broken: "a run of the client's helpers ends with an unexpected error" };
   return { broken: `a run breaks the promise ${promise} of docs/store/client.md` };

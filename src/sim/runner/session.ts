@@ -83,6 +83,7 @@ export class Session {
     this.#print(`seed ${seed} (${options.profile}) FAILED: ${failure.rule}\n${failure.message}`);
     let line = { overrides, faults: this.#args.faults, mutants };
     if (!noShrink && steps === null) {
+      this.#print(`reproduce: ${reproduceLine(seed, line)}\nLooking for a smaller run that fails in the same way.`);
       const until = Date.now() + SHRINK_MS;
       const small = shrink(options, faults, failure, () => Date.now() < until);
       line = { overrides: { ...overrides, ...small.overrides }, faults: small.faults.map((f) => f.id), mutants };

@@ -1,8 +1,9 @@
 /** The whole cluster as a property: fast-check draws clients and faults, and the simulator runs and checks them. */
 import fc from 'fast-check';
-import { drawOptions } from '../../../src/sim/draw-options.js';
-import type { FaultEvent, FaultKind, Victims } from '../../../src/sim/faults/kinds.js';
-import { faultOf } from '../../../src/sim/faults/registry.js';
+import { Rng } from '../../../src/base/util/rng.js';
+import { drawOptions, SIZES } from '../../../src/sim/draw-options.js';
+import { drawFault } from '../../../src/sim/faults/draw.js';
+import type { FaultEvent, FaultKind } from '../../../src/sim/faults/kinds.js';
 import { importMutated } from '../../../src/sim/mutants/build-copy.js';
 import type { Overrides } from '../../../src/sim/options.js';
 import { reproduceLine } from '../../../src/sim/runner/arguments.js';
@@ -33,6 +34,8 @@ export interface Search {
   readonly mutants: readonly string[];
   /** Called before each run but the first, with the totals of the runs that passed. */
   mayGoOn(passed: Coverage): boolean;
+  /** Called before each run that tries to shrink a failure. Default: true. */
+  mayShrink?(): boolean;
   /** Called after the first failure and after each run that tries to shrink it, with the smallest failure so far. */
   onShrink?(finding: Finding, tried: number): void;
 }
@@ -54,7 +57,8 @@ export async function searchFaults(search: Search): Promise<{ passed: Coverage; 
   /** Replay commands of the scenarios tried while shrinking: fast-check offers many of them again. */
   const tried = new Set<string>();
   const property = fc.property(scenarios(search.kinds), (scenario) => {
-    const goesOn = finding === null ? passed.seeds === 0 || search.mayGoOn(passed) : tried.size < SHRINK_RUNS_MAX;
+    const mayShrink = () => tried.size < SHRINK_RUNS_MAX && (search.mayShrink?.() ?? true);
+    const goesOn = finding === null ? passed.seeds === 0 || search.mayGoOn(passed) : mayShrink();
     if (!goesOn) throw new fc.PreconditionFailure(true);
     const { seed, overrides, steps } = scenario;
     const replay = reproduceLine(seed, { overrides, faults: null, steps, mutants });
@@ -76,51 +80,42 @@ export async function searchFaults(search: Search): Promise<{ passed: Coverage; 
   return { passed, finding };
 }
 
+/** Draws from the lists that seeds draw from. The seed decides all that is not drawn here. */
 function scenarios(kinds: readonly FaultKind[]): fc.Arbitrary<Scenario> {
-  const others = fc.tuple(fc.constantFrom(...CLIENT_KINDS.map(({ name }) => name)), fc.integer({ min: 1, max: 2 }));
+  const fault = fc.record({
+    kind: fc.constantFrom(...kinds),
+    tenths: fc.integer({ min: 1, max: START_MS_MAX / 100 }),
+    seed: fc.noShrink(fc.nat()),
+  });
   return fc
     .record({
-      steps: fc.array(fc.oneof(...kinds.map(faults)), { maxLength: FAULTS_MAX, size: 'max' }),
-      others: fc.array(others, { maxLength: 5 }),
-      members: fc.constantFrom(3, 3, 3, 5),
-      clients: fc.integer({ min: 1, max: 6 }),
-      watchers: fc.nat(4),
-      leaseHolders: fc.nat(3),
+      faults: fc.array(fault, { maxLength: FAULTS_MAX, size: 'max' }),
+      others: fc.record(Object.fromEntries(CLIENT_KINDS.map(({ name, counts }) => [name, oneOf(counts)]))),
+      members: oneOf(SIZES.members),
+      clients: oneOf(SIZES.clients),
+      watchers: oneOf(SIZES.watchers),
+      leaseHolders: oneOf(SIZES.leaseHolders),
       seed: fc.noShrink(fc.nat(999_999)),
     })
-    .map(({ seed, steps, others, ...load }) => ({
-      seed,
-      steps: steps
-        .map((step) => ({ ...step, who: step.who.filter((i) => i < load.members) }))
-        .sort((a, b) => a.at - b.at),
-      overrides: {
-        ...load,
-        others: Object.fromEntries(others),
-        opsPerSecond: 20 * load.clients,
+    .map(({ seed, faults, others, ...sizes }) => {
+      const steps = faults
+        .map((drawn) => drawFault(0, 100 * drawn.tenths, drawn.kind, sizes.members, new Rng(drawn.seed)))
+        // --steps takes a fault's variant as its id.
+        .map((step) => ({ ...step, id: step.n }))
+        .sort((a, b) => a.at - b.at);
+      const overrides: Overrides = {
+        profile: 'swarm',
+        ...sizes,
+        others: Object.fromEntries(Object.entries(others).filter(([, count]) => count > 0)),
         loadMs: Math.max(0, ...steps.map(({ at }) => at)) + AFTER_MS,
         // Some settings of a seed depend on its kinds of faults.
         faultKinds: [...new Set(steps.map(({ kind }) => kind))],
-        progress: true,
-      },
-    }));
+      };
+      return { seed, overrides, steps };
+    });
 }
 
-/** Victims by number, where -1 is the leader. Members 3 and 4 are left out of a cluster of three. */
-const VICTIMS: Record<Victims, fc.Arbitrary<number[]>> = {
-  one: fc.constantFrom([-1], [-1], [-1], [0], [1], [2]),
-  some: fc.constantFrom([-1], [-1], [-1], [0], [1], [2], [0, 1, 3], [1, 2, 4], [0, 1, 2, 3, 4]),
-  link: fc.constantFrom([-1, 0], [-1, 1], [-1, 2], [0, 1], [1, 2], [2, 0]),
-  all: fc.noShrink(fc.shuffledSubarray([0, 1, 2, 3, 4], { minLength: 5 })),
-};
-
-function faults(kind: FaultKind): fc.Arbitrary<FaultEvent> {
-  const { victims, durations } = faultOf(kind);
-  return fc
-    .record({
-      forMs: fc.constantFrom(...durations),
-      tenths: fc.integer({ min: 1, max: START_MS_MAX / 100 }),
-      who: VICTIMS[victims],
-      n: fc.noShrink(fc.nat(0xffff)),
-    })
-    .map(({ tenths, ...fault }) => ({ ...fault, id: fault.n, at: 100 * tenths, kind }));
+/** Picks from a list, and shrinks towards its beginning. */
+function oneOf(numbers: readonly number[]): fc.Arbitrary<number> {
+  return fc.nat(numbers.length - 1).map((index) => numbers[index] as number);
 }

@@ -44,6 +44,8 @@ export interface HelperSearch {
   readonly shrinks?: boolean;
   /** Called before each run but the first. */
   mayGoOn(passed: Totals): boolean;
+  /** Called before each run that tries to shrink a failure. Default: true. */
+  mayShrink?(): boolean;
   /** Called after the first failure and after each run that tries to shrink it, with the smallest failure so far. */
   onShrink?(finding: HelperFinding, tried: number): void;
 }
@@ -77,7 +79,8 @@ export async function searchHelpers(search: HelperSearch): Promise<{ passed: Tot
     aimed(Object.keys(HELPER_FAULTS) as HelperFault[], 'faults'),
   );
   const property = fc.asyncProperty(drawn, async (scenario) => {
-    const goesOn = finding === null ? passed.runs === 0 || search.mayGoOn(passed) : shrinkRuns++ < SHRINK_RUNS_MAX;
+    const mayShrink = () => shrinkRuns++ < SHRINK_RUNS_MAX && (search.mayShrink?.() ?? true);
+    const goesOn = finding === null ? passed.runs === 0 || search.mayGoOn(passed) : mayShrink();
     if (!goesOn) throw new fc.PreconditionFailure(true);
     const { violation, counts, stage } = await runScenario(scenario, api);
     if (violation === null && finding === null) {
