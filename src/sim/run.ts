@@ -1,7 +1,7 @@
 import type { Logger } from '../base/util/log.js';
 import { nullLogger } from '../base/util/log.js';
 import { Rng } from '../base/util/rng.js';
-import { bootstrapNew } from '../store/server/boot/bootstrap.js';
+import { bootstrapNew } from '../store/server/start/bootstrap.js';
 import type { Violation } from './checkers/index.js';
 import { Backups, drawBackupSettings } from './checks/backups.js';
 import { finalChecks } from './checks/final.js';

@@ -1,17 +1,15 @@
 import type { Env } from '../../base/util/env.js';
 import type { ObjectStore } from '../../base/util/object-store.js';
 import type { Rng } from '../../base/util/rng.js';
+import { wait } from '../../base/util/task.js';
 import { makeRangeRequest } from '../../base/wire/index.js';
 import { AuthStore } from '../../store/auth/index.js';
 import type { LeaseRow } from '../../store/lease/index.js';
 import { readLeases } from '../../store/lease/index.js';
 import type { Catalog, Mark, Target, Task } from '../../store/server/backup/index.js';
 import { Replica, rebuild, runTask } from '../../store/server/backup/index.js';
-import { wait } from '../../store/server/backup/task.js';
 import { memberDefaults } from '../../store/server/index.js';
-import { Alarms } from '../../store/server/state/alarms.js';
-import { Membership } from '../../store/server/state/membership.js';
-import { loadTables } from '../../store/server/state/tables.js';
+import { loadAuth } from '../../store/server/state/load.js';
 import type { Kv } from '../checkers/index.js';
 import type { SimCluster } from '../cluster.js';
 import { SimNode } from '../node.js';
@@ -63,7 +61,7 @@ export function* exported(store: ObjectStore, env: Env, catalog: Catalog, target
   };
   const leases = yield* wait<LeaseRow[]>((done) => readLeases(backend, done));
   const auth = new AuthStore(backend);
-  yield* wait((done) => loadTables(backend, new Membership(backend), new Alarms(backend), auth, (err) => done(err)));
+  yield* loadAuth(backend, auth);
   const result = {
     mark: { ...mark, revision: mvcc.currentRev },
     compactRevision: mvcc.compactRev,

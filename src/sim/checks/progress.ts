@@ -1,5 +1,4 @@
-import { joinTimeoutMs } from '../../store/server/boot/join.js';
-import { requestTimeoutMs } from '../../store/server/config.js';
+import { joinTimeoutMs, requestTimeoutMs } from '../../store/server/config.js';
 import type { SimCluster } from '../cluster.js';
 import type { FaultInjector } from '../faults/injector.js';
 import type { SimNode } from '../node.js';

@@ -1,5 +1,6 @@
 import { AlarmAction, AlarmType } from '../../base/wire/index.js';
-import { memberFolder, noteDamage } from '../../store/server/replication/damage.js';
+import { noteDamage } from '../../store/server/data-dir/damage.js';
+import { memberFolder } from '../../store/server/data-dir/paths.js';
 import { Bucket } from '../../store/storage/backend/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { SimCluster } from '../cluster.js';

@@ -19,9 +19,9 @@ export const AUTH_MUTANTS: readonly Mutant[] = [
     needs: keepsShortLog,
     edits: [
       {
-        file: 'store/server/replication/snapshots/snapshot-install.js',
-        from: 'loadTables(backend, membership, alarms, auth,',
-        to: 'loadTables(backend, membership, alarms, { load() {} },',
+        file: 'store/server/state/load.js',
+        from: 'loadTables(state.backend, state)',
+        to: 'loadTables(state.backend, { ...state, auth: { load() {} } })',
       },
     ],
   },

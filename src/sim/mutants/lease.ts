@@ -20,7 +20,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
         to: 'if (this.#lessor.isPrimary) return this.#revokeExpired(); this.#checking = true;',
       },
       {
-        file: 'store/server/boot/assemble.js',
+        file: 'store/server/member/assemble.js',
         from: 'new LeaseLog({ ...base,',
         to: 'new LeaseLog({ ...base, proposals,',
       },

@@ -120,7 +120,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: 'server-promotion-refused-when-repeated',
     breaks: 'a promotion whose answer was lost is sent again, and its caller is told that the member is no learner',
-    edits: [{ file: 'store/server/boot/member.js', from: 'mayBeDone = !wasVoter;', to: '' }],
+    edits: [{ file: 'store/server/member/member.js', from: 'mayBeDone = !wasVoter;', to: '' }],
     settings: focus(['break'], { faultEveryMs: 40, loadMs: 30_000, opsPerSecond: 5, others: { operators: 1 } }),
     needs: ({ net, config }) => net.maxDelayUs >= 5000 && !config.strictReconfigCheck,
   },

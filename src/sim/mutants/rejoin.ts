@@ -2,7 +2,7 @@ import { drawnState } from '../checks/data-dir-drill.js';
 import type { Mutant } from './mutant.js';
 import { focus } from './mutant.js';
 
-const EMPTY_MEMBER = 'store/server/boot/rejoin.js';
+const EMPTY_MEMBER = 'store/server/start/rejoin.js';
 const settings = focus(['lost-volume'], { faultEveryMs: 1500 });
 
 export const REJOIN_MUTANTS: readonly Mutant[] = [
@@ -38,6 +38,6 @@ export const REJOIN_MUTANTS: readonly Mutant[] = [
     name: 'rejoin-bootstraps-after-crash',
     breaks: 'a member that crashes right after it has got its new id does not start again',
     settings,
-    edits: [{ file: 'store/server/boot/open.js', from: 'if (!hasJoined)', to: '' }],
+    edits: [{ file: 'store/server/start/open.js', from: 'if (!hasJoined)', to: '' }],
   },
 ];

@@ -30,7 +30,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     needs: keepsShortLog,
     edits: [
       {
-        file: 'store/server/boot/member.js',
+        file: 'store/server/member/member.js',
         from: 'this.#reads.read({ ready: now, fail: (err) => done.fail(err) }, true);',
         to: 'now();',
       },

@@ -16,7 +16,7 @@ export interface MemberConfig {
   readonly heartbeatMs: number;
   /** default 1000; at least 5 heartbeats, at most 50,000 */
   readonly electionMs: number;
-  /** Campaigns soon after a start without a leader (boot/early-campaign.ts); default true */
+  /** Campaigns soon after a start without a leader (member/early-campaign.ts); default true */
   readonly initialElectionTickAdvance: boolean;
   readonly preVote: boolean;
   /** Entries between log compactions; default 10,000 */
@@ -58,13 +58,13 @@ export interface MemberConfig {
   readonly maxLearners: number;
   /** The leader promotes learners that have caught up; default false */
   readonly autoPromote: boolean;
-  /** A member that has lost its data directory gets a new id from the leader (boot/rejoin.ts); default false */
+  /** A member that has lost its data directory gets a new id from the leader (start/rejoin.ts); default false */
   readonly autoRejoin?: boolean;
   /** Destination of continuous backups, `file:///DIR` or `s3://BUCKET/PREFIX`; default '': none */
   readonly backupUrl: string;
   /** Time for which every state stays restorable, ms; default seven days */
   readonly backupRetentionMs: number;
-  /** Starts as a cluster of this member alone, with its data (boot/force-new-cluster.ts) */
+  /** Starts as a cluster of this member alone, with its data (start/force-new-cluster.ts) */
   readonly forceNewCluster: boolean;
   /** Converts a data directory of etcd, and starts as the same member; default false */
   readonly importEtcdData: boolean;
@@ -275,4 +275,9 @@ export function requestTimeoutMs(config: MemberConfig): number {
 /** Shortest TTL of a lease, in seconds: one and a half election timeouts, as in etcd. */
 export function leaseTtlMin(config: MemberConfig): number {
   return Math.ceil((3 * config.electionMs) / 2 / 1000);
+}
+
+/** Time for one peer's answer, with the look-up of its name, ms. etcd waits 10 s. */
+export function joinTimeoutMs(config: MemberConfig): number {
+  return Math.max(10_000, 5 * config.electionMs);
 }

@@ -1,8 +1,8 @@
 import { isoTime } from '../../../base/util/iso-time.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
 import type { BackupFile } from './layout.js';
 import { LAYOUT_VERSION, Listing, parseFile, reach } from './layout.js';
-import type { Task } from './task.js';
 
 /** The files of one history, each kind in the order of the log. */
 export interface Catalog {

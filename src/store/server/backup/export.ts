@@ -1,5 +1,6 @@
 import { isoTime } from '../../../base/util/iso-time.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
 import type { Catalog } from './catalog.js';
 import { missingFiles, restorableText, without } from './catalog.js';
 import type { BackupFile, Mark } from './layout.js';
@@ -7,7 +8,6 @@ import { continues, DamagedFile, linkOf, reach } from './layout.js';
 import type { LogRecord } from './log-file.js';
 import { decodeLogFile, LogReader } from './log-file.js';
 import type { Replica } from './replica.js';
-import type { Task } from './task.js';
 
 /**
  * The state to restore: the one right after the write that made a revision, the one before the first entry that is later than a

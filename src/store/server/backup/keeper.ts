@@ -1,6 +1,8 @@
 import type { Env } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
+import { runTask, wait } from '../../../base/util/task.js';
 import type { BackendPin, StoredBackend } from '../../storage/backend/index.js';
 import { exportSnapshot } from '../../storage/snapshot/index.js';
 import type { Refused } from '../api.js';
@@ -11,8 +13,6 @@ import { prune } from './retention.js';
 import type { Shipper } from './shipper.js';
 import { writeSnapshot } from './snapshot-file.js';
 import type { Tail } from './tail.js';
-import type { Task } from './task.js';
-import { runTask, wait } from './task.js';
 
 export interface KeeperParts {
   readonly env: Env;

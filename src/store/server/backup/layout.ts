@@ -1,8 +1,8 @@
 import { crc32c } from '../../../base/util/crc32c.js';
 import type { ObjectStore, StoredObject } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
+import { begin, wait } from '../../../base/util/task.js';
 import type { Entry } from '../../raft/index.js';
-import type { Task } from './task.js';
-import { begin, wait } from './task.js';
 
 /*
  * Names of the files in a destination. docs/store/backup.md describes them for users.

@@ -1,11 +1,11 @@
 import { crc32c } from '../../../base/util/crc32c.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
 import { putUint32 } from '../../../base/util/uint32.js';
 import { decodeEntry, entryWire } from '../../../base/wire/index.js';
 import type { Entry } from '../../raft/index.js';
 import type { BackupFile, Mark } from './layout.js';
 import { DamagedFile, linkOf, linksDiffer, readPart } from './layout.js';
-import type { Task } from './task.js';
 
 /*
  * A file of the log. All numbers are big-endian.

@@ -1,29 +1,24 @@
 import type { Env, IoCallback } from '../../../base/util/env.js';
 import { nullLogger } from '../../../base/util/log.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
+import { wait } from '../../../base/util/task.js';
 import { ConfChange } from '../../../base/wire/index.js';
-import { AuthStore, makeTokens } from '../../auth/index.js';
-import type { LeaseRow } from '../../lease/index.js';
-import { Lessor, readLeases } from '../../lease/index.js';
+import { makeTokens } from '../../auth/index.js';
 import type { MvccStore } from '../../mvcc/index.js';
-import { openMvcc } from '../../mvcc/index.js';
 import type { Entry } from '../../raft/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
 import { openBackend } from '../../storage/backend/index.js';
 import { SnapshotImport } from '../../storage/snapshot/index.js';
 import { RequestIds } from '../ids.js';
-import { Alarms } from '../state/alarms.js';
 import { Applier } from '../state/applier.js';
-import type { ClusterVersion } from '../state/cluster-version.js';
 import { confStateJson, memberChange } from '../state/conf-changes.js';
-import { Membership } from '../state/membership.js';
+import type { ReplicatedState } from '../state/load.js';
+import { openState, reloadState } from '../state/load.js';
 import { Quota } from '../state/quota.js';
 import { SlowApplies } from '../state/slow-applies.js';
-import { loadTables } from '../state/tables.js';
 import type { BackupFile } from './layout.js';
 import { readSnapshot } from './snapshot-file.js';
-import type { Task } from './task.js';
-import { wait } from './task.js';
 
 const CACHE_BYTES = 8 << 20;
 /** Bytes of entries that are applied before the flushes get a turn. */
@@ -34,18 +29,19 @@ export class Replica {
   readonly backend: StoredBackend;
   readonly mvcc: MvccStore;
   readonly #env: Env;
-  readonly #lessor: Lessor;
+  readonly #state: ReplicatedState;
   #applier: Applier | null = null;
   #turnBytes = 0;
   #failure: Error | null = null;
   /** Callback of a wait that a failed flush would never end. */
   #waiter: IoCallback | null = null;
 
-  private constructor(env: Env, backend: StoredBackend, mvcc: MvccStore, lessor: Lessor) {
+  private constructor(env: Env, state: ReplicatedState) {
+    const { backend, mvcc } = state;
     this.#env = env;
     this.backend = backend;
     this.mvcc = mvcc;
-    this.#lessor = lessor;
+    this.#state = state;
     backend.onError = (err) => {
       this.#failure ??= err;
       this.#wake();
@@ -56,9 +52,8 @@ export class Replica {
   /** Creates an empty one in `dir`. */
   static *create(env: Env, dir: string): Task<Replica> {
     const backend = yield* wait<StoredBackend>((done) => openBackend(env, dir, { overlayBytesMax: 8 << 20 }, done));
-    const lessor = new Lessor(backend, {});
-    const options = { leases: lessor, valueCacheBytes: CACHE_BYTES, eventLogRevisions: 0 };
-    return new Replica(env, backend, yield* wait<MvccStore>((done) => openMvcc(backend, options, done)), lessor);
+    const keys = { valueCacheBytes: CACHE_BYTES, eventLogRevisions: 0 };
+    return new Replica(env, yield* openState(env.clock, backend, { leases: {}, keys }));
   }
 
   /** Takes the state of a snapshot. @throws DamagedFile, after which another snapshot may be loaded */
@@ -75,16 +70,12 @@ export class Replica {
     }
     mvcc.suspend();
     yield* wait((done) => incoming.install(done));
-    yield* wait((done) => mvcc.restore(backend, done, preload));
-    const leases = yield* wait<LeaseRow[]>((done) => readLeases(backend, done));
-    this.#lessor.reset(backend, leases, mvcc.attachments(), this.#env.clock.now());
-    this.#applier = yield* this.#makeApplier();
+    yield* reloadState(this.#env.clock, this.#state, preload);
+    this.#applier = this.#makeApplier();
   }
 
-  *#makeApplier(): Task<Applier> {
-    const { backend, mvcc } = this;
-    const [membership, alarms, auth] = [new Membership(backend), new Alarms(backend), new AuthStore(backend)];
-    const clusterVersion = yield* wait<ClusterVersion>((done) => loadTables(backend, membership, alarms, auth, done));
+  #makeApplier(): Applier {
+    const { backend, membership, alarms, auth } = this.#state;
     const tokens = makeTokens('simple', 1, this.#env);
     auth.tokens = tokens;
     const changeMembers = (entry: Entry): void => {
@@ -96,7 +87,7 @@ export class Replica {
       backend.setConfState(Buffer.from(confStateJson({ voters: ids(false), learners: ids(true) })));
     };
     return new Applier(
-      { backend, mvcc, lessor: this.#lessor, membership, alarms, auth, tokens, clusterVersion },
+      { ...this.#state, tokens },
       {
         log: nullLogger,
         ids: new RequestIds(0n, 0),

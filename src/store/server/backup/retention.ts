@@ -1,8 +1,8 @@
 import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
+import { begin } from '../../../base/util/task.js';
 import type { BackupFile } from './layout.js';
 import { Listing } from './layout.js';
-import type { Task } from './task.js';
-import { begin } from './task.js';
 
 const DELETES_AT_ONCE = 8;
 /** One request to S3. Most rounds need no more. */

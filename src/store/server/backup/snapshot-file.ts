@@ -1,11 +1,11 @@
 import type { ObjectStore, ObjectUpload } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
+import { wait } from '../../../base/util/task.js';
 import { ChunkReader, ChunkType, decodeHeader } from '../../storage/snapshot/format.js';
 import type { SnapshotExport } from '../../storage/snapshot/index.js';
 import { SnapshotError } from '../../storage/snapshot/index.js';
 import type { BackupFile } from './layout.js';
 import { DamagedFile, readPart } from './layout.js';
-import type { Task } from './task.js';
-import { wait } from './task.js';
 
 /*
  * A snapshot file has the chunks that members send to each other (storage/snapshot/format.ts), with their own checksums:

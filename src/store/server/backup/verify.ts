@@ -1,11 +1,11 @@
 import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
 import type { Catalog } from './catalog.js';
 import { missingFiles, without } from './catalog.js';
 import type { BackupFile } from './layout.js';
 import { continues, DamagedFile } from './layout.js';
 import { decodeLogFile, LogReader } from './log-file.js';
 import { checkSnapshot } from './snapshot-file.js';
-import type { Task } from './task.js';
 
 export interface Verdict {
   /** A sentence for each missing or damaged file. */

@@ -1,7 +1,8 @@
 import type { Disk, Env } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
 import type { MemberConfig } from '../config.js';
-import { memberFolder, noteDamage } from '../replication/damage.js';
+import { noteDamage } from '../data-dir/damage.js';
+import { memberFolder } from '../data-dir/paths.js';
 import { handOver } from '../replication/hand-over.js';
 import type { MemberParts } from '../replication/parts.js';
 
@@ -44,7 +45,7 @@ function lastRebuilt(disk: Disk, dataDir: string): number {
 
 /**
  * Transfers leadership to a member with a sound state, notes this store as damaged, and ends the process: the next start
- * sets the store aside and rebuilds it (boot/repair.ts). The caller must refuse requests from now on.
+ * sets the store aside and rebuilds it (start/repair.ts). The caller must refuse requests from now on.
  * @param sound members of the majority
  */
 export function stopDiverged(

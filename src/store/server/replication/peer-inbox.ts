@@ -3,8 +3,9 @@ import type { PeerAnswer, PeerHandlers, SnapshotSink } from '../../peer/index.js
 import type { Message, Raft, SnapshotMeta } from '../../raft/index.js';
 import { MessageKind } from '../../raft/index.js';
 import { WalError } from '../../storage/wal/index.js';
-import type { Folders } from './damage.js';
-import { logFolder, noteDamage } from './damage.js';
+import { noteDamage } from '../data-dir/damage.js';
+import type { Folders } from '../data-dir/paths.js';
+import { logFolder } from '../data-dir/paths.js';
 import { flawOfRequest } from './peer-request-shapes.js';
 import type { Proposals } from './proposals.js';
 import type { SnapshotTransfer } from './snapshots/snapshot-transfer.js';

@@ -1,17 +1,13 @@
+import type { Env } from '../../../../base/util/env.js';
 import type { Logger } from '../../../../base/util/log.js';
-import { readLeases } from '../../../lease/index.js';
-import type { Preload } from '../../../mvcc/index.js';
+import { runTask } from '../../../../base/util/task.js';
 import type { Ready } from '../../../raft/index.js';
-import type { ClusterVersion } from '../../state/cluster-version.js';
-import { loadTables } from '../../state/tables.js';
-import type { MemberParts } from '../parts.js';
+import type { ReplicatedState } from '../../state/load.js';
+import { reloadState } from '../../state/load.js';
 import type { SnapshotTransfer } from './snapshot-transfer.js';
 
-export interface SnapshotInstallerParts
-  extends Pick<
-    MemberParts,
-    'env' | 'backend' | 'mvcc' | 'lessor' | 'membership' | 'alarms' | 'auth' | 'clusterVersion'
-  > {
+export interface SnapshotInstallerParts extends ReplicatedState {
+  readonly env: Env;
   readonly log: Logger;
   readonly transfer: SnapshotTransfer;
   readonly peers: { update(): void };
@@ -35,7 +31,7 @@ export class SnapshotInstaller {
     this.#parts.mvcc.suspend();
     transfer.install(ready, (installError, preload) => {
       if (installError !== null) return env.fatal(installError);
-      this.#reload(preload, (err) => {
+      runTask(reloadState(env.clock, this.#parts, preload), (err) => {
         if (err !== null) return env.fatal(err);
         transfer.installed();
         divergence.replaced();
@@ -44,23 +40,5 @@ export class SnapshotInstaller {
         done();
       });
     });
-  }
-
-  #reload(preload: Preload | undefined, cb: (err: Error | null) => void): void {
-    const { env, backend, mvcc, lessor, membership, alarms, auth, clusterVersion } = this.#parts;
-    const loaded = (tablesError: Error | null, version: ClusterVersion | null): void => {
-      if (tablesError !== null) return cb(tablesError);
-      const restored = (restoreError: Error | null): void => {
-        if (restoreError !== null) return cb(restoreError);
-        readLeases(backend, (leasesError, rows) => {
-          if (leasesError !== null) return cb(leasesError);
-          lessor.reset(backend, rows, mvcc.attachments(), env.clock.now());
-          Object.assign(clusterVersion, version);
-          cb(null);
-        });
-      };
-      mvcc.restore(backend, restored, preload);
-    };
-    loadTables(backend, membership, alarms, auth, loaded);
   }
 }

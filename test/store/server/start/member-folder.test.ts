@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../src/base/util/rng.js';
 import { SimDisk } from '../../../../src/sim/disk.js';
-import { makeMemberFolder, refuseForeignFolder } from '../../../../src/store/server/boot/member-folder.js';
+import { makeMemberFolder, refuseForeignFolder } from '../../../../src/store/server/start/member-folder.js';
 
 function disk(): SimDisk {
   return new SimDisk({ schedule: () => {}, rng: new Rng(1) });

@@ -10,7 +10,7 @@ import { bucketNumber } from '../../../storage/bbolt/index.js';
 import { Wal } from '../../../storage/wal/index.js';
 import type { MemberConfig } from '../../config.js';
 import { ConfigError } from '../../config.js';
-import { logFolder } from '../../replication/damage.js';
+import { logFolder } from '../../data-dir/paths.js';
 import { walSnapshot } from '../../replication/wal-snapshot.js';
 import { confStateJson } from '../../state/conf-changes.js';
 import type { EtcdData } from './etcd-data.js';

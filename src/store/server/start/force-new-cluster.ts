@@ -33,7 +33,7 @@ export function forceNewCluster(
   const term = Math.max(before.term, appliedTerm);
   const kept = log.entries;
   const last = Math.max(commit, kept[kept.length - 1]?.index ?? 0);
-  const say = env.log.with({ caller: 'store/server/boot/force-new-cluster.ts' });
+  const say = env.log.with({ caller: 'store/server/start/force-new-cluster.ts' });
   if (last > commit) {
     say.info('keeping WAL entries that are not known to be committed', {
       'entry-index': commit + 1,

@@ -1,6 +1,8 @@
 import type { Disk } from '../../../base/util/env.js';
 import { BackendError } from '../../storage/backend/index.js';
 import { WalError } from '../../storage/wal/index.js';
+import type { Folders } from './paths.js';
+import { logFolder, memberFolder, storeFolder } from './paths.js';
 
 export type DamagedPart = 'log' | 'store';
 
@@ -43,29 +45,6 @@ export function damageOf(err: Error, folders: Folders): Damage | null {
     return { part: 'store', file: storeFolder(folders.dataDir), offset: -1, reason: err.message };
   }
   return null;
-}
-
-export function memberFolder(dataDir: string): string {
-  return `${dataDir}/member`;
-}
-
-/** Values of --data-dir and --wal-dir. */
-export interface Folders {
-  readonly dataDir: string;
-  readonly walDir?: string;
-}
-
-export function logFolder({ dataDir, walDir }: Folders): string {
-  return walDir || `${dataDir}/member/wal`;
-}
-
-/** The log's mark stays in the data folder wherever the log is, so that it outlives the log's disk. */
-export function markFile(dataDir: string): string {
-  return `${dataDir}/member/wal.synced`;
-}
-
-export function storeFolder(dataDir: string): string {
-  return `${dataDir}/member/keel`;
 }
 
 /** File that makes the next start set a part aside, because damage was found while the member ran. */

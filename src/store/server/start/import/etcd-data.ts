@@ -12,7 +12,7 @@ import { BboltError, BboltReader, blockReader, mustBeReadable } from '../../../s
 import { Wal, WalError } from '../../../storage/wal/index.js';
 import type { MemberConfig } from '../../config.js';
 import { ConfigError } from '../../config.js';
-import { logFolder } from '../../replication/damage.js';
+import { logFolder } from '../../data-dir/paths.js';
 import type { ClusterVersion } from '../../state/cluster-version.js';
 import { readClusterVersion } from '../../state/cluster-version.js';
 import type { Membership } from '../../state/membership.js';

@@ -13,8 +13,8 @@ import { bucketNumber, checkFile, mustBeKnownVersion, mustBeReadable } from '../
 import { fsyncIfAllowed, segmentsAmong, Wal } from '../../storage/wal/index.js';
 import type { InitialMember, MemberConfig } from '../config.js';
 import { ConfigError, memberDefaults } from '../config.js';
+import { logFolder, memberFolder } from '../data-dir/paths.js';
 import { clusterIdOf } from '../ids.js';
-import { logFolder, memberFolder } from '../replication/damage.js';
 import { walSnapshot } from '../replication/wal-snapshot.js';
 import { confStateJson } from '../state/conf-changes.js';
 import { MemberRecord } from '../state/member-record.js';

@@ -9,8 +9,9 @@ import type { Metadata } from '../../../base/wire/index.js';
 import { readKeelFile } from '../../storage/backend/index.js';
 import { readMark, readOwner, Wal } from '../../storage/wal/index.js';
 import { ConfigError } from '../config.js';
-import type { Folders } from '../replication/damage.js';
-import { logFolder, markFile, memberFolder, notePath, storeFolder } from '../replication/damage.js';
+import { notePath } from '../data-dir/damage.js';
+import type { Folders } from '../data-dir/paths.js';
+import { logFolder, markFile, memberFolder, storeFolder } from '../data-dir/paths.js';
 
 /** Lock in a separate folder of the log, which the store's lock does not cover. */
 export const LOG_LOCK = 'lock';

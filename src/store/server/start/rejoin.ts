@@ -4,13 +4,13 @@ import type { Logger } from '../../../base/util/log.js';
 import type { PeerAnswer, WaitingHandlers } from '../../peer/index.js';
 import { ANONYMOUS, ask, WaitingPort } from '../../peer/index.js';
 import type { MemberConfig } from '../config.js';
-import { ConfigError, requestTimeoutMs } from '../config.js';
+import { ConfigError, joinTimeoutMs, requestTimeoutMs } from '../config.js';
 import { clusterIdOf, memberIdOf, rejoinIdOf } from '../ids.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
 import { flawOfRequest, isMembersAnswer } from '../replication/peer-request-shapes.js';
 import { urlsKey } from '../requests/peer-urls.js';
 import { ID_USED } from '../requests/rejoins.js';
-import { incompatible, joinTimeoutMs } from './join.js';
+import { incompatible } from './join.js';
 
 /** Identity that an empty data directory gets. */
 export interface Place {
@@ -73,7 +73,7 @@ export class Rejoin implements WaitingHandlers {
     this.#env = env;
     this.#config = config;
     this.#done = done;
-    this.#log = env.log.with({ caller: 'store/server/boot/rejoin.ts' });
+    this.#log = env.log.with({ caller: 'store/server/start/rejoin.ts' });
     this.#port = new WaitingPort(env, this);
     this.#nonce = env.rng.u32();
     const { initialCluster, initialClusterToken: token, advertisePeerUrls } = config;

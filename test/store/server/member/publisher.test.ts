@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { nullLogger } from '../../../../src/base/util/log.js';
-import { Publisher } from '../../../../src/store/server/boot/publisher.js';
 import { refusal } from '../../../../src/store/server/errors.js';
 import type { Completion } from '../../../../src/store/server/index.js';
+import { Publisher } from '../../../../src/store/server/member/publisher.js';
 
 /** A publisher under a clock of whole milliseconds. */
 function setup() {

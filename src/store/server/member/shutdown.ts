@@ -21,7 +21,7 @@ export function closeParts(parts: ClosingParts, cb: () => void): void {
   }
   waker.stop();
   compactor.stop();
-  const log = env.log.with({ caller: 'store/server/boot/shutdown.ts' });
+  const log = env.log.with({ caller: 'store/server/member/shutdown.ts' });
   mvcc.close();
   hub.close(() => {
     wal.close((walError) => {

@@ -1,36 +1,29 @@
 import type { Env } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
-import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
+import type { Task } from '../../../base/util/task.js';
+import { runTask } from '../../../base/util/task.js';
+import { compareVersions, ETCD_VERSION } from '../../../base/util/versions.js';
 import { entryWire } from '../../../base/wire/index.js';
 import type { TokenProvider } from '../../auth/index.js';
-import { AuthStore, makeTokens } from '../../auth/index.js';
-import { Lessor, readLeases } from '../../lease/index.js';
-import type { MvccStore } from '../../mvcc/index.js';
-import { openMvcc } from '../../mvcc/index.js';
-import { linkTimesFor, NetPeerHub } from '../../peer/index.js';
-import { Raft } from '../../raft/index.js';
+import { makeTokens } from '../../auth/index.js';
 import type { StoredBackend } from '../../storage/backend/index.js';
-import { BackendError, openBackend, readKeelFile } from '../../storage/backend/index.js';
+import { BackendError, openBackend } from '../../storage/backend/index.js';
 import type { WalOpened, WalOptions, WalPoint } from '../../storage/wal/index.js';
 import { Wal, WalError } from '../../storage/wal/index.js';
 import type { MemberConfig } from '../config.js';
-import { ConfigError, leaseTtlMin, validate } from '../config.js';
-import { findCheckpoint } from '../maintenance/checkpoint-file.js';
-import { IndexCheckpoint } from '../maintenance/index-checkpoint.js';
+import { ConfigError, validate } from '../config.js';
+import { logFolder, markFile } from '../data-dir/paths.js';
+import type { Member } from '../member/member.js';
+import { openParts } from '../member/open.js';
 import { memoryShares } from '../memory-shares.js';
-import { logFolder, markFile, storeFolder } from '../replication/damage.js';
-import { Alarms } from '../state/alarms.js';
-import { parseConfState } from '../state/conf-changes.js';
-import { Membership } from '../state/membership.js';
-import { loadTables } from '../state/tables.js';
-import { makeMember } from './assemble.js';
+import { readClusterVersion } from '../state/cluster-version.js';
+import { loadMembers } from '../state/load.js';
 import { asListed, bootstrapNew } from './bootstrap.js';
 import { forceNewCluster } from './force-new-cluster.js';
 import { followsAnother, hasOtherVoters } from './has-peers.js';
-import { importEtcdData, needsImport } from './import/index.js';
+import { importEtcdData, needsImport, wasImported } from './import/index.js';
 import { joinExisting, refuseWipedMember } from './join.js';
 import { checkLogFolder, noteLogFolder } from './log-folder.js';
-import type { Member } from './member.js';
 import { explainReadOnly, makeMemberFolder, refuseForeignFolder, refuseUnfinishedRestore } from './member-folder.js';
 import { keepsPeerUrl, mustBeOwnName } from './own-name.js';
 import { Rejoin } from './rejoin.js';
@@ -105,7 +98,7 @@ function openFolder(env: Env, config: MemberConfig, tokens: TokenProvider, start
       try {
         openLog(env, known, start, backend, (logError, opened) => {
           if (logError !== null || opened === null) return fail(logError ?? new Error('no log'));
-          assemble(env, config, tokens, opened, (assembleError, member) => {
+          runTask(assemble(env, config, tokens, opened), (assembleError, member) => {
             if (assembleError === null) return cb(null, member);
             opened.log.wal.close(() => fail(assembleError));
           });
@@ -306,168 +299,30 @@ function writeBootstrap(
   });
 }
 
-function assemble(env: Env, config: MemberConfig, tokens: TokenProvider, opened: Opened, cb: OpenCallback): void {
-  const { backend, log } = opened;
-  const membership = new Membership(backend);
-  const alarms = new Alarms(backend);
-  const auth = new AuthStore(backend);
-  const { tuning } = config;
-  const shares = memoryShares(config.memoryBudget);
-  const lessor = new Lessor(backend, {
-    minTtl: leaseTtlMin(config),
-    checkpointMs: config.leaseCheckpoint ? tuning.leaseCheckpointMs : 0,
-  });
-  let store: MvccStore | null = null;
-  // Runs a slice of compaction, and of the watchers' catching up, each turn.
-  const step = (): void => {
-    try {
-      if (store?.step()) env.timers.defer(step);
-    } catch (err) {
-      env.fatal(err as Error);
-    }
-  };
-  loadTables(backend, membership, alarms, auth, (tablesError, clusterVersion) => {
-    if (clusterVersion === null) return cb(tablesError, null);
-    const { decided } = clusterVersion;
-    // This build may not know all entries of a cluster with a newer version.
-    if (decided !== null && compareVersions(decided, ETCD_VERSION) > 0) {
-      const text = `invalid downgrade; server version is lower than determined cluster version: ${ETCD_VERSION} < ${decided}`;
-      return cb(new ConfigError(text), null);
-    }
-    try {
-      mustBeOwnName(log.metadata, membership, config);
-    } catch (err) {
-      return cb(err as Error, null);
-    }
-    const known = membership.get(log.metadata.nodeId);
-    if (known !== undefined && config.forceNewCluster && !keepsPeerUrl(known, config)) {
-      env.log.warn('the cluster still lists the old peer URLs of this member; update them before you add a member', {
-        'listed-peer-urls': known.peerUrls,
-        command: `keelctl member update ${hex(known.id)} --peer-urls=${config.advertisePeerUrls.join()}`,
-      });
-    }
-    const folder = storeFolder(config.dataDir);
-    const storeName = (): string | undefined => readKeelFile(env.disk, folder)?.store;
-    const { flushedIndex: index, flushedTerm: term } = backend;
-    const options = {
-      leases: lessor,
-      checkpoint: findCheckpoint(env, folder, storeName() ?? '', { index, term }),
-      valueCacheBytes: Math.min(tuning.valueCacheBytes, shares.rowCache),
-      eventLogBytes: shares.events,
-      txnSliceKeys: tuning.txnSliceKeys,
-      readMemoryBytes: Math.min(tuning.readMemoryBytes, shares.reads),
-      readSliceKeys: tuning.readSliceKeys,
-      readPieceBytes: tuning.readPieceBytes,
-      watchFragmentBytes: tuning.watchFragmentBytes,
-      compactionSliceRows: config.compactionBatchLimit,
-      compactionPause: pauseOf(env.timers, config.compactionSleepMs),
-      wake: () => env.timers.defer(step),
-      onError: (err: Error) => env.fatal(err),
-    };
-    openMvcc(backend, options, (mvccError, mvcc) => {
-      if (mvccError !== null || mvcc === null) return cb(mvccError, null);
-      store = mvcc;
-      // The store may have resumed a compaction, which must not go on when the backend is closed.
-      const fail = (err: Error): void => {
-        mvcc.close();
-        cb(err, null);
-      };
-      new IndexCheckpoint(env, folder, { backend, mvcc, storeName }, tuning);
-      readLeases(backend, (leasesError, rows) => {
-        if (leasesError !== null) return fail(leasesError);
-        lessor.reset(backend, rows, mvcc.attachments(), env.clock.now());
-        try {
-          noteLogFolder(env.disk, config);
-          const { nodeId: memberId, clusterId } = log.metadata;
-          const identity = {
-            clusterId,
-            memberId,
-            version: ETCD_VERSION,
-            minClusterVersion: MIN_CLUSTER_VERSION,
-            peerUrls: config.advertisePeerUrls,
-          };
-          const hub = new NetPeerHub(env, identity, {
-            ...linkTimesFor(config.electionMs),
-            pendingBytesMax: Math.min(tuning.peerPendingBytesMax, shares.peerQueue),
-            snapshotWindowBytes: shares.snapshotWindow,
-          });
-          const hardState = log.hardState ?? { term: 0, vote: 0n, commit: 0 };
-          const raft = makeRaft(env, config, opened, hardState, backend);
-          const member = makeMember({
-            env,
-            config,
-            clusterId,
-            memberId,
-            raft,
-            wal: log.wal,
-            backend,
-            mvcc,
-            lessor,
-            membership,
-            alarms,
-            auth,
-            tokens,
-            hub,
-            clusterVersion,
-            commit: hardState.commit,
-            uncertain: log.uncertain,
-          });
-          cb(null, member);
-        } catch (err) {
-          fail(err as Error);
-        }
-      });
+function* assemble(env: Env, config: MemberConfig, tokens: TokenProvider, { backend, log }: Opened): Task<Member> {
+  const membership = yield* loadMembers(backend);
+  const { decided } = readClusterVersion(backend);
+  // This build may not know all entries of a cluster with a newer version.
+  if (decided !== null && compareVersions(decided, ETCD_VERSION) > 0) {
+    throw new ConfigError(
+      `invalid downgrade; server version is lower than determined cluster version: ${ETCD_VERSION} < ${decided}`,
+    );
+  }
+  mustBeOwnName(log.metadata, membership, config);
+  const known = membership.get(log.metadata.nodeId);
+  if (known !== undefined && config.forceNewCluster && !keepsPeerUrl(known, config)) {
+    env.log.warn('the cluster still lists the old peer URLs of this member; update them before you add a member', {
+      'listed-peer-urls': known.peerUrls,
+      command: `keelctl member update ${hex(known.id)} --peer-urls=${config.advertisePeerUrls.join()}`,
     });
+  }
+  noteLogFolder(env.disk, config);
+  const hasPeers = log.uncertain && followsAnother(env.disk, config);
+  return yield* openParts(env, config, {
+    backend,
+    log,
+    tokens,
+    hasPeers,
+    wasImported: wasImported(env.disk, config.dataDir),
   });
-}
-
-/** Makes the pause between slices of a compaction; null without one. */
-function pauseOf(timers: Env['timers'], ms: number): ((resume: () => void) => void) | null {
-  return ms > 0 ? (resume) => timers.set(ms, resume) : null;
-}
-
-function makeRaft(
-  env: Env,
-  config: MemberConfig,
-  { log }: Opened,
-  hardState: { term: number; vote: bigint; commit: number },
-  backend: StoredBackend,
-): Raft {
-  const { tuning } = config;
-  const { appliedIndex, appliedTerm } = backend;
-  // After a crash while a snapshot was installed, the store is ahead of the log.
-  const commit = Math.max(hardState.commit, appliedIndex);
-  const [oldest, ...older] = log.older;
-  const trace = env.log.enabled('debug')
-    ? (text: string): void => env.log.debug(text, { caller: 'store/raft/raft.ts' })
-    : null;
-  const raft: Raft = new Raft({
-    id: log.metadata.nodeId,
-    electionTicks: Math.round(config.electionMs / config.heartbeatMs),
-    heartbeatTicks: 1,
-    rng: env.rng,
-    preVote: config.preVote,
-    maxAppendBytes: tuning.maxAppendBytes,
-    maxInflightMessages: tuning.maxInflightMessages,
-    maxInflightBytes: Math.max(tuning.maxAppendBytes, memoryShares(config.memoryBudget).inflight),
-    maxCommittedBytesPerReady: tuning.maxCommittedBytesPerReady,
-    initial: {
-      hardState: { ...hardState, term: Math.max(hardState.term, appliedTerm), commit },
-      confState: parseConfState(backend.confState),
-      // Keep older, applied entries in raft's log, so that a member that lags slightly needs no snapshot.
-      snapshotIndex: oldest?.index ?? appliedIndex,
-      snapshotTerm: oldest?.term ?? appliedTerm,
-      entries: [...older, ...log.entries],
-      applied: appliedIndex,
-      withholdVote: log.uncertain,
-      hasPeers: log.uncertain && followsAnother(env.disk, config),
-    },
-    snapshotSource: () => ({
-      index: backend.appliedIndex,
-      term: backend.appliedTerm,
-      confState: raft.confState,
-    }),
-    tracer: trace,
-  });
-  return raft;
 }

@@ -6,7 +6,7 @@ import { BboltError } from '../../../storage/bbolt/index.js';
 import { segmentsAmong, WalError } from '../../../storage/wal/index.js';
 import type { MemberConfig } from '../../config.js';
 import { ConfigError } from '../../config.js';
-import { logFolder, memberFolder } from '../../replication/damage.js';
+import { logFolder, memberFolder } from '../../data-dir/paths.js';
 import { noteLogFolder } from '../log-folder.js';
 import { mustHaveRoom, writeLog, writeStore } from './convert.js';
 import type { EtcdData } from './etcd-data.js';
@@ -91,7 +91,7 @@ function runSteps(steps: Generator<Step, undefined>, cb: IoCallback): void {
 function* stepsOf(env: Env, config: MemberConfig): Generator<Step, undefined> {
   const { disk, clock } = env;
   const { dataDir } = config;
-  const log = env.log.with({ caller: 'store/server/boot/import/index.ts' });
+  const log = env.log.with({ caller: 'store/server/start/import/index.ts' });
   const began = clock.now();
   // Another process may have finished before this one got the lock.
   if (!needsImport(disk, config)) return;

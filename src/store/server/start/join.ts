@@ -3,17 +3,12 @@ import { hex } from '../../../base/util/hex.js';
 import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
 import { ANONYMOUS, ask } from '../../peer/index.js';
 import type { MemberConfig } from '../config.js';
-import { ConfigError } from '../config.js';
+import { ConfigError, joinTimeoutMs } from '../config.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
 import { findSameUrls } from '../requests/peer-urls.js';
 
 /** Time after which the next peer is asked beside one that is silent, ms. */
 const NEXT_PEER_MS = 1000;
-
-/** Time for one peer's answer, with the look-up of its name, ms. etcd waits 10 s. */
-export function joinTimeoutMs(config: MemberConfig): number {
-  return Math.max(10_000, 5 * config.electionMs);
-}
 
 /** Returns the reason why this version cannot join a cluster of that version, in etcd's words, or null. */
 export function incompatible(clusterVersion: string | null): string | null {

@@ -3,22 +3,13 @@ import type { Disk, Env } from '../../../base/util/env.js';
 import { BackendError } from '../../storage/backend/index.js';
 import { endOfEarlyCopy, readOwner, segmentsAmong, Wal } from '../../storage/wal/index.js';
 import type { MemberConfig } from '../config.js';
-import type { Damage, DamagedPart, Folders } from '../replication/damage.js';
-import {
-  DamageError,
-  damageOf,
-  logFolder,
-  markFile,
-  memberFolder,
-  mustNotDiffer,
-  notePath,
-  readNote,
-  storeFolder,
-  where,
-} from '../replication/damage.js';
+import type { Damage, DamagedPart } from '../data-dir/damage.js';
+import { DamageError, damageOf, mustNotDiffer, notePath, readNote, where } from '../data-dir/damage.js';
+import type { Folders } from '../data-dir/paths.js';
+import { logFolder, markFile, memberFolder, storeFolder } from '../data-dir/paths.js';
+import type { Member } from '../member/member.js';
 import { followsAnother, logHasOtherVoters } from './has-peers.js';
 import { replacingNote } from './log-folder.js';
-import type { Member } from './member.js';
 
 type OpenCallback = (err: Error | null, member: Member | null) => void;
 
@@ -152,7 +143,7 @@ function acceptCopy({ disk, log }: Env, config: MemberConfig, attempt: Attempt):
   disk.fsyncDir(memberFolder(config.dataDir));
   log.warn(
     'the write-ahead log ends before its last sync, as in a copy of a running member; writes after the copy are missing. If this data directory is not a copy, its disk has lost writes',
-    { caller: 'store/server/boot/repair.ts', dir, 'last-index': Math.max(lastIndex, attempt.applied) },
+    { caller: 'store/server/start/repair.ts', dir, 'last-index': Math.max(lastIndex, attempt.applied) },
   );
   return true;
 }
@@ -201,7 +192,7 @@ function setAside(env: Env, config: Folders, parts: readonly DamagedPart[], dama
   for (const part of parts) if (disk.size(notePath(dataDir, part)) >= 0) disk.unlink(notePath(dataDir, part));
   disk.fsyncDir(member);
   env.log.error('damaged data was set aside; this member is repaired from its log or from its peers', {
-    caller: 'store/server/boot/repair.ts',
+    caller: 'store/server/start/repair.ts',
     damaged: damage.part,
     file: damage.file,
     offset: damage.offset,

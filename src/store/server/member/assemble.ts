@@ -1,6 +1,7 @@
 import { Backup } from '../backup/backup.js';
 import { forgetHistory } from '../backup/history.js';
 import { requestTimeoutMs } from '../config.js';
+import { damageOf, noteDamage } from '../data-dir/damage.js';
 import { RequestIds } from '../ids.js';
 import { Agreement } from '../maintenance/agreement.js';
 import { AutoPromoter } from '../maintenance/auto-promoter.js';
@@ -8,7 +9,6 @@ import { MemoryKeeper } from '../maintenance/memory-keeper.js';
 import { Upkeep } from '../maintenance/upkeep.js';
 import { VersionMonitor } from '../maintenance/version-monitor.js';
 import { memoryShares } from '../memory-shares.js';
-import { damageOf, noteDamage } from '../replication/damage.js';
 import { DiskWatch } from '../replication/disk-watch.js';
 import { Leadership } from '../replication/leadership.js';
 import { LogCompactor } from '../replication/log-compactor.js';
@@ -42,7 +42,6 @@ import { Applier } from '../state/applier.js';
 import { ConfChanges } from '../state/conf-changes.js';
 import { SlowApplies } from '../state/slow-applies.js';
 import { EarlyCampaign } from './early-campaign.js';
-import { wasImported } from './import/index.js';
 import { Lifecycle } from './lifecycle.js';
 import { Member } from './member.js';
 import { PeerFinder } from './peer-finder.js';
@@ -56,7 +55,7 @@ export function makeMember(opened: MemberParts): Member {
   const { env, config, raft, backend, mvcc, auth, tokens } = opened;
   const { tuning, electionMs, heartbeatMs } = config;
   const timeoutMs = requestTimeoutMs(config);
-  const log = env.log.with({ caller: 'store/server/boot/member.ts' });
+  const log = env.log.with({ caller: 'store/server/member/member.ts' });
   const waker = new Waker(env);
   const base = { ...opened, log, clock: env.clock, wake: waker.wake };
 
@@ -108,10 +107,7 @@ export function makeMember(opened: MemberParts): Member {
     member.stop(() => member.onEnded?.());
   });
   const confChanges = new ConfChanges({ ...base, ids, proposals, peers, removal, agreement }, config.maxLearners);
-  const versions = new VersionMonitor(
-    { ...base, ids, proposer, wasImported: wasImported(env.disk, config.dataDir) },
-    config,
-  );
+  const versions = new VersionMonitor({ ...base, ids, proposer }, config);
   const leadership = new Leadership({ ...base, leases, proposer, calls, reads: indexer });
 
   // Upkeep, and the start of service

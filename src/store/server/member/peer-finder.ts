@@ -4,8 +4,8 @@ import { ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.j
 import type { PeerAddress } from '../../peer/index.js';
 import { ask } from '../../peer/index.js';
 import type { MemberConfig } from '../config.js';
+import { joinTimeoutMs } from '../config.js';
 import type { MembersAnswer } from '../replication/peer-request-shapes.js';
-import { joinTimeoutMs } from './join.js';
 
 /**
  * Finds the peers of a member that does not know the current ones, because it joins, was repaired or lags far behind. Without

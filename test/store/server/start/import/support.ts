@@ -3,9 +3,9 @@ import type { Disk } from '../../../../../src/base/util/env.js';
 import type { SimCluster } from '../../../../../src/sim/cluster.js';
 import type { CrashMode } from '../../../../../src/sim/disk.js';
 import type { SimNode } from '../../../../../src/sim/node.js';
+import { logFolder } from '../../../../../src/store/server/data-dir/paths.js';
 import type { SnapshotFile } from '../../../../../src/store/server/index.js';
 import { importEtcdData, openClientSnapshot } from '../../../../../src/store/server/index.js';
-import { logFolder } from '../../../../../src/store/server/replication/damage.js';
 import type { StoredBackend } from '../../../../../src/store/storage/backend/index.js';
 import { openBackend } from '../../../../../src/store/storage/backend/index.js';
 

@@ -3,8 +3,8 @@ import { dirname } from 'node:path';
 import type { Disk } from '../../../../base/util/env.js';
 import { fsyncIfAllowed, Wal } from '../../../storage/wal/index.js';
 import { ConfigError } from '../../config.js';
-import type { Folders } from '../../replication/damage.js';
-import { logFolder, memberFolder } from '../../replication/damage.js';
+import type { Folders } from '../../data-dir/paths.js';
+import { logFolder, memberFolder } from '../../data-dir/paths.js';
 import { hasOwnFiles } from '../member-folder.js';
 
 export const snapFolder = (dataDir: string): string => `${memberFolder(dataDir)}/snap`;

@@ -2,8 +2,8 @@ import { dirname } from 'node:path';
 import type { Disk } from '../../../base/util/env.js';
 import { fsyncIfAllowed } from '../../storage/wal/index.js';
 import { ConfigError } from '../config.js';
-import type { Folders } from '../replication/damage.js';
-import { storeFolder } from '../replication/damage.js';
+import type { Folders } from '../data-dir/paths.js';
+import { storeFolder } from '../data-dir/paths.js';
 
 /**
  * Creates a member's folder and syncs it, its parent, and every folder that had to be created above. A folder's name is

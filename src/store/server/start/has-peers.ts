@@ -1,7 +1,7 @@
 import type { Disk } from '../../../base/util/env.js';
 import { readLoggedMembers, Wal } from '../../storage/wal/index.js';
-import type { Folders } from '../replication/damage.js';
-import { logFolder, markFile } from '../replication/damage.js';
+import type { Folders } from '../data-dir/paths.js';
+import { logFolder, markFile } from '../data-dir/paths.js';
 import { parseConfState } from '../state/conf-changes.js';
 import { membersAt } from './force-new-cluster.js';
 

@@ -11,7 +11,7 @@ import {
   WalSnapshot,
 } from '../../../../../src/base/wire/index.js';
 import { SimDisk } from '../../../../../src/sim/disk.js';
-import { readEnd, readOutline } from '../../../../../src/store/server/boot/import/etcd-log.js';
+import { readEnd, readOutline } from '../../../../../src/store/server/start/import/etcd-log.js';
 import { WalEncoder } from '../../../../../src/store/storage/wal/encoder.js';
 import { segmentName } from '../../../../../src/store/storage/wal/format.js';
 import { putFiles } from './support.js';
