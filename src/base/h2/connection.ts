@@ -84,6 +84,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   readonly resets: Budget;
 
   pendingBytes = 0;
+  answerBytes = 0;
   unreadBytes = 0;
   partialBytes = 0;
   requestBytes = 0;
@@ -104,9 +105,8 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #inbox = NOTHING;
   readonly #awake: Stream[] = [];
   readonly #held = new RingBuffer<UnaryStream>(4);
-  /** Streams that wait for `onDrain`; the paced ones wait for their own bytes alone. */
-  readonly #full = new Set<Stream>();
-  readonly #paced = new Set<Stream>();
+  /** Streams that get their `onDrain` after this turn's write. */
+  readonly #drained: Stream[] = [];
 
   #state: 'open' | 'closing' | 'closed' = 'open';
   readonly #openedAt: number;
@@ -177,8 +177,31 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     return this.partialBytes + this.requestBytes + this.pendingBytes + this.streams.size * STREAM_BYTES;
   }
 
-  closeForMemory(): void {
-    this.fail(Code.ENHANCE_YOUR_CALM, 'too much memory is in use, and this connection keeps the most', 'memory');
+  /** Above the connection's bound each stream keeps an equal part of it, so that an unread stream stops no other. */
+  get streamRoom(): number {
+    const { streamPendingBytesMax, connectionPendingBytesMax } = this.limits;
+    if (this.pendingBytes <= connectionPendingBytesMax) return streamPendingBytesMax;
+    return Math.min(streamPendingBytesMax, connectionPendingBytesMax / this.streams.size);
+  }
+
+  /** Frees memory for the server. It resets unread streams if they hold most of the weight, and else closes the connection. */
+  shed(bytes: number): void {
+    const unread = [...this.streams.values()].filter((one) => !one.isUnary && !one.isPaced && one.sendWindow <= 0);
+    const before = this.weight;
+    if (2 * unread.reduce((sum, one) => sum + one.pendingBytes, 0) < before) {
+      return this.fail(
+        Code.ENHANCE_YOUR_CALM,
+        'too much memory is in use, and this connection keeps the most',
+        'memory',
+      );
+    }
+    const text = 'too much memory is in use, and streams of this connection are not read';
+    this.#host.onCutOff({ remote: this.remote, reason: 'memory', text, staysOpen: true });
+    for (const stream of unread.sort((a, b) => b.pendingBytes - a.pendingBytes)) {
+      if (before - this.weight >= bytes || stream.pendingBytes === 0) break;
+      // etcd's clients resume a watch after this code. After ENHANCE_YOUR_CALM they would give it up.
+      if (!stream.closed) this.resetStream(stream.id, Code.INTERNAL_ERROR);
+    }
   }
 
   get turnAt(): number {
@@ -278,14 +301,13 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   }
 
   dispatch(stream: UnaryStream): void {
-    if (this.pendingBytes <= this.limits.holdCallsBytes && this.#held.length === 0) stream.run();
+    if (this.answerBytes <= this.limits.holdCallsBytes && this.#held.length === 0) stream.run();
     else this.#held.push(stream);
   }
 
-  awaitDrain(stream: Stream): void {
-    if (stream.isFull) return;
-    stream.isFull = true;
-    (stream.isPaced ? this.#paced : this.#full).add(stream);
+  streamDrained(stream: Stream): void {
+    stream.isFull = false;
+    this.#drained.push(stream);
   }
 
   streamEnded(stream: Stream): void {
@@ -326,7 +348,6 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     if (stream.closed) return;
     this.streams.delete(stream.id);
     this.wheel.remove(stream);
-    if (stream.isFull) (stream.isPaced ? this.#paced : this.#full).delete(stream);
     stream.dispose();
     stream.onClosed();
     if (this.streams.size === 0) this.#streamless();
@@ -437,8 +458,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
   #disposeStreams(): void {
     this.#pingAnswers.done();
     this.#held.clear();
-    this.#full.clear();
-    this.#paced.clear();
+    this.#drained.length = 0;
     this.#awake.length = 0;
     for (const stream of [...this.streams.values()]) {
       this.streams.delete(stream.id);
@@ -463,12 +483,12 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     if (this.#state === 'closing') return this.#socket.end();
     this.#notifyDrained();
     this.#maybeFinish();
-    const mayRun = this.#held.length > 0 && this.pendingBytes <= this.limits.holdCallsBytes;
+    const mayRun = this.#held.length > 0 && this.answerBytes <= this.limits.holdCallsBytes;
     if (mayRun || (this.sender.hasWork && !this.#socket.full)) this.schedule();
   }
 
   #runHeld(): void {
-    while (this.#held.length > 0 && this.pendingBytes <= this.limits.holdCallsBytes) {
+    while (this.#held.length > 0 && this.answerBytes <= this.limits.holdCallsBytes) {
       const stream = this.#held.shift();
       if (stream !== undefined && !stream.closed) stream.run();
     }
@@ -493,18 +513,8 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
 
   /** Lets blocked handlers send again. */
   #notifyDrained(): void {
-    if (this.#paced.size > 0) this.#drainAll(this.#paced, this.limits.streamPendingBytesMax);
-    if (this.#full.size === 0 || this.pendingBytes * 2 > this.limits.connectionPendingBytesMax) return;
-    this.#drainAll(this.#full, this.limits.streamPendingBytesMax / 4);
-  }
-
-  #drainAll(streams: Set<Stream>, pendingBytesMax: number): void {
-    for (const stream of streams) {
-      if (stream.pendingBytes > pendingBytesMax) continue;
-      streams.delete(stream);
-      stream.isFull = false;
-      stream.onDrain();
-    }
+    for (const stream of this.#drained) if (!stream.closed) stream.onDrain();
+    this.#drained.length = 0;
   }
 
   /** Closes once the last call is over and no new one can come. */
@@ -550,7 +560,7 @@ export class Connection implements SocketListener, ReceiverOwner, SenderOwner, P
     const moved = this.#movedBytes - this.#movedBefore;
     this.sendRate = Math.max(moved, this.sendRate / 2);
     this.#movedBefore = this.#movedBytes;
-    if (moved > 0 || this.pendingBytes <= this.limits.holdCallsBytes) {
+    if (moved > 0 || this.answerBytes <= this.limits.holdCallsBytes) {
       this.#stalledSince = -1;
     } else if (this.#stalledSince < 0) {
       this.#stalledSince = now;

@@ -19,4 +19,6 @@ export interface CutOff {
   readonly reason: Reason;
   /** Text for the client, in the GOAWAY. */
   readonly text: string;
+  /** Only some streams were reset. */
+  readonly staysOpen?: boolean;
 }

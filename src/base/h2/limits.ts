@@ -16,12 +16,12 @@ export interface Limits {
   readonly unreadBytesMax: number;
   /** Bytes of incomplete messages over all calls of a connection. Beyond it the call is refused. */
   readonly partialBytesMax: number;
-  /** Bytes queued on one stream, and on one connection, above which `send` returns false. */
+  /** Bytes queued on one stream above which `send` returns false; and on one connection, above which streams get less. */
   readonly streamPendingBytesMax: number;
   readonly connectionPendingBytesMax: number;
   /**
-   * Bytes queued on a connection above which its next calls wait; and the time after which the connection is closed, if
-   * it stays above that or its client reads nothing.
+   * Bytes of unary answers queued on a connection above which its next unary calls wait; and the time after which the
+   * connection is closed, if it stays above that and its client reads nothing.
    */
   readonly holdCallsBytes: number;
   readonly stallMs: number;

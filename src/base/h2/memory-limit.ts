@@ -7,8 +7,8 @@ const THIN_LINE_BYTES = 8 << 10;
 const ONE_ANSWER_BYTES = 2 ** 31;
 
 /**
- * Closes connections when all of them together hold too much memory, although each is within its own bounds: the
- * heaviest first, until the rest fits. Clients that read their answers, even slowly, are closed only if they exceed
+ * Ends unread streams or whole connections when all connections together hold too much memory: the heaviest
+ * first, until the rest fits. Clients that read their answers, even slowly, are closed only if they exceed
  * twice the bound without the heaviest of them.
  *
  * @param bytesMax for incomplete messages, unanswered requests, unread answers and streams of all connections
@@ -26,8 +26,9 @@ export function enforceMemoryLimit(connections: Iterable<Connection>, bytesMax: 
   for (const connection of heaviest) {
     if (bytes <= bytesMax) break;
     if (isReading(connection) && bytes <= 2 * bytesMax) continue;
-    bytes -= connection.weight;
-    connection.closeForMemory();
+    const { weight } = connection;
+    connection.shed(bytes - bytesMax);
+    bytes -= weight - connection.weight;
   }
 }
 

@@ -28,8 +28,8 @@ export interface SenderOwner {
   readonly pings: PingRule;
   /** Budget for control frames; answers pay into it. */
   readonly idleFrames: Budget;
-  /** Bytes of queued answers over all streams. */
-  pendingBytes: number;
+  /** Called when a full stream has sent enough for its handler to continue. */
+  streamDrained(stream: Stream): void;
   /** Called when END_STREAM was sent. */
   streamEnded(stream: Stream): void;
 }
@@ -248,11 +248,11 @@ export class Sender {
       if (pos === current.length + prefixBytes) stream.advance();
       else stream.currentPos = pos;
     }
-    stream.pendingBytes -= length;
+    stream.countPending(-length);
     stream.sentBytes += length;
     stream.sendWindow -= length;
     this.window -= length;
-    if (!stream.isPaced) this.#connection.pendingBytes -= length;
+    if (stream.isFull && stream.hasDrained) this.#connection.streamDrained(stream);
     this.isLastLarge = isLarge;
     if (stream.pendingBytes === 0) stream.answered = true;
     if (stream.pendingBytes === 0 || length >= PIECE_BYTES) this.#connection.idleFrames.give(CONTROL_FRAMES_PER_CALL);

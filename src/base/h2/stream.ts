@@ -23,16 +23,17 @@ export interface StreamOwner {
   readonly remote: string;
   /** Common name of the client's verified certificate; '' for none. */
   readonly certificateName: string;
-  /** Bytes of queued answers over all streams. */
+  /** Queued bytes over all streams that are not paced, and the part of them that answers unary calls. */
   pendingBytes: number;
+  answerBytes: number;
+  /** Bytes that a stream may have queued now before its handler must wait. */
+  readonly streamRoom: number;
   /** Received bytes that nobody has requested, over all streams. */
   unreadBytes: number;
   /** Queues a stream that has something to send. */
   makeReady(stream: Stream): void;
   /** Calls the stream's onWake before this turn's write. */
   wake(stream: Stream): void;
-  /** Calls the stream's onDrain once there is room. */
-  awaitDrain(stream: Stream): void;
   /** Gives body bytes back to a stream. */
   credit(stream: Stream, bytes: number): void;
   /** Renews the connection's window, unless too many bytes are unread. */
@@ -125,6 +126,10 @@ export abstract class Stream implements Timed {
   get trailerBlockIsNone(): boolean {
     return false;
   }
+  /** Whether the stream has a single answer, which its handler cannot hold back. */
+  get isUnary(): boolean {
+    return false;
+  }
   /** Header block after the body; null: none. */
   abstract trailerBlock(encoder: HpackEncoder): Buffer | null;
   abstract onDeadline(): void;
@@ -141,10 +146,16 @@ export abstract class Stream implements Timed {
       this.#more ??= new RingBuffer<Buffer>(4);
       this.#more.push(bytes);
     }
-    const length = bytes.length + this.prefixBytes;
-    this.pendingBytes += length;
-    if (!this.isPaced) this.connection.pendingBytes += length;
+    this.countPending(bytes.length + this.prefixBytes);
     this.connection.makeReady(this);
+  }
+
+  /** Counts bytes that were queued. Bytes that were sent or dropped are negative. */
+  countPending(bytes: number): void {
+    this.pendingBytes += bytes;
+    if (this.isPaced) return;
+    this.connection.pendingBytes += bytes;
+    if (this.isUnary) this.connection.answerBytes += bytes;
   }
 
   /** Moves on to the next buffer after the current one was sent. */
@@ -160,13 +171,24 @@ export abstract class Stream implements Timed {
     this.connection.makeReady(this);
   }
 
+  /** Bytes that the handler has passed and that were not sent. */
+  protected get unsentBytes(): number {
+    return this.pendingBytes;
+  }
+
   /** Whether the handler may continue to send; if not, `onDrain` follows. */
   protected hasRoom(): boolean {
-    const { limits, pendingBytes } = this.connection;
-    const fits = this.isPaced || pendingBytes <= limits.connectionPendingBytesMax;
-    if (fits && this.pendingBytes <= limits.streamPendingBytesMax) return true;
-    this.connection.awaitDrain(this);
+    const { connection } = this;
+    if (this.unsentBytes <= (this.isPaced ? connection.limits.streamPendingBytesMax : connection.streamRoom))
+      return true;
+    this.isFull = true;
     return false;
+  }
+
+  /** Whether a full stream has sent enough for its handler to continue. That is always so once it has sent everything. */
+  get hasDrained(): boolean {
+    const { connection } = this;
+    return this.unsentBytes <= (this.isPaced ? connection.limits.streamPendingBytesMax : connection.streamRoom / 4);
   }
 
   /** Gives back bytes that `onBytes` reported as unread. */
@@ -186,8 +208,7 @@ export abstract class Stream implements Timed {
   dispose(): void {
     this.closed = true;
     this.finished = true;
-    if (!this.isPaced) this.connection.pendingBytes -= this.pendingBytes;
-    this.pendingBytes = 0;
+    this.countPending(-this.pendingBytes);
     this.current = null;
     this.#more = null;
     this.connection.unreadBytes -= this.unread;

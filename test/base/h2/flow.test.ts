@@ -293,6 +293,20 @@ describe('back-pressure on handlers', () => {
     expect(server.streams.map(({ events }) => events.length)).toEqual([0, 0, 0, 0, 0, 1, 1, 1]);
   });
 
+  test('holds back a stream that is not read, and neither the streams nor the calls beside it', () => {
+    const server = new TestServer({ ...limits, holdCallsBytes: 10_000, stallMs: 30_000 });
+    const client = server.dial([4, 2_000]);
+    client.send(stream(1), stream(3));
+    const [unread, read] = server.streams;
+    expect(unread!.call.send(Buffer.alloc(50_000))).toBe(false);
+    expect(read!.call.send(Buffer.alloc(20))).toBe(true);
+    expect(read!.call.send(Buffer.alloc(1_500))).toBe(false);
+    client.send(call(5, 'beside'));
+    expect([unread!.events, read!.events, client.answer(5).code]).toEqual([[], ['drain'], '0']);
+    server.time.advance(60_000);
+    expect(client.goaway).toBe(null);
+  });
+
   test('calls onDrain again for a handler that fills up at once', () => {
     const server = new TestServer(limits);
     const client = server.dial([4, 1 << 20]);

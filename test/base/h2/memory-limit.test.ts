@@ -75,6 +75,17 @@ test('unread answers above the total bound spare clients that read', () => {
   expect(goaways(clients)).toEqual([false, true, true, true]);
 });
 
+test('unread streams above the total bound are reset, the largest first, and their connection goes on', () => {
+  const [clients, server] = connect(1, { serverBytesMax: 300_000 });
+  const [client] = clients as [TestClient];
+  client.send(...[1, 3, 5].map((id) => headers(id, request({ ':path': '/t.T/Stream' }))));
+  for (const [i, bytes] of [100_000, 250_000, 10].entries()) server.streams[i]!.call.send(Buffer.alloc(bytes));
+  server.time.settle();
+  server.time.advance(LOOK_MS);
+  expect([1, 3, 5].map((id) => client.resetOf(id))).toEqual([null, E.INTERNAL_ERROR, null]);
+  expect(client.goaway).toBe(null);
+});
+
 test('clients that read are closed above twice the total bound', () => {
   const [clients, server] = connect(3, { serverBytesMax: 300_000 });
   for (const [i, client] of clients.entries()) client.send(big(1, 260_000 + i), windowUpdate(1, 20_000));

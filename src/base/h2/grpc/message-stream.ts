@@ -205,9 +205,7 @@ export class MessageStream extends GrpcStream implements StreamCall {
     });
   }
 
-  protected override hasRoom(): boolean {
-    if (this.#packingBytes <= this.connection.limits.streamPendingBytesMax) return super.hasRoom();
-    this.connection.awaitDrain(this);
-    return false;
+  protected override get unsentBytes(): number {
+    return this.pendingBytes + this.#packingBytes;
   }
 }

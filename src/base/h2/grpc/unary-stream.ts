@@ -41,6 +41,10 @@ export class UnaryStream extends GrpcStream implements UnaryCall {
     this.#handler = handler;
   }
 
+  override get isUnary(): boolean {
+    return true;
+  }
+
   get isOver(): boolean {
     return this.#answered || this.finished;
   }

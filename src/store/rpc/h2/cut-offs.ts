@@ -10,10 +10,11 @@ export class CutOffs {
   readonly #errorSampler = new Sampler();
 
   /** @param now ms */
-  note({ remote, reason, text }: CutOff, log: Logger, now: number): void {
-    this.#counts.set(reason, (this.#counts.get(reason) ?? 0) + 1);
+  note({ remote, reason, text, staysOpen }: CutOff, log: Logger, now: number): void {
+    if (!staysOpen) this.#counts.set(reason, (this.#counts.get(reason) ?? 0) + 1);
     if (!this.#sampler.take(now)) return;
-    log.warn('closed a client connection', { 'remote-addr': remote, reason: text, 'way-out': WAYS_OUT[reason] });
+    const what = staysOpen ? 'reset the unread streams of a client' : 'closed a client connection';
+    log.warn(what, { 'remote-addr': remote, reason: text, 'way-out': WAYS_OUT[reason] });
   }
 
   /** Counts and logs a call or connection that ended with an exception. */
