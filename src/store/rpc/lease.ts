@@ -1,24 +1,16 @@
-import type {
-  LeaseGrantRequest,
-  LeaseRevokeRequest,
-  LeaseTimeToLiveRequest,
-  ResponseHeader,
-} from '../../base/wire/index.js';
+import type { LeaseGrantRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest } from '../../base/wire/index.js';
 import {
   Lease,
   LeaseGrantResponse,
-  LeaseKeepAliveRequest,
-  LeaseKeepAliveResponse,
   LeaseLeasesResponse,
   LeaseRevokeResponse,
   LeaseTimeToLiveResponse,
-  WireError,
 } from '../../base/wire/index.js';
-import type { CallContext, LeaseTimeToLive, MemberApi, ServerError } from '../server/index.js';
+import type { LeaseTimeToLive, MemberApi } from '../server/index.js';
 import { GRANT_COST } from '../server/index.js';
-import type { StreamCall, StreamHandlers, UnaryCall } from './call.js';
-import { OK, statusOf, undecodableInStream } from './errors.js';
+import type { UnaryCall } from './call.js';
 import { headerOf } from './header.js';
+import { KeepAliveCall } from './keep-alive.js';
 import type { Route } from './route.js';
 import { stream, unary } from './route.js';
 
@@ -66,65 +58,4 @@ function leases(member: MemberApi, _request: unknown, call: UnaryCall): void {
     const header = headerOf(member, member.revision);
     call.reply(LeaseLeasesResponse.encode({ header, leases: ids.map((id) => ({ id })) }));
   });
-}
-
-/**
- * Stream of renewals, with one response for each request, in order: the next request is read after the answer to the last. An
- * unknown or expired lease is answered with TTL 0, and the stream stays open.
- */
-class KeepAliveCall implements StreamHandlers {
-  readonly #member: MemberApi;
-  readonly #call: StreamCall;
-  #id = 0n;
-  /** Made before the renewal, as in etcd. */
-  #header: ResponseHeader | null = null;
-  /** The next request is read once the transport has drained. */
-  #readHeld = false;
-
-  constructor(member: MemberApi, call: StreamCall) {
-    this.#member = member;
-    this.#call = call;
-  }
-
-  onMessage(message: Buffer): void {
-    try {
-      this.#id = LeaseKeepAliveRequest.decode(message).id;
-    } catch (err) {
-      if (!(err instanceof WireError)) throw err;
-      this.#call.end(undecodableInStream(err.message));
-      return;
-    }
-    this.#header = headerOf(this.#member, this.#member.revision);
-    this.#member.leaseRenew(this.#id, this.#member.guard.enabled ? withoutDeadline(this.#call) : NO_DEADLINE, this);
-  }
-
-  ok({ ttl }: { ttl: number }): void {
-    const response = LeaseKeepAliveResponse.encode({ header: this.#header, id: this.#id, ttl });
-    if (this.#call.send(response)) this.#call.read();
-    else this.#readHeld = true;
-  }
-
-  fail(err: ServerError): void {
-    if (err.code !== 'ERR_LEASE_NOT_FOUND') return this.#call.end(statusOf(err));
-    this.ok({ ttl: 0 });
-  }
-
-  onHalfClose(): void {
-    this.#call.end(OK);
-  }
-
-  onDrain(): void {
-    if (!this.#readHeld) return;
-    this.#readHeld = false;
-    this.#call.read();
-  }
-
-  onClose(): void {}
-}
-
-/** Context without the stream's deadline: each renewal has the member's own timeout. */
-const NO_DEADLINE: CallContext = { deadline: 0 };
-
-function withoutDeadline({ token, certificateName, remote }: CallContext): CallContext {
-  return { deadline: 0, token, certificateName, remote };
 }

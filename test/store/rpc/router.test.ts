@@ -23,6 +23,7 @@ import {
 } from '../../../src/base/wire/index.js';
 import type { WatchPart, WatchSink } from '../../../src/store/mvcc/index.js';
 import type { StreamRoute, UnaryRoute } from '../../../src/store/rpc/index.js';
+import { RENEWALS_MAX } from '../../../src/store/rpc/keep-alive.js';
 import type { Completion, MemberApi, ServerError } from '../../../src/store/server/index.js';
 import { refusal } from '../../../src/store/server/index.js';
 import { FakeStream, FakeUnary, fakeMember, fakeRouter } from './support/fake.js';
@@ -327,19 +328,22 @@ describe('LeaseKeepAlive', () => {
     const member = reader({
       leaseRenew: (id: bigint, _ctx: unknown, done: Completion<{ ttl: number }>) => void asked.push({ id, done }),
     } as Partial<MemberApi>);
-    return { call: openStream(fakeRouter(member).router, Lease.LeaseKeepAlive.path, new FakeStream()), asked };
+    const { router } = fakeRouter(member);
+    const another = () => openStream(router, Lease.LeaseKeepAlive.path, new FakeStream());
+    return { call: another(), another, asked };
   }
   const renew = (id: bigint) => LeaseKeepAliveRequest.encode({ id });
   const answers = (call: FakeStream) =>
     call.sent.map((bytes) => LeaseKeepAliveResponse.decode(bytes)).map(({ id, ttl }) => [id, ttl]);
 
-  test('answers in order, one at a time', () => {
+  test('renews the leases of a stream at once, and answers in the order of the requests', () => {
     const { call, asked } = open();
     for (const id of [5n, 6n, 7n]) call.push(renew(id));
     call.push(null);
-    expect(asked.map(({ id }) => id)).toEqual([5n]);
-    asked[0]!.done.ok({ ttl: 60 });
+    expect(asked.map(({ id }) => id)).toEqual([5n, 6n, 7n]);
     asked[1]!.done.fail(refusal('ERR_LEASE_NOT_FOUND'));
+    expect(answers(call)).toEqual([]);
+    asked[0]!.done.ok({ ttl: 60 });
     expect(call.status).toBeNull();
     asked[2]!.done.ok({ ttl: 0 });
     expect(answers(call)).toEqual([
@@ -365,10 +369,31 @@ describe('LeaseKeepAlive', () => {
     const { call, asked } = open();
     call.full = true;
     call.push(renew(5n));
-    call.push(renew(6n));
     asked[0]!.done.ok({ ttl: 60 });
-    expect(asked).toHaveLength(1);
-    call.drain();
+    for (const id of [6n, 7n]) call.push(renew(id));
     expect(asked.map(({ id }) => id)).toEqual([5n, 6n]);
+    call.drain();
+    expect(asked.map(({ id }) => id)).toEqual([5n, 6n, 7n]);
+  });
+
+  test('a failed renewal ends the stream after the answers before it, and drops those after it', () => {
+    const { call, asked } = open();
+    for (const id of [5n, 6n, 7n]) call.push(renew(id));
+    asked[2]!.done.ok({ ttl: 60 });
+    asked[1]!.done.fail(refusal('ERR_TIMEOUT'));
+    expect(call.status).toBeNull();
+    asked[0]!.done.ok({ ttl: 60 });
+    expect([answers(call), call.status?.code]).toEqual([[[5n, 60]], 14]);
+  });
+
+  test('busy streams share a bound on the renewals in progress, and a closed stream gives its part back', () => {
+    const { call, another, asked } = open();
+    const other = another();
+    other.push(renew(1n));
+    for (let i = 0; i < 2 * RENEWALS_MAX; i++) call.push(renew(2n));
+    expect(asked).toHaveLength(1 + RENEWALS_MAX / 2);
+    other.end({ code: 1, message: '' });
+    asked[1]!.done.ok({ ttl: 60 });
+    expect(asked).toHaveLength(2 + RENEWALS_MAX);
   });
 });

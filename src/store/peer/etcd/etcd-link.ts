@@ -51,6 +51,8 @@ export class EtcdLink implements PeerLink {
   readonly #parts: EtcdLinkParts;
   readonly #events: LinkEvents;
   readonly #client: HttpClient;
+  /** For requests such as lease renewals, so that they never hold up raft's messages. */
+  readonly #asker: HttpClient;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #in = new Map<StreamType, StreamIn>();
   readonly #out = new Map<StreamType, StreamOut>();
@@ -74,6 +76,7 @@ export class EtcdLink implements PeerLink {
     this.#events = events;
     this.#headers = identityHeaders(parts.identity);
     this.#client = new HttpClient(parts.env, () => this.addresses, parts.metrics.traffic);
+    this.#asker = new HttpClient(parts.env, () => this.addresses, parts.metrics.traffic);
     for (const type of TYPES) this.#dial(type);
   }
 
@@ -231,7 +234,7 @@ export class EtcdLink implements PeerLink {
       this.#parts.env.timers.defer(() => cb(refused, 'taken'));
       return;
     }
-    this.#parts.env.timers.defer(() => askEtcd(this.#client, this.#headers, { kind, body, timeoutMs }, cb));
+    this.#parts.env.timers.defer(() => askEtcd(this.#asker, this.#headers, { kind, body, timeoutMs }, cb));
   }
 
   close(): void {
@@ -242,5 +245,6 @@ export class EtcdLink implements PeerLink {
     if (this.#prober !== null) timers.clear(this.#prober);
     for (const stream of [...this.#in.values(), ...this.#out.values()]) stream.close();
     this.#client.close();
+    this.#asker.close();
   }
 }

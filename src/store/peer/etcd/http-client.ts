@@ -1,4 +1,5 @@
 import type { Env, TimerHandle } from '../../../base/util/env.js';
+import { RingBuffer } from '../../../base/util/ring-buffer.js';
 import { hostOf } from '../address.js';
 import type { PeerError } from '../api.js';
 import type { Traffic } from '../channel.js';
@@ -24,6 +25,8 @@ export type HttpCallback = (err: PeerError | null, answer: HttpAnswer | null) =>
 
 /** Time for which an unused connection is kept, ms. etcd closes it after 5 s. */
 const IDLE_MS = 2000;
+/** Calls in progress, each with a connection of its own. A burst of lease renewals must not use up the open files. */
+export const CONNECTIONS_MAX = 128;
 
 /** Calls one etcd member over as many connections as calls are open, and keeps them for the next ones. */
 export class HttpClient {
@@ -32,6 +35,8 @@ export class HttpClient {
   readonly #traffic: Traffic;
   readonly #idle: Connection[] = [];
   readonly #busy = new Set<Connection>();
+  /** Calls that wait for a connection. `until` is the end of their time, ms. */
+  readonly #waiting = new RingBuffer<{ request: HttpRequest; until: number; cb: HttpCallback }>(2);
   #closed = false;
 
   /** @param addresses where to connect now */
@@ -53,6 +58,10 @@ export class HttpClient {
       this.#env.timers.defer(() => cb(peerError('ERR_PEER_UNREACHABLE', 'not connected'), null));
       return;
     }
+    if (this.#busy.size >= CONNECTIONS_MAX) {
+      this.#waiting.push({ request, until: this.#env.clock.now() + timeoutMs, cb });
+      return;
+    }
     const connection = this.#idle.pop() ?? this.#connect(addresses);
     this.#busy.add(connection);
     connection.call(request, timeoutMs, cb);
@@ -65,7 +74,18 @@ export class HttpClient {
       if (isOver && at >= 0) this.#idle.splice(at, 1);
       else if (!isOver && this.#closed) connection.close();
       else if (!isOver) this.#idle.push(connection);
+      this.#callWaiting();
     });
+  }
+
+  #callWaiting(): void {
+    while (this.#busy.size < CONNECTIONS_MAX) {
+      const next = this.#waiting.shift();
+      if (next === undefined) return;
+      const leftMs = next.until - this.#env.clock.now();
+      if (leftMs > 0) this.call(next.request, leftMs, next.cb);
+      else this.#env.timers.defer(() => next.cb(peerError('ERR_PEER_TIMEOUT', 'no reply in time'), null));
+    }
   }
 
   close(): void {

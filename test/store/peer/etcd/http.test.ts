@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { HttpReader, httpMessage } from '../../../../src/store/peer/etcd/http.js';
+import { CONNECTIONS_MAX, HttpClient } from '../../../../src/store/peer/etcd/http-client.js';
+import { PeerRig } from '../../../fuzz/store/peer-rig.js';
 
 /** Reads `bytes` in chunks of `size`. @returns first line and body of each message */
 function read(text: string, size: number, closes = false): string[] {
@@ -53,4 +55,20 @@ describe.each([1, 5, 1000])('HTTP in chunks of %i bytes', (size) => {
 test('the peer HTTP reader reads what the writer wrote', () => {
   const bytes = Buffer.concat(httpMessage('GET / HTTP/1.1', { Host: 'x' }, Buffer.from('body'))).toString();
   expect(read(bytes, 3)).toEqual(['GET / HTTP/1.1: body']);
+});
+
+test('a burst of calls to an etcd shares a bounded number of connections, and each call gets its outcome', () => {
+  const rig = new PeerRig();
+  const client = new HttpClient(rig.env, () => ['a:1']);
+  const outcomes: unknown[] = [];
+  for (let i = 0; i < CONNECTIONS_MAX + 5; i++) {
+    const request = { method: 'POST', path: '/leases', headers: {}, body: null } as const;
+    client.call(request, 1000, (err, answer) => outcomes.push(err?.code ?? answer?.status));
+  }
+  expect(client.openCalls).toBe(CONNECTIONS_MAX);
+  const response = Buffer.concat(httpMessage('HTTP/1.1 200 OK', {}, Buffer.from('ok')));
+  rig.answer(response).receive(response);
+  expect([outcomes, client.openCalls]).toEqual([[200, 200], CONNECTIONS_MAX]);
+  rig.time.advance(1500);
+  expect(outcomes.slice(2)).toEqual(new Array(CONNECTIONS_MAX + 3).fill('ERR_PEER_TIMEOUT'));
 });
