@@ -4,6 +4,9 @@ export interface KeyRange {
   readonly end: string | null;
 }
 
+/** Set of keys, as a function that returns its lowest key that is not below `from`. */
+export type FirstKeyFrom = (from: string) => string | undefined;
+
 /**
  * Converts key and range_end of a request or permission. range_end '' means the single key, and a zero byte means all keys from
  * `key` on. A range with end <= begin is empty.
@@ -45,6 +48,18 @@ export class KeyRanges {
     if (interval === null) return false;
     if (interval.end === null) return true;
     return range.begin < interval.end && range.end !== null && range.end <= interval.end;
+  }
+
+  /** Whether all of some keys are in the set. It looks at one key for each interval, however many keys there are. */
+  coversAll(firstFrom: FirstKeyFrom): boolean {
+    for (let key = firstFrom(''); key !== undefined; ) {
+      const interval = this.#at(key);
+      if (interval === null) return false;
+      if (interval.end === null) return true;
+      if (interval.end <= key) return false;
+      key = firstFrom(interval.end);
+    }
+    return true;
   }
 
   /** Finds the last interval with begin <= key. */

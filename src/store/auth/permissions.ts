@@ -1,6 +1,6 @@
 import { PermissionType } from '../../base/wire/index.js';
 import type { AuthTables } from './auth-tables.js';
-import type { KeyRange } from './key-ranges.js';
+import type { FirstKeyFrom, KeyRange } from './key-ranges.js';
 import { KeyRanges, rangeOf } from './key-ranges.js';
 import type { AuthRefusal, Identity } from './types.js';
 import { ROOT } from './types.js';
@@ -36,6 +36,13 @@ export class Permissions {
     return this.#may(who, key, rangeEnd, 'write');
   }
 
+  /** Gives the same result as a check of each key, of which there must be at least one. */
+  mayAll(who: Identity, firstFrom: FirstKeyFrom, kind: keyof UserRanges): AuthRefusal | null {
+    const ranges = this.#rangesToCheck(who, kind);
+    if (!(ranges instanceof KeyRanges)) return ranges;
+    return ranges.coversAll(firstFrom) ? null : 'permission-denied';
+  }
+
   /** Requires the root role. As in etcd, the identity's revision is not checked. */
   mayAdminister(who: Identity): AuthRefusal | null {
     if (!this.#tables.enabled) return null;
@@ -63,12 +70,19 @@ export class Permissions {
   }
 
   #may(who: Identity, key: string, rangeEnd: string, kind: keyof UserRanges): AuthRefusal | null {
+    const ranges = this.#rangesToCheck(who, kind);
+    if (!(ranges instanceof KeyRanges)) return ranges;
+    return ranges.covers(rangeOf(key, rangeEnd)) ? null : 'permission-denied';
+  }
+
+  /** Returns the caller's ranges, or else the verdict if that does not depend on the keys. */
+  #rangesToCheck(who: Identity, kind: keyof UserRanges): KeyRanges | AuthRefusal | null {
     const tables = this.#tables;
     if (!tables.enabled) return null;
     if (who.revision === 0 || who.username === '') return 'user-empty';
     if (who.revision < tables.revision) return 'old-revision';
     if (this.isRoot(who.username)) return null;
-    return this.#rangesOf(who.username)[kind].covers(rangeOf(key, rangeEnd)) ? null : 'permission-denied';
+    return this.#rangesOf(who.username)[kind];
   }
 
   #rangesOf(username: string): UserRanges {

@@ -14,7 +14,7 @@ interface Holder {
  * loses them.
  */
 export class SimpleTokens implements TokenProvider {
-  /** Ordered by `until`: each use moves a token to the end. */
+  /** Ordered by the second of `until`: a use moves a token to the end. */
   readonly #holders = new Map<string, Holder>();
   readonly #byUser = new Map<string, Set<string>>();
   readonly #ttlMs: number;
@@ -55,9 +55,14 @@ export class SimpleTokens implements TokenProvider {
     const holder = this.#holders.get(token);
     const now = this.#clock.now();
     if (holder === undefined || holder.until <= now) return null;
-    this.#holders.delete(token);
-    holder.until = now + this.#ttlMs;
-    this.#holders.set(token, holder);
+    const until = now + this.#ttlMs;
+    // A Map of V8 keeps deleted entries in their bucket for long. If every request moved its token, each would cost as much
+    // as there are tokens.
+    if (Math.floor(until / 1000) > Math.floor(holder.until / 1000)) {
+      this.#holders.delete(token);
+      this.#holders.set(token, holder);
+    }
+    holder.until = until;
     return { username: holder.username, revision };
   }
 

@@ -1,3 +1,5 @@
+import { SortedKeys } from './sorted-keys.js';
+
 /**
  * A lease and its attached keys. Replicated: id, ttl, remainingTtl and keys. The other fields belong to the leader and
  * mean nothing on other members.
@@ -8,7 +10,9 @@ export class Lease {
   readonly ttl: number;
   /** Seconds left at the last checkpoint; 0: no checkpoint, the full ttl counts. */
   remainingTtl: number;
-  readonly keys = new Set<string>();
+  readonly #keys = new Set<string>();
+  /** The keys in order. Only checks of permissions need that, so the first of them makes it. */
+  #sorted: SortedKeys | null = null;
   /** Time of expiry, ms on the leader's monotonic clock; Infinity on other members. */
   expiry = Number.POSITIVE_INFINITY;
   /** Time at which `expired` returns the lease: the expiry, or later if a revoke was already proposed. */
@@ -22,6 +26,26 @@ export class Lease {
     this.id = id;
     this.ttl = ttl;
     this.remainingTtl = remainingTtl;
+  }
+
+  get keys(): ReadonlySet<string> {
+    return this.#keys;
+  }
+
+  attach(key: string): void {
+    this.#keys.add(key);
+    this.#sorted?.add(key);
+  }
+
+  detach(key: string): void {
+    this.#keys.delete(key);
+    this.#sorted?.delete(key);
+  }
+
+  /** Returns the lowest attached key that is not below `from`. */
+  firstKeyFrom(from: string): string | undefined {
+    this.#sorted ??= new SortedKeys(this.#keys);
+    return this.#sorted.firstFrom(from);
   }
 
   /** Seconds to live under a new leader. */

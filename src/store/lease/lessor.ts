@@ -133,15 +133,15 @@ export class Lessor {
     assert(lease !== undefined, () => `lessor: key attached to lease ${id}, which does not exist`);
     const old = this.#keys.get(key);
     if (old === lease) return;
-    if (old !== undefined) old.keys.delete(key);
-    lease.keys.add(key);
+    old?.detach(key);
+    lease.attach(key);
     this.#keys.set(key, lease);
   }
 
   detach(key: string): void {
     const lease = this.#keys.get(key);
     if (lease === undefined) return;
-    lease.keys.delete(key);
+    lease.detach(key);
     this.#keys.delete(key);
   }
 
@@ -160,6 +160,15 @@ export class Lessor {
   keysOf(id: bigint): string[] {
     const lease = this.#leases.get(id);
     return lease === undefined ? [] : [...lease.keys];
+  }
+
+  hasKeys(id: bigint): boolean {
+    return (this.#leases.get(id)?.keys.size ?? 0) > 0;
+  }
+
+  /** Returns the lowest key of a lease that is not below `from`. */
+  firstKeyFrom(id: bigint, from: string): string | undefined {
+    return this.#leases.get(id)?.firstKeyFrom(from);
   }
 
   /** All ids, in order of expiry on the leader, by id on other members. */

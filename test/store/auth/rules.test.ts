@@ -5,6 +5,8 @@ import { AuthUserAddRequest, AuthUserChangePasswordRequest } from '../../../src/
 import { AuthStore, LoginLimiter, SimpleTokens } from '../../../src/store/auth/index.js';
 import { KeyRanges, rangeOf } from '../../../src/store/auth/key-ranges.js';
 import { parseTokenOptions } from '../../../src/store/auth/token-options.js';
+import { Lessor } from '../../../src/store/lease/index.js';
+import { checkLeaseRead, checkLeaseWrite } from '../../../src/store/server/state/auth-checks.js';
 import { MemoryBackend } from '../../../src/store/storage/backend/index.js';
 import { check } from '../../support/fc.js';
 
@@ -46,6 +48,59 @@ function makeStore(perms: Permission[] = []): AuthStore {
   store.userGrantRole('u', 'r');
   return store;
 }
+
+describe('the permission on the keys of a lease', () => {
+  const grant = (key: string, rangeEnd: string, permType = 2) => ({ permType, key, rangeEnd }) as Permission;
+  function makeState(perms: Permission[]) {
+    const auth = makeStore(perms);
+    auth.enable();
+    const lessor = new Lessor(new MemoryBackend(queueMicrotask));
+    for (const id of [1n, 2n]) lessor.grant(id, 60);
+    return { auth, lessor, who: { username: 'u', revision: auth.revision } };
+  }
+
+  it('is that on each of its keys, as keys are attached, moved and detached', () => {
+    const key = fc.string({ unit: fc.constantFrom('a', 'b', '\0', '\xff'), minLength: 1, maxLength: 2 });
+    const perm = fc.tuple(key, fc.oneof(fc.constantFrom('', '\0'), key), fc.nat(2)).map((fields) => grant(...fields));
+    const steps = fc.array(fc.tuple(key, fc.constantFrom(0n, 1n, 2n), fc.constantFrom(0, 0, 0, 1)), { size: 'medium' });
+    check(
+      fc.property(fc.array(perm), steps, (perms, changes) => {
+        const state = makeState(perms);
+        const { permissions } = state.auth;
+        for (const [changed, id, behind] of changes) {
+          if (id === 0n) state.lessor.detach(changed);
+          else state.lessor.attach(id, changed);
+          const who = { username: 'u', revision: state.auth.revision - behind };
+          const each = (may: 'mayRead' | 'mayWrite') =>
+            state.lessor.keysOf(1n).reduce<unknown>((no, one) => no ?? permissions[may](who, one, ''), null);
+          expect(checkLeaseRead(state, who, 1n)).toBe(each('mayRead'));
+          expect(checkLeaseWrite(state, who, 1n)).toBe(each('mayWrite'));
+        }
+      }),
+    );
+  });
+
+  it('costs one look for each range of the user, and finds one foreign key among thousands', () => {
+    const state = makeState([grant('a', 'b'), grant('c', 'd')]);
+    const { lessor, who } = state;
+    const keys = Array.from({ length: 3000 }, (_, i) => `${'ac'[i % 2]}${(i * 7919) % 3000}`);
+    const looks = vi.spyOn(lessor, 'firstKeyFrom');
+    const copies = vi.spyOn(lessor, 'keysOf');
+    for (const key of keys) {
+      lessor.attach(1n, key);
+      expect(checkLeaseWrite(state, who, 1n)).toBeNull();
+    }
+    expect(looks.mock.calls.length).toBeLessThanOrEqual(3 * keys.length);
+    expect(copies).not.toHaveBeenCalled();
+    lessor.attach(1n, 'b');
+    expect(checkLeaseWrite(state, who, 1n)).toBe('permission-denied');
+    for (const key of [...keys, 'b'].sort()) {
+      expect(lessor.firstKeyFrom(1n, '')).toBe(key);
+      lessor.detach(key);
+    }
+    expect(checkLeaseWrite(state, who, 1n)).toBeNull();
+  });
+});
 
 describe('the auth store', () => {
   it('can be enabled only with a root user, and raises its revision by one for each change', () => {
@@ -127,6 +182,16 @@ describe('simple tokens', () => {
     const other = tokens.assign('u', 'p', 8);
     tokens.userInvalidated('u');
     expect(tokens.identify(other, 6)).toBe(null);
+  });
+
+  it('are forgotten when they expire, although an older one is in constant use', () => {
+    let now = 0;
+    const tokens = new SimpleTokens(5000, { now: () => now }, { randomBytes: (n) => Buffer.alloc(n, 3) });
+    const used = tokens.assign('u', 'p', 7);
+    tokens.assign('u', 'q', 8);
+    for (; now <= 6000; now += 100) expect(tokens.identify(used, 1)).not.toBe(null);
+    tokens.tick(now);
+    expect(tokens.size).toBe(1);
   });
 });
 

@@ -114,21 +114,15 @@ function checkOp(state: CheckedState, who: Identity, op: RequestOp): AuthRefusal
 
 /** Requires WRITE on every key of a lease, since revoking deletes the keys and renewing keeps them. */
 export function checkLeaseWrite(state: CheckedState, who: Identity, id: bigint): AuthRefusal | null {
-  const { permissions } = state.auth;
-  if (permissions.mayAdminister(who) === null) return null;
-  for (const key of state.lessor.keysOf(id)) {
-    const refused = permissions.mayWrite(who, key, '');
-    if (refused !== null) return refused;
-  }
-  return null;
+  return state.auth.permissions.mayAdminister(who) === null ? null : checkLeaseKeys(state, who, id, 'write');
 }
 
 /** Requires READ on every key of a lease, to list them. */
 export function checkLeaseRead(state: CheckedState, who: Identity, id: bigint): AuthRefusal | null {
-  const { permissions } = state.auth;
-  for (const key of state.lessor.keysOf(id)) {
-    const refused = permissions.mayRead(who, key, '');
-    if (refused !== null) return refused;
-  }
-  return null;
+  return checkLeaseKeys(state, who, id, 'read');
+}
+
+function checkLeaseKeys({ auth, lessor }: CheckedState, who: Identity, id: bigint, kind: 'read' | 'write') {
+  if (!lessor.hasKeys(id)) return null;
+  return auth.permissions.mayAll(who, (from) => lessor.firstKeyFrom(id, from), kind);
 }
