@@ -43,6 +43,7 @@ const TOOLS = {
   'keel-0.3.0': { version: 'f71b1847', install: buildRelease },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
   'kubernetes-1.34': { version: '1.34.3', install: fromConda('kubernetes-server'), isOptional: true },
+  stryker: { version: '9.6.1', install: installStryker, isOptional: true },
   benchmark: { version: '3.7.3', install: buildBenchmark, isOptional: true },
   coredns: { version: '1.8.4', install: fromConda('coredns'), isOptional: true },
 };
@@ -113,6 +114,15 @@ async function installNode(dir, version) {
   await run(...npmCommand(['install', '--prefix', dir, '--no-save', '--no-audit', '--no-fund', `node@${version}`]));
   symlinkSync(join('node_modules', 'node', 'bin'), join(dir, 'bin'));
   await run(join(dir, 'bin', 'node'), ['--version']);
+}
+
+/** Its runner uses the project's Vitest, but does not load without one of its own. */
+function installStryker(dir, version) {
+  mkdirSync(dir, { recursive: true });
+  const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const packages = ['core', 'vitest-runner'].map((name) => `@stryker-mutator/${name}@${version}`);
+  const flags = ['--prefix', dir, '--no-save', '--no-audit', '--no-fund', '--ignore-scripts'];
+  return run(...npmCommand(['install', ...flags, ...packages, `vitest@${devDependencies.vitest}`]));
 }
 
 /** Builds an earlier release of Keel from its commit. */

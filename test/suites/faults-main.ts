@@ -7,9 +7,9 @@ import { count } from '../../src/sim/runner/arguments.js';
 import type { Coverage } from '../../src/sim/runner/coverage.js';
 import { searchFaults } from '../sim/support/fault-property.js';
 import { describeFinding } from '../sim/support/fault-report.js';
-import { SearchClock } from '../sim/support/search-clock.js';
 import type { HelperFinding, Totals } from '../sim/support/helpers/property.js';
 import { describeHelperFinding, searchHelpers, UNEXPECTED } from '../sim/support/helpers/property.js';
+import { SearchClock } from '../sim/support/search-clock.js';
 import { positive, suiteArgs } from './suite-args.js';
 
 const USAGE = `usage: npm run test:faults -- [--seconds N] [--runs N] [--seed S] [--only PART] [--kinds A,B] [--mutant NAME] [--plain]

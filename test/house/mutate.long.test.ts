@@ -1,0 +1,32 @@
+import { spawnSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+import { REPO_ROOT } from '../support/binaries.js';
+
+const mutate = (...args: string[]) =>
+  spawnSync(process.execPath, ['scripts/mutate.mjs', ...args], { cwd: REPO_ROOT, encoding: 'utf8' });
+
+const SAMPLE = ['src/store/lease/lessor.ts', '--sample', '6', '--seed', '1', '--jobs', '1'];
+
+test('mutation testing tries exactly its sample, and the tests of the folder find mutants', {
+  timeout: 600_000,
+}, () => {
+  const { stdout, status } = mutate(...SAMPLE);
+  expect(stdout).toMatch(/^src\/store\/lease\/lessor.ts: [1-6] of 6 mutants found/m);
+  expect(status).toBe(0);
+});
+
+test('mutation testing lists the mutants that no test reaches', { timeout: 600_000 }, () => {
+  const { stdout } = mutate(...SAMPLE, '--tests', 'test/store/raft/quorum.test.ts');
+  expect(stdout.match(/^src\/store\/lease\/lessor.ts:\d+:\d+ no test runs it\n {2}- .+\n {2}\+ .+$/gm)).toHaveLength(6);
+  expect(stdout).toContain('0 of 6 mutants found (0 %)');
+});
+
+test.each([
+  [['src/nowhere'], 'src/nowhere does not exist'],
+  [['test/store'], 'name paths below src/'],
+  [['src/store/lease', '--sample', '0'], '--sample takes a whole number above 0'],
+])('mutation testing refuses the arguments %j', (args, error) => {
+  const { stderr, status } = mutate(...args);
+  expect(stderr).toContain(error);
+  expect(status).toBe(2);
+});
