@@ -1,7 +1,8 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPO_ROOT } from '../test/support/binaries.js';
-import type { Report, RoundReport } from './report.js';
+import type { RoundReport } from './metrics.js';
+import type { Report } from './report.js';
 import { ceilingRows, summaryRows } from './summary.js';
 
 const path = (extension: string): string => join(REPO_ROOT, `docs/internals/benchmarks.${extension}`);

@@ -102,3 +102,17 @@ export function median(values: number[]): number {
 function middle<T>(items: T[], key: (item: T) => number): T {
   return [...items].sort((a, b) => key(a) - key(b))[Math.floor(items.length / 2)]!;
 }
+
+/** The figures of one round of a benchmark. */
+export interface RoundReport {
+  group?: string;
+  name: string;
+  /** Commit that was measured, where the round is published. */
+  build: string;
+  node?: string;
+  cpu?: string | undefined;
+  /** The machine's load average when the run began. */
+  load?: number;
+  /** Every repetition, by system: ours first, the last is what the others are compared with. */
+  runs: Record<string, Metrics[]>;
+}

@@ -1,19 +1,6 @@
-import type { Metrics } from './metrics.js';
+import type { Metrics, RoundReport } from './metrics.js';
 import { medianOf } from './metrics.js';
 import { ceilingRows, olderRows, summaryRows } from './summary.js';
-
-export interface RoundReport {
-  group?: string;
-  name: string;
-  /** Commit that was measured, where the round is published. */
-  build: string;
-  node?: string;
-  cpu?: string | undefined;
-  /** The machine's load average when the run began. */
-  load?: number;
-  /** Every repetition, by system: ours first, the last is what the others are compared with. */
-  runs: Record<string, Metrics[]>;
-}
 
 export interface Report {
   machine: Record<string, string>;

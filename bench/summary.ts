@@ -1,6 +1,5 @@
-import type { Metrics } from './metrics.js';
+import type { Metrics, RoundReport } from './metrics.js';
 import { median } from './metrics.js';
-import type { RoundReport } from './report.js';
 
 interface Figure {
   readonly of: (run: Metrics) => number | undefined;

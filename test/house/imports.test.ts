@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { importCircles, importsOf, sourceFiles } from './house.js';
+import { filesUnder, importCircles, importsOf, sourceFiles } from './house.js';
 import { importOffences } from './layers.js';
 
 const sources = sourceFiles();
@@ -92,6 +92,10 @@ describe('the direction of imports', () => {
 describe('import cycles', () => {
   test('do not exist in src, even for types', () => {
     expect(importCircles(sources)).toEqual([]);
+  });
+
+  test('do not exist in bench', () => {
+    expect(importCircles(filesUnder('bench', '.ts'))).toEqual([]);
   });
 
   test('a circle through a .tsx file is found', () => {
