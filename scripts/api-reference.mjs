@@ -15,7 +15,8 @@ export function apiReference() {
     const lines = all.flatMap(([exported, declarations]) => declarations.flatMap((one) => describe(exported, one)));
     return [`## ${name}${path.slice(1)}\n\n${lines.join('\n')}\n`];
   });
-  const head = '# API\n\nEvery export of the package. `npm run generate` makes this page from the types.\n';
+  const head =
+    '# API\n\nEvery export of the package, except those that are marked as internal. `npm run generate` makes this page from the types.\n';
   return [head, ...sections].join('\n');
 }
 
@@ -35,7 +36,9 @@ const namesOf = (node) => (node.declarations ?? [node]).map((one) => one.id?.nam
 /** @returns the declarations of each exported name: a type and a value may share one, and a function may have overloads */
 function exportsOf(path) {
   const found = new Map();
-  for (const statement of moduleAt(path).body) {
+  const module = moduleAt(path);
+  for (const statement of module.body) {
+    if (statement.source && commentBefore(module, statement).includes('@internal')) continue;
     if (statement.type === 'ExportAllDeclaration') {
       for (const entry of exportsOf(sourceOf(path, statement))) found.set(...entry);
     } else if (statement.type === 'ExportNamedDeclaration') {

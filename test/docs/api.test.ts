@@ -15,3 +15,13 @@ test.each([
   expect(entries.length).toBeGreaterThan(50);
   expect(entries.filter((line) => !/^ *- `[^`]+`: \S/.test(line))).toEqual([]);
 });
+
+test('the internals of keel are left out of the reference, and are still exported', async () => {
+  const keel = await import('../../src/index.js');
+  const section = sections.find((text) => text.startsWith('keel\n'));
+  expect(section).toContain('function startMember(');
+  for (const name of ['asListed', 'beginRestore', 'mustBeEmpty', 'openClientSnapshot', 'restoreMember'] as const) {
+    expect(section).not.toContain(`function ${name}`);
+    expect(keel[name]).toBeTypeOf('function');
+  }
+});
