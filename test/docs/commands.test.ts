@@ -14,6 +14,15 @@ test.each(pages())('%s marks the kind of each code block', (page) => {
   for (const { line, language } of blocksOf(page)) expect(language, `${page}:${line}`).not.toBe('');
 });
 
+test.each(['README.md', 'docs/tutorial.md'])(
+  'the commands of %s have no comments, which zsh takes for arguments',
+  (page) => {
+    const lines = blocksOf(page).flatMap(({ language, text }) => (language === 'sh' ? text.split('\n') : []));
+    expect(lines.length).toBeGreaterThan(4);
+    expect(lines.filter((line) => /(^|\s)#/.test(line))).toEqual([]);
+  },
+);
+
 describe.skipIf(lacking)("the manual's commands", () => {
   const runnable = pages().filter((page) => stepsOf(page).length > 0 && !LONG_PAGES.has(page));
   test('the manual has tested commands on several pages', () => expect(runnable.length).toBeGreaterThan(1));
