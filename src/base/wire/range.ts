@@ -229,13 +229,14 @@ export function encodeRangeChunk(
   return w.finish();
 }
 
-/** Encodes some of a RangeResponse's rows. The parts of all rows, joined in order, are the whole encoding. */
-export function encodeRangeRows(kvs: readonly Buffer[], from: number, to: number): Buffer {
+/** Tags of the fields that have rows: kvs of a range and prev_kv of a put, and prev_kvs of a deletion. */
+export const RowTag = { KVS: 18, PREV_KVS: 26 } as const;
+
+/** Encodes some of the rows of a response. The parts of all rows, joined in order, are their whole encoding. */
+export function encodeRows(tag: number, rows: readonly Buffer[]): Buffer {
   const w = scratch.reset();
-  let bytes = 64;
-  for (let i = from; i < to; i++) bytes += (kvs[i] as Buffer).length + 6;
-  w.reserve(bytes);
-  for (let i = to - 1; i >= from; i--) w.bytes(18, kvs[i] as Buffer);
+  reserveRows(w, rows);
+  writeRows(w, tag, rows);
   return w.finish();
 }
 

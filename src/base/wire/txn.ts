@@ -11,7 +11,6 @@ import {
 } from './delete-range.js';
 import { PutRequest, PutResponse, readPutRequest, readPutResponse, writePutRequest, writePutResponse } from './put.js';
 import {
-  encodeRangeResponse,
   RangeRequest,
   RangeResponse,
   readRangeRequest,
@@ -315,66 +314,77 @@ export function encodeTxnResponse(
   parts: readonly ResponsePart[],
 ): Buffer {
   const w = scratch.reset();
-  writeParts(w, succeeded, parts);
+  writeParts(w, succeeded, parts, null);
   writeHeaderField(w, header);
   return w.finish();
 }
 
 /**
- * Encodes the parts of a TxnResponse before, between and after the rows of its ranges.
- * @param parts ranges only
- * @param sizes bytes of the rows of each, as fields of a RangeResponse
+ * Encodes the bytes of a TxnResponse before, between and after the rows that are sent separately.
+ * @param gaps bytes of these rows as fields, by the part that they belong to
  */
 export function encodeTxnFrames(
   header: ResponseHeader | null,
   succeeded: boolean,
   parts: readonly ResponsePart[],
-  sizes: readonly number[],
+  gaps: ReadonlyMap<object, number>,
 ): Buffer[] {
-  const frames: Buffer[] = [];
-  let before = encodeTxnResponse(header, succeeded, []);
-  for (const [i, part] of parts.entries()) {
-    const { revision, more, count } = part as ResponsePart & { kind: typeof OpKind.RANGE };
-    const after = encodeRangeResponse(null, [], more, count);
-    const w = scratch.reset();
-    // The lengths include the bytes that follow this frame.
-    const mark = -(sizes[i]! + after.length);
-    writeRevisionHeader(w, revision);
-    w.close(OpKind.RANGE * 8 + 2, mark);
-    w.close(26, mark);
-    frames.push(Buffer.concat([before, w.view()]));
-    before = after;
-  }
-  return [...frames, before];
+  const w = scratch.reset();
+  const leftOut: LeftOut = { gaps, cuts: [0] };
+  writeParts(w, succeeded, parts, leftOut);
+  writeHeaderField(w, header);
+  const whole = w.finish();
+  const ends = leftOut.cuts.map((size) => whole.length - size).reverse();
+  return ends.map((end, i) => whole.subarray(ends[i - 1] ?? 0, end));
 }
 
-function writeParts(w: Writer, succeeded: boolean, parts: readonly ResponsePart[]): void {
+interface LeftOut {
+  readonly gaps: ReadonlyMap<object, number>;
+  /** Size of the writer at each gap so far. */
+  readonly cuts: number[];
+}
+
+/** @returns the bytes of the rows that were left out, which the lengths around them must include */
+function writeParts(w: Writer, succeeded: boolean, parts: readonly ResponsePart[], leftOut: LeftOut | null): number {
+  let allGapBytes = 0;
   for (let i = parts.length - 1; i >= 0; i--) {
     const part = parts[i] as ResponsePart;
     const mark = w.size;
+    let gapBytes = 0;
     switch (part.kind) {
       case OpKind.RANGE:
         writeRangeParts(w, part.kvs, part.more, part.count);
+        gapBytes = leaveGap(w, part, leftOut);
         writeRevisionHeader(w, part.revision);
         break;
       case OpKind.PUT:
         if (part.prevKv !== null) w.bytes(18, part.prevKv);
+        gapBytes = leaveGap(w, part, leftOut);
         writeRevisionHeader(w, part.revision);
         break;
       case OpKind.DELETE_RANGE:
         writeRows(w, 26, part.prevKvs);
+        gapBytes = leaveGap(w, part, leftOut);
         w.intField(16, part.deleted);
         writeRevisionHeader(w, part.revision);
         break;
       case OpKind.TXN:
-        writeParts(w, part.succeeded, part.parts);
+        gapBytes = writeParts(w, part.succeeded, part.parts, leftOut);
         writeRevisionHeader(w, 0);
         break;
     }
-    w.close(part.kind * 8 + 2, mark);
-    w.close(26, mark);
+    w.close(part.kind * 8 + 2, mark - gapBytes);
+    w.close(26, mark - gapBytes);
+    allGapBytes += gapBytes;
   }
   w.boolField(16, succeeded);
+  return allGapBytes;
+}
+
+function leaveGap(w: Writer, part: ResponsePart, leftOut: LeftOut | null): number {
+  const bytes = leftOut?.gaps.get(part);
+  if (bytes !== undefined) leftOut?.cuts.push(w.size);
+  return bytes ?? 0;
 }
 
 function writeRevisionHeader(w: Writer, revision: number): void {

@@ -129,7 +129,7 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     breaks: 'a compaction waits until no read is under way',
     edits: [
       {
-        file: 'store/mvcc/read/reads.js',
+        file: 'store/mvcc/read/scheduler.js',
         from: 'older.some((read) => !read.isPlanned)',
         to: 'this.#reads.size > 0',
       },
@@ -139,13 +139,15 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: 'mvcc-compaction-under-reader',
     breaks: 'a compaction deletes rows that a slow reader has yet to take',
-    edits: [{ file: 'store/mvcc/read/large-read.js', from: 'this.view ?? space.backend', to: 'space.backend' }],
+    edits: [{ file: 'store/mvcc/read/row-source.js', from: 'this.view ?? space.backend', to: 'space.backend' }],
     settings: focus([], { ...READERS, loadMs: 8000 }),
   },
   {
     name: 'mvcc-read-waits-at-its-revision',
     breaks: 'a read that has waited for memory goes on at its old revision, which a compaction has passed',
-    edits: [{ file: 'store/mvcc/read/large-read.js', from: 'yield WAIT; this.#pin();', to: 'yield WAIT;' }],
+    edits: [
+      { file: 'store/mvcc/read/large-read.js', from: 'yield WAIT; this.oldest = this.pin();', to: 'yield WAIT;' },
+    ],
     settings: focus([], { members: 1, others: { listers: 1 } }),
     needs: ({ tuning }) => tuning.readMemoryBytes <= 100_000,
   },

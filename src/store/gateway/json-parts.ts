@@ -1,14 +1,15 @@
 import { RingBuffer } from '../../base/util/ring-buffer.js';
-import { RangeResponse } from '../../base/wire/index.js';
+import { KeyValue, Reader, readKeyValueField } from '../../base/wire/index.js';
 import type { PartListener, PartSink } from '../rpc/index.js';
 import type { HttpExchange } from './http.js';
 import { WRITE_BYTES } from './http.js';
 import { toJson } from './json/encode.js';
 
-const ROWS_START = ',"kvs":[';
+/** The empty row of a sample, with the start of its field. */
+const EMPTY_ROW = /(,"(?:kvs|prev_kvs|prev_kv)":\[?)\{\}\]?(?=[,}])/;
 
 /**
- * Answer to a large read, converted to JSON piece by piece as the client reads it. Its HTTP head was sent before.
+ * Large answer, converted to JSON piece by piece as the client reads it. Its HTTP head was sent before.
  *
  *   {"header":{...}   ,"kvs":[{...},{...}   ,{...},{...}   ],"count":"2"}
  */
@@ -16,7 +17,9 @@ export class JsonParts implements PartSink {
   sentBytes = 0;
   readonly #exchange: HttpExchange;
   readonly #listener: PartListener;
-  readonly #frames: readonly string[];
+  /** The text around the rows, with the start of each field of rows between two frames. */
+  readonly #texts: readonly string[];
+  #rowsStart = '';
   readonly #unsent = new RingBuffer<Buffer>(4);
   #hasRows = false;
   #full = false;
@@ -26,7 +29,7 @@ export class JsonParts implements PartSink {
   constructor(exchange: HttpExchange, sample: string, listener: PartListener) {
     this.#exchange = exchange;
     this.#listener = listener;
-    this.#frames = sample.split(`${ROWS_START}{}]`);
+    this.#texts = sample.split(EMPTY_ROW);
   }
 
   get hasUnsent(): boolean {
@@ -34,14 +37,18 @@ export class JsonParts implements PartSink {
   }
 
   frame(index: number): void {
-    this.#add(`${this.#hasRows ? ']' : ''}${this.#frames[index]}`);
+    this.#add(`${this.#hasRows && this.#rowsStart.endsWith('[') ? ']' : ''}${this.#texts[2 * index]}`);
+    this.#rowsStart = this.#texts[2 * index + 1] ?? '';
     this.#hasRows = false;
   }
 
   rows(encoded: Buffer): boolean {
-    // {"kvs":[...]}
-    const json = toJson(RangeResponse, RangeResponse.decode(encoded));
-    this.#add(`${this.#hasRows ? ',' : ROWS_START}${json.slice(ROWS_START.length, -2)}`);
+    const rows: string[] = [];
+    for (const reader = new Reader(encoded); reader.pos < reader.end; ) {
+      reader.tag();
+      rows.push(toJson(KeyValue, readKeyValueField(reader)));
+    }
+    this.#add(`${this.#hasRows ? ',' : this.#rowsStart}${rows.join(',')}`);
     this.#hasRows = true;
     return !this.#full;
   }

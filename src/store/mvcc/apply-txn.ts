@@ -1,14 +1,14 @@
-import { assert } from '../../base/util/assert.js';
 import { decodeKeyValue } from '../../base/wire/key-value.js';
 import type { PutRequest } from '../../base/wire/put.js';
 import type { RequestOp, ResponsePart, TxnRequest } from '../../base/wire/txn.js';
-import { deleteRangePart, OpKind, putPart, rangePart, txnPart } from '../../base/wire/txn.js';
-import { evaluate, evaluateSlices } from './compare.js';
+import { OpKind, txnPart } from '../../base/wire/txn.js';
+import type { PutAnswer } from './answer-rows.js';
+import { refuseRevision } from './check-range.js';
+import { evaluate, evaluateSlices, isQuick } from './compare.js';
 import { deleteRange } from './deletion.js';
 import type { Keyspace } from './keyspace.js';
-import { readRange, readSlices } from './read/blocking.js';
 import type { Slices, Turn } from './slices.js';
-import type { LeaseKeeper, ReadRefusal, TxnResult, WriteRefusal } from './types.js';
+import type { LeaseKeeper, TxnResult, WriteRefusal } from './types.js';
 import type { WriteTxn } from './write-txn.js';
 
 /**
@@ -23,6 +23,7 @@ export interface TxnPath {
 }
 
 const NO_NESTED: readonly TxnPath[] = [];
+const NO_ROWS: readonly Buffer[] = [];
 
 export function* choosePath(space: Keyspace, req: TxnRequest, turn: Turn): Slices<TxnPath> {
   const succeeded = yield* evaluateSlices(space, req.compare, turn);
@@ -33,11 +34,11 @@ export function* choosePath(space: Keyspace, req: TxnRequest, turn: Turn): Slice
 }
 
 /**
- * Chooses the path at once, without a generator, for a transaction that only compares, puts and reads single keys. Most
+ * Chooses the path at once, without a generator, for a transaction that only compares single keys, puts and reads. Most
  * are such, and a generator would add a twentieth to their time. @returns null: the transaction does more
  */
 export function chooseSimplePath(space: Keyspace, req: TxnRequest): TxnPath | null {
-  for (const { rangeEnd } of req.compare) if (rangeEnd !== '') return null;
+  if (!isQuick(req.compare)) return null;
   const succeeded = evaluate(space, req.compare);
   const ops = succeeded ? req.success : req.failure;
   return ops.every(isSimple) ? { succeeded, ops, nested: NO_NESTED } : null;
@@ -57,13 +58,6 @@ export function refusePath(space: Keyspace, leases: LeaseKeeper | null, path: Tx
   return null;
 }
 
-/** Inside a transaction only 0 means the current revision. A negative one counts as compacted, as in etcd. */
-export function refuseRevision(revision: number, currentRev: number, compactRev: number): ReadRefusal | null {
-  if (revision === 0) return null;
-  if (revision > currentRev) return 'future';
-  return revision < compactRev ? 'compacted' : null;
-}
-
 /** Executes a checked path of `chooseSimplePath`. */
 export function executeSimple(txn: WriteTxn, path: TxnPath): TxnResult {
   const parts = path.ops.map((op) => executeOne(txn, op as SimpleOp));
@@ -76,14 +70,12 @@ export function* execute(txn: WriteTxn, path: TxnPath, turn: Turn): Slices<TxnRe
   let next = 0;
   for (const op of path.ops) {
     if (op.kind === OpKind.DELETE_RANGE) {
-      const { revision, deleted, prevKvs } = yield* deleteRange(txn, op.request, turn);
-      parts.push(deleteRangePart(revision, deleted, prevKvs));
+      parts.push(
+        yield* deleteRange(txn, op.request, turn, { kind: op.kind, revision: 0, deleted: 0, prevKvs: NO_ROWS }),
+      );
     } else if (op.kind === OpKind.TXN) {
       const inner = yield* execute(txn, path.nested[next++] as TxnPath, turn);
       parts.push(txnPart(inner.succeeded, inner.parts));
-    } else if (op.kind === OpKind.RANGE && op.request.rangeEnd !== '') {
-      const { revision, kvs, more, count } = yield* readSlices(txn.space, op.request, txn.revision, turn);
-      parts.push(rangePart(revision, kvs, more, count));
     } else if (op.kind !== OpKind.NONE) parts.push(executeOne(txn, op));
   }
   return { revision: txn.revision, succeeded: path.succeeded, parts };
@@ -92,17 +84,14 @@ export function* execute(txn: WriteTxn, path: TxnPath, turn: Turn): Slices<TxnRe
 type SimpleOp = Extract<RequestOp, { kind: typeof OpKind.PUT | typeof OpKind.RANGE }>;
 
 function isSimple(op: RequestOp): boolean {
-  return op.kind === OpKind.PUT || (op.kind === OpKind.RANGE && op.request.rangeEnd === '');
+  return op.kind === OpKind.PUT || op.kind === OpKind.RANGE;
 }
 
 function executeOne(txn: WriteTxn, op: SimpleOp): ResponsePart {
-  if (op.kind === OpKind.PUT) {
-    const prev = executePut(txn, op.request);
-    return putPart(txn.revision, prev);
-  }
-  const result = readRange(txn.space, op.request, txn.revision);
-  assert(typeof result !== 'string', () => `mvcc: a checked range is ${String(result)}`);
-  return rangePart(result.revision, result.kvs, result.more, result.count);
+  if (op.kind === OpKind.PUT) return executePut(txn, op.request, { kind: op.kind, revision: 0, prevKv: null });
+  const part = { kind: op.kind, revision: txn.revision, kvs: NO_ROWS, more: false, count: 0 };
+  txn.answer?.add(txn, op.request, part);
+  return part;
 }
 
 /** Checks a put: its lease first, then its key, as etcd does. */
@@ -114,25 +103,21 @@ export function refusePut(space: Keyspace, leases: LeaseKeeper | null, req: PutR
 
 const EMPTY = Buffer.alloc(0);
 
-/** @returns the previous row, if the request asks for it and there is one */
-export function executePut(txn: WriteTxn, req: PutRequest): Buffer | null {
-  if (!req.prevKv && !req.ignoreValue && !req.ignoreLease) {
-    txn.put(req.key, req.value, req.lease);
-    return null;
-  }
-  const { space } = txn;
-  const entry = space.index.get(req.key);
-  const prev = entry?.isLive ? space.row(entry.main, entry.sub) : null;
+/** Puts a key, and fills in the answer. */
+export function executePut<T extends PutAnswer>(txn: WriteTxn, req: PutRequest, answer: T): T {
+  if (req.prevKv) txn.answer?.addPrevious(txn, req.key, '', answer);
   let { value, lease } = req;
   if (req.ignoreValue || req.ignoreLease) {
+    const entry = txn.space.index.get(req.key);
     // The key existed at the check, but a delete from-key earlier in the same transaction may have removed it: the
     // check for duplicates misses that case (check-txn.ts). etcd panics here; an empty value and no lease do no harm.
-    const kv = prev === null ? null : decodeKeyValue(prev);
+    const kv = entry?.isLive ? decodeKeyValue(txn.space.row(entry.main, entry.sub)) : null;
     if (req.ignoreValue) value = kv?.value ?? EMPTY;
     if (req.ignoreLease) lease = kv?.lease ?? 0n;
   }
   txn.put(req.key, value, lease);
-  return req.prevKv ? prev : null;
+  answer.revision = txn.revision;
+  return answer;
 }
 
 function exists(space: Keyspace, key: string): boolean {

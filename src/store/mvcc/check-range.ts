@@ -2,6 +2,7 @@ import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
 import type { PutRequest } from '../../base/wire/put.js';
 import type { RangeRequest } from '../../base/wire/range.js';
 import { SortOrder, SortTarget } from '../../base/wire/range.js';
+import type { ReadRefusal } from './types.js';
 
 /**
  * Reasons to refuse a request without looking at the store. All have code InvalidArgument and etcd's text:
@@ -41,4 +42,11 @@ export function checkPut(req: PutRequest): CheckRefusal | null {
 
 export function checkDeleteRange(req: DeleteRangeRequest): CheckRefusal | null {
   return req.key === '' ? 'empty-key' : null;
+}
+
+/** Inside a transaction only 0 means the current revision. A negative one counts as compacted, as in etcd. */
+export function refuseRevision(revision: number, currentRev: number, compactRev: number): ReadRefusal | null {
+  if (revision === 0) return null;
+  if (revision > currentRev) return 'future';
+  return revision < compactRev ? 'compacted' : null;
 }

@@ -6,7 +6,26 @@ import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
 import type { Slices, Turn } from './slices.js';
 
-/** Whether all comparisons hold against the current store. */
+/** Reading a row counts as looking at one more key for so many of its bytes. */
+const BYTES_AS_A_KEY = 2048;
+/** Rows that the comparisons of one transaction may read without slices. */
+const QUICK_ROWS_MAX = 4;
+
+/** Whether a comparison needs rows. The index has versions and revisions, but neither values nor leases. */
+export function needsRows({ target }: Compare): boolean {
+  return target !== CompareTarget.VERSION && target !== CompareTarget.CREATE && target !== CompareTarget.MOD;
+}
+
+/** Whether `evaluate` takes little time for these comparisons, whatever the store holds. */
+export function isQuick(compares: readonly Compare[]): boolean {
+  let rows = 0;
+  for (const compare of compares) {
+    if (compare.rangeEnd !== '' || (needsRows(compare) && ++rows > QUICK_ROWS_MAX)) return false;
+  }
+  return true;
+}
+
+/** Whether all comparisons, each of a single key, hold against the current store. */
 export function evaluate(space: Keyspace, compares: readonly Compare[]): boolean {
   for (const compare of compares) if (!holds(space, compare)) return false;
   return true;
@@ -18,12 +37,13 @@ export function* evaluateSlices(space: Keyspace, compares: readonly Compare[], t
   return true;
 }
 
-/** Whether a comparison holds, for a range: for every key in it. */
 function holds(space: Keyspace, compare: Compare): boolean {
-  const entries = space.index.entries(compare.key, rangeEndOf(compare.rangeEnd));
-  return entries.length === 0 ? holdsForNone(compare) : holdsForAll(space, compare, entries);
+  const entry = space.index.get(compare.key);
+  if (!entry?.isLive) return holdsForNone(compare);
+  return needsRows(compare) ? holdsForRow(compare, space.row(entry.main, entry.sub)) : holdsForState(compare, entry);
 }
 
+/** Whether a comparison holds for every key of its range. */
 function* holdsInSlices(space: Keyspace, compare: Compare, turn: Turn): Slices<boolean> {
   const end = rangeEndOf(compare.rangeEnd);
   for (let from = compare.key; ; ) {
@@ -32,7 +52,13 @@ function* holdsInSlices(space: Keyspace, compare: Compare, turn: Turn): Slices<b
     const entries = space.index.entries(from, end, most);
     turn.keys -= entries.length;
     if (entries.length === 0 && from === compare.key) return holdsForNone(compare);
-    if (!holdsForAll(space, compare, entries)) return false;
+    for (const entry of entries) {
+      const row = needsRows(compare) ? space.row(entry.main, entry.sub) : null;
+      if (!(row === null ? holdsForState(compare, entry) : holdsForRow(compare, row))) return false;
+      if (row === null) continue;
+      turn.keys -= Math.ceil(row.length / BYTES_AS_A_KEY);
+      if (turn.keys <= 0) yield;
+    }
     if (end === undefined || entries.length < most) return true;
     from = `${(entries[entries.length - 1] as KeyEntry).key}\0`;
   }
@@ -43,28 +69,16 @@ export function holdsForNone(compare: Compare): boolean {
   return compare.target !== CompareTarget.VALUE && resultHolds(compare.result, orderOf(0, wanted(compare)));
 }
 
-function holdsForAll(space: Keyspace, compare: Compare, entries: readonly KeyEntry[]): boolean {
-  for (const entry of entries) if (!resultHolds(compare.result, orderOfEntry(space, entry, compare))) return false;
-  return true;
-}
-
 /** Whether a comparison holds for the state in a row. */
 export function holdsForRow(compare: Compare, row: Buffer): boolean {
   return resultHolds(compare.result, orderOfRow(row, compare));
 }
 
-/** Compares the key's newest state with the given value: < 0, 0 or > 0. */
-function orderOfEntry(space: Keyspace, entry: KeyEntry, compare: Compare): number {
-  switch (compare.target) {
-    case CompareTarget.VERSION:
-      return orderOf(entry.version, compare.version);
-    case CompareTarget.CREATE:
-      return orderOf(entry.created, compare.createRevision);
-    case CompareTarget.MOD:
-      return orderOf(entry.main, compare.modRevision);
-    default:
-      return orderOfRow(space.row(entry.main, entry.sub), compare);
-  }
+/** Whether a comparison that needs no row holds for the key's newest state. */
+function holdsForState(compare: Compare, { version, created, main }: KeyEntry): boolean {
+  const { target } = compare;
+  const actual = target === CompareTarget.VERSION ? version : target === CompareTarget.CREATE ? created : main;
+  return resultHolds(compare.result, orderOf(actual, wanted(compare)));
 }
 
 function orderOfRow(row: Buffer, compare: Compare): number {

@@ -1,22 +1,28 @@
 import type { DeleteRangeRequest } from '../../base/wire/delete-range.js';
+import type { DeleteAnswer } from './answer-rows.js';
 import type { KeyEntry } from './keys/key-entry.js';
 import { sortInSlices } from './slice-sort.js';
 import type { Slices, Turn } from './slices.js';
 import type { DeleteRangeResult } from './types.js';
 import type { WriteTxn } from './write-txn.js';
 
-/** Deletes a range key by key, in order. */
-export function* deleteRange(txn: WriteTxn, req: DeleteRangeRequest, turn: Turn): Slices<DeleteRangeResult> {
+/** Deletes a range key by key, in order, and fills in the answer. */
+export function* deleteRange<T extends DeleteAnswer>(
+  txn: WriteTxn,
+  req: DeleteRangeRequest,
+  turn: Turn,
+  answer: T,
+): Slices<T> {
   const { rangeEnd } = req;
-  const prevKvs: Buffer[] = [];
-  let deleted = 0;
+  if (req.prevKv) txn.answer?.addPrevious(txn, req.key, rangeEnd, answer);
   for (let from = req.key; ; ) {
     if (turn.keys <= 0) yield;
     const most = turn.keys;
-    const entries = txn.deleteRange(from, rangeEnd, req.prevKv ? prevKvs : null, most);
-    deleted += entries.length;
+    const entries = txn.deleteRange(from, rangeEnd, most);
+    answer.deleted += entries.length;
+    answer.revision = txn.revision;
     turn.keys -= entries.length;
-    if (rangeEnd === '' || entries.length < most) return { revision: txn.revision, deleted, prevKvs };
+    if (rangeEnd === '' || entries.length < most) return answer;
     from = `${(entries[entries.length - 1] as KeyEntry).key}\0`;
   }
 }

@@ -62,10 +62,10 @@ export class Keyspace {
     return this.cache.get(main, sub) ?? this.backend.peek(Bucket.key, scratchRevision(main, sub)) ?? null;
   }
 
-  /** Bytes of one key's row at a revision (<= 0: the current one): 0 if there is none, Infinity if it is not in memory. */
-  bytesInMemory(key: string, revision: number): number {
-    const state = this.index.get(key)?.at(revision <= 0 ? this.currentRev : revision) ?? null;
-    return state === null ? 0 : (this.rowInMemory(state.main, state.sub)?.length ?? Number.POSITIVE_INFINITY);
+  /** Whether the current row of a key is in memory, or the key does not exist. */
+  isInMemory(key: string): boolean {
+    const entry = this.index.get(key);
+    return !entry?.isLive || this.rowInMemory(entry.main, entry.sub) !== null;
   }
 }
 

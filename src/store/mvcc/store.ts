@@ -5,6 +5,7 @@ import type { RangeRequest } from '../../base/wire/range.js';
 import type { RequestOp, TxnRequest } from '../../base/wire/txn.js';
 import { rangePart } from '../../base/wire/txn.js';
 import type { Backend, BackendError } from '../storage/backend/index.js';
+import { AnswerRows, fillIn } from './answer-rows.js';
 import {
   choosePath,
   chooseSimplePath,
@@ -14,6 +15,7 @@ import {
   refusePath,
   refusePut,
 } from './apply-txn.js';
+import { refuseRevision } from './check-range.js';
 import { Compactor } from './compactor.js';
 import { deleteKeys, deleteRange } from './deletion.js';
 import { HASH_OF_NOTHING, HashKvJob, hashRevision } from './hash-kv.js';
@@ -23,7 +25,8 @@ import type { Loaded } from './load.js';
 import { loadKeyspace, Preload } from './load.js';
 import { readRange } from './read/blocking.js';
 import type { Reading } from './read/plan.js';
-import { Reads } from './read/reads.js';
+import { ReadScheduler } from './read/scheduler.js';
+import { readKey } from './read/single-key.js';
 import type { Slices, Turn } from './slices.js';
 import type {
   Caller,
@@ -35,8 +38,10 @@ import type {
   RangeResult,
   ReadCallback,
   ReadRefusal,
+  RowHolder,
   TxnResult,
   WriteRefusal,
+  WriteResult,
 } from './types.js';
 import { WatchHub } from './watch/watch-hub.js';
 import { WriteTxn } from './write-txn.js';
@@ -89,7 +94,8 @@ export class MvccStore {
   readonly #turn: Turn = { keys: 0 };
   /** Called when that transaction is complete, before any read. */
   #then: (() => void) | null = null;
-  readonly #reads: Reads;
+  readonly #reads: ReadScheduler;
+  readonly #answerRows: AnswerRows;
   #woken = false;
   /** A compaction pauses between two steps. */
   #resting = false;
@@ -107,7 +113,8 @@ export class MvccStore {
     this.#attachments = loaded.attachments;
     this.#newRows = loaded.rows;
     this.#compactor = this.#newCompactor();
-    this.#reads = new Reads(options, () => this.#wake());
+    this.#reads = new ReadScheduler(options, () => this.#wake());
+    this.#answerRows = new AnswerRows(this.#reads);
     this.watch = new WatchHub(this.#space, {
       eventLogRevisions: options.eventLogRevisions,
       eventLogBytes: options.eventLogBytes,
@@ -168,14 +175,14 @@ export class MvccStore {
 
   // --- reads ---
 
-  /** Reads outside a transaction, at once. Blocks if a value must be read from the store. */
+  /** Reads at once, and blocks for rows that are not in memory. It is for checks; a member uses `rangeLater`. */
   range(req: RangeRequest): RangeResult | ReadRefusal {
     this.#ranges++;
-    return readRange(this.#space, req, this.#space.currentRev);
+    return readRange(this.#space, req);
   }
 
   /**
-   * Like `range`, without blocking. May call back before it returns.
+   * Reads a range without blocking. May call back before it returns.
    * @param caller checked between slices; once it is over the result is 'abandoned'
    */
   rangeLater(req: RangeRequest, cb: ReadCallback<RangeResult>, caller: Caller = LISTENING): void {
@@ -183,14 +190,15 @@ export class MvccStore {
       this.#waiting.push(() => this.rangeLater(req, cb, caller));
       return;
     }
-    if (req.rangeEnd === '' && this.#reads.admitSmall(this.#space.bytesInMemory(req.key, req.revision), true)) {
-      cb(null, this.range(req));
-      return;
-    }
     this.#ranges++;
+    const space = this.#space;
     // A negative revision is the current one here, and refused in a transaction.
-    const success = [req.revision < 0 ? { ...req, revision: 0 } : req];
-    this.#reads.read(this.#space, { compare: NONE, success, failure: NONE }, caller, (err, result) => {
+    const range = req.revision < 0 ? { ...req, revision: 0 } : req;
+    const atOnce =
+      refuseRevision(range.revision, space.currentRev, space.compactRev) ??
+      readKey(space, range, space.currentRev, this.#reads);
+    if (atOnce !== null) return cb(null, atOnce);
+    this.#reads.read(space, { compare: NONE, success: [range], failure: NONE, within: null }, caller, (err, result) => {
       if (err === null && result === null) return this.rangeLater(req, cb, caller);
       if (result === null || typeof result === 'string') return cb(err, result);
       const { ranges, large } = result;
@@ -206,13 +214,41 @@ export class MvccStore {
       return;
     }
     this.#txns++;
-    const reading: Reading = { compare: req.compare, success: rangesOf(req.success), failure: rangesOf(req.failure) };
+    const reading: Reading = {
+      compare: req.compare,
+      success: rangesOf(req.success),
+      failure: rangesOf(req.failure),
+      within: null,
+    };
     this.#reads.read(this.#space, reading, caller, (err, result) => {
       if (err === null && result === null) return again();
       if (result === null || typeof result === 'string') return cb(err, result);
       const { revision, succeeded, ranges, large } = result;
       const parts = ranges.map(({ kvs, more, count }) => rangePart(revision, kvs, more, count));
-      cb(null, large === undefined ? { revision, succeeded, parts } : { revision, succeeded, parts, large });
+      cb(
+        null,
+        large === undefined
+          ? { revision, succeeded, parts }
+          : { revision, succeeded, parts, large, streamed: parts as RowHolder[] },
+      );
+    });
+  }
+
+  /**
+   * Reads the rows that an apply has left `unread`. Call it before the next apply. May call back before it returns.
+   * The result is 'compacted' if the read had to wait for memory or for a snapshot, and a compaction came meanwhile.
+   */
+  readAnswer<T extends WriteResult>(applied: T, cb: ReadCallback<T>, caller: Caller = LISTENING): void {
+    const { unread } = applied;
+    if (unread === undefined) return cb(null, applied);
+    const reading: Reading = { compare: NONE, success: unread.ranges, failure: NONE, within: unread };
+    this.#reads.read(this.#space, reading, caller, (err, result) => {
+      if (err === null && result === null) return this.whenReadable(() => this.readAnswer(applied, cb, caller));
+      if (result === null || typeof result === 'string') return cb(err, result);
+      const { ranges, large } = result;
+      for (const [i, holder] of unread.holders.entries()) fillIn(holder, ranges[i]!);
+      delete applied.unread;
+      cb(null, large === undefined ? applied : { ...applied, large, streamed: unread.holders });
     });
   }
 
@@ -258,20 +294,19 @@ export class MvccStore {
 
   // --- apply ---
 
-  applyPut(req: PutRequest): PutResult | WriteRefusal {
+  /** @param isAnswered whether a client of this member waits for the result. If not, the result has no rows */
+  applyPut(req: PutRequest, isAnswered = true): PutResult | WriteRefusal {
     const space = this.#space;
     const refusal = refusePut(space, this.#leases, req);
     if (refusal !== null) return refusal;
-    const txn = this.#txn;
-    txn.begin(space, this.watch.isWatched);
-    const prevKv = executePut(txn, req);
-    this.#commit();
-    return { revision: space.currentRev, prevKv };
+    return this.#commit(executePut(this.#openTxn(isAnswered), req, { revision: 0, prevKv: null }));
   }
 
   /** @returns null: not done yet. Nothing else may be applied until `goOn` returns the result, and reads wait */
-  beginDeleteRange(req: DeleteRangeRequest): DeleteRangeResult | null {
-    return this.#begin(deleteRange(this.#txn, req, this.#turn));
+  beginDeleteRange(req: DeleteRangeRequest, isAnswered = true): DeleteRangeResult | null {
+    return this.#run(
+      deleteRange(this.#openTxn(isAnswered), req, this.#turn, { revision: 0, deleted: 0, prevKvs: NONE }),
+    );
   }
 
   /**
@@ -282,29 +317,29 @@ export class MvccStore {
    */
   beginDeleteKeys(keys: string[], then: () => void): DeleteRangeResult | null {
     this.#then = then;
-    return this.#begin(deleteKeys(this.#txn, keys, this.#turn));
+    return this.#run(deleteKeys(this.#openTxn(false), keys, this.#turn));
   }
 
   /** Applies a transaction completely or not at all. @returns as `beginDeleteRange` */
-  beginTxn(req: TxnRequest): TxnResult | WriteRefusal | null {
+  beginTxn(req: TxnRequest, isAnswered = true): TxnResult | WriteRefusal | null {
     this.#txns++;
     const path = chooseSimplePath(this.#space, req);
-    if (path === null) return this.#begin(this.#inSlices(req));
+    if (path === null) return this.#run(this.#inSlices(this.#openTxn(isAnswered), req));
     const refusal = refusePath(this.#space, this.#leases, path);
-    if (refusal !== null) return refusal;
-    this.#txn.begin(this.#space, this.watch.isWatched);
-    const result = executeSimple(this.#txn, path);
-    this.#commit();
-    return result;
+    return refusal ?? this.#commit(executeSimple(this.#openTxn(isAnswered), path));
   }
 
-  *#inSlices(req: TxnRequest): Slices<TxnResult | WriteRefusal> {
+  *#inSlices(txn: WriteTxn, req: TxnRequest): Slices<TxnResult | WriteRefusal> {
     const path = yield* choosePath(this.#space, req, this.#turn);
-    return refusePath(this.#space, this.#leases, path) ?? (yield* execute(this.#txn, path, this.#turn));
+    return refusePath(this.#space, this.#leases, path) ?? (yield* execute(txn, path, this.#turn));
   }
 
-  #begin<T extends Applied>(work: Slices<T>): T | null {
-    this.#txn.begin(this.#space, this.watch.isWatched);
+  #openTxn(isAnswered: boolean): WriteTxn {
+    this.#txn.begin(this.#space, this.watch.isWatched, isAnswered ? this.#answerRows : null);
+    return this.#txn;
+  }
+
+  #run<T extends Applied>(work: Slices<T>): T | null {
     this.#open = work;
     return this.goOn();
   }
@@ -318,7 +353,7 @@ export class MvccStore {
       return null;
     }
     this.#open = null;
-    this.#commit();
+    this.#commit(value);
     const then = this.#then;
     this.#then = null;
     then?.();
@@ -382,7 +417,7 @@ export class MvccStore {
     return this.#woken;
   }
 
-  /** Called now and then, to end waiting reads whose callers have left and to renew the budget of small ones. */
+  /** Called now and then, to end waiting reads whose callers have left. */
   tick(): void {
     this.#reads.tick();
   }
@@ -499,13 +534,16 @@ export class MvccStore {
     this.onClose?.();
   }
 
-  #commit(): void {
+  #commit<T extends Applied | PutResult>(result: T): T {
+    const unread = this.#answerRows.take();
+    if (unread !== null) (result as WriteResult).unread = unread;
     const count = this.#txn.commit();
     const rows = count + (this.#txn.putBytes - this.#countedBytes) / BYTES_AS_A_ROW;
     this.#countedBytes = this.#txn.putBytes;
     this.#newRows += rows;
     this.#rowsSinceWalk += rows;
     if (count > 0) this.watch.notify(this.#txn.recordsChanges ? this.#txn.changes : null);
+    return result;
   }
 
   #wake(): void {
@@ -544,6 +582,7 @@ function resolve(options: MvccOptions): ResolvedOptions {
     eventLogRevisions: options.eventLogRevisions ?? 4096,
     eventLogBytes: options.eventLogBytes ?? 16 << 20,
     readMemoryBytes: options.readMemoryBytes ?? 256 << 20,
+    oneReadBytesMax: options.oneReadBytesMax ?? Number.POSITIVE_INFINITY,
     readSliceKeys: options.readSliceKeys ?? 1000,
     readPieceBytes: options.readPieceBytes ?? 512 << 10,
     sliceRows: options.sliceRows ?? 1000,

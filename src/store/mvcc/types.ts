@@ -1,3 +1,4 @@
+import type { RangeRequest } from '../../base/wire/range.js';
 import type { ResponsePart } from '../../base/wire/txn.js';
 import type { WatchId } from '../../base/wire/watch.js';
 import type { BackendError } from '../storage/backend/index.js';
@@ -7,8 +8,8 @@ export type ReadRefusal = 'compacted' | 'future';
 /** Reason why an applied write changes nothing. */
 export type WriteRefusal = ReadRefusal | 'lease-not-found' | 'key-not-found';
 
-/** Reason why a large read was given up: its caller left, or the answer would not fit into a message. */
-export type ReadAbortReason = 'abandoned' | 'too-large';
+/** Reason why a large read was given up: its caller left, the answer would not fit into a message, or the read into memory. */
+export type ReadAbortReason = 'abandoned' | 'too-large' | 'no-memory';
 
 /** Gets an error or a result; with neither, the content was replaced: read again. */
 export type ReadCallback<T> = (err: BackendError | null, result: T | ReadRefusal | ReadAbortReason | null) => void;
@@ -34,14 +35,17 @@ export type RowsCallback = (err: BackendError | null, rows: readonly Buffer[]) =
 
 /** Rows of a large answer, which are read as they are asked for. Compactions and snapshots do not change them. */
 export interface LargeRows {
-  /** Bytes of the rows of each range, as fields of a RangeResponse. */
+  /** Bytes of the rows of each range, as fields of the response. */
   readonly sizes: readonly number[];
   /** Other clients wait for the memory that this answer holds. */
   readonly isWanted: boolean;
   /** Reads the next rows, all of one range. They may share a large buffer: copy a row to keep it. One call at a time, and none after the last row. */
   next(cb: RowsCallback): void;
-  /** Gives the memory to the next reader. The receiver must call it, also after the last row. Idempotent. */
-  close(): void;
+  /**
+   * Gives the memory to the next reader. The receiver must call it, also after the last row. Idempotent.
+   * @param hasStalled the client has stopped reading
+   */
+  close(hasStalled?: boolean): void;
 }
 
 /** Answer to a range. Rows are marshalled KeyValues, to be spliced into a response; their bytes must not be changed. */
@@ -58,26 +62,48 @@ export interface RangeResult {
   readonly large?: LargeRows;
 }
 
-export interface PutResult {
+/** Part of an answer that takes rows. */
+export type RowHolder =
+  | { kvs: readonly Buffer[]; more: boolean; count: number }
+  | { prevKv: Buffer | null }
+  | { prevKvs: readonly Buffer[] };
+
+/** Ranges whose rows belong into the answer to the write of revision `main`. Range `i` sees its first `subs[i]` changes. */
+export interface UnreadRows {
+  readonly main: number;
+  readonly ranges: RangeRequest[];
+  readonly subs: number[];
+  readonly holders: RowHolder[];
+}
+
+/** Answer that may lack rows. */
+export interface WriteResult {
+  /** Set by an apply that has left rows for `MvccStore.readAnswer`. */
+  unread?: UnreadRows;
+  /** Rows of a large answer, in place of those in the result. See `Caller.delivery`. */
+  readonly large?: LargeRows;
+  /** Parts of the result to which the ranges of `large` belong, in order. */
+  readonly streamed?: readonly RowHolder[];
+}
+
+export interface PutResult extends WriteResult {
   readonly revision: number;
   /** null: not asked for, or the key is new. */
   readonly prevKv: Buffer | null;
 }
 
-export interface DeleteRangeResult {
+export interface DeleteRangeResult extends WriteResult {
   readonly revision: number;
   readonly deleted: number;
   /** Previous rows in key order; empty unless requested. */
   readonly prevKvs: readonly Buffer[];
 }
 
-export interface TxnResult {
+export interface TxnResult extends WriteResult {
   readonly revision: number;
   readonly succeeded: boolean;
   /** Results in the order of the operations of the chosen branch. */
   readonly parts: readonly ResponsePart[];
-  /** Rows of a large read-only transaction, in place of the `kvs` of its parts. See `Caller.delivery`. */
-  readonly large?: LargeRows;
 }
 
 export interface HashKvResult {
@@ -127,6 +153,8 @@ export interface MvccOptions {
   readonly eventLogBytes?: number;
   /** Memory of all reads outside the log, in bytes. Default 256 MiB. */
   readonly readMemoryBytes?: number;
+  /** Memory above which a single read is refused, in bytes. Default: no limit. */
+  readonly oneReadBytesMax?: number;
   /** Approximate number of keys that such a read looks at in one turn. Default 1000. */
   readonly readSliceKeys?: number;
   /** Bytes of rows that such a read fetches and delivers at a time. Default 512 KiB. */

@@ -1,6 +1,7 @@
 import { assert } from '../../base/util/assert.js';
 import { encodeKeyValue, makeKeyValue, scratchKeyOnly, scratchKeyValue } from '../../base/wire/key-value.js';
 import { Bucket } from '../storage/backend/index.js';
+import type { AnswerRows } from './answer-rows.js';
 import { Change } from './change.js';
 import type { KeyEntry, State } from './keys/key-entry.js';
 import type { Keyspace } from './keyspace.js';
@@ -27,6 +28,9 @@ export class WriteTxn {
     this.#leases = leases;
   }
 
+  /** Collects the rows for the answer; null if no client of this member waits for it. */
+  answer: AnswerRows | null = null;
+
   /** Counters since the start, for metrics. */
   puts = 0;
   deletes = 0;
@@ -38,10 +42,11 @@ export class WriteTxn {
   }
 
   /** @param recordsChanges whether `changes` will be read */
-  begin(space: Keyspace, recordsChanges: boolean): void {
+  begin(space: Keyspace, recordsChanges: boolean, answer: AnswerRows | null): void {
     assert(this.#space === null, 'mvcc: a transaction within a transaction');
     this.#space = space;
     this.#recordsChanges = recordsChanges;
+    this.answer = answer;
     this.#count = 0;
     this.#changes = NO_CHANGES;
   }
@@ -49,6 +54,11 @@ export class WriteTxn {
   /** Revision of the store as this transaction sees it: the next one as soon as something has changed. */
   get revision(): number {
     return this.space.currentRev + (this.#count > 0 ? 1 : 0);
+  }
+
+  /** Number of the changes so far. */
+  get count(): number {
+    return this.#count;
   }
 
   get space(): Keyspace {
@@ -92,17 +102,13 @@ export class WriteTxn {
 
   /**
    * Deletes a range.
-   * @param rows receives the deleted rows, if given
    * @param max stops after the index leaf in which this number is reached; default all
    * @returns the deleted keys
    */
-  deleteRange(key: string, rangeEnd: string, rows: Buffer[] | null, max?: number): readonly KeyEntry[] {
+  deleteRange(key: string, rangeEnd: string, max?: number): readonly KeyEntry[] {
     const { space } = this;
     const entries = space.index.entries(key, rangeEndOf(rangeEnd), max);
-    for (const entry of entries) {
-      if (rows !== null) rows.push(space.row(entry.main, entry.sub));
-      this.#delete(entry);
-    }
+    for (const entry of entries) this.#delete(entry);
     return entries;
   }
 

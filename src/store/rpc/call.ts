@@ -14,7 +14,7 @@ export interface AnswerEnv {
   failed(err: Error, remote?: string): Status;
 }
 
-/** Response to a large read, without its rows. */
+/** Large response without its rows. */
 export interface ResponseOutline {
   /** Encoded parts before, between and after the rows of its ranges. */
   readonly frames: readonly Buffer[];
@@ -28,7 +28,7 @@ export interface PartSink {
   readonly sentBytes: number;
   readonly hasUnsent: boolean;
   frame(index: number): void;
-  /** Takes rows as fields of a RangeResponse. @returns false if the next ones should wait for onDrain */
+  /** Takes rows as fields of the response. @returns false if the next ones should wait for onDrain */
   rows(encoded: Buffer): boolean;
   end(): void;
   /** Breaks the response off, so that the client sees an error. */

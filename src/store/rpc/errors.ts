@@ -54,6 +54,15 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
     code: Code.RESOURCE_EXHAUSTED,
     message: 'grpc: trying to send message larger than max (2 GiB): read the range in pages, with a limit',
   },
+  ERR_READ_TOO_LARGE: {
+    code: Code.RESOURCE_EXHAUSTED,
+    message:
+      "keel: the answer does not fit the member's memory budget: read fewer keys at a time, unsorted and uncompressed",
+  },
+  ERR_APPLIED_WITHOUT_ANSWER: {
+    code: Code.RESOURCE_EXHAUSTED,
+    message: "keel: the write was applied, but its answer exceeds 2 GiB or the member's memory budget",
+  },
   ERR_NO_SPACE: etcd(Code.RESOURCE_EXHAUSTED, 'mvcc: database space exceeded'),
   ERR_CORRUPT: etcd(Code.DATA_LOSS, 'corrupt cluster'),
   ERR_NOT_CAPABLE: etcd(Code.FAILED_PRECONDITION, 'not capable'),

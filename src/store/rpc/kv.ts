@@ -3,23 +3,28 @@ import type {
   DeleteRangeRequest,
   PutRequest,
   RangeRequest,
+  ResponsePart,
   TxnRequest,
 } from '../../base/wire/index.js';
 import {
   CompactionResponse,
+  EMPTY,
   encodeDeleteRangeResponse,
   encodePutResponse,
   encodeRangeFrames,
   encodeRangeResponse,
+  encodeRows,
   encodeTxnFrames,
   encodeTxnResponse,
   KV,
+  OpKind,
+  RowTag,
 } from '../../base/wire/index.js';
-import type { DeleteRangeResult, PutResult, RangeResult, TxnResult } from '../mvcc/index.js';
+import type { DeleteRangeResult, LargeRows, PutResult, RangeResult, TxnResult } from '../mvcc/index.js';
 import { checkDeleteRange, checkPut, checkRange, checkTxn } from '../mvcc/index.js';
 import type { MemberApi } from '../server/index.js';
 import { putCost, txnCost } from '../server/index.js';
-import type { UnaryCall } from './call.js';
+import type { ResponseOutline, UnaryCall } from './call.js';
 import { CHECK_STATUS } from './errors.js';
 import { headerOf } from './header.js';
 import { LargeAnswer } from './large-answer.js';
@@ -37,7 +42,7 @@ export const kvRoutes: Route[] = [
   unary(KV.Compact, 'root', compact),
 ];
 
-const ONE_EMPTY_ROW = [Buffer.alloc(0)];
+const ONE_EMPTY_ROW = [EMPTY];
 
 function range(member: MemberApi, request: RangeRequest, call: UnaryCall): void {
   const refused = checkRange(request);
@@ -49,11 +54,10 @@ function encodeRange(member: MemberApi, result: RangeResult, call: UnaryCall): B
   const { kvs, more, count, large } = result;
   const header = headerOf(member, result.revision);
   if (large === undefined) return encodeRangeResponse(header, kvs, more, count);
-  new LargeAnswer(call, large).start({
+  return replyInParts(call, large, [RowTag.KVS], {
     frames: encodeRangeFrames(header, more, count),
     sample: () => encodeRangeResponse(header, ONE_EMPTY_ROW, more, count),
   });
-  return null;
 }
 
 function put(member: MemberApi, request: PutRequest, call: UnaryCall): void {
@@ -63,8 +67,14 @@ function put(member: MemberApi, request: PutRequest, call: UnaryCall): void {
   member.put(request, call.request, call, call.answer(encodePut));
 }
 
-function encodePut(member: MemberApi, result: PutResult): Buffer {
-  return encodePutResponse(headerOf(member, result.revision), result.prevKv);
+function encodePut(member: MemberApi, { revision, prevKv, large }: PutResult, call: UnaryCall): Buffer | null {
+  const header = headerOf(member, revision);
+  const response = encodePutResponse(header, prevKv);
+  if (large === undefined) return response;
+  return replyInParts(call, large, [RowTag.KVS], {
+    frames: [response, EMPTY],
+    sample: () => encodePutResponse(header, EMPTY),
+  });
 }
 
 function deleteRange(member: MemberApi, request: DeleteRangeRequest, call: UnaryCall): void {
@@ -73,8 +83,15 @@ function deleteRange(member: MemberApi, request: DeleteRangeRequest, call: Unary
   member.deleteRange(request, call.request, call, call.answer(encodeDeleteRange));
 }
 
-function encodeDeleteRange(member: MemberApi, result: DeleteRangeResult): Buffer {
-  return encodeDeleteRangeResponse(headerOf(member, result.revision), result.deleted, result.prevKvs);
+function encodeDeleteRange(member: MemberApi, result: DeleteRangeResult, call: UnaryCall): Buffer | null {
+  const { deleted, prevKvs, large } = result;
+  const header = headerOf(member, result.revision);
+  const response = encodeDeleteRangeResponse(header, deleted, prevKvs);
+  if (large === undefined) return response;
+  return replyInParts(call, large, [RowTag.PREV_KVS], {
+    frames: [response, EMPTY],
+    sample: () => encodeDeleteRangeResponse(header, deleted, ONE_EMPTY_ROW),
+  });
 }
 
 function txn(member: MemberApi, request: TxnRequest, call: UnaryCall): void {
@@ -88,15 +105,33 @@ function encodeTxn(member: MemberApi, result: TxnResult, call: UnaryCall): Buffe
   const { succeeded, parts, large } = result;
   const header = headerOf(member, result.revision);
   if (large === undefined) return encodeTxnResponse(header, succeeded, parts);
-  new LargeAnswer(call, large).start({
-    frames: encodeTxnFrames(header, succeeded, parts, large.sizes),
-    sample: () =>
-      encodeTxnResponse(
-        header,
-        succeeded,
-        parts.map((part) => ({ ...part, kvs: ONE_EMPTY_ROW })),
-      ),
+  const { streamed = [] } = result;
+  const gaps = new Map(streamed.map((part, i) => [part, large.sizes[i] as number]));
+  const tags = streamed.map((part) => ('prevKvs' in part ? RowTag.PREV_KVS : RowTag.KVS));
+  return replyInParts(call, large, tags, {
+    frames: encodeTxnFrames(header, succeeded, parts, gaps),
+    sample: () => encodeTxnResponse(header, succeeded, withEmptyRows(parts, gaps)),
   });
+}
+
+/** Copies the parts of a transaction's answer, with one empty row in each gap. */
+function withEmptyRows(parts: readonly ResponsePart[], gaps: ReadonlyMap<object, number>): ResponsePart[] {
+  return parts.map((part) => {
+    if (part.kind === OpKind.TXN) return { ...part, parts: withEmptyRows(part.parts, gaps) };
+    return gaps.has(part) ? { ...part, kvs: ONE_EMPTY_ROW, prevKv: EMPTY, prevKvs: ONE_EMPTY_ROW } : part;
+  });
+}
+
+/** Sends a large answer. @param tags of the field that has the rows, for each of its ranges */
+function replyInParts(call: UnaryCall, rows: LargeRows, tags: readonly number[], outline: ResponseOutline): null {
+  const answer = new LargeAnswer(call.env, call.remote, rows, (piece, range) =>
+    encodeRows(tags[range] as number, piece),
+  );
+  let bytes = 0;
+  for (const frame of outline.frames) bytes += frame.length;
+  for (const size of rows.sizes) bytes += size;
+  if (call.isOver) rows.close();
+  else answer.start(call.replyInParts(outline, bytes, answer));
   return null;
 }
 

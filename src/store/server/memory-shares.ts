@@ -51,8 +51,9 @@ export function memoryShares(budget = 0) {
     levelCache: share(48, 8 * MiB),
     levelScan: share(128, 4 * MiB),
 
-    /** All ranges and read-only transactions in progress. */
+    /** All reads in progress. A single one may exceed that, up to the size at which it is refused. */
     reads: share(12, 256 * MiB),
+    oneRead: Math.max(16 * MiB, share(4)),
     /** Unsent answers and events of one connection, and all that the connections of clients hold together. */
     connection: share(96, 8 * MiB),
     connections: share(4, 512 * MiB),

@@ -26,7 +26,7 @@ function finish<T extends DeleteRangeResult | TxnResult = DeleteRangeResult>(
     const result = it.store.goOn<T>();
     if (result === null) continue;
     it.backend.setApplied(++it.applied, 1);
-    return { result, slices };
+    return { result: it.answer(result), slices };
   }
 }
 

@@ -157,6 +157,18 @@ describe('a compaction with concurrent readers', () => {
     expect(all.map((one) => got.get(one))).toEqual([...wanted, ...wanted, ...wanted]);
   });
 
+  it('leaves a reader of an older revision its rows, also if it compacts no further than the store was at that read', () => {
+    const subject = filled();
+    const revision = subject.store.currentRev;
+    fill(subject, 'b');
+    const wanted = plainRange(subject.store.range(range({ ...ALL, revision })));
+    const asked = ask(subject, { revision }, streamed('a'));
+    subject.apply((store) => store.applyCompact(store.currentRev));
+    subject.loop.run();
+    expect(subject.store.compactedRows).toBe(KEYS);
+    expect(take(subject, asked)).toEqual(wanted);
+  });
+
   it('does not wait for queued reads, and a queued read of the current revision runs later', () => {
     const subject = filled({ readMemoryBytes: 3_500_000 });
     const revision = subject.store.currentRev;
@@ -178,7 +190,7 @@ describe('a compaction with concurrent readers', () => {
       compare: [compare({ ...ALL, target: 3, targetUnion: 7, value: Buffer.from('a'.repeat(250)) })],
       success: [opRange(ALL), opRange({ ...ALL, revision: 20 }), opRange({ ...ALL, keysOnly: true })],
     });
-    const wanted = plainTxn(subject.store.applyTxn(req));
+    const wanted = plainTxn(subject.apply((store) => store.applyTxn(req)));
     let got: unknown;
     subject.store.txnLater(req, (_err, result) => {
       got = plainTxn(result as TxnResult);
@@ -219,7 +231,61 @@ describe('a compaction with concurrent readers', () => {
   });
 });
 
+it('a small read whose rows arrive after a snapshot has begun to replace them is answered from the snapshot', () => {
+  const [subject, leader] = [filled(), filled()];
+  fill(leader, 'b');
+  const snapshot = leader.snapshot(subject.loop);
+  const asked = ask(subject, { limit: 2 });
+  subject.restore(snapshot);
+  expect(plainRange(asked.result!)).toEqual(plainRange(leader.store.range(range({ ...ALL, limit: 2 }))));
+});
+
+describe('reads beside clients that have stopped reading their lists', () => {
+  /** Fills the budget with lists of 50 pieces, and lets more of them wait. */
+  function crowded(): { subject: TestStore; frozen: Asked[] } {
+    const subject = filled({ readMemoryBytes: 600_000, readPieceBytes: 16_000 });
+    const frozen = Array.from({ length: 12 }, (_, i) => ask(subject, {}, streamed(`${i}`)));
+    subject.loop.run();
+    expect(answered(frozen)).toBeLessThan(8);
+    return { subject, frozen };
+  }
+
+  it.each(['another client', '0'])(
+    'are answered one after the other if they are pages, for the client %j',
+    (remote) => {
+      const { subject } = crowded();
+      const pages = [1, 2, 3].map(() => ask(subject, { limit: 120 }, streamed(remote)));
+      for (const page of pages) {
+        subject.loop.run();
+        expect(take(subject, page)).toEqual(plainRange(subject.store.range(range({ ...ALL, limit: 120 }))));
+      }
+    },
+  );
+
+  it('get the memory of a stalled list before the older lists that wait, which may have stalled too', () => {
+    const { subject, frozen } = crowded();
+    const list = ask(subject, {}, streamed('late'));
+    subject.loop.run();
+    const holders = frozen.filter(({ result }) => result !== undefined);
+    for (const stalled of holders.slice(0, 2)) {
+      if (list.result === undefined) largeOf(stalled).close(true);
+      subject.loop.run();
+    }
+    expect(answered([list])).toBe(1);
+  });
+});
+
 describe('large reads', () => {
+  it('are refused if one of them alone needs more than the limit, as a sort by value may', () => {
+    const subject = filled({ oneReadBytesMax: 500_000, readPieceBytes: 16_000 });
+    const all = [
+      { sortTarget: 4, sortOrder: 1 },
+      { sortTarget: 3, sortOrder: 1 },
+    ].map((init) => ask(subject, init, streamed('a')));
+    subject.loop.run();
+    expect(all.map(({ result }) => result)).toMatchObject(['no-memory', { count: KEYS }]);
+  });
+
   it('of one client take at most a quarter of the budget, beside those of other clients and small reads', () => {
     const subject = filled(EIGHT_FOR_A_CLIENT);
     const many = Array.from({ length: 20 }, () => ask(subject, {}, streamed('a')));
@@ -248,7 +314,7 @@ describe('large reads', () => {
     const subject = filled(EIGHT_FOR_A_CLIENT);
     const all = Array.from({ length: 50 }, (_, i) => ask(subject, {}, streamed(`${i}`)));
     subject.loop.run();
-    expect([answered(all), largeOf(all[0]!).isWanted]).toEqual([34, true]);
+    expect([answered(all), largeOf(all[0]!).isWanted]).toEqual([35, true]);
   });
 
   it('wait for memory, client by client, if their callers keep them whole', () => {
@@ -330,11 +396,7 @@ describe('large reads', () => {
     subject.loop.run();
     caller.isOver = true;
     subject.store.tick();
-    expect(all.slice(7).map(({ result }) => typeof result === 'string' && result)).toEqual([
-      false,
-      'abandoned',
-      'abandoned',
-    ]);
+    expect([answered(all), all.filter(({ result }) => result === 'abandoned').length]).toEqual([10, 2]);
   });
 
   it('that are being sent outlast the installation of a snapshot', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { piecesToReadAhead } from '../../../src/store/mvcc/read/read-ahead.js';
 
-const LIMITS = { readMemoryBytes: 64 << 20, readSliceKeys: 1000, readPieceBytes: 512 << 10 };
+const LIMITS = { oneReadBytesMax: 1e9, readMemoryBytes: 64 << 20, readSliceKeys: 1000, readPieceBytes: 512 << 10 };
 
 /** How many of four pieces of 1,000 rows are read ahead, if the n-th key has this revision. */
 function readAhead(revision: (n: number) => [main: number, sub: number]): number {

@@ -206,7 +206,7 @@ describe('a big range', () => {
         opRange({ key: 'a', revision: 2 }),
       ],
     });
-    const wanted = plainTxn(subject.store.applyTxn(req));
+    const wanted = plainTxn(subject.answer(subject.store.applyTxn(req)));
     const answers: unknown[] = [];
     subject.store.txnLater(req, (err, result) => answers.push(err, plainTxn(result!)));
     for (let i = 0; answers.length === 0 && i < 50; i++) {
@@ -236,7 +236,7 @@ describe('a big range', () => {
         opRange({ key: 'a' }),
       ],
     });
-    const wanted = plainTxn(subject.store.applyTxn(req));
+    const wanted = plainTxn(subject.answer(subject.store.applyTxn(req)));
     const answers: unknown[] = [];
     subject.store.txnLater(req, (err, result) => answers.push(err, plainTxn(result!)));
     expect(answers).toEqual([]);
@@ -255,7 +255,7 @@ describe('a big range', () => {
     subject.apply((store) => store.applyPut(put('more')));
     subject.restore(snapshot, () => expect(answers).toEqual([]));
     for (let i = 0; i < 10; i++) subject.store.step();
-    expect(answers).toEqual([plainTxn(subject.store.applyTxn(req))]);
+    expect(answers).toEqual([plainTxn(subject.answer(subject.store.applyTxn(req)))]);
   });
 
   it('is given up between two slices when its caller is gone, and compaction continues', () => {

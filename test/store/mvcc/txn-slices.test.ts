@@ -30,7 +30,7 @@ function applied(it: TestStore, req: Parameters<TestStore['store']['beginTxn']>[
   let result = it.store.beginTxn(req);
   for (; result === null; turns++) result = it.store.goOn<TxnResult>();
   it.backend.setApplied(++it.applied, 1);
-  return [plainTxn(result), turns];
+  return [plainTxn(it.answer(result)), turns];
 }
 
 describe('a transaction that writes, over many turns', () => {
@@ -41,12 +41,12 @@ describe('a transaction that writes, over many turns', () => {
     ['the past', opRange({ ...ALL, revision: 250 })],
     ['keys by value, from the last', opRange({ ...ALL, keysOnly: true, sortTarget: 4, sortOrder: 2 })],
     ['a filter and a limit', opRange({ ...ALL, minModRevision: 200, limit: 50 })],
-  ])('gives the same result for %s as in one turn', (_what, op) => {
+  ])('spends no turn on %s, and gives the same result as in one turn', (_what, op) => {
     const req = txn({ success: [opPut('k0'), opDel('k1100', 'k1110'), op, opTxn({ success: [op] }), opPut('k9')] });
     const [inOne] = applied(filled(1_000_000), req);
     const [inMany, turns] = applied(filled(10), req);
     expect(inMany).toEqual(inOne);
-    expect(turns).toBeGreaterThan(4);
+    expect(turns).toBeLessThan(3);
   });
 
   it('reads what a range outside of it reads', () => {
@@ -98,7 +98,7 @@ describe('comparisons of a read-only transaction', () => {
         const one = compare({ ...what, ...where });
         // The last range makes it too big for one turn.
         const req = txn({ compare: [one], success: [opRange(ALL)], failure: [opRange({ ...ALL, keysOnly: true })] });
-        const atOnce = plainTxn(test.store.applyTxn(req));
+        const atOnce = plainTxn(test.apply((store) => store.applyTxn(req)));
         const answers: unknown[] = [];
         test.store.txnLater(req, (err, result) => answers.push(err, plainTxn(result!)));
         expect(answers).toEqual([]);

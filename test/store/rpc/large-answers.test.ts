@@ -2,13 +2,12 @@ import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { nullLogger } from '../../../src/base/util/log.js';
-import { RangeResponse, TxnResponse } from '../../../src/base/wire/index.js';
+import { DeleteRangeResponse, PutResponse, RangeResponse, TxnResponse } from '../../../src/base/wire/index.js';
 import { toJson } from '../../../src/store/gateway/json/encode.js';
 import type { LargeRows } from '../../../src/store/mvcc/index.js';
-import type { PartListener, PartSink } from '../../../src/store/rpc/index.js';
 import { LargeAnswer } from '../../../src/store/rpc/large-answer.js';
 import { encode } from '../../support/etcd-proto.js';
-import { FakeTimers, FakeUnary } from './support/fake.js';
+import { FakeTimers } from './support/fake.js';
 import { framed, H2Client } from './support/h2-client.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
@@ -103,22 +102,68 @@ describe('a large answer of a member', () => {
   });
 });
 
+describe('a large answer to a write', () => {
+  const BIG = Buffer.alloc(700_000, 'v');
+  const bytes = (text: string): Buffer => Buffer.from(text);
+  const PUT = { key: bytes('a'), prev_kv: true };
+  const DELETE = { key: bytes('b'), range_end: bytes('d'), prev_kv: true };
+  const LIST = { request_range: { key: bytes('a'), range_end: bytes('z') } };
+  const TXN = {
+    success: [
+      LIST,
+      { request_put: PUT },
+      { request_txn: { success: [{ request_delete_range: DELETE }, { request_put: { key: bytes('e') } }] } },
+      { request_range: { key: bytes('e') } },
+      { request_range: { key: bytes('x'), range_end: bytes('y') } },
+      LIST,
+    ],
+  };
+  const asJson = (request: object): string =>
+    JSON.stringify(request, (_, value) =>
+      value?.type === 'Buffer' ? Buffer.from(value.data).toString('base64') : value,
+    );
+  /** Names the rows of an answer by their keys. A capital letter stands for a row with the large value. */
+  const rowsOf = (json: string): string =>
+    [...json.matchAll(/"key":"(.{4})"[^}]*/g)]
+      .map(([row, key]) => (row.includes(BIG.toString('base64')) ? atob(key!).toUpperCase() : atob(key!)))
+      .join('');
+
+  test.each([
+    ['Put', PUT, PutResponse, 'A'],
+    ['DeleteRange', DELETE, DeleteRangeResponse, 'BC'],
+    ['Txn', TXN, TxnResponse, 'ABCABCeae'],
+  ] as const)('is the same by gRPC and as JSON: %s', async (rpc, request, codec, rows) => {
+    const answers: string[] = [];
+    for (const isJson of [false, true]) {
+      const member = await startTestMember();
+      const client = new H2Client(member.endpoint);
+      for (const key of 'abc') await client.unary(`${KV}/Put`, encode('PutRequest', { key: bytes(key), value: BIG }));
+      if (isJson) {
+        const url = `http://${member.endpoint}/v3/kv/${rpc.toLowerCase()}`;
+        answers.push(await (await fetch(url, { method: 'POST', body: asJson(request) })).text());
+      } else {
+        const [message] = (await client.unary(`${KV}/${rpc}`, encode(`${rpc}Request`, request))).messages as [Buffer];
+        expect(codec.encode(codec.decode(message) as never).equals(message)).toBe(true);
+        answers.push(toJson(codec, codec.decode(message)));
+      }
+      client.close();
+      await member.stop();
+    }
+    const [byGrpc, byJson] = answers.map((json) => json.replace(/"cluster_id":"\d+","member_id":"\d+"/, ''));
+    expect([rowsOf(byGrpc!), byGrpc === byJson]).toEqual([rows, true]);
+  });
+});
+
 describe('the progress of a large answer', () => {
   /** Starts an answer whose transport is always full. */
   function started(isWanted: boolean) {
     const timers = new FakeTimers();
     const seen = { sentBytes: 0, hasUnsent: true, aborted: false, closed: false };
-    class Call extends FakeUnary {
-      override replyInParts(_outline: unknown, _bytes: number, _listener: PartListener): PartSink {
-        const abort = (): void => void (seen.aborted = true);
-        return Object.assign(seen, { frame: () => {}, rows: () => false, end: () => {}, abort });
-      }
-    }
-    const call = new Call(Buffer.alloc(0));
-    call.env = { timers, log: nullLogger } as never;
+    const abort = (): void => void (seen.aborted = true);
     const close = (): void => void (seen.closed = true);
     const rows: LargeRows = { sizes: [1e9], isWanted, next: (cb) => cb(null, [Buffer.alloc(9)]), close };
-    new LargeAnswer(call, rows).start({ frames: [], sample: () => Buffer.alloc(0) });
+    const answer = new LargeAnswer({ timers, log: nullLogger } as never, '', rows, (piece) => Buffer.concat(piece));
+    answer.start(Object.assign(seen, { frame: () => {}, rows: () => false, end: () => {}, abort }));
     /** @returns whether the answer was broken off */
     const run = (seconds: number, bytesPerSecond: number): boolean => {
       for (let i = 0; i < seconds; i++) {
@@ -136,9 +181,9 @@ describe('the progress of a large answer', () => {
     expect([run(3600, 10), run(280, 0), run(20, 0)]).toEqual([false, false, true]);
   });
 
-  test('must be 64 KiB in ten seconds while others wait', () => {
+  test('must be 12 KiB in two seconds while others wait', () => {
     const { run } = started(true);
-    expect([run(600, 7000), run(10, 100)]).toEqual([false, true]);
+    expect([run(600, 7000), run(1, 20_000), run(1, 100), run(2, 100)]).toEqual([false, false, false, true]);
   });
 
   test('is not judged while the member itself is slow', () => {

@@ -66,20 +66,29 @@ export class Histories {
     return block;
   }
 
-  /** Finds the last revision with main <= `revision`, tombstone or not. @returns its unit; 0: there is none */
-  find(history: number, revision: number): number {
+  /**
+   * Finds the last revision with main <= `revision`, tombstone or not.
+   * @param subs number of the changes of `revision` itself that count
+   * @returns its unit; 0: there is none
+   */
+  find(history: number, revision: number, subs = Number.POSITIVE_INFINITY): number {
     for (let block = history; block !== 0; block = this.#word(block, NEXT)) {
       let low = block + 1 + this.#word(block, FROM);
-      if (this.mainAt(low) > revision) continue;
+      if (!this.#isUpTo(low, revision, subs)) continue;
       let high = block + 1 + this.#word(block, TO);
       while (high - low > 1) {
         const middle = (low + high) >>> 1;
-        if (this.mainAt(middle) <= revision) low = middle;
+        if (this.#isUpTo(middle, revision, subs)) low = middle;
         else high = middle;
       }
       return low;
     }
     return 0;
+  }
+
+  #isUpTo(unit: number, revision: number, subs: number): boolean {
+    const main = this.mainAt(unit);
+    return main < revision || (main === revision && this.markAt(unit) >>> 1 < subs);
   }
 
   /**

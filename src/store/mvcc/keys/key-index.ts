@@ -215,7 +215,7 @@ export class KeyIndex {
       }
       const hits = new Hits();
       const leaf = this.#leafAt(index);
-      this.#gather(leaf, 0, leaf.count, revision, 0, hits);
+      this.#gather(leaf, 0, leaf.count, revision, ALL, 0, hits);
       if (hits.count > 0) return true;
     }
     return false;
@@ -266,15 +266,25 @@ export class KeyIndex {
   /**
    * Walks a slice of a range over several keys, and adds its states to `hits`, up to `limit`.
    * @param budget approximate number of keys to look at
+   * @param subs number of the changes of `revision` that count. Fewer than all give a state within its transaction
    * @returns the key to continue from; undefined at the end
    */
-  walk(key: string, end: string, revision: number, limit: number, budget: number, hits: HitList): string | undefined {
+  walk(
+    key: string,
+    end: string,
+    revision: number,
+    limit: number,
+    budget: number,
+    hits: HitList,
+    subs = ALL,
+  ): string | undefined {
+    const whole = subs === ALL ? revision : revision - 1;
     let index = this.#leafIndex(key);
     let position = from(this.#leafAt(index).search(key));
     let left = budget;
     for (; index < this.#leaves.length; index++, position = 0) {
       const next = this.#leaves[index] as Leaf | PackedLeaf;
-      if (next instanceof PackedLeaf && left > 0 && hits.length >= limit && revision >= next.mainMax) {
+      if (next instanceof PackedLeaf && left > 0 && hits.length >= limit && whole >= next.mainMax) {
         if (end === '' || next.last < end) {
           hits.count += next.live;
           left--;
@@ -285,29 +295,37 @@ export class KeyIndex {
       const { count } = leaf;
       if (left <= 0 && position < count) return leaf.key(position);
       const stop = stopOf(leaf, end);
-      if (hits.length >= limit && position === 0 && stop === count && revision >= leaf.mainMax) {
+      if (hits.length >= limit && position === 0 && stop === count && whole >= leaf.mainMax) {
         hits.count += leaf.live;
         left--;
         continue;
       }
       left -= stop - position;
-      this.#gather(leaf, position, stop, revision, limit, hits);
+      this.#gather(leaf, position, stop, revision, subs, limit, hits);
       if (stop < count) return undefined;
     }
     return undefined;
   }
 
-  #gather(leaf: Leaf, position: number, stop: number, revision: number, limit: number, hits: HitList): void {
+  #gather(
+    leaf: Leaf,
+    position: number,
+    stop: number,
+    revision: number,
+    subs: number,
+    limit: number,
+    hits: HitList,
+  ): void {
     const { histories } = this;
     for (let i = position; i < stop; i++) {
       let main = leaf.main(i);
       let sub = 0;
       let unit = 0;
-      if (main <= revision) {
+      if (main < revision || (main === revision && leaf.sub(i) < subs)) {
         if (leaf.version(i) === 0) continue;
         sub = leaf.sub(i);
       } else {
-        unit = histories.find(leaf.history(i), revision);
+        unit = histories.find(leaf.history(i), revision, subs);
         if (unit === 0) continue;
         const mark = histories.markAt(unit);
         if ((mark & 1) === 1) continue;

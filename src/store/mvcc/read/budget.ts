@@ -1,6 +1,4 @@
-/** Part of the budget that is reserved for small reads. The other parts are fractions of the rest. */
-const SMALL_PART = 1 / 8;
-/** Part that one client may hold in several shares. */
+/** Part of the budget that one client may hold in several shares. */
 const CLIENT_PART = 1 / 4;
 /** Largest part that one share counts for. Two huge reads never run together, and a huge one leaves room for others. */
 const SHARE_PART_MAX = 5 / 8;
@@ -10,7 +8,8 @@ const PASSING_PART = 1 / 16;
 const LOANS_PART = 1 / 2;
 
 interface Account {
-  readonly client: string;
+  readonly name: string;
+  readonly isBrief: boolean;
   used: number;
   readonly waiting: Set<Share>;
 }
@@ -30,38 +29,29 @@ export interface Loan<T> {
   value: T | null;
 }
 
-/** The memory of all reads. Clients take turns, and the reads of one client keep their order. */
+/**
+ * The memory of all large reads. Clients take turns, and the reads of one client keep their order. Reads with a brief answer,
+ * such as pages, never wait for long lists: they have accounts of their own, and one of them may run beyond the budget.
+ */
 export class Budget {
-  readonly #smallMax: number;
   readonly #max: number;
-  #small = 0;
   #used = 0;
+  #usedByBrief = 0;
   #lent = 0;
   readonly #loans = new Set<Loan<unknown>>();
   readonly #accounts = new Map<string, Account>();
   /** Accounts with waiting shares; the first has the next turn. */
-  readonly #line = new Set<Account>();
+  #line = new Set<Account>();
 
   constructor(bytes: number) {
-    this.#smallMax = bytes * SMALL_PART;
-    this.#max = bytes - this.#smallMax;
-  }
-
-  /** Counts a small read, unless the reserve is used up: a round of ReadIndex may release ten thousand at once. */
-  takeSmall(bytes: number): boolean {
-    if (this.#small >= this.#smallMax) return false;
-    this.#small += bytes;
-    return true;
-  }
-
-  releaseSmall(bytes: number): void {
-    this.#small = Math.max(0, this.#small - bytes);
+    this.#max = bytes;
   }
 
   /** @param client its address; '' stands for all callers without one, and has no bound of its own */
-  ask(client: string, bytes: number): Share {
-    const account = this.#accounts.get(client) ?? { client, used: 0, waiting: new Set() };
-    this.#accounts.set(client, account);
+  ask(client: string, bytes: number, isBrief: boolean): Share {
+    const name = isBrief && client !== '' ? `${client} brief` : client;
+    const account = this.#accounts.get(name) ?? { name, isBrief: name !== client, used: 0, waiting: new Set() };
+    this.#accounts.set(name, account);
     const share = { account, bytes: this.#counted(bytes), isGranted: false, onGranted: null };
     account.waiting.add(share);
     this.#line.add(account);
@@ -94,9 +84,15 @@ export class Budget {
     else account.waiting.delete(share);
     if (account.waiting.size === 0) {
       this.#line.delete(account);
-      if (account.used === 0) this.#accounts.delete(account.client);
+      if (account.used === 0) this.#accounts.delete(account.name);
     }
     this.#grant();
+  }
+
+  /** Gives the next turn to the client that came last. Those before it may have frozen together with a reader that stalled. */
+  preferNewest(): void {
+    const line = [...this.#line];
+    this.#line = new Set([...line.slice(-1), ...line]);
   }
 
   /** Lends memory that no share needs now. Without such memory the loan's value is null from the start. */
@@ -122,7 +118,7 @@ export class Budget {
 
   #isWithinClientMax({ account, bytes, isGranted }: Share, more = bytes): boolean {
     const isAlone = account.used === (isGranted ? bytes : 0);
-    return account.client === '' || isAlone || account.used + more <= this.#max * CLIENT_PART;
+    return account.name === '' || isAlone || account.used + more <= this.#max * CLIENT_PART;
   }
 
   #grant(): void {
@@ -130,8 +126,9 @@ export class Budget {
     // An account that is added again is visited again.
     for (const account of this.#line) {
       const share = firstOf(account);
-      if (share.bytes > largest || !this.#isWithinClientMax(share)) continue;
-      if (this.#used + share.bytes > this.#max) {
+      const passes = account.isBrief && this.#usedByBrief === 0;
+      if (!passes && (share.bytes > largest || !this.#isWithinClientMax(share))) continue;
+      if (!passes && this.#used + share.bytes > this.#max) {
         largest = this.#max * PASSING_PART;
         continue;
       }
@@ -151,6 +148,7 @@ export class Budget {
   #use(account: Account, change: number): void {
     account.used += change;
     this.#used += change;
+    if (account.isBrief) this.#usedByBrief += change;
     for (const loan of this.#loans) if (this.#used + this.#lent > this.#max) this.repay(loan);
   }
 }

@@ -3,7 +3,7 @@ import type { BackendError, BackendView } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import { encodeRevision } from '../revision.js';
-import type { Piece } from './piece.js';
+import type { RowPiece } from './piece.js';
 import { STRIDE } from './piece.js';
 
 const NO_ROW = Buffer.alloc(0);
@@ -24,7 +24,7 @@ export class Fetch {
     return this.#missing.length === 0;
   }
 
-  add(piece: Piece): void {
+  add(piece: RowPiece): void {
     const { rows } = this;
     let position = rows.length;
     rows.length += piece.length / STRIDE;

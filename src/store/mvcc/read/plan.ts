@@ -1,18 +1,22 @@
 import type { Compare } from '../../../base/wire/compare.js';
 import type { RangeRequest } from '../../../base/wire/range.js';
-import { refuseRevision } from '../apply-txn.js';
+import { refuseRevision } from '../check-range.js';
 import type { KeyIndex } from '../keys/key-index.js';
 import { rangeEndOf } from '../keyspace.js';
 import type { LargeRows, RangeResult, ReadRefusal } from '../types.js';
-import type { Piece, ReadLimits } from './piece.js';
+import type { ReadLimits, RowPiece } from './piece.js';
 import { bytesOf, cutPieces, SliceRows, STRIDE } from './piece.js';
 import { fetchLimit, isPlain } from './select.js';
 
-/** Read-only transaction. A range is one without comparisons. */
+const ALL = Number.POSITIVE_INFINITY;
+
+/** Read-only transaction. A range is one without comparisons, and so are the rows that the answer to a write needs. */
 export interface Reading {
   readonly compare: readonly Compare[];
   readonly success: readonly RangeRequest[];
   readonly failure: readonly RangeRequest[];
+  /** Set for the answer to a write: range `i` sees the first `subs[i]` changes of revision `main`. */
+  readonly within: { readonly main: number; readonly subs: readonly number[] } | null;
 }
 
 export interface ReadingResult {
@@ -23,18 +27,27 @@ export interface ReadingResult {
   readonly large?: LargeRows;
 }
 
+/** Revisions of the store at the moment of a read. */
+export interface Revisions {
+  readonly currentRev: number;
+  readonly compactRev: number;
+}
+
 /** Checks the revisions of a branch's ranges, and begins their plans. */
 export function planBranch(
-  requests: readonly RangeRequest[],
-  currentRev: number,
-  compactRev: number,
+  { success, failure, within }: Reading,
+  succeeded: boolean,
+  { currentRev, compactRev }: Revisions,
   pageSize: number | undefined,
 ): RangePlan[] | ReadRefusal {
+  const requests = succeeded ? success : failure;
   for (const { revision } of requests) {
     const refusal = refuseRevision(revision, currentRev, compactRev);
     if (refusal !== null) return refusal;
   }
-  return requests.map((req) => new RangePlan(req, currentRev, pageSize));
+  if (within === null) return requests.map((req) => new RangePlan(req, currentRev, pageSize));
+  if (within.main - 1 < compactRev) return 'compacted';
+  return requests.map((req, i) => new RangePlan(req, within.main, undefined, within.subs[i]));
 }
 
 /**
@@ -46,7 +59,7 @@ export class RangePlan {
   /** Whether the planned rows must still be filtered, sorted or stripped of their values. */
   needsSelection: boolean;
   /** Pieces that are not fetched yet. */
-  readonly pieces: Piece[] = [];
+  readonly pieces: RowPiece[] = [];
   /** Number of all keys in the range, and of the planned rows. */
   count = 0;
   rows = 0;
@@ -59,12 +72,14 @@ export class RangePlan {
   #slicesLeft: number;
   readonly #pageSize: number;
   readonly #revision: number;
+  readonly #subs: number;
   readonly #limit: number;
 
-  /** @param currentRev revision to read if the request names none */
-  constructor(req: RangeRequest, currentRev: number, pageSize = Number.POSITIVE_INFINITY) {
+  /** If the request names no revision, the plan is of `currentRev` after its first `subs` changes. */
+  constructor(req: RangeRequest, currentRev: number, pageSize = ALL, subs = ALL) {
     this.req = req;
     this.#revision = req.revision <= 0 ? currentRev : req.revision;
+    this.#subs = req.revision <= 0 ? subs : ALL;
     this.needsSelection = !isPlain(req);
     this.#next = req.key;
     this.#slicesLeft = this.#pageSize = pageSize;
@@ -76,7 +91,8 @@ export class RangePlan {
     const { key, rangeEnd, countOnly } = this.req;
     const hits = new SliceRows();
     const end = rangeEndOf(rangeEnd) ?? `${key}\0`;
-    this.#next = index.walk(this.#next!, end, this.#revision, this.#limit - this.rows, limits.readSliceKeys, hits);
+    const limit = this.#limit - this.rows;
+    this.#next = index.walk(this.#next!, end, this.#revision, limit, limits.readSliceKeys, hits, this.#subs);
     const { bytes } = hits;
     const slice = hits.copy();
     const isOnePiece = bytes > 0 && bytes <= limits.readPieceBytes;

@@ -1,4 +1,4 @@
-import type { Piece, ReadLimits } from './piece.js';
+import type { ReadLimits, RowPiece } from './piece.js';
 import { bytesOf, gatherPieces, joinPieces, STRIDE } from './piece.js';
 
 /** Rows that are read ahead at most. Sorting them takes one turn. */
@@ -13,7 +13,7 @@ const SPREAD = 4;
 const RUN_ROWS = 32;
 
 /** Chooses the first pieces for reading ahead. @returns none unless their rows are small and lie far apart */
-export function piecesToReadAhead(pieces: readonly Piece[], limits: ReadLimits): Piece[] {
+export function piecesToReadAhead(pieces: readonly RowPiece[], limits: ReadLimits): RowPiece[] {
   if (pieces.length < PIECES_MIN || !isScattered(pieces[0]!, limits)) return [];
   let [count, rows, bytes] = [0, 0, 0];
   for (const piece of pieces) {
@@ -25,7 +25,7 @@ export function piecesToReadAhead(pieces: readonly Piece[], limits: ReadLimits):
   return pieces.slice(0, count);
 }
 
-function isScattered(piece: Piece, { readSliceKeys }: ReadLimits): boolean {
+function isScattered(piece: RowPiece, { readSliceKeys }: ReadLimits): boolean {
   let [low, high, subMax] = [Number.POSITIVE_INFINITY, 0, 0];
   for (let at = 0; at < piece.length; at += STRIDE) {
     low = Math.min(low, piece[at]!);
@@ -48,7 +48,7 @@ function isScattered(piece: Piece, { readSliceKeys }: ReadLimits): boolean {
  */
 export class ReadAhead {
   /** Pieces to fetch, whose rows go to `fill` in the same order. */
-  readonly toFetch: Generator<Piece>;
+  readonly toFetch: Generator<RowPiece>;
   readonly #memory: Buffer;
   readonly #offsets: Uint32Array;
   /** Positions of the rows in the order of their main revisions. */
@@ -56,7 +56,7 @@ export class ReadAhead {
   #filled = 0;
   #taken = 0;
 
-  constructor(pieces: readonly Piece[], limits: ReadLimits) {
+  constructor(pieces: readonly RowPiece[], limits: ReadLimits) {
     const rows = joinPieces(pieces);
     const count = rows.length / STRIDE;
     const offsets = (this.#offsets = new Uint32Array(count + 1));
@@ -81,7 +81,7 @@ export class ReadAhead {
   }
 
   /** Hands out the rows of the next piece. */
-  take(piece: Piece): Buffer[] {
+  take(piece: RowPiece): Buffer[] {
     const rows = new Array<Buffer>(piece.length / STRIDE);
     for (let i = 0; i < rows.length; i++)
       rows[i] = this.#memory.subarray(this.#offsets[this.#taken], this.#offsets[++this.#taken]);

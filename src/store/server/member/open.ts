@@ -76,6 +76,7 @@ function* loadState(env: Env, config: MemberConfig, backend: StoredBackend): Tas
     eventLogBytes: shares.events,
     txnSliceKeys: tuning.txnSliceKeys,
     readMemoryBytes: Math.min(tuning.readMemoryBytes, shares.reads),
+    oneReadBytesMax: shares.oneRead,
     readSliceKeys: tuning.readSliceKeys,
     readPieceBytes: tuning.readPieceBytes,
     watchFragmentBytes: tuning.watchFragmentBytes,

@@ -86,6 +86,7 @@ function answer<T extends object>(result: T | ReadRefusal | ReadAbortReason, don
   else if (result === 'future') done.fail(refusal('ERR_FUTURE_REV'));
   else if (result === 'abandoned') done.fail(refusal('ERR_CANCELED'));
   else if (result === 'too-large') done.fail(refusal('ERR_RESPONSE_TOO_LARGE'));
+  else if (result === 'no-memory') done.fail(refusal('ERR_READ_TOO_LARGE'));
   else done.ok(result as T);
 }
 

@@ -20,7 +20,7 @@ import {
 } from '../../../base/wire/index.js';
 import type { AuthStore, TokenProvider } from '../../auth/index.js';
 import type { Lessor } from '../../lease/index.js';
-import type { MvccStore, ReadRefusal, WriteRefusal } from '../../mvcc/index.js';
+import type { MvccStore, ReadRefusal, WriteRefusal, WriteResult } from '../../mvcc/index.js';
 import type { Entry } from '../../raft/index.js';
 import { EntryType } from '../../raft/index.js';
 import type { Backend } from '../../storage/backend/index.js';
@@ -40,6 +40,7 @@ import type { Quota } from './quota.js';
 import { GRANT_COST, putCost, txnCost } from './quota.js';
 import type { SlowApplies } from './slow-applies.js';
 import { decodeV2 } from './v2-requests.js';
+import { answerWithRows } from './write-answer.js';
 import { alarmRefusal } from './write-guard.js';
 
 export interface ReplicatedState {
@@ -84,8 +85,8 @@ export class Applier {
   /** Kind and outcome of the request in the current entry, for metrics. */
   #kind: number = InternalKind.NONE;
   #isSuccess = true;
-  /** Entry that continues in another turn, with the completion of its proposal. */
-  #unfinished: { readonly done: PendingProposal['done'] | null } | null = null;
+  /** Entry that continues in another turn, with its proposal. */
+  #unfinished: { readonly pending: PendingProposal | undefined } | null = null;
   /** Makes the answer from the result of the unfinished entry. */
   #outcome: (result: never) => unknown = (result) => result;
 
@@ -116,7 +117,7 @@ export class Applier {
     for (; this.#next < entries.length; this.#next++) {
       const entry = entries[this.#next] as Entry;
       if (this.#unfinished === null) this.#begin(entry);
-      else this.#finish(this.#whenDone(this.#state.mvcc.goOn<never>(), this.#outcome), this.#unfinished.done);
+      else this.#finish(this.#whenDone(this.#state.mvcc.goOn<never>(), this.#outcome), this.#unfinished.pending);
       if (this.#unfinished !== null) return false;
       divergence.applied(entry.index);
       slowApplies.applied(entry, this.#kind, this.#isSuccess);
@@ -149,18 +150,21 @@ export class Applier {
     const request = decodeInternalRequest(entry.data);
     const pending = this.#pendingOf(request.id);
     this.#kind = request.kind;
-    this.#finish(this.#dispatch(request, pending, entry.index), pending?.done ?? null);
+    this.#finish(this.#dispatch(request, pending, entry.index), pending);
   }
 
-  #finish(outcome: unknown, done: PendingProposal['done'] | null): void {
-    this.#unfinished = outcome === UNFINISHED ? { done } : null;
+  #finish(outcome: unknown, pending: PendingProposal | undefined): void {
+    this.#unfinished = outcome === UNFINISHED ? { pending } : null;
     this.#isSuccess = true;
     if (outcome instanceof ServerError) {
       this.#isSuccess = false;
       const { data, index } = this.#entries[this.#next] as Entry;
       this.#parts.agreement.check(decodeInternalRequest(data), index);
-      done?.fail(outcome);
-    } else if (outcome !== UNFINISHED && outcome !== LATER) done?.ok(outcome as never);
+      pending?.done.fail(outcome);
+    } else if (pending !== undefined && outcome !== UNFINISHED && outcome !== LATER) {
+      if ((outcome as WriteResult | undefined)?.unread === undefined) pending.done.ok(outcome as never);
+      else answerWithRows(this.#state.mvcc, outcome as WriteResult, pending);
+    }
   }
 
   /** @param result null if the entry needs more turns */
@@ -179,6 +183,7 @@ export class Applier {
   #dispatch(request: InternalRequest, pending: PendingProposal | undefined, index: number): unknown {
     const { mvcc, lessor, membership, auth, tokens } = this.#state;
     const { body } = request;
+    const isAnswered = pending !== undefined;
     if (auth.enabled) {
       const forbidden = checkEntry(this.#state, request);
       if (forbidden !== null) return authRefusal(forbidden);
@@ -190,12 +195,12 @@ export class Applier {
         const refused = this.#refused(request.kind, cost);
         if (refused !== null) return refused;
         const fits = this.#quota.has(cost);
-        return this.#answerWithinQuota(fits, outcomeOf(mvcc.applyPut(put)), pending);
+        return this.#answerWithinQuota(fits, outcomeOf(mvcc.applyPut(put, isAnswered)), pending);
       }
       case InternalKind.DELETE_RANGE:
         return (
           this.#refused(request.kind, 0) ??
-          this.#whenDone(mvcc.beginDeleteRange(decodeDeleteRangeRequest(body)), (result) => result)
+          this.#whenDone(mvcc.beginDeleteRange(decodeDeleteRangeRequest(body), isAnswered), (result) => result)
         );
       case InternalKind.TXN: {
         const txn = decodeTxnRequest(body);
@@ -203,7 +208,7 @@ export class Applier {
         const refused = this.#refused(request.kind, cost);
         if (refused !== null) return refused;
         const fits = this.#quota.has(cost);
-        return this.#whenDone(mvcc.beginTxn(txn), (result) =>
+        return this.#whenDone(mvcc.beginTxn(txn, isAnswered), (result) =>
           this.#answerWithinQuota(fits, outcomeOf(result), pending),
         );
       }
@@ -251,7 +256,7 @@ export class Applier {
         return undefined;
       }
       default:
-        if (isAuthKind(request.kind)) return applyAuth(auth, tokens, request, index, pending !== undefined);
+        if (isAuthKind(request.kind)) return applyAuth(auth, tokens, request, index, isAnswered);
         // Stop rather than skip the entry, or this member diverges from newer ones.
         throw new Error(`apply: this version knows no request of kind ${request.kind}`);
     }

@@ -1,8 +1,10 @@
-import type { Completion } from '../api.js';
+import type { CallContext, Completion } from '../api.js';
 
 /** Proposal of this member whose caller waits for the outcome. */
 export interface PendingProposal {
   readonly done: Completion<never>;
+  /** The caller; null for the member's own proposals. */
+  readonly ctx: CallContext | null;
 }
 
 /** This member's proposals, as the code that applies entries sees them. */

@@ -1,5 +1,5 @@
 import { Lessor, readLeases } from '../../../../src/store/lease/index.js';
-import type { MvccOptions, MvccStore } from '../../../../src/store/mvcc/index.js';
+import type { MvccOptions, MvccStore, WriteResult } from '../../../../src/store/mvcc/index.js';
 import { openMvcc } from '../../../../src/store/mvcc/index.js';
 import type { Backend, Bucket } from '../../../../src/store/storage/backend/index.js';
 import { BUCKET_MAX, MemoryBackend } from '../../../../src/store/storage/backend/index.js';
@@ -82,11 +82,23 @@ export class TestStore {
     this.store = this.#open();
   }
 
-  /** Applies: calls `fn` and closes the apply in the backend. */
+  /** Applies: calls `fn` and closes the apply in the backend. A result that lacks rows gets them. */
   apply<T>(fn: (store: MvccStore, lessor: Lessor) => T): T {
     const result = fn(this.store, this.lessor);
     this.backend.setApplied(++this.applied, 1);
-    return result;
+    return this.answer(result);
+  }
+
+  /** Reads the rows that an apply has left unread, and runs the loop until they are there. */
+  answer<T>(applied: T): T {
+    if ((applied as WriteResult | null | undefined)?.unread === undefined) return applied;
+    let answer: unknown = null;
+    this.store.readAnswer(applied as WriteResult, (err, result) => {
+      if (err !== null) throw err;
+      answer = result;
+    });
+    while (answer === null && this.loop.pending > 0) this.loop.run(1);
+    return answer as T;
   }
 
   /** As the server does it. */

@@ -1,108 +1,94 @@
-import type { Compare } from '../../../base/wire/compare.js';
-import { CompareTarget } from '../../../base/wire/compare.js';
 import { BackendError, Bucket } from '../../storage/backend/index.js';
-import { evaluate } from '../compare.js';
+import { evaluate, needsRows } from '../compare.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Caller, ReadCallback } from '../types.js';
 import { Budget } from './budget.js';
 import { Fetch } from './fetch.js';
-import type { Head, ReadOwner } from './large-read.js';
-import { LargeRead } from './large-read.js';
+import type { LargeRead, ReadOwner } from './large-read.js';
 import type { ReadLimits } from './piece.js';
 import type { RangePlan, Reading, ReadingResult } from './plan.js';
 import { planBranch } from './plan.js';
+import { LargeRangeRead } from './range-read.js';
 import { assemble } from './select.js';
 
 /** Part of a piece up to which a read is too small to be counted, or to wait: 4 KiB by default. */
 const TINY_PART = 1 / 128;
+/** Part of the memory of reads that the small reads of one turn may take. A round of ReadIndex may release ten thousand. */
+const SMALL_PART = 1 / 8;
 /** Pieces of large reads that the backend reads at once. The other threads of the pool stay free for small reads and writes. */
 const FETCHES_MAX = 2;
 
-/** Runs all reads outside the log. A small read is planned and fetched at once; large reads take turns. */
-export class Reads implements ReadOwner {
+/** Runs all reads. A small read is planned and fetched at once; large reads take turns. */
+export class ReadScheduler implements ReadOwner {
   readonly limits: ReadLimits;
   readonly budget: Budget;
   readonly #wake: () => void;
   readonly #reads = new Set<LargeRead>();
   readonly #ready = new Set<LargeRead>();
   #fetches = 0;
-  /** Bytes of the small answers of this turn. After the turn their connections count them, so the budget need not. */
-  #answeredBytes = 0;
+  /** Bytes of the small reads since the last step. After their turn their connections count them. */
+  #smallBytes = 0;
+  /** Part of them that the backend had to read, which takes longer than a turn. It stays counted until the next tick. */
+  #smallFetchedBytes = 0;
 
   /** @param wake called when there is a slice to do: call `step` soon */
   constructor(limits: ReadLimits, wake: () => void) {
     this.limits = limits;
-    this.budget = new Budget(limits.readMemoryBytes);
+    this.budget = new Budget(limits.readMemoryBytes * (1 - SMALL_PART));
     this.#wake = wake;
   }
 
   /** May call back before it returns. */
   read(space: Keyspace, reading: Reading, caller: Caller, cb: ReadCallback<ReadingResult>): void {
-    if (this.#maybeReadAtOnce(space, reading, caller, cb)) return;
-    const read = new LargeRead(space, reading, caller, this, cb);
-    this.#reads.add(read);
-    this.ready(read);
+    if (!this.#maybeReadAtOnce(space, reading, caller, cb))
+      this.add(new LargeRangeRead(space, reading, caller, this, cb));
   }
 
-  /** Decides whether rows of so many bytes are small, and counts them if so. @param isAnswered they leave in this turn */
-  admitSmall(bytes: number, isAnswered: boolean): boolean {
+  add(read: LargeRead): void {
+    this.#reads.add(read);
+    read.begin();
+  }
+
+  admitSmall(bytes: number): boolean {
     const { readPieceBytes, readMemoryBytes } = this.limits;
     if (bytes <= readPieceBytes * TINY_PART) return true;
-    if (bytes > readPieceBytes || !this.budget.takeSmall(bytes)) return false;
-    if (isAnswered) this.#answeredBytes += bytes;
-    if (this.#answeredBytes > readMemoryBytes / 32) this.#wake();
+    const max = readMemoryBytes * SMALL_PART;
+    if (bytes > readPieceBytes || this.#smallBytes >= max) return false;
+    this.#smallBytes += bytes;
+    if (this.#smallBytes > max / 4) this.#wake();
     return true;
   }
 
   #maybeReadAtOnce(space: Keyspace, reading: Reading, caller: Caller, cb: ReadCallback<ReadingResult>): boolean {
-    for (const compare of reading.compare) if (!isInMemory(space, compare)) return false;
+    for (const compare of reading.compare)
+      if (compare.rangeEnd !== '' || (needsRows(compare) && !space.isInMemory(compare.key))) return false;
     const succeeded = evaluate(space, reading.compare);
     const revision = space.currentRev;
-    const plans = planBranch(
-      succeeded ? reading.success : reading.failure,
-      revision,
-      space.compactRev,
-      caller.pageSize,
-    );
+    const plans = planBranch(reading, succeeded, space, caller.pageSize);
     if (typeof plans === 'string') {
       cb(null, plans);
       return true;
     }
-    let keys = 0;
+    let [keys, bytes] = [0, 0];
     for (const plan of plans) {
       if (keys > this.limits.readSliceKeys) return false;
       plan.walk(space.index, this.limits);
       if (!plan.isComplete) return false;
       keys += plan.count;
+      bytes += plan.bytes;
     }
-    return this.maybeDeliver(space, plans, { revision, succeeded }, cb, true);
-  }
-
-  maybeDeliver(
-    space: Keyspace,
-    plans: RangePlan[],
-    head: Head,
-    cb: ReadCallback<ReadingResult>,
-    isNew = false,
-  ): boolean {
-    let bytes = 0;
-    for (const plan of plans) bytes += plan.bytes;
-    if (bytes > this.limits.readPieceBytes) return false;
+    if (!this.admitSmall(bytes)) return false;
     const wanted = new Fetch(space);
     for (const plan of plans) for (const piece of plan.pieces) wanted.add(piece);
-    if (!this.admitSmall(bytes, isNew && wanted.isComplete)) return false;
-    const deliver = (err: BackendError | null): void => {
-      if (space.retired) return cb(null, null);
-      if (err !== null) return cb(err, null);
-      const { revision, succeeded } = head;
-      const ranges = plans.map((plan) => {
-        const rows = plans.length === 1 ? wanted.rows : wanted.rows.splice(0, plan.rows);
-        return plan.needsSelection ? assemble(plan.req, rows, plan.count, revision) : plan.result(revision, rows);
-      });
-      cb(null, { revision, succeeded, ranges });
-    };
-    if (wanted.isComplete) deliver(null);
-    else wanted.complete(space.backend, true, deliver);
+    if (wanted.isComplete) {
+      cb(null, resultOf(plans, wanted.rows, revision, succeeded));
+      return true;
+    }
+    this.#smallFetchedBytes += bytes;
+    wanted.complete(space.backend, true, (err) => {
+      if (space.retired) cb(null, null);
+      else cb(err, err === null ? resultOf(plans, wanted.rows, revision, succeeded) : null);
+    });
     return true;
   }
 
@@ -126,8 +112,7 @@ export class Reads implements ReadOwner {
 
   /** Does one slice of one read, in turns. @returns whether to call again */
   step(): boolean {
-    this.budget.releaseSmall(this.#answeredBytes);
-    this.#answeredBytes = 0;
+    this.#smallBytes = this.#smallFetchedBytes;
     const [read] = this.#ready;
     if (read === undefined || this.#fetches >= FETCHES_MAX) return false;
     this.#ready.delete(read);
@@ -135,10 +120,9 @@ export class Reads implements ReadOwner {
     return this.#ready.size > 0;
   }
 
-  /** Ends the waiting reads whose callers have left, and renews the reserve of small reads. */
+  /** Ends the waiting reads whose callers have left. */
   tick(): void {
-    this.budget.releaseSmall(Number.POSITIVE_INFINITY);
-    this.#answeredBytes = 0;
+    this.#smallBytes = this.#smallFetchedBytes = 0;
     for (const read of this.#reads) if (read.isAbandoned) read.end(null, 'abandoned');
   }
 
@@ -169,19 +153,23 @@ export class Reads implements ReadOwner {
   }
 }
 
-/** Whether a comparison needs no row from the backend. The index has versions and revisions. */
-function isInMemory(space: Keyspace, { key, rangeEnd, target }: Compare): boolean {
-  return rangeEnd === '' && (target < CompareTarget.VALUE || Number.isFinite(space.bytesInMemory(key, 0)));
+/** Makes the answer to a small read from the rows of all its plans. */
+function resultOf(plans: readonly RangePlan[], all: Buffer[], revision: number, succeeded: boolean): ReadingResult {
+  const ranges = plans.map((plan) => {
+    const rows = plans.length === 1 ? all : all.splice(0, plan.rows);
+    return plan.needsSelection ? assemble(plan.req, rows, plan.count, revision) : plan.result(revision, rows);
+  });
+  return { revision, succeeded, ranges };
 }
 
 /** Opens one view for those of the reads that have none. The last of them closes it. */
 function giveView(space: Keyspace, reads: readonly LargeRead[]): void {
-  const lacking = reads.filter((read) => read.view === null);
+  const lacking = reads.filter(({ source }) => source.view === null);
   let readers = lacking.length;
   if (readers === 0) return;
   const view = space.backend.view(Bucket.key);
   const close = (): void => {
     if (--readers === 0) view.close();
   };
-  for (const read of lacking) read.view = { getMany: (...args) => view.getMany(...args), close };
+  for (const { source } of lacking) source.view = { getMany: (...args) => view.getMany(...args), close };
 }

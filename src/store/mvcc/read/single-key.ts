@@ -1,0 +1,24 @@
+import type { RangeRequest } from '../../../base/wire/range.js';
+import type { Keyspace } from '../keyspace.js';
+import type { RangeResult } from '../types.js';
+import { assemble } from './select.js';
+
+export interface SmallReads {
+  /** Decides whether rows of so many bytes may be answered whole, and counts them if so. */
+  admitSmall(bytes: number): boolean;
+}
+
+/**
+ * Shortcut for a range of one key whose row is in memory. The request's revision has been checked.
+ * @param currentRev newest revision for this reader: one more inside a transaction that has written
+ * @returns null if the range needs a plan
+ */
+export function readKey(space: Keyspace, req: RangeRequest, currentRev: number, reads: SmallReads): RangeResult | null {
+  if (req.rangeEnd !== '') return null;
+  const state = space.index.get(req.key)?.at(req.revision <= 0 ? currentRev : req.revision) ?? null;
+  if (state === null || req.countOnly) return assemble(req, [], state === null ? 0 : 1, currentRev);
+  const row = space.rowInMemory(state.main, state.sub);
+  if (row === null || !reads.admitSmall(row.length)) return null;
+  space.cache.set(state.main, state.sub, row);
+  return assemble(req, [row], 1, currentRev);
+}

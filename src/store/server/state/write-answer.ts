@@ -1,0 +1,18 @@
+import type { MvccStore, ReadCallback, WriteResult } from '../../mvcc/index.js';
+import { refusal, ServerError } from '../errors.js';
+import type { PendingProposal } from './own-proposals.js';
+
+/**
+ * Answers a write once the rows of its answer are read. The write stands whatever happens here. So if the rows are gone, the
+ * client gets a timeout, which it takes as an unknown outcome, and not a refusal, which would say that nothing has changed.
+ */
+export function answerWithRows(mvcc: MvccStore, applied: WriteResult, { done, ctx }: PendingProposal): void {
+  const answer: ReadCallback<WriteResult> = (err, result) => {
+    if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
+    else if (result === 'abandoned') done.fail(refusal('ERR_CANCELED'));
+    else if (result === 'too-large' || result === 'no-memory') done.fail(refusal('ERR_APPLIED_WITHOUT_ANSWER'));
+    else if (typeof result === 'string') done.fail(refusal('ERR_TIMEOUT'));
+    else done.ok(result as never);
+  };
+  mvcc.readAnswer(applied, answer, ctx ?? undefined);
+}
