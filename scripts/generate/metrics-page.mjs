@@ -8,12 +8,17 @@ import { code, importBuilt, page, table } from './pages.mjs';
 const NOTES = {
   etcd_server_heartbeat_send_failures_total:
     'Heartbeats that this leader sent more than one interval late because its event loop was busy.',
-  etcd_server_slow_apply_total: 'Turns of the event loop that applied entries for more than 100 ms.',
-  etcd_disk_wal_fsync_duration_seconds: "Time from handing entries to the log's thread until they are durable.",
-  etcd_disk_backend_commit_duration_seconds: 'Time of a flush from memory to the store.',
+  etcd_server_slow_apply_total:
+    'Applies and reads that took longer than `--warning-apply-duration`. A Range counts with its wait for a quorum, as in etcd.',
+  etcd_disk_wal_fsync_duration_seconds: 'Measured by the thread that syncs, so a busy main thread does not add to it.',
+  etcd_disk_backend_commit_duration_seconds:
+    'Time of a flush from memory to the store. A busy main thread adds at most 20 ms.',
   etcd_mvcc_db_total_size_in_bytes:
     "The size that etcd's file would have: the highest size in use since the last `defrag`.",
-  keel_eventloop_lag_seconds: 'Since the start of the process; `quantile="1"` is the longest.',
+  keel_eventloop_lag_seconds: '`quantile="1"` is the longest.',
+  etcd_server_read_indexes_failed_total:
+    'Changes of the leader while reads waited for it. Keel tries those reads again.',
+  etcd_server_request_duration_seconds: 'A proposal that times out has `success="false"`.',
   keel_client_connections_cut_off_total:
     "Connections closed because of what their clients did. `reason` is one of `frames`, `cancellations`, `pings`, `unread`, `memory`, `headers`, `silence`, `protocol`, or `error` for a call that ended with an exception in Keel; the log says `closed a client connection`, with the client's address, the cause and the way out.",
   keel_backend_overlay_bytes:

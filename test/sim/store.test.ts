@@ -20,7 +20,7 @@ function write(world: SimWorld, store: KvStore, n: number, sync: boolean): void 
   const batch = store.newBatch();
   batch.put(b(`row${n}`), Buffer.alloc(100));
   batch.put(b(`row${n}+`), Buffer.alloc(100));
-  world.wait<void>((cb) => batch.write({ sync }, cb));
+  world.wait((cb) => batch.write({ sync }, cb));
 }
 
 /** State of batches 0..n-1 after a power cut: '1' whole, '0' missing, '?' torn. */

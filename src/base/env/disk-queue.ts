@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import { Worker } from 'node:worker_threads';
-import type { IoCallback } from '../util/env.js';
+import type { SyncCallback } from '../util/env.js';
 import { RingBuffer } from '../util/ring-buffer.js';
 import type { DiskReport, DiskRunner, DiskShared } from './disk-runner.js';
 import {
@@ -12,7 +12,6 @@ import {
   OP_WRITE,
   SLOT_COUNT,
   SLOT_WIDTH,
-  SYNC_US,
   TAIL,
   WANT,
 } from './disk-runner.js';
@@ -64,7 +63,7 @@ export class DiskQueue {
   /** #dataTail after the operation of each slot. */
   readonly #dataEnds = new Float64Array(SLOT_COUNT);
   readonly #waiting = new RingBuffer<Waiting>();
-  readonly #callbacks = new RingBuffer<IoCallback>();
+  readonly #callbacks = new RingBuffer<SyncCallback>();
   /** Number of #callbacks up to the last one that the worker has to report. */
   #handedOver = 0;
   /** Error that ended the worker. All operations fail with it. */
@@ -87,7 +86,7 @@ export class DiskQueue {
    * Queues an operation. Call publish() afterwards if there is a callback. Do not change the bytes before the next callback
    * of this file.
    */
-  push(op: number, file: number, a: number, b: number, bytes: Buffer | null, cb: IoCallback | null): void {
+  push(op: number, file: number, a: number, b: number, bytes: Buffer | null, cb: SyncCallback | null): void {
     if (cb !== null) this.#callbacks.push(cb);
     if (this.#waiting.length > 0 || !this.#put(op, file, a, b, bytes)) this.#waiting.push({ op, file, a, b, bytes });
   }
@@ -180,16 +179,10 @@ export class DiskQueue {
     this.#tail = head;
     this.#dataTail = this.#dataStart(head);
     for (const [file, failure] of this.#runner.failures) this.pushJson(OP_FAIL, file, failure);
-    this.#noteSync(true);
     this.#inlineCallsBack = true;
     for (const report of reports) this.#complete(report);
     this.#inlineCallsBack = false;
   };
-
-  #noteSync(inline: boolean): void {
-    const us = Atomics.exchange(this.#shared.control, SYNC_US, 0);
-    if (us > 0) this.#policy?.synced(us / 1000, inline);
-  }
 
   #handOver(): void {
     this.#worker ??= this.#start();
@@ -295,14 +288,16 @@ export class DiskQueue {
 
   #onReport(report: DiskReport | DiskReport[]): void {
     if (this.#waiting.length > 0) this.#handOver();
-    this.#noteSync(false);
     if (Array.isArray(report)) for (const one of report) this.#complete(one);
     else this.#complete(report);
     if (this.#handedOver === 0 && this.#waiting.length === 0 && this.#onStopped === null) this.#worker?.unref();
   }
 
   #complete(report: DiskReport): void {
-    if (typeof report === 'number') {
+    if (typeof report === 'number' && report < 0) {
+      this.#policy?.synced(-report, this.#inlineCallsBack);
+      this.#callBack(null, -report);
+    } else if (typeof report === 'number') {
       for (let i = 0; i < report; i++) this.#callBack(null);
     } else {
       const err = Object.assign(new Error(report.message), { code: report.code, syscall: report.syscall });
@@ -310,9 +305,9 @@ export class DiskQueue {
     }
   }
 
-  #callBack(err: Error | null): void {
+  #callBack(err: Error | null, diskMs?: number): void {
     if (this.#handedOver > 0) this.#handedOver--;
-    this.#callbacks.shift()!(err);
+    this.#callbacks.shift()!(err, diskMs);
   }
 
   #onDeath(err: Error): void {

@@ -9,7 +9,6 @@ import type { FileNames } from './file-names.js';
  *   control[HEAD]     operations run                      written by the worker
  *   control[WANT]     1: main has more operations, and waits for a report when there is room
  *   control[FAILED]   1: an operation has failed
- *   control[SYNC_US]  duration of the last fdatasync, microseconds
  *
  *   slot: op | file descriptor | a | b | position in data | bytes of data
  */
@@ -21,7 +20,10 @@ export interface DiskShared {
   readonly lossy: boolean;
 }
 
-/** Number of operations with a callback that succeeded (0: there is room again), or the failure of one. */
+/**
+ * Number of operations with a callback that succeeded (0: there is room again), or the failure of one. A negative number
+ * stands for one sync that succeeded, and is minus the ms of its fdatasync: numbers cross threads faster than objects.
+ */
 export type DiskReport = number | DiskFailure;
 export interface DiskFailure {
   readonly message: string;
@@ -33,7 +35,6 @@ export const TAIL = 0;
 export const HEAD = 1;
 export const WANT = 2;
 export const FAILED = 3;
-export const SYNC_US = 4;
 export const SLOT_COUNT = 512;
 export const SLOT_WIDTH = 6;
 
@@ -86,11 +87,12 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, da
   /** Copy of the last note, whose place in the ring is free before the sync. */
   let note = new Uint8Array(0);
 
-  const report = (fd: number): void => {
+  const report = (fd: number, syncMs = 0): void => {
     const failure = failures.get(fd);
-    const last = reports.length - 1;
+    const last = reports.at(-1);
     if (failure !== undefined) reports.push(failure);
-    else if (last >= 0 && typeof reports[last] === 'number') (reports[last] as number)++;
+    else if (syncMs > 0) reports.push(-syncMs);
+    else if (typeof last === 'number' && last > 0) reports[reports.length - 1] = last + 1;
     else reports.push(1);
   };
   /** Runs `body` unless the file has failed; keeps its first error. */
@@ -125,10 +127,11 @@ export function diskRunner(fs: typeof Fs, names: FileNames, { control, slots, da
     if (lossy) release(waitingFile);
     const began = performance.now();
     guarded(waitingFile, () => fs.fdatasyncSync(waitingFile));
-    control[4] = Math.min(1e9, 1000 * (performance.now() - began));
+    const syncMs = Math.max(performance.now() - began, Number.MIN_VALUE);
     if (noteFile >= 0 && !failures.has(waitingFile)) write(noteFile, noteOffset, note, 0, note.length);
     noteFile = -1;
-    for (; waitingSyncs > 0; waitingSyncs--) report(waitingFile);
+    for (let i = 0; i < waitingSyncs; i++) report(waitingFile, i === 0 ? syncMs : 0);
+    waitingSyncs = 0;
   };
   const json = (start: number, length: number): unknown =>
     JSON.parse(new TextDecoder().decode(data.slice(start, start + length)));

@@ -18,6 +18,7 @@ import type {
   KvSnapshot,
   KvStore,
   KvStores,
+  SyncCallback,
 } from '../util/env.js';
 import type { Logger } from '../util/log.js';
 import { nullLogger } from '../util/log.js';
@@ -25,6 +26,7 @@ import { usesTrick } from '../util/tricks.js';
 import { GatheredReads } from './gathered-reads.js';
 import { chainedBatch, listedBatch } from './level-batch.js';
 import { OpenFolder, syncFolderLater } from './open-folder.js';
+import { timePoolWork } from './pool-timer.js';
 
 /** Sizes in bytes. The defaults suit a member with some millions of keys. */
 export interface LevelOptions {
@@ -175,25 +177,32 @@ class LevelStore implements KvStore {
       write: ({ sync }, cb) => {
         this.#reads.issue();
         this.#children++;
-        this.#writes.push(() =>
-          batch.write({ sync }).then(
-            // LevelDB starts a new log without an fsync of the folder until the next change of the MANIFEST. After a power
-            // cut the file would be missing, with all its synced batches. On macOS this also flushes the drive's cache,
-            // which LevelDB's own fsync does not.
-            () => (sync ? this.#folder.sync((err) => this.#written(err, cb)) : later(() => this.#written(null, cb))),
-            (err: unknown) => later(() => this.#written(err, cb)),
-          ),
-        );
+        this.#writes.push(() => this.#write(batch.write, sync, cb));
         if (this.#writes.length === 1) void this.#writes[0]!();
       },
     };
   }
 
+  async #write(write: (options: { sync: boolean }) => Promise<void>, sync: boolean, cb: SyncCallback): Promise<void> {
+    const timeOfWrite = timePoolWork();
+    const failure = await write({ sync }).then(
+      () => null,
+      (err: unknown) => err,
+    );
+    const writeMs = timeOfWrite();
+    if (failure !== null || !sync) return later(() => this.#written(failure, writeMs, cb));
+    // LevelDB starts a new log without an fsync of the folder until the next change of the MANIFEST. After a power cut the file
+    // would be missing, with all its synced batches. On macOS this also flushes the drive's cache, which LevelDB's own fsync
+    // does not.
+    const timeOfSync = timePoolWork();
+    this.#folder.sync((err) => this.#written(err, writeMs + timeOfSync(), cb));
+  }
+
   /** Starts the next write. Writes run one at a time, as concurrent ones could reach LevelDB in another order. */
-  #written(err: unknown, cb: IoCallback): void {
+  #written(err: unknown, diskMs: number, cb: SyncCallback): void {
     this.#writes.shift();
     if (this.#writes.length > 0) void this.#writes[0]!();
-    cb(err === null ? null : ioError(err, 'write'));
+    cb(err === null ? null : ioError(err, 'write'), diskMs);
     this.#childClosed();
   }
 

@@ -1,7 +1,7 @@
 import { close, closeSync, fdatasyncSync, fstatSync, ftruncateSync, openSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { assert } from '../util/assert.js';
-import type { DiskFile, IoCallback, SyncNote } from '../util/env.js';
+import type { DiskFile, IoCallback, SyncCallback, SyncNote } from '../util/env.js';
 import type { DiskQueue } from './disk-queue.js';
 import { OP_AFTER, OP_CLOSE, OP_FLUSHED, OP_RENAME, OP_SYNC, OP_SYNC_DIR, OP_TRUNCATE } from './disk-runner.js';
 
@@ -56,7 +56,7 @@ export class RealFile implements DiskFile {
     this.#size = length;
   }
 
-  sync(cb: IoCallback, note?: SyncNote, requests = 1): void {
+  sync(cb: SyncCallback, note?: SyncNote, requests = 1): void {
     this.#ready();
     if (note === undefined) {
       this.#queue.push(OP_SYNC, this.#fd, -1, 0, null, cb);

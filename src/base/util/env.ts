@@ -49,6 +49,9 @@ export interface IoError extends Error {
 
 export type IoCallback = (err: Error | null) => void;
 
+/** @param diskMs time that the disk took, without the wait for a busy main thread; absent if it was not measured */
+export type SyncCallback = (err: Error | null, diskMs?: number) => void;
+
 /**
  * A file system. The synchronous calls, for opening, recovery and rare changes, throw an IoError. The hot path uses the
  * queued calls of DiskFile.
@@ -106,10 +109,10 @@ export interface DiskFile {
   /**
    * Queued. Calls back when all earlier operations of this file are durable (fdatasync), or with the first error. After a
    * success the note is written before the callback, without its own sync. If one fdatasync serves several syncs, only
-   * the last note may be written.
+   * the last note may be written, and only the first callback gets the time.
    * @param requests number of requests that wait for this sync, default 1: a hint of the load
    */
-  sync(cb: IoCallback, note?: SyncNote, requests?: number): void;
+  sync(cb: SyncCallback, note?: SyncNote, requests?: number): void;
   /** Queued. Calls back when earlier writes have reached the system, not necessarily the disk. */
   flushed(cb: IoCallback): void;
   /** Queued. Renames the file within its directory. */
@@ -201,7 +204,7 @@ export interface KvBatch {
    * batch is durable at the callback, but not necessarily earlier batches without `sync`: LevelDB changes its log file
    * without an fsync of the old one.
    */
-  write(options: { sync: boolean }, cb: IoCallback): void;
+  write(options: { sync: boolean }, cb: SyncCallback): void;
 }
 
 export interface KvRange {

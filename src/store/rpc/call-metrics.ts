@@ -65,7 +65,7 @@ export class CallMetrics {
   /** Like `end` for a unary call, which is logged if it was slow. @param bytes of the response */
   endUnary(code: number, startedAt: number, call: TimedCall, bytes: number): void {
     const took = this.end(code, startedAt);
-    if (this.#slow !== null && took > this.#slow.warningMs) this.#slow.note(this.rpc, call, took, bytes);
+    this.#slow?.note(this.rpc, call, took, bytes);
   }
 }
 

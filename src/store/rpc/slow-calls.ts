@@ -9,24 +9,27 @@ export interface TimedCall {
   readonly remote?: string | undefined;
 }
 
-/** Logs unary calls that take longer than --warning-unary-request-duration, with etcd's text. */
+/** Logs unary calls that take longer than --warning-unary-request-duration, and all at the level debug, with etcd's text. */
 export class SlowCalls {
-  readonly warningMs: number;
+  readonly #warningMs: number;
   readonly #log: Logger;
   readonly #clock: Pick<Clock, 'wall'>;
-  readonly #sampler = new Sampler();
+  /** One for each level, so that a flood of quick calls hides no slow one. */
+  readonly #samplers = { warn: new Sampler(), debug: new Sampler() };
 
   constructor(warningMs: number, log: Logger, clock: Pick<Clock, 'wall'>) {
-    this.warningMs = warningMs;
+    this.#warningMs = warningMs;
     this.#log = log.with({ caller: 'store/rpc/slow-calls.ts' });
     this.#clock = clock;
   }
 
   /** @param took ms @param bytes of the answer */
   note(rpc: Rpc, { request, remote = '' }: TimedCall, took: number, bytes: number): void {
+    const level = took > this.#warningMs ? 'warn' : 'debug';
+    if (level === 'debug' && !this.#log.enabled(level)) return;
     const wall = this.#clock.wall();
-    if (!this.#sampler.take(wall)) return;
-    this.#log.warn('request stats', {
+    if (!this.#samplers[level].take(wall)) return;
+    this.#log[level]('request stats', {
       'start time': new Date(wall - took).toISOString(),
       'time spent': `${took.toFixed(3)}ms`,
       remote,
@@ -38,7 +41,7 @@ export class SlowCalls {
   }
 }
 
-/** Describes the request without values. Decodes it again, since slow calls are rare. */
+/** Describes the request without values. Decodes it again, since few calls are logged. */
 function contentOf(rpc: Rpc, request: Buffer): string {
   try {
     return describeRequest(rpc.request.decode(request));

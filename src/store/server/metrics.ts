@@ -14,18 +14,22 @@ export interface MemberMetrics {
   readonly appliedIndex: number;
   readonly proposalsPending: number;
   readonly proposalsFailed: number;
-  /** Retried rounds of ReadIndex. */
+  /** Rounds of ReadIndex that were given up without an answer. */
   readonly readIndexesSlow: number;
-  /** Reads that got no round in time. */
+  /** Rounds of ReadIndex that a change of the leader has interrupted. */
   readonly readIndexesFailed: number;
   /** Heartbeats that this member, as leader, sent late because its event loop was busy. */
   readonly heartbeatsLate: number;
-  /** How much later than planned the event loop came round, s, and the longest. */
-  readonly lateness: Histogram;
-  readonly latenessMax: number;
+  /** How much later than planned the event loop came round. */
+  readonly lag: { readonly stalledSeconds: number; quantile(part: number): number };
+  /** Applies and reads that took longer than --warning-apply-duration. */
   readonly appliesSlow: number;
   /** By InternalKind. */
   readonly applies: ReadonlyMap<number, Durations>;
+  /** From a proposal of this member until it is applied, by InternalKind. */
+  readonly proposalTimes: ReadonlyMap<number, Durations>;
+  /** A Range with its wait for a quorum, a Range without that wait, and a transaction that only reads. */
+  readonly readTimes: Readonly<Record<'rangeRequests' | 'ranges' | 'txns', Durations>>;
   /** By peer. */
   readonly snapshotsSent: ReadonlyMap<bigint, Durations>;
   readonly snapshotsReceived: ReadonlyMap<bigint, Durations>;
@@ -67,7 +71,7 @@ export interface MemberMetrics {
   readonly applyBatches: Histogram;
   /** Duration of such a turn. */
   readonly applyTimes: Histogram;
-  /** Time from handing entries to the log until they are durable. */
+  /** Duration of each fdatasync of the log. */
   readonly walSync: Histogram;
   readonly walBytes: number;
   readonly backendCommit: Histogram;

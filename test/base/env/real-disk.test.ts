@@ -323,7 +323,7 @@ describe('disk writes on the main thread', () => {
 test('the disk thread uses nothing from outside its functions', () => {
   // The thread gets only the text of these functions, so names from their modules would be undefined there.
   const text = `${diskWorker}${diskRunner}`;
-  for (const name of ['OP_', 'SLOT_', 'TAIL', 'HEAD', 'WANT', 'FAILED', 'SYNC_US', '__vite', '__name', 'import'])
+  for (const name of ['OP_', 'SLOT_', 'TAIL', 'HEAD', 'WANT', 'FAILED', '__vite', '__name', 'import'])
     expect(text).not.toContain(name);
 });
 

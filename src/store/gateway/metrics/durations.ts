@@ -1,7 +1,6 @@
 import { hex } from '../../../base/util/hex.js';
 import type { Durations } from '../../../base/util/histogram.js';
-import type { Rpc } from '../../../base/wire/index.js';
-import { Auth, InternalKind, KV, Lease, Maintenance } from '../../../base/wire/index.js';
+import { InternalKind, Maintenance } from '../../../base/wire/index.js';
 import type { MemberApi } from '../../server/index.js';
 import type { Labels, Metrics } from './pulled.js';
 import type { RpcCounts } from './rpc.js';
@@ -14,9 +13,26 @@ const OPS = new Map<number, string>(
   ]),
 );
 
-/** Durations of applies, compactions and snapshots between members. */
+/** Durations of requests, applies, compactions and snapshots between members. */
 export function memberDurations(metrics: Metrics, member: MemberApi): void {
   const current = () => member.metrics();
+  metrics.histograms(
+    'etcd_server_request_duration_seconds',
+    'Time of a read, or from a proposal until it is applied, by its type.',
+    () => {
+      const { readTimes, proposalTimes } = current();
+      return [
+        ...bySuccess({ type: 'Range' }, readTimes.rangeRequests),
+        ...bySuccess({ type: 'ReadonlyTxn' }, readTimes.txns),
+        ...[...proposalTimes].flatMap(([kind, one]) => bySuccess({ type: OPS.get(kind) ?? 'Unknown' }, one)),
+      ];
+    },
+  );
+  metrics.histograms(
+    'etcd_server_range_duration_seconds',
+    'Time to read a range from the store, without the wait for a quorum.',
+    () => bySuccess({}, current().readTimes.ranges),
+  );
   metrics.histograms('etcd_server_apply_duration_seconds', 'Time to apply one entry, by its kind.', () =>
     [...current().applies].flatMap(([kind, one]) => bySuccess({ op: OPS.get(kind) ?? 'Unknown', version: 'v3' }, one)),
   );
@@ -60,25 +76,10 @@ export function memberDurations(metrics: Metrics, member: MemberApi): void {
   }
 }
 
-/** Rpcs that etcd times as requests, with its names for them. */
-const REQUESTS: readonly (readonly [Rpc, string])[] = [
-  ...[KV.Range, KV.Put, KV.DeleteRange, KV.Txn, Lease.LeaseGrant, Lease.LeaseRevoke, Maintenance.Alarm].map(
-    (rpc) => [rpc as Rpc, rpc.name] as const,
-  ),
-  [KV.Compact as Rpc, 'Compaction'],
-  ...Object.values(Auth).map((rpc) => [rpc as Rpc, rpc.name.replace(/^(?!Auth)/, 'Auth')] as const),
-];
-
 /** Durations of clients' calls, under the names that etcd gives to the work behind them. */
 export function callDurations(metrics: Metrics, counts: RpcCounts): void {
   const byPath = new Map([...counts.routes].map((route) => [route.rpc.path, counts.callMetrics(route).durations]));
   const of = ({ path }: { path: string }) => byPath.get(path) as Durations;
-  metrics.histograms('etcd_server_request_duration_seconds', 'Time from a request to its answer, by its type.', () =>
-    REQUESTS.flatMap(([rpc, type]) => bySuccess({ type }, of(rpc))),
-  );
-  metrics.histograms('etcd_server_range_duration_seconds', 'Time of a Range, with its wait for a quorum.', () =>
-    bySuccess({}, of(KV.Range)),
-  );
   for (const [name, rpc] of [
     ['etcd_mvcc_hash_duration_seconds', Maintenance.Hash],
     ['etcd_mvcc_hash_rev_duration_seconds', Maintenance.HashKV],

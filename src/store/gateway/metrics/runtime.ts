@@ -47,14 +47,22 @@ interface GcEntry {
 
 /** Metrics of the event loop, garbage collector and heap. They have names of their own, since etcd's are Go's. */
 export function runtimeMetrics(metrics: Metrics, member: MemberApi): void {
-  metrics.gauges('keel_eventloop_lag_seconds', 'How much later than planned the event loop came round.', () => {
-    const { lateness, latenessMax } = member.metrics();
-    const late = (part: number): Sample => ({
-      labels: { quantile: String(part) },
-      value: Math.min(lateness.quantile(part), latenessMax),
-    });
-    return [late(0.5), late(0.99), late(1)];
-  });
+  metrics.gauges(
+    'keel_eventloop_lag_seconds',
+    'How much later than planned the event loop came round, in the last minute.',
+    () =>
+      [0.5, 0.99, 1].map((part) => ({ labels: { quantile: `${part}` }, value: member.metrics().lag.quantile(part) })),
+  );
+  metrics.counter(
+    'keel_main_thread_stalled_seconds_total',
+    'Time for which the main thread kept a timer waiting, counting waits of 50 ms or more.',
+    () => member.metrics().lag.stalledSeconds,
+  );
+  metrics.counter(
+    'keel_main_thread_busy_seconds_total',
+    'Time in which the main thread worked or waited for a CPU. At a rate of 1 it is never idle.',
+    () => performance.eventLoopUtilization().active * MILLI,
+  );
   metrics.gauge(
     'keel_eventloop_utilization',
     'The part of all time in which the event loop had work to do.',

@@ -35,6 +35,7 @@ import { LeaseKeeper } from '../requests/lease-keeper.js';
 import { LeaseLog } from '../requests/lease-log.js';
 import { PeerQuestions } from '../requests/peer-questions.js';
 import { Proposer } from '../requests/proposer.js';
+import { ReadTimes } from '../requests/read-times.js';
 import { Reads } from '../requests/reads.js';
 import { Reconfiguration } from '../requests/reconfiguration.js';
 import { Rejoins } from '../requests/rejoins.js';
@@ -62,7 +63,10 @@ export function makeMember(opened: MemberParts): Member {
   // Requests
   const ids = new RequestIds(opened.memberId, env.clock.wall());
   const shares = memoryShares(config.memoryBudget);
-  const proposals = new Proposals({ ...tuning, maxPendingBytes: Math.min(tuning.maxPendingBytes, shares.proposals) });
+  const proposals = new Proposals(
+    { ...tuning, maxPendingBytes: Math.min(tuning.maxPendingBytes, shares.proposals) },
+    env.clock,
+  );
   const indexer = new ReadIndexer((ctx) => raft.readIndex(ctx), env.rng.below(0x7fff_ffff));
   const trimmed = new TrimmedLog(base, shares);
   const kept = new KeptLog(base, trimmed);
@@ -195,7 +199,20 @@ export function makeMember(opened: MemberParts): Member {
 
   const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };
   const lifecycle = new Lifecycle({ ...opened, ...running, backup });
-  const counting = { memory, transfer, proposals, indexer, pump, slowApplies, ticker, leases, changes, backup };
+  const readTimes = new ReadTimes(env.clock, slowApplies);
+  const counting = {
+    readTimes,
+    memory,
+    transfer,
+    proposals,
+    indexer,
+    pump,
+    slowApplies,
+    ticker,
+    leases,
+    changes,
+    backup,
+  };
   const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, versions, quota };
   const member: Member = new Member(
     { ...opened, applier, installer, leadership },

@@ -48,6 +48,7 @@ import { moveLeader } from '../requests/move-leader.js';
 import { checkPeerUrls } from '../requests/peer-urls.js';
 import type { Proposer } from '../requests/proposer.js';
 import { RangeRead, TxnRead } from '../requests/range-read.js';
+import { TimedRead } from '../requests/read-times.js';
 import type { Reads } from '../requests/reads.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
 import { AlarmAction } from '../state/alarms.js';
@@ -177,7 +178,8 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   range(req: RangeRequest, ctx: CallContext, done: Completion<RangeResult>): void {
-    this.#reads.read(new RangeRead(this.inside.mvcc, req, done, ctx, this.#gate), req.serializable);
+    const timed = new TimedRead(this.#services.counting.readTimes, req, ctx, done);
+    this.#reads.read(new RangeRead(this.inside.mvcc, req, timed, ctx, this.#gate), req.serializable);
   }
 
   put(_req: PutRequest, raw: Buffer, ctx: CallContext, done: Completion<PutResult>): void {
@@ -189,9 +191,9 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   txn(req: TxnRequest, raw: Buffer, ctx: CallContext, done: Completion<TxnResult>): void {
-    if (isTxnReadonly(req))
-      this.#reads.read(new TxnRead(this.inside.mvcc, req, done, ctx, this.#gate), isTxnSerializable(req));
-    else this.#proposer.propose(InternalKind.TXN, raw, done, ctx);
+    if (!isTxnReadonly(req)) return this.#proposer.propose(InternalKind.TXN, raw, done, ctx);
+    const timed = new TimedRead(this.#services.counting.readTimes, req, ctx, done);
+    this.#reads.read(new TxnRead(this.inside.mvcc, req, timed, ctx, this.#gate), isTxnSerializable(req));
   }
 
   compact(_req: CompactionRequest, raw: Buffer, ctx: CallContext, done: Completion<{ revision: number }>): void {

@@ -8,6 +8,7 @@ import type { ReadIndexer } from '../replication/read-index.js';
 import type { SnapshotTransfer } from '../replication/snapshots/snapshot-transfer.js';
 import type { Ticker } from '../replication/ticker.js';
 import type { LeaseKeeper } from '../requests/lease-keeper.js';
+import type { ReadTimes } from '../requests/read-times.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
 import type { SlowApplies } from '../state/slow-applies.js';
 
@@ -18,6 +19,7 @@ export interface CounterSources {
   readonly indexer: ReadIndexer;
   readonly pump: Pump;
   readonly slowApplies: SlowApplies;
+  readonly readTimes: ReadTimes;
   readonly ticker: Ticker;
   readonly leases: LeaseKeeper;
   readonly changes: Reconfiguration;
@@ -40,9 +42,10 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
     readIndexesSlow: indexer.slowCount,
     readIndexesFailed: indexer.failedCount,
     heartbeatsLate: ticker.lateHeartbeats,
-    lateness: ticker.lateness,
-    latenessMax: ticker.latenessMax,
+    lag: ticker.lag,
     appliesSlow: slowApplies.count,
+    proposalTimes: proposals.durations,
+    readTimes: counting.readTimes,
     applies: slowApplies.durations,
     snapshotsSent: transfer.sent,
     snapshotsReceived: transfer.received,
@@ -78,7 +81,7 @@ export function readMemberMetrics(parts: MemberParts, counting: CounterSources):
     walBatches: pump.walBatches,
     applyBatches: pump.applyBatches,
     applyTimes: pump.applyTimes,
-    walSync: pump.walSync,
+    walSync: wal.syncTimes,
     walBytes: wal.writtenBytes,
     backendCommit: backend.commits,
     peers: hub.metrics(),

@@ -1,4 +1,6 @@
 import { CallTable } from '../../../base/util/call-table.js';
+import type { Clock } from '../../../base/util/env.js';
+import { DurationsBy } from '../../../base/util/histogram.js';
 import { RingBuffer } from '../../../base/util/ring-buffer.js';
 import { InternalKind } from '../../../base/wire/index.js';
 import type { CallContext, Completion } from '../api.js';
@@ -13,6 +15,8 @@ export interface Pending {
   readonly ctx: CallContext | null;
   /** ms, monotonic */
   readonly start: number;
+  /** InternalKind; NONE for a configuration change. */
+  readonly kind: number;
   /** Null for a configuration change, which does not pass through the queue. */
   readonly queued: Queued | null;
   /** Passed to raft or sent to the leader. The outcome is unknown until the entry is applied. */
@@ -62,8 +66,12 @@ export class Proposals {
   #appliedTerm = 0;
   /** Own proposals that failed without being applied. */
   failedCount = 0;
+  /** Time until own proposals were applied or failed, by InternalKind. */
+  readonly durations = new DurationsBy<number>(0.001, 14);
+  readonly #clock: Pick<Clock, 'now'>;
 
-  constructor(bounds: ProposalBounds = UNBOUNDED) {
+  constructor(bounds: ProposalBounds = UNBOUNDED, clock: Pick<Clock, 'now'> = { now: () => 0 }) {
+    this.#clock = clock;
     this.#bounds = bounds;
   }
 
@@ -96,9 +104,10 @@ export class Proposals {
     now: number,
     ctx: CallContext | null = null,
     isUrgent = false,
+    kind: number = InternalKind.NONE,
   ): void {
     const queued = { id, data, until: Number.POSITIVE_INFINITY, isUrgent, term: 0 };
-    this.#table.set(id, { done, ctx, start: now, queued, submitted: false, term: 0 });
+    this.#table.set(id, { done, ctx, start: now, kind, queued, submitted: false, term: 0 });
     (isUrgent ? this.#urgent : this.#queue).push(queued);
     this.#queuedBytes += data.length;
     this.#pendingBytes += data.length;
@@ -106,7 +115,15 @@ export class Proposals {
 
   /** Tracks a configuration change, which does not pass through the queue. */
   track(id: number, done: Completion<never>, now: number): void {
-    this.#table.set(id, { done, ctx: null, start: now, queued: null, submitted: false, term: 0 });
+    this.#table.set(id, {
+      done,
+      ctx: null,
+      start: now,
+      kind: InternalKind.NONE,
+      queued: null,
+      submitted: false,
+      term: 0,
+    });
   }
 
   /** Whether the proposal is pending. */
@@ -149,7 +166,7 @@ export class Proposals {
         const pending = this.#table.get(head.id);
         if (pending === undefined) continue;
         if (isCallAbandoned(pending.ctx, now)) {
-          this.#remove(head.id, pending);
+          this.#remove(head.id, pending, false);
           pending.done.fail(overError(pending.ctx, now));
           continue;
         }
@@ -199,20 +216,23 @@ export class Proposals {
 
   /** Fails a proposal that is certainly in no log. */
   refuse(id: number, err: ServerError): void {
-    const pending = this.applied(id);
+    const pending = this.#table.get(id);
     if (pending === undefined) return;
-    this.failedCount++;
+    this.#remove(id, pending, false);
     pending.done.fail(err);
   }
 
   /** Removes an applied proposal from the table. @returns undefined if it was not pending here */
   applied(id: number): Pending | undefined {
     const pending = this.#table.get(id);
-    if (pending !== undefined) this.#remove(id, pending);
+    if (pending !== undefined) this.#remove(id, pending, true);
     return pending;
   }
 
-  #remove(id: number, pending: Pending): void {
+  #remove(id: number, pending: Pending, isApplied: boolean): void {
+    const { kind, start } = pending;
+    if (!isApplied) this.failedCount++;
+    if (kind !== InternalKind.NONE) this.durations.of(kind).observe(this.#clock.now() - start, isApplied);
     this.#table.delete(id);
     this.#pendingBytes -= pending.queued?.data.length ?? 0;
   }
@@ -225,8 +245,7 @@ export class Proposals {
     for (const [id, pending] of this.#table) {
       const late = now - pending.start >= timeoutMs;
       if (!late && !isCallAbandoned(pending.ctx, now)) continue;
-      this.#remove(id, pending);
-      this.failedCount++;
+      this.#remove(id, pending, false);
       if (!late) pending.done.fail(overError(pending.ctx, now));
       else pending.done.fail(pending.submitted ? cause(pending.start) : refusal('ERR_DEADLINE'));
     }

@@ -1,7 +1,7 @@
 import { assert } from '../../../base/util/assert.js';
 import type { Env } from '../../../base/util/env.js';
 import { failpoint } from '../../../base/util/failpoints.js';
-import { diskTimes, exponential } from '../../../base/util/histogram.js';
+import { exponential } from '../../../base/util/histogram.js';
 import { RingBuffer } from '../../../base/util/ring-buffer.js';
 import { entryWire } from '../../../base/wire/index.js';
 import type { PeerHub } from '../../peer/api.js';
@@ -70,7 +70,6 @@ export class Pump {
   readonly #pacer: Pacer;
   /** Readys that are not acknowledged yet, in order of token. */
   readonly #inFlight = new RingBuffer<InFlight>();
-  readonly walSync = diskTimes();
   /** Entries in one write to the log. */
   readonly walBatches = exponential(1, 4, 8);
   /** Entries applied in one turn. */
@@ -196,12 +195,9 @@ export class Pump {
     if (entries.length > 0) this.walBatches.observe(entries.length);
     failpoint('raftBeforeSave');
     if (hardState !== null) this.#commitWritten = hardState.commit;
-    const { clock } = this.#env;
-    const start = clock.now();
-    if (entries.length > 0) this.#pacer.entriesWritten(start);
+    if (entries.length > 0) this.#pacer.entriesWritten(this.#env.clock.now());
     this.#wal.save(hardState, entries as never, true, (err) => {
       if (err !== null) return this.#env.fatal(err);
-      this.walSync.observe((clock.now() - start) / 1000);
       failpoint('raftAfterSave');
       this.#durable(flight);
       // Acknowledgements leave in this turn, unless others are about to follow.

@@ -43,9 +43,9 @@ export class ReadIndexer {
   #ctx: number;
   #attemptedAt = 0;
   #appliedIndex = 0;
-  /** Retried attempts. */
+  /** Rounds that were given up without an answer. etcd has one round at a time, so those of one tick count once. */
   slowCount = 0;
-  /** Reads that were not confirmed in time. */
+  /** Changes of the leader during a round. etcd then fails the reads; here they are tried again. */
   failedCount = 0;
   /** Number of leaders seen, including the first. */
   leaderChanges = 0;
@@ -106,23 +106,20 @@ export class ReadIndexer {
   /** Retries the rounds in flight, since the old leader may never answer. */
   leaderChanged(now: number): void {
     this.leaderChanges++;
-    if (this.#inFlight.length > 0) this.#attempt(now);
+    if (this.#inFlight.length === 0) return;
+    this.failedCount++;
+    this.#attempt(now);
   }
 
   /** Retries an attempt without an answer, and fails reads older than `timeoutMs`. */
   tick(now: number, retryMs: number, timeoutMs: number): void {
-    const live = (list: Waiting[]): Waiting[] => {
-      const left = dropAbandoned(expire(list, now, timeoutMs), now);
-      this.failedCount += list.length - left.length;
-      return left;
-    };
+    const live = (list: Waiting[]): Waiting[] => dropAbandoned(expire(list, now, timeoutMs), now);
     this.#waiting = live(this.#waiting);
     for (const round of this.#inFlight) round.readers = live(round.readers);
-    this.#inFlight = this.#inFlight.filter((round) => round.readers.length > 0);
-    if (this.#inFlight.length > 0 && now - this.#attemptedAt >= retryMs) {
+    if (this.#inFlight.some(({ readers, startedAt }) => readers.length === 0 && now - startedAt >= retryMs))
       this.slowCount++;
-      this.#attempt(now);
-    }
+    this.#inFlight = this.#inFlight.filter((round) => round.readers.length > 0);
+    if (this.#inFlight.length > 0 && now - this.#attemptedAt >= retryMs) this.#attempt(now);
     for (let i = 0; i < this.#confirmed.length; i++) {
       const round = this.#confirmed.at(i);
       if (round === undefined || round.readers.length === 0) continue;

@@ -1,5 +1,5 @@
 import type { Env, TimerHandle } from '../../../base/util/env.js';
-import { exponential } from '../../../base/util/histogram.js';
+import { LoopLag } from './loop-lag.js';
 
 /** Part of a member that acts by the clock. */
 export interface Tickable {
@@ -17,9 +17,7 @@ const SLEEP = 3;
 export class Ticker {
   /** Heartbeats that this member, as leader, sent late because its event loop was busy. */
   lateHeartbeats = 0;
-  /** How much later than planned the event loop ran the timer, s. */
-  readonly lateness = exponential(0.0001, 1.25, 60);
-  latenessMax = 0;
+  readonly lag: LoopLag;
   readonly #env: Env;
   readonly #raft: Tickable & { readonly isLeader: boolean };
   readonly #heartbeatMs: number;
@@ -34,6 +32,7 @@ export class Ticker {
   /** @param parts ticked after raft */
   constructor(env: Env, raft: Tickable & { isLeader: boolean }, heartbeatMs: number, parts: readonly Tickable[]) {
     this.#env = env;
+    this.lag = new LoopLag(env.log);
     this.#raft = raft;
     this.#heartbeatMs = heartbeatMs;
     this.#parts = parts;
@@ -78,9 +77,7 @@ export class Ticker {
 
   #timerFired(): void {
     const now = this.#env.clock.now();
-    const late = Math.max(0, now - this.#dueAt) / 1000;
-    this.lateness.observe(late);
-    this.latenessMax = Math.max(this.latenessMax, late);
+    this.lag.observe(Math.max(0, now - this.#dueAt), now);
     const left = this.#tickedAt + this.#sleep * this.#heartbeatMs - now;
     // Timers may fire slightly early.
     if (left >= 1) return this.#arm(left);

@@ -86,7 +86,7 @@ export class Proposer {
     const id = ids.next();
     const data = encodeInternalRequest(ids.full(id), who.username, who.revision, kind, body);
     if (data.length > this.#limits.maxRequestBytes) return done.fail(refusal('ERR_REQUEST_TOO_LARGE'));
-    proposals.add(id, data, done, clock.now(), ctx, isUrgent);
+    proposals.add(id, data, done, clock.now(), ctx, isUrgent, kind);
     wake();
   }
 

@@ -6,16 +6,17 @@ import { refusal, ServerError } from '../errors.js';
 import type { Reader } from '../replication/read-index.js';
 import { authRefusal } from '../state/auth-errors.js';
 import type { AuthGate } from './auth-gate.js';
+import type { TimedRead } from './read-times.js';
 
 /** Range request; linearizable ones run after a round of ReadIndex. */
 export class RangeRead implements Reader {
   readonly #mvcc: MvccStore;
   readonly #req: RangeRequest;
-  readonly #done: Completion<RangeResult>;
+  readonly #done: TimedRead<RangeResult>;
   readonly ctx: CallContext;
   readonly #gate: AuthGate;
 
-  constructor(mvcc: MvccStore, req: RangeRequest, done: Completion<RangeResult>, ctx: CallContext, gate: AuthGate) {
+  constructor(mvcc: MvccStore, req: RangeRequest, done: TimedRead<RangeResult>, ctx: CallContext, gate: AuthGate) {
     this.#mvcc = mvcc;
     this.#req = req;
     this.#done = done;
@@ -33,6 +34,7 @@ export class RangeRead implements Reader {
   }
 
   #read(done: Completion<RangeResult>): void {
+    this.#done.reading();
     const answered = (err: Error | null, result: RangeResult | ReadRefusal | ReadAbortReason | null): void => {
       if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
       else answer(result as RangeResult | ReadRefusal | ReadAbortReason, done);
@@ -49,11 +51,11 @@ export class RangeRead implements Reader {
 export class TxnRead implements Reader {
   readonly #mvcc: MvccStore;
   readonly #req: TxnRequest;
-  readonly #done: Completion<TxnResult>;
+  readonly #done: TimedRead<TxnResult>;
   readonly ctx: CallContext;
   readonly #gate: AuthGate;
 
-  constructor(mvcc: MvccStore, req: TxnRequest, done: Completion<TxnResult>, ctx: CallContext, gate: AuthGate) {
+  constructor(mvcc: MvccStore, req: TxnRequest, done: TimedRead<TxnResult>, ctx: CallContext, gate: AuthGate) {
     this.#mvcc = mvcc;
     this.#req = req;
     this.#done = done;
@@ -69,6 +71,7 @@ export class TxnRead implements Reader {
   }
 
   #read(done: Completion<TxnResult>): void {
+    this.#done.reading();
     const answered = (err: Error | null, result: TxnResult | ReadRefusal | ReadAbortReason | null): void => {
       if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
       else answer(result as TxnResult | ReadRefusal | ReadAbortReason, done);

@@ -1,20 +1,22 @@
 import type { Clock } from '../../../base/util/env.js';
 import { DurationsBy, exponential } from '../../../base/util/histogram.js';
-import type { Logger } from '../../../base/util/log.js';
+import type { LogFields, Logger } from '../../../base/util/log.js';
 import { Sampler } from '../../../base/util/sampler.js';
 import {
+  CompactionRequest,
   decodeDeleteRangeRequest,
   decodeInternalRequest,
   decodePutRequest,
   decodeTxnRequest,
   describeRequest,
   InternalKind,
+  LeaseRevokeRequest,
 } from '../../../base/wire/index.js';
 import type { Entry } from '../../raft/index.js';
 
 /** Times applies, and counts and logs those that take longer than --warning-apply-duration. Only those are decoded again. */
 export class SlowApplies {
-  /** Number of slow applies since the start. */
+  /** Number of slow applies and reads since the start. */
   count = 0;
   /** By InternalKind. */
   readonly durations = new DurationsBy<number>(0.0001, 20);
@@ -53,16 +55,27 @@ export class SlowApplies {
     this.#at = now;
     if (kind !== InternalKind.NONE) this.durations.of(kind).observe(took, isSuccess);
     if (took <= this.#expectedMs) return;
-    this.count++;
-    if (!this.#sampler.take(now)) return;
-    this.#log.warn('apply request took too long', {
-      took: `${took.toFixed(3)}ms`,
-      'expected-duration': `${this.#expectedMs}ms`,
+    this.#warn(took, () => ({
       prefix: '',
       request: entry.dataBytes === 0 ? '' : described(entry),
       index: entry.index,
-    });
+    }));
     this.#at = this.#clock.now();
+  }
+
+  /** Counts and logs a read if it was slow. etcd calls that an apply too. */
+  read(prefix: string, request: object, tookMs: number): void {
+    if (tookMs > this.#expectedMs) this.#warn(tookMs, () => ({ prefix, request: describeRequest(request) }));
+  }
+
+  #warn(tookMs: number, fields: () => LogFields): void {
+    this.count++;
+    if (!this.#sampler.take(this.#clock.now())) return;
+    this.#log.warn('apply request took too long', {
+      took: `${tookMs.toFixed(3)}ms`,
+      'expected-duration': `${this.#expectedMs}ms`,
+      ...fields(),
+    });
   }
 }
 
@@ -81,4 +94,6 @@ const DECODE: Readonly<Record<number, readonly [name: string, decode: (body: Buf
   [InternalKind.PUT]: ['put', decodePutRequest],
   [InternalKind.DELETE_RANGE]: ['delete_range', decodeDeleteRangeRequest],
   [InternalKind.TXN]: ['txn', decodeTxnRequest],
+  [InternalKind.COMPACTION]: ['compaction', (body) => CompactionRequest.decode(body)],
+  [InternalKind.LEASE_REVOKE]: ['lease_revoke', (body) => LeaseRevokeRequest.decode(body)],
 };

@@ -1,4 +1,4 @@
-import type { Clock, IoCallback, KvBatch, KvStore } from '../../../base/util/env.js';
+import type { IoCallback, KvBatch, KvStore } from '../../../base/util/env.js';
 import { failpoint } from '../../../base/util/failpoints.js';
 import type { Histogram } from '../../../base/util/histogram.js';
 import type { Counters } from './counters.js';
@@ -19,16 +19,15 @@ export function startFlush(store: KvStore): KvBatch {
 export function writeFlush(
   batch: KvBatch,
   { counters, before }: { counters: Counters; before: number },
-  { clock, commits }: { clock: Clock; commits: Histogram },
+  commits: Histogram,
   cb: IoCallback,
 ): void {
   failpoint('commitBeforePreCommitHook');
   putCounters(batch, counters, before);
   failpoint('commitAfterPreCommitHook');
   failpoint('beforeCommit');
-  const start = clock.now();
-  batch.write({ sync: true }, (err) => {
-    commits.observe((clock.now() - start) / 1000);
+  batch.write({ sync: true }, (err, diskMs = 0) => {
+    commits.observe(diskMs / 1000);
     failpoint('afterCommit');
     cb(err);
   });

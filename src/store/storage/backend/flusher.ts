@@ -1,5 +1,5 @@
 import { assert } from '../../../base/util/assert.js';
-import type { Clock, Env, KvBatch, KvStore, TimerHandle, Timers } from '../../../base/util/env.js';
+import type { Env, KvBatch, KvStore, TimerHandle, Timers } from '../../../base/util/env.js';
 import { diskTimes } from '../../../base/util/histogram.js';
 import type { Logger } from '../../../base/util/log.js';
 import { BatchFill } from './batch-fill.js';
@@ -43,7 +43,6 @@ export interface FlusherOwner {
  */
 export class Flusher {
   readonly commits = diskTimes();
-  readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #log: Logger;
   readonly #options: BackendOptions;
@@ -74,7 +73,6 @@ export class Flusher {
   #closed = false;
 
   constructor(env: Env, loaded: Loaded, overlay: Overlay, options: BackendOptions, owner: FlusherOwner) {
-    this.#clock = env.clock;
     this.#timers = env.timers;
     this.#log = env.log.with({ caller: 'store/storage/backend/flusher.ts' });
     this.#options = options;
@@ -225,8 +223,7 @@ export class Flusher {
 
   #write(batch: KvBatch, counters: Counters, confState: Buffer | undefined): void {
     const content = { counters, before: this.#flushed.window };
-    const times = { clock: this.#clock, commits: this.commits };
-    writeFlush(batch, content, times, (err) => this.#done(err, counters, confState));
+    writeFlush(batch, content, this.commits, (err) => this.#done(err, counters, confState));
   }
 
   #done(err: Error | null, counters: Counters, confState: Buffer | undefined): void {

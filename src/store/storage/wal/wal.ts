@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import { assert } from '../../../base/util/assert.js';
 import type { Disk, DiskFile, IoCallback } from '../../../base/util/env.js';
+import { diskTimes } from '../../../base/util/histogram.js';
 import { RingBuffer } from '../../../base/util/ring-buffer.js';
 import type { Entry, HardState, Metadata, WalSnapshot } from '../../../base/wire/index.js';
 import { EMPTY, entryWire, WalRecordType, WalSnapshot as WalSnapshotCodec } from '../../../base/wire/index.js';
@@ -210,6 +211,8 @@ export class Wal {
 
   /** Bytes written since open, for metrics. */
   writtenBytes = 0;
+  /** Duration of each fdatasync, seconds. */
+  readonly syncTimes = diskTimes();
   readonly #disk: Disk;
   readonly #dir: string;
   readonly #segmentBytes: number;
@@ -460,7 +463,8 @@ export class Wal {
   }
 
   /** Shared by all syncs and flushes, so that a save allocates no closure. */
-  readonly #onDone = (err: Error | null): void => {
+  readonly #onDone = (err: Error | null, diskMs?: number): void => {
+    if (diskMs !== undefined) this.syncTimes.observe(diskMs / 1000);
     if (err !== null) this.#fail(err);
     const cb = this.#pending.shift();
     assert(cb !== undefined, 'wal: the disk answered more often than it was asked');

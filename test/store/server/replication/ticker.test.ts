@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { nullLogger } from '../../../../src/base/util/log.js';
 import { Ticker } from '../../../../src/store/server/replication/ticker.js';
 
 const HEARTBEAT = 100;
@@ -26,7 +27,9 @@ function setUp({ isLeader = false } = {}) {
     },
   };
   const raft = { isLeader, tick: () => void elections.push(now) };
-  const ticker = new Ticker(env as never, raft, HEARTBEAT, [{ tick: (at) => void ticks.push(at) }]);
+  const ticker = new Ticker({ ...env, log: nullLogger } as never, raft, HEARTBEAT, [
+    { tick: (at) => void ticks.push(at) },
+  ]);
   ticker.start();
   const pass = (ms: number): void => {
     for (const end = now + ms; now < end; ) {
@@ -94,7 +97,7 @@ describe('a ticker', () => {
     const { ticker, pass } = setUp({ isLeader: true });
     pass(1000);
     expect(ticker.lateHeartbeats).toBe(0);
-    expect(ticker.latenessMax).toBe(0);
+    expect(ticker.lag.quantile(1)).toBe(0);
   });
 
   it('does not tick after its end', () => {

@@ -68,7 +68,7 @@ describe('a damaged row', () => {
     const batch = store.newBatch();
     batch.put(at('bb'), store.getSync(at('aa'))!);
     batch.put(at('aa'), store.getSync(at('aa'))!.subarray(0, 3));
-    world.wait<void>((cb) => batch.write({ sync: true }, cb));
+    world.wait((cb) => batch.write({ sync: true }, cb));
     world.wait<void>((cb) => store.close(cb));
     backend = open(world);
     expect(() => backend.get(Bucket.key, b('bb'))).toThrow(/fails its checksum/);
@@ -97,7 +97,7 @@ describe('a damaged row', () => {
     const key = Buffer.from([0, 0x63]);
     const text = store.getSync(key)!.subarray(0, -4).toString().replace('"format":1', '"format":2');
     sealInto(batch, key, Buffer.from(text));
-    world.wait<void>((cb) => batch.write({ sync: true }, cb));
+    world.wait((cb) => batch.write({ sync: true }, cb));
     world.wait<void>((cb) => store.close(cb));
     expect(codeOf(() => open(world))).toBe('ERR_FORMAT');
   });
@@ -332,7 +332,7 @@ test('a snapshot keeps its index, which a known bug overwrites with an older one
     for (const key of other.stores.peek(`${DIR}/db-1`)) {
       batch.put(key, other.stores.value(`${DIR}/db-1`, key)!);
     }
-    world.wait<void>((cb) => batch.write({ sync: true }, cb));
+    world.wait((cb) => batch.write({ sync: true }, cb));
     world.wait<void>((cb) => store.close(cb));
     world.wait<void>((cb) => backend.replaceWith(path, cb));
     world.runFor(1e6);

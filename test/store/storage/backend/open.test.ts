@@ -182,7 +182,7 @@ describe('a snapshot swapped into the backend', () => {
       from.scan({ gte: Buffer.alloc(1), lt: Buffer.from([255]) }).next(1000, cb as never),
     );
     for (const [key, value] of all) batch.put(key, value);
-    world.wait<void>((cb) => batch.write({ sync: true }, cb));
+    world.wait((cb) => batch.write({ sync: true }, cb));
     world.wait<void>((cb) => store.close(cb));
     return path;
   }

@@ -293,7 +293,7 @@ describe('a damaged sender of snapshots', () => {
     );
     const batch = store.newBatch();
     batch.del(Buffer.concat([Buffer.from([Bucket.key]), b('k000003')]));
-    from.wait<void>((cb) => batch.write({ sync: true }, cb));
+    from.wait((cb) => batch.write({ sync: true }, cb));
     from.wait<void>((cb) => store.close(cb));
     expect(() => chunksOf(from, open(from))).toThrow(/counted 43/);
   });
