@@ -11,6 +11,8 @@ export interface CtlRun {
   env?: Record<string, string>;
   /** Whether stderr of keelctl counts as a terminal. */
   isTerminal?: boolean;
+  /** Size of the terminal, if stdout of keelctl counts as one. */
+  screen?: { rows: number; columns: number };
   /** Sends SIGINT when the output matches, after this many ms, or when the promise resolves. */
   interrupt?: RegExp | number | Promise<unknown>;
 }
@@ -27,6 +29,7 @@ export async function runKeelctl(run: CtlRun): Promise<CtlResult> {
   const out: Buffer[] = [];
   const err: Buffer[] = [];
   const stdin = Buffer.from(run.stdin ?? '');
+  const { screen } = run;
   let interrupt = (): void => {};
   /** Exit like a process that is killed by an unhandled signal. */
   const killed = new Promise<number>((resolve) => {
@@ -46,6 +49,7 @@ export async function runKeelctl(run: CtlRun): Promise<CtlResult> {
     },
     err: (text) => void err.push(Buffer.from(text)),
     isTerminal: run.isTerminal ?? false,
+    ...(screen && { screen: () => screen }),
     readAll: async () => stdin,
     async *lines() {
       yield* stdin.toString('utf8').match(/[^\n]*\n|[^\n]+/g) ?? [];

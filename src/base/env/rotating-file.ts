@@ -1,3 +1,4 @@
+import type { Stats } from 'node:fs';
 import {
   closeSync,
   createReadStream,
@@ -27,6 +28,14 @@ export interface Rotation {
   readonly compress: boolean;
 }
 
+export const NO_ROTATION: Rotation = {
+  maxBytes: Number.POSITIVE_INFINITY,
+  maxAgeMs: 0,
+  maxBackups: 0,
+  localTime: false,
+  compress: false,
+};
+
 /**
  * A log file that is renamed when it is full. Backups have etcd's names: `<name>-2026-01-02T15-04-05.000<.ext>`, with
  * `.gz` if compressed. Never splits a line.
@@ -47,14 +56,24 @@ export class RotatingFile {
     mkdirSync(dirname(path), { recursive: true });
     this.#fd = openSync(path, 'a', 0o600);
     this.#bytes = fstatSync(this.#fd).size;
-    this.#clean();
+    if (rotation !== NO_ROTATION) this.#clean();
   }
 
   write(line: string): void {
-    const bytes = Buffer.byteLength(line);
+    writeSync(this.reserve(Buffer.byteLength(line)), line);
+  }
+
+  /** Rotates the file if so many more bytes do not fit. @returns the descriptor to write them to */
+  reserve(bytes: number): number {
     if (this.#bytes > 0 && this.#bytes + bytes > this.#rotation.maxBytes) this.#tryRotate();
-    writeSync(this.#fd, line);
     this.#bytes += bytes;
+    return this.#fd;
+  }
+
+  /** Whether this is the file that is open. */
+  is({ dev, ino }: Stats): boolean {
+    const open = fstatSync(this.#fd);
+    return open.dev === dev && open.ino === ino;
   }
 
   close(): void {

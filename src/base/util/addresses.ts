@@ -56,3 +56,9 @@ interface Remote {
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
 }
+
+/** Strips the port from a client's address, as it differs for each connection. */
+export function hostOfRemote(remote: string): string {
+  const colon = remote.lastIndexOf(':');
+  return colon < 0 ? remote : remote.slice(0, colon);
+}

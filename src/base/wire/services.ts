@@ -10,6 +10,7 @@ import * as lock from './lock.js';
 import * as maintenance from './maintenance.js';
 import { PutRequest, PutResponse } from './put.js';
 import { RangeRequest, RangeResponse, RangeStreamResponse } from './range.js';
+import { TopRequest, TopResponse } from './top.js';
 import { TxnRequest, TxnResponse } from './txn.js';
 import { WatchRequest, WatchResponse } from './watch.js';
 
@@ -53,6 +54,11 @@ function service<H extends Record<string, Half<any, any>>>(name: string, rpcs: H
     out[rpc] = { service: name, name: rpc, path: `/${name}/${rpc}`, ...half };
   }
   return out as Services<H>;
+}
+
+/** Name of an rpc for people: `KV.Range`. */
+export function shortNameOf({ service, name }: Pick<Rpc, 'service' | 'name'>): string {
+  return `${service.slice(service.indexOf('.') + 1)}.${name}`;
 }
 
 /** All services and their rpcs, as `KV.Range`, `Watch.Watch`. */
@@ -157,7 +163,20 @@ export const Health = service('grpc.health.v1.Health', {
   List: unary(health.HealthListRequest, health.HealthListResponse),
 });
 
+export const Keel = service('keelpb.Keel', {
+  Top: unary(TopRequest, TopResponse, '/v3/keel/top'),
+});
+
 /** Every rpc, in the order of the .proto files. */
-export const RPCS: readonly Rpc[] = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election, Health].flatMap(
-  (table) => Object.values(table) as Rpc[],
-);
+export const RPCS: readonly Rpc[] = [
+  KV,
+  Watch,
+  Lease,
+  Cluster,
+  Maintenance,
+  Auth,
+  Lock,
+  Election,
+  Health,
+  Keel,
+].flatMap((table) => Object.values(table) as Rpc[]);

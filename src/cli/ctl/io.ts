@@ -9,6 +9,8 @@ export interface Io {
   err(text: string): void;
   /** Whether `err` writes to a terminal. */
   readonly isTerminal?: boolean;
+  /** Size of the terminal that `out` writes to. Defined only if it is one. */
+  screen?(): { readonly rows: number; readonly columns: number };
   /** Reads all of standard input. */
   readAll(): Promise<Buffer>;
   /** Reads a line without echo. Defined only if standard input is a terminal. */
@@ -25,6 +27,9 @@ export function processIo(): Io {
     out: (data) => writeAll(1, data),
     err: (text) => writeAll(2, text),
     isTerminal: isatty(2),
+    ...(isatty(1)
+      ? { screen: () => ({ rows: process.stdout.rows || 24, columns: process.stdout.columns || 80 }) }
+      : {}),
     env: process.env,
     async readAll() {
       const chunks: Buffer[] = [];

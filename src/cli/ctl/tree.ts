@@ -5,7 +5,7 @@ import { completionOf } from './commands/completion.js';
 import { DOWNGRADE } from './commands/downgrade.js';
 import { DEFRAG, ENDPOINT } from './commands/endpoint.js';
 import { COMPACTION, DEL, GET, PUT } from './commands/kv.js';
-import { CHECK, ELECT, LOCK, MAKE_MIRROR, USAGE } from './commands/lazy.js';
+import { CHECK, ELECT, LOCK, MAKE_MIRROR, TOP, USAGE } from './commands/lazy.js';
 import { LEASE } from './commands/lease.js';
 import { ALARM, MOVE_LEADER, SNAPSHOT } from './commands/maintenance.js';
 import { MEMBER } from './commands/member.js';
@@ -37,7 +37,7 @@ const OPTIONS: Command = {
 
 const GROUPS = {
   'Key-value commands': [GET, PUT, DEL, TXN, COMPACTION, WATCH, LEASE],
-  'Cluster maintenance commands': [ALARM, DEFRAG, DOWNGRADE, ENDPOINT, MOVE_LEADER, MEMBER, SNAPSHOT, USAGE],
+  'Cluster maintenance commands': [ALARM, DEFRAG, DOWNGRADE, ENDPOINT, MOVE_LEADER, MEMBER, SNAPSHOT, TOP, USAGE],
   'Concurrency commands': [LOCK, ELECT],
   'Authentication commands': [AUTH, USER, ROLE],
   'Utility commands': [VERSION_COMMAND, MAKE_MIRROR, CHECK, completionOf(PROGRAM), OPTIONS, HELP],

@@ -1,5 +1,6 @@
 export { AuthStore, isValidRange } from './auth-store.js';
 export type { AuthRows } from './auth-tables.js';
+export { HashQueue } from './hash-queue.js';
 export { JwtTokens } from './jwt.js';
 export { LoginLimiter } from './login-limiter.js';
 export { makeTokens } from './make-tokens.js';

@@ -261,6 +261,7 @@ class LocalStream extends StreamCall {
   send(message: Buffer): boolean {
     if (this.#status !== null) return true;
     this.#callMetrics.give(message.length);
+    this.trace?.sent(message);
     this.#answers.push(message);
     this.#answerBytes += message.length;
     this.#full ||= this.#answerBytes > AHEAD_BYTES_MAX;
@@ -272,6 +273,7 @@ class LocalStream extends StreamCall {
     if (this.#status !== null) return;
     this.#status = status.code === Code.OK ? OK : toClient(status);
     if (this.#startedAt >= 0) this.#callMetrics.end(status.code, this.#startedAt);
+    this.trace?.ended(status);
     this.#flushSoon();
     this.over();
   }
@@ -288,6 +290,7 @@ class LocalStream extends StreamCall {
     this.#wanted = false;
     if (message === undefined) return this.handlers.onHalfClose();
     this.#callMetrics.take(message);
+    this.trace?.received(message);
     this.handlers.onMessage(message);
   }
 

@@ -8,7 +8,9 @@ import descriptor from 'protobufjs/ext/descriptor/index.js';
 import type { Reflector } from '../rpc/index.js';
 import { Code } from '../rpc/index.js';
 
-const FILES = ['etcdserverpb', 'v3lockpb', 'v3electionpb', 'health', 'reflection'].map((name) => `${name}.proto`);
+const FILES = ['etcdserverpb', 'v3lockpb', 'v3electionpb', 'health', 'keelpb', 'reflection'].map(
+  (name) => `${name}.proto`,
+);
 const REFLECTION = 'grpc.reflection.v1.ServerReflection';
 
 /** Parts of a FileDescriptorProto that are read or mended here. */

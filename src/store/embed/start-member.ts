@@ -1,6 +1,5 @@
 import { promisify } from 'node:util';
-import type { LineSink } from '../../base/env/line-file.js';
-import { LineFile, RotatingLines } from '../../base/env/line-file.js';
+import { AuditFile } from '../../base/env/audit-file.js';
 import { anonymousBytes } from '../../base/env/process-memory.js';
 import { RealEnv } from '../../base/env/real-env.js';
 import type { Rotation } from '../../base/env/rotating-file.js';
@@ -8,7 +7,7 @@ import { CertificateExpiries } from '../../base/env/tls/index.js';
 import { lockFolder } from '../../base/leveldb/folder-lock.js';
 import type { Logger } from '../../base/util/log.js';
 import type { Dialer } from '../../client/index.js';
-import type { PortServers } from '../gateway/index.js';
+import type { PortServers, SiteOptions } from '../gateway/index.js';
 import {
   http2Of,
   httpServerOf,
@@ -180,7 +179,7 @@ class Running implements RunningMember {
   readonly #env: RealEnv;
   readonly #ports: readonly OpenPort[];
   readonly #router: Router;
-  readonly #auditFile: LineSink | null;
+  readonly #auditFile: AuditFile | null;
   readonly #grpc: readonly H2GrpcServer[];
   readonly #site: Site;
   readonly #unlock: Unlock;
@@ -203,7 +202,8 @@ class Running implements RunningMember {
     this.metricsUrls = ports.filter(({ serves }) => serves === 'metrics').map(({ url }) => url);
     this.peerUrls = peers.urls;
     const { auditLogPath = moved.auditLogPath, warningUnaryMs = moved.warningUnaryMs } = options;
-    this.#auditFile = auditLogPath === '' ? null : auditFile(auditLogPath, options.auditLogRotation ?? null, env.log);
+    this.#auditFile =
+      auditLogPath === '' ? null : openAuditFile(auditLogPath, options.auditLogRotation ?? null, env.log);
     this.#router = new Router(member, env, {
       watchProgressMs: options.watchProgressNotifyMs ?? moved.watchProgressNotifyMs,
       recheckWatches: options.authRecheckWatches ?? moved.authRecheckWatches,
@@ -223,7 +223,10 @@ class Running implements RunningMember {
       keepaliveTimeoutMs: options.grpcKeepaliveTimeoutMs ?? GRPC_DEFAULTS.keepaliveTimeoutMs,
     };
     this.dialer = new LocalDialer(this.#router, env, grpcOptions.receiveBytesMax);
-    const site = siteOf(member, env, this.#router, options, grpcOptions.receiveBytesMax, expiries);
+    const site = siteOf(member, env, this.#router, options, grpcOptions.receiveBytesMax, {
+      certificates: () => expiries.list(),
+      audit: this.#auditFile,
+    });
     this.#site = site;
     const plainGrpc = new H2GrpcServer(this.#router, env, grpcOptions);
     // Plain HTTP/2 requests get the same pages as HTTP/1.1, but like in etcd only over TLS.
@@ -319,16 +322,19 @@ class Running implements RunningMember {
     await new Promise<void>((done) => this.member.stop(done));
     this.dialer.endOpenCalls();
     for (const { port } of this.#ports) port.destroy();
-    await new Promise<void>((done) => (this.#auditFile === null ? done() : this.#auditFile.close(done)));
+    await this.#auditFile?.close();
     await new Promise<void>((done) => this.#env.close(done));
     await this.#unlock();
     this.#end();
   }
 }
 
-function auditFile(path: string, rotation: Rotation | null, log: Logger): LineSink {
-  const failed = (err: Error): void => log.error('failed to write the audit log', { error: err.message });
-  return rotation === null ? new LineFile(path, failed) : new RotatingLines(path, rotation, failed);
+function openAuditFile(path: string, rotation: Rotation | null, log: Logger): AuditFile {
+  try {
+    return new AuditFile(path, rotation, log);
+  } catch (err) {
+    throw new ConfigError(`--audit-log-path=${path}: the file cannot be opened: ${(err as Error).message}`);
+  }
 }
 
 /** Whether HTTP/2 connections carry both gRPC and pages. */
@@ -358,14 +364,14 @@ function siteOf(
   router: Router,
   options: StartOptions,
   receiveBytesMax: number,
-  expiries: CertificateExpiries,
+  measured: Pick<SiteOptions, 'certificates' | 'audit'>,
 ): Site {
   const { corsOrigins, hostWhitelist, gatewayLegacyErrors: legacyErrors = false } = options;
   const json = { receiveBytesMax, legacyErrors, bodiesBytesMax: member.memory.shares.connections / 2 };
   const gateway = options.gateway === false ? null : new JsonGateway(router, env, json);
   return new Site(member, env.log, {
     rpcs: router,
-    certificates: () => expiries.list(),
+    ...measured,
     gateway,
     page: options.ui ?? true,
     profiles: options.profiles ?? false,

@@ -1,5 +1,5 @@
 import type { CallMetrics, Status, StreamRoute } from '../rpc/index.js';
-import { Code, StreamCall } from '../rpc/index.js';
+import { CLIENT_LEFT, Code, StreamCall } from '../rpc/index.js';
 import { BodyTimer } from './body-timer.js';
 import { hangUp, refuse } from './gateway-context.js';
 import type { ExchangeListener } from './http.js';
@@ -96,6 +96,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   send(message: Buffer): boolean {
     if (this.#ended) return true;
     this.#callMetrics.give(message.length);
+    this.trace?.sent(message);
     if (!this.#route.rpc.serverStreaming) {
       this.#answer = message;
       return true;
@@ -106,7 +107,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   }
 
   end(status: Status): void {
-    if (!this.#finish(status.code)) return;
+    if (!this.#finish(status)) return;
     const { context, exchange, cors } = this.#call;
     if (!this.#route.rpc.serverStreaming) {
       if (status.code !== Code.OK) refuse(context, exchange, cors, status);
@@ -141,7 +142,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   }
 
   onClose(): void {
-    if (this.#finish(Code.CANCELLED)) this.over();
+    if (this.#finish(CLIENT_LEFT)) this.over();
   }
 
   #reply(): void {
@@ -169,6 +170,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
         this.handlers.onHalfClose();
       } else {
         this.#callMetrics.take(message);
+        this.trace?.received(message);
         this.handlers.onMessage(message);
       }
     }
@@ -203,7 +205,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   }
 
   #hangUp(status: number, text: string): void {
-    if (!this.#finish(Code.CANCELLED)) return;
+    if (!this.#finish(CLIENT_LEFT)) return;
     if (!this.#hasHead) hangUp(this.#call.exchange, this.#call.cors, status, text);
     else {
       this.#call.exchange.hangUp();
@@ -225,7 +227,7 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   }
 
   /** @returns whether the call was still open */
-  #finish(code: number): boolean {
+  #finish(status: Status): boolean {
     if (this.#ended) return false;
     this.#ended = true;
     const { context } = this.#call;
@@ -233,7 +235,8 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     this.#hold(0);
     if (this.#deadlineTimer !== null) context.timers.clear(this.#deadlineTimer);
     context.open.delete(this);
-    this.#callMetrics.end(code, this.#startedAt);
+    this.#callMetrics.end(status.code, this.#startedAt);
+    this.trace?.ended(status);
     return true;
   }
 }

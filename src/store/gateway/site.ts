@@ -6,7 +6,7 @@ import { healthHandler } from './health.js';
 import type { HttpExchange, HttpHandler, HttpResponse } from './http.js';
 import { httpError, notFound, onlyGet } from './http.js';
 import type { JsonGateway } from './json-gateway.js';
-import type { Expiry, RpcCounts } from './metrics/index.js';
+import type { AuditCounts, Expiry, RpcCounts } from './metrics/index.js';
 import { HealthCounts, metricsHandler } from './metrics/index.js';
 import { pageHandlers, toPage } from './page.js';
 import { LIVEZ, probeHandler, READYZ } from './probes.js';
@@ -22,6 +22,8 @@ export interface SiteOptions {
   readonly rpcs?: RpcCounts;
   /** Certificates in use, for /metrics. */
   readonly certificates?: () => readonly Expiry[];
+  /** Counters of the audit log, for /metrics; null or absent: there is no audit log. */
+  readonly audit?: AuditCounts | null;
   /** --enable-grpc-gateway; null or absent: no /v3/. */
   readonly gateway?: JsonGateway | null;
   /** --enable-pprof; default false. */
@@ -61,6 +63,11 @@ export class Site {
     this.#hasPage = (options.page ?? false) && this.#gateway !== null;
     for (const [path, handler] of operatorPaths(member, log, options)) this.#paths.set(path, handler);
     if (this.#hasPage) for (const [path, handler] of pageHandlers(member)) this.#paths.set(path, handler);
+  }
+
+  /** Paths that are served besides those of the gateway. */
+  get paths(): Iterable<string> {
+    return this.#paths.keys();
   }
 
   handle(exchange: HttpExchange): void {
@@ -108,7 +115,14 @@ function* operatorPaths(member: MemberApi, log: Logger, options: SiteOptions): G
   yield ['/version', versionHandler(member)];
   yield [
     '/metrics',
-    metricsHandler(member, options.rpcs ?? null, counts, options.extensiveMetrics ?? false, options.certificates),
+    metricsHandler(
+      member,
+      options.rpcs ?? null,
+      counts,
+      options.extensiveMetrics ?? false,
+      options.certificates,
+      options.audit,
+    ),
   ];
   yield ['/debug/vars', varsHandler(member)];
   if (options.profiles !== true) return;

@@ -1,146 +1,66 @@
 import type { Clock } from '../../base/util/env.js';
-import type { Rpc, TxnRequest } from '../../base/wire/index.js';
-import { OpKind } from '../../base/wire/index.js';
-import type { AuthGuard, CallContext } from '../server/index.js';
-import { UnaryCall } from './call.js';
+import type { Rpc } from '../../base/wire/index.js';
+import { Auth, shortNameOf } from '../../base/wire/index.js';
+import type { CallContext, LeaseEnd, MemberApi } from '../server/index.js';
+import { detailsOf, outcomeOf } from './audit-fields.js';
 import type { Status } from './errors.js';
-import { OK } from './errors.js';
+import { Code } from './errors.js';
+
+/** A request and its answer, as the audit log is told of them. */
+interface Audited {
+  readonly rpc: Rpc;
+  readonly request: unknown;
+  /** The member's answer; null if there is none. */
+  readonly result: unknown;
+  readonly status: Status;
+  readonly caller: CallContext;
+  /** The caller's name at the start of the request, since its token may have expired by now. */
+  readonly user: string;
+}
 
 /**
- * Audit log: a JSON line for each request, with its caller, keys and result, but never values or passwords. Bytes other than
- * ASCII are written as \u00xx.
+ * Audit log: a JSON line for each request, with its caller, keys and outcome, but never values or passwords. Keys have one
+ * character for each byte.
  *
- *   {"ts":"...","remote":"127.0.0.1:4711","user":"alice","rpc":"KV.Put","key":"a","code":7,"message":"etcdserver: ..."}
+ *   {"ts":"...","remote":"127.0.0.1:4711","user":"alice","rpc":"KV.DeleteRange","key":"a","code":0,"result":{"revision":9,"deleted":1}}
  */
 export class Audit {
-  readonly #guard: AuthGuard;
+  readonly #member: MemberApi;
   readonly #clock: Pick<Clock, 'wall'>;
   readonly #sink: (line: string) => void;
 
-  constructor(guard: AuthGuard, clock: Pick<Clock, 'wall'>, sink: (line: string) => void) {
-    this.#guard = guard;
+  constructor(member: MemberApi, clock: Pick<Clock, 'wall'>, sink: (line: string) => void) {
+    this.#member = member;
     this.#clock = clock;
     this.#sink = sink;
-  }
-
-  /** Wraps a call, to log it when it ends. */
-  unary(rpc: Rpc, request: unknown, call: UnaryCall): UnaryCall {
-    return new AuditedCall(this, rpc, request, call);
+    member.onLeaseEnded = (id, result) => this.#leaseEnded(id, result);
   }
 
   /** User name of the caller; '' if anonymous or auth is disabled. */
   nameOf(ctx: CallContext): string {
-    return this.#guard.nameOf(ctx);
+    return this.#member.guard.nameOf(ctx);
   }
 
-  /** @param user caller at the start of the request, since the token may have expired by now */
-  note(
-    rpc: Rpc<never, never> | Rpc,
-    request: unknown,
-    ctx: CallContext,
-    status: Status,
-    user = this.nameOf(ctx),
-  ): void {
-    const line = {
-      ts: new Date(this.#clock.wall()).toISOString(),
-      remote: ctx.remote ?? '',
-      user,
-      rpc: `${rpc.service.slice(rpc.service.indexOf('.') + 1)}.${rpc.name}`,
-      ...detailsOf(request),
+  note({ rpc, request, result, status, caller, user }: Audited): void {
+    // The answers of Auth have names and tokens, and a revision that is not the store's.
+    const outcome = rpc.service === Auth.Authenticate.service ? {} : outcomeOf(result);
+    this.#write({
+      remote: caller.remote ?? '',
+      // A token from another member may have been unknown here when the call began.
+      user: user || this.nameOf(caller),
+      rpc: shortNameOf(rpc),
+      ...detailsOf(request, result),
       code: status.code,
       ...(status.message === '' ? {} : { message: status.message }),
-    };
-    this.#sink(JSON.stringify(line));
-  }
-}
-
-/** Fields of requests that are logged. */
-const SHOWN = ['key', 'rangeEnd', 'name', 'user', 'role', 'id', 'memberId', 'targetId', 'action', 'alarm', 'revision'];
-
-function detailsOf(request: unknown): Record<string, unknown> {
-  const fields = request as Record<string, unknown>;
-  const details: Record<string, unknown> = {};
-  for (const name of SHOWN) {
-    const value = fields[name];
-    if (value === undefined || value === '' || value === 0 || value === 0n || value === null) continue;
-    details[name === 'rangeEnd' ? 'range_end' : name] = typeof value === 'bigint' ? value.toString(16) : value;
-  }
-  if (Array.isArray(fields.compare) && Array.isArray(fields.success)) details.ops = opsOf(request as TxnRequest);
-  const { perm } = fields as { perm?: { permType: number; key: string; rangeEnd: string } | null };
-  if (perm !== undefined && perm !== null) details.perm = detailsOf(perm);
-  return details;
-}
-
-const OP_NAMES = ['', 'range', 'put', 'delete', 'txn'];
-
-function opsOf(txn: TxnRequest): unknown[] {
-  const compared = txn.compare.map((compare) => ({ op: 'compare', ...detailsOf(compare) }));
-  const done = [...txn.success, ...txn.failure].map((op) =>
-    op.kind === OpKind.TXN
-      ? { op: 'txn', ops: opsOf(op.request) }
-      : { op: OP_NAMES[op.kind] ?? '', ...(op.request === null ? {} : detailsOf(op.request)) },
-  );
-  return [...compared, ...done];
-}
-
-class AuditedCall extends UnaryCall {
-  readonly #audit: Audit;
-  readonly #rpc: Rpc;
-  readonly #decoded: unknown;
-  readonly #call: UnaryCall;
-  readonly #user: string;
-
-  constructor(audit: Audit, rpc: Rpc, decoded: unknown, call: UnaryCall) {
-    super();
-    this.#audit = audit;
-    this.#rpc = rpc;
-    this.#decoded = decoded;
-    this.#call = call;
-    this.#user = audit.nameOf(call);
-    this.member = call.member;
-    this.env = call.env;
+      ...(status.code === Code.OK ? { result: { revision: this.#member.revision, ...outcome } } : {}),
+    });
   }
 
-  get request(): Buffer {
-    return this.#call.request;
+  #leaseEnded(id: bigint, result: LeaseEnd): void {
+    this.#write({ remote: '', user: '', rpc: 'Lease.Ended', ...detailsOf({ id }), code: 0, result: outcomeOf(result) });
   }
 
-  get deadline(): number {
-    return this.#call.deadline;
-  }
-
-  override get isOver(): boolean {
-    return this.#call.isOver;
-  }
-
-  override get delivery(): UnaryCall['delivery'] {
-    return this.#call.delivery;
-  }
-
-  override get remote(): string | undefined {
-    return this.#call.remote;
-  }
-
-  override get certificateName(): string | undefined {
-    return this.#call.certificateName;
-  }
-
-  metadata(name: string): string | undefined {
-    return this.#call.metadata(name);
-  }
-
-  reply(response: Buffer): void {
-    this.#audit.note(this.#rpc, this.#decoded, this.#call, OK, this.#user);
-    this.#call.reply(response);
-  }
-
-  override replyInParts(...args: Parameters<UnaryCall['replyInParts']>): ReturnType<UnaryCall['replyInParts']> {
-    this.#audit.note(this.#rpc, this.#decoded, this.#call, OK, this.#user);
-    return this.#call.replyInParts(...args);
-  }
-
-  refuse(status: Status): void {
-    this.#audit.note(this.#rpc, this.#decoded, this.#call, status, this.#user);
-    this.#call.refuse(status);
+  #write(fields: object): void {
+    this.#sink(JSON.stringify({ ts: new Date(this.#clock.wall()).toISOString(), ...fields }));
   }
 }

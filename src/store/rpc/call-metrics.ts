@@ -1,6 +1,9 @@
 import { Durations, Histogram } from '../../base/util/histogram.js';
 import type { Rpc } from '../../base/wire/index.js';
-import type { SlowCalls, TimedCall } from './slow-calls.js';
+import { Maintenance } from '../../base/wire/index.js';
+import type { UnaryCall } from './call.js';
+import type { SlowCalls } from './slow-calls.js';
+import type { Traffic } from './top/traffic.js';
 
 /** Number of gRPC status codes. */
 const CODES = 17;
@@ -19,24 +22,27 @@ export class CallMetrics {
   readonly handled: Float64Array = new Float64Array(CODES);
   /** Duration of calls, seconds; null without --metrics=extensive. */
   readonly times: Histogram | null;
-  /** Duration of calls by outcome, from 1 ms to 9 minutes. Empty without a clock. */
-  readonly durations = new Durations(0.001, 20);
-  readonly #now: (() => number) | null;
+  /** Duration of calls by outcome, from 1 ms to 9 minutes. Only the service Maintenance has metrics that need it. */
+  readonly durations: Durations | null;
+  readonly #now: () => number;
+  readonly #traffic: Traffic;
   readonly #slow: SlowCalls | null;
 
-  /** @param now clock in ms, required by `timed` and `slow` @param slow logs slow calls */
-  constructor(rpc: Rpc, now: (() => number) | null = null, timed = now !== null, slow: SlowCalls | null = null) {
+  /** @param now clock in ms @param timed whether to measure `times` @param slow logs slow calls */
+  constructor(rpc: Rpc, now: () => number, traffic: Traffic, timed: boolean, slow: SlowCalls | null) {
     this.rpc = rpc;
     this.#now = now;
+    this.#traffic = traffic;
     this.times = timed ? new Histogram(HANDLING_SECONDS) : null;
+    this.durations = rpc.service === Maintenance.Hash.service ? new Durations(0.001, 20) : null;
     this.#slow = slow;
   }
 
   /** Counts a new call. @returns its start time, for `end` */
   start(): number {
     this.started++;
-    this.durations.running++;
-    return this.#now === null ? 0 : this.#now();
+    if (this.durations !== null) this.durations.running++;
+    return this.#now();
   }
 
   /** Counts a received message. */
@@ -51,21 +57,23 @@ export class CallMetrics {
     this.sentBytes += bytes;
   }
 
-  /** @param startedAt result of `start` @returns the duration of the call in ms; 0 without a clock */
+  /** @param startedAt result of `start` @returns the time of the end */
   end(code: number, startedAt: number): number {
+    const now = this.#now();
     this.handled[code]!++;
-    this.durations.running--;
-    if (this.#now === null) return 0;
-    const took = this.#now() - startedAt;
-    this.durations.observe(took, code === 0);
-    this.times?.observe(took / 1000);
-    return took;
+    this.times?.observe((now - startedAt) / 1000);
+    if (this.durations !== null) {
+      this.durations.running--;
+      this.durations.observe(now - startedAt, code === 0);
+    }
+    return now;
   }
 
-  /** Like `end` for a unary call, which is logged if it was slow. @param bytes of the response */
-  endUnary(code: number, startedAt: number, call: TimedCall, bytes: number): void {
-    const took = this.end(code, startedAt);
-    this.#slow?.note(this.rpc, call, took, bytes);
+  /** Like `end` for a unary call, which is also counted by its caller, and logged if it was slow. @param bytes of the response */
+  endUnary(code: number, startedAt: number, call: UnaryCall, bytes: number): void {
+    const now = this.end(code, startedAt);
+    this.#traffic.unary(this.rpc, call, code !== 0, bytes, now);
+    this.#slow?.note(this.rpc, call, now - startedAt, bytes);
   }
 }
 

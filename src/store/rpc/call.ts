@@ -3,6 +3,7 @@ import type { Logger } from '../../base/util/log.js';
 import type { CallContext, Completion, MemberApi, ServerError } from '../server/index.js';
 import type { Status } from './errors.js';
 import { statusOf } from './errors.js';
+import type { StreamTrace } from './stream-trace.js';
 
 /** Encodes a response; a static function for each rpc, to save a closure for each call. @returns null if it replies later */
 export type Encode<T> = (member: MemberApi, value: T, call: UnaryCall) => Buffer | null;
@@ -53,6 +54,9 @@ export abstract class UnaryCall implements CallContext {
   /** Set by the router. */
   member!: MemberApi;
   env!: AnswerEnv;
+  /** The decoded request and the member's answer, for `keelctl top` and the audit log; null until there is one. */
+  decoded: unknown = null;
+  result: unknown = null;
   #encode: Encode<never> | null = null;
 
   get isOver(): boolean {
@@ -115,6 +119,7 @@ export abstract class UnaryCall implements CallContext {
   }
 
   ok(value: unknown): void {
+    this.result = value ?? null;
     // An answer that cannot be encoded, such as JSON beyond the longest string, must not end the apply that called.
     try {
       const response = (this.#encode as Encode<unknown>)(this.member, value, this);
@@ -160,6 +165,8 @@ export abstract class StreamCall implements CallContext {
   handlers!: StreamHandlers;
   /** Called when the call has ended; set by the router. */
   onOver: ((call: StreamCall) => void) | null = null;
+  /** Set by the router. The transport tells it of each message, and of the end. */
+  trace: StreamTrace | null = null;
   #over = false;
 
   abstract metadata(name: string): string | undefined;

@@ -113,9 +113,10 @@ function resign(member: MemberApi, { leader: held }: ResignRequest, call: UnaryC
   if (held === null) return call.refuse(NO_KEY);
   const requests = requestsOf(member, call);
   requests.session(held.lease, () => {
-    requests.txn(createdAt(held.key, held.rev), [deleteOp(held.key)], [], ({ revision }) =>
-      call.reply(ResignResponse.encode({ header: headerOf(member, revision) })),
-    );
+    requests.txn(createdAt(held.key, held.rev), [deleteOp(held.key)], [], (result) => {
+      call.result = result;
+      call.reply(ResignResponse.encode({ header: headerOf(member, result.revision) }));
+    });
   });
 }
 

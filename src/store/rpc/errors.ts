@@ -211,3 +211,6 @@ export function unknownPath(path: string, isService: (name: string) => boolean):
   const message = isService(service) ? `unknown method ${method} for service ${service}` : `unknown service ${service}`;
   return { code: Code.UNIMPLEMENTED, message };
 }
+
+/** Status under which a stream is counted and logged if its client has left. */
+export const CLIENT_LEFT: Status = { code: Code.CANCELLED, message: 'context canceled' };

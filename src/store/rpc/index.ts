@@ -7,7 +7,7 @@ export {
   UnaryCall,
 } from './call.js';
 export { CallMetrics, ClientVersions } from './call-metrics.js';
-export { Code, OK, SERVER_STATUS, type Status, statusOf } from './errors.js';
+export { CLIENT_LEFT, Code, OK, SERVER_STATUS, type Status, statusOf } from './errors.js';
 export { H2GrpcServer } from './h2/server.js';
 export { GRPC_DEFAULTS, type GrpcServerOptions } from './options.js';
 export type { Reflector } from './reflection.js';

@@ -17,7 +17,7 @@ import {
   TargetUnion,
   WatchCreateRequest,
 } from '../../base/wire/index.js';
-import type { TxnResult, WatchPart, WatchSink, WatchStream } from '../mvcc/index.js';
+import type { DeleteRangeResult, TxnResult, WatchPart, WatchSink, WatchStream } from '../mvcc/index.js';
 import { checkDeleteRange, checkTxn } from '../mvcc/index.js';
 import type { CallContext, MemberApi, ServerError } from '../server/index.js';
 import { GRANT_COST, txnCost } from '../server/index.js';
@@ -102,18 +102,12 @@ export class Requests {
     this.#range({ ...request, sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.CREATE }, next);
   }
 
-  /** @param next receives the revision of the deletion */
-  delete(key: string, next: (revision: number) => void): void {
+  delete(key: string, next: (result: DeleteRangeResult) => void): void {
     const request = { ...makeDeleteRangeRequest(), key };
     const refused = checkDeleteRange(request);
     if (refused !== null) return this.#refuse(unknown(CHECK_STATUS[refused].message));
     const raw = encodeDeleteRangeRequest(request);
-    this.#member.deleteRange(
-      request,
-      raw,
-      this.#context,
-      this.#then<{ revision: number }>((r) => next(r.revision)),
-    );
+    this.#member.deleteRange(request, raw, this.#context, this.#then(next));
   }
 
   #range(request: ReturnType<typeof makeRangeRequest>, next: (revision: number, kv: KeyValue | null) => void): void {

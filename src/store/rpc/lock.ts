@@ -70,7 +70,8 @@ class LockCall extends Waiter<LockRequest> {
 }
 
 function unlock(member: MemberApi, { key }: UnlockRequest, call: UnaryCall): void {
-  new Requests(member, call, (status) => call.refuse(status)).delete(key, (revision) =>
-    call.reply(UnlockResponse.encode({ header: headerOf(member, revision) })),
-  );
+  new Requests(member, call, (status) => call.refuse(status)).delete(key, (result) => {
+    call.result = result;
+    call.reply(UnlockResponse.encode({ header: headerOf(member, result.revision) }));
+  });
 }

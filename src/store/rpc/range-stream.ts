@@ -14,7 +14,6 @@ import {
 import type { LargeRows, RangeResult } from '../mvcc/index.js';
 import { assemble, checkRange, fetchLimit, hasFilter } from '../mvcc/index.js';
 import type { CallContext, MemberApi, ServerError } from '../server/index.js';
-import type { Audit } from './audit.js';
 import type { StreamCall, StreamHandlers } from './call.js';
 import type { Status } from './errors.js';
 import { CHECK_STATUS, Code, NO_REQUEST, OK, statusOf, undecodableInStream } from './errors.js';
@@ -49,8 +48,6 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   readonly #member: MemberApi;
   readonly #call: StreamCall;
   readonly #timers: Timers;
-  /** Audit log, until the call has its line there. */
-  #audit: Audit | null;
   /** Rest of the range, with the rest of the limit. */
   #rest!: RangeRequest;
   #keysOnly = false;
@@ -67,9 +64,8 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   #page: OpenPage | null = null;
   #holdTimer: TimerHandle | null = null;
 
-  constructor(member: MemberApi, call: StreamCall, { audit, timers }: StreamContext) {
+  constructor(member: MemberApi, call: StreamCall, { timers }: StreamContext) {
     this.#timers = timers;
-    this.#audit = audit;
     this.#member = member;
     this.#call = call;
   }
@@ -104,7 +100,7 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     const limit = this.#sorted === null ? request.limit : 0;
     this.#rest = { ...request, keysOnly: false, sortTarget: SortTarget.KEY, limit };
     const refused = refusalOf(request);
-    if (refused !== null) return this.#refuse(refused);
+    if (refused !== null) return this.#call.end(refused);
     this.#member.range(this.#rest, this, this);
   }
 
@@ -130,9 +126,10 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
     if (this.isOver) return large?.close();
     if (this.#sorted !== null && (page.more || page.next !== undefined)) {
       large?.close();
-      return this.#refuse(SORTED);
+      return this.#call.end(SORTED);
     }
-    this.#note(OK);
+    // Only the last chunk has the revision, and a client may leave before it.
+    if (this.#revision === 0) this.#call.trace?.served(OK, { revision: page.revision });
     if (large === undefined) return this.#take(page, page.kvs);
     this.#page = { result: page, rows: large, bytesLeft: large.sizes[0] as number };
     this.#read(this.#page);
@@ -164,21 +161,11 @@ export class RangeStreamCall implements StreamHandlers, CallContext {
   };
 
   fail(err: ServerError): void {
-    this.#refuse(statusOf(err));
-  }
-
-  #refuse(status: Status): void {
-    this.#note(status);
-    this.#call.end(status);
-  }
-
-  /** Logs the outcome of the first page, so that a client that leaves before the end is in the audit log too. */
-  #note(status: Status): void {
-    this.#audit?.note(KV.RangeStream, this.#rest, this, status);
-    this.#audit = null;
+    this.#call.end(statusOf(err));
   }
 
   #take(page: RangeResult, rows: readonly Buffer[]): void {
+    this.#call.trace?.read(this.#rest.countOnly ? page.count : rows.length);
     if (this.#sorted !== null) {
       const fetched = rows.slice(0, fetchLimit(this.#sorted));
       const { kvs, more } = assemble(this.#sorted, fetched, page.count, page.revision);

@@ -3,7 +3,6 @@ import type { Rpc } from '../../base/wire/index.js';
 import { makeRangeRequest } from '../../base/wire/index.js';
 import type { MemberApi, ServerError } from '../server/index.js';
 import { INTERNAL_CALL } from '../server/index.js';
-import type { Audit } from './audit.js';
 import type { StreamCall, StreamHandlers, UnaryCall } from './call.js';
 
 /**
@@ -40,8 +39,6 @@ export interface StreamContext {
   watchProgressMs(): number;
   /** --auth-recheck-watches: watchers end when they lose their permission. */
   readonly recheckWatches: boolean;
-  /** Audit log; null if disabled. */
-  readonly audit: Audit | null;
   readonly timers: Timers;
   /** Calls `fn` at the end of the turn. */
   readonly defer: (fn: () => void) => void;

@@ -3,9 +3,10 @@ import { CallTable } from '../../base/util/call-table.js';
 import type { Env, Timers } from '../../base/util/env.js';
 import { nullLogger } from '../../base/util/log.js';
 import type { Rpc } from '../../base/wire/index.js';
-import { decodeRequest, WireError } from '../../base/wire/index.js';
+import { decodeRequest, TOP_LIMIT_MAX, TopResponse, WireError } from '../../base/wire/index.js';
 import type { MemberApi } from '../server/index.js';
 import { Audit } from './audit.js';
+import { AuditedCall } from './audited-call.js';
 import { authRoutes } from './auth.js';
 import type { AnswerEnv, StreamCall, UnaryCall } from './call.js';
 import { CallMetrics, ClientVersions } from './call-metrics.js';
@@ -24,6 +25,9 @@ import type { Reflector } from './reflection.js';
 import { reflectionRoutes } from './reflection.js';
 import type { Route, StreamContext, StreamRoute, UnaryRoute } from './route.js';
 import type { SlowCalls } from './slow-calls.js';
+import { StreamTrace } from './stream-trace.js';
+import { topRoutes } from './top/route.js';
+import { Traffic } from './top/traffic.js';
 import { watchRoutes } from './watch.js';
 
 export interface RouterOptions {
@@ -69,6 +73,7 @@ export class Router implements StreamContext {
   readonly defer = (fn: () => void): void => this.#env.timers.defer(fn);
   readonly #answerEnv: AnswerEnv;
   readonly #audit: Audit | null;
+  readonly #traffic: Traffic;
   #stopped = false;
 
   constructor(member: MemberApi, env: RouterEnv, options: RouterOptions) {
@@ -82,7 +87,9 @@ export class Router implements StreamContext {
     };
     this.#leaderCheck = new LeaderCheck(member, env.timers);
     const { auditSink } = options;
-    this.#audit = auditSink === undefined ? null : new Audit(member.guard, env.clock, auditSink);
+    this.#audit = auditSink === undefined ? null : new Audit(member, env.clock, auditSink);
+    this.#traffic = new Traffic(member.guard, env.clock);
+    member.traffic.report = (sort) => this.#trafficReport(sort);
     const built = [
       kvRoutes,
       watchRoutes,
@@ -93,6 +100,7 @@ export class Router implements StreamContext {
       healthRoutes,
       lockRoutes,
       electionRoutes,
+      topRoutes,
       options.reflection === undefined ? [] : reflectionRoutes(options.reflection),
     ].flat();
     for (const route of built) {
@@ -110,8 +118,7 @@ export class Router implements StreamContext {
     let callMetrics = this.#metricsByRoute.get(route);
     if (callMetrics === undefined) {
       const { timeCalls = false, slowCalls = null } = this.#options;
-      const now = timeCalls || slowCalls !== null ? this.#env.clock.now : null;
-      callMetrics = new CallMetrics(route.rpc, now, timeCalls, slowCalls);
+      callMetrics = new CallMetrics(route.rpc, this.#env.clock.now, this.#traffic, timeCalls, slowCalls);
       this.#metricsByRoute.set(route, callMetrics);
     }
     return callMetrics;
@@ -132,7 +139,8 @@ export class Router implements StreamContext {
       call.member = this.#member;
       call.env = this.#answerEnv;
       const request = decodeRequest(route.rpc.request, call.request) as never;
-      if (this.#audit !== null) call = this.#audit.unary(route.rpc, request, call);
+      call.decoded = request;
+      if (this.#audit !== null) call = new AuditedCall(this.#audit, route.rpc, call);
       const { learner } = route;
       const refused = this.#refusal(
         call,
@@ -150,6 +158,7 @@ export class Router implements StreamContext {
   stream(route: StreamRoute, call: StreamCall): void {
     try {
       call.member = this.#member;
+      call.trace = new StreamTrace(route.rpc, call, this.#traffic, this.#audit);
       const refused = this.#stopped
         ? SERVER_STATUS.ERR_STOPPED
         : this.#refusal(call, this.clientVersions.stream, route.learner);
@@ -167,6 +176,12 @@ export class Router implements StreamContext {
     } catch (err) {
       call.end(this.failed(err as Error, call.remote));
     }
+  }
+
+  /** Has as many rows as a client may ask for, so that the sum over the members misses few. */
+  #trafficReport(sort: string): Buffer {
+    const streams = [...this.#streams.values()].flatMap(({ trace }) => trace ?? []);
+    return TopResponse.encode(this.#traffic.report({ sort, limit: TOP_LIMIT_MAX }, streams));
   }
 
   #refusal(call: UnaryCall | StreamCall, versions: ClientVersions, forLearner: boolean): Status | null {
@@ -191,10 +206,6 @@ export class Router implements StreamContext {
 
   get timers(): Timers {
     return this.#env.timers;
-  }
-
-  get audit(): Audit | null {
-    return this.#audit;
   }
 
   get recheckWatches(): boolean {

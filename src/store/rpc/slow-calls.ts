@@ -4,7 +4,7 @@ import { Sampler } from '../../base/util/sampler.js';
 import type { Rpc } from '../../base/wire/index.js';
 import { describeRequest } from '../../base/wire/index.js';
 
-export interface TimedCall {
+interface TimedCall {
   readonly request: Buffer;
   readonly remote?: string | undefined;
 }

@@ -3,7 +3,6 @@ import type { WatchCreateRequest, WatchId } from '../../base/wire/index.js';
 import { decodeWatchRequest, encodeWatchResponse, Watch, WatchKind, WireError } from '../../base/wire/index.js';
 import type { WatchPart, WatchSink, WatchStream } from '../mvcc/index.js';
 import type { MemberApi, ServerError } from '../server/index.js';
-import type { Audit } from './audit.js';
 import type { StreamCall, StreamHandlers } from './call.js';
 import { OK, statusOf, undecodableInStream } from './errors.js';
 import { headerOf } from './header.js';
@@ -29,7 +28,6 @@ class WatchCall implements StreamHandlers, WatchSink {
   readonly #watchers: WatchStream;
   /** Null: permissions are checked only when a watcher is created, as in etcd. */
   readonly #permits: WatchPermits | null;
-  readonly #audit: Audit | null;
   #full = false;
   /** The next request is read once the transport has drained. */
   #readHeld = false;
@@ -38,7 +36,7 @@ class WatchCall implements StreamHandlers, WatchSink {
     this.#member = member;
     this.#call = call;
     this.#watchers = member.watch.openStream(this, { progressIntervalMs: context.watchProgressMs() });
-    this.#audit = context.audit;
+    if (call.trace !== null) call.trace.watchers = this.#watchers;
     this.#permits = context.recheckWatches ? new WatchPermits(member.guard, this.#watchers) : null;
   }
 
@@ -64,20 +62,21 @@ class WatchCall implements StreamHandlers, WatchSink {
   /** Creates a watcher. Reads the next request after the permission check, to keep the order of requests. */
   #create(request: WatchCreateRequest): void {
     const { guard } = this.#member;
-    if (!guard.enabled && this.#permits === null && this.#audit === null) {
+    if (!guard.enabled && this.#permits === null) {
+      this.#call.trace?.served(OK);
       this.#watchers.create(request);
       return this.#next();
     }
     const key = request.key === '' ? '\0' : request.key;
     const refused = {
       fail: (err: ServerError): void => {
-        this.#audit?.note(Watch.Watch, request, this.#call, statusOf(err));
+        this.#call.trace?.served(statusOf(err));
         this.#watchers.refuse(refusedReason(err));
         this.#next();
       },
     };
     guard.toRead(key, request.rangeEnd, this.#call, refused, ({ username }) => {
-      this.#audit?.note(Watch.Watch, request, this.#call, OK);
+      this.#call.trace?.served(OK);
       const id = this.#watchers.create(request);
       if (id !== null) this.#permits?.add(id, { username, key, rangeEnd: request.rangeEnd });
       this.#next();
@@ -107,6 +106,7 @@ class WatchCall implements StreamHandlers, WatchSink {
   send(part: WatchPart): boolean {
     const header = headerOf(this.#member, part.revision);
     failpoint('beforeSendWatchResponse');
+    this.#call.trace?.sendsTo(part.watchId);
     const hasRoom = this.#call.send(encodeWatchResponse(header, part.watchId, part, part.events));
     if (!hasRoom) this.#full = true;
     return hasRoom;

@@ -80,6 +80,30 @@ export interface MemberApi {
 
   readonly guard: AuthGuard;
   readonly auth: AuthApi;
+  readonly traffic: TrafficApi;
+  /** Called when a lease has ended, unless a call to this member has revoked it. Set by the owner of the audit log. */
+  onLeaseEnded: ((id: bigint, result: LeaseEnd) => void) | null;
+}
+
+/** What the end of a lease has done to the store. */
+export interface LeaseEnd {
+  readonly revision: number;
+  readonly deleted: number;
+}
+
+/** Counts of clients' calls, for `keelctl top`. A report is an encoded TopResponse. */
+export interface TrafficApi {
+  /** Makes this member's report. Set by the router, which does the counting. */
+  report: (sort: string) => Buffer;
+  askAll(sort: string, done: Completion<MemberTraffic[]>): void;
+}
+
+export interface MemberTraffic {
+  readonly id: bigint;
+  readonly name: string;
+  readonly report: Buffer | null;
+  /** Why there is no report. */
+  readonly error: string;
 }
 
 /** Receiver of a refusal. */

@@ -230,6 +230,22 @@ describe('a member with auth enabled', () => {
     expect(await caller.login('root', 'r')).toBe('OK');
   });
 
+  it('lets a user log in during a flood of logins of another', async () => {
+    const { member } = await start();
+    const logIn = (name: string, password: string) =>
+      new Promise<string>((done) => {
+        const ctx = { deadline: 0, remote: '127.0.0.1:1' };
+        member.keel.member.auth.authenticate(name, password, ctx, {
+          ok: () => done('OK'),
+          fail: ({ code }) => done(code),
+        });
+      });
+    const flood = Array.from({ length: 100 }, () => logIn('root', 'r'));
+    const own = Array.from({ length: 17 }, () => logIn('alice', 'a'));
+    expect(new Set(await Promise.all(own))).toEqual(new Set(['OK']));
+    expect(new Set(await Promise.all(flood))).toEqual(new Set(['OK', 'ERR_TOO_MANY_REQUESTS']));
+  });
+
   it('writes callers and requests to the audit log, without secrets', needsSystem('posix'), async () => {
     const folder = mkdtempSync(join(tmpdir(), 'keel-audit-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));

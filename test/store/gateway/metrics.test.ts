@@ -143,6 +143,7 @@ test('requests, applies, compactions and hashes are timed under the names of etc
   await call('KV/Put', { key: 'timed' });
   await call('KV/Put', { key: 'timed', lease: 404 });
   await call('KV/Range', { key: 'timed' });
+  await call('KV/Txn', {});
   await call('Auth/RoleList', {});
   await call('Maintenance/HashKV', {});
   await call('KV/Compact', {
@@ -151,8 +152,9 @@ test('requests, applies, compactions and hashes are timed under the names of etc
   });
   const { value } = await scrape();
   for (const [name, labels] of [
-    ['etcd_server_request_duration_seconds_count', '{type="Put",success="true"}'],
-    ['etcd_server_request_duration_seconds_count', '{type="Put",success="false"}'],
+    ['etcd_server_request_duration_seconds_count', '{type="Range",success="true"}'],
+    ['etcd_server_request_duration_seconds_count', '{type="ReadonlyTxn",success="true"}'],
+    ['etcd_server_apply_duration_seconds_count', '{op="Put",version="v3",success="true"}'],
     ['etcd_server_request_duration_seconds_count', '{type="AuthRoleList",success="true"}'],
     ['etcd_server_apply_duration_seconds_count', '{op="Put",version="v3",success="false"}'],
     ['etcd_server_apply_duration_seconds_count', '{op="Compaction",version="v3",success="true"}'],

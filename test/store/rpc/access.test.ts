@@ -85,6 +85,7 @@ const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
   'Health/Check': ['anybody'],
   'Health/Watch': ['anybody'],
   'Health/List': ['anybody'],
+  'Keel/Top': ['root'],
 };
 
 const nameOf = ({ service, name }: Rpc) => `${service.slice(service.lastIndexOf('.') + 1)}/${name}`;

@@ -168,4 +168,5 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'Health/Check': { errors: ['unknown service'] },
   'Health/Watch': { errors: [] },
   'Health/List': { errors: [] },
+  'Keel/Top': { errors: [], elsewhere: { OK: 'test/store/rpc/top.test.ts' } },
 };

@@ -230,6 +230,7 @@ function watcher(): { member: MemberApi; streams: FakeWatchStream[] } {
     streams.push(stream);
     return {
       watcherCount: 0,
+      watchers: new Map(),
       create: (req: WatchCreateRequest) => void stream.created.push(req),
       refuse: () => {},
       cancel: (id: number) => void stream.canceled.push(id),

@@ -1,11 +1,7 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { RotatingLines } from '../../../src/base/env/line-file.js';
 import { describeRequest } from '../../../src/base/wire/index.js';
 import { RawClient } from '../../support/raw-client.js';
-import { needsSystem } from '../../support/systems.js';
+import { compared, put, putOp, txn } from '../auth/support/story.js';
 import { startTestMember } from './support/member.js';
 
 test('slow calls and applies are logged without values', async () => {
@@ -33,16 +29,21 @@ test('slow calls and applies are logged without values', async () => {
   expect(calls[0]?.fields['time spent']).toMatch(/^\d+\.\d{3}ms$/);
   const applies = member.log.filter(({ msg }) => msg === 'apply request took too long');
   expect(applies.map(({ fields }) => fields.request)).toContain('put:<key:"a" value_size:6>');
+  expect(applies.map(({ fields }) => fields)).toContainEqual(
+    expect.objectContaining({ prefix: 'read-only range ', request: 'key:"a" limit:3' }),
+  );
+  expect(member.keel.member.metrics().appliesSlow).toBe(applies.length);
   expect(JSON.stringify(member.log)).not.toContain('secret');
 });
 
-test('fast calls and applies are not logged', async () => {
+test('fast calls are logged at the level debug only', async () => {
   const member = await startTestMember({ warningUnaryMs: 60_000 });
   const client = new RawClient(member.endpoint);
   await client.call('KV/Range', 'RangeRequest', 'RangeResponse', { key: Buffer.from('a') }, 5000);
   client.close();
   await member.stop();
-  expect(member.log.filter(({ msg }) => msg === 'request stats')).toEqual([]);
+  const calls = member.log.filter(({ msg }) => msg === 'request stats');
+  expect(calls).toMatchObject([{ level: 'debug', fields: { 'request content': 'key:"a"' } }]);
 });
 
 test('the description of a request contains no password and no value', () => {
@@ -57,26 +58,11 @@ test('the description of a request contains no password and no value', () => {
   expect(line).toBe('name:"alice" compare_count:2 id:5');
 });
 
-test('a rotating log file is renamed when it is full', needsSystem('posix'), async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'keel-lines-'));
-  const path = join(dir, 'audit.log');
-  const errors: Error[] = [];
-  const rotation = { maxBytes: 1000, maxAgeMs: 0, maxBackups: 2, localTime: false, compress: false };
-  const lines = new RotatingLines(path, rotation, (err) => errors.push(err));
-  for (let i = 0; i < 50; i++) {
-    lines.write(`line ${i} ${'x'.repeat(90)}`);
-    lines.write(`and ${i}`);
-    await new Promise((done) => setImmediate(done));
-  }
-  lines.write('last');
-  await new Promise<void>((done) => lines.close(done));
-  const files = readdirSync(dir);
-  expect(files).toHaveLength(3);
-  expect(readFileSync(path, 'utf8').endsWith('last\n')).toBe(true);
-  for (const file of files) {
-    expect(statSync(join(dir, file)).mode & 0o777).toBe(0o600);
-    expect(readFileSync(join(dir, file), 'utf8')).toMatch(/^line \d+ x+\nand \d+\n/);
-  }
-  expect(errors).toEqual([]);
-  rmSync(dir, { recursive: true });
+test('the description of a transaction has its first keys, and no values', () => {
+  const value = Buffer.from('secret');
+  const puts = Array.from({ length: 10 }, (_, i) => putOp(put(`k${i}`, { value })));
+  const line = describeRequest(txn(puts, [{ ...compared('guard'), value }]));
+  expect(line).toMatch(/^compare:<result:\w+ target:\w+ key:"guard" .*> success:<request_put:<key:"k0" value_size:6> /);
+  expect(line).toMatch(/key:"k7" value_size:6> and 2 more> failure:<>$/);
+  expect(line).not.toContain('secret');
 });

@@ -1,3 +1,4 @@
+import { TOP_SORTS } from '../../../base/wire/index.js';
 import type { Command } from '../command.js';
 import type { Context } from '../context.js';
 import { flag } from '../flags.js';
@@ -85,6 +86,22 @@ export const USAGE: Command = {
     flag('limit', 'int', '20', 'Number of prefixes to list; the others are summed up in one line'),
   ],
   run: lazy(async () => (await import('./run/usage/run.js')).runUsage),
+};
+
+export const TOP: Command = {
+  name: 'top',
+  use: 'top [options]',
+  short: 'Shows the clients, users, calls and key prefixes that load the cluster most',
+  long: 'Adds up the last minute of all members. Refreshes on a terminal, and prints once otherwise. Needs Keel, and with authentication the role root.',
+  isOwn: true,
+  flags: [
+    flag('limit', 'int', '5', 'Number of rows in each table; on a terminal, the default is as many as fit'),
+    {
+      ...flag('sort', 'string', 'load', `Figure to rank by: ${Object.keys(TOP_SORTS).join(', ')}`),
+      choices: Object.keys(TOP_SORTS),
+    },
+  ],
+  run: lazy(async () => (await import('./run/top/run.js')).runTop),
 };
 
 function checkFlags(what: string, prefix: string) {

@@ -26,6 +26,11 @@ export interface Expiry {
   readonly notAfter: number;
 }
 
+export interface AuditCounts {
+  readonly lostLines: number;
+  readonly failedWrites: number;
+}
+
 /** GET /metrics in Prometheus' text format. All values are read at the request. */
 export function metricsHandler(
   member: MemberApi,
@@ -33,6 +38,7 @@ export function metricsHandler(
   health: HealthCounts,
   extensive = false,
   certificates: () => readonly Expiry[] = () => [],
+  audit: AuditCounts | null = null,
 ): HttpHandler {
   const registry = new Registry();
   const metrics = new Metrics(registry);
@@ -49,6 +55,13 @@ export function metricsHandler(
         labels: { file, common_name: commonName, serial },
         value: notAfter / 1000,
       })),
+  );
+  const ofAudit = (field: keyof AuditCounts) => () => (audit === null ? [] : [{ value: audit[field] }]);
+  metrics.counters('keel_audit_lost_lines_total', 'Lines of the audit log that were dropped.', ofAudit('lostLines'));
+  metrics.counters(
+    'keel_audit_write_failures_total',
+    'Failed attempts to write the audit log.',
+    ofAudit('failedWrites'),
   );
   if (rpcs !== null) {
     rpcMetrics(metrics, rpcs, extensive);

@@ -3,7 +3,7 @@ import type { Keyspace } from '../keyspace.js';
 import type { WatchPart, WatchSink, WatchStreamOptions } from '../types.js';
 import { canceledPart, createdPart, progressPart, refusedPart } from './watch-part.js';
 import type { WatcherStream } from './watcher.js';
-import { Watcher, watchKeyOf } from './watcher.js';
+import { COMPACTED, UNSYNCED, Watcher, watchKeyOf } from './watcher.js';
 
 const PROGRESS_INTERVAL_MS = 10 * 60_000;
 const PROGRESS_INTERVAL_MIN_MS = 100;
@@ -46,6 +46,14 @@ export class WatchStream implements WatcherStream {
 
   get watcherCount(): number {
     return this.watchers.size;
+  }
+
+  /** Lists the open watchers, each with the number of revisions by which it is behind. */
+  *open(): Generator<{ readonly key: string; readonly backlog: number }> {
+    const { currentRev } = this.#hub.space;
+    for (const { key, state, next } of this.watchers.values()) {
+      if (state !== COMPACTED) yield { key, backlog: state === UNSYNCED ? Math.max(0, currentRev + 1 - next) : 0 };
+    }
   }
 
   /**

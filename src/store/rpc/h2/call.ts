@@ -3,7 +3,7 @@ import type { PartListener, PartSink, ResponseOutline } from '../call.js';
 import { StreamCall, UnaryCall } from '../call.js';
 import type { CallMetrics } from '../call-metrics.js';
 import type { Status } from '../errors.js';
-import { Code } from '../errors.js';
+import { CLIENT_LEFT, Code } from '../errors.js';
 
 export class H2Unary extends UnaryCall {
   readonly request: Buffer;
@@ -45,7 +45,8 @@ export class H2Unary extends UnaryCall {
 
   reply(response: Buffer): void {
     this.#callMetrics.give(response.length);
-    this.#callMetrics.endUnary(Code.OK, this.#startedAt, this, response.length);
+    // A call whose client has left, or whose deadline has passed, has failed whatever the member answers.
+    this.#callMetrics.endUnary(this.isOver ? Code.CANCELLED : Code.OK, this.#startedAt, this, response.length);
     this.#call.reply(response);
   }
 
@@ -108,18 +109,26 @@ export class H2Stream extends StreamCall implements StreamListener {
 
   send(message: Buffer): boolean {
     this.#callMetrics.give(message.length);
+    this.trace?.sent(message);
     return this.#call.send(message);
   }
 
   end(status: Status): void {
-    if (!this.#ended) this.#callMetrics.end(status.code, this.#startedAt);
-    this.#ended = true;
+    this.#count(status);
     this.#call.end(status);
+  }
+
+  #count(status: Status): void {
+    if (this.#ended) return;
+    this.#ended = true;
+    this.#callMetrics.end(status.code, this.#startedAt);
+    this.trace?.ended(status);
   }
 
   onMessage(message: Buffer): void {
     if (this.#ended) return;
     this.#callMetrics.take(message);
+    this.trace?.received(message);
     this.handlers.onMessage(message);
   }
 
@@ -133,8 +142,7 @@ export class H2Stream extends StreamCall implements StreamListener {
 
   onClose(): void {
     // Ended by the client or by its deadline.
-    if (!this.#ended) this.#callMetrics.end(Code.CANCELLED, this.#startedAt);
-    this.#ended = true;
+    this.#count(CLIENT_LEFT);
     this.over();
   }
 }

@@ -29,6 +29,7 @@ import { Waker } from '../replication/waker.js';
 import { WithheldVote } from '../replication/withheld-vote.js';
 import { AuthCalls } from '../requests/auth-calls.js';
 import { AuthGate } from '../requests/auth-gate.js';
+import { ClusterTraffic } from '../requests/cluster-traffic.js';
 import { Deadlines } from '../requests/deadlines.js';
 import { LeaderCalls } from '../requests/leader-calls.js';
 import { LeaseKeeper } from '../requests/lease-keeper.js';
@@ -85,10 +86,12 @@ export function makeMember(opened: MemberParts): Member {
     proposer.close();
     reads.close();
     gate.close();
+    authCalls.close();
   };
   auth.tokens = tokens;
   const authCalls = new AuthCalls({ ...base, gate, proposer, reads }, config.bcryptCost);
   const calls = new LeaderCalls(opened);
+  const traffic = new ClusterTraffic(opened);
 
   // Leases
   const leaseLog = new LeaseLog({ ...base, ids, proposer });
@@ -143,6 +146,7 @@ export function makeMember(opened: MemberParts): Member {
     backup,
     slowApplies,
     agreement,
+    leaseEnded: (id, result) => member.onLeaseEnded?.(id, result),
   });
   const compactor = new LogCompactor({ ...base, raft: trimmed, kept }, config);
   const installer = new SnapshotInstaller({ ...base, transfer, peers, divergence });
@@ -194,7 +198,7 @@ export function makeMember(opened: MemberParts): Member {
   // Peers
   const questions = new PeerQuestions({ ...opened, leases, changes, rejoins });
   leadership.ticker = ticker;
-  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, upkeep, questions, backup };
+  const inbox = { ...base, ticker, proposals, snapshots: transfer, removal, upkeep, questions, backup, traffic };
   opened.hub.handlers = new PeerInbox({ ...inbox, backlogBytes: shares.backlog }, timeoutMs);
 
   const running = { waker, pump, compactor, ticker, publisher, finder, peers, removal, refuseRequests };
@@ -216,7 +220,7 @@ export function makeMember(opened: MemberParts): Member {
   const services = { log, ids, gate, authCalls, proposer, reads, calls, deadlines, leases, changes, versions, quota };
   const member: Member = new Member(
     { ...opened, applier, installer, leadership },
-    { ...services, lifecycle, counting },
+    { ...services, lifecycle, counting, traffic },
   );
   return member;
 }

@@ -24,6 +24,7 @@ import type {
   MemberLimits,
   SnapshotFile,
   StatusInfo,
+  TrafficApi,
   VersionInfo,
 } from '../api.js';
 import type { MemberConfig } from '../config.js';
@@ -65,6 +66,7 @@ export interface MemberServices {
   readonly ids: RequestIds;
   readonly gate: AuthGate;
   readonly authCalls: AuthApi;
+  readonly traffic: TrafficApi;
   readonly proposer: Proposer;
   readonly reads: Reads;
   readonly deadlines: Deadlines;
@@ -93,6 +95,7 @@ export class Member implements MemberApi, MemberEvents {
   onReady: (() => void) | null = null;
   onAnswered: (() => void) | null = null;
   onEnded: (() => void) | null = null;
+  onLeaseEnded: MemberApi['onLeaseEnded'] = null;
   readonly inside: MemberInside;
   readonly #services: MemberServices;
   readonly #gate: AuthGate;
@@ -171,6 +174,10 @@ export class Member implements MemberApi, MemberEvents {
 
   get guard(): AuthGuard {
     return this.#gate;
+  }
+
+  get traffic(): TrafficApi {
+    return this.#services.traffic;
   }
 
   get auth(): AuthApi {

@@ -53,6 +53,7 @@ const SHAPES = new Map<string, Readonly<Record<string, Check>>>([
   ['member-promote', { id: isId }],
   ['rejoin', { peerUrls: isTexts }],
   ['give-up-id', { clusterId: isHexId, id: isHexId }],
+  ['traffic', { sort: (sort) => typeof sort === 'string' }],
   ['hash-kv', { revision: isInteger }],
   ['diverged', { index: isInteger, sound: (ids) => Array.isArray(ids) && ids.every(isId) }],
   [

@@ -1,3 +1,4 @@
+import { hostOfRemote } from '../../../base/util/addresses.js';
 import type { Clock, SlowCrypto } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
 import {
@@ -8,7 +9,7 @@ import {
   InternalKind,
 } from '../../../base/wire/index.js';
 import type { AuthStore, TokenProvider } from '../../auth/index.js';
-import { LoginLimiter } from '../../auth/index.js';
+import { HashQueue, LoginLimiter } from '../../auth/index.js';
 import { KEY_BYTES_MAX } from '../../storage/bbolt/index.js';
 import type { AuthApi, AuthGuard, CallContext, Completion, Refused } from '../api.js';
 import { refusal, ServerError } from '../errors.js';
@@ -25,8 +26,6 @@ export interface AuthCallsParts {
   readonly reads: { whenCurrent(refused: Refused, go: () => void): void };
 }
 
-/** Maximum number of passwords queued for the hashing thread; each takes about 60 ms. */
-const HASHES_MAX = 64;
 const LOGGED_CHARS_MAX = 256;
 
 /** Auth service of the member. Hashes and checks passwords before it proposes anything, so that none is in the log. */
@@ -40,7 +39,8 @@ export class AuthCalls implements AuthApi {
   readonly #reads: AuthCallsParts['reads'];
   readonly #log: Logger;
   readonly #limiter = new LoginLimiter();
-  #hashes = 0;
+  readonly #hashes = new HashQueue();
+  #isClosed = false;
 
   /** @param cost of a password's hash */
   constructor(parts: AuthCallsParts, cost: number) {
@@ -67,7 +67,7 @@ export class AuthCalls implements AuthApi {
     };
     if (req.options?.noPassword === true) return propose('');
     // Checked again at apply. Checked here too, so that nobody without permission can make us hash passwords.
-    this.#gate.asRoot(ctx, done, () => this.#hash(req.password, done, propose));
+    this.#gate.asRoot(ctx, done, () => this.#hash(req.password, ctx, done, propose));
   }
 
   userChangePassword(req: AuthUserChangePasswordRequest, ctx: CallContext, done: Completion<void>): void {
@@ -77,16 +77,16 @@ export class AuthCalls implements AuthApi {
     };
     // As in etcd, an empty password is stored without a hash, and no login succeeds with it.
     if (req.password === '') return propose('');
-    this.#gate.asRoot(ctx, done, () => this.#hash(req.password, done, propose));
+    this.#gate.asRoot(ctx, done, () => this.#hash(req.password, ctx, done, propose));
   }
 
   authenticate(name: string, password: string, ctx: CallContext, done: Completion<string>): void {
-    const who = `${name}\n${hostOf(ctx.remote)}`;
+    const who = `${name}\n${hostOfRemote(ctx.remote ?? '')}`;
     if (this.#limiter.wait(who, this.#env.clock.now()) > 0) return done.fail(refusal('ERR_TOO_MANY_REQUESTS'));
-    this.#reads.whenCurrent(done, () => this.#check(name, password, who, done));
+    this.#reads.whenCurrent(done, () => this.#check(name, password, who, ctx, done));
   }
 
-  #check(name: string, password: string, who: string, done: Completion<string>): void {
+  #check(name: string, password: string, who: string, ctx: CallContext, done: Completion<string>): void {
     if (!this.#auth.enabled) return done.fail(authRefusal('not-enabled'));
     const failed = (): void => {
       this.#limiter.failed(who, this.#env.clock.now());
@@ -100,45 +100,65 @@ export class AuthCalls implements AuthApi {
     if (user === undefined) return failed();
     if (user.options?.noPassword === true) return done.fail(authRefusal('no-password-user'));
     const { revision } = this.#auth;
-    if (!this.#reserveHash(done)) return;
-    this.#env.crypto.bcryptCompare(password, user.password, (err, same) => {
-      this.#hashes--;
-      if (err !== null) return done.fail(new ServerError('ERR_INTERNAL', err.message));
-      if (!same) return failed();
-      this.#limiter.succeeded(who);
-      this.#assign(name, password, who, revision, done);
-    });
+    this.#queue(name, ctx, done, (hashed) =>
+      this.#env.crypto.bcryptCompare(password, user.password, (err, same) => {
+        hashed();
+        if (err !== null) return done.fail(new ServerError('ERR_INTERNAL', err.message));
+        if (!same) return failed();
+        this.#limiter.succeeded(who);
+        this.#assign(name, password, who, revision, ctx, done);
+      }),
+    );
   }
 
   /** Proposes the token. The password was right at `revision`: if users changed before the token was assigned, checks again. */
-  #assign(name: string, password: string, who: string, revision: number, done: Completion<string>): void {
+  #assign(
+    name: string,
+    password: string,
+    who: string,
+    revision: number,
+    ctx: CallContext,
+    done: Completion<string>,
+  ): void {
     const body = InternalAuthenticateRequest.encode({ name, password: '', simpleToken: this.#tokens.prefix() });
     const answer: Completion<string> = {
       ok: (token) => {
         if (this.#auth.revision === revision) done.ok(token);
-        else this.#check(name, password, who, done);
+        else this.#check(name, password, who, ctx, done);
       },
       fail: (err) => done.fail(err),
     };
     this.#proposer.propose(InternalKind.AUTHENTICATE, body, answer, null);
   }
 
-  #hash(password: string, done: Completion<void>, go: (hash: string) => void): void {
-    if (!this.#reserveHash(done)) return;
-    this.#env.crypto.bcryptHash(password, this.#cost, (err, hash) => {
-      this.#hashes--;
-      if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
-      else go(Buffer.from(hash).toString('base64'));
+  #hash(password: string, ctx: CallContext, done: Completion<void>, go: (hash: string) => void): void {
+    this.#queue(this.#gate.nameOf(ctx), ctx, done, (hashed) =>
+      this.#env.crypto.bcryptHash(password, this.#cost, (err, hash) => {
+        hashed();
+        if (err !== null) done.fail(new ServerError('ERR_INTERNAL', err.message));
+        else go(Buffer.from(hash).toString('base64'));
+      }),
+    );
+  }
+
+  /** Calls `hash` when it is the caller's turn, unless the caller has left by then. */
+  #queue(user: string, ctx: CallContext, done: Refused, hash: (hashed: () => void) => void): void {
+    this.#hashes.add({
+      user,
+      host: hostOfRemote(ctx.remote ?? ''),
+      run: (hashed) => {
+        if (ctx.isOver !== true) return hash(hashed);
+        hashed();
+        done.fail(refusal('ERR_CANCELED'));
+      },
+      refuse: () => done.fail(refusal(this.#isClosed ? 'ERR_STOPPED' : 'ERR_TOO_MANY_REQUESTS')),
     });
   }
 
-  #reserveHash(done: { fail(err: ServerError): void }): boolean {
-    if (this.#hashes >= HASHES_MAX) {
-      done.fail(refusal('ERR_TOO_MANY_REQUESTS'));
-      return false;
-    }
-    this.#hashes++;
-    return true;
+  /** Refuses the calls that wait for the hashing thread. */
+  close(): void {
+    this.#isClosed = true;
+    this.#hashes.clear();
   }
 }
 
@@ -147,9 +167,4 @@ function nameFits(name: string, done: Refused): boolean {
   const fits = Buffer.byteLength(name) <= KEY_BYTES_MAX;
   if (!fits) done.fail(refusal('ERR_NAME_TOO_LONG'));
   return fits;
-}
-
-/** Strips the port, which differs for each connection. */
-function hostOf(remote: string | undefined): string {
-  return remote === undefined ? '' : remote.replace(/:\d+$/, '');
 }

@@ -24,7 +24,7 @@ import type { MvccStore, ReadRefusal, WriteRefusal, WriteResult } from '../../mv
 import type { Entry } from '../../raft/index.js';
 import { EntryType } from '../../raft/index.js';
 import type { Backend } from '../../storage/backend/index.js';
-import type { AlarmMember } from '../api.js';
+import type { AlarmMember, LeaseEnd } from '../api.js';
 import { refusal, ServerError } from '../errors.js';
 import type { RequestIds } from '../ids.js';
 import type { Alarms } from './alarms.js';
@@ -66,6 +66,8 @@ export interface ApplierParts {
   /** Told after each whole batch; absent without --backup-url. */
   readonly backup?: { applied(entries: readonly Entry[]): void } | null;
   readonly slowApplies: SlowApplies;
+  /** Told of the end of a lease for which no call waits here. */
+  readonly leaseEnded?: (id: bigint, result: LeaseEnd) => void;
   /** Throws if a peer may have applied what this member has refused. */
   readonly agreement: { check(request: InternalRequest, index: number): void };
 }
@@ -228,7 +230,10 @@ export class Applier {
         const { id } = LeaseRevokeRequest.decode(body);
         if (!lessor.exists(id)) return refusal('ERR_LEASE_NOT_FOUND');
         const deleted = mvcc.beginDeleteKeys(lessor.keysOf(id), () => lessor.revoke(id));
-        return this.#whenDone(deleted, () => undefined);
+        return this.#whenDone(deleted, (result) => {
+          if (pending === undefined) this.#parts.leaseEnded?.(id, result);
+          return result;
+        });
       }
       case InternalKind.ALARM:
         this.#parts.agreement.check(request, index);

@@ -16,6 +16,7 @@ export function fakeMember(over: Partial<MemberApi> = {}): MemberApi {
     isLearner: false,
     alarms: () => [],
     admits: () => true,
+    traffic: {},
     ...over,
   } as MemberApi;
 }

@@ -38,6 +38,19 @@ describe('rounds of ReadIndex', () => {
     expect(log).toEqual(['short ERR_DEADLINE', 'canceled ERR_CANCELED', 'late ERR_DEADLINE', 'patient ready 20']);
   });
 
+  test('count as slow when they time out, and as failed when the leader changes, as in etcd', () => {
+    const { indexer, add } = setup();
+    indexer.leaderChanged(0);
+    add('a', 0);
+    add('b', 0);
+    indexer.startRound(0);
+    for (let now = 100; now < 7000; now += 100) indexer.tick(now, 500, 7000);
+    expect([indexer.slowCount, indexer.failedCount]).toEqual([0, 0]);
+    indexer.leaderChanged(6950);
+    indexer.tick(7000, 500, 7000);
+    expect([indexer.slowCount, indexer.failedCount]).toEqual([1, 1]);
+  });
+
   test('run one at a time, and reads added meanwhile share the next', () => {
     const { asked, log, indexer, add } = setup();
     add('a', 1);

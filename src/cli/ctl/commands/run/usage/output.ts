@@ -1,5 +1,6 @@
 import { quoteLatin1 } from '../../../../../base/go/quote.js';
 import { formatBytes } from '../../../format-bytes.js';
+import { columnLines, shownName } from '../../../printers/columns.js';
 import type { JsonFields } from '../../../printers/json.js';
 import { jsonObject } from '../../../printers/json.js';
 import type { FieldLine, Output, Rows } from '../../../printers/output.js';
@@ -13,14 +14,7 @@ export interface Report {
 }
 
 export const USAGE_OUTPUT: Output<Report> = {
-  simple(report, hex) {
-    const { header, rows } = rowsOf(report, hex);
-    const lines = [header.map((title) => title.toUpperCase()), ...rows];
-    const widths = header.map((_, i) => Math.max(...lines.map((line) => line[i]!.length)));
-    const aligned = (line: readonly string[]) =>
-      line.map((cell, i) => (i === line.length - 1 ? cell : cell.padStart(widths[i]!)));
-    return lines.map((line) => `${aligned(line).join('  ')}\n`).join('');
-  },
+  simple: (report, hex) => `${columnLines(rowsOf(report, hex)).join('\n')}\n`,
   rows: (report) => rowsOf(report, false),
   json({ ranking: { largest, others, total }, revision, isPartial }) {
     const base64 = (name: string): string => Buffer.from(name, 'latin1').toString('base64');
@@ -52,19 +46,11 @@ function rowsOf({ ranking: { largest, others, total } }: Report, hex: boolean): 
   return {
     header: ['keys', 'size', 'old revisions', 'old size', 'prefix'],
     rows: [
-      ...largest.map((group) => row(group, shown(group.name, hex))),
+      ...largest.map((group) => row(group, shownName(group.name, hex))),
       ...(others.groups > 0 ? [row(others, `(${others.groups} more)`)] : []),
       row(total, '(total)'),
     ],
   };
-}
-
-/** Quotes a name that has control characters or is not UTF-8, or that could be taken for a sum. */
-function shown(name: string, hex: boolean): string {
-  const bytes = Buffer.from(name, 'latin1');
-  if (hex) return bytes.toString('hex').replace(/../g, '\\x$&');
-  const [text, quoted] = [bytes.toString(), quoteLatin1(name)];
-  return quoted === `"${text}"` && !/^\(|\s/.test(text) ? text : quoted;
 }
 
 function jsonOf({ keys, bytes, oldRevisions, oldBytes }: Usage): JsonFields {

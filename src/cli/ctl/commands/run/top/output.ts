@@ -1,0 +1,99 @@
+import { quoteLatin1 } from '../../../../../base/go/quote.js';
+import type { TopResponse } from '../../../../../base/wire/index.js';
+import { TOP_TABLES, TopRow } from '../../../../../base/wire/index.js';
+import { formatBytes } from '../../../format-bytes.js';
+import { columnLines, shownName } from '../../../printers/columns.js';
+import { Json } from '../../../printers/json.js';
+import type { Output } from '../../../printers/output.js';
+
+type Table = (typeof TOP_TABLES)[number];
+
+const TITLES = { clients: 'client', connections: 'connection', users: 'user', calls: 'call', prefixes: 'prefix' };
+const FIGURES = ['load', 'calls', 'in', 'out', 'keys read', 'errors', 'watches', 'backlog'];
+
+export const TOP_OUTPUT: Output<TopResponse> = {
+  simple: (report, hex) => `${topLines(report, hex).join('\n')}\n`,
+  rows: (report) => ({
+    header: [...FIGURES, 'by', 'name'],
+    rows: TOP_TABLES.flatMap((table) =>
+      rowsOf(report, table).map((row) => [...cellsOf(row, report), TITLES[table], nameOf(row, table, false)]),
+    ),
+  }),
+  json(report) {
+    const { name: _, estimated: __, ...total } = jsonOf(report.total ?? TopRow.make());
+    const text = JSON.stringify({
+      seconds: report.seconds,
+      members: report.members.map(({ id, name, error }) => ({
+        id: id.toString(16),
+        name,
+        ...(error !== '' && { error }),
+      })),
+      total,
+      ...Object.fromEntries(TOP_TABLES.map((table) => [table, rowsOf(report, table).map(jsonOf)])),
+      calls_per_second: report.callsPerSecond,
+    });
+    // JSON lets control characters beyond ASCII stand, and a terminal would obey them.
+    return new Json(
+      text.replace(
+        /[\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g,
+        (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`,
+      ),
+    );
+  },
+};
+
+/** Lines of the format `simple`. */
+export function topLines(report: TopResponse, hex: boolean): string[] {
+  const memberName = ({ id, name }: { id: bigint; name: string }): string =>
+    name === '' ? id.toString(16) : shownName(Buffer.from(name).toString('latin1'), false);
+  const counted = report.members.filter(({ error }) => error === '').map(memberName);
+  const { calls, bytesIn, bytesOut, errors, watches } = report.total ?? TopRow.make();
+  const tables = TOP_TABLES.map((table) => ({
+    header: [...FIGURES, TITLES[table]],
+    rows: rowsOf(report, table).map((row) => [...cellsOf(row, report), nameOf(row, table, hex)]),
+  }));
+  const widths = FIGURES.map((_, i) => Math.max(0, ...tables.flatMap(({ rows }) => rows.map((row) => row[i]!.length))));
+  const hasEstimates = TOP_TABLES.some((table) => rowsOf(report, table).some(({ estimated }) => estimated));
+  return [
+    `Last ${report.seconds} s of ${counted.join(', ')}`,
+    `calls: ${calls}, in: ${formatBytes(bytesIn)}, out: ${formatBytes(bytesOut)}, errors: ${errors}, watches: ${watches}`,
+    ...report.members.flatMap((member) =>
+      member.error === '' ? [] : [`${memberName(member)} is not counted: ${member.error}`],
+    ),
+    ...tables.flatMap((table) => ['', ...columnLines(table, widths)]),
+    ...(hasEstimates ? ['~ marks estimates: the true figures may be higher.'] : []),
+  ];
+}
+
+function rowsOf(report: TopResponse, table: Table): TopRow[] {
+  return report[table]?.rows ?? [];
+}
+
+function cellsOf(row: TopRow, { total }: TopResponse): string[] {
+  const share = `${Math.round((100 * row.load) / Math.max(1, total?.load ?? 0))}%`;
+  const { calls, bytesIn, bytesOut, keysRead, errors, watches, backlog } = row;
+  const cells = [share, calls, formatBytes(bytesIn), formatBytes(bytesOut), keysRead, errors, watches, backlog];
+  return cells.map((cell) => (row.estimated && cell !== 0 ? `~${cell}` : `${cell}`));
+}
+
+function nameOf({ name }: TopRow, table: Table, hex: boolean): string {
+  if (name === '') return table === 'users' ? '(anonymous)' : '(none)';
+  return shownName(name, hex && table === 'prefixes');
+}
+
+function jsonOf({ name, load, calls, bytesIn, bytesOut, keysRead, errors, watches, backlog, estimated }: TopRow) {
+  const bytes = Buffer.from(name, 'latin1');
+  const text = bytes.toString();
+  return {
+    name: Buffer.from(text).equals(bytes) ? text : quoteLatin1(name),
+    load,
+    calls,
+    bytes_in: bytesIn,
+    bytes_out: bytesOut,
+    keys_read: keysRead,
+    errors,
+    watches,
+    backlog,
+    estimated,
+  };
+}

@@ -1,0 +1,140 @@
+import type { LeaderKey, ResponseHeader, Rpc, WatchId } from '../../base/wire/index.js';
+import {
+  decodeWatchRequest,
+  Lease,
+  LeaseKeepAliveResponse,
+  Watch,
+  WatchKind,
+  WireError,
+} from '../../base/wire/index.js';
+import type { WatchStream } from '../mvcc/index.js';
+import type { CallContext } from '../server/index.js';
+import type { Audit } from './audit.js';
+import type { Status } from './errors.js';
+import { Code, OK } from './errors.js';
+import { keyOf } from './top/prefix.js';
+import type { Source, Traffic, Watching } from './top/traffic.js';
+
+/** Leases whose renewal a stream remembers to have logged. */
+const RENEWED_MAX = 10_000;
+
+/**
+ * Follows a stream for `keelctl top` and for the audit log. The transport reports the messages and the end, so every stream is
+ * counted and gets a line: at its first answer, or else at its end. A stream of watches gets a line for each watch, and a
+ * stream of renewals one for each lease.
+ */
+export class StreamTrace implements Watching {
+  source: Source;
+  /** Set by the handler of a watch stream. */
+  watchers: WatchStream | null = null;
+  readonly #rpc: Rpc;
+  readonly #call: CallContext;
+  readonly #traffic: Traffic;
+  readonly #audit: Audit | null;
+  #user = '';
+  /** Newest request; on a watch stream, the newest one that creates a watch. */
+  #request: unknown = null;
+  #hasCall = false;
+  /** Key to which the next answers are counted. */
+  #key: string | undefined;
+  #isNoted = false;
+  #renewed: Set<bigint> | null = null;
+
+  constructor(rpc: Rpc, call: CallContext, traffic: Traffic, audit: Audit | null) {
+    this.#rpc = rpc;
+    this.#call = call;
+    this.#traffic = traffic;
+    this.#audit = audit;
+    this.source = { ...traffic.sourceOf(rpc, call) };
+    this.#user = audit?.nameOf(call) ?? '';
+  }
+
+  received(message: Buffer): void {
+    this.#hasCall = true;
+    this.#decode(message);
+    this.#traffic.stream(this.source, this.#key, { calls: 1, bytesIn: message.length });
+  }
+
+  /** Says that the next answer is for this watch. */
+  sendsTo(id: WatchId): void {
+    this.#key = this.watchers?.watchers.get(id)?.key;
+  }
+
+  sent(message: Buffer): void {
+    this.#traffic.stream(this.source, this.#key, { bytesOut: message.length });
+    if (this.#audit === null || this.watchers !== null) return;
+    if (this.#rpc === Lease.LeaseKeepAlive) this.#noteRenewal(LeaseKeepAliveResponse.decode(message));
+    else if (!this.#isNoted) this.served(OK, resultOf(this.#rpc.response.decode(message)));
+  }
+
+  /** Counts keys that the store has read for this stream. */
+  read(keysRead: number): void {
+    this.#traffic.stream(this.source, this.#key, { keysRead });
+  }
+
+  /** Writes the line of the newest request. A handler calls it if its first answer would not show the outcome. */
+  served(status: Status, result: object | null = null): void {
+    this.#isNoted = true;
+    // A token from another member may have been unknown here when the stream began.
+    if (this.source.user === '') this.source = { ...this.#traffic.sourceOf(this.#rpc, this.#call) };
+    if (status.code !== Code.OK && status.code !== Code.CANCELLED)
+      this.#traffic.stream(this.source, this.#key, { errors: 1 });
+    this.#audit?.note({ rpc: this.#rpc, request: this.#request, result, status, caller: this.#call, user: this.#user });
+  }
+
+  ended(status: Status): void {
+    if (!this.#hasCall) this.#traffic.stream(this.source, undefined, { calls: 1 });
+    if (!this.#isNoted) return this.served(status);
+    if (status.code === Code.OK || status.code === Code.CANCELLED) return;
+    // A refused renewal ends its stream, and has no line yet.
+    if (this.#rpc === Lease.LeaseKeepAlive) this.served(status);
+    else this.#traffic.stream(this.source, this.#key, { errors: 1 });
+  }
+
+  watches(): ReturnType<Watching['watches']> {
+    return this.watchers?.open() ?? [];
+  }
+
+  #decode(message: Buffer): void {
+    try {
+      if (this.#rpc !== Watch.Watch) {
+        const request = this.#rpc.request.decode(message);
+        this.#key = keyOf(this.#rpc, request);
+        this.#keep(request);
+        return;
+      }
+      const { kind, request } = decodeWatchRequest(message);
+      this.#key = kind === WatchKind.CREATE ? request.key : undefined;
+      if (kind === WatchKind.CREATE) this.#keep(request);
+    } catch (err) {
+      // The handler refuses the message.
+      if (!(err instanceof WireError)) throw err;
+    }
+  }
+
+  #keep(request: unknown): void {
+    if (this.#audit !== null) this.#request = request;
+  }
+
+  /** Logs the first renewal of each lease, and any that finds its lease gone. */
+  #noteRenewal({ header, id, ttl }: LeaseKeepAliveResponse): void {
+    if (this.#renewed === null || this.#renewed.size >= RENEWED_MAX) this.#renewed = new Set();
+    if (this.#renewed.has(id) && ttl > 0) return;
+    this.#renewed.add(id);
+    // Later requests may have arrived before this answer.
+    const newest = this.#request;
+    this.#request = { id };
+    this.served(OK, { revision: header?.revision, ttl });
+    this.#request = newest;
+  }
+}
+
+/** Takes the revision from a response, and the key that a lock or a campaign has put. */
+function resultOf(response: unknown): object {
+  const { header, key, leader } = response as {
+    header?: ResponseHeader | null;
+    key?: string;
+    leader?: LeaderKey | null;
+  };
+  return { revision: header?.revision, key: key ?? leader?.key };
+}

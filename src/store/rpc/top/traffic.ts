@@ -1,0 +1,192 @@
+import { hostOfRemote } from '../../../base/util/addresses.js';
+import type { Clock } from '../../../base/util/env.js';
+import { Rng } from '../../../base/util/rng.js';
+import type { AuthenticateRequest, Rpc, TopRequest } from '../../../base/wire/index.js';
+import { Auth, shortNameOf, TopResponse, TopRow } from '../../../base/wire/index.js';
+import type { AuthGuard, CallContext } from '../../server/index.js';
+import { keysReadBy } from './keys-read.js';
+import { keyOf, prefixOf } from './prefix.js';
+import { addReports, CHART_SECONDS } from './report.js';
+import { addRow, NAME_BYTES_MAX, Tally } from './tally.js';
+
+const PERIOD_SECONDS = 10;
+/** Periods that make up the last minute, with the current one. */
+const PERIODS = 7;
+/** Load of each thing, in small calls. The figures follow the CPU time roughly, so that the culprit of any kind ranks first. */
+const LOAD = { key: 1 / 10, byte: 1 / 4096, login: 100, openWatch: 10 };
+
+/** Names under which a call is counted, with one character for each byte. */
+export interface Source {
+  readonly client: string;
+  readonly connection: string;
+  readonly user: string;
+  readonly call: string;
+}
+
+interface AnsweredCall extends CallContext {
+  readonly request: Buffer;
+  readonly decoded: unknown;
+  readonly result: unknown;
+}
+
+/** Stream that may have watches. */
+export interface Watching {
+  readonly source: Source;
+  watches(): Iterable<{ readonly key: string; readonly backlog: number }>;
+}
+
+/** Counts of some seconds. */
+class Period {
+  readonly number: number;
+  readonly total = TopRow.make();
+  readonly callsBySecond = new Float64Array(PERIOD_SECONDS);
+  readonly #clients: Tally;
+  readonly #connections: Tally;
+  readonly #users: Tally;
+  readonly #calls: Tally;
+  readonly #prefixes: Tally;
+
+  constructor(number: number, rng: Rng) {
+    this.number = number;
+    this.#clients = new Tally(rng);
+    this.#connections = new Tally(rng);
+    this.#users = new Tally(rng);
+    this.#calls = new Tally(rng);
+    this.#prefixes = new Tally(rng);
+  }
+
+  add(source: Source, key: string | undefined, figures: TopRow): void {
+    addRow(this.total, figures);
+    this.#clients.add(source.client, figures);
+    this.#connections.add(source.connection, figures);
+    this.#users.add(source.user, figures);
+    this.#calls.add(source.call, figures);
+    if (key !== undefined) this.#prefixes.add(prefixOf(key), figures);
+  }
+
+  get report(): TopResponse {
+    return TopResponse.make({
+      total: this.total,
+      clients: this.#clients.table,
+      connections: this.#connections.table,
+      users: this.#users.table,
+      calls: this.#calls.table,
+      prefixes: this.#prefixes.table,
+    });
+  }
+}
+
+/** Counts this member's calls of the last minute by client, connection, user, rpc and key prefix, for `keelctl top`. */
+export class Traffic {
+  readonly #guard: AuthGuard;
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #startedAt: number;
+  readonly #rng = new Rng(1);
+  /** The current period comes first. */
+  #periods: Period[] = [];
+  readonly #figures = TopRow.make();
+  /** Source of the last call. Calls come in runs from one connection, and finding a user takes longer than all the counting. */
+  readonly #source = { client: '', connection: '', user: '', call: '' };
+  readonly #callNames = new Map<Rpc, string>();
+  #token: string | undefined;
+
+  constructor(guard: AuthGuard, clock: Pick<Clock, 'now'>) {
+    this.#guard = guard;
+    this.#clock = clock;
+    this.#startedAt = clock.now();
+  }
+
+  /** @returns an object that the next call changes */
+  sourceOf(rpc: Rpc, call: CallContext): Source {
+    const source = this.#source;
+    const { remote = '' } = call;
+    const token = this.#guard.enabled ? call.token : undefined;
+    source.call = this.#callNames.get(rpc) ?? this.#nameCall(rpc);
+    if (remote !== source.connection || token !== this.#token || (token !== undefined && source.user === '')) {
+      source.client = hostOfRemote(remote);
+      source.connection = remote;
+      // Without authentication, the name in a certificate still tells programs apart.
+      source.user = bytesOf((this.#guard.enabled ? this.#guard.nameOf(call) : call.certificateName) ?? '');
+    }
+    this.#token = token;
+    return source;
+  }
+
+  /** Counts a unary call that has ended. */
+  unary(rpc: Rpc, call: AnsweredCall, isError: boolean, bytesOut: number, now: number): void {
+    const { decoded, result } = call;
+    let source = this.sourceOf(rpc, call);
+    const figures = this.#measure(1, call.request.length, bytesOut, keysReadBy(rpc, decoded, result), isError ? 1 : 0);
+    if (rpc === Auth.Authenticate && decoded !== null) {
+      source = { ...source, user: bytesOf((decoded as AuthenticateRequest).name) };
+      figures.load += LOAD.login;
+    }
+    this.#add(source, keyOf(rpc, decoded), figures, now);
+  }
+
+  /** Counts what has happened on a stream. */
+  stream(source: Source, key: string | undefined, counts: Partial<TopRow>): void {
+    const { calls = 0, bytesIn = 0, bytesOut = 0, keysRead = 0, errors = 0 } = counts;
+    this.#add(source, key, this.#measure(calls, bytesIn, bytesOut, keysRead, errors), this.#clock.now());
+  }
+
+  /** Reports the last minute, and the watches of these streams as they are now. */
+  report(request: TopRequest, streams: Iterable<Watching>): TopResponse {
+    const now = this.#clock.now();
+    const second = Math.floor(now / 1000);
+    const oldest = Math.floor(second / PERIOD_SECONDS) - PERIODS + 1;
+    const periods = this.#periods.filter(({ number }) => number >= oldest);
+    const open = new Period(0, this.#rng);
+    const watch = TopRow.make({ load: LOAD.openWatch, watches: 1 });
+    for (const stream of streams) {
+      for (const { key, backlog } of stream.watches()) {
+        watch.backlog = backlog;
+        open.add(stream.source, key, watch);
+      }
+    }
+    const callsIn = (at: number): number =>
+      periods.find(({ number }) => number === Math.floor(at / PERIOD_SECONDS))?.callsBySecond[at % PERIOD_SECONDS] ?? 0;
+    return {
+      ...addReports(
+        [...periods, open].map(({ report }) => report),
+        request,
+      ),
+      seconds: Math.ceil((now - Math.max(this.#startedAt, oldest * PERIOD_SECONDS * 1000)) / 1000),
+      callsPerSecond: Array.from({ length: CHART_SECONDS }, (_, i) => callsIn(second - CHART_SECONDS + i)),
+    };
+  }
+
+  #nameCall(rpc: Rpc): string {
+    const name = shortNameOf(rpc);
+    this.#callNames.set(rpc, name);
+    return name;
+  }
+
+  #measure(calls: number, bytesIn: number, bytesOut: number, keysRead: number, errors: number): TopRow {
+    const figures = this.#figures;
+    figures.load = calls + keysRead * LOAD.key + (bytesIn + bytesOut) * LOAD.byte;
+    figures.calls = calls;
+    figures.bytesIn = bytesIn;
+    figures.bytesOut = bytesOut;
+    figures.keysRead = keysRead;
+    figures.errors = errors;
+    return figures;
+  }
+
+  #add(source: Source, key: string | undefined, figures: TopRow, now: number): void {
+    const second = Math.floor(now / 1000);
+    const number = Math.floor(second / PERIOD_SECONDS);
+    let period = this.#periods[0];
+    if (period?.number !== number) {
+      period = new Period(number, this.#rng);
+      this.#periods = [period, ...this.#periods.slice(0, PERIODS - 1)];
+    }
+    period.callsBySecond[second - number * PERIOD_SECONDS]! += figures.calls;
+    period.add(source, key, figures);
+  }
+}
+
+/** Turns the beginning of a name into UTF-8, with one character for each byte. */
+function bytesOf(name: string): string {
+  return name === '' ? '' : Buffer.from(name.slice(0, NAME_BYTES_MAX)).toString('latin1', 0, NAME_BYTES_MAX);
+}

@@ -1,0 +1,90 @@
+import { expect, test } from 'vitest';
+import { KV, makeRangeRequest, SortOrder } from '../../../src/base/wire/index.js';
+import { keysReadBy } from '../../../src/store/rpc/top/keys-read.js';
+import { prefixOf } from '../../../src/store/rpc/top/prefix.js';
+import { addReports } from '../../../src/store/rpc/top/report.js';
+import { ROWS_MAX } from '../../../src/store/rpc/top/tally.js';
+import { Traffic } from '../../../src/store/rpc/top/traffic.js';
+import type { AuthGuard } from '../../../src/store/server/index.js';
+
+const ALL = { sort: '', limit: 1_000_000 };
+
+function setUp() {
+  const clock = { at: 0, now: () => clock.at };
+  const traffic = new Traffic({ enabled: false } as AuthGuard, clock);
+  const call = (key: string, remote = '10.0.0.1:1'): void =>
+    traffic.stream(traffic.sourceOf(KV.Put, { deadline: 0, remote }), key, { calls: 1 });
+  return { clock, call, report: () => traffic.report(ALL, []) };
+}
+
+test.each([
+  ['/registry/pods/shop/web-1', '/registry/pods/'],
+  ['/jobs/17', '/jobs/'],
+  ['jobs/17/state', 'jobs/17/'],
+  ['job-17', 'job-'],
+  ['/counter', '/counter'],
+  [`${'k'.repeat(500)}/a`, 'k'.repeat(128)],
+])('the key %s is counted under its prefix', (key, prefix) => {
+  expect(prefixOf(key)).toBe(prefix);
+});
+
+test('a range counts the keys that the store has to read for it', () => {
+  const read = (fields: object) => keysReadBy(KV.Range, { ...makeRangeRequest(), ...fields }, { count: 500 });
+  const sorted = { limit: 1, sortOrder: SortOrder.DESCEND };
+  expect([read({}), read({ limit: 10 }), read({ limit: 900 }), read(sorted)]).toEqual([500, 10, 500, 500]);
+});
+
+test('calls are counted for a minute, and by the second for the chart', () => {
+  const { clock, call, report } = setUp();
+  call('/old/a');
+  clock.at = 30_500;
+  for (const port of [1, 2]) call('/new/a', `[::1]:${port}`);
+  clock.at = 60_000;
+  expect(report()).toMatchObject({
+    seconds: 60,
+    total: { calls: 3 },
+    callsPerSecond: { 0: 1, 29: 0, 30: 2, length: 60 },
+  });
+  clock.at = 70_000;
+  expect(report()).toMatchObject({
+    seconds: 60,
+    prefixes: { rows: [{ name: '/new/', calls: 2, estimated: false }], partial: false },
+    clients: { rows: [{ name: '[::1]', calls: 2 }] },
+    connections: { rows: [{ name: '[::1]:1' }, { name: '[::1]:2' }] },
+  });
+});
+
+test('memory is fixed, a heavy name is found among many, and only figures that are marked are too low', () => {
+  const { call, report } = setUp();
+  const truth = new Map<string, number>();
+  const count = (name: string): void => {
+    truth.set(`/${name}/`, (truth.get(`/${name}/`) ?? 0) + 1);
+    call(`/${name}/key`, `${name}:1`);
+  };
+  for (let i = 0; i < 60_000; i++) {
+    if (i % 200 === 0) count('early');
+    count(`p${i % 20_000}`);
+    if (i > 30_000 && i % 50 === 0) count('late');
+  }
+  const { prefixes, clients, connections } = report();
+  for (const table of [prefixes, clients, connections]) expect(table?.rows.length).toBeLessThanOrEqual(ROWS_MAX);
+  expect(prefixes?.rows.slice(0, 2)).toMatchObject([
+    { name: '/late/', estimated: true },
+    { name: '/early/', estimated: false, calls: 300 },
+  ]);
+  for (const { name, calls, estimated } of prefixes?.rows ?? []) {
+    if (estimated) expect(calls).toBeLessThanOrEqual(truth.get(name) as number);
+    else expect(calls).toBe(truth.get(name));
+  }
+});
+
+test('a row is an estimate if a member that left rows out does not have it', () => {
+  const [one, other] = [setUp(), setUp()];
+  for (const key of ['/both/a', '/both/b', '/rare/a']) one.call(key);
+  for (const key of ['/both/a', '/rare/a', '/rare/b']) other.call(key);
+  const cut = addReports([one.report()], { sort: 'calls', limit: 1 });
+  expect(addReports([cut, other.report()], ALL).prefixes?.rows).toMatchObject([
+    { name: '/both/', calls: 3, estimated: false },
+    { name: '/rare/', calls: 2, estimated: true },
+  ]);
+});
