@@ -25,6 +25,8 @@ test('keel ui shows the keys and members of a real etcd', needs('chromium', 'etc
       await page.getByText(`${leader} leads, all 3 members are well`).waitFor(WAIT);
       await runKeelctl({ args: ['--endpoints', cluster.endpoints.join(','), 'put', '/seen', 'from far'] });
       await page.getByRole('button', { name: '/seen from far' }).waitFor(WAIT);
+      await page.getByRole('button', { name: 'Top' }).click();
+      await page.getByText('This view needs Keel').waitFor(WAIT);
       await cluster.kill9(leader);
       await page.getByText(new RegExp(`^m\\d leads, ${leader} not answering$`)).waitFor(WAIT);
       expect(browser.errors).toEqual([]);

@@ -21,6 +21,27 @@ describe('the page of keel kube', needs('chromium'), () => {
     await page.getByText('All 2 pods are well').waitFor(WAIT);
   });
 
+  test('opens at /, and shows pods and their logs to a token with the role view', async () => {
+    const { api, plane, browser } = world;
+    const accounts = '/api/v1/namespaces/default/serviceaccounts';
+    await world.create(accounts, { metadata: { name: 'viewer' } });
+    await world.create('/apis/rbac.authorization.k8s.io/v1/clusterrolebindings', {
+      metadata: { name: 'viewer' },
+      roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' },
+      subjects: [{ kind: 'ServiceAccount', namespace: 'default', name: 'viewer' }],
+    });
+    const { token } = (await api.call(`POST ${accounts}/viewer/token`, { body: { spec: {} } })).json.status;
+    const [pod] = (await api.call('GET /api/v1/namespaces/default/pods')).json.items;
+    const viewer = await browser.open(`${plane.kube.url}/#/pods/default/${pod.metadata.name}`);
+    await viewer.getByLabel('Token').fill(token, WAIT);
+    await viewer.getByRole('button', { name: 'Log in' }).click();
+    await viewer.getByText('All 2 pods are well').waitFor(WAIT);
+    await viewer.getByText('Logs', { exact: true }).click();
+    await viewer.getByText('served <b>a</b> page').first().waitFor(WAIT);
+    await viewer.close();
+    expect((await api.call('GET /')).json.paths).toContain('/apis');
+  });
+
   test('says why pods do not run, on narrow screens too', async () => {
     await world.deploy('reports', 1, { image: 'reports:1', resources: { requests: { cpu: '900' } } });
     await world.deploy('mailer', 1, { image: 'mailer:missing' });

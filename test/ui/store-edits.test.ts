@@ -35,6 +35,51 @@ describe("the store's page", needs('chromium'), () => {
     await page.close();
   });
 
+  test('broken JSON is saved over valid JSON only after a question', async () => {
+    await member.client.put('settings', '{"a": 1}');
+    const page = await browser.open(`${member.endpoint}/#key=settings`);
+    const questions: string[] = [];
+    page.on('dialog', (dialog) => void (questions.push(dialog.message()) === 1 ? dialog.dismiss() : dialog.accept()));
+    const save = async (text: string): Promise<void> => {
+      if (!(await page.locator('textarea').isVisible())) await button(page, 'Edit').click();
+      await page.locator('textarea').fill(text);
+      await button(page, 'Save').click();
+    };
+    const saved = async (text: string): Promise<void> => {
+      await save(text);
+      await page.locator('pre', { hasText: text.slice(-4, -1) }).waitFor();
+      expect(await stored('settings')).toBe(text);
+    };
+    await saved('{"a": 222}');
+    await save('{"a": 333,}');
+    await expect.poll(() => questions).toEqual([expect.stringContaining('The stored value is JSON, and yours is not')]);
+    expect([await stored('settings'), await page.locator('textarea').inputValue()]).toEqual([
+      '{"a": 222}',
+      '{"a": 333,}',
+    ]);
+    await saved('{"a": 444,}');
+    await saved('{"a": 555,,}');
+    expect(questions).toHaveLength(2);
+    await page.close();
+  });
+
+  test('the view Top ranks prefixes, shows their names as text, and draws the calls', async () => {
+    const prefix = '/<img src=x onerror=alert(1)>/';
+    await Promise.all(Array.from({ length: 300 }, (_, i) => member.client.put(`${prefix}${i % 2}`, 'a secret')));
+    await member.client.put('/large/a', 'x'.repeat(100_000));
+    const page = await open();
+    await button(page, 'Top').click();
+    const prefixes = page.getByRole('table', { name: 'Prefix' });
+    const first = () => prefixes.locator('tbody tr').first().locator('th, td').allTextContents();
+    await expect.poll(first).toMatchObject({ 0: prefix, 2: '300' });
+    await prefixes.getByRole('button', { name: 'In', exact: true }).click();
+    await expect.poll(first).toMatchObject({ 0: '/large/', 3: '97.7 KiB' });
+    await page.locator('svg[aria-label^="Calls per second"] rect[height="1"]').first().waitFor();
+    expect(await page.locator('main img').count()).toBe(0);
+    expect(await page.textContent('main')).not.toContain('secret');
+    await page.close();
+  });
+
   test('Back leads through the places of the page, and a walk with the arrows is one of them', async () => {
     const page = await open();
     await item(page, 'a').click();
@@ -127,6 +172,8 @@ describe("the store's page", needs('chromium'), () => {
     await logIn();
     await button(page, 'Save').click();
     await page.locator('pre', { hasText: 'blue' }).waitFor();
+    await button(page, 'Top').click();
+    await page.getByText('Only users with the role root may see').waitFor();
     await page.close();
   });
 

@@ -8,7 +8,7 @@ export function formatsOf(value: Bytes): readonly Format[] {
   const text = toText(value);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: text does not contain them.
   if (text === null || /[\0-\x08\x0e-\x1f]/.test(text)) return ['hex'];
-  return /^\s*[[{]/.test(text) && isJson(text) ? ['json', 'text', 'hex'] : ['text', 'hex'];
+  return /^\s*[[{]/.test(text) && flawOfJson(text) === null ? ['json', 'text', 'hex'] : ['text', 'hex'];
 }
 
 export function formatted(value: Bytes, format: Format): string {
@@ -27,12 +27,13 @@ export function parsed(text: string, format: Format): Bytes | null {
   return format === 'hex' ? fromHex(text) : fromText(text);
 }
 
-function isJson(text: string): boolean {
+/** What is wrong with a text as JSON; null if nothing is. */
+export function flawOfJson(text: string): string | null {
   try {
     JSON.parse(text);
-    return true;
-  } catch {
-    return false;
+    return null;
+  } catch (err) {
+    return (err as Error).message;
   }
 }
 

@@ -75,3 +75,18 @@ export interface LeaseAnswer {
   readonly grantedTTL?: string;
   readonly keys?: readonly string[];
 }
+
+export type TopFigure = 'load' | 'calls' | 'bytes_in' | 'bytes_out' | 'keys_read' | 'errors' | 'watches' | 'backlog';
+export type TopTable = 'clients' | 'connections' | 'users' | 'calls' | 'prefixes';
+
+export interface TopRow extends Readonly<Partial<Record<TopFigure, string>>> {
+  readonly name?: string;
+  readonly estimated?: boolean;
+}
+
+export interface TopAnswer extends Readonly<Record<TopTable, { readonly rows?: readonly TopRow[] }>> {
+  readonly seconds?: string;
+  readonly members: readonly { readonly ID: string; readonly name?: string; readonly error?: string }[];
+  readonly total: TopRow;
+  readonly calls_per_second: readonly string[];
+}

@@ -95,7 +95,8 @@ function TokenForm(): JSX.Element {
       >
         <p>
           The server wants to know who you are. Either run <code>kubectl proxy</code> and open this page at its address,
-          or paste a token, as <code>kubectl create token NAME</code> makes them.
+          or paste a token, as <code>kubectl create token NAME</code> makes them. Its account needs the role{' '}
+          <code>view</code> to look, or <code>edit</code> to make changes.
         </p>
         <label>
           Token

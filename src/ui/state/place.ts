@@ -2,7 +2,7 @@ import { signal } from '@preact/signals';
 import type { Bytes } from '../api/bytes.js';
 import { Address } from './address.js';
 
-export type View = 'keys' | 'leases' | 'access';
+export type View = 'keys' | 'leases' | 'access' | 'top';
 
 /** Keys below a prefix, or one key. */
 export interface Selection {
@@ -19,7 +19,7 @@ export const address = new Address({
   hash: () => hashOf(view.peek(), selection.peek()),
   enter(hash) {
     const [, name = '', rest = ''] = /^#([a-z]+)=?(.*)$/.exec(hash) ?? [];
-    view.value = name === 'leases' || name === 'access' ? name : 'keys';
+    view.value = name === 'leases' || name === 'access' || name === 'top' ? name : 'keys';
     if (view.value === 'keys') selection.value = { kind: name === 'key' ? 'key' : 'below', bytes: decode(rest) };
   },
 });

@@ -12,11 +12,13 @@ import { KeyTree } from './key-tree.js';
 import { LeasesView } from './leases.js';
 import { Login } from './login.js';
 import { MemberTable } from './member-table.js';
+import { TopView } from './top.js';
 
 const VIEWS: readonly (readonly [View, string])[] = [
   ['keys', 'Keys'],
   ['leases', 'Leases'],
   ['access', 'Users'],
+  ['top', 'Top'],
 ];
 
 export function App(): JSX.Element {
@@ -50,10 +52,11 @@ export function App(): JSX.Element {
 }
 
 function Body(): JSX.Element {
+  const Shown = { keys: Keys, leases: LeasesView, access: AccessView, top: TopView }[view.value];
   return (
     <>
       <MemberTable />
-      {view.value === 'leases' ? <LeasesView /> : view.value === 'access' ? <AccessView /> : <Keys />}
+      <Shown />
     </>
   );
 }

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { editable, formatsOf, parsed } from '../api/format.js';
+import { editable, flawOfJson, formatsOf, parsed } from '../api/format.js';
 import type { Entry } from '../api/kv.js';
 import { writeKey } from '../api/kv.js';
 import { edited, fromLines, toLines } from '../api/line-ends.js';
@@ -26,8 +26,11 @@ export function Editor({ entry, newest, onEnd }: Props): JSX.Element {
   const [theirs, setTheirs] = useState<Entry | null | undefined>(undefined);
   const [error, setError] = useState('');
   const save = async (over: Entry | null): Promise<void> => {
-    const value = parsed(fromLines(isChanged ? lines : first), format);
+    const text = fromLines(isChanged ? lines : first);
+    const value = parsed(text, format);
     if (value === null) return setError('These are not pairs of hexadecimal digits.');
+    const flaw = format === 'text' && over !== null && formatsOf(over.value).includes('json') ? flawOfJson(text) : null;
+    if (flaw !== null && !confirm(`The stored value is JSON, and yours is not: ${flaw}\n\nSave it anyway?`)) return;
     try {
       const result = await writeKey(entry.key, value, over);
       if (result.done) return onEnd();

@@ -16,8 +16,9 @@ export function browserPage(exchange: Exchange): boolean {
   const { request, response, info } = exchange;
   const file = FILES[info.path];
   if (request.method !== 'GET') return false;
-  if (info.path === '/ui') {
-    exchange.writeHead(302, { Location: '/ui/' });
+  // At `/`, programs still get the list of paths.
+  if (info.path === '/ui' || (info.path === '/' && request.headers.accept?.includes('text/html'))) {
+    exchange.writeHead(302, { Location: '/ui/', 'Cache-Control': 'no-store' });
     response.end();
     return true;
   }
