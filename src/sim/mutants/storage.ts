@@ -56,7 +56,11 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     breaks: 'a failed fsync counts as done, although the kernel has dropped the pages',
     settings: focus(['sync-error', 'crash'], { members: 1 }),
     edits: [
-      { file: 'store/storage/wal/wal.js', from: '#onDone = (err, diskMs) => {', to: '#onDone = () => { const err = null;' },
+      {
+        file: 'store/storage/wal/wal.js',
+        from: '#onDone = (err, diskMs) => {',
+        to: '#onDone = (_, diskMs) => { const err = null;',
+      },
     ],
   },
   {
