@@ -19,6 +19,9 @@ export function getOwn<T>(object: Readonly<Record<string, T>> | null | undefined
   return object != null && Object.hasOwn(object, name) ? object[name] : undefined;
 }
 
+/** The texts from which some objects were parsed; see encoding/raw-json.ts. A copy has the text of its original. */
+export const sourceTexts = new WeakMap<object, string>();
+
 /** Deep copy without undefined fields. */
 export function copyJson<T>(value: T): T {
   return copy(value) as T;
@@ -37,6 +40,8 @@ function copy(value: unknown): unknown {
     const field = from[name];
     if (field !== undefined) setOwn(to, name, copy(field) as JsonValue);
   }
+  const text = sourceTexts.get(from);
+  if (text !== undefined) sourceTexts.set(to, text);
   return to;
 }
 

@@ -3,18 +3,40 @@
 import { ApiError } from '../api/api-error.js';
 import type { ServiceResolver } from '../apiserver/admission/index.js';
 import { ADMISSION_PLUGINS } from '../apiserver/admission/index.js';
+import { SIGNER_PLUGINS } from '../apiserver/authz/index.js';
 import type { ServiceAddresses, TargetDialer } from '../apiserver/http/index.js';
 import type { KubeOptions } from './options.js';
 import { KubeConfigError } from './options.js';
 
-/** @throws KubeConfigError for an unknown plug-in */
-export function checkPlugins({ enableAdmission = [], disableAdmission = [] }: KubeOptions): void {
+/** Plug-ins of kube-apiserver that would refuse nothing more here, or that it runs by default. */
+const IDLE_PLUGINS = ['AlwaysAdmit', 'NamespaceExists', 'PodGroupProtection', 'NodeDeclaredFeatureValidator'];
+/** Plug-ins of kube-apiserver that Keel lacks, so that they can only be disabled. */
+const MISSING_PLUGINS = [
+  'AlwaysDeny',
+  'AlwaysPullImages',
+  'DenyServiceExternalIPs',
+  'EventRateLimit',
+  'ExtendedResourceToleration',
+  'ImagePolicyWebhook',
+  'LimitPodHardAntiAffinityTopology',
+  'NamespaceAutoProvision',
+  'PodNodeSelector',
+  'PodTolerationRestriction',
+];
+
+/** @throws KubeConfigError for a plug-in that is unknown, or that is to be enabled and is missing */
+export function checkPlugins({ enableAdmission = [], disableAdmission = [], log }: KubeOptions): void {
+  const served = [...ADMISSION_PLUGINS, ...SIGNER_PLUGINS];
   for (const [flag, names] of Object.entries({ enable: enableAdmission, disable: disableAdmission })) {
-    const unknown = names.find((name) => !ADMISSION_PLUGINS.includes(name));
-    if (unknown === undefined) continue;
-    throw new KubeConfigError(
-      `--${flag}-admission-plugins: ${JSON.stringify(unknown)} is unknown; there are ${ADMISSION_PLUGINS.join(', ')}`,
-    );
+    for (const name of names.filter((one) => !served.includes(one))) {
+      const isMissing = MISSING_PLUGINS.includes(name);
+      if (IDLE_PLUGINS.includes(name) || (isMissing && flag === 'disable')) {
+        log.warn(`--${flag}-admission-plugins=${name} has no effect here: Keel does not have this plug-in`);
+        continue;
+      }
+      const fault = `${JSON.stringify(name)} is ${isMissing ? 'not supported' : 'unknown'}`;
+      throw new KubeConfigError(`--${flag}-admission-plugins: ${fault}; there are ${served.join(', ')}`);
+    }
   }
 }
 

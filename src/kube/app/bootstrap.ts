@@ -20,6 +20,7 @@ export interface BootstrapOptions {
   /** Address at which clients reach the server. */
   readonly address: string;
   readonly port: number;
+  readonly publishesEndpoints: boolean;
   /** PEM. */
   readonly clientCa: string;
   readonly frontProxyCa: string;
@@ -114,6 +115,7 @@ async function ensureKubernetesService(options: BootstrapOptions): Promise<void>
       ports: [{ name: 'https', port: 443, protocol: 'TCP', targetPort: options.port }],
     },
   });
+  if (!options.publishesEndpoints) return;
   const ports = [{ name: 'https', port: options.port, protocol: 'TCP' }];
   await publish(options, '', 'endpoints', {
     apiVersion: 'v1',

@@ -13,6 +13,8 @@ import type { Logger } from '../../base/util/log.js';
 const WATCHED = 'exec 3<&0; { read -r _ <&3; kill -s KILL 0; } 2>/dev/null & exec "$@" </dev/null 3<&-';
 /** The pause before a restart doubles between these bounds. A run longer than the upper one resets it. */
 const PAUSE_MS = { min: 1000, max: 30_000 };
+/** A program that kept crashing has recovered once it has run for this long. */
+const RECOVERED_MS = 10_000;
 const STOP_MS = 5000;
 /** Start of an error line of Kubernetes' programs: `E0102 15:04:05`. */
 const ERROR_LINE = /^[EF]\d{4} /;
@@ -24,6 +26,7 @@ export class ChildProgram {
   #child: ChildProcess | undefined;
   #timer: NodeJS.Timeout | undefined;
   #pauseMs = 0;
+  #startedAt = 0;
   #isStopped = false;
 
   /** Starts the program. Its errors become warnings in the log, and its other lines have the level info. */
@@ -32,6 +35,12 @@ export class ChildProgram {
     this.#args = args;
     this.#log = log;
     this.#start();
+  }
+
+  /** Whether the program has exited at least twice in a row, and has not recovered yet. */
+  get keepsCrashing(): boolean {
+    if (this.#pauseMs <= PAUSE_MS.min) return false;
+    return this.#child === undefined || performance.now() - this.#startedAt < RECOVERED_MS;
   }
 
   async stop(): Promise<void> {
@@ -47,7 +56,7 @@ export class ChildProgram {
 
   #start(): void {
     const program = basename(this.#path);
-    const startedAt = performance.now();
+    this.#startedAt = performance.now();
     const child = spawn('/bin/sh', ['-c', WATCHED, program, this.#path, ...this.#args], {
       detached: true,
       stdio: ['pipe', 'ignore', 'pipe'],
@@ -67,7 +76,7 @@ export class ChildProgram {
     child.once('close', (status, signal) => {
       this.#child = undefined;
       if (this.#isStopped) return;
-      if (performance.now() - startedAt > PAUSE_MS.max) this.#pauseMs = 0;
+      if (performance.now() - this.#startedAt > PAUSE_MS.max) this.#pauseMs = 0;
       this.#pauseMs = Math.min(Math.max(this.#pauseMs * 2, PAUSE_MS.min), PAUSE_MS.max);
       this.#log.warn(`${program} exited, and is restarted in ${this.#pauseMs / 1000} s`, {
         status: signal ?? status,

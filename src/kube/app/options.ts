@@ -26,6 +26,8 @@ export interface KubeOptions {
   readonly compactionIntervalMs?: number;
   /** Interval of bookmarks for watches that ask for them, ms. Default 1 min. */
   readonly bookmarkIntervalMs?: number;
+  /** --event-ttl, ms; 0: for ever. Default 1 h. */
+  readonly eventTtlMs?: number;
   /** Contents of --encryption-provider-config. */
   readonly encryptionConfig?: string;
   /** Holds `pki/` and the kubeconfig. */
@@ -38,6 +40,8 @@ export interface KubeOptions {
   readonly port?: number;
   /** Address that other machines are told to use. Default: the bind address, or the machine's first. */
   readonly advertiseAddress?: string;
+  /** Whether that address becomes the endpoint of the Service `kubernetes`. Default true. */
+  readonly publishesEndpoints?: boolean;
   /** Additional host name of the server, for its certificate and the kubeconfig. */
   readonly externalHostname?: string;
   /** Default 10.96.0.0/12; with a process node see address-ranges.ts. */
@@ -87,6 +91,10 @@ export interface KubeOptions {
   readonly disableAdmission?: readonly string[];
   /** Serves MutatingAdmissionPolicies in admissionregistration.k8s.io/v1beta1, besides v1. Default false. */
   readonly mutatingPolicies?: boolean;
+  /** --allow-privileged. Default true. */
+  readonly allowsPrivileged?: boolean;
+  /** --allow-loopback-services: webhooks and APIServices may be behind an ExternalName for this machine. Default false. */
+  readonly loopbackServices?: boolean;
   /** --ui: the web UI at /ui/. Default true. */
   readonly ui?: boolean;
   /** Limits of requests in flight. Default 400 and 200; 0: no limit. */

@@ -7,7 +7,13 @@ import { given } from '../../base/util/given.js';
 import type { Logger } from '../../base/util/log.js';
 import type { KeelClient } from '../../client/index.js';
 import type { ApiError } from '../api/api-error.js';
-import { AdmissionChain, CachedReader, plugAdmission, WebhookClient } from '../apiserver/admission/index.js';
+import {
+  AdmissionChain,
+  CachedReader,
+  noPrivileged,
+  plugAdmission,
+  WebhookClient,
+} from '../apiserver/admission/index.js';
 import { CertificateAuthorities, DEFAULT_ISSUER, makeAuthentication, TokenKeys } from '../apiserver/authn/index.js';
 import type { Authorizer } from '../apiserver/authz/index.js';
 import {
@@ -22,6 +28,7 @@ import {
 } from '../apiserver/authz/index.js';
 import { OWNER_GUARD, ownerGuard } from '../apiserver/authz/owner-references.js';
 import { ApiServices, DefinitionController, extensionKinds } from '../apiserver/crd/index.js';
+import type { HealthCheck } from '../apiserver/http/index.js';
 import { ADDRESS_TYPES, openServer, ServiceAddresses, TargetDialer, TargetPolicy } from '../apiserver/http/index.js';
 import type { Kind } from '../apiserver/kinds/index.js';
 import { builtinKinds, serviceRanges, storedAllocators } from '../apiserver/kinds/index.js';
@@ -36,6 +43,7 @@ import { advertisedAddress, firstServiceIp, localHost, serverHosts } from './add
 import { checkPlugins, webhookServices } from './admissions.js';
 import { startAllocationRepairs } from './allocation-repairs.js';
 import { bootstrap, ensurePodNeeds } from './bootstrap.js';
+import type { ChildProgram } from './child-program.js';
 import { startComponents } from './components.js';
 import { controllersFor, selectControllers } from './controllers.js';
 import { kubeconfig } from './kubeconfig.js';
@@ -91,7 +99,17 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
     const store = await openStore(options, encryptionOf, onClose);
     const site = await openSite(options, store.client, encryptionOf, onClose);
     const access = await openAccess(options, store.registry, site, onClose);
-    const api = await openApi(options, store, site, access, onClose);
+    let isStarted = false;
+    const programs: ChildProgram[] = [];
+    const checks: HealthCheck[] = [
+      { name: 'poststarthook/bootstrap', isAboutStart: true, check: async () => mustBe(isStarted) },
+      { name: 'poststarthook/rbac', isAboutStart: true, check: async () => mustBe(access.rbac?.synced ?? true) },
+    ];
+    if (options.kubernetesBin !== undefined) {
+      const check = async () => mustBe(!programs.some((program) => program.keepsCrashing));
+      checks.push({ name: 'kubernetes-bin', readyOnly: true, check });
+    }
+    const api = await openApi(options, store, site, access, checks, onClose);
     // A webhook or quota may refuse these objects, which must not keep the server from starting.
     await ensurePodNeeds(access, selected, site.pki.ca.cert).catch((err: Error) =>
       options.log.warn('the default objects of namespaces could not be created', { error: err.message }),
@@ -116,8 +134,9 @@ export async function startKube(options: KubeOptions): Promise<RunningKube> {
     onClose(() => beside.stop());
     // A given certificate may be valid for the external host name alone.
     const local = options.serverCert === undefined ? `https://${localHost(site.bindAddress)}:${api.port}` : url;
-    const programs = startKubernetesPrograms(options, { ...site, server: local, ca: pki.ca });
+    programs.push(...startKubernetesPrograms(options, { ...site, server: local, ca: pki.ca }));
     onClose(async () => void (await Promise.all(programs.map((program) => program.stop()))));
+    isStarted = true;
     let stopping: Promise<void> | undefined;
     return {
       url,
@@ -167,9 +186,9 @@ async function openStore(options: KubeOptions, encryptionOf: EncryptionOf | unde
     watchProgressIntervalMs: PROGRESS_MS,
   });
   onClose(() => client.close());
-  const { prefix, compactionIntervalMs, bookmarkIntervalMs } = options;
+  const { prefix, compactionIntervalMs, bookmarkIntervalMs, eventTtlMs } = options;
   const registry = openRegistry(client, {
-    ...given({ prefix, compactionIntervalMs, bookmarkIntervalMs, encryptionOf }),
+    ...given({ prefix, compactionIntervalMs, bookmarkIntervalMs, eventTtlMs, encryptionOf }),
     logger,
   });
   onClose(() => registry.stop());
@@ -228,13 +247,15 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
   const policy = new TargetPolicy({
     ranges: [site.serviceCidr, site.clusterCidr],
     isOwn: (ip, port) => port === own.port && isOwnAddress(ip),
+    loopbackServices: options.loopbackServices === true,
   });
   const agents = options.agents ?? localAgents;
   const dialer = new TargetDialer(objects, agents, policy);
   const addresses = new ServiceAddresses(objects, dialer);
   const guards = [
     ...(options.enableAdmission?.includes(OWNER_GUARD) ? [ownerGuard(authorizer, kinds)] : []),
-    signerGuard(authorizer),
+    ...(options.allowsPrivileged === false ? [noPrivileged] : []),
+    signerGuard(authorizer, options.disableAdmission),
     policyParamsGuard(authorizer, kinds, objects),
     ...(roles === null ? [] : [new RbacEscalation(roles)]),
   ];
@@ -259,7 +280,7 @@ async function openAccess(options: KubeOptions, registry: Registry, site: Site, 
   );
   const repairs = { allocators, ranges: serviceRanges(ranges), objects, now };
   return {
-    ...{ kinds, resources, objects, admission, rbac, authorizer, authentication, tokenKeys, issuer },
+    ...{ kinds, resources, objects, cached, admission, rbac, authorizer, authentication, tokenKeys, issuer },
     ...{ agents, localAgents, own, dialer, addresses, repairs, webhooks },
   };
 }
@@ -270,6 +291,7 @@ async function openApi(
   { client, registry }: Awaited<ReturnType<typeof openStore>>,
   site: Site,
   access: Awaited<ReturnType<typeof openAccess>>,
+  checks: readonly HealthCheck[],
   onClose: OnClose,
 ) {
   const { log, serverCert } = options;
@@ -284,14 +306,17 @@ async function openApi(
     kinds,
     webhooks: access.webhooks,
     close: (dir) => registry.close(dir),
-    onKindsChanged: () => void services.sync(),
+    endWatches: (dir) => registry.endWatches(dir),
+    onKindsChanged() {
+      access.cached.dropUnserved();
+      void services.sync();
+    },
     log,
   });
   onClose(() => definitions.stop());
   const storeOf = (kind: Kind): ObjectStore => registry.store(storeSpecOf(kind));
   const advertised = (): string => `${localHost(address)}:${own.port}`;
   const clientCa = pki.ca.cert + (options.clientCa ?? '');
-  let ready = false;
   const server = openServer({
     ...access,
     parts: {
@@ -301,11 +326,7 @@ async function openApi(
       virtual: new Map([...authentication.handlers, ...authorizationReviews(authorizer)]),
       now,
     },
-    checks: [
-      { name: 'etcd', check: () => registry.healthy() },
-      { name: 'poststarthook/bootstrap', readyOnly: true, check: async () => mustBe(ready) },
-      { name: 'poststarthook/rbac', readyOnly: true, check: async () => mustBe(rbac?.synced ?? true) },
-    ],
+    checks: [{ name: 'etcd', check: () => registry.healthy() }, ...checks],
     services,
     kubeletAccess: {
       cert: options.kubeletCert ?? pki.kubeletClient.cert,
@@ -338,7 +359,17 @@ async function openApi(
   });
   onClose(() => server.stop(GRACE_MS));
   const { port } = own;
-  await bootstrap({ ...site, kinds, resources, storeOf, now, port, clientCa, frontProxyCa: pki.frontProxyCa.cert });
+  await bootstrap({
+    ...site,
+    kinds,
+    resources,
+    storeOf,
+    now,
+    port,
+    clientCa,
+    frontProxyCa: pki.frontProxyCa.cert,
+    publishesEndpoints: options.publishesEndpoints ?? true,
+  });
   onClose(startAllocationRepairs(access.repairs, log));
   if (rbac !== null) {
     await bootstrapRbac(kinds, resources);
@@ -347,7 +378,6 @@ async function openApi(
   await definitions.start(SYNC_MS);
   await services.start(SYNC_MS);
   server.probe();
-  ready = true;
   return { server, port, advertised };
 }
 

@@ -12,6 +12,7 @@ import { PodIps } from './pod-ips.js';
 import type { PodFailure } from './pod-status.js';
 import { isFinal } from './pod-status.js';
 import { PodWorker } from './pod-worker.js';
+import { hasGrown, RESIZE_PENDING, sizedAs, sizedAsReported } from './resize.js';
 import type { Runtime } from './runtime.js';
 import { StatusWriter } from './status-writer.js';
 
@@ -24,7 +25,7 @@ export interface NodeOptions {
   /** Client for events only: they are many, and must not delay requests that pods wait for. Default: the context's. */
   readonly events?: ApiClient;
   /**
-   * Judges pods that name their node themselves, beside the others on it.
+   * Judges pods that name their node themselves or are resized, beside the others on the node.
    * @returns reason and message of the status that the pod fails with; null if it may run
    */
   readonly admit?: (pod: Pod, node: Node, others: readonly Pod[]) => PodFailure | null;
@@ -50,6 +51,8 @@ export class Kubelet {
   readonly #status: StatusWriter;
   readonly #heartbeat: NodeHeartbeat;
   readonly #workers = new Map<string, PodWorker>();
+  /** Pods whose resize waits for room, by uid, with the resources that they ask for. */
+  readonly #deferred = new Map<string, Pod>();
   readonly #handlers: (() => void)[] = [];
   readonly #spareIps: PodIps | undefined;
   #ips: PodIps | null = null;
@@ -114,7 +117,11 @@ export class Kubelet {
       this.#handlers.push(
         nodes.onChange({
           add: (node) => isOwn(node) && this.#heartbeat.onNode(node),
-          update: (_, node) => isOwn(node) && this.#heartbeat.onNode(node),
+          update: (_, node) => {
+            if (!isOwn(node)) return;
+            this.#heartbeat.onNode(node);
+            this.#retryResizes();
+          },
           delete: (node) => isOwn(node) && this.#heartbeat.onNode(null),
         }),
         pods.onChange({
@@ -138,6 +145,7 @@ export class Kubelet {
     for (const remove of this.#handlers.splice(0)) remove();
     for (const worker of this.#workers.values()) worker.gone();
     this.#workers.clear();
+    this.#deferred.clear();
     this.#ips = null;
   }
 
@@ -177,10 +185,14 @@ export class Kubelet {
     if (pod.spec.nodeName !== this.name) return;
     const uid = pod.metadata.uid ?? '';
     const known = this.#workers.get(uid);
-    if (known !== undefined) return known.update(pod);
+    if (known !== undefined) {
+      this.#update(known, pod);
+      return this.#retryResizes();
+    }
     if (pod.status.podIP && !pod.spec.hostNetwork) this.#spareIps?.keep(uid, pod.status.podIP);
     const { clock, log } = this.#context;
-    const worker = new PodWorker(pod, {
+    const wasDeferred = hasCondition(pod, RESIZE_PENDING);
+    const worker = new PodWorker(wasDeferred ? sizedAsReported(pod) : pod, {
       runtime: this.runtime,
       clock,
       log,
@@ -193,21 +205,43 @@ export class Kubelet {
     });
     const refusal = this.#refusalOf(pod);
     this.#workers.set(uid, worker);
-    if (refusal === null) worker.sync();
-    else worker.refuse(refusal);
+    if (refusal !== null) worker.refuse(refusal);
+    else if (wasDeferred) this.#update(worker, pod);
+    else worker.sync();
+  }
+
+  /** Passes a new version of a pod on. The pod keeps its resources while the node has no room for larger ones. */
+  #update(worker: PodWorker, pod: Pod): void {
+    const refusal = hasGrown(pod, worker.pod) ? this.#judge(pod) : null;
+    const lacking = refusal?.reason.match(/^OutOf(.+)/)?.[1];
+    if (lacking === undefined) {
+      this.#deferred.delete(worker.uid);
+      return worker.update(pod);
+    }
+    this.#deferred.set(worker.uid, pod);
+    worker.update(sizedAs(pod, worker.pod), `Node didn't have enough resource: ${lacking}`);
+  }
+
+  #retryResizes(): void {
+    for (const [uid, pod] of [...this.#deferred]) {
+      const worker = this.#workers.get(uid);
+      if (worker === undefined) this.#deferred.delete(uid);
+      else this.#update(worker, pod);
+    }
   }
 
   #refusalOf(pod: Pod): PodFailure | null {
+    return hasCondition(pod, 'PodScheduled') || pod.status.startTime !== undefined ? null : this.#judge(pod);
+  }
+
+  /** @returns why the pod does not fit beside the other pods of the node, or null */
+  #judge(pod: Pod): PodFailure | null {
     const node = this.#context.informers.of(NODES).get('', this.name);
-    if (hasCondition(pod, 'PodScheduled') || pod.status.startTime !== undefined || node === undefined) return null;
-    const others = [...this.#workers.values()].map((worker) => worker.pod);
-    return (
-      this.#admit?.(
-        pod,
-        node,
-        others.filter(({ status }) => !isFinal(status.phase)),
-      ) ?? null
-    );
+    if (node === undefined) return null;
+    const others = [...this.#workers.values()]
+      .map((worker) => worker.pod)
+      .filter(({ metadata, status }) => metadata.uid !== pod.metadata.uid && !isFinal(status.phase));
+    return this.#admit?.(pod, node, others) ?? null;
   }
 
   #onGone(pod: Pod): void {
@@ -217,6 +251,7 @@ export class Kubelet {
     this.#workers.delete(uid);
     this.#status.forget(uid);
     worker.gone();
+    this.#retryResizes();
   }
 
   async #remove(pod: Pod): Promise<void> {

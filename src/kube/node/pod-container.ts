@@ -102,7 +102,7 @@ export class PodContainer {
       ready: this.role === 'init' ? this.hasSucceeded : this.ready,
       started: this.started,
       restartCount: this.#restarts,
-      // A resize takes effect at once.
+      // A resize takes effect as soon as the kubelet grants it.
       ...(requests && { allocatedResources: requests }),
       resources: { ...(requests && { requests }), ...(limits && { limits }) },
       state: this.state,

@@ -4,6 +4,7 @@ import type { Pod, PodCondition, PodStatus } from '../api/api-types.js';
 import { hasCondition } from '../api/conditions.js';
 import { timeText } from '../api/time-text.js';
 import type { PodContainer } from './pod-container.js';
+import { RESIZE_PENDING } from './resize.js';
 
 /** Reason for which the kubelet itself ended a pod. */
 export interface PodFailure {
@@ -27,6 +28,8 @@ export interface PodFacts {
   /** Conditions that were sent last; those of the pod object may be older. */
   readonly sent: readonly PodCondition[];
   readonly failure: PodFailure | null;
+  /** Why a resize waits, if one does. */
+  readonly resizeDeferred?: string | undefined;
 }
 
 type Condition = Pick<PodCondition, 'type' | 'status' | 'reason' | 'message'>;
@@ -68,7 +71,7 @@ function phaseOf({ inits, mains, failure, isIdle }: PodFacts): string {
   return mains.some((one) => one.hasRun) ? 'Running' : 'Pending';
 }
 
-function conditionsOf({ pod, inits, mains, podIp }: PodFacts, phase: string): Condition[] {
+function conditionsOf({ pod, inits, mains, podIp, resizeDeferred }: PodFacts, phase: string): Condition[] {
   const sidecars = inits.filter((one) => one.role === 'sidecar');
   const incomplete = inits.filter((one) => !(one.role === 'sidecar' ? one.started : one.hasSucceeded));
   const unready = [...mains, ...sidecars].filter((one) => !one.ready);
@@ -96,6 +99,9 @@ function conditionsOf({ pod, inits, mains, podIp }: PodFacts, phase: string): Co
     condition('Ready', notReady ?? missingGates(pod)),
     condition('ContainersReady', notReady),
     condition('PodScheduled', null),
+    ...(resizeDeferred === undefined || isFinal(phase)
+      ? []
+      : [{ type: RESIZE_PENDING, status: 'True', reason: 'Deferred', message: resizeDeferred }]),
   ];
 }
 

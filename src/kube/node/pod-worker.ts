@@ -66,6 +66,7 @@ export class PodWorker {
   #openNotBefore = 0;
   #sent: readonly PodCondition[];
   #failure: PodFailure | null = null;
+  #resizeDeferred: string | undefined;
   /** End of the pod's grace period on the monotonic clock, ms; null as long as containers may be started. */
   #endsBy: number | null = null;
   #isRemoving = false;
@@ -104,8 +105,10 @@ export class PodWorker {
     return this.#podIp;
   }
 
-  update(pod: Pod): void {
+  /** @param resizeDeferred why the pod has not got the resources that it asks for */
+  update(pod: Pod, resizeDeferred?: string): void {
     this.#pod = pod;
+    this.#resizeDeferred = resizeDeferred;
     this.#options.runtime.podChanged?.(pod);
     this.#ephemerals = this.#ephemeralsOf(pod);
     const named = this.#byName();
@@ -321,6 +324,7 @@ export class PodWorker {
       now: this.#options.clock.now(),
       sent: this.#sent,
       failure: this.#failure,
+      resizeDeferred: this.#resizeDeferred,
     });
     this.#sent = status.conditions ?? [];
     this.#options.status.set(this.#pod, status);

@@ -1,9 +1,11 @@
 /** Sends the status of pods to the API: only the latest of each, one request at a time, and nothing twice. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Pod, PodStatus } from '../api/api-types.js';
 import type { JsonObject } from '../api/object.js';
 import type { ControllerContext } from '../kit/index.js';
 import { ApiStatusError, isNotFound, PODS, sleep } from '../kit/index.js';
+import { RESIZE_PENDING } from './resize.js';
 
 const RETRY_MS = 1000;
 
@@ -90,5 +92,8 @@ function patchOf({ conditions = [], ...status }: PodStatus): JsonObject {
   for (const list of ['podIPs', 'hostIPs'] as const) {
     if (status[list]) patch[list] = [...status[list].map(({ ip }) => ({ ip })), { $patch: 'replace' }];
   }
-  return { ...patch, conditions: conditions.map((one) => ({ ...cleared, ...one })) };
+  const ended = conditions.some(({ type }) => type === RESIZE_PENDING)
+    ? []
+    : [{ type: RESIZE_PENDING, $patch: 'delete' }];
+  return { ...patch, conditions: [...conditions.map((one) => ({ ...cleared, ...one })), ...ended] };
 }

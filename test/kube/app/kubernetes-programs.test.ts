@@ -71,6 +71,21 @@ describe('--kubernetes-bin', posix, () => {
     expect(() => process.kill(pids()[1]!, 0)).toThrow('ESRCH');
   });
 
+  test('fails /readyz, and not /livez, while a program keeps crashing', { ...extended, timeout: 180_000 }, async () => {
+    const kubernetesBin = mkdtempSync(join(tmpdir(), 'keel-test-bin-'));
+    onTestFinished(() => rmSync(kubernetesBin, { recursive: true }));
+    const mended = join(kubernetesBin, 'mended');
+    const script = `#!/bin/sh\n[ "$1" = --version ] || { [ -e "${mended}" ] && exec sleep 600; }`;
+    for (const name of ['kube-controller-manager', 'kube-scheduler'])
+      writeFileSync(join(kubernetesBin, name), script, { mode: 0o755 });
+    const { client } = await started({ kubernetesBin, controllers: ['scheduler'] });
+    const statusOf = async (path: string) => (await client.raw('GET', path)).status;
+    await expect.poll(() => statusOf('/readyz'), PATIENT).toBe(500);
+    expect(await statusOf('/livez')).toBe(200);
+    writeFileSync(mended, '');
+    await expect.poll(() => statusOf('/readyz'), PATIENT).toBe(200);
+  });
+
   test('ends both programs when keel kube is killed', { ...extended, timeout: 180_000 }, async () => {
     const dir = mkdtempSync(join(tmpdir(), 'keel-test-bin-'));
     onTestFinished(() => rmSync(dir, { recursive: true, maxRetries: 5 }));

@@ -187,3 +187,19 @@ test('a simulated pod starts without a Secret that another simulated pod may hav
   await has('user', 'SecretAssumed');
   await has('user', 'Started');
 });
+
+test('a pod keeps its size while its node has no room for a resize, and grows when room is made', async () => {
+  const labels = { 'node.keel/simulate': 'true' };
+  await make(NODES, 'Node', 'tight', { metadata: { labels }, status: { capacity: { cpu: '4', memory: '1Gi' } } });
+  for (const name of ['grows', 'neighbour']) {
+    await pod(name, { resources: { requests: { cpu: '2' } } }, { nodeName: 'tight' });
+    await running(name);
+  }
+  const pods = world.client.resource(PODS);
+  const body = { spec: { containers: [{ name: 'c', resources: { requests: { cpu: '3' } } }] } };
+  const cpusOf = ({ status }: KubeObject) => status.containerStatuses[0].resources.requests.cpu;
+  await pods.patch('default', 'grows', 'strategic', body, { subresource: 'resize' });
+  expect(cpusOf(await until(PODS, 'grows', (one) => hasCondition(one, 'PodResizePending')))).toBe('2');
+  await pods.delete('default', 'neighbour', { gracePeriodSeconds: 0 });
+  expect(hasCondition(await until(PODS, 'grows', (one) => cpusOf(one) === '3'), 'PodResizePending')).toBe(false);
+});

@@ -2,6 +2,7 @@
  * Decodes request bodies in JSON, YAML or protobuf to an object of the expected kind, with the checks of
  * fieldValidation. Error texts are those of Kubernetes.
  */
+
 import type { ApiError } from '../api-error.js';
 import { badRequest, unsupportedMediaType } from '../api-error.js';
 import { invalid, invalidObject } from '../field-error.js';
@@ -13,6 +14,7 @@ import type { Schema } from '../schema/schema.js';
 import type { ParsedText } from './json-text.js';
 import { appendPath, parseJsonText, TextError } from './json-text.js';
 import { decodeProtobuf } from './protobuf.js';
+import { keepRawTexts } from './raw-json.js';
 import { jsonText } from './whole-json.js';
 import { parseYamlText } from './yaml-text.js';
 
@@ -174,7 +176,9 @@ function fitted(
     if (validation === 'Strict' && errors.length > 0) throw new TypeMismatchError(strictText(errors));
     for (const error of errors) warn(error);
   }
-  return typed(expected, kept as JsonObject);
+  const object = typed(expected, kept as JsonObject);
+  if (decoded.text !== undefined) keepRawTexts(object, decoded.text);
+  return object;
 }
 
 /** Orders the fields as usual: type, metadata, the rest. */

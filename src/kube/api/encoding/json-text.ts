@@ -24,6 +24,8 @@ export interface ParsedText {
   readonly duplicates: readonly string[];
   /** Error text for repeated fields in YAML, with their lines. */
   readonly yamlError?: string | undefined;
+  /** The text itself, if it is JSON. */
+  readonly text?: string;
 }
 
 /** Invalid JSON or YAML. */
@@ -32,8 +34,8 @@ export class TextError extends Error {
 }
 
 /** @throws TextError if the text is invalid, ApiError if it is nested too deeply */
-export function parseJsonText(text: string): ParsedText {
-  return { value: parseJson(text), duplicates: duplicateFields(text) };
+export function parseJsonText(text: string): ParsedText & { readonly text: string } {
+  return { value: parseJson(text), duplicates: duplicateFields(text), text };
 }
 
 /** @throws TextError if the text is invalid, ApiError 413 if it has too many parts to be parsed quickly */

@@ -1,9 +1,11 @@
 /** Encodes objects as `application/vnd.kubernetes.protobuf`, in the layout that `protobuf.ts` reads. */
+
 import type { JsonObject, JsonValue } from '../object.js';
 import { parseApiVersion } from '../object.js';
 import { findMessage, refOf } from '../types/groups.js';
 import type { FieldType, ScalarType } from '../types/line.js';
 import { BYTES, FIXED64, VARINT } from './protobuf-reader.js';
+import { rawText } from './raw-json.js';
 import { jsonText } from './whole-json.js';
 
 const MAGIC = Buffer.from('k8s\0', 'latin1');
@@ -104,7 +106,6 @@ const time: Special = (value) => {
   scalar(1, 'l', Math.floor(Date.parse(String(value)) / 1000));
   scalar(2, 'i', Number(micros) * 1000);
 };
-const json: Special = (value) => out.text(1, jsonText(value));
 const strings: Special = (value) => {
   for (const one of value as string[]) out.text(1, one);
 };
@@ -118,8 +119,8 @@ const SPECIAL: Readonly<Record<string, Special>> = {
     if (typeof value === 'number') scalar(2, 'i', value);
     else out.text(3, String(value));
   },
-  'meta.v1/FieldsV1': json,
-  'runtime/RawExtension': json,
+  'meta.v1/FieldsV1': (value) => out.text(1, jsonText(value)),
+  'runtime/RawExtension': (value) => out.text(1, rawText(value)),
   'meta.v1/Verbs': strings,
   'authentication.v1/ExtraValue': strings,
   'authorization.v1/ExtraValue': strings,

@@ -3,8 +3,10 @@
  * {1: TypeMeta {1: apiVersion, 2: kind}, 2: raw, 3: contentEncoding, 4: contentType}, with the object in `raw`. Zero
  * values are kept; conform() drops those that mean "not set".
  */
+
 import { formatDuration } from '../../../base/go/duration.js';
 import { ApiError, badRequest } from '../api-error.js';
+import { isJsonObject, sourceTexts } from '../json-value.js';
 import type { JsonObject, JsonValue, Loose } from '../object.js';
 import { parseApiVersion } from '../object.js';
 import { microTimeText, timeText } from '../time-text.js';
@@ -227,7 +229,9 @@ const json: Read = ({ raw = '' }, decoder) => {
   const bytes = Buffer.from(raw, 'base64');
   if (bytes.length === 0) return undefined;
   if (bytes.subarray(0, MAGIC.length).equals(MAGIC)) return decoder.envelope(bytes);
-  return parseJsonText(bytes.toString()).value;
+  const { value, text } = parseJsonText(bytes.toString());
+  if (isJsonObject(value)) sourceTexts.set(value, text);
+  return value;
 };
 
 const TIME = '1 seconds l; 2 nanos i';

@@ -1,7 +1,8 @@
 /** ObjectReader that answers from memory. The first read of a kind starts a watch of it. */
 
 import type { KubeObject } from '../../api/object.js';
-import type { Kinds, ObjectReader } from '../kinds/kind.js';
+import type { Kind, Kinds, ObjectReader } from '../kinds/kind.js';
+import { findIn } from '../rest/live-reader.js';
 import type { Resources } from '../rest/resource.js';
 import type { WatchedKindOptions } from '../rest/watched-kind.js';
 import { WatchedKind } from '../rest/watched-kind.js';
@@ -14,7 +15,7 @@ export class CachedReader implements ObjectReader {
   readonly #resources: Resources;
   readonly #live: ObjectReader;
   readonly #options: WatchedKindOptions;
-  readonly #watched = new Map<string, WatchedKind>();
+  readonly #watched = new Map<Kind, WatchedKind>();
 
   constructor(kinds: Kinds, resources: Resources, live: ObjectReader, options: WatchedKindOptions = {}) {
     this.#kinds = kinds;
@@ -23,32 +24,51 @@ export class CachedReader implements ObjectReader {
     this.#options = options;
   }
 
-  /** Returns the watch of a kind, to follow its changes. Undefined if the server does not have the kind. */
-  watched(group: string, plural: string): WatchedKind | undefined {
-    const key = `${group}/${plural}`;
-    const known = this.#watched.get(key);
-    if (known !== undefined) return known;
-    const kind = this.#kinds.findResource(group, plural);
+  /**
+   * Returns the watch of a kind, to follow its changes. Undefined if the server does not have the kind.
+   * @param version default: the preferred one
+   */
+  watched(group: string, plural: string, version?: string): WatchedKind | undefined {
+    const kind = findIn(this.#kinds, group, plural, version);
     if (kind === undefined) return undefined;
-    const watched = new WatchedKind(this.#resources.of(kind), this.#options).start();
-    this.#watched.set(key, watched);
+    let watched = this.#watched.get(kind);
+    if (watched === undefined) {
+      watched = new WatchedKind(this.#resources.of(kind), this.#options).start();
+      this.#watched.set(kind, watched);
+    }
     return watched;
   }
 
+  /** Ends the watches of custom kinds whose definition was deleted or changed. */
+  dropUnserved(): void {
+    for (const [kind, watched] of this.#watched) {
+      if (this.#kinds.find(kind.group, kind.version, kind.plural) === kind) continue;
+      watched.stop();
+      this.#watched.delete(kind);
+    }
+  }
+
   /** Returns a shared object: do not change it. */
-  async get(group: string, plural: string, namespace: string, name: string): Promise<KubeObject | null> {
-    const watched = this.watched(group, plural);
+  async get(
+    group: string,
+    plural: string,
+    namespace: string,
+    name: string,
+    version?: string,
+  ): Promise<KubeObject | null> {
+    const watched = this.watched(group, plural, version);
     if (watched === undefined) return null;
     if (!watched.synced && !(await watched.whenSynced(SYNC_MS))) {
-      return this.#live.get(group, plural, namespace, name);
+      return this.#live.get(group, plural, namespace, name, version);
     }
     return watched.get(namespace, name) ?? null;
   }
 
-  async list(group: string, plural: string, namespace: string): Promise<KubeObject[]> {
-    const watched = this.watched(group, plural);
+  async list(group: string, plural: string, namespace: string, version?: string): Promise<KubeObject[]> {
+    const watched = this.watched(group, plural, version);
     if (watched === undefined) return [];
-    if (!watched.synced && !(await watched.whenSynced(SYNC_MS))) return this.#live.list(group, plural, namespace);
+    if (!watched.synced && !(await watched.whenSynced(SYNC_MS)))
+      return this.#live.list(group, plural, namespace, version);
     return [...watched.list(namespace === '' ? undefined : namespace)];
   }
 

@@ -15,6 +15,7 @@ import { MutatingPolicies } from './mutating-policies.js';
 import { mutatingWebhooks } from './mutating-webhooks.js';
 import { NamespaceLifecycle } from './namespace-lifecycle.js';
 import { NodeRestriction } from './node-restriction.js';
+import { podResize } from './pod-resize.js';
 import { podSecurity } from './pod-security/index.js';
 import { priority } from './priority.js';
 import { ResourceQuotaPlugin } from './resource-quota.js';
@@ -30,6 +31,7 @@ import { WebhookReviewer } from './webhook-review.js';
 
 export { CachedReader } from './cached-reader.js';
 export { AdmissionChain } from './chain.js';
+export { noPrivileged } from './privileged.js';
 export type { ServiceResolver } from './webhook-client.js';
 export { WebhookClient } from './webhook-client.js';
 
@@ -69,6 +71,7 @@ export const ADMISSION_PLUGINS: readonly string[] = [
   'MutatingAdmissionWebhook',
   'NodeRestriction',
   'PodSecurity',
+  'PodResizeValidator',
   'OwnerReferencesPermissionEnforcement',
   'ValidatingAdmissionPolicy',
   'ValidatingAdmissionWebhook',
@@ -113,6 +116,7 @@ export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions):
     enabled(webhooks) ? webhooks : again,
     new NodeRestriction(cached, authorizer),
     podSecurity(cached, live),
+    podResize(live),
     ...guards,
     new ValidatingPolicies(tools, kinds, options.notesPolicyTypes),
     validatingWebhooks(reviewer, tools, kinds),

@@ -28,7 +28,8 @@ export class NamespaceLifecycle implements AdmissionPlugin {
   }
 
   async admit(request: AdmissionRequest): Promise<void> {
-    const { kind, operation, name, namespace } = request;
+    const { kind, operation, namespace, object: sent, oldObject } = request;
+    const name = request.name || oldObject?.metadata.name || sent?.metadata?.generateName || '';
     const resource = { group: kind.group, plural: kind.plural };
     if (kind.group === '' && kind.plural === 'namespaces') {
       if (operation !== 'DELETE') return;

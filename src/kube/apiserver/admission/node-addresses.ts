@@ -29,7 +29,9 @@ export async function noteAddresses(request: AdmissionRequest, objects: ObjectRe
   if (object === null) return;
   const source = canonicalHost(sourceAddress);
   const verified = new Set([source, ...verifiedAddresses(oldObject)]);
-  let unverified = [...new Set(addressesOf(object))].filter((address) => !verified.has(address));
+  // An update of the Node itself keeps the stored status, whatever was sent.
+  const reported = addressesOf(request.subresource === 'status' ? object : (oldObject ?? object));
+  let unverified = [...new Set(reported)].filter((address) => !verified.has(address));
   // A node on the server's machine connects from any of its addresses. It gets those that no other node has.
   if (unverified.length > 0 && isOwnAddress(source)) {
     const others = (await objects.list('', 'nodes', '')).filter((node) => node.metadata.name !== object.metadata.name);

@@ -101,8 +101,10 @@ async function paramsOf(
   }
   const selector = labelSelectorOf(ref.selector ?? {});
   const found = ref.name
-    ? [await objects.get(group, kind.plural, namespace, ref.name)].filter((param) => param !== null)
-    : (await objects.list(group, kind.plural, namespace)).filter((o) => matchesLabels(selector, o.metadata.labels));
+    ? [await objects.get(group, kind.plural, namespace, ref.name, version)].filter((param) => param !== null)
+    : (await objects.list(group, kind.plural, namespace, version)).filter((o) =>
+        matchesLabels(selector, o.metadata.labels),
+      );
   if (found.length === 0 && ref.parameterNotFoundAction === 'Deny') {
     return 'no params found for policy binding with `Deny` parameterNotFoundAction';
   }

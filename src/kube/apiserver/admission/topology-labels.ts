@@ -8,9 +8,10 @@ export function topologyLabels(objects: CachedReader) {
   return {
     name: 'PodTopologyLabels',
     async admit({ kind, operation, subresource, object }) {
-      if (kind.group !== '' || kind.plural !== 'pods' || operation !== 'CREATE' || object === null) return;
+      if (kind.group !== '' || !['pods', 'bindings'].includes(kind.plural) || operation !== 'CREATE' || object === null)
+        return;
       // The labels of a binding go to its pod.
-      const name = subresource === 'binding' ? object.target?.name : subresource === '' && object.spec?.nodeName;
+      const name = object.kind === 'Binding' ? object.target?.name : subresource === '' && object.spec?.nodeName;
       const labels = name ? (await objects.get('', 'nodes', '', name))?.metadata.labels : undefined;
       for (const key of LABELS) {
         if (labels?.[key] !== undefined) object.metadata.labels = { ...object.metadata.labels, [key]: labels[key] };

@@ -9,4 +9,4 @@ export { policyParamsGuard } from './policy-params.js';
 export { PRIVILEGED_GROUP, RbacAuthorizer } from './rbac.js';
 export { WatchedRbac } from './rbac-source.js';
 export { authorizationReviews } from './reviews.js';
-export { signerGuard } from './signers.js';
+export { SIGNER_PLUGINS, signerGuard } from './signers.js';

@@ -16,7 +16,17 @@ import { PRIVILEGED_GROUP } from './rbac.js';
 const GROUP = 'certificates.k8s.io';
 const CLIENT_SIGNER = 'kubernetes.io/kube-apiserver-client';
 
-export function signerGuard(authorizer: Authorizer) {
+/** The plug-ins of kube-apiserver that the guard stands for. */
+export const SIGNER_PLUGINS = [
+  'CertificateApproval',
+  'CertificateSigning',
+  'ClusterTrustBundleAttest',
+  'CertificateSubjectRestriction',
+] as const;
+
+/** @param disabled may name some of SIGNER_PLUGINS */
+export function signerGuard(authorizer: Authorizer, disabled: readonly string[] = []) {
+  const isOn = (plugin: (typeof SIGNER_PLUGINS)[number]): boolean => !disabled.includes(plugin);
   return {
     name: 'CertificateSigners',
     async validate(request) {
@@ -24,16 +34,19 @@ export function signerGuard(authorizer: Authorizer) {
       if (kind.group !== GROUP || object === null) return;
       const signer: string = (oldObject ?? object).spec?.signerName ?? '';
       if (kind.plural === 'clustertrustbundles') {
-        if (signer === '' || isCleanUp(object, oldObject) || (await may(request, 'attest', signer))) return;
+        if (!isOn('ClusterTrustBundleAttest') || signer === '' || isCleanUp(object, oldObject)) return;
+        if (await may(request, 'attest', signer)) return;
         throw refusal(request, `user not permitted to attest for signerName ${JSON.stringify(signer)}`);
       }
       if (operation === 'CREATE') {
-        if (signer === CLIENT_SIGNER && kind.plural === 'certificatesigningrequests') mustBeNoMaster(request, object);
+        const isForClient = signer === CLIENT_SIGNER && kind.plural === 'certificatesigningrequests';
+        if (isForClient && isOn('CertificateSubjectRestriction')) mustBeNoMaster(request, object);
         return;
       }
       if (operation !== 'UPDATE' || isDeepStrictEqual(object.status, oldObject?.status)) return;
       const verb = subresource === 'approval' ? 'approve' : subresource === 'status' ? 'sign' : undefined;
-      if (verb === undefined || (await may(request, verb, signer))) return;
+      if (verb === undefined || !isOn(verb === 'approve' ? 'CertificateApproval' : 'CertificateSigning')) return;
+      if (await may(request, verb, signer)) return;
       throw refusal(request, `user not permitted to ${verb} requests with signerName ${JSON.stringify(signer)}`);
     },
   } satisfies AdmissionPlugin;

@@ -37,6 +37,8 @@ export interface DefinitionControllerOptions extends WatchedKindOptions {
   readonly kinds: KindRegistry;
   /** `registry.close`, for a key prefix that is no longer served. */
   readonly close?: (dir: string) => Promise<void>;
+  /** `registry.endWatches`, for a key prefix whose kinds were changed. */
+  readonly endWatches?: (dir: string) => void;
   /** Called after kinds were added, removed or changed. */
   readonly onKindsChanged?: () => void;
   readonly clock?: KubeClock;
@@ -50,6 +52,8 @@ interface Served {
   readonly dir: string;
   /** Identifies the content that the kinds were built from. */
   readonly fingerprint: string;
+  readonly terminating: boolean;
+  readonly uid: string | undefined;
 }
 
 const CONTEXT = serverContext('kube-apiserver');
@@ -119,10 +123,9 @@ export class DefinitionController {
   /** @returns ms until the next check, if one is needed */
   async #reconcile(name: string): Promise<number | undefined> {
     const definition = this.definitions.get('', name);
-    if (definition === undefined) {
-      await this.#unserve(name);
-      return undefined;
-    }
+    // A definition may have been deleted and installed again since the last look, with another scope for example.
+    if (this.#served.get(name)?.uid !== definition?.metadata.uid) await this.#unserve(name);
+    if (definition === undefined) return undefined;
     if (definition.metadata.deletionTimestamp !== undefined) return this.#terminate(definition);
     const taken = namesTakenByOthers(definition, this.#others, this.definitions.list());
     const { acceptedNames, conditions } = decideNames(definition, taken);
@@ -154,15 +157,18 @@ export class DefinitionController {
 
   #serve(definition: Definition, terminating: boolean): void {
     const { spec, status, metadata } = definition;
-    const fingerprint = jsonText([spec, status.acceptedNames, terminating]);
+    const fingerprint = jsonText([spec, status.acceptedNames]);
     const before = this.#served.get(metadata.name!);
-    if (before?.fingerprint === fingerprint) return;
+    if (before?.fingerprint === fingerprint && before.terminating === terminating) return;
     const { kinds } = this.#options;
     const { group } = spec;
     const { plural } = spec.names;
     kinds.remove(group, plural);
     kinds.add(...customKinds(definition, terminating, this.#webhooks));
-    this.#served.set(metadata.name!, { group, plural, dir: storageDirOf(definition), fingerprint });
+    const dir = storageDirOf(definition);
+    this.#served.set(metadata.name!, { group, plural, dir, fingerprint, terminating, uid: metadata.uid });
+    // An open watch would go on pruning and defaulting its objects by the old schema.
+    if (before !== undefined && before.fingerprint !== fingerprint) this.#options.endWatches?.(dir);
     this.#options.onKindsChanged?.();
   }
 
@@ -204,7 +210,7 @@ export class DefinitionController {
     const [kind] = customKinds({ ...definition, spec: { ...definition.spec, versions: stored } }, true, this.#webhooks);
     const resource = this.#options.resources.of(kind!);
     const everything = { namespace: '' };
-    await resource.deleteCollection(CONTEXT, {}, everything);
+    await resource.deleteCollection(CONTEXT, {}, everything, 'admitted');
     return (await resource.list(everything)).items.length === 0;
   }
 }

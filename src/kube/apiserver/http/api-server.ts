@@ -139,7 +139,9 @@ export class ApiServer {
     } catch (err) {
       const known = respondError(exchange, err);
       if (!(err instanceof ApiError)) this.#metrics.exceptions.inc();
-      if (known.code >= 500) this.#log.warn('request failed', failureOf(exchange, known, err));
+      // Health is polled throughout a start, while roles are not loaded yet.
+      if (known.code >= 500 && !(known.code === 503 && isHealthPath(request.url ?? '')))
+        this.#log.warn('request failed', failureOf(exchange, known, err));
     } finally {
       leave?.();
       // Discard an unread body, or it would precede the connection's next request.

@@ -39,5 +39,5 @@ async function decode(body: Buffer, contentType: string | undefined): Promise<De
 async function decodeJson(text: string): Promise<DecodedBody> {
   const value = parseJson(text);
   await yieldIfBusy();
-  return { value, duplicates: duplicateFields(text) };
+  return { value, duplicates: duplicateFields(text), text };
 }

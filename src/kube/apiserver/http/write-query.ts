@@ -39,6 +39,7 @@ export function writeContext(exchange: Exchange, options: string, dryRunOfBody?:
     dryRun,
     fieldManager: given !== null && given !== '' ? given : managerOf(exchange.request.headers['user-agent']),
     fieldValidation: (validation === '' ? 'Warn' : validation) as WriteContext['fieldValidation'],
+    sentOptions: { ...(given && { fieldManager: given }), ...(validation && { fieldValidation: validation }) },
     warn: exchange.warn,
   };
 }

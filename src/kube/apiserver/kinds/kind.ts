@@ -29,10 +29,10 @@ export interface ScalePaths<T extends KubeObject = KubeObject> {
 
 /** Consistent reads for validation and allocation. */
 export interface ObjectReader {
-  /** Reads an object of any served kind by group and plural. Null if it does not exist. */
-  get(group: string, plural: string, namespace: string, name: string): Promise<KubeObject | null>;
+  /** Reads an object of any served kind by group and plural. Null if it does not exist. The default version is the preferred one. */
+  get(group: string, plural: string, namespace: string, name: string, version?: string): Promise<KubeObject | null>;
   /** @param namespace empty for all namespaces */
-  list(group: string, plural: string, namespace: string): Promise<KubeObject[]>;
+  list(group: string, plural: string, namespace: string, version?: string): Promise<KubeObject[]>;
 }
 
 /** Undoes a side effect if the write fails. */

@@ -1,5 +1,6 @@
 import { decodeProtobuf } from '../../api/encoding/protobuf.js';
-import { jsonText, parseWhole } from '../../api/encoding/whole-json.js';
+import { keepRawTexts, objectText } from '../../api/encoding/raw-json.js';
+import { parseWhole } from '../../api/encoding/whole-json.js';
 import { equalJson } from '../../api/json-value.js';
 import type { KubeObject, ObjectMeta } from '../../api/object.js';
 import { parseApiVersion } from '../../api/object.js';
@@ -10,7 +11,16 @@ import { schemaOfKind } from '../../api/types/index.js';
 export function encodeStored(object: KubeObject): Buffer {
   const { apiVersion, kind, metadata, ...rest } = object;
   const { resourceVersion: _, selfLink: __, ...kept } = metadata as ObjectMeta & { selfLink?: string };
-  return Buffer.from(jsonText({ apiVersion, kind, metadata: kept, ...rest }));
+  const stored = { apiVersion, kind, metadata: kept, ...rest };
+  return Buffer.from(objectText(stored));
+}
+
+/** Parses the stored form, as `encodeStored` wrote it. */
+export function parseStored(value: Buffer): KubeObject {
+  const text = value.toString('utf8');
+  const object = parseWhole(text);
+  keepRawTexts(object ?? {}, text);
+  return object;
 }
 
 /** Sets the defaults of an object in place. */
@@ -33,9 +43,7 @@ export function markComplete(object: KubeObject): KubeObject {
  * @throws Error if the bytes are no stored object
  */
 export function decodeStored(value: Buffer, revision: number, setDefaults?: SetDefaults): KubeObject {
-  const object = (
-    value.toString('latin1', 0, 4) === 'k8s\0' ? fromProtobuf(value) : parseWhole(value.toString('utf8'))
-  ) as KubeObject;
+  const object = (value.toString('latin1', 0, 4) === 'k8s\0' ? fromProtobuf(value) : parseStored(value)) as KubeObject;
   if (
     typeof object !== 'object' ||
     object === null ||

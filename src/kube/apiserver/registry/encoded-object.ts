@@ -1,8 +1,8 @@
-import { jsonText, parseWhole } from '../../api/encoding/whole-json.js';
+import { objectText } from '../../api/encoding/raw-json.js';
 import type { KubeObject } from '../../api/object.js';
 import type { FieldReaders, FieldValues } from '../../api/selectors/field-selector.js';
 import { fieldValues } from '../../api/selectors/field-selector.js';
-import { encodeStored, isComplete, markComplete } from './codec.js';
+import { encodeStored, isComplete, markComplete, parseStored } from './codec.js';
 
 /** Start of the stored form of all objects of one type, up to the first field of metadata. */
 interface Head {
@@ -57,7 +57,7 @@ const encodings = new WeakMap<KubeObject, EncodedObject>();
 
 /** JSON of an object, without encoding it again if it is as it was stored. */
 export function jsonOf(object: KubeObject): string | Buffer {
-  return encodings.get(object)?.json ?? jsonText(object);
+  return encodings.get(object)?.json ?? objectText(object);
 }
 
 /**
@@ -122,7 +122,7 @@ export class EncodedObject {
   get object(): KubeObject {
     const known = this.#object?.deref();
     if (known !== undefined) return known;
-    const object = parseWhole(this.value.toString('utf8')) as KubeObject;
+    const object = parseStored(this.value);
     object.metadata.resourceVersion = String(this.revision);
     if (this.isComplete) markComplete(object);
     this.#remember(object);

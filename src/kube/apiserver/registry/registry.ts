@@ -23,6 +23,8 @@ export interface RegistryOptions {
   readonly bookmarkIntervalMs?: number;
   /** Longest wait for a revision that the store has not reached, in ms. Default 3000. */
   readonly freshnessWaitMs?: number;
+  /** Replaces the lifetime of the objects that expire, which are Events, in ms. 0: they never expire. */
+  readonly eventTtlMs?: number;
   /** Limits of the recent events kept for each prefix. */
   readonly ring?: Partial<RingLimits>;
   /** Default: nothing is encrypted. */
@@ -88,6 +90,10 @@ class PrefixRegistry implements Registry {
     return store;
   }
 
+  endWatches(dir: string): void {
+    this.#open.get(dir)?.cache.endWatches(null);
+  }
+
   async close(dir: string): Promise<void> {
     const opened = this.#open.get(dir);
     this.#open.delete(dir);
@@ -119,7 +125,9 @@ class PrefixRegistry implements Registry {
     return { keyPrefix, cache, encryption, stores: new Map() };
   }
 
-  #openStore(spec: StoreSpec, { keyPrefix, cache, encryption }: OpenPrefix): ObjectStore {
+  #openStore({ ttlSeconds, ...lasting }: StoreSpec, { keyPrefix, cache, encryption }: OpenPrefix): ObjectStore {
+    const ttlMs = ttlSeconds === undefined ? 0 : (this.#options.eventTtlMs ?? ttlSeconds * 1000);
+    const spec = ttlMs > 0 ? { ...lasting, ttlSeconds: Math.ceil(ttlMs / 1000) } : lasting;
     const parts = {
       client: this.#client,
       spec,

@@ -132,13 +132,17 @@ export class WatchCache implements WatcherHost {
     return this.#starting;
   }
 
+  endWatches(error: Error | null): void {
+    for (const watcher of [...this.#watchers]) watcher.end(error);
+  }
+
   close(error: Error | null): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     this.#watch?.cancel();
     this.#watch = null;
     if (this.#bookmarkTimer !== null) this.#clock.clearTimeout(this.#bookmarkTimer);
-    for (const watcher of [...this.#watchers]) watcher.end(error);
+    this.endWatches(error);
     for (const waiter of this.#waiters.splice(0)) waiter.wake();
     this.#own.clear();
     this.#objects.clear();

@@ -22,12 +22,19 @@ import {
   checkSentIdentity,
   checkSentName,
   generatedName,
-  startMetadata,
   takeNamespace,
 } from './metadata-rules.js';
 import type { ObjectView } from './object-view.js';
 import { canonicalConfig, checkConfig, checkPatch, patched, uidWithoutObjectError } from './patcher.js';
-import type { DeleteOptions, DeleteResult, Patch, Resource, WriteContext, WriteResult } from './resource.js';
+import type {
+  DeleteOptions,
+  DeleteResult,
+  DeletionCause,
+  Patch,
+  Resource,
+  WriteContext,
+  WriteResult,
+} from './resource.js';
 import { UndoList } from './undo-list.js';
 import { strategyOf } from './update-strategy.js';
 import type { WriteCase, WriteTools } from './write-flow.js';
@@ -158,21 +165,29 @@ export class GenericResource implements Resource {
     });
   }
 
-  async delete(context: WriteContext, namespace: string, name: string, options: DeleteOptions): Promise<DeleteResult> {
+  async delete(
+    context: WriteContext,
+    namespace: string,
+    name: string,
+    options: DeleteOptions,
+    cause?: DeletionCause,
+  ): Promise<DeleteResult> {
     checkDeleteOptions(options);
     const { deletionWarning } = this.kind;
     const isLeftOpen = options.propagationPolicy === undefined && options.orphanDependents === undefined;
     if (deletionWarning !== undefined && isLeftOpen) context.warn(deletionWarning);
     const undos = new UndoList();
-    const write: WriteCase = { context, namespace, name, subresource: '', undos };
+    const write: WriteCase = { context, namespace, name: cause === 'collection' ? '' : name, subresource: '', undos };
     let removed = false;
     let last: KubeObject | undefined;
     const step = async (stored: KubeObject | null): Promise<Updated> => {
       await undos.run();
       const old = this.#view.of(stored!);
-      const request = admissionRequest(this.#tools, 'DELETE', write, null, old, { ...options });
-      await this.#tools.admission.admit(request);
-      await this.#tools.admission.validate(request);
+      if (cause !== 'admitted') {
+        const request = admissionRequest(this.#tools, 'DELETE', write, null, old, { ...options });
+        await this.#tools.admission.admit(request);
+        await this.#tools.admission.validate(request);
+      }
       const object = copyJson(old);
       const what = stepDeletion(this.kind, object, options, this.#tools.now());
       removed = what === 'remove';
@@ -191,21 +206,31 @@ export class GenericResource implements Resource {
     return { object: { ...object, metadata: { ...object.metadata, ...marks } }, done: true };
   }
 
-  async deleteCollection(context: WriteContext, options: DeleteOptions, list: ListOptions): Promise<ObjectList> {
+  async deleteCollection(
+    context: WriteContext,
+    options: DeleteOptions,
+    list: ListOptions,
+    cause: DeletionCause = 'collection',
+  ): Promise<ObjectList> {
     checkDeleteOptions(options);
     const found = await this.list(list);
     const left = found.items.values();
     const worker = async () => {
-      for (const object of left) await this.#deleteIfThere(context, object, options);
+      for (const object of left) await this.#deleteIfThere(context, object, options, cause);
     };
     const results = await Promise.allSettled(Array.from({ length: DELETIONS }, worker));
     for (const result of results) if (result.status === 'rejected') throw result.reason;
     return found;
   }
 
-  async #deleteIfThere(context: WriteContext, object: KubeObject, options: DeleteOptions): Promise<void> {
+  async #deleteIfThere(
+    context: WriteContext,
+    object: KubeObject,
+    options: DeleteOptions,
+    cause: DeletionCause,
+  ): Promise<void> {
     try {
-      await this.delete(context, object.metadata.namespace ?? '', object.metadata.name!, options);
+      await this.delete(context, object.metadata.namespace ?? '', object.metadata.name!, options, cause);
     } catch (err) {
       if (!(err instanceof ApiError && err.reason === 'NotFound')) throw err;
     }
@@ -218,14 +243,12 @@ export class GenericResource implements Resource {
     object: KubeObject,
     managedFields?: readonly ManagedFieldsEntry[],
   ): Promise<WriteResult> {
-    const { kind, now } = this.#tools;
+    const { kind } = this.#tools;
     takeNamespace(kind, object, namespace);
     object.apiVersion = apiVersionOf(kind);
     object.kind = kind.kind;
     const drawn = (object.metadata.name ?? '') === '' && (object.metadata.generateName ?? '') !== '';
     const hadVersion = Number(object.metadata.resourceVersion) > 0;
-    startMetadata(kind, object, now());
-    if (kind.hasStatus && !kind.keepsStatusOnCreate) delete object.status;
     const undos = new UndoList();
     const name = object.metadata.name ?? '';
     const write: WriteCase = { context, namespace, name, subresource: '', undos, managedFields };

@@ -47,13 +47,21 @@ export function checkSentName(object: KubeObject, name: string): void {
   if (sent !== name) throw badRequest(`the name of the object (${sent}) does not match the name on the URL (${name})`);
 }
 
-/** Sets the metadata of a new object that only the server decides. */
-export function startMetadata(kind: Kind, object: KubeObject, now: number): void {
+/** Removes the metadata that a client cannot choose for a new object. */
+export function wipeMetadata(object: KubeObject): void {
   const metadata = object.metadata as ObjectMeta & { selfLink?: string };
+  delete metadata.uid;
+  delete metadata.creationTimestamp;
   delete metadata.resourceVersion;
   delete metadata.selfLink;
   delete metadata.deletionTimestamp;
   delete metadata.deletionGracePeriodSeconds;
+}
+
+/** Sets the metadata of a new object that only the server decides. */
+export function startMetadata(kind: Kind, object: KubeObject, now: number): void {
+  wipeMetadata(object);
+  const { metadata } = object;
   metadata.uid = randomUUID();
   metadata.creationTimestamp = timeText(now);
   if (kind.hasGeneration) metadata.generation = 1;

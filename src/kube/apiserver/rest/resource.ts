@@ -23,6 +23,8 @@ export interface WriteContext {
   /** At most 128 printable characters. Defaults to the start of the User-Agent. */
   readonly fieldManager: string;
   readonly fieldValidation: 'Ignore' | 'Warn' | 'Strict';
+  /** The two options above as far as the client has sent them, which is what webhooks and policies see. */
+  readonly sentOptions?: { readonly fieldManager?: string; readonly fieldValidation?: string };
   /** Adds a Warning header to the response. */
   warn(text: string): void;
 }
@@ -33,6 +35,13 @@ export interface DeleteOptions {
   readonly orphanDependents?: boolean;
   readonly preconditions?: Preconditions;
 }
+
+/** Says how admission learns of a deletion. By default it is asked about the object by its name. */
+export type DeletionCause =
+  /** The request names no object, and neither does the review. */
+  | 'collection'
+  /** The deletion follows from a request that was admitted, such as an eviction. Admission is not asked again. */
+  | 'admitted';
 
 export type PatchType = 'json' | 'merge' | 'strategic' | 'apply';
 
@@ -92,9 +101,20 @@ export interface Resource<T extends KubeObject = KubeObject> {
     subresource: string,
     change: (object: T) => void | Promise<void>,
   ): Promise<WriteResult<T>>;
-  delete(context: WriteContext, namespace: string, name: string, options: DeleteOptions): Promise<DeleteResult<T>>;
+  delete(
+    context: WriteContext,
+    namespace: string,
+    name: string,
+    options: DeleteOptions,
+    cause?: DeletionCause,
+  ): Promise<DeleteResult<T>>;
   /** Deletes all objects that the list selects. @returns them as they were before */
-  deleteCollection(context: WriteContext, options: DeleteOptions, list: ListOptions): Promise<ObjectList<T>>;
+  deleteCollection(
+    context: WriteContext,
+    options: DeleteOptions,
+    list: ListOptions,
+    cause?: DeletionCause,
+  ): Promise<ObjectList<T>>;
 }
 
 /** Resources by kind, for any part of the server that reads or writes objects. */

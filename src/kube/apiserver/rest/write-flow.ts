@@ -9,8 +9,16 @@ import { timeText } from '../../api/time-text.js';
 import { runYielding, yieldIfBusy } from '../../util/turn.js';
 import type { Kind, ObjectReader } from '../kinds/kind.js';
 import { scaleOf, setReplicas } from '../kinds/scale.js';
-import type { Admission, AdmissionOperation, AdmissionRequest } from './admission.js';
-import { carryMetadata, dropRepeatedOwners, metadataRules, specChanged } from './metadata-rules.js';
+import type { Admission, AdmissionRequest } from './admission.js';
+import {
+  carryMetadata,
+  dropRepeatedOwners,
+  metadataRules,
+  specChanged,
+  startMetadata,
+  takeNamespace,
+  wipeMetadata,
+} from './metadata-rules.js';
 import type { WriteContext } from './resource.js';
 import type { UndoList } from './undo-list.js';
 import type { UpdateStrategy } from './update-strategy.js';
@@ -36,28 +44,31 @@ export interface WriteCase {
   readonly managedFields?: readonly ManagedFieldsEntry[] | undefined;
 }
 
+const OPTION_KINDS = { CREATE: 'CreateOptions', UPDATE: 'UpdateOptions', DELETE: 'DeleteOptions' };
+
+/** The options of a write, as admission sees them. */
+export function optionsOf(
+  operation: keyof typeof OPTION_KINDS,
+  { dryRun, sentOptions }: WriteContext,
+): Record<string, unknown> {
+  return {
+    kind: OPTION_KINDS[operation],
+    apiVersion: 'meta.k8s.io/v1',
+    ...(dryRun ? { dryRun: ['All'] } : {}),
+    ...(operation === 'DELETE' ? {} : sentOptions),
+  };
+}
+
 export function admissionRequest(
   tools: WriteTools,
-  operation: AdmissionOperation,
+  operation: keyof typeof OPTION_KINDS,
   write: WriteCase,
   object: KubeObject | null,
   oldObject: KubeObject | null,
   options: Readonly<Record<string, unknown>> = {},
 ): AdmissionRequest {
   const { context, namespace, name, subresource, undos } = write;
-  const { user, dryRun, fieldManager, fieldValidation } = context;
-  const kinds = {
-    CREATE: 'CreateOptions',
-    UPDATE: 'UpdateOptions',
-    DELETE: 'DeleteOptions',
-    CONNECT: 'ConnectOptions',
-  };
-  const common = {
-    kind: kinds[operation],
-    apiVersion: 'meta.k8s.io/v1',
-    ...(dryRun ? { dryRun: ['All'] } : {}),
-    ...(operation === 'DELETE' ? {} : { fieldManager, fieldValidation }),
-  };
+  const { user, dryRun } = context;
   const shown = (what: KubeObject | null) => (subresource === 'scale' && what ? scaleOf(tools.kind, what) : what);
   return {
     operation,
@@ -68,7 +79,7 @@ export function admissionRequest(
     user,
     sourceAddress: context.sourceAddress,
     dryRun,
-    options: { ...common, ...options },
+    options: { ...optionsOf(operation, context), ...options },
     object: shown(object),
     oldObject: shown(oldObject),
     warn: (text) => context.warn(text),
@@ -84,21 +95,20 @@ export function admissionRequest(
 export async function runCreate(tools: WriteTools, write: WriteCase, object: KubeObject): Promise<void> {
   const { kind, admission, objects } = tools;
   const { context, undos } = write;
+  wipeMetadata(object);
   kind.setDefaults?.(object);
   nameOwnersOnce(object, context);
   await yieldIfBusy();
   const managers = write.managedFields ?? (await track(tools, write, object, null));
   await yieldIfBusy();
   setManagers(object, managers);
+  // Mutating admission sees the object as it was sent: without a uid or a generated name, and with its status.
+  await admission.admit(admissionRequest(tools, 'CREATE', write, object, null));
+  takeNamespace(kind, object, write.namespace);
+  startMetadata(kind, object, tools.now());
+  if (kind.hasStatus && !kind.keepsStatusOnCreate) delete object.status;
+  kind.setDefaults?.(object);
   kind.prepareForCreate?.(object, (text) => context.warn(text));
-  const identity = { ...object.metadata };
-  const request = admissionRequest(tools, 'CREATE', write, object, null);
-  await admission.admit(request);
-  // Webhooks may not change metadata that the server sets.
-  for (const field of ['name', 'namespace', 'uid', 'creationTimestamp', 'generation'] as const) {
-    if (identity[field] !== undefined) (object.metadata as Record<string, unknown>)[field] = identity[field];
-    else if (object.metadata[field] !== undefined) delete object.metadata[field];
-  }
   kind.setDefaults?.(object);
   undos.add(await kind.hooks?.beforeCreate?.(object, objects, context.dryRun));
   await yieldIfBusy();
@@ -108,7 +118,7 @@ export async function runCreate(tools: WriteTools, write: WriteCase, object: Kub
     ...(kind.validateCreate?.(object) ?? []),
   ]);
   setManagers(object, managers);
-  await admission.validate(request);
+  await admission.validate(admissionRequest(tools, 'CREATE', { ...write, name: object.metadata.name! }, object, null));
   for (const text of kind.warnings?.(object, null) ?? []) context.warn(text);
 }
 
@@ -126,21 +136,28 @@ export async function runUpdate(
 ): Promise<KubeObject> {
   const { kind, admission, objects } = tools;
   const { context, undos } = write;
-  const object = strategy.take(sent, old);
-  object.apiVersion = apiVersionOf(kind);
-  object.kind = kind.kind;
-  carryMetadata(object, old);
-  kind.setDefaults?.(object);
-  nameOwnersOnce(object, context);
+  sent.apiVersion = apiVersionOf(kind);
+  sent.kind = kind.kind;
+  carryMetadata(sent, old);
+  kind.setDefaults?.(sent);
+  nameOwnersOnce(sent, context);
+  const take = (): KubeObject => {
+    const taken = strategy.take({ ...sent, metadata: { ...sent.metadata } }, old);
+    carryMetadata(taken, old);
+    kind.setDefaults?.(taken);
+    return taken;
+  };
   await yieldIfBusy();
-  const managers = write.managedFields ?? (await track(tools, write, object, old));
+  const managers = write.managedFields ?? (await track(tools, write, take(), old));
   await yieldIfBusy();
-  setManagers(object, managers);
-  strategy.prepare(object, old, timeText(tools.now()));
-  const request = admissionRequest(tools, 'UPDATE', write, object, old);
+  setManagers(sent, managers);
+  // Mutating admission sees all that was sent. It can change only the part that the path may write.
+  const request = admissionRequest(tools, 'UPDATE', write, sent, old);
   await admission.admit(request);
-  if (write.subresource === 'scale') setReplicas(kind, object, request.object?.spec?.replicas ?? 0);
-  carryMetadata(object, old);
+  if (write.subresource === 'scale') setReplicas(kind, sent, request.object?.spec?.replicas ?? 0);
+  kind.setDefaults?.(sent);
+  const object = take();
+  strategy.prepare(object, old, timeText(tools.now()));
   kind.setDefaults?.(object);
   undos.add(await kind.hooks?.beforeUpdate?.(object, old, objects, context.dryRun));
   await yieldIfBusy();
@@ -156,7 +173,7 @@ export async function runUpdate(
   setManagers(object, managers);
   await yieldIfBusy();
   if (sameButTimes(object, old)) object.metadata.managedFields = old.metadata.managedFields!;
-  await admission.validate(request);
+  await admission.validate(admissionRequest(tools, 'UPDATE', write, object, old));
   if (write.subresource === '') for (const text of kind.warnings?.(object, old) ?? []) context.warn(text);
   if (write.subresource === 'status') for (const text of kind.statusWarnings?.(object) ?? []) context.warn(text);
   return object;

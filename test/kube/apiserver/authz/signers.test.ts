@@ -56,6 +56,18 @@ describe('CertificateSigningRequests', () => {
     await write(signed, 'status', 'sign example.com/*');
   });
 
+  it('are approved by anybody once the plug-in CertificateApproval is disabled, and still not signed', async () => {
+    const authorizer = { authorize: async () => ({ allowed: false, reason: '' }) } as unknown as Authorizer;
+    const objects = { object: request('example.com/a', { certificate: 'eA==' }), oldObject: request('example.com/a') };
+    const update = (subresource: string) =>
+      signerGuard(authorizer, ['CertificateApproval']).validate({
+        ...admissionRequest({ kind: 'Pod', ...objects, operation: 'UPDATE', subresource }),
+        kind: KIND,
+      });
+    await update('approval');
+    expect((await refused(update('status'))).code).toBe(403);
+  });
+
   it('cannot obtain system:masters, however the group is encoded', async () => {
     const wide = der(Tag.BMP_STRING, Buffer.from('system:masters', 'utf16le').swap16());
     for (const text of ['system:masters', wide, der(Tag.PRINTABLE_STRING, Buffer.from('system:masters'))]) {

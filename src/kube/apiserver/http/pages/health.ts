@@ -8,6 +8,8 @@ export interface HealthCheck {
   readonly name: string;
   /** Checked by /readyz only. */
   readonly readyOnly?: boolean;
+  /** Not checked by /livez, since a slow start is no reason for a restart. envtest waits for /healthz. */
+  readonly isAboutStart?: boolean;
   /** Rejects with the reason if the check fails. */
   check(): Promise<void>;
 }
@@ -33,7 +35,9 @@ export class HealthPages {
   async handle(exchange: Exchange): Promise<boolean> {
     const [, endpoint = '', name, ...more] = exchange.info.path.split('/');
     if (!ENDPOINTS.includes(endpoint) || more.length > 0) return false;
-    const checks = this.#checks.filter((one) => endpoint === 'readyz' || one.readyOnly !== true);
+    const checks = this.#checks.filter(
+      ({ readyOnly, isAboutStart }) => endpoint === 'readyz' || !(readyOnly || (isAboutStart && endpoint === 'livez')),
+    );
     if (name !== undefined && name !== '') {
       const one = checks.find((check) => check.name === name);
       if (one === undefined) return false;

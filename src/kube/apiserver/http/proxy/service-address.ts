@@ -39,7 +39,8 @@ export class ServiceAddresses {
    * @throws ApiError 404, 503
    */
   async pod(namespace: string, name: string, port: string): Promise<Address> {
-    const [service, wanted] = await this.#service(namespace, name, port);
+    const service = await this.#service(namespace, name);
+    const wanted = mustHavePort(service, port);
     if (service.spec.type !== 'ExternalName') {
       for (const endpoint of await this.#endpoints(namespace, name, wanted)) {
         const found = await this.#podAt(namespace, endpoint);
@@ -51,22 +52,23 @@ export class ServiceAddresses {
 
   /** Address for targets that an administrator has set: webhooks and aggregated APIs. @throws ApiError 404, 503 */
   async any(namespace: string, name: string, port: string): Promise<Address> {
-    const [service, wanted] = await this.#service(namespace, name, port);
-    const secure = isSecure(wanted);
+    const service = await this.#service(namespace, name);
+    // Such a Service is only an alias of a host, so it need not list the port.
     if (service.spec.type === 'ExternalName') {
-      return { ...this.#outside(service.spec.externalName ?? '', wanted.port), secure };
+      const host = service.spec.externalName ?? '';
+      return { host, port: Number(port), secure: true, dial: () => this.#dialer.externalName(host, Number(port)) };
     }
+    const wanted = mustHavePort(service, port);
+    const secure = isSecure(wanted);
     const [first] = await this.#endpoints(namespace, name, wanted);
     if (first === undefined) throw unavailable(`no endpoints available for service ${JSON.stringify(name)}`);
     return { ...((await this.#podAt(namespace, first)) ?? this.#outside(first.ip, first.port)), secure };
   }
 
-  async #service(namespace: string, name: string, port: string): Promise<[Service, ServicePort]> {
+  async #service(namespace: string, name: string): Promise<Service> {
     const service = (await this.#objects.get('', 'services', namespace, name)) as Service | null;
     if (service === null) throw notFound(SERVICES, name);
-    const wanted = portOf(service, port);
-    if (wanted !== undefined) return [service, wanted];
-    throw unavailable(`no service port ${JSON.stringify(port)} found for service ${JSON.stringify(name)}`);
+    return service;
   }
 
   /** Undefined if the endpoint names no pod of the namespace, or one with another address. */
@@ -114,6 +116,14 @@ export class ServiceAddresses {
     }
     return all;
   }
+}
+
+function mustHavePort(service: Service, port: string): ServicePort {
+  const wanted = portOf(service, port);
+  if (wanted !== undefined) return wanted;
+  throw unavailable(
+    `no service port ${JSON.stringify(port)} found for service ${JSON.stringify(service.metadata.name)}`,
+  );
 }
 
 function portOf(service: Service, port: string): ServicePort | undefined {

@@ -19,6 +19,8 @@ export interface TargetPolicyOptions {
   readonly ranges: readonly string[];
   /** Whether this is the server's own address and port. */
   readonly isOwn: (ip: string, port: number) => boolean;
+  /** Whether the Service of a webhook or an APIService may be an ExternalName for this machine. Default false. */
+  readonly loopbackServices?: boolean;
 }
 
 /**
@@ -29,8 +31,10 @@ export class TargetPolicy {
   /** Addresses with nothing of this cluster behind them: packets would leave the machine. */
   readonly #madeUp: ReturnType<typeof rangesOf>;
   readonly #ranges: ReturnType<typeof rangesOf>;
+  readonly #loopbackServices: boolean;
 
-  constructor({ ranges, isOwn }: TargetPolicyOptions) {
+  constructor({ ranges, isOwn, loopbackServices = false }: TargetPolicyOptions) {
+    this.#loopbackServices = loopbackServices;
     this.#isOwn = isOwn;
     this.#ranges = rangesOf(...ranges);
     this.#madeUp = rangesOf(...ranges.filter((cidr) => !isLoopbackAddress(cidr.split('/')[0] ?? '')));
@@ -66,6 +70,16 @@ export class TargetPolicy {
   /** @param host address or name set by a user, who may not reach this machine */
   address(host: string, port: number): TcpNetConnectOpts {
     return this.#way(host, port, (ip) => outsideOnly(ip) ?? this.#refuseMadeUp(ip));
+  }
+
+  /** Host of an ExternalName Service. Whoever may write that Service chooses it, and need not be an administrator. */
+  externalName(host: string, port: number): TcpNetConnectOpts {
+    if (this.#loopbackServices) return this.url(host, port);
+    return this.#way(host, port, (ip) =>
+      isLoopbackAddress(ip)
+        ? `${outsideOnly(ip)} without --allow-loopback-services`
+        : (outsideOnly(ip) ?? this.#refuseMadeUp(ip)),
+    );
   }
 
   /** Target of a webhook's URL, which only administrators can set. It may be on this machine. */
@@ -114,6 +128,10 @@ export class TargetDialer {
 
   async address(host: string, port: number): Promise<Duplex> {
     return connected(this.#policy.address(host, port));
+  }
+
+  async externalName(host: string, port: number): Promise<Duplex> {
+    return connected(this.#policy.externalName(host, port));
   }
 
   async url(host: string, port: number): Promise<Duplex> {

@@ -1,7 +1,10 @@
 import type { KubeObject } from '../../../api/object.js';
 import { schemaOf } from '../../../api/types/index.js';
 import type { Kind } from '../../kinds/kind.js';
-import type { AdmissionOperation, AdmissionRequest } from '../../rest/admission.js';
+import type { AdmissionRequest } from '../../rest/admission.js';
+import { takeNamespace } from '../../rest/metadata-rules.js';
+import type { WriteContext } from '../../rest/resource.js';
+import { optionsOf } from '../../rest/write-flow.js';
 import type { Exchange } from '../exchange.js';
 import { namespaceOf } from '../list-query.js';
 import type { ServerParts } from '../parts.js';
@@ -23,29 +26,33 @@ export async function admitConnection(parts: ServerParts, exchange: Exchange, ki
   await admitSubresource(parts, exchange, kind, 'CONNECT', options as unknown as KubeObject);
 }
 
-/** Runs admission for writes that bypass a resource: bindings, evictions. @throws ApiError */
+/**
+ * Runs admission for requests that bypass a resource: bindings, evictions, tokens and connections.
+ * @param creation its context, or CONNECT for a connection
+ * @throws ApiError
+ */
 export async function admitSubresource(
   parts: ServerParts,
   exchange: Pick<Exchange, 'info' | 'user' | 'warn'>,
   kind: Kind,
-  operation: AdmissionOperation,
-  object: KubeObject | null,
-  dryRun = false,
+  creation: WriteContext | 'CONNECT',
+  object: KubeObject,
 ): Promise<void> {
   const { info, user, warn } = exchange;
   const request: AdmissionRequest = {
-    operation,
+    ...(creation === 'CONNECT'
+      ? { operation: 'CONNECT', dryRun: false, options: {} }
+      : { operation: 'CREATE', dryRun: creation.dryRun, options: optionsOf('CREATE', creation) }),
     kind,
     subresource: info.subresource,
     namespace: namespaceOf(info, kind),
     name: info.name,
     user,
-    dryRun,
-    options: {},
     object,
     oldObject: null,
     warn,
   };
+  if (creation !== 'CONNECT') takeNamespace(kind, object, request.namespace);
   await parts.admission.admit(request);
   await parts.admission.validate(request);
 }

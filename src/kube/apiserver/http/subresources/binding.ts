@@ -33,12 +33,13 @@ export async function bindByName(parts: ServerParts, exchange: Exchange, binding
 async function bind(parts: ServerParts, exchange: Exchange, pods: Kind, name: string, binding: Binding): Promise<void> {
   const context = writeContext(exchange, 'CreateOptions');
   binding.metadata ??= {};
-  const { metadata, target } = binding;
-  if (metadata.name !== name) throw badRequest('name in URL does not match name in Binding object');
+  if (binding.metadata.name !== name) throw badRequest('name in URL does not match name in Binding object');
   const { user, warn } = exchange;
-  // Plug-ins must see a binding, not a new pod, whichever path it came by.
-  const info = { ...exchange.info, name, subresource: 'binding' };
-  await admitSubresource(parts, { info, user, warn }, pods, 'CREATE', binding, context.dryRun);
+  const { info } = exchange;
+  // Admission sees the resource in the path: `pods/binding` or `bindings`.
+  const asked = parts.kinds.find(info.group, info.version, info.resource) ?? pods;
+  await admitSubresource(parts, { info: { ...info, name }, user, warn }, asked, context, binding);
+  const { metadata, target } = binding;
   const { name: node = '', kind = '' } = target ?? {};
   if (kind !== '' && kind !== 'Node') {
     throw invalidObject('', 'Binding', name, [notSupported('target.kind', kind, ['Node', '<empty>'])]);

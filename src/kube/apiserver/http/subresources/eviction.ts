@@ -2,12 +2,13 @@
 
 import { ApiError, badRequest, internalError, tooManyRequests } from '../../../api/api-error.js';
 import type { Eviction, Pod, PodDisruptionBudget } from '../../../api/api-types.js';
-import { hasCondition } from '../../../api/conditions.js';
+import { hasCondition, withCondition } from '../../../api/conditions.js';
 import type { JsonObject } from '../../../api/object.js';
 import { labelSelectorOf, matchesLabels } from '../../../api/selectors/selectors.js';
 import { timeText } from '../../../api/time-text.js';
 import type { Kind } from '../../kinds/kind.js';
 import type { WriteContext } from '../../rest/resource.js';
+import { serverContext } from '../../rest/server-user.js';
 import type { ServerParts } from '../parts.js';
 import { readAs } from '../read-object.js';
 import { respond } from '../respond.js';
@@ -26,6 +27,7 @@ const DISRUPTED = {
   reason: 'EvictionByEvictionAPI',
   message: 'Eviction API: evicting',
 };
+const EXHAUSTED = { type: 'DisruptionAllowed', status: 'False', reason: 'InsufficientPods', message: '' };
 
 export function evictionHandler(parts: ServerParts): SubresourceHandler {
   return async (exchange, pods) => {
@@ -37,18 +39,26 @@ export function evictionHandler(parts: ServerParts): SubresourceHandler {
     }
     const request = deleteRequest((eviction.deleteOptions as JsonObject | undefined) ?? null, new URLSearchParams());
     const context = writeContext(exchange, 'CreateOptions', request.dryRun);
-    await admitSubresource(parts, exchange, pods, 'CREATE', eviction, context.dryRun);
+    await admitSubresource(parts, exchange, pods, context, eviction);
     const resource = parts.resources.of(pods);
     const pod = (await resource.get(info.namespace, info.name)) as Pod;
     if (pod.metadata.deletionTimestamp === undefined && !isOver(pod)) await charge(parts, pod, context);
+    // Admission has seen the eviction, and sees neither the new condition nor the deletion.
     const preconditions = { uid: pod.metadata.uid ?? '', ...request.options.preconditions };
-    const status = { conditions: [{ ...DISRUPTED, lastTransitionTime: timeText(parts.now()) }] };
-    const patch = { type: 'strategic', body: { metadata: preconditions, status }, force: false } as const;
-    const { object } = await resource.patch(context, info.namespace, info.name, patch, 'status');
-    if (preconditions.resourceVersion) preconditions.resourceVersion = object.metadata.resourceVersion ?? '';
-    await resource.delete(context, info.namespace, info.name, { ...request.options, preconditions });
+    const marked = await parts
+      .storeOf(pods)
+      .update(info.namespace, info.name, (stored) => ({ object: disrupted(stored as Pod, parts.now()) }), {
+        dryRun: context.dryRun,
+        preconditions,
+      });
+    if (preconditions.resourceVersion) preconditions.resourceVersion = marked.metadata.resourceVersion ?? '';
+    await resource.delete(context, info.namespace, info.name, { ...request.options, preconditions }, 'admitted');
     respond(exchange, 201, { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 });
   };
+}
+
+function disrupted(pod: Pod, now: number): Pod {
+  return { ...pod, status: { ...pod.status, conditions: withCondition(pod.status.conditions, DISRUPTED, now) } };
 }
 
 /** Evicting a finished pod disrupts nothing, so it needs no budget. */
@@ -96,18 +106,23 @@ async function chargeOne(
         0,
       );
     }
-    const disrupted = status.disruptedPods ?? {};
-    if (Object.keys(disrupted).length > DISRUPTED_MAX) {
+    const evicted = status.disruptedPods ?? {};
+    if (Object.keys(evicted).length > DISRUPTED_MAX) {
       throw new ApiError(
         403,
         'Forbidden',
         `poddisruptionbudgets.policy "${name}" is forbidden: DisruptedPods map too big - too many evictions not confirmed by PDB controller`,
       );
     }
+    if (context.dryRun) return;
     status.disruptionsAllowed = disruptionsAllowed - 1;
-    status.disruptedPods = { ...disrupted, [pod.metadata.name!]: timeText(parts.now()) };
+    if (status.disruptionsAllowed === 0) {
+      const exhausted = { ...EXHAUSTED, observedGeneration: status.observedGeneration ?? 0 };
+      status.conditions = withCondition(status.conditions, exhausted, parts.now());
+    }
+    status.disruptedPods = { ...evicted, [pod.metadata.name!]: timeText(parts.now()) };
     try {
-      await budgets.update({ ...context, fieldValidation: 'Ignore' }, namespace, name, budget, 'status');
+      await budgets.update(serverContext('kube-apiserver'), namespace, name, budget, 'status');
       return;
     } catch (err) {
       if (!(err instanceof ApiError) || err.reason !== 'Conflict') throw err;

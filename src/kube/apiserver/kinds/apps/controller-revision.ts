@@ -1,5 +1,5 @@
 import type { ControllerRevision } from '../../../api/api-types.js';
-import { isJsonObject } from '../../../api/json-value.js';
+import { copyJson, equalJson, isJsonObject } from '../../../api/json-value.js';
 import { parseApiVersion } from '../../../api/object.js';
 import { AGE, NAME, NONE, text } from '../columns.js';
 import { defineKind } from '../define.js';
@@ -20,6 +20,10 @@ export const controllerRevisionKind = defineKind<ControllerRevision>({
     const data = object.at('data');
     if ((data.value ?? null) === null) data.required('data is mandatory');
     else if (!isJsonObject(data.value)) data.required('data must be a valid JSON object');
+  },
+  // A patch or a client may spell the same data differently, and controllers compare its bytes.
+  prepareForUpdate(revision, old) {
+    if (equalJson(revision.data, old.data)) revision.data = copyJson(old.data);
   },
   validateUpdate: (object, old) => object.at('data').unchanged(old.data),
   columns: [

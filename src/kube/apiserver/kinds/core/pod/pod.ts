@@ -56,15 +56,7 @@ export const podKind = defineKind<Pod>({
   hasGeneration: true,
   subresources: SUBRESOURCES,
   deleteReturnsObject: true,
-  setDefaults(pod) {
-    const { metadata, spec, status } = pod;
-    setPodDefaults(pod);
-    // Not in prepareForCreate: admission may still change requests and limits, and defaults run again after it.
-    const isNew = status.qosClass !== undefined && metadata.resourceVersion === undefined;
-    if (!isNew) return;
-    setPodResourceDefaults(spec);
-    status.qosClass = qosClassOf(spec);
-  },
+  setDefaults: setPodDefaults,
   prepareForCreate(pod, warn) {
     const { metadata, spec } = pod;
     dropGatedOfPod(spec);
