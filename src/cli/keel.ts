@@ -53,7 +53,7 @@ if (command === undefined || command === 'server' || command.startsWith('-')) {
   await uiCommand(rest);
 } else if (command === 'envtest') {
   const { envtestCommand } = await import('./keel/envtest.js');
-  envtestCommand(rest);
+  await envtestCommand(rest);
 } else if (command === 'version') {
   const { serverCommand } = await import('./keel/server.js');
   await serverCommand(['--version']);

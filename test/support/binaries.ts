@@ -67,6 +67,7 @@ const PROGRAMS = {
   buildah: {},
   chromium: { names: ['chromium', 'chromium-browser', 'google-chrome'] },
   'headlamp-server': {},
+  go: {},
   h2load: {},
   bash: {},
   zsh: {},

@@ -2,15 +2,22 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { hostCommand, TAKE_OFFER } from './envtest-host.js';
+import { kubeUsage } from './kube-flags.js';
+import { serverUsage } from './server-flags.js';
 
 const USAGE = `Usage:
 
-  keel envtest DIR    write etcd, kube-apiserver and kubectl for envtest, which then tests operators on Keel
+  keel envtest DIR              write etcd, kube-apiserver and kubectl for envtest, which then tests operators on Keel
+  keel envtest DIR --cluster    the same, with controllers, the scheduler and a simulated node
 
   export KUBEBUILDER_ASSETS=DIR                               tests of controller-runtime take them from there
   tar -C DIR -c . | gzip | setup-envtest sideload 1.37.2      or from the store of setup-envtest
 
 `;
+
+/** First argument with which the written `etcd` calls this command. */
+const AS_ETCD = '--as-etcd';
 
 /** As a word of a shell. */
 const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`;
@@ -26,12 +33,33 @@ echo 'kubectl is not in PATH: install it from https://kubernetes.io/docs/tasks/t
 exit 127
 `;
 
-export function envtestCommand(args: readonly string[]): void {
-  const [folder] = args;
-  const isHelp = args.some((arg) => arg === '-h' || arg === '--help');
-  if (isHelp) return void process.stdout.write(USAGE);
-  if (folder === undefined || folder.startsWith('-') || args.length > 1) {
-    process.stderr.write(`Error: keel envtest takes one folder\n\n${USAGE}`);
+/** envtest reads the help of both programs before every start, so the scripts print it without starting Node. */
+const script = (help: string, rest: string): string =>
+  `#!/bin/sh\n[ "$*" != --help ] || { printf %s ${quoted(help)}; exit; }\n${rest}\n`;
+
+function programs(isCluster: boolean): Record<string, string> {
+  const keel = [process.execPath, fileURLToPath(new URL('../keel.js', import.meta.url))].map(quoted).join(' ');
+  // A kube-apiserver runs no controllers. The suite's own flags come later, and override these.
+  const parts = isCluster ? "'--controllers=*' --nodes=1" : '--controllers=';
+  return {
+    etcd: script(serverUsage(), `exec ${keel} envtest ${AS_ETCD} "$@"`),
+    'kube-apiserver': script(
+      kubeUsage(),
+      `set -- ${parts} --allow-loopback-services "$@"\n${TAKE_OFFER}exec ${keel} kube "$@"`,
+    ),
+    kubectl: KUBECTL,
+  };
+}
+
+export async function envtestCommand(args: readonly string[]): Promise<void> {
+  if (args[0] === AS_ETCD) return hostCommand(args.slice(1));
+  if (args.some((arg) => arg === '-h' || arg === '--help')) return void process.stdout.write(USAGE);
+  const words = args.filter((arg) => arg !== '--cluster');
+  const [folder] = words;
+  const unknown = words.find((word) => word.startsWith('-'));
+  if (unknown !== undefined || folder === undefined || words.length > 1) {
+    const fault = unknown === undefined ? 'keel envtest takes one folder' : `unknown flag: ${unknown}`;
+    process.stderr.write(`Error: ${fault}\n\n${USAGE}`);
     process.exitCode = 2;
     return;
   }
@@ -40,17 +68,10 @@ export function envtestCommand(args: readonly string[]): void {
     process.exitCode = 1;
     return;
   }
-  const keel = [process.execPath, fileURLToPath(new URL('../keel.js', import.meta.url))].map(quoted).join(' ');
-  // A kube-apiserver runs no controllers.
-  const programs = {
-    etcd: `#!/bin/sh\nexec ${keel} server "$@"\n`,
-    'kube-apiserver': `#!/bin/sh\nexec ${keel} kube --controllers= "$@"\n`,
-    kubectl: KUBECTL,
-  };
   const dir = resolve(folder);
   try {
     mkdirSync(dir, { recursive: true });
-    for (const [name, text] of Object.entries(programs)) {
+    for (const [name, text] of Object.entries(programs(args.includes('--cluster')))) {
       writeFileSync(join(dir, name), text);
       chmodSync(join(dir, name), 0o755);
     }

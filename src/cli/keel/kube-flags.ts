@@ -1,4 +1,5 @@
 import type { Flag } from './flag-set.js';
+import { unservedKubeFlags } from './kube-apiserver-flags.js';
 
 const STORE = 'Store';
 const SERVING = 'Serving';
@@ -13,6 +14,11 @@ function text(name: string, initial: string, group: string, help: string): Flag 
   return { name, kind: 'string', initial, group, help };
 }
 
+/** A comma list. As in kube-apiserver, the flag may also be given several times. */
+function list(name: string, initial: string, group: string, help: string): Flag {
+  return { ...text(name, initial, group, help), repeats: true };
+}
+
 function duration(name: string, initial: string, group: string, help: string): Flag {
   return { name, kind: 'duration', initial, group, help };
 }
@@ -25,7 +31,7 @@ export const kubeFlags: readonly Flag[] = [
     STORE,
     'Folder of keys and certificates (pki/), of the kubeconfig, and of the embedded store (etcd/).',
   ),
-  text(
+  list(
     'etcd-servers',
     '',
     STORE,
@@ -37,6 +43,7 @@ export const kubeFlags: readonly Flag[] = [
   text('etcd-user', '', STORE, 'User of the store as name:password, if it has authentication enabled.'),
   text('etcd-prefix', '/registry', STORE, 'Prefix of all keys in the store.'),
   duration('etcd-compaction-interval', '5m0s', STORE, 'Interval of compactions of the store; 0 disables them.'),
+  duration('event-ttl', '1h0m0s', STORE, 'Time for which Events are kept, at least; 0 keeps them for ever.'),
   text(
     'encryption-provider-config',
     '',
@@ -57,6 +64,10 @@ export const kubeFlags: readonly Flag[] = [
     SERVING,
     'Address at which others reach the server. Default: --bind-address, or the first address of the machine.',
   ),
+  {
+    ...text('endpoint-reconciler-type', 'lease', SERVING, 'With none, the Service "kubernetes" gets no endpoints.'),
+    choices: ['lease', 'master-count', 'none'],
+  },
   text('external-hostname', '', SERVING, 'Additional host name of the server, for its certificate and the kubeconfig.'),
   text('tls-cert-file', '', SERVING, 'Certificate of the server, PEM. Default: a generated one.'),
   text('tls-private-key-file', '', SERVING, 'Key of --tls-cert-file, PEM.'),
@@ -122,21 +133,26 @@ export const kubeFlags: readonly Flag[] = [
     group: ACCESS,
     help: 'Accept requests without credentials, as user system:anonymous.',
   },
-  text('authorization-mode', 'RBAC', ACCESS, 'RBAC (which includes Node), or AlwaysAllow.'),
-  text('service-account-issuer', 'https://kubernetes.default.svc', ACCESS, 'Issuer of service-account tokens.'),
+  list('authorization-mode', 'RBAC', ACCESS, 'RBAC (which includes Node), or AlwaysAllow.'),
+  list(
+    'service-account-issuer',
+    'https://kubernetes.default.svc',
+    ACCESS,
+    'Issuer of service-account tokens. Of several, the first one counts.',
+  ),
   text(
     'service-account-signing-key-file',
     '',
     ACCESS,
     'Key that signs service-account tokens, PEM. Default: a generated one.',
   ),
-  text(
+  list(
     'service-account-key-file',
     '',
     ACCESS,
-    'Further keys or certificates, PEM, whose service-account tokens are accepted.',
+    'Comma list of files with further keys or certificates, PEM, whose service-account tokens are accepted.',
   ),
-  text('api-audiences', '', ACCESS, 'Comma list of accepted audiences of tokens. Default: the issuer.'),
+  list('api-audiences', '', ACCESS, 'Comma list of accepted audiences of tokens. Default: the issuer.'),
   {
     name: 'enable-bootstrap-token-auth',
     kind: 'bool',
@@ -152,7 +168,7 @@ export const kubeFlags: readonly Flag[] = [
     KUBELETS,
     'CA certificate of the serving certificates of kubelets, PEM; kubelets that join then ask for one. Default: they are not verified.',
   ),
-  text(
+  list(
     'kubelet-preferred-address-types',
     'InternalIP,ExternalIP,Hostname,InternalDNS,ExternalDNS',
     KUBELETS,
@@ -171,14 +187,22 @@ export const kubeFlags: readonly Flag[] = [
     KUBELETS,
     'Longest validity of requested certificates. Kubelets renew theirs in time.',
   ),
-  text('enable-admission-plugins', '', ADMISSION, 'Comma list of plug-ins to enable besides the default ones.'),
-  text('disable-admission-plugins', '', ADMISSION, 'Comma list of plug-ins to disable.'),
-  text('feature-gates', '', ADMISSION, 'Comma list of NAME=true. Only MutatingAdmissionPolicy has an effect.'),
-  text(
+  list('enable-admission-plugins', '', ADMISSION, 'Comma list of plug-ins to enable besides the default ones.'),
+  list('disable-admission-plugins', '', ADMISSION, 'Comma list of plug-ins to disable.'),
+  { name: 'allow-privileged', kind: 'bool', initial: 'true', group: ADMISSION, help: 'Allow privileged containers.' },
+  {
+    name: 'allow-loopback-services',
+    kind: 'bool',
+    initial: 'false',
+    group: ADMISSION,
+    help: "Call webhooks and APIServices whose Service is an ExternalName for this machine, such as localhost. Default: true in envtest, and on any server like envtest's, which listens on loopback and has no controllers or nodes.",
+  },
+  list('feature-gates', '', ADMISSION, 'Comma list of NAME=true. Only MutatingAdmissionPolicy has an effect.'),
+  list(
     'runtime-config',
     '',
     ADMISSION,
-    'Comma list of VERSION=true. Only admissionregistration.k8s.io/v1beta1 has an effect.',
+    'Comma list of VERSION=true. Only admissionregistration.k8s.io/v1beta1 has an effect, and no version can be turned off.',
   ),
   text(
     'controllers',
@@ -257,27 +281,8 @@ export const kubeFlags: readonly Flag[] = [
   },
 ];
 
-/** Flags of kube-apiserver that are accepted without effect, since programs that start one pass them. */
-const INERT: readonly (readonly [why: string, kind: Flag['kind'], ...names: string[]])[] = [
-  ['privileged containers are allowed', 'bool', 'allow-privileged'],
-  ['--log-level chooses the lines', 'string', 'v', 'vmodule', 'logging-format'],
-  ['requests are not audited', 'string', 'audit-log-path', 'audit-policy-file', 'audit-log-format'],
-  ['requests are not audited', 'uint', 'audit-log-maxage', 'audit-log-maxbackup', 'audit-log-maxsize'],
-  ['there is no profiler', 'bool', 'profiling'],
-  ['there is no insecure port', 'uint', 'insecure-port'],
-  ['objects are stored as JSON in an etcd v3', 'string', 'storage-backend', 'storage-media-type'],
-  ['caches are always on', 'bool', 'watch-cache'],
-  ['endpoints of Services are always called directly', 'bool', 'enable-aggregator-routing'],
-];
-
-/** All flags that `keel kube` takes. */
-export const acceptedKubeFlags: readonly Flag[] = [
-  ...kubeFlags,
-  ...INERT.flatMap(([inert, kind, ...names]) => {
-    const initial = kind === 'bool' ? 'false' : kind === 'uint' ? '0' : '';
-    return names.map((name): Flag => ({ name, kind, initial, inert, group: OTHER, help: '' }));
-  }),
-];
+/** All flags that `keel kube` knows. */
+export const acceptedKubeFlags: readonly Flag[] = [...kubeFlags, ...unservedKubeFlags];
 
 const JOIN = 'Flags';
 

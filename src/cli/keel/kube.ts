@@ -4,6 +4,8 @@ import { JsonLogger } from '../../base/env/json-logger.js';
 import type { LogLevel } from '../../base/util/log.js';
 import { readPem, readText } from '../../base/util/text-file.js';
 import { SERVES, SUPERVISED } from '../../cluster/member-process.js';
+import { KUBERNETES_VERSION } from '../../kube/api/types/version.js';
+import { isLoopbackAddress } from '../../kube/apiserver/http/proxy/address-guard.js';
 import type { AuthorizationMode, KubeOptions, LeaseTiming, RunningKube } from '../../kube/app/index.js';
 import { KubeConfigError, startKube } from '../../kube/app/index.js';
 import { outliveReaders } from '../closed-pipes.js';
@@ -24,17 +26,22 @@ const controllerProgram = new URL('./kube-controllers.js', import.meta.url);
 export async function kubeCommand(args: readonly string[]): Promise<void> {
   if (args[0] === 'join-command') return printJoinCommand(args.slice(1));
   if (args.some((arg) => arg === '-h' || arg === '--help')) return void process.stdout.write(kubeUsage());
+  if (args.includes('--version')) return void process.stdout.write(`Kubernetes ${KUBERNETES_VERSION.gitVersion}\n`);
   outliveReaders();
-  let settings: Settings;
+  const settings = readSettings(args, (text) => process.stderr.write(text));
+  if (typeof settings === 'number') process.exitCode = settings;
+  else await run(settings);
+}
+
+/** @returns the exit status if the flags are wrong, after printing why */
+function readSettings(args: readonly string[], print: (text: string) => void): Settings | number {
   try {
-    settings = settingsOf(parseLine(acceptedKubeFlags, args));
+    return settingsOf(parseLine(acceptedKubeFlags, args));
   } catch (err) {
     if (!(err instanceof UsageError) && !(err instanceof FlagError) && !(err instanceof KubeConfigError)) throw err;
-    process.stderr.write(`Error: ${unknownFlag(err.message)}\n\nUse "keel kube --help" for the flags there are.\n`);
-    process.exitCode = err instanceof KubeConfigError ? 1 : 2;
-    return;
+    print(`Error: ${unknownFlag(err.message)}\n\nUse "keel kube --help" for the flags there are.\n`);
+    return err instanceof KubeConfigError ? 1 : 2;
   }
-  await run(settings);
 }
 
 /** Words the error of an unknown flag as kubectl and kube-apiserver do. */
@@ -64,6 +71,13 @@ function settingsOf({ values, given: told }: Parsed): Settings {
   const pair = (a: string, b: string): void => {
     if ((text(a) === '') !== (text(b) === '')) throw new KubeConfigError(`--${a} and --${b} must be given together`);
   };
+  for (const { name, unbuilt } of acceptedKubeFlags) {
+    if (unbuilt !== undefined && told.has(name)) throw new UsageError(`--${name} is not supported: ${unbuilt}`);
+  }
+  const turnedOff = list('runtime-config').find((setting) => STABLE_VERSION.test(setting) && isOff(setting));
+  if (turnedOff !== undefined) {
+    throw new UsageError(`--runtime-config=${turnedOff} is not supported: all stable versions are always served`);
+  }
   pair('tls-cert-file', 'tls-private-key-file');
   pair('etcd-certfile', 'etcd-keyfile');
   pair('kubelet-client-certificate', 'kubelet-client-key');
@@ -89,7 +103,15 @@ function settingsOf({ values, given: told }: Parsed): Settings {
   const certDir = text('cert-dir');
   const ownCert = text('tls-cert-file') === '' && certDir !== '' && existsSync(join(certDir, 'apiserver.crt'));
   const fromCertDir = (flag: string, name: string) => (ownCert ? read('cert-dir', join(certDir, name)) : file(flag));
-  const tokenKeys = file('service-account-key-file')?.match(PEM_BLOCK);
+  const tokenKeys = list('service-account-key-file').flatMap(
+    (path) => read('service-account-key-file', path).match(PEM_BLOCK) ?? [],
+  );
+  const [issuer = '', ...otherIssuers] = list('service-account-issuer');
+  const isLikeEnvtest =
+    isLoopbackAddress(text('bind-address')) &&
+    list('controllers').length === 0 &&
+    values.get('nodes') === 0 &&
+    text('node') === '';
   if (text('images') !== '' && text('node') !== 'process') {
     throw new KubeConfigError('--images needs --node=process');
   }
@@ -109,6 +131,11 @@ function settingsOf({ values, given: told }: Parsed): Settings {
         .map(
           (gate) => `--feature-gates=${gate} has no effect here: Keel has the default gates of its Kubernetes version`,
         ),
+      ...list('runtime-config')
+        .filter((setting) => /alpha|beta|api\/all/.test(setting) && !isOff(setting))
+        .filter((setting) => !(mutatingPolicies && setting.startsWith('admissionregistration.k8s.io/v1beta1')))
+        .map((setting) => `--runtime-config=${setting} adds no alpha or beta kinds here: Keel has the stable ones`),
+      ...otherIssuers.map((other) => `--service-account-issuer=${other} has no effect here: the first issuer counts`),
     ],
     options: {
       ...(Object.keys(storeTls).length === 0 ? {} : { storeTls }),
@@ -141,13 +168,19 @@ function settingsOf({ values, given: told }: Parsed): Settings {
       signingMs,
       authorization: authorizationOf(list('authorization-mode')),
       anonymous: values.get('anonymous-auth') as boolean,
-      issuer: text('service-account-issuer'),
+      issuer,
       ...given('tokenKey', file('service-account-signing-key-file')),
-      ...(tokenKeys ? { acceptedTokenKeys: tokenKeys } : {}),
+      ...(tokenKeys.length > 0 ? { acceptedTokenKeys: tokenKeys } : {}),
       ...(audiences.length === 0 ? {} : { audiences }),
       enableAdmission: list('enable-admission-plugins'),
       disableAdmission: list('disable-admission-plugins'),
       ...(mutatingPolicies && { mutatingPolicies }),
+      allowsPrivileged: values.get('allow-privileged') as boolean,
+      loopbackServices: told.has('allow-loopback-services')
+        ? (values.get('allow-loopback-services') as boolean)
+        : isLikeEnvtest,
+      publishesEndpoints: text('endpoint-reconciler-type') !== 'none',
+      eventTtlMs: values.get('event-ttl') as number,
       ui: values.get('ui') as boolean,
       maxInflight: values.get('max-requests-inflight') as number,
       maxMutatingInflight: values.get('max-mutating-requests-inflight') as number,
@@ -163,6 +196,10 @@ function settingsOf({ values, given: told }: Parsed): Settings {
     },
   };
 }
+
+/** Matches a setting of --runtime-config that includes stable versions: `api/all=`, `v1=`, `batch/v1/jobs=`. */
+const STABLE_VERSION = /^api\/(all|ga)\b|(^|\/)v\d+(\/|=|$)/;
+const isOff = (setting: string): boolean => /=\s*(false|f|0)$/i.test(setting);
 
 const POLICY_GATES = ['MutatingAdmissionPolicy', 'AllBeta'];
 
@@ -283,7 +320,9 @@ async function run({ options, endpoints, embeddedUrl, level, notes }: Settings):
   }
   const stopped = catchSignals();
   // Print this after the signal handlers are set: a program that reads it may send a signal at once.
-  printAddresses(kube, options.ui, startedAt, store === null ? endpoints.join(',') : 'embedded', store?.notes);
+  process.stdout.write(
+    addresses(kube, options.ui, startedAt, store === null ? endpoints.join(',') : 'embedded', store?.notes),
+  );
   if (isSupervised && process.connected) process.send?.(SERVES);
   log.info('stopping', { signal: await stopped });
   // Stop the API first, so that its last requests still reach the store.
@@ -292,24 +331,24 @@ async function run({ options, endpoints, embeddedUrl, level, notes }: Settings):
   process.exit(0);
 }
 
-function printAddresses(
+function addresses(
   kube: RunningKube,
   hasPage: boolean | undefined,
   startedAt: number,
   store: string,
   notes: readonly string[] = [],
-): void {
+): string {
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(2);
-  process.stdout.write(
+  return (
     `keel: Kubernetes API at ${kube.url}, ready in ${seconds} s; store: ${store}\n` +
-      (kube.dns === undefined
-        ? ''
-        : `keel: DNS at ${kube.dns}, ingress at ${kube.ingress.join(' and ') || 'no port'}\n`) +
-      notes.map((note) => `keel: ${note}\n`).join('') +
-      (process.platform === 'win32'
-        ? `keel: $env:KUBECONFIG = '${kube.kubeconfig.replaceAll("'", "''")}'\n`
-        : `keel: export KUBECONFIG=${kube.kubeconfig}\n`) +
-      (hasPage ? 'keel: to look at it, run "kubectl proxy" and open http://127.0.0.1:8001/ui/\n' : ''),
+    (kube.dns === undefined
+      ? ''
+      : `keel: DNS at ${kube.dns}, ingress at ${kube.ingress.join(' and ') || 'no port'}\n`) +
+    notes.map((note) => `keel: ${note}\n`).join('') +
+    (process.platform === 'win32'
+      ? `keel: $env:KUBECONFIG = '${kube.kubeconfig.replaceAll("'", "''")}'\n`
+      : `keel: export KUBECONFIG=${kube.kubeconfig}\n`) +
+    (hasPage ? 'keel: to look at it, run "kubectl proxy" and open http://127.0.0.1:8001/ui/\n' : '')
   );
 }
 
@@ -326,12 +365,39 @@ export async function localKube(
     );
     const log = new JsonLogger({ level, caller: 'cli/keel/kube.ts' });
     const kube = await startKube({ ...options, endpoints, log, controllerProgram });
-    printAddresses(kube, options.ui, startedAt, endpoints.join(','));
+    process.stdout.write(addresses(kube, options.ui, startedAt, endpoints.join(',')));
     return kube;
   } catch (err) {
     // Here the flags of the API begin with --kube-.
     const message = unknownFlag((err as Error).message).replace(/(?<= )--(?=[a-z])/g, '--kube-');
     process.stderr.write(`Error: ${message}\n`);
     return null;
+  }
+}
+
+/** The process that stands in for an API server which runs in this one; see envtest-host.ts. */
+export interface StandIn {
+  readonly out: (text: string) => void;
+  readonly err: (text: string) => void;
+  readonly ended: Promise<void>;
+}
+
+/** Runs the API until its stand-in ends. The controllers get no thread, which would need a third more memory. */
+export async function hostedKube(args: readonly string[], { out, err, ended }: StandIn): Promise<void> {
+  const startedAt = performance.now();
+  const settings = readSettings(args, err);
+  if (typeof settings === 'number') return;
+  const { options, endpoints, level, notes } = settings;
+  const log = new JsonLogger({ level, outputs: [err], caller: 'cli/keel/kube.ts' });
+  for (const note of notes) log.warn(note);
+  try {
+    const kube = await startKube({ ...options, endpoints, log });
+    out(addresses(kube, options.ui, startedAt, endpoints.join(',')));
+    await ended;
+    await kube.stop();
+  } catch (error) {
+    err(`Error: ${(error as Error).message}\n`);
+  } finally {
+    log.close();
   }
 }

@@ -1,4 +1,5 @@
 // @module-tag extended
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -11,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import { KeelClient } from '../../../src/client/index.js';
+import { fromKubeconfig, HttpApiClient, SERVICES } from '../../../src/kube/kit/index.js';
 import { KEEL_PROGRAM, missing } from '../../support/binaries.js';
 import { freePorts } from '../../support/ports.js';
 import { needsSystem } from '../../support/systems.js';
@@ -163,6 +165,10 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
       `--cert-dir=${certs}`,
       `--client-ca-file=${join(certs, 'ca.crt')}`,
       '--disable-admission-plugins=ServiceAccount',
+      '--disable-admission-plugins=CertificateApproval,AlwaysPullImages',
+      '--endpoint-reconciler-type=none',
+      '--event-ttl=1m',
+      '--request-timeout=5m',
       '--feature-gates=ContainerStopSignals=true,MutatingAdmissionPolicy=true',
       '--runtime-config=api/all=true',
       `--etcd-servers=http://127.0.0.1:${client}`,
@@ -173,18 +179,49 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
       '--service-cluster-ip-range=10.0.0.0/24',
     ]);
     await running.until(/export KUBECONFIG/);
-    expect(running.stderr).toContain('--allow-privileged has no effect here');
+    expect(running.stderr).toContain('--request-timeout has no effect here');
+    expect(running.stderr).toContain('--runtime-config=api/all=true adds no alpha or beta kinds');
     expect(running.stderr).toContain('--feature-gates=ContainerStopSignals=true has no effect here');
     expect(running.stderr).not.toContain('MutatingAdmissionPolicy=true has no effect');
     const me = makeCertificate({ commonName: 'me', organization: 'system:masters', issuer: ca });
-    const path = '/api/v1/namespaces/default/serviceaccounts/default';
-    const options = { port, host: '127.0.0.1', path, ca: own.cert, ...me, agent: false };
-    const [answer] = await once(request(options).end(), 'response');
-    answer.resume();
-    // No controllers run, so nothing creates the object.
-    expect(answer.statusCode).toBe(404);
+    const statusOf = async (method: string, path: string, body?: object) => {
+      const options = { port, host: '127.0.0.1', method, ca: own.cert, ...me, agent: false };
+      const sent = request({ ...options, path: `/api/v1/namespaces/default/${path}` }).end(JSON.stringify(body));
+      const [answer] = await once(sent, 'response');
+      return answer.resume().statusCode;
+    };
+    // No controllers run, so nothing creates the service account. Pods need none, since both lists of plug-ins count.
+    expect(await statusOf('GET', 'serviceaccounts/default')).toBe(404);
+    const pod = { metadata: { name: 'p' }, spec: { containers: [{ name: 'c', image: 'c' }] } };
+    expect(await statusOf('POST', 'pods', pod)).toBe(201);
+    expect(await statusOf('GET', 'endpoints/kubernetes')).toBe(404);
     expect(await running.stop('SIGTERM')).toBe(0);
     await etcd.stop('SIGTERM');
+  });
+
+  test.each([
+    [['--controllers='], 'ECONNREFUSED'],
+    [['--controllers=', '--allow-loopback-services=false'], 'without --allow-loopback-services'],
+    [['--controllers=', '--nodes=1'], 'without --allow-loopback-services'],
+    [['--controllers=namespace'], 'without --allow-loopback-services'],
+    [['--controllers=namespace', '--allow-loopback-services'], 'ECONNREFUSED'],
+  ])('with %j, a call to a Service that names this machine ends with %j', async (flags, failure) => {
+    const running = keel(['kube', '--data-dir', mkdtempSync(join(dir, 'own-')), '--secure-port=0', ...flags]);
+    const client = new HttpApiClient(fromKubeconfig((await running.until(/export KUBECONFIG=(.*)\n/))[1]));
+    const spec = { type: 'ExternalName', externalName: '127.0.0.1' };
+    await client
+      .resource(SERVICES)
+      .create('default', { apiVersion: 'v1', kind: 'Service', metadata: { name: 's' }, spec });
+    const services = client.resource({ group: 'apiregistration.k8s.io', version: 'v1', plural: 'apiservices' });
+    const service = { namespace: 'default', name: 's', port: (await freePorts(1))[0] };
+    await services.create('', {
+      ...{ apiVersion: 'apiregistration.k8s.io/v1', kind: 'APIService', metadata: { name: 'v1.example.com' } },
+      spec: { group: 'example.com', version: 'v1', groupPriorityMinimum: 1, versionPriority: 1, service },
+    });
+    const condition = async () => (await services.get('', 'v1.example.com')).status.conditions?.[0].message;
+    await expect.poll(condition).toContain(failure);
+    client.close();
+    await running.stop('SIGTERM');
   });
 
   test.skipIf(process.platform !== 'linux')('opens no port for its embedded store', async () => {
@@ -223,6 +260,9 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
 
   test.each([
     [['--nope'], 2, 'unknown flag: --nope'],
+    [['--oidc-issuer-url=https://login.example.com'], 2, '--oidc-issuer-url is not supported: users log in with'],
+    [['--runtime-config=batch/v1=false'], 2, '--runtime-config=batch/v1=false is not supported'],
+    [['--enable-admission-plugins=AlwaysPullImages'], 1, '"AlwaysPullImages" is not supported'],
     [['--secure-port=x'], 2, 'invalid value "x" for flag -secure-port'],
     [['--authorization-mode=ABAC'], 2, 'authorization-mode'],
     [['--token-auth-file=/nonexistent'], 1, '--token-auth-file'],
