@@ -6,6 +6,7 @@ import type { Violation } from './checkers/index.js';
 import { Backups, drawBackupSettings } from './checks/backups.js';
 import { finalChecks } from './checks/final.js';
 import { Hasher } from './checks/hasher.js';
+import { checkMemory } from './checks/memory.js';
 import { Oracle } from './checks/oracle.js';
 import type { Verdict } from './checks/progress.js';
 import { Progress } from './checks/progress.js';
@@ -207,6 +208,7 @@ class Run {
     hasher.start();
     const rows = new StoredRows(this.#cluster, this.#oracle, this.#root.split('rows'));
     rows.start();
+    checkMemory(this.#cluster, this.#oracle, this.#options, this.#root.split('memory'));
     if (this.#options.backup === 'troubled') backups?.startTrouble();
     this.#injector.start(this.#faults, this.#root.split('fault draws'));
     this.#cluster.run(this.#options.loadMs, () => this.#failed);

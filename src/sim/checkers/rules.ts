@@ -23,6 +23,7 @@ export const RULES = [
   'I22 at most once',
   'I23 backup',
   'I24 rejoin',
+  'I25 memory',
   'W1 ordered',
   'W2 unique',
   'W3 atomic',

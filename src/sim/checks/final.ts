@@ -13,6 +13,7 @@ import type { SimOptions } from '../options.js';
 import { kvOf } from '../workload/requests.js';
 import type { SimClient } from '../workload/sim-client.js';
 import { dataDirDrill } from './data-dir-drill.js';
+import { hasMemoryDrill, memoryDrill } from './memory-drill.js';
 import type { Oracle } from './oracle.js';
 import { leakedResources } from './resources.js';
 import type { Settle } from './settle.js';
@@ -49,6 +50,7 @@ export function finalChecks(input: FinalInput): void {
   checkStates(input);
   if (!input.failed()) checkSpace(input);
   if (!input.failed()) checkDataDir(input);
+  if (!input.failed()) checkMemoryDrill(input);
   if (input.failed() || input.rng.chance(1, 2)) return;
   const { cluster, note } = input;
   note('all lose power, once more');
@@ -60,6 +62,11 @@ export function finalChecks(input: FinalInput): void {
 function checkDataDir({ oracle, options }: FinalInput): void {
   const found = dataDirDrill(options.seed);
   if (found !== null) oracle.report('data directory', found);
+}
+
+function checkMemoryDrill({ oracle, options }: FinalInput): void {
+  const found = hasMemoryDrill(options) ? memoryDrill(options.seed) : null;
+  if (found !== null) oracle.report('I25 memory', found);
 }
 
 function checkHistories({ oracle, records, watches, others, rng }: FinalInput): void {

@@ -44,7 +44,7 @@ export async function importMutated(names: readonly string[], file: string): Pro
 
 /** Copies the modules that the simulator may load, as hard links where the file system has them. */
 function copyBuild(copy: string): void {
-  const others = /^(cli|kube)\b/;
+  const others = /^(cli(?!.bench)|kube)\b/;
   for (const file of [
     'package.json',
     ...readdirSync(join(ROOT, 'dist'), { recursive: true, encoding: 'utf8' })

@@ -2,6 +2,7 @@ import { AUTH_MUTANTS } from './auth.js';
 import { BACKUP_MUTANTS } from './backup.js';
 import { CLIENT_MUTANTS } from './client.js';
 import { LEASE_MUTANTS } from './lease.js';
+import { MEMORY_MUTANTS } from './memory.js';
 import type { Mutant } from './mutant.js';
 import { MVCC_MUTANTS } from './mvcc.js';
 import { PROGRESS_MUTANTS } from './progress.js';
@@ -23,6 +24,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PROGRESS_MUTANTS,
   ...BACKUP_MUTANTS,
   ...REJOIN_MUTANTS,
+  ...MEMORY_MUTANTS,
 ];
 
 /** @throws Error with a message for the user */

@@ -1,5 +1,5 @@
-import type { Socket } from 'node:net';
-import type { GrpcHandler, Handlers, HttpListener, HttpRequest } from '../../../base/h2/index.js';
+import type { Socket as NetSocket } from 'node:net';
+import type { GrpcHandler, Handlers, HttpListener, HttpRequest, Socket } from '../../../base/h2/index.js';
 import { NodeSocket, H2Server as Server } from '../../../base/h2/index.js';
 import type { Clock, Timers } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
@@ -71,8 +71,13 @@ export class H2GrpcServer {
   }
 
   /** Serves a connection. Bytes read before must have been put back with unshift(). */
-  accept(socket: Socket, certificateName = ''): void {
-    this.#server.accept(new NodeSocket(socket, certificateName));
+  accept(socket: NetSocket, certificateName = ''): void {
+    this.serve(new NodeSocket(socket, certificateName));
+  }
+
+  /** Serves a connection of any kind, such as a simulated one. */
+  serve(socket: Socket): void {
+    this.#server.accept(socket);
   }
 
   /** Sends the answers made so far. */
