@@ -121,7 +121,7 @@ export class Pump {
     if (!this.#installing) this.#parts.turnEnded(now);
     this.#pacer.turnEnded(now);
     // Applying may have made new Readys possible (a page of committed entries, a configuration change).
-    if (!this.#installing && this.#raft.hasReady()) this.#parts.waker.wake();
+    if (!this.#installing && (this.#raft.hasReady() || this.#reads.isRoundDue)) this.#parts.waker.wake();
   }
 
   #submit(now: number): void {

@@ -65,6 +65,11 @@ export class ReadIndexer {
     this.#waiting.push({ reader, since: now });
   }
 
+  /** Whether reads wait although the round that they waited for is over. */
+  get isRoundDue(): boolean {
+    return this.#waiting.length > 0 && this.#inFlight.length === 0;
+  }
+
   /** Starts a round if reads wait and none has just begun; called once a turn. */
   startRound(now: number): void {
     if (this.#waiting.length === 0 || (this.#inFlight.length > 0 && now - this.#attemptedAt < GATHER_MS)) return;

@@ -5,6 +5,7 @@ import { ReadIndexer } from '../../../../src/store/server/replication/read-index
 import type { LeaseKeeperParts } from '../../../../src/store/server/requests/lease-keeper.js';
 import { LeaseKeeper } from '../../../../src/store/server/requests/lease-keeper.js';
 import { MemoryBackend } from '../../../../src/store/storage/backend/index.js';
+import { NO_DEADLINE, Serving } from './members-support.js';
 
 /** The leader's, with a lease of two keys, in the middle of a transaction. Leadership is confirmed at once. */
 function within(): { lessor: Lessor; endTxn: () => void; ask: () => unknown[] } {
@@ -90,4 +91,18 @@ test('without FastLeaseKeepAlive every renewal waits for the entries before it',
   expect(answers).toEqual([]);
   apply();
   expect(answers).toEqual([60]);
+});
+
+test('a renewal that arrives during a round of ReadIndex gets the next round as soon as that one ends', () => {
+  const cluster = new Serving({ net: { minDelayUs: 1000, maxDelayUs: 1000, slowUs: 1000 }, surpriseOrder: false });
+  for (let i = 0; i < 5; i++) {
+    let answers = 0;
+    const done = { ok: () => void answers++, fail: () => {} };
+    for (const ms of [1, 5]) {
+      cluster.lead.enter((member) => member.leaseRenew(1n, NO_DEADLINE, done));
+      cluster.run(ms);
+    }
+    expect(answers).toBe(2);
+    cluster.run(10);
+  }
 });
