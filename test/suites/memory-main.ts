@@ -1,10 +1,10 @@
 /** `npm run test:memory`: members that are told of a memory limit must stay below it under load. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { parseByteSize } from '../../src/base/util/byte-size.js';
 import { KeelClient } from '../../src/client/index.js';
 import { Cluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
+import { anonymousMiB } from '../support/memory/gauge.js';
 import { toldOfLimit } from '../support/memory/limit-files.js';
 import type { LoadRun } from '../support/memory/loads.js';
 import { LOADS } from '../support/memory/loads.js';
@@ -38,15 +38,6 @@ function settings() {
   const durationMs = positive('minutes', values.minutes) * 60_000;
   const hasSnapshots = values.load === 'steady' && size >= 3;
   return { limit, load, size, durationMs, hasSnapshots, rate: positive('rate', values.rate) };
-}
-
-function anonymousMiB(pid: number | undefined): number {
-  try {
-    return Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1] ?? 0) >> 10;
-  } catch {
-    // The member is away.
-    return 0;
-  }
 }
 
 /** Kills a follower until the log has left it behind, restarts it, and saves a snapshot as a client. @returns whether it installed one */
