@@ -49,6 +49,14 @@ export interface StreamCall {
   read(): void;
   /** Always takes the message. Returns false when full: then wait for `onDrain`. */
   send(message: Buffer): boolean;
+  /** Begins a message of so many bytes, which `sendPart` must complete before any other. It is never compressed. */
+  beginMessage(bytes: number): void;
+  /** Like `send`, for the next bytes of that message. They are not copied, so many calls may share them. */
+  sendPart(part: Buffer): boolean;
+  /** Measure of the client's progress. */
+  readonly sentBytes: number;
+  /** Ends the call at once and drops what is unsent, with the code after which etcd's clients call again. */
+  reset(): void;
   /** Ends the call after everything sent. A second call is ignored. */
   end(status: Status): void;
 }

@@ -77,7 +77,8 @@ export abstract class Stream implements Timed {
   current: Buffer | null = null;
   /** Sent bytes of the current buffer, including its prefix. */
   currentPos = 0;
-  #more: RingBuffer<Buffer> | null = null;
+  /** Buffers after the current one, and the position at which each begins: behind its prefix if it has none. */
+  #more: { readonly buffers: RingBuffer<Buffer>; readonly starts: RingBuffer<number> } | null = null;
   /** Queued bytes that were not sent, including prefixes; part of connection.pendingBytes. */
   pendingBytes = 0;
   sentBytes = 0;
@@ -137,16 +138,18 @@ export abstract class Stream implements Timed {
   onWake(): void {}
   onDrain(): void {}
 
-  /** Queues bytes after those that wait. */
-  protected enqueue(bytes: Buffer): void {
+  /** Queues bytes after those that wait. @param hasPrefix false for a part of a message, which must not be empty */
+  protected enqueue(bytes: Buffer, hasPrefix = true): void {
+    const start = hasPrefix ? 0 : this.prefixBytes;
     if (this.current === null) {
       this.current = bytes;
-      this.currentPos = 0;
+      this.currentPos = start;
     } else {
-      this.#more ??= new RingBuffer<Buffer>(4);
-      this.#more.push(bytes);
+      this.#more ??= { buffers: new RingBuffer(4), starts: new RingBuffer(4) };
+      this.#more.buffers.push(bytes);
+      this.#more.starts.push(start);
     }
-    this.countPending(bytes.length + this.prefixBytes);
+    this.countPending(bytes.length + this.prefixBytes - start);
     this.connection.makeReady(this);
   }
 
@@ -160,8 +163,16 @@ export abstract class Stream implements Timed {
 
   /** Moves on to the next buffer after the current one was sent. */
   advance(): void {
-    this.current = this.#more?.shift() ?? null;
-    this.currentPos = 0;
+    this.current = this.#more?.buffers.shift() ?? null;
+    this.currentPos = this.#more?.starts.shift() ?? 0;
+  }
+
+  /** Visits the queued buffers, each with the number of its bytes that were not sent. */
+  forEachQueued(visit: (buffer: Buffer, unsent: number) => void): void {
+    const { current } = this;
+    if (current !== null) visit(current, current.length - Math.max(0, this.currentPos - this.prefixBytes));
+    const more = this.#more?.buffers;
+    for (let i = 0; more !== undefined && i < more.length; i++) visit(more.at(i), more.at(i).length);
   }
 
   /** Marks the answer as complete. */

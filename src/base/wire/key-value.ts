@@ -175,17 +175,44 @@ export function writeEvent(w: Writer, m: Event): void {
   w.intField(8, m.type);
 }
 
-/** Encodes an event around marshalled KeyValues, which are copied unchanged. */
-export function encodeEvent(type: number, kv: Buffer, prevKv: Buffer | null): Buffer {
+/** Tag of WatchResponse.events. */
+const EVENTS_TAG = 90;
+
+/**
+ * Encodes an event around marshalled KeyValues, which are copied unchanged. The result has the tag and the length of a field
+ * of a WatchResponse, so that all responses can share it.
+ */
+export function encodeEventField(type: number, kv: Buffer, prevKv: Buffer | null, slab: Slab | null = null): Buffer {
   // Written forwards and in place: the scratch writer would copy the rows twice.
-  const head = type === EventType.PUT ? 0 : 2;
-  const event = Buffer.allocUnsafe(
-    head + rowFieldBytes(kv.length) + (prevKv === null ? 0 : rowFieldBytes(prevKv.length)),
+  const length = eventBytes(type, kv.length, prevKv?.length ?? 0);
+  const field = slab?.take(rowFieldBytes(length)) ?? Buffer.allocUnsafe(rowFieldBytes(length));
+  let at = putHead(field, 0, EVENTS_TAG, length);
+  if (type !== EventType.PUT) at = putHead(field, at, 8, type);
+  at = putHead(field, at, 18, kv.length);
+  field.set(kv, at);
+  if (prevKv !== null) field.set(prevKv, putHead(field, at + kv.length, 26, prevKv.length));
+  return field;
+}
+
+export function decodeEventField(field: Buffer): Event {
+  const r = new Reader(field);
+  r.tag();
+  r.enter();
+  return readEvent(r);
+}
+
+/** Bytes of an event, without tag and length, whose rows have these sizes. @param prevKvBytes 0: there is no previous row */
+export function eventBytes(type: number, kvBytes: number, prevKvBytes: number): number {
+  return (
+    (type === EventType.PUT ? 0 : 2) + rowFieldBytes(kvBytes) + (prevKvBytes === 0 ? 0 : rowFieldBytes(prevKvBytes))
   );
-  if (head > 0) event.set([8, type]);
-  const end = putRow(event, head, 18, kv);
-  if (prevKv !== null) putRow(event, end, 26, prevKv);
-  return event;
+}
+
+/** Bytes that `encodeDeletedKeyValue` adds to the row of a tombstone. */
+export function modRevisionBytes(revision: number): number {
+  let bytes = 2;
+  for (let rest = revision; rest > 127; rest = Math.floor(rest / 128)) bytes++;
+  return bytes;
 }
 
 /** Bytes of a row of `length` bytes as a field: tag, length and row. */
@@ -195,15 +222,14 @@ export function rowFieldBytes(length: number): number {
   return bytes;
 }
 
-/** Writes a row as a field. @returns its end */
-function putRow(out: Buffer, start: number, tag: number, row: Buffer): number {
+/** Writes a tag, and a length or another small number. @returns their end */
+function putHead(out: Buffer, start: number, tag: number, number: number): number {
   let at = start;
-  let rest = row.length;
+  let rest = number;
   out[at++] = tag;
   for (; rest > 127; rest >>>= 7) out[at++] = rest | 128;
   out[at++] = rest;
-  out.set(row, at);
-  return at + row.length;
+  return at;
 }
 
 /** Reads a nested KeyValue after its tag. */

@@ -14,7 +14,7 @@ import {
   wide,
 } from './codec.js';
 import { Event, readEvent, writeEvent } from './key-value.js';
-import { reserveRows, writeRows } from './range.js';
+import { reserveRows } from './range.js';
 import { Reader } from './reader.js';
 import { ResponseHeader, readHeaderField, writeHeaderField } from './response-header.js';
 import type { Writer } from './writer.js';
@@ -205,7 +205,7 @@ export interface WatchState {
   readonly fragment: boolean;
 }
 
-/** Encodes a WatchResponse around events that all watchers share. @param events marshalled Events, copied unchanged */
+/** Encodes a WatchResponse around events that all watchers share. @param events of `encodeEventField`, copied unchanged */
 export function encodeWatchResponse(
   header: ResponseHeader | null,
   watchId: WatchId,
@@ -214,7 +214,7 @@ export function encodeWatchResponse(
 ): Buffer {
   const w = scratch.reset();
   reserveRows(w, events);
-  writeRows(w, 90, events);
+  for (let i = events.length - 1; i >= 0; i--) w.raw(events[i] as Buffer);
   writeWatchState(w, header, watchId, state);
   return w.finish();
 }

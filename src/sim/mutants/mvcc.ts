@@ -47,7 +47,7 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/mvcc/watch/watch-hub.js',
-        from: 'return watcher.state === SYNCED && currentRev >= watcher.startRev && currentRev + 1 >= watcher.next;',
+        from: 'return watcher.state === SYNCED && revision >= watcher.startRev && revision + 1 >= watcher.next;',
         to: 'return true;',
       },
     ],
@@ -61,8 +61,8 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/mvcc/watch/watch-hub.js',
-        from: 'watcher.next = Math.max(watcher.next, lastSeen + 1);',
-        to: 'watcher.next = Math.max(1, watcher.startRev);',
+        from: 'this.#unsync(watcher, lastSeen + 1);',
+        to: '{ this.#unsync(watcher, 0); watcher.next = Math.max(1, watcher.startRev); }',
       },
     ],
   },
@@ -71,7 +71,13 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     alias: '45',
     breaks: 'the event that finds a stream full is lost',
     settings: focus([], { members: 1, watchers: 8 }),
-    edits: [{ file: 'store/mvcc/watch/watch-hub.js', from: 'watcher.next = main;', to: 'watcher.next = main + 1;' }],
+    edits: [
+      {
+        file: 'store/mvcc/watch/watch-hub.js',
+        from: 'this.#fallBehind(watcher, change.main);',
+        to: 'this.#fallBehind(watcher, change.main + 1);',
+      },
+    ],
   },
   {
     name: 'mvcc-compaction-drops-tombstone',
@@ -106,8 +112,8 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: 'store/mvcc/watch/watch-hub.js',
-        from: 'if (watcher.next > currentRev) this.#sync(watcher); else if (watcher.next < compactRev)',
-        to: 'if (watcher.next >= currentRev) this.#sync(watcher); else if (watcher.next < compactRev)',
+        from: 'else if (watcher.next > this.revision) this.#sync(watcher);',
+        to: 'else if (watcher.next >= this.revision) this.#sync(watcher);',
       },
     ],
   },
@@ -117,6 +123,12 @@ export const MVCC_MUTANTS: readonly Mutant[] = [
     breaks: 'watches that lag get nothing more after the install of a snapshot',
     settings: focus(['late-snapshot'], { watchers: 12, faultEveryMs: 1500 }),
     needs: keepsShortLog,
-    edits: [{ file: 'store/mvcc/watch/watch-hub.js', from: 'else if (watcher.state !== UNSYNCED) {', to: 'else {' }],
+    edits: [
+      {
+        file: 'store/mvcc/watch/watch-hub.js',
+        from: 'if (watcher.state === SYNCED) this.#unsync(watcher, lastSeen + 1);',
+        to: 'if (watcher.state === SYNCED) this.#unsync(watcher, lastSeen + 1); else continue;',
+      },
+    ],
   },
 ];

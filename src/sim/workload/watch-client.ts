@@ -1,6 +1,6 @@
 import type { Rng } from '../../base/util/rng.js';
 import type { WatchCreateRequest } from '../../base/wire/index.js';
-import { Event as EventCodec, EventType, FilterType } from '../../base/wire/index.js';
+import { decodeEventField, EventType, FilterType } from '../../base/wire/index.js';
 import type { WatchPart } from '../../store/mvcc/types.js';
 import type { WatchBatch, WatchRecord } from '../checkers/index.js';
 import { tombstone } from '../checkers/model.js';
@@ -251,7 +251,7 @@ export class WatchClient {
 
 function batchOf(part: WatchPart, compacted: number): WatchBatch {
   const events = part.events.map((bytes) => {
-    const { type, kv, prevKv } = EventCodec.decode(bytes);
+    const { type, kv, prevKv } = decodeEventField(bytes);
     if (kv === null) throw new Error('a watch event without a key');
     const prev = prevKv === null ? null : kvOfKeyValue(prevKv);
     if (type === EventType.DELETE) {

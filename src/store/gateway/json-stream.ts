@@ -7,6 +7,7 @@ import { escapeHtml, toJson } from './json/encode.js';
 import { JsonSplitter } from './json/splitter.js';
 import type { JsonCall } from './json-call.js';
 import { encodeRequest } from './json-call.js';
+import { elementsAsJson } from './json-elements.js';
 import { httpStatusOf, streamErrorJson } from './json-status.js';
 import { DEADLINE, FROM_GRPC } from './json-unary.js';
 import { metadataOf } from './metadata.js';
@@ -36,6 +37,9 @@ export class JsonStream extends StreamCall implements ExchangeListener {
   #hasHead = false;
   #answer: Buffer | null = null;
   #ended = false;
+  /** Bytes of the parts of a message that are still to come, and whether none has come yet. */
+  #restBytes = 0;
+  #isFirstPart = false;
 
   constructor(call: JsonCall, route: StreamRoute) {
     super();
@@ -106,7 +110,37 @@ export class JsonStream extends StreamCall implements ExchangeListener {
     return this.#call.exchange.write(`{"result":${escapeHtml(toJson(codec, codec.decode(message)))}}\n`);
   }
 
+  override beginMessage(head: Buffer, restBytes: number): void {
+    if (this.#ended) return;
+    this.#callMetrics.give(head.length + restBytes);
+    this.trace?.sentInParts(head.length + restBytes);
+    this.#head();
+    const { response: codec } = this.#route.rpc;
+    this.#call.exchange.write(`{"result":${escapeHtml(toJson(codec, codec.decode(head))).slice(0, -1)}`);
+    this.#restBytes = restBytes;
+    this.#isFirstPart = true;
+  }
+
+  override sendPart(part: Buffer): boolean {
+    if (this.#ended) return true;
+    const { exchange, context } = this.#call;
+    const { start, elements } = elementsAsJson(this.#route.rpc.response, part, context.timers);
+    exchange.write(this.#isFirstPart ? `,${start}` : ',');
+    this.#isFirstPart = false;
+    this.#restBytes -= part.length;
+    const hasRoom = exchange.write(elements);
+    return this.#restBytes > 0 ? hasRoom : exchange.write(']}}\n') && hasRoom;
+  }
+
+  override reset(status: Status): void {
+    if (!this.#finish(status)) return;
+    this.#call.exchange.abort();
+    this.over();
+  }
+
   end(status: Status): void {
+    // The error's line would become part of the message.
+    if (this.#restBytes > 0) return this.reset(status);
     if (!this.#finish(status)) return;
     const { context, exchange, cors } = this.#call;
     if (!this.#route.rpc.serverStreaming) {

@@ -66,9 +66,11 @@ export class RowCache {
     this.#put(main, sub, this.#copy(row), 0);
   }
 
-  delete(main: number, sub: number): void {
+  /** @returns whether the row was cached */
+  delete(main: number, sub: number): boolean {
     const place = this.#find(main, sub);
     if (place >= 0) this.#clear(place);
+    return place >= 0;
   }
 
   #find(main: number, sub: number): number {

@@ -108,21 +108,14 @@ export class MvccStore {
   constructor(loaded: Loaded, options: ResolvedOptions, leases: LeaseKeeper | null) {
     this.#options = options;
     this.#leases = leases;
-    this.#txn = new WriteTxn(leases);
     this.#space = loaded.space;
     this.#attachments = loaded.attachments;
     this.#newRows = loaded.rows;
     this.#compactor = this.#newCompactor();
     this.#reads = new ReadScheduler(options, () => this.#wake());
     this.#answerRows = new AnswerRows(this.#reads);
-    this.watch = new WatchHub(this.#space, {
-      eventLogRevisions: options.eventLogRevisions,
-      eventLogBytes: options.eventLogBytes,
-      fragmentBytes: options.watchFragmentBytes,
-      sliceRows: options.sliceRows,
-      wake: () => this.#wake(),
-      onError: options.onError,
-    });
+    this.watch = new WatchHub(this.#space, this.#reads, { ...options, wake: () => this.#wake() });
+    this.#txn = new WriteTxn(leases, this.watch.recorded);
     if (this.#compactor.pending) this.#wake();
   }
 
@@ -335,7 +328,8 @@ export class MvccStore {
   }
 
   #openTxn(isAnswered: boolean): WriteTxn {
-    this.#txn.begin(this.#space, this.watch.isWatched, isAnswered ? this.#answerRows : null);
+    this.watch.recorded.begin(this.watch.isWatched);
+    this.#txn.begin(this.#space, isAnswered ? this.#answerRows : null);
     return this.#txn;
   }
 
@@ -429,8 +423,8 @@ export class MvccStore {
       this.#wake();
       return false;
     }
-    // Otherwise a read is at work, and its next slice brings another step.
-    return this.#reads.detachBelow(this.#space, revision);
+    // Otherwise a fetch or a read is at work, and its end brings another step.
+    return this.watch.hasPassed(revision) && this.#reads.detachBelow(this.#space, revision);
   };
 
   #rest(pause: (resume: () => void) => void): void {
@@ -542,7 +536,7 @@ export class MvccStore {
     this.#countedBytes = this.#txn.putBytes;
     this.#newRows += rows;
     this.#rowsSinceWalk += rows;
-    if (count > 0) this.watch.notify(this.#txn.recordsChanges ? this.#txn.changes : null);
+    if (count > 0) this.watch.notify();
     return result;
   }
 

@@ -192,12 +192,17 @@ export interface WatchPart {
   readonly compactRevision: number;
   readonly cancelReason: string;
   readonly fragment: boolean;
-  /** Marshalled mvccpb.Event messages, without tag and length. */
+  /** Marshalled events, each with the tag and length of its field. */
   readonly events: readonly Buffer[];
+  /** Events of a large revision, in place of `events`. `fragment` then says whether each piece may be a response of its own. */
+  readonly large: LargeRows | null;
 }
 
-/** Receiver of a watch stream's responses. It must not call back into the stream before `send` has returned. */
-export interface WatchSink {
+/**
+ * Receiver of a watch stream's responses. It must not call back into the stream before `send` has returned. With `delivery` it
+ * takes `large` parts, and is full until it has sent such a part.
+ */
+export interface WatchSink extends Pick<Caller, 'remote' | 'delivery'> {
   /**
    * Takes any part. Returns false when full: until `WatchStream.resume` it then gets no events, only answers to create,
    * cancel and progress requests.

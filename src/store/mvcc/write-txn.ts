@@ -1,16 +1,13 @@
 import { assert } from '../../base/util/assert.js';
-import { encodeKeyValue, makeKeyValue, scratchKeyOnly, scratchKeyValue } from '../../base/wire/key-value.js';
+import { makeKeyValue, scratchKeyOnly, scratchKeyValue } from '../../base/wire/key-value.js';
 import { Bucket } from '../storage/backend/index.js';
 import type { AnswerRows } from './answer-rows.js';
-import { Change } from './change.js';
-import type { KeyEntry, State } from './keys/key-entry.js';
+import type { KeyEntry } from './keys/key-entry.js';
 import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
 import { scratchRevision } from './revision.js';
 import type { LeaseKeeper } from './types.js';
-
-/** Shared; must not be changed. */
-const NO_CHANGES: Change[] = [];
+import type { ChangeList } from './watch/change-list.js';
 
 /**
  * Transaction that writes. All its changes share one main revision and are numbered by sub. It writes at once and
@@ -21,11 +18,11 @@ export class WriteTxn {
   readonly #leases: LeaseKeeper | null;
   #space: Keyspace | null = null;
   #count = 0;
-  #recordsChanges = false;
-  #changes: Change[] = NO_CHANGES;
+  readonly #changes: ChangeList;
 
-  constructor(leases: LeaseKeeper | null) {
+  constructor(leases: LeaseKeeper | null, changes: ChangeList) {
     this.#leases = leases;
+    this.#changes = changes;
   }
 
   /** Collects the rows for the answer; null if no client of this member waits for it. */
@@ -36,19 +33,11 @@ export class WriteTxn {
   deletes = 0;
   putBytes = 0;
 
-  /** Whether `changes` are recorded, for watchers. */
-  get recordsChanges(): boolean {
-    return this.#recordsChanges;
-  }
-
-  /** @param recordsChanges whether `changes` will be read */
-  begin(space: Keyspace, recordsChanges: boolean, answer: AnswerRows | null): void {
+  begin(space: Keyspace, answer: AnswerRows | null): void {
     assert(this.#space === null, 'mvcc: a transaction within a transaction');
     this.#space = space;
-    this.#recordsChanges = recordsChanges;
     this.answer = answer;
     this.#count = 0;
-    this.#changes = NO_CHANGES;
   }
 
   /** Revision of the store as this transaction sees it: the next one as soon as something has changed. */
@@ -81,19 +70,16 @@ export class WriteTxn {
     kv.version = live ? known.version + 1 : 1;
     kv.value = value;
     kv.lease = lease;
-    const row = this.#recordsChanges ? encodeKeyValue(kv) : scratchKeyValue(kv);
-    const prevRow = before === null ? null : space.cache.get(before.main, before.sub);
+    const row = scratchKeyValue(kv);
     // A created key has no previous state, even if the same transaction deleted it before.
-    if (this.#recordsChanges) this.#add(new Change(key, main, sub, row, before?.main ?? 0, before?.sub ?? 0, prevRow));
+    const isWantedAsPrevious = this.#changes.add(space, key, row, before);
     this.puts++;
     this.putBytes += row.length;
     space.backend.put(Bucket.key, scratchRevision(main, sub), row, -1);
     space.index.put(key, main, sub, kv.version, kv.createRevision, row.length);
-    // Only a key whose last row was cached is cached again: a bulk load would evict everything else.
-    if (prevRow !== null) {
-      space.cache.delete((before as State).main, (before as State).sub);
-      space.cache.set(main, sub, row);
-    }
+    // A new row is cached only if it is likely to be read: a bulk load would evict everything else.
+    const wasCached = before !== null && space.cache.delete(before.main, before.sub);
+    if (wasCached || isWantedAsPrevious) space.cache.set(main, sub, row);
     const leases = this.#leases;
     if (leases === null) return;
     if (live) leases.detach(key);
@@ -120,11 +106,6 @@ export class WriteTxn {
     return true;
   }
 
-  /** Changes in order, if recorded. Valid until the next transaction. */
-  get changes(): readonly Change[] {
-    return this.#changes;
-  }
-
   /** Ends the transaction. @returns the number of changes; if there are any, the store's revision has moved */
   commit(): number {
     if (this.#count > 0) this.space.currentRev++;
@@ -132,22 +113,12 @@ export class WriteTxn {
     return this.#count;
   }
 
-  /** The event log keeps this array. Most transactions have one change, but an array that grows has room for 17. */
-  #add(change: Change): void {
-    if (this.#changes.length === 0) this.#changes = [change];
-    else this.#changes.push(change);
-  }
-
   #delete(entry: KeyEntry): void {
     const space = this.space;
     const main = space.currentRev + 1;
     const sub = this.#count++;
     const key = entry.key;
-    if (this.#recordsChanges) {
-      const before = entry.at(main - 1);
-      const prevRow = before === null ? null : space.cache.get(before.main, before.sub);
-      this.#add(new Change(key, main, sub, null, before?.main ?? 0, before?.sub ?? 0, prevRow));
-    }
+    if (this.#changes.isRecording) this.#changes.add(space, key, null, entry.at(main - 1));
     this.deletes++;
     const row = scratchKeyOnly(key);
     space.backend.put(Bucket.key, scratchRevision(main, sub, true), row, -1);

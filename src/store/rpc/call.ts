@@ -168,6 +168,9 @@ export abstract class StreamCall implements CallContext {
   /** Set by the router. The transport tells it of each message, and of the end. */
   trace: StreamTrace | null = null;
   #over = false;
+  /** Message whose parts are being collected, and the bytes that it has so far. */
+  #whole: Buffer | null = null;
+  #filled = 0;
 
   abstract metadata(name: string): string | undefined;
 
@@ -190,6 +193,36 @@ export abstract class StreamCall implements CallContext {
   abstract send(message: Buffer): boolean;
   /** Ends the call, after all sent messages. Further calls are ignored. */
   abstract end(status: Status): void;
+
+  /**
+   * Begins a message whose last field is repeated. `sendPart` must complete it before any other message is sent. A transport
+   * that can send it without a copy overrides this method and the next three.
+   * @param head all other fields
+   * @param restBytes bytes of the parts that follow
+   */
+  beginMessage(head: Buffer, restBytes: number): void {
+    this.#whole = Buffer.allocUnsafe(head.length + restBytes);
+    this.#filled = head.copy(this.#whole);
+  }
+
+  /** Like `send`, for one or more elements of that field, with their tags. Many calls may share these bytes. */
+  sendPart(part: Buffer): boolean {
+    const whole = this.#whole as Buffer;
+    this.#filled += part.copy(whole, this.#filled);
+    if (this.#filled < whole.length) return true;
+    this.#whole = null;
+    return this.send(whole);
+  }
+
+  /** Bytes that the client has taken; null if the transport cannot tell. */
+  get sentBytes(): number | null {
+    return null;
+  }
+
+  /** Ends the call at once, also in the middle of a message. */
+  reset(status: Status): void {
+    this.end(status);
+  }
 
   /** Called by the transport when the call has ended. */
   protected over(): void {

@@ -1,5 +1,5 @@
 import type { KeyValue } from '../../base/wire/index.js';
-import { Event, EventType, LeaderRequest, LeaderResponse, WireError } from '../../base/wire/index.js';
+import { decodeEventField, EventType, LeaderRequest, LeaderResponse, WireError } from '../../base/wire/index.js';
 import type { WatchPart } from '../mvcc/index.js';
 import type { MemberApi } from '../server/index.js';
 import type { StreamCall, StreamHandlers } from './call.js';
@@ -69,7 +69,7 @@ export class ObserveCall implements StreamHandlers {
   /** Waits for the first candidate. */
   #awaitCandidate(name: string, revision: number): void {
     this.#watch = new KeyWatch(this.#watching, prefixOf(name), revision, (part, watch) => {
-      const put = part.events.map((event) => Event.decode(event)).find((event) => event.type === EventType.PUT);
+      const put = part.events.map((event) => decodeEventField(event)).find((event) => event.type === EventType.PUT);
       const kv = put?.kv ?? null;
       if (kv !== null) {
         // Use the key's own revision, since the part may hold several.
@@ -84,7 +84,7 @@ export class ObserveCall implements StreamHandlers {
     let deleted = false;
     const listener = (part: WatchPart, watch: KeyWatch): boolean => {
       for (const bytes of part.events) {
-        const { type, kv } = Event.decode(bytes);
+        const { type, kv } = decodeEventField(bytes);
         if (deleted || kv === null) break;
         if (type === EventType.DELETE) deleted = true;
         else this.#sendLeader(kv, part.revision);

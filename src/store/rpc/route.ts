@@ -3,7 +3,7 @@ import type { Rpc } from '../../base/wire/index.js';
 import { makeRangeRequest } from '../../base/wire/index.js';
 import type { MemberApi, ServerError } from '../server/index.js';
 import { INTERNAL_CALL } from '../server/index.js';
-import type { StreamCall, StreamHandlers, UnaryCall } from './call.js';
+import type { AnswerEnv, StreamCall, StreamHandlers, UnaryCall } from './call.js';
 
 /**
  * Permission that an rpc requires while auth is enabled. `anybody`, `user` and `root` are checked before the handler runs.
@@ -40,6 +40,7 @@ export interface StreamContext {
   /** --auth-recheck-watches: watchers end when they lose their permission. */
   readonly recheckWatches: boolean;
   readonly timers: Timers;
+  readonly answerEnv: AnswerEnv;
   /** Calls `fn` at the end of the turn. */
   readonly defer: (fn: () => void) => void;
 }

@@ -71,7 +71,7 @@ export class Router implements StreamContext {
   #lastStream = 0;
   readonly #leaderCheck: LeaderCheck;
   readonly defer = (fn: () => void): void => this.#env.timers.defer(fn);
-  readonly #answerEnv: AnswerEnv;
+  readonly answerEnv: AnswerEnv;
   readonly #audit: Audit | null;
   readonly #traffic: Traffic;
   #stopped = false;
@@ -80,7 +80,7 @@ export class Router implements StreamContext {
     this.#member = member;
     this.#env = env;
     this.#options = options;
-    this.#answerEnv = {
+    this.answerEnv = {
       failed: this.failed,
       timers: env.timers,
       log: (env.log ?? nullLogger).with({ caller: 'store/rpc/router.ts' }),
@@ -137,7 +137,7 @@ export class Router implements StreamContext {
   unary(route: UnaryRoute, call: UnaryCall): void {
     try {
       call.member = this.#member;
-      call.env = this.#answerEnv;
+      call.env = this.answerEnv;
       const request = decodeRequest(route.rpc.request, call.request) as never;
       call.decoded = request;
       if (this.#audit !== null) call = new AuditedCall(this.#audit, route.rpc, call);
@@ -200,7 +200,7 @@ export class Router implements StreamContext {
    */
   readonly failed = (err: Error, remote = ''): Status => {
     if (err instanceof AssertionError) this.#env.fatal(err);
-    else this.cutOffs.noteError(err, remote, this.#answerEnv.log, this.#env.clock.now());
+    else this.cutOffs.noteError(err, remote, this.answerEnv.log, this.#env.clock.now());
     return INTERNAL_ERROR;
   };
 

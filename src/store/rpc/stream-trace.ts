@@ -67,6 +67,11 @@ export class StreamTrace implements Watching {
     else if (!this.#isNoted) this.served(OK, resultOf(this.#rpc.response.decode(message)));
   }
 
+  /** Counts a watch response that is sent in parts. */
+  sentInParts(bytes: number): void {
+    this.#traffic.stream(this.source, this.#key, { bytesOut: bytes });
+  }
+
   /** Counts keys that the store has read for this stream. */
   read(keysRead: number): void {
     this.#traffic.stream(this.source, this.#key, { keysRead });

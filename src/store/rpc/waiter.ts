@@ -1,5 +1,5 @@
 import type { Codec, RequestOp } from '../../base/wire/index.js';
-import { Event, EventType, WireError } from '../../base/wire/index.js';
+import { decodeEventField, EventType, WireError } from '../../base/wire/index.js';
 import type { TxnResult, WatchPart } from '../mvcc/index.js';
 import type { MemberApi } from '../server/index.js';
 import type { StreamCall, StreamHandlers } from './call.js';
@@ -114,7 +114,7 @@ export abstract class Waiter<Req> implements StreamHandlers {
         { key: kv.key, rangeEnd: '' },
         revision,
         (part, watch) => {
-          const gone = part.events.some((event) => Event.decode(event).type === EventType.DELETE);
+          const gone = part.events.some((event) => decodeEventField(event).type === EventType.DELETE);
           if (gone) watch.leave(this.#context.defer, () => this.waitDeletes(name, createRevisionMax, next));
           else if (part.canceled) watch.leave(this.#context.defer, () => this.failed(endOf(part)));
           return true;

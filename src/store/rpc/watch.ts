@@ -1,14 +1,13 @@
-import { failpoint } from '../../base/util/failpoints.js';
 import type { WatchCreateRequest, WatchId } from '../../base/wire/index.js';
-import { decodeWatchRequest, encodeWatchResponse, Watch, WatchKind, WireError } from '../../base/wire/index.js';
-import type { WatchPart, WatchSink, WatchStream } from '../mvcc/index.js';
+import { decodeWatchRequest, Watch, WatchKind, WireError } from '../../base/wire/index.js';
+import type { WatchStream } from '../mvcc/index.js';
 import type { MemberApi, ServerError } from '../server/index.js';
 import type { StreamCall, StreamHandlers } from './call.js';
 import { OK, statusOf, undecodableInStream } from './errors.js';
-import { headerOf } from './header.js';
 import type { Route, StreamContext } from './route.js';
 import { stream } from './route.js';
 import { refusedReason, WatchPermits } from './watch-permits.js';
+import { WatchSender } from './watch-sender.js';
 
 /** etcdserverpb.Watch. */
 export const watchRoutes: Route[] = [
@@ -16,26 +15,27 @@ export const watchRoutes: Route[] = [
 ];
 
 /**
- * Watch stream with any number of watchers. Decodes requests and encodes the responses of the store's watchers. A failed
+ * Watch stream with any number of watchers. Decodes requests for the store's watchers. A failed
  * create does not end the stream, nor does the client's half-close.
  *
  * While the transport is full, the store sends no events and no request is read, so that neither events nor answers pile up
  * for a slow client.
  */
-class WatchCall implements StreamHandlers, WatchSink {
+class WatchCall implements StreamHandlers {
   readonly #member: MemberApi;
   readonly #call: StreamCall;
   readonly #watchers: WatchStream;
   /** Null: permissions are checked only when a watcher is created, as in etcd. */
   readonly #permits: WatchPermits | null;
-  #full = false;
+  readonly #sender: WatchSender;
   /** The next request is read once the transport has drained. */
   #readHeld = false;
 
   constructor(member: MemberApi, call: StreamCall, context: StreamContext) {
     this.#member = member;
     this.#call = call;
-    this.#watchers = member.watch.openStream(this, { progressIntervalMs: context.watchProgressMs() });
+    this.#sender = new WatchSender(member, call, context.answerEnv, () => this.#resume());
+    this.#watchers = member.watch.openStream(this.#sender, { progressIntervalMs: context.watchProgressMs() });
     if (call.trace !== null) call.trace.watchers = this.#watchers;
     this.#permits = context.recheckWatches ? new WatchPermits(member.guard, this.#watchers) : null;
   }
@@ -55,7 +55,7 @@ class WatchCall implements StreamHandlers, WatchSink {
   }
 
   #next(): void {
-    if (this.#full) this.#readHeld = true;
+    if (this.#sender.isFull) this.#readHeld = true;
     else this.#call.read();
   }
 
@@ -91,9 +91,12 @@ class WatchCall implements StreamHandlers, WatchSink {
   onHalfClose(): void {}
 
   onDrain(): void {
-    this.#full = false;
+    this.#sender.onDrain();
+  }
+
+  #resume(): void {
     this.#watchers.resume();
-    if (this.#full || !this.#readHeld) return;
+    if (this.#sender.isFull || !this.#readHeld) return;
     this.#readHeld = false;
     this.#call.read();
   }
@@ -101,14 +104,6 @@ class WatchCall implements StreamHandlers, WatchSink {
   onClose(): void {
     this.#permits?.close();
     this.#watchers.close();
-  }
-
-  send(part: WatchPart): boolean {
-    const header = headerOf(this.#member, part.revision);
-    failpoint('beforeSendWatchResponse');
-    this.#call.trace?.sendsTo(part.watchId);
-    const hasRoom = this.#call.send(encodeWatchResponse(header, part.watchId, part, part.events));
-    if (!hasRoom) this.#full = true;
-    return hasRoom;
+    this.#sender.close();
   }
 }

@@ -105,3 +105,30 @@ test('a reply in several pieces is one message', () => {
   expect(client.body(1).equals(message(`ab${'c'.repeat(20_000)}d`))).toBe(true);
   expect(client.answer(1).code).toBe('0');
 });
+
+test.each([true, false])('unread bytes count once for all the streams that share them: %s', (isShared) => {
+  const [clients, server] = connect(10, { serverBytesMax: 300_000 });
+  for (const client of clients) client.send(headers(1, request({ ':path': '/t.T/Stream' })));
+  const event = Buffer.alloc(200_000);
+  for (const { call } of server.streams) {
+    call.beginMessage(event.length);
+    call.sendPart(isShared ? event : Buffer.from(event));
+  }
+  server.time.settle();
+  server.time.advance(LOOK_MS);
+  expect(clients.filter((client) => client.resetOf(1) === null)).toHaveLength(isShared ? 10 : 1);
+});
+
+test('a message in parts keeps its place among the whole messages of its stream', () => {
+  const server = new TestServer();
+  const client = server.dial();
+  client.send(headers(1, request({ ':path': '/t.T/Stream' })));
+  const { call } = server.streams[0]!;
+  call.send(Buffer.from('first'));
+  call.beginMessage(20_003);
+  for (const part of ['ab', '', 'c'.repeat(20_000), 'd']) call.sendPart(Buffer.from(part));
+  call.send(Buffer.from('last'));
+  server.time.settle();
+  const wanted = ['first', `ab${'c'.repeat(20_000)}d`, 'last'].map((text) => message(text));
+  expect(client.body(1).equals(Buffer.concat(wanted))).toBe(true);
+});

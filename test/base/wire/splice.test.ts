@@ -46,7 +46,11 @@ test('a DeleteRangeResponse from marshalled rows equals the encoded message', ()
 test('an Event and a WatchResponse from marshalled parts equal the encoded messages', () => {
   const event = fc.record({ type: fc.nat(1), kv, prevKv: fc.option(kv) });
   const encode = (e: wire.Event) =>
-    wire.encodeEvent(e.type, wire.encodeKeyValue(e.kv as wire.KeyValue), e.prevKv && wire.encodeKeyValue(e.prevKv));
+    wire.encodeEventField(
+      e.type,
+      wire.encodeKeyValue(e.kv as wire.KeyValue),
+      e.prevKv && wire.encodeKeyValue(e.prevKv),
+    );
   const state = fc.record({
     created: fc.boolean(),
     canceled: fc.boolean(),
@@ -56,7 +60,7 @@ test('an Event and a WatchResponse from marshalled parts equal the encoded messa
   });
   check(
     fc.property(header, int, state, fc.array(event, { maxLength: 4 }), (h, watchId, s, events) => {
-      for (const e of events) expect(encode(e)).toEqual(wire.Event.encode(e));
+      for (const e of events) expect(wire.Event.encode(wire.decodeEventField(encode(e)))).toEqual(wire.Event.encode(e));
       const bytes = wire.encodeWatchResponse(h, watchId, s, events.map(encode));
       expect(bytes).toEqual(wire.WatchResponse.encode({ header: h, watchId, ...s, events }));
     }),

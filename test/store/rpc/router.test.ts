@@ -241,7 +241,7 @@ function watcher(): { member: MemberApi; streams: FakeWatchStream[] } {
       },
     };
   };
-  const watch = { openStream: openWatch, tick: () => {} };
+  const watch = { openStream: openWatch, streamCount: 1, tick: () => {} };
   return { member: reader({ watch } as unknown as Partial<MemberApi>), streams };
 }
 
@@ -253,6 +253,7 @@ const part = (over: Partial<WatchPart>): WatchPart => ({
   compactRevision: 0,
   cancelReason: '',
   fragment: false,
+  large: null,
   events: [],
   ...over,
 });

@@ -1,5 +1,6 @@
 import { RingBuffer } from '../../util/ring-buffer.js';
 import { uint32 } from '../../util/uint32.js';
+import { ErrorCode } from '../error-code.js';
 import type { GrpcHandler, Status, StreamCall, StreamListener } from '../handlers.js';
 import type { RequestHead } from '../request-head.js';
 import { MESSAGE_HEAD_BYTES } from '../stream.js';
@@ -25,8 +26,8 @@ export class MessageStream extends GrpcStream implements StreamCall {
   /** A message is being decompressed. */
   #inflating = false;
   #overNotified = false;
-  /** Messages to compress, in order; the first is in progress. */
-  #packing: RingBuffer<Buffer> | null = null;
+  /** Messages to compress, and parts that wait behind them, in order. The first is in progress. */
+  #packing: RingBuffer<{ readonly bytes: Buffer; readonly isPart: boolean }> | null = null;
   #packingBytes = 0;
   /** Status for `end`, which waits for the last of them. */
   #endStatus: Status | null = null;
@@ -52,9 +53,27 @@ export class MessageStream extends GrpcStream implements StreamCall {
 
   send(message: Buffer): boolean {
     if (this.finished || this.#endStatus !== null) return true;
-    if (this.usesGzip) this.#pack(message);
+    if (this.usesGzip) this.#pack(message, false);
     else this.enqueue(message);
     return this.hasRoom();
+  }
+
+  beginMessage(bytes: number): void {
+    const head = Buffer.allocUnsafe(MESSAGE_HEAD_BYTES);
+    head[0] = 0;
+    head.writeUInt32BE(bytes, 1);
+    this.sendPart(head);
+  }
+
+  sendPart(part: Buffer): boolean {
+    if (this.finished || this.#endStatus !== null || part.length === 0) return true;
+    if (this.#packing !== null && this.#packing.length > 0) this.#pack(part, true);
+    else this.enqueue(part, false);
+    return this.hasRoom();
+  }
+
+  reset(): void {
+    this.abort(ErrorCode.INTERNAL_ERROR);
   }
 
   end(status: Status): void {
@@ -182,16 +201,25 @@ export class MessageStream extends GrpcStream implements StreamCall {
     });
   }
 
-  #pack(message: Buffer): void {
-    this.#packing ??= new RingBuffer<Buffer>(4);
-    this.#packing.push(message);
-    this.#packingBytes += message.length;
+  #pack(bytes: Buffer, isPart: boolean): void {
+    this.#packing ??= new RingBuffer(4);
+    this.#packing.push({ bytes, isPart });
+    this.#packingBytes += bytes.length;
     if (this.#packing.length === 1) this.#packNext();
   }
 
   #packNext(): void {
-    const message = this.#packing?.peek();
-    if (message === undefined) return;
+    let next = this.#packing?.peek();
+    for (; next?.isPart === true; next = this.#packing?.peek()) {
+      this.#packing?.shift();
+      this.#packingBytes -= next.bytes.length;
+      this.enqueue(next.bytes, false);
+    }
+    if (next === undefined) {
+      if (this.#endStatus !== null) this.finishWith(this.#endStatus);
+      return;
+    }
+    const message = next.bytes;
     deflate(message, (packed) => {
       this.#packing?.shift();
       this.#packingBytes -= message.length;
@@ -200,8 +228,7 @@ export class MessageStream extends GrpcStream implements StreamCall {
       if (packed === null) return this.finishWith({ code: 8, message: 'grpc: out of memory while compressing' });
       this.prefixFlag = 1;
       this.enqueue(packed);
-      if (this.#packing !== null && this.#packing.length > 0) this.#packNext();
-      else if (this.#endStatus !== null) this.finishWith(this.#endStatus);
+      this.#packNext();
     });
   }
 

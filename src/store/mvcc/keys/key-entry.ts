@@ -4,6 +4,13 @@ import type { Histories } from './histories.js';
 export interface State {
   readonly main: number;
   readonly sub: number;
+  /** Bytes of its row. */
+  readonly size: number;
+}
+
+/** A put or a deletion of a key. */
+export interface KeyChange extends State {
+  readonly isDelete: boolean;
 }
 
 /**
@@ -24,6 +31,7 @@ export class KeyEntry implements State {
   /** The newest revision. (main, sub) only grows. */
   readonly main: number;
   readonly sub: number;
+  readonly size: number;
   /** Version at the newest revision; 0: it is a tombstone. */
   readonly version: number;
   /** create_revision of the newest generation; meaningless on a tombstone. */
@@ -37,6 +45,7 @@ export class KeyEntry implements State {
     key: string,
     main: number,
     sub: number,
+    size: number,
     version: number,
     created: number,
     history: number,
@@ -45,6 +54,7 @@ export class KeyEntry implements State {
     this.key = key;
     this.main = main;
     this.sub = sub;
+    this.size = size;
     this.version = version;
     this.created = created;
     this.history = history;
@@ -57,10 +67,23 @@ export class KeyEntry implements State {
   /** State at a revision; null if the key did not exist then or that state is compacted. */
   at(revision: number): State | null {
     if (this.main <= revision) return this.version === 0 ? null : this;
+    const last = this.#lastInHistory(revision, Number.POSITIVE_INFINITY);
+    return last === null || last.isDelete ? null : last;
+  }
+
+  /** Finds the last change in revision `main` among its first `subs`. A transaction may both put and delete a key. */
+  changeIn(main: number, subs = Number.POSITIVE_INFINITY): KeyChange | null {
+    if (this.main < main) return null;
+    if (this.main === main && this.sub < subs) return { main, sub: this.sub, size: this.size, isDelete: !this.isLive };
+    const last = this.#lastInHistory(main, subs);
+    return last?.main === main ? last : null;
+  }
+
+  #lastInHistory(revision: number, subs: number): KeyChange | null {
     const histories = this.#histories;
-    const unit = histories.find(this.history, revision);
+    const unit = histories.find(this.history, revision, subs);
     if (unit === 0) return null;
     const mark = histories.markAt(unit);
-    return (mark & 1) === 1 ? null : { main: histories.mainAt(unit), sub: mark >>> 1 };
+    return { main: histories.mainAt(unit), sub: mark >>> 1, size: histories.sizeAt(unit), isDelete: (mark & 1) === 1 };
   }
 }

@@ -88,6 +88,7 @@ export class KeyIndex {
       key,
       leaf.main(position),
       leaf.sub(position),
+      leaf.size(position),
       leaf.version(position),
       leaf.created(position),
       leaf.history(position),
@@ -180,6 +181,35 @@ export class KeyIndex {
       if (stop < leaf.count || found.length >= max) break;
     }
     return found;
+  }
+
+  /**
+   * Walks a slice of a range, and visits its keys that have changed in revision `main` or later.
+   * @param budget approximate number of keys to look at
+   * @param visit returns false to end the walk at that key
+   * @returns the key to continue from; undefined at the end
+   */
+  walkChanged(
+    key: string,
+    end: string,
+    main: number,
+    budget: number,
+    visit: (entry: KeyEntry) => boolean,
+  ): string | undefined {
+    const first = this.#leafIndex(key);
+    for (let index = first, left = budget; index < this.#leaves.length; index++, left--) {
+      const bound = this.#bounds[index] as string;
+      if (index > first && end !== '' && bound >= end) break;
+      if (left <= 0) return bound;
+      if ((this.#leaves[index] as Leaf | PackedLeaf).mainMax < main) continue;
+      const leaf = this.#leafAt(index);
+      const stop = stopOf(leaf, end);
+      for (let position = index === first ? from(leaf.search(key)) : 0; position < stop; position++, left--) {
+        if (leaf.main(position) >= main && !visit(this.#entry(leaf, position, leaf.key(position))))
+          return leaf.key(position);
+      }
+    }
+    return undefined;
   }
 
   /**

@@ -24,12 +24,13 @@ export class Fetch {
     return this.#missing.length === 0;
   }
 
+  /** @param piece a negative size in it stands for the row of a tombstone */
   add(piece: RowPiece): void {
     const { rows } = this;
     let position = rows.length;
     rows.length += piece.length / STRIDE;
     for (let at = 0; at < piece.length; at += STRIDE) {
-      const row = this.#space.rowInMemory(piece[at]!, piece[at + 1]!);
+      const row = this.#space.rowInMemory(piece[at]!, piece[at + 1]!, piece[at + 2]! < 0);
       if (row === null) this.#missing.push(position, piece[at]!, piece[at + 1]!, piece[at + 2]!);
       else mustMatch(row, piece[at + 2]!);
       rows[position++] = row ?? NO_ROW;
@@ -40,7 +41,8 @@ export class Fetch {
   complete(from: Pick<BackendView, 'getMany'>, fillCache: boolean, cb: (err: BackendError | null) => void): void {
     const missing = this.#missing;
     const keys: Buffer[] = [];
-    for (let at = 0; at < missing.length; at += 4) keys.push(encodeRevision(missing[at + 1]!, missing[at + 2]!, false));
+    for (let at = 0; at < missing.length; at += 4)
+      keys.push(encodeRevision(missing[at + 1]!, missing[at + 2]!, missing[at + 3]! < 0));
     from.getMany(Bucket.key, keys, (err, rows) => {
       if (err !== null) return cb(err);
       for (let k = 0, at = 0; k < keys.length; k++, at += 4) {
@@ -57,5 +59,5 @@ export class Fetch {
 
 /** The length of an answer is sent before its rows are read. */
 function mustMatch(row: Buffer, size: number): void {
-  assert(row.length === size, 'mvcc: a row differs in size from its entry in the index');
+  assert(row.length === Math.abs(size), 'mvcc: a row differs in size from its entry in the index');
 }

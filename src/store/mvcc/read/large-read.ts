@@ -175,12 +175,12 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
   }
 
   /** Answers with a result that has this read as `large`, and then with a piece for each call of `next`. */
-  protected *stream(result: Result, pieces: number, fetchNext: () => Work<Buffer[]>): Work<void> {
+  protected *stream(result: Result, fetchNext: () => Work<Buffer[]>, isDone: () => boolean): Work<void> {
     this.isAnswered = true;
     this.#cb(null, { ...result, large: this } as never);
-    for (let left = pieces; left > 0; left--) {
+    while (!isDone()) {
       yield WAIT;
-      this.#hand(yield* fetchNext(), left === 1);
+      this.#hand(yield* fetchNext(), isDone());
     }
   }
 

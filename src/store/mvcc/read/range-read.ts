@@ -98,9 +98,10 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
       succeeded: this.#succeeded,
       ranges: plans.map((plan, i) => plan.result(revision, kvs[i]!)),
     };
-    const pieces = sumOf(plans, (plan) => plan.pieces.length);
-    if (this.hasShare && this.caller.delivery !== undefined && pieces > 0)
-      return yield* this.stream(result, pieces, () => this.#fetchFirst(plans.find((plan) => plan.pieces.length > 0)!));
+    const unsent = (): RangePlan | undefined => plans.find(({ pieces }) => pieces.length > 0);
+    const isDone = (): boolean => unsent() === undefined;
+    if (this.hasShare && this.caller.delivery !== undefined && !isDone())
+      return yield* this.stream(result, () => this.#fetchFirst(unsent()!), isDone);
     for (const [i, plan] of plans.entries()) {
       while (plan.pieces.length > 0) {
         kvs[i]!.push(...(yield* this.#fetchFirst(plan)));

@@ -1,6 +1,7 @@
 import { assert } from '../../../base/util/assert.js';
 import { RingBuffer } from '../../../base/util/ring-buffer.js';
-import type { Change } from '../change.js';
+import type { Changes } from './change.js';
+import { bytesOfChanges } from './change.js';
 
 /**
  * Changes of the last revisions, without gaps up to the newest. A watcher that is slightly behind, after a list or a
@@ -9,7 +10,7 @@ import type { Change } from '../change.js';
 export class EventLog {
   readonly #revisionsMax: number;
   #bytesMax: number;
-  #revisions = new RingBuffer<readonly Change[]>();
+  #revisions = new RingBuffer<Changes>();
   #bytes = 0;
   /** Main revision of the first entry, or of the next one if the log is empty. */
   #first: number;
@@ -29,10 +30,11 @@ export class EventLog {
     return this.#bytes;
   }
 
-  push(main: number, changes: readonly Change[]): void {
+  /** @param changes must not grow any more */
+  push(main: number, changes: Changes): void {
     assert(main === this.#first + this.#revisions.length, 'event log: not the next revision');
     this.#revisions.push(changes);
-    for (const change of changes) this.#bytes += change.bytes;
+    this.#bytes += bytesOfChanges(changes);
     this.#evict();
   }
 
@@ -46,12 +48,12 @@ export class EventLog {
       this.#revisions.length > this.#revisionsMax ||
       (this.#bytes > this.#bytesMax && this.#revisions.length > 0)
     ) {
-      for (const change of this.#revisions.shift() as readonly Change[]) this.#bytes -= change.bytes;
+      this.#bytes -= bytesOfChanges(this.#revisions.shift() as Changes);
       this.#first++;
     }
   }
 
-  /** Restarts the log after a revision whose changes were not recorded. */
+  /** Empties the log, and lets it begin again after this revision. */
   skip(main: number): void {
     if (this.#revisions.length > 0) this.#revisions = new RingBuffer();
     this.#bytes = 0;
@@ -59,7 +61,7 @@ export class EventLog {
   }
 
   /** @param main first <= main <= the store's newest */
-  at(main: number): readonly Change[] {
+  at(main: number): Changes {
     return this.#revisions.at(main - this.#first);
   }
 }

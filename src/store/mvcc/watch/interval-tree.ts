@@ -48,6 +48,17 @@ export class IntervalTree<T> {
     if (this.#root !== null) stab(this.#root, point, out);
   }
 
+  /** Whether any interval holds `point`. */
+  covers(point: string): boolean {
+    for (let node = this.#root; node !== null && reaches(node.endMax, point); ) {
+      if (node.begin > point) node = node.left;
+      // All intervals on the left begin early enough.
+      else if (reaches(node.end, point) || (node.left !== null && reaches(node.left.endMax, point))) return true;
+      else node = node.right;
+    }
+    return false;
+  }
+
   #find(begin: string, end: string): Node<T> | null {
     let node = this.#root;
     while (node !== null) {

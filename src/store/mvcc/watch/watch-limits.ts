@@ -8,5 +8,9 @@ export const ROUND_WATCHERS_MAX = 512;
 export const ROUNDS_MAX = 4;
 /** Interval at which rounds that wait for their clients are ended, ms. Their cursors keep deleted rows on disk. */
 export const ROUND_WAIT_MS = 1000;
-/** Revisions of the event log per step. */
-export const STEP_REVISIONS = 20_000;
+/** Changes of the event log that one step looks at. */
+export const STEP_CHANGES = 20_000;
+/** Events of one revision, over all watchers, that are sent in the turn of its apply. The others follow in steps. */
+export const LIVE_EVENTS_MAX = 100_000;
+/** Pieces' worth of changes above which a revision is large, unless the event log is smaller still. */
+export const REVISION_PIECES_MAX = 12;

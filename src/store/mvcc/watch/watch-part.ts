@@ -50,7 +50,7 @@ export function sendFragments(
   let start = 0;
   let size = ENVELOPE_BYTES;
   for (let i = 0; i < events.length; i++) {
-    const bytes = encodedBytes(events[i] as Buffer);
+    const bytes = (events[i] as Buffer).length;
     if (i > start && size + bytes >= bytesMax) {
       room = sink.send(eventsPart(watchId, revision, events.slice(start, i), true)) && room;
       start = i;
@@ -62,12 +62,7 @@ export function sendFragments(
 }
 
 /** Upper bound for header, watch id and flags of a response. */
-const ENVELOPE_BYTES = 64;
-
-/** Bytes of an event with tag and length. */
-function encodedBytes(event: Buffer): number {
-  return event.length + 6;
-}
+export const ENVELOPE_BYTES = 64;
 
 function makePart(
   watchId: WatchId,
@@ -79,5 +74,5 @@ function makePart(
   fragment: boolean,
   events: readonly Buffer[],
 ): WatchPart {
-  return { watchId, revision, created, canceled, compactRevision, cancelReason, fragment, events };
+  return { watchId, revision, created, canceled, compactRevision, cancelReason, fragment, events, large: null };
 }

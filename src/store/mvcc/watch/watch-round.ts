@@ -2,10 +2,10 @@ import type { KvRow } from '../../../base/util/env.js';
 import { decodeKeyValue } from '../../../base/wire/key-value.js';
 import type { BackendCursor, BackendError } from '../../storage/backend/index.js';
 import { Bucket } from '../../storage/backend/index.js';
-import { Change } from '../change.js';
 import type { Keyspace } from '../keyspace.js';
-import { encodeRevision, isTombstone, mainOf, subOf } from '../revision.js';
-import type { Slices } from '../slices.js';
+import { sumOf } from '../read/piece.js';
+import { encodeRevision, isTombstone, mainOf } from '../revision.js';
+import { Change, fetchPrevious } from './change.js';
 import { REPLAY_BYTES, REPLAY_REVISIONS_MAX } from './watch-limits.js';
 import type { Watcher } from './watcher.js';
 import { UNSYNCED } from './watcher.js';
@@ -19,13 +19,26 @@ export interface RoundHub {
   enqueue(watcher: Watcher): void;
   /** Cancels a watcher that is behind the compact revision. */
   compacted(watcher: Watcher): void;
-  /** Called when a round has read up to its end. Its watchers continue from there. */
-  roundDone(round: WatchRound, members: Iterable<Watcher>): void;
+  /** Called when a round has read up to its end, or up to a large revision. Its watchers continue from there. */
+  roundDone(round: WatchRound, members: Iterable<Watcher>, largeRev?: number): void;
   /** Called when a round begins to wait, so that other watchers may take its place. */
   roundWaits(): void;
   /** Called when the store cannot be read: the member must stop. */
   failed(err: BackendError): void;
 }
+
+export interface RoundLimits {
+  /** Last revision of the round. */
+  readonly to: number;
+  readonly sliceRows: number;
+  /** Bytes of previous rows that are fetched at a time, up to the end of a revision. */
+  readonly pieceBytes: number;
+  /** Bytes of changes above which a revision is large. The round ends before it. */
+  readonly revisionBytesMax: number;
+}
+
+/** Sending of a slice. It waits for room in a stream, or for previous rows. */
+type Sending = Generator<'room' | 'rows', void>;
 
 /** Change with the watchers that want it. */
 interface Item {
@@ -34,8 +47,8 @@ interface Item {
 }
 
 /**
- * Pass over the rows for watchers that are far behind, from the earliest of their cursors up to the store's revision at
- * the start. After each slice its events are sent, except for the last revision: it may continue in the next slice, and
+ * Pass over the rows for watchers that are far behind, from the earliest of their cursors up to the revision that the synced
+ * watchers have at the start. After each slice its events are sent, except for the last revision: it may continue in the next slice, and
  * all events of a revision travel together.
  *
  * While the streams of all its watchers are full, a round waits. It would otherwise drop the rows that it has read, and open
@@ -44,24 +57,26 @@ interface Item {
 export class WatchRound {
   readonly #hub: RoundHub;
   readonly #space: Keyspace;
-  readonly #sliceRows: number;
-  readonly #to: number;
+  readonly #limits: RoundLimits;
   readonly #cursor: BackendCursor;
   readonly #members = new Set<Watcher>();
   readonly #index = new WatcherIndex();
   readonly #touched = new Set<Watcher>();
   /** Changes of the revision in which the last slice ended. */
   #carry: Item[] = [];
+  /** Work that goes on when previous rows have arrived. */
+  #sending: Sending | null = null;
+  /** Bytes of the changes since all batches were last sent. Each batch may be small, and all together large. */
+  #unsentBytes = 0;
   #aborted = false;
   /** Rest of a slice that waits for room in a stream. */
-  #waiting: Slices<void> | null = null;
+  #waiting: Sending | null = null;
 
-  constructor(hub: RoundHub, space: Keyspace, watchers: readonly Watcher[], sliceRows: number) {
+  constructor(hub: RoundHub, space: Keyspace, watchers: readonly Watcher[], limits: RoundLimits) {
     this.#hub = hub;
     this.#space = space;
-    this.#sliceRows = sliceRows;
-    this.#to = space.currentRev;
-    let from = this.#to;
+    this.#limits = limits;
+    let from = this.#limits.to;
     for (const watcher of watchers) {
       this.#members.add(watcher);
       this.#index.add(watcher);
@@ -70,7 +85,7 @@ export class WatchRound {
     this.#cursor = space.backend.scan(
       Bucket.key,
       encodeRevision(from, 0, false),
-      encodeRevision(this.#to + 1, 0, false),
+      encodeRevision(this.#limits.to + 1, 0, false),
       { reuse: true },
     );
     this.#next();
@@ -97,9 +112,10 @@ export class WatchRound {
     return this.#members.size > 0;
   }
 
-  #send(work: Slices<void>): void {
+  #send(work: Sending): void {
     this.#waiting = null;
-    if (work.next().done === true) return;
+    this.#sending = work;
+    if (work.next().value !== 'room') return;
     this.#waiting = work;
     this.#hub.roundWaits();
   }
@@ -116,7 +132,7 @@ export class WatchRound {
   }
 
   #next(): void {
-    this.#cursor.next(this.#sliceRows, (err, rows) => {
+    this.#cursor.next(this.#limits.sliceRows, (err, rows) => {
       if (this.#aborted) return;
       if (err !== null) {
         this.#failed(err);
@@ -130,100 +146,124 @@ export class WatchRound {
 
   #slice(rows: readonly KvRow[]): void {
     const items = this.#carry;
-    const last = mainOf((rows[rows.length - 1] as KvRow)[0]);
-    const prevKeys: Buffer[] = [];
-    const lacking: Change[] = [];
+    // Position and bytes of the items of the revision that is being read.
+    let start = 0;
+    let bytes = sumOf(items, bytesOf);
     for (const row of rows) {
-      const item = this.#match(row, last);
+      const item = this.#match(row);
       if (item === null) continue;
+      const { main } = item.change;
+      if (main !== items[start]?.change.main) [start, bytes] = [items.length, 0];
+      bytes += bytesOf(item);
+      if (items.length > start && bytes > this.#limits.revisionBytesMax) {
+        items.length = start;
+        return this.#send(this.#stopBefore(main));
+      }
       items.push(item);
-      const { change, watchers } = item;
-      if (change.prevMain !== 0 && watchers.some((watcher) => watcher.prevKv)) {
-        prevKeys.push(change.prevKey());
-        lacking.push(change);
-      }
     }
-    const isLast = last === this.#to || rows.length < this.#sliceRows;
-    if (lacking.length === 0) {
-      this.#send(this.#endSlice(items, last, isLast));
-      return;
-    }
-    this.#space.backend.getMany(Bucket.key, prevKeys, (err, values) => {
-      if (this.#aborted) return;
-      if (err !== null) {
-        this.#failed(err);
-        return;
-      }
-      for (let i = 0; i < lacking.length; i++) (lacking[i] as Change).prevRow = values[i] ?? null;
-      this.#dropGone();
-      this.#send(this.#endSlice(items, last, isLast));
-    });
+    const last = mainOf((rows[rows.length - 1] as KvRow)[0]);
+    this.#carry = items[start]?.change.main === last ? items.splice(start) : [];
+    this.#send(this.#endSlice(items, last, last === this.#limits.to || rows.length < this.#limits.sliceRows));
   }
 
   /** @param last revision of the last row read, which may be incomplete */
-  *#endSlice(items: Item[], last: number, isLast: boolean): Slices<void> {
-    let complete = items.length;
-    while (complete > 0 && (items[complete - 1] as Item).change.main === last) complete--;
-    this.#carry = items.splice(complete);
+  *#endSlice(items: Item[], last: number, isLast: boolean): Sending {
     yield* this.#queueEvents(items);
     // At the end, the last revision is sent together with those before it.
-    if (!isLast) this.#flush(0, 0);
+    if (!isLast || this.#unsentBytes >= REPLAY_BYTES) this.#flush(0, 0);
     this.#advance(last);
-    if (this.#isBlocked) yield;
+    if (this.#isBlocked) yield 'room';
     if (this.#members.size === 0) yield* this.#finish(false);
     else this.#next();
   }
 
-  *#finish(atEnd: boolean): Slices<void> {
+  *#stopBefore(largeRev: number): Sending {
+    yield* this.#queueEvents(this.#carry);
+    this.#flush(0, 0);
+    this.#advance(largeRev);
+    this.#cursor.close();
+    this.#hub.roundDone(this, this.#members, largeRev);
+  }
+
+  *#finish(atEnd: boolean): Sending {
     if (atEnd) {
       yield* this.#queueEvents(this.#carry);
-      this.#flush(0, 0, this.#to);
-      this.#advance(this.#to + 1);
+      this.#flush(0, 0, this.#limits.to);
+      this.#advance(this.#limits.to + 1);
     }
     this.#cursor.close();
     this.#hub.roundDone(this, this.#members);
   }
 
-  /** Matches a row with the watchers of its key. @param last revision that is carried, while the cursor reuses its memory */
-  #match([rowKey, value]: KvRow, last: number): Item | null {
+  /** Matches a row with the watchers that want it. Its change has a copy, since the cursor reuses its memory. */
+  #match([rowKey, value]: KvRow): Item | null {
     const main = mainOf(rowKey);
+    const isDelete = isTombstone(rowKey);
     const { key, createRevision } = decodeKeyValue(value);
-    const watchers: Watcher[] = [];
-    this.#index.match(key, watchers);
+    const matching: Watcher[] = [];
+    this.#index.match(key, matching);
+    const watchers = matching.filter((watcher) => watcher.wants({ main, isDelete }));
     if (watchers.length === 0) return null;
-    const row = isTombstone(rowKey) ? null : main === last ? Buffer.from(value) : value;
     // A created key has no previous state, even if the same transaction deleted it before.
-    const created = row !== null && createRevision === main;
-    const before = created ? null : (this.#space.index.get(key)?.at(main - 1) ?? null);
-    return { change: new Change(key, main, subOf(rowKey), row, before?.main ?? 0, before?.sub ?? 0, null), watchers };
+    const wantsPrevious = (isDelete || createRevision !== main) && watchers.some(({ prevKv }) => prevKv);
+    const before = wantsPrevious ? (this.#space.index.get(key)?.at(main - 1) ?? null) : null;
+    const change = new Change(key, main, isDelete ? null : value, before, null);
+    change.lacksPrevious = before !== null;
+    return { change, watchers };
   }
 
-  /** Adds the events of complete revisions to the watchers' batches. */
-  *#queueEvents(items: readonly Item[]): Slices<void> {
+  /** Takes the events of complete revisions off a list, a piece at a time, and adds them to the watchers' batches. */
+  *#queueEvents(items: Item[]): Sending {
     let main = -1;
-    for (const item of items) {
-      if (item.change.main !== main) {
-        main = item.change.main;
-        this.#flush(REPLAY_REVISIONS_MAX, REPLAY_BYTES);
-        if (this.#isBlocked) {
-          this.#advance(main);
-          yield;
-        }
+    for (let piece: Item[] = []; piece.length > 0 || items.length > 0; ) {
+      const { change } = (piece.at(-1) ?? items[0]) as Item;
+      if (change.main !== main) {
+        main = change.main;
+        if (this.#unsentBytes >= REPLAY_BYTES && piece.length === 0) this.#flush(0, 0);
+        else this.#flush(REPLAY_REVISIONS_MAX, REPLAY_BYTES);
+        // The round may be aborted in either wait, so the cursors must have passed what was sent.
+        if (this.#isBlocked || piece.length === 0) this.#advance(main);
+        if (this.#isBlocked) yield 'room';
       }
-      this.#queue(item);
+      if (piece.length === 0) piece = (yield* this.#takePiece(items)).reverse();
+      this.#queue(piece.pop() as Item);
     }
   }
 
+  /** Takes whole revisions off the list until they lack a piece's worth of previous rows, and fetches these. */
+  *#takePiece(items: Item[]): Generator<'rows', Item[]> {
+    const mainAt = (i: number): number | undefined => items[i]?.change.main;
+    let count = 0;
+    for (
+      let bytes = 0;
+      count < items.length && (bytes < this.#limits.pieceBytes || mainAt(count) === mainAt(count - 1));
+    )
+      bytes += (items[count++] as Item).change.lackingBytes;
+    const piece = items.splice(0, count);
+    const lacking = piece.map(({ change }) => change).filter((change) => change.hasPrevious(this.#space.compactRev));
+    if (lacking.length === 0) return piece;
+    fetchPrevious(this.#space, lacking, (err) => {
+      if (this.#aborted) return;
+      if (err !== null) return this.#failed(err);
+      this.#dropGone();
+      this.#send(this.#sending as Sending);
+    });
+    yield 'rows';
+    return piece;
+  }
+
   #queue({ change, watchers }: Item): void {
+    this.#unsentBytes += change.bytes;
     for (const watcher of watchers) {
-      if (!this.#members.has(watcher) || watcher.state !== UNSYNCED || !watcher.wants(change)) continue;
-      watcher.push(change.main, change.event(this.#space, watcher.prevKv));
+      if (!this.#members.has(watcher) || watcher.state !== UNSYNCED) continue;
+      watcher.push(change.main, change.event(watcher.prevKv, this.#space.compactRev) as Buffer);
       this.#touched.add(watcher);
     }
   }
 
   /** Sends batches that reached either size. A watcher whose stream is still full leaves, its cursor after what was sent. */
   #flush(revisions: number, bytes: number, upTo = 0): void {
+    if (bytes === 0) this.#unsentBytes = 0;
     for (const watcher of this.#touched) {
       if (watcher.batchRevs < revisions && watcher.batchBytes < bytes) continue;
       this.#touched.delete(watcher);
@@ -268,4 +308,8 @@ export class WatchRound {
     this.#cursor.close();
     this.#hub.failed(err);
   }
+}
+
+function bytesOf({ change }: Item): number {
+  return change.bytes + change.lackingBytes;
 }

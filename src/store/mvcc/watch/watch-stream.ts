@@ -11,11 +11,15 @@ const PROGRESS_INTERVAL_MIN_MS = 100;
 /** Hub as its streams see it. */
 export interface StreamHub {
   readonly space: Keyspace;
+  /** Last revision that the synced watchers were sent. */
+  readonly revision: number;
   /** Starts a new watcher, after its created response. */
   start(watcher: Watcher): void;
   /** Lets an unsynced watcher catch up. */
   enqueue(watcher: Watcher): void;
-  /** Whether the watcher was sent everything up to the current revision, and its start is not above that. */
+  /** Calls the stream's `sendProgress` once the store's current revision is sent, which may be at once. */
+  askProgress(stream: WatchStream): void;
+  /** Whether the watcher was sent everything up to `revision`, and its start is not above that. */
   isCurrent(watcher: Watcher): boolean;
   /** Called when a full stream has room again. */
   resumed(): void;
@@ -94,9 +98,13 @@ export class WatchStream implements WatcherStream {
 
   /** Answers a progress request, but only if everything up to the current revision was sent on this stream (W7). */
   progress(): void {
+    this.#hub.askProgress(this);
+  }
+
+  sendProgress(): void {
     if (this.watchers.size === 0) return;
     for (const watcher of this.watchers.values()) if (!this.#hub.isCurrent(watcher)) return;
-    this.send(progressPart(-1, this.#hub.space.currentRev));
+    this.send(progressPart(-1, this.#hub.revision));
   }
 
   /** Called when the sink has room again. */
@@ -125,7 +133,7 @@ export class WatchStream implements WatcherStream {
       if (!watcher.progressNotify) continue;
       const due = watcher.idle && !this.full && this.#hub.isCurrent(watcher);
       watcher.idle = true;
-      if (due && !this.closed) this.send(progressPart(watcher.id, this.#hub.space.currentRev));
+      if (due && !this.closed) this.send(progressPart(watcher.id, this.#hub.revision));
     }
   }
 

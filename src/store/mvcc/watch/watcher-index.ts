@@ -34,6 +34,10 @@ export class WatcherIndex {
     if (watchers.size === 0) this.#keys.delete(watcher.key);
   }
 
+  has(key: string): boolean {
+    return this.#ranges.covers(key) || (this.#keys.size > 0 && this.#keys.has(key));
+  }
+
   /** Adds the watchers of `key` to `out`. */
   match(key: string, out: Watcher[]): void {
     const watchers = this.#keys.get(key);

@@ -1,8 +1,8 @@
 import type { WatchCreateRequest, WatchId } from '../../../base/wire/watch.js';
 import { FilterType } from '../../../base/wire/watch.js';
-import type { Change } from '../change.js';
 import { rangeEndOf } from '../keyspace.js';
 import type { WatchPart, WatchSink } from '../types.js';
+import type { Change } from './change.js';
 
 /**
  *                 start > current           caught up
@@ -26,6 +26,7 @@ export interface WatcherStream {
   readonly blocked: Set<Watcher>;
   /** Sends a control response, to a full sink too: there are no more of them than client requests. */
   send(part: WatchPart): void;
+  cancel(watchId: WatchId, reason: string): void;
 }
 
 /** Cursor and filter of a watch. It holds no events except those of the response that is being built. */
@@ -45,6 +46,8 @@ export class Watcher {
   state = UNSYNCED;
   /** No event below this revision is still to be sent. Does not move while the watcher is synced. */
   next: number;
+  /** Revision from which the event log has the previous rows that this watcher wants. */
+  logFrom = 0;
   /** Nothing was sent since the last progress tick. */
   idle = true;
   /** Events of the response that is being built. */
@@ -69,7 +72,7 @@ export class Watcher {
     this.next = next;
   }
 
-  wants(change: Change): boolean {
+  wants(change: Pick<Change, 'main' | 'isDelete'>): boolean {
     return change.main >= this.next && !(change.isDelete ? this.noDelete : this.noPut);
   }
 

@@ -113,6 +113,26 @@ export class H2Stream extends StreamCall implements StreamListener {
     return this.#call.send(message);
   }
 
+  override beginMessage(head: Buffer, restBytes: number): void {
+    this.#callMetrics.give(head.length + restBytes);
+    this.trace?.sentInParts(head.length + restBytes);
+    this.#call.beginMessage(head.length + restBytes);
+    this.#call.sendPart(head);
+  }
+
+  override sendPart(part: Buffer): boolean {
+    return this.#call.sendPart(part);
+  }
+
+  override get sentBytes(): number {
+    return this.#call.sentBytes;
+  }
+
+  override reset(status: Status): void {
+    this.#count(status);
+    this.#call.reset();
+  }
+
   end(status: Status): void {
     this.#count(status);
     this.#call.end(status);

@@ -1,5 +1,5 @@
 import type { KeyValue, WatchCreateRequest, WatchId } from '../../../../src/base/wire/index.js';
-import { decodeKeyValue, Event } from '../../../../src/base/wire/index.js';
+import { decodeEventField, decodeKeyValue } from '../../../../src/base/wire/index.js';
 import type { MvccStore, WatchPart, WatchSink, WatchStream } from '../../../../src/store/mvcc/index.js';
 import type { Kv, Twin, TwinEvent } from './twin.js';
 import { inRange } from './twin.js';
@@ -34,7 +34,7 @@ export interface PlainEvent {
 }
 
 export function plainEvent(bytes: Buffer): PlainEvent {
-  const event = Event.decode(bytes);
+  const event = decodeEventField(bytes);
   const kv = event.kv as KeyValue;
   return {
     type: event.type === 0 ? 'put' : 'delete',
@@ -97,6 +97,8 @@ export class CheckedStream {
   #created: WatchPart[] = [];
   readonly #twin: () => Twin;
   readonly #store: () => MvccStore;
+  /** Revision of the store at the first progress request since the last answer. */
+  #askedAt: number | null = null;
   /** Fragments of a response that is not complete. */
   #fragments: Buffer[] = [];
 
@@ -143,6 +145,7 @@ export class CheckedStream {
   }
 
   progress(): void {
+    this.#askedAt ??= this.#store().currentRev;
     this.stream.progress();
   }
 
@@ -173,10 +176,9 @@ export class CheckedStream {
     }
     if (part.watchId === -1) {
       // Progress: everything up to its revision has been sent on this stream (W7).
-      assertThat(
-        part.events.length === 0 && part.revision === this.#store().currentRev,
-        'progress at the current revision',
-      );
+      assertThat(part.events.length === 0 && part.revision <= this.#store().currentRev, 'progress without events');
+      assertThat(part.revision >= (this.#askedAt ?? part.revision), 'progress at the revision of its request or later');
+      if (part.revision === this.#store().currentRev) this.#askedAt = null;
       for (const expectation of this.#expected.values()) {
         assertThat(!expectation.ended, 'no progress with an ended watcher');
         const lacking = expectation.nextWith(twin);

@@ -28,6 +28,7 @@ describe('the interval tree', () => {
           tree.stab(point, found);
           const wanted = [...twin.values()].filter(({ begin, end }) => begin <= point && (end === '' || point < end));
           expect(found.sort()).toEqual(wanted.map(({ value }) => value).sort());
+          expect(tree.covers(point)).toBe(wanted.length > 0);
         }
       }),
       { runs: 150 },

@@ -1,0 +1,63 @@
+import { Slab } from '../../../base/wire/slab.js';
+import type { State } from '../keys/key-entry.js';
+import type { Keyspace } from '../keyspace.js';
+import type { Changes } from './change.js';
+import { Change } from './change.js';
+
+/** Shared; must not be changed. */
+const NO_CHANGES: Change[] = [];
+
+/** Records the changes of the open transaction for watchers, unless they are too large to be held at once. */
+export class ChangeList {
+  /** Null: the changes are not recorded, and watchers read them from the store. */
+  #changes: Change[] | null = null;
+  /** Memory of the events, which the event log keeps. Short-lived buffers between them would be kept as well. */
+  readonly #slab = new Slab();
+  readonly #bytesMax: number;
+  readonly #wantsPrevious: (key: string) => boolean;
+  #bytes = 0;
+
+  /** @param bytesMax bound of the changes with their previous rows; a single change may exceed it */
+  constructor(bytesMax: number, wantsPrevious: (key: string) => boolean) {
+    this.#bytesMax = bytesMax;
+    this.#wantsPrevious = wantsPrevious;
+  }
+
+  get isRecording(): boolean {
+    return this.#changes !== null;
+  }
+
+  /** Ends the transaction. */
+  take(): Changes {
+    const changes = this.#changes;
+    this.#changes = null;
+    return changes;
+  }
+
+  begin(isWatched: boolean): void {
+    this.#changes = isWatched ? NO_CHANGES : null;
+    this.#bytes = 0;
+  }
+
+  /**
+   * Adds a change, before the cache has dropped the previous row.
+   * @param row of a put; null for a deletion
+   * @returns whether a watcher wants the key's previous rows
+   */
+  add(space: Keyspace, key: string, row: Buffer | null, before: State | null): boolean {
+    if (this.#changes === null) return false;
+    const change = new Change(key, space.currentRev + 1, row, before, this.#slab);
+    const isWanted = before !== null && this.#wantsPrevious(key);
+    if (isWanted) {
+      const previous = space.rowInMemory(before.main, before.sub);
+      if (previous === null) change.lacksPrevious = true;
+      else change.setPrevious(previous);
+    }
+    this.#bytes += change.bytes + change.lackingBytes;
+    // The event log keeps the array. Most transactions have one change, but an array that grows has room for 17.
+    if (this.#changes.length === 0) this.#changes = [change];
+    else if (this.#bytes > this.#bytesMax) this.#changes = null;
+    else this.#changes.push(change);
+    return isWanted;
+  }
+}

@@ -1,0 +1,121 @@
+import { failpoint } from '../../base/util/failpoints.js';
+import { encodeWatchResponse } from '../../base/wire/index.js';
+import type { LargeRows, WatchPart, WatchSink } from '../mvcc/index.js';
+import type { MemberApi } from '../server/index.js';
+import type { AnswerEnv, PartSink, StreamCall } from './call.js';
+import { Code } from './errors.js';
+import { headerOf } from './header.js';
+import { LargeAnswer } from './large-answer.js';
+
+/** Bytes that the copies of a response would take if all streams got it, up to which it is copied and may be compressed. */
+const COPIES_BYTES_MAX = 4 << 20;
+const NO_EVENTS: readonly Buffer[] = [];
+
+/** Encodes and sends the responses of one watch stream. */
+export class WatchSender implements WatchSink {
+  readonly delivery = 'streamed';
+  readonly #member: MemberApi;
+  readonly #call: StreamCall;
+  readonly #env: AnswerEnv;
+  readonly #onRoom: () => void;
+  #hasRoom = true;
+  /** Large revision that is being sent, and the responses that must wait for its end. */
+  #large: LargeAnswer | null = null;
+  #held: WatchPart[] = [];
+
+  /** @param onRoom called when the sender is no longer full */
+  constructor(member: MemberApi, call: StreamCall, env: AnswerEnv, onRoom: () => void) {
+    this.#member = member;
+    this.#call = call;
+    this.#env = env;
+    this.#onRoom = onRoom;
+  }
+
+  get remote(): string | undefined {
+    return this.#call.remote;
+  }
+
+  get isFull(): boolean {
+    return !this.#hasRoom || this.#large !== null;
+  }
+
+  send(part: WatchPart): boolean {
+    if (this.#large !== null) this.#held.push(part);
+    else if (part.large !== null) this.#sendLarge(part, part.large);
+    else this.#sendWhole(part);
+    return !this.isFull;
+  }
+
+  onDrain(): void {
+    this.#hasRoom = true;
+    if (this.#large === null) this.#onRoom();
+    else this.#large.onDrain();
+  }
+
+  close(): void {
+    this.#large?.onClose();
+    for (const { large } of this.#held) large?.close();
+  }
+
+  #sendWhole(part: WatchPart): void {
+    const { events } = part;
+    let bytes = 0;
+    for (const event of events) bytes += event.length;
+    if (bytes * this.#member.watch.streamCount <= COPIES_BYTES_MAX) {
+      this.#note(this.#call.send(this.#encode(part, events)));
+      return;
+    }
+    this.#call.beginMessage(this.#encode(part, NO_EVENTS), bytes);
+    for (const event of events) this.#note(this.#call.sendPart(event));
+  }
+
+  /** Sends a revision as the client reads it: as one message, or as a fragment for each piece. */
+  #sendLarge(part: WatchPart, events: LargeRows): void {
+    const call = this.#call;
+    const bytes = events.sizes[0] as number;
+    let taken = 0;
+    const sender = this;
+    const sink: PartSink = {
+      get sentBytes() {
+        return call.sentBytes ?? taken;
+      },
+      get hasUnsent() {
+        return !sender.#hasRoom;
+      },
+      frame: (index) => {
+        if (index === 0 && !part.fragment) call.beginMessage(this.#encode(part, NO_EVENTS), bytes);
+      },
+      rows: (piece) => {
+        taken += piece.length;
+        if (!part.fragment) return this.#note(call.sendPart(piece));
+        return this.#note(call.send(this.#encode({ ...part, fragment: taken < bytes }, [piece])));
+      },
+      end: () => this.#largeEnded(),
+      abort: ({ message }) => call.reset({ code: Code.UNAVAILABLE, message }),
+    };
+    this.#large = new LargeAnswer(this.#env, call.remote, events, joined);
+    this.#large.start(sink);
+  }
+
+  #largeEnded(): void {
+    this.#large?.onClose();
+    this.#large = null;
+    for (const part of this.#held.splice(0)) this.send(part);
+    if (!this.isFull) this.#onRoom();
+  }
+
+  #encode(part: WatchPart, events: readonly Buffer[]): Buffer {
+    failpoint('beforeSendWatchResponse');
+    this.#call.trace?.sendsTo(part.watchId);
+    return encodeWatchResponse(headerOf(this.#member, part.revision), part.watchId, part, events);
+  }
+
+  #note(hasRoom: boolean): boolean {
+    this.#hasRoom &&= hasRoom;
+    return hasRoom;
+  }
+}
+
+function joined(events: readonly Buffer[]): Buffer {
+  return events.length === 1 ? (events[0] as Buffer) : Buffer.concat(events);
+}

@@ -1,0 +1,189 @@
+import { describe, expect, it, vi } from 'vitest';
+import type { WatchCreateRequest } from '../../../../src/base/wire/index.js';
+import type { WatchPart, WatchStream } from '../../../../src/store/mvcc/index.js';
+import type { TestOptions } from '../support/harness.js';
+import { TestStore } from '../support/harness.js';
+import { del, opDel, opPut, put, txn, watch } from '../support/requests.js';
+import { plainEvent, RecordingSink } from '../support/watch-log.js';
+
+const KEYS = Array.from({ length: 200 }, (_, i) => `k${1000 + i}`);
+const ALL = { key: 'k', rangeEnd: 'l', prevKv: true };
+/** Revision of a filled store. */
+const FULL = KEYS.length + 1;
+const PIECE_BYTES = 10_000;
+const valueFor = (key: string): string => key.repeat(200);
+
+/** Makes a store whose rows of 1 KB are all on the disk alone. A revision is large from 120 KB on. */
+function filled(options: TestOptions = {}): TestStore {
+  const subject = new TestStore({ readPieceBytes: PIECE_BYTES, ...options });
+  for (const key of KEYS) subject.apply((store) => store.applyPut(put(key, valueFor(key))));
+  subject.flush();
+  subject.crash();
+  return subject;
+}
+
+function watching(
+  subject: TestStore,
+  init: Partial<WatchCreateRequest>,
+  sink = new RecordingSink(),
+): [RecordingSink, WatchStream] {
+  const stream = subject.store.watch.openStream(sink);
+  stream.create(watch(init));
+  sink.take();
+  return [sink, stream];
+}
+
+/** Makes a sink that takes large revisions in pieces, and is full from then on. */
+function streamingSink(): RecordingSink {
+  const sink = Object.assign(new RecordingSink(), { delivery: 'streamed' });
+  sink.onPart = ({ large }) => void (sink.open &&= large === null);
+  return sink;
+}
+
+/** Takes all events of a large part. */
+function piecesOf(subject: TestStore, { large }: WatchPart): (readonly Buffer[])[] {
+  const pieces: (readonly Buffer[])[] = [];
+  while (bytesOf(pieces.flat()) < large!.sizes[0]!) {
+    large!.next((_err, events) => pieces.push(events));
+    subject.loop.run();
+  }
+  expect(bytesOf(pieces.flat())).toBe(large!.sizes[0]);
+  large!.close();
+  return pieces;
+}
+
+const bytesOf = (buffers: readonly Buffer[]): number => buffers.reduce((sum, { length }) => sum + length, 0);
+const deletions = (events: readonly Buffer[]) => events.map(plainEvent).map(({ type, key, prev }) => [type, key, prev]);
+const ALL_DELETED = KEYS.map((key) => ['delete', key, valueFor(key)]);
+const deleteOneByOne = (subject: TestStore) =>
+  KEYS.map((key) => subject.apply((store) => store.applyDeleteRange(del(key))));
+const compact = (subject: TestStore) => subject.apply((store) => store.applyCompact(store.currentRev));
+
+describe('previous rows that are not in memory', () => {
+  /** Watches how many rows the backend is asked for at a time. */
+  function spyOnReads(subject: TestStore): () => { blocking: number; most: number } {
+    const [get, getMany] = [vi.spyOn(subject.backend, 'get'), vi.spyOn(subject.backend, 'getMany')];
+    return () => ({
+      blocking: get.mock.calls.length,
+      most: Math.max(...getMany.mock.calls.map(([, keys]) => keys.length)),
+    });
+  }
+
+  it('are fetched in pieces after the apply, and a compaction waits for that', () => {
+    const subject = filled();
+    const [sink] = watching(subject, ALL);
+    const reads = spyOnReads(subject);
+    deleteOneByOne(subject);
+    compact(subject);
+    subject.loop.run();
+    const parts = sink.take();
+    expect(parts.map(({ revision }) => revision)).toEqual(KEYS.map((_, i) => FULL + 1 + i));
+    expect(deletions(parts.flatMap(({ events }) => events))).toEqual(ALL_DELETED);
+    expect([reads(), subject.store.compactedRows]).toEqual([{ blocking: 0, most: 10 }, 399]);
+  });
+
+  it('are fetched in pieces for a watcher that catches up', () => {
+    const subject = filled();
+    deleteOneByOne(subject);
+    const reads = spyOnReads(subject);
+    const [sink] = watching(subject, { ...ALL, startRevision: FULL + 1 });
+    subject.loop.run();
+    expect(deletions(sink.take().flatMap(({ events }) => events))).toEqual(ALL_DELETED);
+    expect(reads()).toEqual({ blocking: 0, most: 10 });
+  });
+
+  it('are counted in the event log once they are there', () => {
+    const subject = filled({ eventLogBytes: 150_000 });
+    watching(subject, ALL);
+    deleteOneByOne(subject);
+    subject.loop.run();
+    const scan = vi.spyOn(subject.backend, 'scan');
+    const scansFor = (back: number): number => {
+      watching(subject, { ...ALL, startRevision: subject.store.currentRev - back });
+      subject.loop.run();
+      return scan.mock.calls.length;
+    };
+    expect([scansFor(50), scansFor(150)]).toEqual([0, 1]);
+  });
+
+  it('hold back the answer to a progress request until their events are sent (W7)', () => {
+    const subject = filled();
+    const [sink, stream] = watching(subject, ALL);
+    subject.apply((store) => store.applyDeleteRange(del('k1000')));
+    stream.progress();
+    expect(sink.parts).toEqual([]);
+    subject.loop.run();
+    expect(sink.take().map(({ watchId, revision }) => [watchId, revision])).toEqual([
+      [0, FULL + 1],
+      [-1, FULL + 1],
+    ]);
+  });
+
+  it('let the watchers fall behind, without a loss, if more revisions wait for them than fit', () => {
+    const subject = filled({ eventLogBytes: 20_000 });
+    const [sink] = watching(subject, ALL);
+    deleteOneByOne(subject);
+    expect(subject.store.watch.unsyncedCount).toBe(1);
+    subject.loop.run();
+    expect(deletions(sink.take().flatMap(({ events }) => events))).toEqual(ALL_DELETED);
+  });
+});
+
+describe('a large revision', () => {
+  it.each(['live', 'from the event log', 'from the rows'])(
+    'is read piece by piece as the client takes it: %s',
+    (when) => {
+      const subject = filled(when === 'from the rows' ? { eventLogRevisions: 0 } : {});
+      const sink = streamingSink();
+      const [, first] = watching(subject, ALL, when === 'live' ? sink : undefined);
+      subject.apply((store) => store.applyDeleteRange(del('k', 'l')));
+      const stream = when === 'live' ? first : watching(subject, { ...ALL, startRevision: FULL + 1 }, sink)[1];
+      subject.apply((store) => store.applyPut(put('k', 'next')));
+      // A watcher that has kept up outlasts even a compaction that follows at once.
+      if (when !== 'live') subject.loop.run();
+      compact(subject);
+      subject.loop.run();
+      expect(subject.store.compactedRows).toBe(400);
+      const [part, ...others] = sink.take();
+      expect([part?.revision, others]).toEqual([FULL + 1, []]);
+      const pieces = piecesOf(subject, part!);
+      expect(Math.max(...pieces.map(bytesOf))).toBeLessThanOrEqual(PIECE_BYTES);
+      expect(deletions(pieces.flat())).toEqual(ALL_DELETED);
+      sink.open = true;
+      stream.resume();
+      subject.loop.run();
+      expect(sink.take().flatMap(({ events }) => events.map(plainEvent))).toMatchObject([{ key: 'k', value: 'next' }]);
+    },
+  );
+
+  it('leaves the watchers of other keys synced', () => {
+    const subject = filled();
+    for (const init of [ALL, { key: 'k1005' }, { key: 'k1005x' }, { key: 'a', rangeEnd: 'k' }]) watching(subject, init);
+    subject.apply((store) => store.applyDeleteRange(del('k', 'l')));
+    expect(subject.store.watch.unsyncedCount).toBe(2);
+  });
+
+  it('has its events in the order of their changes, not of their keys', () => {
+    const subject = filled();
+    const [sink] = watching(subject, ALL);
+    const success = [opPut('k9', 'first'), opDel('k1010', '\0'), opPut('k1020', 'again'), opPut('k1000', 'last')];
+    subject.apply((store) => store.applyTxn(txn({ success })));
+    subject.loop.run();
+    expect(deletions(sink.take()[0]!.events)).toEqual([
+      ['put', 'k9', null],
+      ...ALL_DELETED.slice(10),
+      ['delete', 'k9', null],
+      ['put', 'k1020', null],
+      ['put', 'k1000', valueFor('k1000')],
+    ]);
+  });
+});
+
+it('a revision with many events for many watchers is sent over several turns', () => {
+  const subject = filled({ readPieceBytes: 1 << 20 });
+  const sinks = Array.from({ length: 600 }, () => watching(subject, { ...ALL, prevKv: false })[0]);
+  subject.apply((store) => store.applyDeleteRange(del('k', 'l')));
+  expect(sinks.filter(({ parts }) => parts.length === 0).length).toBeGreaterThan(50);
+  subject.loop.run();
+  expect(new Set(sinks.map(({ parts }) => parts.map(({ events }) => events.length).join()))).toEqual(new Set(['200']));
+});
