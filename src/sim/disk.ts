@@ -1,5 +1,5 @@
 import { assert } from '../base/util/assert.js';
-import type { BulkFile, Disk, DiskFile, IoCallback, IoError } from '../base/util/env.js';
+import type { BulkFile, Disk, DiskFile, IoCallback, IoError, LockMode, Unlock } from '../base/util/env.js';
 import type { Rng } from '../base/util/rng.js';
 import type { CrashMode, SetFault, SimDiskOptions } from './disk-faults.js';
 import { diskDefaults } from './disk-faults.js';
@@ -50,6 +50,8 @@ export class SimDisk implements Disk, FileDisk {
   bulkFilesMax = 0;
   /** Files that another program has locked. */
   readonly locked = new Set<string>();
+  /** Files that the running process has locked. */
+  #held = new Set<string>();
   /** Counters for tests and coverage. */
   readonly stats = { writes: 0, syncs: 0, dirSyncs: 0, faults: 0, crashes: 0 };
 
@@ -70,6 +72,7 @@ export class SimDisk implements Disk, FileDisk {
     this.#queue = this.#makeQueue();
     this.#faults = [];
     this.#bulkFiles = new Map();
+    this.#held = new Set();
     if (mode === 'process') return;
     const sectorBytes = this.#rng.chance(1, 2) ? 512 : 4096;
     const pick = (): PowerCut => (mode === 'mixed' ? this.#rng.pick(POWER_CUTS) : mode);
@@ -279,9 +282,12 @@ export class SimDisk implements Disk, FileDisk {
     return Math.max(0, this.#options.capacityBytes - this.#allocated(this.#root));
   }
 
-  isLocked(path: string, _scratch: string, cb: (isLocked: boolean) => void): void {
-    const queue = this.#queue;
-    this.#schedule(this.#options.startUs[0], () => queue === this.#queue && cb(this.locked.has(path)));
+  lock(path: string, mode: LockMode): Unlock | null {
+    if (this.locked.has(path) || this.#held.has(path)) return null;
+    if (mode === 'shared') return () => {};
+    this.open(path, { create: true }).close();
+    const held = this.#held.add(path);
+    return () => void held.delete(path);
   }
 
   /** @internal Returns true with a probability of `ppm` per million. */

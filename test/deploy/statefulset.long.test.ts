@@ -1,8 +1,9 @@
 /**
- * The image of deploy/Dockerfile on three test hosts with real kubelets, by the steps of docs/deploy/kubernetes.md and kubeadm.md.
+ * The image of deploy/Dockerfile on three test hosts with real kubelets, by the steps of docs/deploy/kubernetes.md, kubeadm.md
+ * and the runbook.
  * KEEL_TEST_IMAGE names an archive of keel:local to use instead of building one.
  */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Host } from '../kube/support/hosts/host.js';
@@ -14,7 +15,10 @@ import { buildKeelImage } from './image.js';
 
 const DEPLOY = join(REPO_ROOT, 'deploy');
 const ETCD_IMAGE = 'images.test/etcd:real';
-const problem = clusterProblem() ?? missingProgram('buildah') ?? missingProgram('etcd-3.7');
+const problem =
+  clusterProblem() ??
+  (process.env.KEEL_TEST_IMAGE ? undefined : missingProgram('buildah')) ??
+  missingProgram('etcd-3.7');
 
 /** Puts one key after the other through the Service, each until it is acknowledged, and prints its number and the time. */
 const WRITER = `
@@ -280,6 +284,50 @@ describe('the image on real kubelets', { ...skipFor(problem), timeout: 900_000 }
       const { 'keel-1': found, ...same } = await members();
       expect(same).toEqual(others);
       expect([undefined, lost]).not.toContain(found);
+    });
+
+    /** Runs the commands of a section of the runbook, which deletes the volumes of keel-1 and keel-2. */
+    async function followRunbook(heading: string, isLeftOut = (_line: string) => false): Promise<void> {
+      const page = readFileSync(join(REPO_ROOT, 'docs/store/runbook.md'), 'utf8');
+      const commands = /```text\n(.*?)```/s
+        .exec(page.slice(page.indexOf(`## ${heading}`)))![1]!
+        .replaceAll('-n store', `-n ${namespace}`)
+        .replace(/http(:\S+)\.store\./, `${namespace === 'tls' ? 'https' : 'http'}$1.${namespace}.`)
+        .replace('deploy/', `${DEPLOY}/`);
+      const first = await hostOf('keel-0');
+      for (const host of cluster.nodes) if (host !== first) await addVolume(host);
+      const lines = commands.split('\n').filter((line) => !isLeftOut(line));
+      await cluster.control.sh(`set -e; cd ${cluster.dir}\n${lines.join('\n')}`, 600_000);
+      await allReady();
+    }
+
+    async function expectOneCluster(value: string): Promise<void> {
+      expect(Object.keys(await members()).sort()).toEqual(['keel-0', 'keel-1', 'keel-2']);
+      const pods = ['keel-0', 'keel-1', 'keel-2'];
+      await etcdctl('keel-2', `put seen-by-all ${value}`);
+      for (const pod of pods)
+        expect(await etcdctl(pod, 'get --prefix --print-value-only se')).toBe(`${value}\n${value}`);
+    }
+
+    test('gets its quorum back by the runbook, and survives a restart of all members with the flag left on', async () => {
+      await etcdctl('keel-0', 'put secret forced');
+      await followRunbook('A StatefulSet has lost its quorum', (line) => line.endsWith('ETCD_FORCE_NEW_CLUSTER-'));
+      const ids = await members();
+      await Promise.all(cluster.nodes.map((host) => host.sh('kill -9 $(pidof etcd)')));
+      const restarts = async () => (await pods()).map(({ status }) => status.containerStatuses[0].restartCount > 0);
+      await expect.poll(restarts, PATIENT).toEqual([true, true, true]);
+      await allReady();
+      await expectOneCluster('forced');
+      expect(await members()).toEqual(ids);
+    });
+
+    test('is restored from a snapshot by the runbook', async () => {
+      await etcdctl('keel-0', 'put secret restored');
+      await etcdctl('keel-0', 'snapshot save saved.db');
+      await kubectl(`exec keel-0 -- cat saved.db >${cluster.dir}/backup.db`);
+      await etcdctl('keel-0', 'put secret too-late');
+      await followRunbook('Restoring a StatefulSet');
+      await expectOneCluster('restored');
     });
   });
 });

@@ -72,7 +72,7 @@ test.each([
   asCommonJs(rolldown),
 ])('a bundled member runs beside the externals of docs/store/embedding.md alone: %s', async (line) => {
   const [, bundler, ...args] = line.split(' ');
-  const cwd = project('keel', 'classic-level', 'bcryptjs');
+  const cwd = project('keel', 'classic-level', 'bcryptjs', 'fs-native-extensions');
   writeFileSync(join(cwd, 'app.js'), APP);
   await run(cwd, installed(`.bin/${bundler}`), ...args);
   rmSync(join(cwd, 'node_modules', 'keel'));

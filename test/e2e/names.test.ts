@@ -65,10 +65,9 @@ test('a folder that was restored without a name starts with the usual flags, and
   expect(await using(restored, async (client) => String((await client.get('precious')).kvs[0]?.value))).toBe('kept');
 });
 
-test('a member may change its name if it keeps its peer URL, but not both', async () => {
+test('a cluster of one member may change its name and its peer URL', async () => {
   await (await start('data', 'old', 'http://[::1]:1')).stop();
-  await expect(start('data', 'new', 'http://[::1]:2')).rejects.toThrow('belongs to member "old"');
-  expect(await nameOf(await start('data', 'new', 'http://[0::01]:1'))).toBe('new');
+  expect(await nameOf(await start('data', 'new', 'http://[::1]:2'))).toBe('new');
 });
 
 test("a member is not added at another spelling of a member's address", async () => {

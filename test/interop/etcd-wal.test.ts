@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdirSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { kindUnderTest } from '../support/binaries.js';
@@ -53,7 +53,7 @@ describe(`a real etcd on a copy of the log of ${kind}`, needs('etcd'), () => {
 describe(`a folder of ${kind} on which an etcd was started by mistake`, needs('etcd'), () => {
   const put = (key: string) => ({ kind: 'put', key, value: 'x', lease: '0', prev: false }) as const;
 
-  test('is served by its own member again, with all writes that the etcd accepted meanwhile', {
+  test('keeps that etcd out; without its marker, it is refused until the operator has chosen a history', {
     timeout: 60_000,
   }, async () => {
     await withCluster({ kind, size: 1, keelFlags: ['--cluster-version-max', '3.5'] }, async (cluster) => {
@@ -68,11 +68,21 @@ describe(`a folder of ${kind} on which an etcd was started by mistake`, needs('e
         logFile: join(cluster.dir, 'etcd.log'),
       });
       stranger.start();
+      await stranger.exited();
+      expect(stranger.log()).toContain('failed to open database');
+
+      // Keel 0.3.0 wrote no marker.
+      rmSync(join(dataDir, 'member/snap'), { recursive: true });
+      stranger.start();
       await stranger.ready(20_000);
       await must(cluster, 'm1', put('meanwhile'));
       await stranger.stop();
-      expect(existsSync(join(dataDir, 'member/snap/db'))).toBe(true);
+      process.start();
+      await process.exited();
+      expect(process.log()).toContain('holds the data of both Keel and etcd');
 
+      for (const name of ['keel', 'wal.synced']) renameSync(join(dataDir, 'member', name), join(cluster.dir, name));
+      process.spec.flags.push('--import-etcd-data');
       await cluster.restart('m1');
       const all = { key: Buffer.from('\0'), range_end: Buffer.from('\0') };
       const found = await cluster.client('m1').call('KV/Range', 'RangeRequest', 'RangeResponse', all, 5000);

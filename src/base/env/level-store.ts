@@ -23,6 +23,7 @@ import type {
 import type { Logger } from '../util/log.js';
 import { nullLogger } from '../util/log.js';
 import { usesTrick } from '../util/tricks.js';
+import { lockFile, secureLevelLock } from './file-lock.js';
 import { GatheredReads } from './gathered-reads.js';
 import { chainedBatch, listedBatch } from './level-batch.js';
 import { OpenFolder, syncFolderLater } from './open-folder.js';
@@ -84,8 +85,14 @@ export class LevelStores implements KvStores {
     if (create) fs.mkdirSync(dir, { recursive: true, mode: 0o700 });
     const releaseMaps = await holdMaps(dirname(dir), this.#log);
     try {
-      if (usesTrick('level-check')) await verifyTables(dir);
-      if (rewind !== undefined) await rewindLogs(dir, rewind);
+      const unlock = lockFile(`${dir}/LOCK`, 'shared');
+      if (unlock === null) throw Object.assign(new Error(`${dir}/LOCK is locked`), { code: 'ERR_LOCKED' });
+      try {
+        if (usesTrick('level-check')) await verifyTables(dir);
+        if (rewind !== undefined) rewindLogs(dir, rewind);
+      } finally {
+        unlock();
+      }
       return await this.#openChecked(dir, create, releaseMaps);
     } catch (err) {
       await releaseMaps();
@@ -108,15 +115,17 @@ export class LevelStores implements KvStores {
     });
     await db.open();
     let folder: OpenFolder | undefined;
+    let unlock = (): void => {};
     try {
+      unlock = secureLevelLock(dir);
       folder = new OpenFolder(dir);
       // Makes the name of a new store durable in its parent folder. Synced batches do so for the names in `dir`.
       if (create) await syncFolderLater(dirname(dir));
       await syncFolderLater(dir);
-      return new LevelStore(db, folder, releaseMaps, o);
+      return new LevelStore(db, folder, () => releaseMaps().finally(unlock), o);
     } catch (err) {
       folder?.close();
-      await db.close();
+      await db.close().finally(unlock);
       throw err;
     }
   }
@@ -125,7 +134,7 @@ export class LevelStores implements KvStores {
 class LevelStore implements KvStore {
   readonly #db: Level;
   readonly #folder: OpenFolder;
-  readonly #releaseMaps: () => Promise<void>;
+  readonly #release: () => Promise<void>;
   readonly #options: LevelOptions;
   readonly #key = Object.freeze({ keyEncoding: 'buffer', valueEncoding: 'buffer' } as const);
   readonly #reads: GatheredReads;
@@ -138,11 +147,11 @@ class LevelStore implements KvStore {
   #children = 0;
   #closeNow: (() => void) | null = null;
 
-  constructor(db: Level, folder: OpenFolder, releaseMaps: () => Promise<void>, options: LevelOptions) {
+  constructor(db: Level, folder: OpenFolder, release: () => Promise<void>, options: LevelOptions) {
     this.#db = db;
     this.#reads = new GatheredReads((keys) => db.getMany(keys, this.#reading).then(this.#noteSizes));
     this.#folder = folder;
-    this.#releaseMaps = releaseMaps;
+    this.#release = release;
     this.#options = options;
   }
 
@@ -309,7 +318,7 @@ class LevelStore implements KvStore {
       this.#db
         .close()
         .finally(() => this.#folder.close())
-        .finally(this.#releaseMaps)
+        .finally(this.#release)
         .then(
           () => later(() => cb(null)),
           (err: unknown) => later(() => cb(ioError(err, 'close'))),

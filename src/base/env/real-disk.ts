@@ -1,8 +1,9 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
-import type { BulkFile, Disk, DiskFile, IoCallback } from '../util/env.js';
+import type { BulkFile, Disk, DiskFile, IoCallback, LockMode, Unlock } from '../util/env.js';
 import { RealBulkFile } from './bulk-file.js';
 import { DiskQueue } from './disk-queue.js';
+import { lockFile } from './file-lock.js';
 import { fileNames } from './file-names.js';
 import type { InlinePolicy } from './inline-policy.js';
 import { RealFile } from './real-file.js';
@@ -119,12 +120,8 @@ export class RealDisk implements Disk {
     return stat.bavail * stat.bsize;
   }
 
-  isLocked(path: string, scratch: string, cb: (isLocked: boolean) => void): void {
-    void import('../leveldb/lock.js').then(async ({ lockFile }) => {
-      const unlock = await lockFile(path, scratch);
-      await unlock?.();
-      setImmediate(cb, unlock === null);
-    });
+  lock(path: string, mode: LockMode): Unlock | null {
+    return lockFile(path, mode);
   }
 
   keepThreadFree(): void {

@@ -1,7 +1,6 @@
 import { closeSync, fsyncSync, ftruncateSync, openSync, readdirSync, readFileSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KvChange, KvOpenOptions } from '../util/env.js';
-import { lockStore } from './lock.js';
 import { logRecords, Varints } from './manifest.js';
 
 /*
@@ -52,28 +51,18 @@ function changesOf(batch: Buffer): KvChange[] {
   return changes;
 }
 
-/** Cuts the logs of a closed store after the batches that `keep` counts. Leaves a store that is open elsewhere as it is. */
-export async function rewindLogs(dir: string, keep: NonNullable<KvOpenOptions['rewind']>): Promise<void> {
-  const firstDropped = (): LoggedBatch | undefined => {
-    const batches = readLoggedBatches(dir);
-    return batches[keep(batches.map(({ changes }) => changes))];
-  };
-  if (firstDropped() === undefined) return;
-  const unlock = await lockStore(dir);
-  if (unlock === null) return;
+/** Cuts the logs of a closed store after the batches that `keep` counts. The caller holds the store's lock. */
+export function rewindLogs(dir: string, keep: NonNullable<KvOpenOptions['rewind']>): void {
+  const batches = readLoggedBatches(dir);
+  const dropped = batches[keep(batches.map(({ changes }) => changes))];
+  if (dropped === undefined) return;
+  const paths = logPaths(dir, 0);
+  for (const path of paths.slice(paths.indexOf(dropped.path) + 1).reverse()) unlinkSync(path);
+  const fd = openSync(dropped.path, 'r+');
   try {
-    const dropped = firstDropped();
-    if (dropped === undefined) return;
-    const paths = logPaths(dir, 0);
-    for (const path of paths.slice(paths.indexOf(dropped.path) + 1).reverse()) unlinkSync(path);
-    const fd = openSync(dropped.path, 'r+');
-    try {
-      ftruncateSync(fd, dropped.at);
-      fsyncSync(fd);
-    } finally {
-      closeSync(fd);
-    }
+    ftruncateSync(fd, dropped.at);
+    fsyncSync(fd);
   } finally {
-    await unlock();
+    closeSync(fd);
   }
 }

@@ -52,6 +52,10 @@ export type IoCallback = (err: Error | null) => void;
 /** @param diskMs time that the disk took, without the wait for a busy main thread; absent if it was not measured */
 export type SyncCallback = (err: Error | null, diskMs?: number) => void;
 
+export type LockMode = 'shared' | 'exclusive';
+/** Releases a lock. Further calls do nothing. */
+export type Unlock = () => void;
+
 /**
  * A file system. The synchronous calls, for opening, recovery and rare changes, throw an IoError. The hot path uses the
  * queued calls of DiskFile.
@@ -84,10 +88,11 @@ export interface Disk {
   /** Free bytes on the file system of `dir`. */
   free(dir: string): number;
   /**
-   * Finds out whether a process has locked a file; false for a missing one.
-   * @param scratch folder in which the check may make files for a moment
+   * Locks a file until the returned function is called or the process ends. The lock also keeps out other callers in this process.
+   * An exclusive lock creates a missing file. A shared one writes nothing, and holds nothing if the file is missing.
+   * @returns null if somebody else has the lock
    */
-  isLocked(path: string, scratch: string, cb: (isLocked: boolean) => void): void;
+  lock(path: string, mode: LockMode): Unlock | null;
   /** Says that clients depend on this thread even if the disk hangs: for a while it syncs nothing by itself. */
   keepThreadFree?(): void;
 }

@@ -1,6 +1,5 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { formatDurationMs } from '../../base/go/duration.js';
+import { inspect, storeFolder } from '../../store/embed/offline.js';
 import { BackendError } from '../../store/storage/backend/index.js';
 import type { Context } from '../ctl/context.js';
 import { Exit, Fail } from '../ctl/fail.js';
@@ -15,13 +14,13 @@ export async function runDefrag(context: Context): Promise<void> {
   const { flags, io } = context;
   if (!flags.changed('data-dir')) throw new FlagError('required flag(s) "data-dir" not set');
   const dataDir = flags.string('data-dir');
-  const path = join(dataDir, 'member', 'keel');
+  const path = storeFolder(dataDir);
   try {
-    if (existsSync(join(dataDir, 'member', 'snap', 'db'))) {
-      throw new Error('it holds an etcd database, which keelutl cannot lock; use "etcdutl defrag"');
-    }
-    await withEnv((env) =>
-      withStore(env, context, dataDir, async (backend) => {
+    await withEnv((env) => {
+      const { etcd, hasOwnFiles } = inspect(env.disk, { dataDir });
+      if (etcd === 'used' || (etcd === 'unused' && !hasOwnFiles))
+        throw new Error('it holds an etcd database; use "etcdutl defrag"');
+      return withStore(env, context, dataDir, async (backend) => {
         const start = performance.now();
         const before = backend.size;
         const sizes = () => ({
@@ -38,8 +37,8 @@ export async function runDefrag(context: Context): Promise<void> {
           ...sizes(),
           took: formatDurationMs(performance.now() - start),
         });
-      }),
-    );
+      });
+    });
   } catch (err) {
     if (err instanceof FlagError) throw err;
     const running = err instanceof BackendError && err.code === 'ERR_LOCKED';

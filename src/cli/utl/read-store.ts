@@ -1,18 +1,10 @@
 /** Reads a stopped member's store without writing to its data directory, which may be on a read-only or failing disk. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { RealEnv } from '../../base/env/real-env.js';
-import { lockStore } from '../../base/leveldb/lock.js';
 import { LevelFiles } from '../../base/leveldb/stored-files.js';
-import type { ReadOnlyStore, StoredRows } from '../../store/storage/backend/index.js';
-import {
-  BackendError,
-  checkedCounters,
-  readKeelFile,
-  readOnlyStore,
-  withValues,
-} from '../../store/storage/backend/index.js';
+import type { BackendError, ReadOnlyStore, StoredRows } from '../../store/storage/backend/index.js';
+import { checkedCounters, readKeelFile, readOnlyStore, withValues } from '../../store/storage/backend/index.js';
 import type { Context } from '../ctl/context.js';
-import { LOCK_RETRY_MS, lockDeadline, storeFolderOf } from './stopped-store.js';
+import { inUse, storeFolderOf, whileStopped } from './stopped-store.js';
 
 /**
  * Gives `work` the checked rows of a store.
@@ -41,21 +33,17 @@ export async function withStoredRows<T>(
   work: (rows: StoredRows, dir: string) => Promise<T>,
 ): Promise<T> {
   const folder = storeFolderOf(dataDir);
-  for (const end = lockDeadline(context); ; await sleep(LOCK_RETRY_MS)) {
+  return whileStopped(env, context, dataDir, 'shared', async () => {
     const dir = currentStore(env, folder, onDamage);
-    const unlock = await lockStore(dir);
-    if (unlock === null) {
-      if (performance.now() < end) continue;
-      const text = `backend: ${dir}: another process has it open; stop the member first`;
-      throw new BackendError('ERR_LOCKED', text);
-    }
+    const unlock = env.disk.lock(`${dir}/LOCK`, 'shared');
+    if (unlock === null) throw inUse(dir);
     try {
       const files = new LevelFiles(dir, onDamage);
       return await work(withValues(env.disk, dir, files.rows.bind(files), onDamage), dir);
     } finally {
-      await unlock();
+      unlock();
     }
-  }
+  });
 }
 
 function currentStore({ disk }: RealEnv, folder: string, onDamage?: (what: string) => void): string {

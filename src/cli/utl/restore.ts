@@ -1,10 +1,10 @@
-import { join } from 'node:path';
 import type { RealEnv } from '../../base/env/real-env.js';
 import { parseUrl } from '../../base/go/url.js';
 import { canonicalUrl } from '../../base/util/addresses.js';
 import { hex } from '../../base/util/hex.js';
 import type { InitialMember, Restored, RestoreOptions } from '../../index.js';
 import { asListed, beginRestore, restoreMember } from '../../index.js';
+import { logFolder, storeFolder } from '../../store/embed/offline.js';
 import { memberDefaults } from '../../store/embed/start-options.js';
 import { BboltReader } from '../../store/storage/bbolt/index.js';
 import type { Context } from '../ctl/context.js';
@@ -28,9 +28,9 @@ export async function runRestore(context: Context, args: string[]): Promise<void
     const takeBack = beginRestore(env, dataDir, walDir);
     const where = {
       path,
-      'wal-dir': walDir || join(dataDir, 'member', 'wal'),
+      'wal-dir': logFolder(options),
       'data-dir': dataDir,
-      'snap-dir': join(dataDir, 'member', 'keel'),
+      'snap-dir': storeFolder(dataDir),
       'initial-memory-map-size': flags.int('initial-memory-map-size'),
     };
     log(io, 'info', 'restoring snapshot', where);

@@ -2,6 +2,8 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RealEnv } from '../../base/env/real-env.js';
+import type { LockMode } from '../../base/util/env.js';
+import { lockFile, storeFolder } from '../../store/embed/offline.js';
 import type { StoredBackend } from '../../store/storage/backend/index.js';
 import { BackendError, openBackend } from '../../store/storage/backend/index.js';
 import type { Context } from '../ctl/context.js';
@@ -22,35 +24,51 @@ export async function withStore<T>(
   dataDir: string,
   work: (backend: StoredBackend) => Promise<T>,
 ): Promise<T> {
-  const backend = await openWhenFree(env, storeFolderOf(dataDir), lockDeadline(context));
-  try {
-    return await work(backend);
-  } finally {
-    await done<null>((cb) => backend.close((err) => cb(err, null)));
-  }
+  const folder = storeFolderOf(dataDir);
+  return whileStopped(env, context, dataDir, 'exclusive', async () => {
+    const backend = await done<StoredBackend>((cb) => openBackend(env, folder, {}, cb));
+    try {
+      return await work(backend);
+    } finally {
+      await done<null>((cb) => backend.close((err) => cb(err, null)));
+    }
+  });
 }
 
 /** @throws Fail if the directory has no store, which opening it would create */
 export function storeFolderOf(dataDir: string): string {
-  const dir = join(dataDir, 'member', 'keel');
+  const dir = storeFolder(dataDir);
   if (!existsSync(join(dir, 'KEEL'))) throw new Fail(Exit.ERROR, `${dataDir} is not the data folder of a keel member`);
   return dir;
 }
 
-export const LOCK_RETRY_MS = 250;
+const LOCK_RETRY_MS = 250;
 
-/** End of the wait for a running member, as `performance.now` counts. --timeout=0 waits for ever. */
-export function lockDeadline({ flags }: Context): number {
-  return performance.now() + (flags.duration('timeout') || Number.POSITIVE_INFINITY);
-}
-
-async function openWhenFree(env: RealEnv, dir: string, end: number): Promise<StoredBackend> {
-  for (;;) {
+/**
+ * Runs `work` under the lock of the data directory, and waits for that until --timeout, which is for ever if it is 0. A member of an
+ * earlier release locks only its store, so `work` may fail with ERR_LOCKED too, and is then tried again.
+ */
+export async function whileStopped<T>(
+  { disk }: RealEnv,
+  { flags }: Context,
+  dataDir: string,
+  mode: LockMode,
+  work: () => Promise<T>,
+): Promise<T> {
+  for (const end = performance.now() + (flags.duration('timeout') || Infinity); ; await sleep(LOCK_RETRY_MS)) {
+    // A lock file that root has made could keep the member's own user out.
+    const unlock = disk.lock(lockFile(dataDir), existsSync(lockFile(dataDir)) ? mode : 'shared');
     try {
-      return await done<StoredBackend>((cb) => openBackend(env, dir, {}, cb));
+      if (unlock === null) throw inUse(storeFolder(dataDir));
+      return await work();
     } catch (err) {
       if (!(err instanceof BackendError) || err.code !== 'ERR_LOCKED' || performance.now() >= end) throw err;
-      await sleep(LOCK_RETRY_MS);
+    } finally {
+      unlock?.();
     }
   }
+}
+
+export function inUse(dir: string): BackendError {
+  return new BackendError('ERR_LOCKED', `backend: ${dir}: another process has it open; stop the member first`);
 }

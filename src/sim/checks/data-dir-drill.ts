@@ -7,7 +7,8 @@ import { ioError } from '../disk.js';
 import type { SimNode } from '../node.js';
 import { readerOf, snapshotOf } from '../restored.js';
 import type { LabShape } from './data-dir-lab.js';
-import { DataDirLab, LabFailure } from './data-dir-lab.js';
+import { DataDirLab, LabFailure, mustKeepEtcdOut, mustRefuse } from './data-dir-lab.js';
+import { mountedLate, overwrittenByCopy, usedByEtcd } from './other-programs-drill.js';
 import { lostAndFound, lostAtFirstStart, lostByMost } from './rejoin-drill.js';
 
 interface State {
@@ -23,11 +24,15 @@ export const DATA_DIR_STATES = {
   'copied while its peers counted on it': { members: ['three', 'grown'], run: copiedWithPeers },
   'older than its peers remember': { members: ['three', 'grown'], run: older },
   'without its store': { members: ['three', 'grown'], run: withoutStore },
-  'on another machine': { members: ['one', 'three', 'grown'], run: onAnotherMachine },
+  'on another machine': { members: ['three', 'grown'], run: onAnotherMachine },
+  'alone in a pod with a new name': { members: ['one'], run: inNewPod },
   'read-only': { members: ['one', 'three'], run: readOnly },
   'lost at the first start': { members: ['three'], run: lostAtFirstStart },
   'lost by most members': { members: ['three', 'grown'], run: lostByMost },
   'lost and found again': { members: ['three', 'grown'], run: lostAndFound },
+  'used by etcd': { members: ['one', 'three'], run: usedByEtcd },
+  'overwritten by an old copy': { members: ['three', 'grown'], run: overwrittenByCopy },
+  'mounted late': { members: ['three'], run: mountedLate },
 } as const satisfies Record<string, State>;
 
 export type DataDirState = keyof typeof DATA_DIR_STATES;
@@ -49,11 +54,6 @@ export function dataDirDrill(seed: number, given: Partial<LabShape & { state: Da
     const text = err instanceof LabFailure ? err.message : (err as Error).stack;
     return `a data directory that is ${state} (members: ${shape.members}${shape.hasWalDir ? ', --wal-dir' : ''}): ${text}`;
   }
-}
-
-function mustRefuse(failure: Error | null, command: string): void {
-  if (failure?.message.includes(command)) return;
-  throw new LabFailure(`the member must refuse and name "${command}", but ${failure?.message ?? 'it serves'}`);
 }
 
 /** Starts a member and cuts its power after a few events. */
@@ -80,6 +80,7 @@ function halfRestored(lab: DataDirLab): void {
       node.crashAfterEvents(events, lab.rng.pick(['process', 'mixed'] as const));
       lab.until('the restore ends', () => !node.up);
       if (node.failure !== null && events === 0 && !isDone) throw node.failure;
+      mustKeepEtcdOut(node);
       if (isDone) break;
       mustRefuse(lab.tryStart(node), 'run "keelutl snapshot restore" again');
       lab.putBack(node, new Map());
@@ -167,12 +168,26 @@ function withoutStore(lab: DataDirLab): void {
   lab.mustHaveAll();
 }
 
+function rename(node: SimNode, name: string, port: number): void {
+  const peerUrls = [`http://${node.name}:${port}`];
+  node.configure({ name, advertisePeerUrls: peerUrls, initialCluster: [{ name, peerUrls }] });
+}
+
+function inNewPod(lab: DataDirLab): void {
+  lab.begin();
+  for (const port of [12_380, 22_380]) {
+    lab.nodes[0]!.crash('mixed');
+    rename(lab.nodes[0]!, `pod-${port}`, port);
+    lab.mustHaveAll();
+    lab.write(1);
+  }
+}
+
 function onAnotherMachine(lab: DataDirLab): void {
   lab.begin();
   for (const node of lab.nodes) node.crash('mixed');
   const node = lab.rng.pick(lab.nodes);
-  const peerUrls = [`http://${node.name}:12380`];
-  node.configure({ name: 'spare', advertisePeerUrls: peerUrls, initialCluster: [{ name: 'spare', peerUrls }] });
+  rename(node, 'spare', 12_380);
   mustRefuse(lab.tryStart(node), '--force-new-cluster');
   for (const forceNewCluster of [true, false]) {
     node.configure({ forceNewCluster });

@@ -13,6 +13,17 @@ export interface LabShape {
 
 export class LabFailure extends Error {}
 
+export function mustRefuse(failure: Error | null, command: string): void {
+  if (failure?.message.includes(command)) return;
+  throw new LabFailure(`the member must refuse and name "${command}", but ${failure?.message ?? 'it serves'}`);
+}
+
+/** Without a file at member/snap/db that is too short for a database, etcd would start here, and start scripts would see no data. */
+export function mustKeepEtcdOut({ name, disk, config }: SimNode): void {
+  const size = disk.size(`${config.dataDir}/member/snap/db`);
+  if (size <= 0 || size >= 4096) throw new LabFailure(`etcd would start on the directory of ${name}`);
+}
+
 const WAL_DIR = '/log-disk/wal';
 const WITHIN_MS = 30_000;
 
@@ -101,6 +112,7 @@ export class DataDirLab {
     this.serveAll(nodes);
     const all = { kind: 'range', key: 'k', rangeEnd: 'l', revision: 0, serializable: false } as const;
     for (const node of nodes) {
+      mustKeepEtcdOut(node);
       const answer = this.ask<Response>(node, (member, done) => send(member, all, done));
       const values = new Map(answer.kind === 'range' ? answer.kvs.map(({ key, value }) => [key, value]) : []);
       const lost = this.acked.filter((key) => values.get(key) !== valueFor(key));
@@ -144,15 +156,22 @@ export class DataDirLab {
 
   /** Stops a member, and replaces all its files. */
   putBack(node: SimNode, files: ReadonlyMap<string, Buffer>): void {
+    node.crash('process');
+    for (const dir of [node.config.dataDir, WAL_DIR]) node.disk.removeTree(dir);
+    this.putOver(node, files);
+  }
+
+  /** Stops a member, and writes these files into its directory. Its other files stay. */
+  putOver(node: SimNode, files: ReadonlyMap<string, Buffer>): void {
     const { disk } = node;
     node.crash('process');
-    for (const dir of [node.config.dataDir, WAL_DIR]) disk.removeTree(dir);
     for (const [path, bytes] of files) {
       disk.mkdirp(parentOf(path));
+      disk.removeTree(path);
       const file = disk.open(path, { create: true });
       file.writeSync(0, bytes);
+      // A close would wait in the disk's queue, which runs only while the machine has a process.
       file.syncSync();
-      file.close();
     }
   }
 }

@@ -35,9 +35,13 @@ export function lostByMost(lab: DataDirLab): void {
     const started = lost.find(({ member }) => member !== null);
     if (started !== undefined) throw new LabFailure(`${started.name} has started without a quorum that has the data`);
   }
-  survivor.crash('process');
-  survivor.configure({ forceNewCluster: true });
-  mustBeWhole(lab);
+  // As in a StatefulSet, all members get the flag, and nobody takes it away. It must act once.
+  for (let starts = 0; starts < 2; starts++) {
+    for (const node of lab.nodes) node.crash('process');
+    for (const node of lab.nodes) node.configure({ forceNewCluster: true });
+    mustBeWhole(lab);
+    lab.write(1);
+  }
 }
 
 /** The old volume comes back after a rejoin. Its member must stop and harm nobody, and an empty volume must rejoin again. */
@@ -57,7 +61,7 @@ export function lostAndFound(lab: DataDirLab): void {
   mustBeWhole(lab);
 }
 
-function withAutoRejoin({ cluster }: DataDirLab): void {
+export function withAutoRejoin({ cluster }: DataDirLab): void {
   cluster.onNode = (node) => node.configure({ autoRejoin: true });
   for (const node of cluster.nodes) cluster.onNode(node);
 }

@@ -7,8 +7,8 @@ import type { Mutant } from './mutant.js';
 import { MVCC_MUTANTS } from './mvcc.js';
 import { PROGRESS_MUTANTS } from './progress.js';
 import { RAFT_MUTANTS } from './raft.js';
-import { REJOIN_MUTANTS } from './rejoin.js';
 import { SERVER_MUTANTS } from './server.js';
+import { START_MUTANTS } from './start.js';
 import { STORAGE_MUTANTS } from './storage.js';
 import { VALUE_MUTANTS } from './values.js';
 
@@ -23,8 +23,8 @@ export const MUTANTS: readonly Mutant[] = [
   ...VALUE_MUTANTS,
   ...PROGRESS_MUTANTS,
   ...BACKUP_MUTANTS,
-  ...REJOIN_MUTANTS,
   ...MEMORY_MUTANTS,
+  ...START_MUTANTS,
 ];
 
 /** @throws Error with a message for the user */

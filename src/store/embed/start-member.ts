@@ -1,10 +1,8 @@
-import { promisify } from 'node:util';
 import { AuditFile } from '../../base/env/audit-file.js';
 import { anonymousBytes } from '../../base/env/process-memory.js';
 import { RealEnv } from '../../base/env/real-env.js';
 import type { Rotation } from '../../base/env/rotating-file.js';
 import { CertificateExpiries } from '../../base/env/tls/index.js';
-import { lockFolder } from '../../base/leveldb/folder-lock.js';
 import type { Logger } from '../../base/util/log.js';
 import type { Dialer } from '../../client/index.js';
 import type { PortServers, SiteOptions } from '../gateway/index.js';
@@ -23,20 +21,12 @@ import { DEFAULT_CLIENT_URL } from '../server/config.js';
 import type { Member, MemberConfig } from '../server/index.js';
 import {
   ConfigError,
-  checkLogFolder,
   ETCD_VERSION,
-  hasSeparateLog,
-  hasStarted,
-  importEtcdData,
+  inspect,
   KEEL_VERSION,
-  LOG_LOCK,
   memberDefaults,
   memoryShares,
-  needsImport,
   openMember,
-  refuseForeignFolder,
-  refuseUnfinishedRestore,
-  validate,
 } from '../server/index.js';
 import { discoverCluster } from './discovery.js';
 import { ListenError } from './listen-url.js';
@@ -96,14 +86,12 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
   });
   const ports: OpenPort[] = [];
   const expiries = new CertificateExpiries(env.log);
-  let unlock: Unlock = async () => {};
   try {
     const defaults = memberDefaults(options.config?.name);
     const dataDir = options.config?.dataDir ?? defaults.dataDir;
     const folders = { dataDir, walDir: options.config?.walDir ?? '' };
     const { discoverySrv: domain = '', discoverySrvName = '' } = options;
-    const imports = needsImport(env.disk, { dataDir, importEtcdData: options.config?.importEtcdData ?? false });
-    const discovers = domain !== '' && !imports && !hasStarted(env.disk, folders);
+    const discovers = domain !== '' && isNew(inspect(env.disk, folders));
     // A forged record could name any host with a public certificate. As in etcd, peers then need one for the domain.
     const peerTls = discovers && !options.peerTls?.trustedCaFile ? { serverName: domain } : {};
     const { asked, peers, taken } = await takePeerPorts(
@@ -118,7 +106,6 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     const peerUrls = asked === undefined || peers.urls.length === 0 ? defaults.advertisePeerUrls : peers.urls;
     const config = completeConfig(defaults, { ...options.config, memoryBudget }, clientUrls, peerUrls);
     logStart(env.log, config, asked ?? moved.listenPeerUrls, clientUrls);
-    if (hasSeparateLog(folders)) unlock = await lockLog(env, config);
     const openDiscovered = async (): Promise<Member> =>
       open(env, { ...config, initialCluster: await discoverCluster(env, config, domain, discoverySrvName) }, peers);
     const member = await (discovers ? openDiscovered() : open(env, config, peers)).catch((err) => {
@@ -131,7 +118,7 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
       const { voters, learners } = member.configuration;
       if (taken !== null && voters.length + learners.length > 1) throw taken;
       for (const address of peers.addresses) await listenPeers(member, address);
-      return new Running(env, member, ports, { clientUrls, peers, options, unlock, expiries });
+      return new Running(env, member, ports, { clientUrls, peers, options, expiries });
     } catch (err) {
       await new Promise<void>((done) => member.stop(done));
       throw err;
@@ -140,30 +127,19 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     expiries.close();
     for (const { port } of ports) port.destroy();
     await new Promise<void>((done) => env.close(done));
-    await unlock();
     throw err;
   }
 }
 
-type Unlock = () => Promise<void>;
-
-/** Locks the folder of --wal-dir. Imports and checks it first, so that a wrong one is left as it is. */
-async function lockLog(env: RealEnv, config: MemberConfig): Promise<Unlock> {
-  validate(config);
-  await promisify(importEtcdData)(env, config);
-  refuseForeignFolder(env.disk, config.dataDir);
-  refuseUnfinishedRestore(env.disk, config);
-  checkLogFolder(env.disk, config);
-  const unlock = await lockFolder(`${config.walDir}/${LOG_LOCK}`);
-  if (unlock !== null) return unlock;
-  throw new ConfigError(`--wal-dir=${config.walDir}: another process has it open; each member needs its own`);
+/** Whether no member has written to the directory, so that the start needs to know the initial cluster. */
+function isNew({ promise, etcd, unfinished }: ReturnType<typeof inspect>): boolean {
+  return promise === null && etcd === 'none' && unfinished === null;
 }
 
 interface Opened {
   readonly clientUrls: readonly string[];
   readonly peers: PeerAddresses;
   readonly options: StartOptions;
-  readonly unlock: Unlock;
   readonly expiries: CertificateExpiries;
 }
 
@@ -182,7 +158,6 @@ class Running implements RunningMember {
   readonly #auditFile: AuditFile | null;
   readonly #grpc: readonly H2GrpcServer[];
   readonly #site: Site;
-  readonly #unlock: Unlock;
   #stopping: Promise<void> | null = null;
   #end!: () => void;
   #failReady!: (err: Error) => void;
@@ -191,11 +166,10 @@ class Running implements RunningMember {
     env: RealEnv,
     member: Member,
     ports: readonly OpenPort[],
-    { clientUrls, peers, options, unlock, expiries }: Opened,
+    { clientUrls, peers, options, expiries }: Opened,
   ) {
     this.#env = env;
     this.member = member;
-    this.#unlock = unlock;
     this.#ports = ports;
     this.clientUrls = clientUrls;
     this.clientHttpUrls = ports.filter(({ serves }) => serves === 'http').map(({ url }) => url);
@@ -324,7 +298,6 @@ class Running implements RunningMember {
     for (const { port } of this.#ports) port.destroy();
     await this.#auditFile?.close();
     await new Promise<void>((done) => this.#env.close(done));
-    await this.#unlock();
     this.#end();
   }
 }

@@ -16,7 +16,7 @@ export const ANONYMOUS: PeerIdentity = {
 export interface WaitingHandlers {
   onRequest(kind: string, body: unknown, reply: PeerAnswer): void;
   /** A member of some cluster has dialed this address, and was refused. */
-  onDialed(by: Pick<Hello, 'clusterId' | 'from' | 'peerUrls'>): void;
+  onDialed(by: Pick<Hello, 'clusterId' | 'peerUrls'>): void;
 }
 
 /** The peer port of a member that has no id yet. It answers requests, and refuses the connections of raft. */
@@ -67,7 +67,12 @@ export class WaitingPort implements InboundOwner {
     if (hello !== null) this.#waiting.onDialed(hello);
   }
 
-  onHttp(conn: Conn): void {
+  /** An etcd names its cluster in the head of each request. */
+  onHttp(conn: Conn, first: Buffer): void {
+    const head = first.toString('latin1');
+    const cluster = /\r\nx-etcd-cluster-id: *([0-9a-f]{1,16})\r\n/i.exec(head)?.[1];
+    const peerUrls = /\r\nx-peerurls: *(\S+)\r\n/i.exec(head)?.[1]?.split(',') ?? [];
+    if (cluster !== undefined) this.#waiting.onDialed({ clusterId: BigInt(`0x${cluster}`), peerUrls });
     conn.destroy();
   }
 

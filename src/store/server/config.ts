@@ -58,13 +58,13 @@ export interface MemberConfig {
   readonly maxLearners: number;
   /** The leader promotes learners that have caught up; default false */
   readonly autoPromote: boolean;
-  /** A member that has lost its data directory gets a new id from the leader (start/rejoin.ts); default false */
+  /** A member that has lost its data directory gets a new id from the leader (start/decide-empty.ts); default false */
   readonly autoRejoin?: boolean;
   /** Destination of continuous backups, `file:///DIR` or `s3://BUCKET/PREFIX`; default '': none */
   readonly backupUrl: string;
   /** Time for which every state stays restorable, ms; default seven days */
   readonly backupRetentionMs: number;
-  /** Starts as a cluster of this member alone, with its data (start/force-new-cluster.ts) */
+  /** Starts as a cluster of this member alone, with its data (start/bootstrap.ts) */
   readonly forceNewCluster: boolean;
   /** Converts a data directory of etcd, and starts as the same member; default false */
   readonly importEtcdData: boolean;

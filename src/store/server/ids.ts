@@ -1,4 +1,5 @@
 import { canonicalUrl } from '../../base/util/addresses.js';
+import { hex } from '../../base/util/hex.js';
 import { sha1 } from '../../base/util/sha.js';
 
 /**
@@ -19,6 +20,11 @@ export function rejoinIdOf(peerUrls: readonly string[], nonce: number, isVoter: 
   const urls = peerUrls.map((url) => canonicalUrl(url));
   const hash = memberIdOf(urls, `${isVoter ? 'voter' : 'learner'} ${nonce}`);
   return ((hash >> 32n) << 32n) | BigInt(nonce);
+}
+
+/** Returns both ids that a leader may make of a nonce, in hexadecimal. */
+export function rejoinIdsOf(peerUrls: readonly string[], nonce: number): string[] {
+  return [true, false].map((isVoter) => hex(rejoinIdOf(peerUrls, nonce, isVoter)));
 }
 
 /** Whether a member is a learner that has taken the place of a voter. */

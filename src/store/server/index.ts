@@ -9,6 +9,7 @@ export {
   memberDefaults,
   validate,
 } from './config.js';
+export { inspect } from './data-dir/inspect.js';
 export { refusal, ServerError, type ServerErrorCode } from './errors.js';
 export { clusterIdOf, memberIdOf } from './ids.js';
 export { readCheckpointBlocks } from './maintenance/checkpoint-file.js';
@@ -20,10 +21,7 @@ export type { MemberMetrics } from './metrics.js';
 export { INTERNAL_CALL } from './requests/auth-gate.js';
 export { checkPeerUrls, findSameUrls } from './requests/peer-urls.js';
 export { asListed } from './start/bootstrap.js';
-export { importEtcdData, needsImport } from './start/import/index.js';
-export { checkLogFolder, hasSeparateLog, hasStarted, LOG_LOCK } from './start/log-folder.js';
-export { refuseForeignFolder, refuseUnfinishedRestore } from './start/member-folder.js';
-export { openMember } from './start/open.js';
 export { beginRestore, mustBeEmpty, type Restored, type RestoreOptions, restoreMember } from './start/restore.js';
+export { openMember } from './start/run.js';
 export type { AuthAnswers } from './state/auth-apply.js';
 export { GRANT_COST, putCost, txnCost } from './state/quota.js';

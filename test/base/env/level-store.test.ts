@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
@@ -92,6 +92,13 @@ test('an open LevelDB store is locked for this and other processes', async () =>
     await gone;
   }
   await open();
+});
+
+test('an open LevelDB store keeps an earlier release out, even after this process has read its LOCK', async () => {
+  await open();
+  if (process.platform !== 'win32') readFileSync(`${dir}/db/LOCK`);
+  const script = `new (require('classic-level').ClassicLevel)(process.argv[1]).open().catch((err) => console.log(err.cause.code))`;
+  expect(execFileSync(process.execPath, ['-e', script, `${dir}/db`], { encoding: 'utf8' }).trim()).toBe('LEVEL_LOCKED');
 });
 
 test('errors of a LevelDB store have the code of their cause', async () => {

@@ -63,7 +63,12 @@ export const FEATURES = group('Features', [
 ]);
 
 export const UNSAFE = group('Unsafe feature', [
-  ['force-new-cluster', 'bool', { config: 'forceNewCluster' }, 'Force to create a new one-member cluster.'],
+  [
+    'force-new-cluster',
+    'bool',
+    { config: 'forceNewCluster' },
+    'Force to create a new one-member cluster. Ignored if the last start had this flag too, or if the cluster has a leader.',
+  ],
   ['unsafe-no-fsync', 'bool', 'false', 'Disables fsync.', { inert: 'the log is synced all the same' }],
 ]);
 

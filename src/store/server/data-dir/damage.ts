@@ -1,8 +1,11 @@
-import type { Disk } from '../../../base/util/env.js';
+/** Damaged files: how they are recognized, noted for the next start, and set aside by it. */
+import { basename } from 'node:path';
+import type { Disk, Env } from '../../../base/util/env.js';
 import { BackendError } from '../../storage/backend/index.js';
-import { WalError } from '../../storage/wal/index.js';
+import { segmentsAmong, WalError } from '../../storage/wal/index.js';
+import { readNote, setNote, writeFile } from './markers.js';
 import type { Folders } from './paths.js';
-import { logFolder, memberFolder, storeFolder } from './paths.js';
+import { logFolder, markFile, memberFolder, notePath, SET_ASIDE, storeFolder } from './paths.js';
 
 export type DamagedPart = 'log' | 'store';
 
@@ -27,7 +30,7 @@ export class DamageError extends Error {
   }
 }
 
-export function where({ file, offset }: Damage): string {
+function where({ file, offset }: Damage): string {
   return offset < 0 ? file : `${file} at byte ${offset}`;
 }
 
@@ -47,57 +50,113 @@ export function damageOf(err: Error, folders: Folders): Damage | null {
   return null;
 }
 
-/** File that makes the next start set a part aside, because damage was found while the member ran. */
-export function notePath(dataDir: string, part: DamagedPart): string {
-  return `${memberFolder(dataDir)}/${part}.damaged`;
-}
-
 /**
  * Notes on disk that a part is damaged; the caller then stops the member. The next start might not notice by itself: it does
  * not read every row, and a log that lost its end can look intact.
  */
 export function noteDamage(disk: Disk, dataDir: string, part: DamagedPart, reason: string): void {
-  writeNote(disk, dataDir, notePath(dataDir, part), reason);
+  bestEffort(() => writeFile(disk, notePath(dataDir, `${part}.damaged`), `${reason}\n`));
 }
 
 /** Notes that the state differs from the cluster's, which the log would only repeat. The member does not start again. */
 export function noteDiffering(disk: Disk, dataDir: string, reason: string): void {
-  writeNote(disk, dataDir, differsPath(dataDir), reason);
+  bestEffort(() => writeFile(disk, notePath(dataDir, 'state.differs'), `${reason}\n`));
 }
 
-/** @throws Error with the reason given to `noteDiffering` */
-export function mustNotDiffer(disk: Disk, dataDir: string): void {
-  const path = differsPath(dataDir);
-  const size = disk.size(path);
-  if (size >= 0) throw new Error(`${path}: ${disk.read(path, 0, Math.min(size, 4096)).toString().trim()}`);
-}
-
-function differsPath(dataDir: string): string {
-  return `${memberFolder(dataDir)}/state.differs`;
-}
-
-function writeNote(disk: Disk, dataDir: string, path: string, reason: string): void {
-  try {
-    const file = disk.open(path, { create: true });
-    file.truncateSync(0);
-    file.writeSync(0, Buffer.from(`${reason}\n`));
-    file.syncSync();
-    file.close();
-    disk.fsyncDir(memberFolder(dataDir));
-  } catch {
-    // Without the note the damage is found when it is next read.
-  }
-}
-
-export function readNote(disk: Disk, folders: Folders): Damage | null {
-  const { dataDir } = folders;
-  for (const part of ['store', 'log'] as const) {
-    const path = notePath(dataDir, part);
-    const size = disk.size(path);
-    if (size < 0) continue;
-    const reason = disk.read(path, 0, Math.min(size, 4096)).toString().trim();
-    const file = part === 'store' ? storeFolder(dataDir) : logFolder(folders);
-    return { part, file, offset: -1, reason: reason || 'found while the member ran' };
+export function readNotedDamage(disk: Disk, folders: Folders): Damage | null {
+  for (const part of ['log', 'store'] as const) {
+    const reason = readNote(disk, folders.dataDir, `${part}.damaged`);
+    const file = part === 'store' ? storeFolder(folders.dataDir) : logFolder(folders);
+    if (reason !== null) return { part, file, offset: -1, reason: reason || 'found while the member ran' };
   }
   return null;
+}
+
+/** Runs a write about damage. The disk may be full or failing, and that must neither hide the damage nor prevent its repair. */
+export function bestEffort(write: () => void): void {
+  try {
+    write();
+  } catch {
+    // The member logs the same information.
+  }
+}
+
+/** Lets a single voter start from a copy that was made while it ran, by removing the mark, which is newer than the log. */
+export function acceptCopy({ disk, log }: Env, folders: Folders, lastIndex: number): void {
+  disk.unlink(markFile(folders.dataDir));
+  disk.fsyncDir(memberFolder(folders.dataDir));
+  log.warn(
+    'the write-ahead log ends before its last sync, as in a copy of a running member; writes after the copy are missing. If this data directory is not a copy, its disk has lost writes',
+    { caller: 'store/server/data-dir/damage.ts', dir: logFolder(folders), 'last-index': lastIndex },
+  );
+}
+
+/**
+ * Moves parts to member/damaged-<n>, where they can be examined or taken back. After a crash in between, the next start
+ * finds files missing and continues the repair.
+ */
+export function setAside(env: Env, config: Folders, parts: readonly DamagedPart[], damage: Damage): void {
+  const { disk } = env;
+  const { dataDir } = config;
+  const [log, store] = [logFolder(config), storeFolder(dataDir)];
+  const member = memberFolder(dataDir);
+  const used = [member, log, store]
+    .flatMap((dir) => disk.list(dir))
+    .map((name) => Number(SET_ASIDE.exec(name)?.[1] ?? 0));
+  const aside = `${member}/damaged-${Math.max(0, ...used) + 1}`;
+  const places = new Set([aside]);
+  disk.mkdirp(aside);
+  const text = { 'wall-ms': env.clock.wall(), part: damage.part, where: where(damage), reason: damage.reason };
+  bestEffort(() => writeFile(disk, `${aside}/REASON`, `${JSON.stringify(text)}\n`));
+  if (parts.includes('log')) {
+    const mark = markFile(dataDir);
+    // Copy the mark, since it holds our vote and the new log needs it.
+    bestEffort(() => writeFile(disk, `${aside}/wal.synced`, disk.read(mark, 0, Math.max(0, disk.size(mark)))));
+    // Until there is a new log, an empty --wal-dir does not mean that its disk is missing.
+    setNote(disk, dataDir, 'wal.replacing', '');
+    // Other files in the folder of --wal-dir are not ours.
+    const segments = segmentsAmong(disk.list(log)).map(({ name }) => name);
+    places.add(moveContent(disk, log, segments, aside, 'wal'));
+  }
+  if (parts.includes('store')) places.add(moveContent(disk, store, disk.list(store), aside, 'keel'));
+  // Sync the moves before deleting the notes: a crash must not leave damaged parts in place without their note.
+  disk.fsyncDir(aside);
+  disk.fsyncDir(member);
+  for (const part of parts) setNote(disk, dataDir, `${part}.damaged`, null);
+  env.log.error('damaged data was set aside; this member is repaired from its log or from its peers', {
+    caller: 'store/server/data-dir/damage.ts',
+    damaged: damage.part,
+    file: damage.file,
+    offset: damage.offset,
+    reason: damage.reason,
+    'set-aside': parts.join(' and '),
+    to: [...places].join(' and '),
+  });
+}
+
+/**
+ * Moves `names` in `from` to `aside/name`. Keeps the folder itself, which may be a mount point or a link to another disk; in
+ * that case the files move to a new folder within it.
+ * @returns the folder that now holds the files: `aside`, or the new one
+ */
+function moveContent(disk: Disk, from: string, names: string[], aside: string, name: string): string {
+  // Move the last files first: after a crash the rest is incomplete, which the next start detects as damage.
+  const files = names.filter((file) => file !== 'lost+found' && !SET_ASIDE.test(file));
+  const [first, ...others] = files.reverse();
+  if (first === undefined) return aside;
+  let to = `${aside}/${name}`;
+  disk.mkdirp(to);
+  try {
+    disk.rename(`${from}/${first}`, `${to}/${first}`);
+  } catch (err) {
+    if ((err as { code?: string }).code !== 'EXDEV') throw err;
+    disk.removeTree(to);
+    to = `${from}/${basename(aside)}`;
+    disk.mkdirp(to);
+    disk.rename(`${from}/${first}`, `${to}/${first}`);
+  }
+  for (const file of others) disk.rename(`${from}/${file}`, `${to}/${file}`);
+  disk.fsyncDir(to);
+  disk.fsyncDir(from);
+  return to.startsWith(aside) ? aside : to;
 }

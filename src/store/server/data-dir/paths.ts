@@ -1,6 +1,5 @@
-export function memberFolder(dataDir: string): string {
-  return `${dataDir}/member`;
-}
+/** The paths of a data directory. DESIGN.md says what each file is for. */
+import { resolve } from 'node:path';
 
 /** Values of --data-dir and --wal-dir. */
 export interface Folders {
@@ -8,15 +7,46 @@ export interface Folders {
   readonly walDir?: string;
 }
 
-export function logFolder({ dataDir, walDir }: Folders): string {
-  return walDir || `${dataDir}/member/wal`;
-}
+export const memberFolder = (dataDir: string): string => `${dataDir}/member`;
+export const storeFolder = (dataDir: string): string => `${dataDir}/member/keel`;
+export const logFolder = ({ dataDir, walDir }: Folders): string => walDir || `${dataDir}/member/wal`;
 
-/** The log's mark stays in the data folder wherever the log is, so that it outlives the log's disk. */
-export function markFile(dataDir: string): string {
-  return `${dataDir}/member/wal.synced`;
-}
+/** The log's mark stays in the data directory wherever the log is, so that it outlives the log's disk. */
+export const markFile = (dataDir: string): string => `${dataDir}/member/wal.synced`;
 
-export function storeFolder(dataDir: string): string {
-  return `${dataDir}/member/keel`;
+export const lockFile = (dataDir: string): string => `${dataDir}/member/lock`;
+
+/** The folder of etcd's database. In Keel's own directory it holds the marker that keeps etcd out. */
+export const snapFolder = (dataDir: string): string => `${dataDir}/member/snap`;
+
+/** A restore builds its store here. No member starts beside this folder until that store is in its place. */
+export const restoreFolder = (dataDir: string): string => `${dataDir}/member.restoring`;
+
+/** An import makes Keel's files in these folders, each on the disk where they will stay. */
+export const newMemberFolder = (dataDir: string): string => `${dataDir}/member/importing`;
+export const newLogFolder = (folders: Folders): string => `${logFolder(folders)}/importing`;
+
+/** An import keeps etcd's files in these folders. */
+export const keptSnapFolder = (dataDir: string): string => `${dataDir}/member/snap.before-import`;
+export const keptLogFolder = (folders: Folders): string => `${logFolder(folders)}/wal.before-import`;
+
+/** Matches the folders to which a repair has moved damaged files. */
+export const SET_ASIDE = /^damaged-(\d+)$/;
+
+/** The small files in `member/` by which a process tells the next start something. */
+export type Note =
+  | 'store.damaged'
+  | 'log.damaged'
+  | 'state.differs'
+  | 'wal.path'
+  | 'wal.replacing'
+  | 'volume.id'
+  | 'founders'
+  | 'forced';
+
+export const notePath = (dataDir: string, note: Note): string => `${dataDir}/member/${note}`;
+
+/** Whether the log is elsewhere than in `<data-dir>/member/wal`. */
+export function hasSeparateLog(folders: Folders): boolean {
+  return resolve(logFolder(folders)) !== resolve(logFolder({ dataDir: folders.dataDir }));
 }

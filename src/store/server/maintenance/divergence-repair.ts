@@ -45,7 +45,7 @@ function lastRebuilt(disk: Disk, dataDir: string): number {
 
 /**
  * Transfers leadership to a member with a sound state, notes this store as damaged, and ends the process: the next start
- * sets the store aside and rebuilds it (start/repair.ts). The caller must refuse requests from now on.
+ * sets the store aside and rebuilds it (start/decide.ts). The caller must refuse requests from now on.
  * @param sound members of the majority
  */
 export function stopDiverged(

@@ -1,5 +1,4 @@
 import { Backup } from '../backup/backup.js';
-import { forgetHistory } from '../backup/history.js';
 import { requestTimeoutMs } from '../config.js';
 import { damageOf, noteDamage } from '../data-dir/damage.js';
 import { RequestIds } from '../ids.js';
@@ -130,7 +129,6 @@ export function makeMember(opened: MemberParts): Member {
   const finder = new PeerFinder(env, config, opened, publisher, peers);
 
   // Backup
-  if (config.forceNewCluster) forgetHistory(env.disk, config.dataDir);
   const backup = config.backupUrl === '' ? null : new Backup({ ...opened, reads });
 
   // Pump

@@ -1,9 +1,16 @@
 import { handOver } from '../replication/hand-over.js';
+import type { LogCompactor } from '../replication/log-compactor.js';
+import type { MemberParts } from '../replication/parts.js';
+import type { Pump } from '../replication/pump.js';
+import type { Waker } from '../replication/waker.js';
 import { longestConnected } from '../requests/connectivity.js';
-import type { ClosingParts } from './shutdown.js';
-import { closeParts } from './shutdown.js';
 
-export interface LifecycleParts extends ClosingParts {
+const POLL_MS = 10;
+
+export interface LifecycleParts extends MemberParts {
+  readonly waker: Waker;
+  readonly pump: Pump;
+  readonly compactor: LogCompactor;
   readonly peers: { update(): void };
   readonly removal: { applied(): void };
   readonly ticker: { start(): void; stop(): void };
@@ -46,13 +53,29 @@ export class Lifecycle {
     waker.wake();
   }
 
+  /** Closes the peer connections first, and the store last. */
   #close(): void {
-    this.#parts.finder.stop();
-    this.#parts.ticker.stop();
-    closeParts(this.#parts, () => {
-      const waiting = this.#stopCallbacks ?? [];
-      this.#stopCallbacks = null;
-      for (const cb of waiting) cb();
+    const { finder, ticker, waker, pump, compactor, mvcc, hub, wal, backend, env, config, unlock } = this.#parts;
+    finder.stop();
+    ticker.stop();
+    // Finish the install of a snapshot and the apply of a large entry first: a half-changed store cannot be opened again.
+    if (pump.installing || pump.applying) return void env.timers.set(POLL_MS, () => this.#close());
+    waker.stop();
+    compactor.stop();
+    const log = env.log.with({ caller: 'store/server/member/lifecycle.ts' });
+    mvcc.close();
+    hub.close(() => {
+      wal.close((walError) => {
+        if (walError !== null) log.error('closing the log failed', { error: walError.message });
+        backend.close((err) => {
+          if (err !== null && err !== undefined) log.error('closing the store failed', { error: err.message });
+          unlock();
+          log.info('closed the member', { name: config.name });
+          const waiting = this.#stopCallbacks ?? [];
+          this.#stopCallbacks = null;
+          for (const cb of waiting) cb();
+        });
+      });
     });
   }
 }

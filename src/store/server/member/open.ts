@@ -28,11 +28,12 @@ export interface Opened {
   /** The vote is withheld, and the member has followed another one. It must not elect itself while it replays old entries. */
   readonly hasPeers: boolean;
   readonly wasImported: boolean;
+  readonly unlock: () => void;
 }
 
 /** Loads the state, and makes raft, the connections to the peers and the member. Nothing runs before `Member.start`. */
 export function* openParts(env: Env, config: MemberConfig, opened: Opened): Task<Member> {
-  const { backend, log, tokens, wasImported } = opened;
+  const { backend, log, tokens, wasImported, unlock } = opened;
   const { nodeId: memberId, clusterId } = log.metadata;
   const state = yield* loadState(env, config, backend);
   const shares = memoryShares(config.memoryBudget);
@@ -46,7 +47,19 @@ export function* openParts(env: Env, config: MemberConfig, opened: Opened): Task
   const fromLog = { wal: log.wal, commit: log.hardState?.commit ?? 0, uncertain: log.uncertain };
   try {
     const raft = makeRaft(env, config, opened);
-    return makeMember({ ...state, ...fromLog, env, config, clusterId, memberId, raft, hub, tokens, wasImported });
+    return makeMember({
+      ...state,
+      ...fromLog,
+      env,
+      config,
+      clusterId,
+      memberId,
+      raft,
+      hub,
+      tokens,
+      wasImported,
+      unlock,
+    });
   } catch (err) {
     // The store may have resumed a compaction, which must not go on when the backend is closed.
     state.mvcc.close();

@@ -22,6 +22,8 @@ export interface MemberParts extends ReplicatedState {
   readonly uncertain: boolean;
   /** The data directory was converted from etcd's. */
   readonly wasImported: boolean;
+  /** Releases the data directory, once all else is closed. */
+  readonly unlock: () => void;
 }
 
 /** Callbacks to the owner of a member. */

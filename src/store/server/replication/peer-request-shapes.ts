@@ -5,6 +5,8 @@ export interface MembersAnswer {
   readonly clusterVersion: string | null;
   /** Absent in answers of etcd and of older versions. */
   readonly isDowngrading?: boolean;
+  /** Absent in answers of etcd and of older versions. */
+  readonly isLeader?: boolean;
   /** Absent unless the member has --auto-rejoin. */
   readonly rejoin?: RejoinState;
   readonly members: readonly {
@@ -19,8 +21,12 @@ export interface MembersAnswer {
 }
 
 export interface RejoinState {
-  /** The member knows of no leader, past or present, and holds no data: it would take part in founding the cluster. */
+  /** The member would take part in founding the cluster. Keel 0.3.0 goes by this, and later releases by `volume`. */
   readonly isFresh: boolean;
+  /** The ID of the member's empty volume, if it would take part in founding the cluster. */
+  readonly volume?: string;
+  /** The IDs of the volumes on which the member's cluster was founded, if it was among the founders. */
+  readonly founders?: readonly string[];
   readonly term: number;
   readonly isLeader: boolean;
 }
@@ -30,6 +36,8 @@ export function isMembersAnswer(body: unknown): body is MembersAnswer {
   const { clusterId, clusterVersion, members, rejoin } = (body ?? {}) as MembersAnswer;
   if (!isHexId(clusterId) || (clusterVersion !== null && typeof clusterVersion !== 'string')) return false;
   if (rejoin !== undefined && !isInteger(rejoin?.term)) return false;
+  const { volume = '0', founders = [] } = rejoin ?? {};
+  if (!isHexId(volume) || !Array.isArray(founders) || !founders.every(isHexId)) return false;
   return Array.isArray(members) && members.every((m) => isHexId(m?.id) && isTexts(m.peerUrls) && isTexts(m.clientUrls));
 }
 

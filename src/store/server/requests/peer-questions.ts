@@ -14,6 +14,7 @@ import type { Rejoins } from './rejoins.js';
 
 export interface PeerQuestionsParts {
   readonly clusterId: bigint;
+  readonly raft: { readonly isLeader: boolean };
   readonly backend: Backend;
   readonly clusterVersion: ClusterVersion;
   readonly membership: Membership;
@@ -42,6 +43,7 @@ export class PeerQuestions {
           clusterId: hex(clusterId),
           clusterVersion: clusterVersion.decided,
           isDowngrading: isDowngrading(this.#parts.backend) && !this.#awaitsOlderMember(),
+          isLeader: this.#parts.raft.isLeader,
           ...(rejoins !== null && { rejoin: rejoins.state() }),
           members: membership.all().map(({ id: own, name, peerUrls, clientUrls, isLearner }) => {
             return { id: hex(own), name, peerUrls, clientUrls, isLearner };

@@ -1,11 +1,10 @@
 import { hex } from '../../../base/util/hex.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { PeerAnswer } from '../../peer/index.js';
-import { Wal } from '../../storage/wal/index.js';
 import type { Completion } from '../api.js';
 import { requestTimeoutMs } from '../config.js';
-import { logFolder, markFile } from '../data-dir/paths.js';
-import { awaitsPromotion, memberIdOf, rejoinIdOf } from '../ids.js';
+import { readFounders } from '../data-dir/markers.js';
+import { awaitsPromotion, rejoinIdOf } from '../ids.js';
 import type { MemberParts } from '../replication/parts.js';
 import type { MembersAnswer, RejoinState } from '../replication/peer-request-shapes.js';
 import type { MemberRecord } from '../state/member-record.js';
@@ -39,11 +38,13 @@ export class Rejoins {
   readonly #parts: RejoinsParts;
   /** Seats of --initial-cluster, and of all members that this process has seen, by urlsKey. */
   readonly #seats = new Map<string, Seat>();
+  readonly #founders: readonly string[];
   #nextLook = 0;
   #isBusy = false;
 
   constructor(parts: RejoinsParts) {
     this.#parts = parts;
+    this.#founders = readFounders(parts.env.disk, parts.config.dataDir);
     for (const { peerUrls } of parts.config.initialCluster) {
       this.#seats.set(urlsKey(peerUrls), { peerUrls, isVoter: true });
     }
@@ -65,19 +66,7 @@ export class Rejoins {
 
   state(): RejoinState {
     const { raft } = this.#parts;
-    return { isFresh: this.#isFresh(), term: raft.term, isLeader: raft.isLeader };
-  }
-
-  /** Whether this member holds the first entries of a new cluster and nothing else. A restored member has more in its store. */
-  #isFresh(): boolean {
-    const { raft, mvcc, env, config } = this.#parts;
-    if (raft.leader !== 0n || raft.termAt(raft.lastIndex) !== 1 || mvcc.currentRev > 1) return false;
-    const isFounder = config.initialCluster.some(
-      ({ peerUrls }) => memberIdOf(peerUrls, config.initialClusterToken) === raft.id,
-    );
-    return (
-      isFounder && !raft.status().withheld && Wal.isComplete(env.disk, logFolder(config), markFile(config.dataDir))
-    );
+    return { isFresh: false, founders: this.#founders, term: raft.term, isLeader: raft.isLeader };
   }
 
   /** Answers the request `rejoin`, once the learner is added or with the reason why it is not. */

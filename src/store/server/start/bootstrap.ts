@@ -1,12 +1,19 @@
+/** The entries with which a new cluster begins, and which no leader makes: the first log, and those of --force-new-cluster. */
+
 import { canonicalUrl } from '../../../base/util/addresses.js';
 import type { Env, Net } from '../../../base/util/env.js';
+import { hex } from '../../../base/util/hex.js';
+import type { Task } from '../../../base/util/task.js';
 import { ConfChange, ConfChangeType, Entry, EntryType } from '../../../base/wire/index.js';
-import type { ConfState, HardState, Entry as RaftEntry } from '../../raft/index.js';
+import type { HardState, Entry as RaftEntry } from '../../raft/index.js';
+import { forgetHistory } from '../backup/history.js';
 import type { InitialMember, MemberConfig } from '../config.js';
 import { ConfigError } from '../config.js';
 import { clusterIdOf, memberIdOf } from '../ids.js';
 import { findSameUrls } from '../requests/peer-urls.js';
+import { membersAt, parseConfState } from '../state/conf-changes.js';
 import { MemberRecord } from '../state/member-record.js';
+import type { Storage } from './storage.js';
 
 /** Identity of a member, and the first log of its new cluster. */
 export interface Bootstrap {
@@ -14,7 +21,6 @@ export interface Bootstrap {
   readonly clusterId: bigint;
   readonly entries: RaftEntry[];
   readonly hardState: HardState;
-  readonly confState: ConfState;
 }
 
 /**
@@ -25,17 +31,11 @@ export interface Bootstrap {
  * @throws ConfigError if names and URLs contradict each other
  */
 export function bootstrapNew(config: MemberConfig, term = 1): Bootstrap {
-  const own = findOwn(config);
+  const [own, token] = [findOwn(config), config.initialClusterToken];
   // Members that find each other in DNS know only their own name. All leave it out, so that their logs are equal.
   const hasNames = config.initialCluster.every(({ name }) => name !== '');
   const records = config.initialCluster.map(
-    (member) =>
-      new MemberRecord(
-        memberIdOf(member.peerUrls, config.initialClusterToken),
-        member.peerUrls,
-        false,
-        hasNames ? member.name : '',
-      ),
+    ({ name, peerUrls }) => new MemberRecord(memberIdOf(peerUrls, token), peerUrls, false, hasNames ? name : ''),
   );
   records.sort((a, b) => (a.id < b.id ? -1 : 1));
   for (let i = 1; i < records.length; i++) {
@@ -46,13 +46,12 @@ export function bootstrapNew(config: MemberConfig, term = 1): Bootstrap {
     const change = ConfChange.encode({ id: 0n, type: ConfChangeType.ADD_NODE, nodeId: record.id, context });
     return new Entry(EntryType.CONF_CHANGE, 1, i + 1, change);
   });
-  const memberId = memberIdOf(own.peerUrls, config.initialClusterToken);
+  const memberId = memberIdOf(own.peerUrls, token);
   return {
     memberId,
     clusterId: clusterIdOf(records.map((record) => record.id)),
     entries,
     hardState: { term, vote: term > 1 ? memberId : 0n, commit: entries.length },
-    confState: { voters: [], learners: [] },
   };
 }
 
@@ -98,21 +97,60 @@ export function findOwn(config: MemberConfig): InitialMember {
       urls.add(canonicalUrl(url));
     }
   }
-  const advertised = [...config.advertisePeerUrls].sort();
-  const named = [...own.peerUrls].sort();
-  for (const url of advertised) {
-    if (!named.includes(url)) {
-      throw new ConfigError(
-        `--initial-cluster must include ${config.name}=${url} given --initial-advertise-peer-urls=${advertised.join(',')}; it has ${named.join(',')}`,
-      );
-    }
+  const [advertised, named] = [config.advertisePeerUrls.toSorted(), own.peerUrls.toSorted()];
+  const flag = `--initial-advertise-peer-urls=${advertised.join()}`;
+  const unlisted = advertised.find((url) => !named.includes(url));
+  if (unlisted !== undefined) {
+    throw new ConfigError(
+      `--initial-cluster must include ${config.name}=${unlisted} given ${flag}; it has ${named.join()}`,
+    );
   }
-  for (const url of named) {
-    if (!advertised.includes(url)) {
-      throw new ConfigError(
-        `--initial-cluster has ${config.name}=${url} but missing from --initial-advertise-peer-urls=${advertised.join(',')}`,
-      );
-    }
-  }
+  const extra = named.find((url) => !advertised.includes(url));
+  if (extra !== undefined)
+    throw new ConfigError(`--initial-cluster has ${config.name}=${extra} but missing from ${flag}`);
   return own;
+}
+
+/**
+ * --force-new-cluster: turns this member into a cluster of one, with its id, the cluster's id and all data. Appends
+ * configuration changes that remove every other member, and marks the whole log as committed.
+ *
+ * Keeps the uncommitted end of the log, which etcd drops: clients may have been told of those writes before this disk
+ * recorded the commit. Writes that were never acknowledged may therefore take effect.
+ *
+ * The other members must not be started again: they know nothing of the change, and only this member refuses them.
+ */
+export function* forceNewCluster(env: Env, config: MemberConfig, storage: Storage): Task<void> {
+  const { metadata, hardState, entries } = storage.log;
+  const { appliedIndex, appliedTerm, confState } = storage.backend;
+  const own = metadata.nodeId;
+  const commit = Math.max(hardState?.commit ?? 0, appliedIndex);
+  const term = Math.max(hardState?.term ?? 0, appliedTerm);
+  const last = Math.max(commit, entries.at(-1)?.index ?? 0);
+  const log = env.log.with({ caller: 'store/server/start/bootstrap.ts' });
+  if (last > commit) {
+    log.info('keeping WAL entries that are not known to be committed', {
+      'entry-index': commit + 1,
+      'commit-index-from-wal': commit,
+      'number-of-kept-entries': last - commit,
+    });
+  }
+  const added: Entry[] = [];
+  const change = (type: number, nodeId: bigint, context: string): void => {
+    const data = ConfChange.encode({ id: 0n, type: type as never, nodeId, context: Buffer.from(context) });
+    added.push(new Entry(EntryType.CONF_CHANGE, term, last + 1 + added.length, data));
+  };
+  const members = membersAt(parseConfState(confState), entries);
+  // First make ourselves a voter, so that the cluster always has one.
+  if (!members.has(own)) change(ConfChangeType.ADD_NODE, own, new MemberRecord(own, config.advertisePeerUrls).json());
+  else if (members.get(own)?.isLearner) change(ConfChangeType.ADD_NODE, own, new MemberRecord(own, []).json(true));
+  for (const id of members.keys()) if (id !== own) change(ConfChangeType.REMOVE_NODE, id, '');
+  log.info('forcing restart member', {
+    'cluster-id': hex(metadata.clusterId),
+    'local-member-id': hex(own),
+    'wal-commit-index': commit,
+    'commit-index': last + added.length,
+  });
+  forgetHistory(env.disk, config.dataDir);
+  yield* storage.append({ term, vote: hardState?.vote ?? 0n, commit: last + added.length }, added);
 }

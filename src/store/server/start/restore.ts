@@ -1,27 +1,30 @@
-import { dirname } from 'node:path';
 import { crc32c } from '../../../base/util/crc32c.js';
-import type { Env, IoCallback } from '../../../base/util/env.js';
+import type { Env } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
+import type { Task } from '../../../base/util/task.js';
+import { runTask, wait } from '../../../base/util/task.js';
 import { STORAGE_VERSION } from '../../../base/util/versions.js';
 import { ConfChange, entryWire } from '../../../base/wire/index.js';
 import { encodeRevision } from '../../mvcc/index.js';
-import type { StoreBuilder, StoredBackend } from '../../storage/backend/index.js';
-import { Bucket, buildBackend } from '../../storage/backend/index.js';
-import { continueCrc, rowCrc } from '../../storage/backend/row.js';
+import type { StoredBackend } from '../../storage/backend/index.js';
+import { Bucket } from '../../storage/backend/index.js';
+import { continueCrc } from '../../storage/backend/row.js';
 import type { BboltReader } from '../../storage/bbolt/index.js';
 import { bucketNumber, checkFile, mustBeKnownVersion, mustBeReadable } from '../../storage/bbolt/index.js';
-import { fsyncIfAllowed, segmentsAmong, Wal } from '../../storage/wal/index.js';
-import type { InitialMember, MemberConfig } from '../config.js';
+import { segmentsAmong, Wal } from '../../storage/wal/index.js';
+import type { InitialMember } from '../config.js';
 import { ConfigError, memberDefaults } from '../config.js';
-import { logFolder, memberFolder } from '../data-dir/paths.js';
+import { bestEffort } from '../data-dir/damage.js';
+import { unfinishedWork } from '../data-dir/inspect.js';
+import { lockDataDir, makeMemberFolder, noteLogFolder, readMarker, setNote, writeMarker } from '../data-dir/markers.js';
+import * as paths from '../data-dir/paths.js';
 import { clusterIdOf } from '../ids.js';
 import { walSnapshot } from '../replication/wal-snapshot.js';
 import { confStateJson } from '../state/conf-changes.js';
 import { MemberRecord } from '../state/member-record.js';
 import type { Bootstrap } from './bootstrap.js';
 import { bootstrapNew } from './bootstrap.js';
-import { hasSeparateLog, LOG_LOCK, noteLogFolder } from './log-folder.js';
-import { restoreFolder } from './member-folder.js';
+import { buildStore } from './build-store.js';
 
 export interface RestoreOptions {
   /** Must be empty or missing. */
@@ -53,13 +56,7 @@ export interface Restored {
 
 type RestoreCallback = (err: Error | null, restored: Restored | null) => void;
 
-/** Rows and buckets of the old cluster that the new one replaces by its own. */
-const OWN_META = new Set(['consistent_index', 'term', 'confState', 'storageVersion']);
-const OWN_BUCKETS = new Set(['members', 'members_removed', 'cluster']);
 const SCHEDULED_COMPACT = Buffer.from('scheduledCompactRev');
-
-/** Bytes of rows from which no further one is put in a turn. */
-const SLICE_BYTES = 1 << 20;
 
 /**
  * Makes a member's folder from an etcd database file. The result is a new cluster of the initial members with the file's
@@ -69,65 +66,49 @@ const SLICE_BYTES = 1 << 20;
  * Every member must be restored from the same file with the same initial cluster. The cluster id is a hash of both: members
  * restored from other files, or not restored at all, have another id and cannot join with different keys.
  *
- * Reads the whole file once to check it before writing rows, which blocks. Makes the folder under another name, and renames it to
- * `<data-dir>/member` once it is durable. If `member/wal` is a mounted disk, the store is renamed last, since a member refuses
- * such a log without its store.
+ * Reads the whole file once to check it before writing rows, which blocks. The store gets its name last, when all is durable.
  */
 export function restoreMember(env: Env, options: RestoreOptions, reader: BboltReader, cb: RestoreCallback): void {
+  runTask(restore(env, options, reader), (err, restored) => env.timers.defer(() => cb(err, restored)));
+}
+
+function* restore(env: Env, options: RestoreOptions, database: BboltReader): Task<Restored> {
+  const [{ disk }, { dataDir }] = [env, options];
+  const takeBack = beginRestore(env, dataDir, options.walDir);
   let plan: Plan;
-  let takeBack = (): void => {};
   try {
-    takeBack = beginRestore(env, options.dataDir, options.walDir);
-    plan = makePlan(options, reader);
+    plan = makePlan(options, database);
   } catch (err) {
     takeBack();
-    return env.timers.defer(() => cb(err as Error, null));
+    throw err;
   }
-  const making = restoreFolder(options.dataDir);
-  const member = memberFolder(options.dataDir);
-  const isMounted = env.disk.isDirectory(logFolder({ dataDir: options.dataDir }));
-  const home = isMounted ? member : making;
-  const isSeparate = hasSeparateLog(options);
-  const log = isSeparate ? logFolder(options) : `${home}/wal`;
-  const emptyMaking = (): void => {
-    for (const name of env.disk.list(making)) env.disk.removeTree(`${making}/${name}`);
-  };
-  const fail = (err: Error): void => {
-    // A log without its data folder would block the next try.
-    if (isSeparate && !env.disk.isDirectory(`${member}/keel`)) {
-      for (const { name } of segmentsAmong(env.disk.list(log))) env.disk.unlink(`${log}/${name}`);
-    }
-    // The empty folder stays, so that no member starts here.
-    emptyMaking();
-    cb(err, null);
+  const unlock = lockDataDir(disk, options);
+  const [making, log, mark] = [paths.restoreFolder(dataDir), paths.logFolder(options), paths.markFile(dataDir)];
+  const empty = (): void => {
+    disk.removeTree(`${making}/keel`);
+    for (const { name } of segmentsAmong(disk.list(log))) disk.unlink(`${log}/${name}`);
+    disk.removeTree(mark);
+    setNote(disk, dataDir, 'wal.path', null);
   };
   try {
-    emptyMaking();
-    env.disk.mkdirp(`${making}/keel`);
+    // Another restore may have finished before this one got the lock.
+    if (unfinishedWork(disk, dataDir) !== 'restore') throw notEmpty(dataDir);
+    for (const name of disk.list(making)) disk.removeTree(`${making}/${name}`);
+    const clusterId = yield* writeStore(env, `${making}/keel`, plan, database);
+    yield* writeLog(Wal.create(disk, log, { nodeId: plan.memberId, clusterId }, { markFile: mark }), plan);
+    noteLogFolder(disk, options);
+    disk.rename(`${making}/keel`, paths.storeFolder(dataDir));
+    disk.fsyncDir(paths.memberFolder(dataDir));
+    disk.removeTree(making);
+    disk.fsyncDir(dataDir);
+    return { ...plan, clusterId };
   } catch (err) {
-    return env.timers.defer(() => fail(err as Error));
+    // What was written would block the next try. The empty folder stays, so that no member starts here.
+    if (unfinishedWork(disk, dataDir) === 'restore') bestEffort(empty);
+    throw err;
+  } finally {
+    unlock();
   }
-  writeRows(env, making, plan, reader, (rowsError, clusterId) => {
-    if (rowsError !== null) return fail(rowsError);
-    const restored = { ...plan, clusterId };
-    writeLog(env, log, `${home}/wal.synced`, restored, (logError) => {
-      if (logError !== null) return fail(logError);
-      try {
-        noteLogFolder(env.disk, options, home);
-        env.disk.fsyncDir(making);
-        if (isMounted) {
-          env.disk.rename(`${making}/keel`, `${member}/keel`);
-          env.disk.fsyncDir(member);
-          env.disk.removeTree(making);
-        } else env.disk.rename(making, member);
-        env.disk.fsyncDir(options.dataDir);
-        fsyncIfAllowed(env.disk, dirname(options.dataDir));
-      } catch (err) {
-        return fail(err as Error);
-      }
-      cb(null, restored);
-    });
-  });
 }
 
 interface Plan extends Omit<Restored, 'clusterId'> {
@@ -142,8 +123,7 @@ interface Plan extends Omit<Restored, 'clusterId'> {
 function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
   const { name, dataDir, initialCluster, initialClusterToken, advertisePeerUrls, bumpRevision } = options;
   const names = { name, dataDir, initialCluster, initialClusterToken, advertisePeerUrls };
-  const config: MemberConfig = { ...memberDefaults(name), ...names };
-  const boot = bootstrapNew(config);
+  const boot = bootstrapNew({ ...memberDefaults(name), ...names });
   let isUsed = false;
   let total = 0;
   let unreadable: unknown = null;
@@ -179,21 +159,21 @@ function makePlan(options: RestoreOptions, reader: BboltReader): Plan {
 }
 
 /**
- * Checks that the directories are empty, and notes in the data directory that a restore has begun. From then on no member starts
- * there until a restore has finished.
+ * Checks that the directories are empty, and notes in the data directory that a restore has begun. From then on neither Keel
+ * nor etcd starts there until a restore has finished.
  * @returns a function that takes the note back, for a file that is refused before anything is written
  * @throws ConfigError
  */
 export function beginRestore(env: Pick<Env, 'disk'>, dataDir: string, walDir = ''): () => void {
   const { disk } = env;
   mustBeEmpty(env, dataDir, walDir);
-  const making = restoreFolder(dataDir);
-  const created = [making, dataDir].filter((dir) => !disk.isDirectory(dir));
+  const [making, member, snap] = [paths.restoreFolder(dataDir), paths.memberFolder(dataDir), paths.snapFolder(dataDir)];
+  const created = [snap, member, making, dataDir].filter((dir) => !disk.isDirectory(dir));
   disk.mkdirp(making);
-  disk.fsyncDir(dataDir);
-  fsyncIfAllowed(disk, dirname(dataDir));
+  makeMemberFolder(disk, dataDir);
+  writeMarker(disk, snap, 'own');
   return () => {
-    for (const dir of created) if (disk.list(dir).length === 0) disk.removeTree(dir);
+    for (const dir of created) if (dir === snap || disk.list(dir).length === 0) disk.removeTree(dir);
   };
 }
 
@@ -203,12 +183,21 @@ export function beginRestore(env: Pick<Env, 'disk'>, dataDir: string, walDir = '
  */
 export function mustBeEmpty({ disk }: Pick<Env, 'disk'>, dataDir: string, walDir = ''): void {
   if (disk.size(dataDir) >= 0 && !disk.isDirectory(dataDir)) throw notEmpty(dataDir);
-  const [member, log] = [memberFolder(dataDir), logFolder({ dataDir })];
+  const [member, log] = [paths.memberFolder(dataDir), paths.logFolder({ dataDir })];
+  // A restore that was interrupted before it wrote its log may simply be repeated.
+  const isRepeated = unfinishedWork(disk, dataDir) === 'restore';
+  const snap =
+    readMarker(disk, dataDir) === 'own' || disk.size(`${paths.snapFolder(dataDir)}/db`) < 0
+      ? [paths.snapFolder(dataDir)]
+      : [];
+  const allowed = [
+    ...(isRepeated ? [paths.restoreFolder(dataDir), member, paths.lockFile(dataDir), ...snap] : []),
+    ...(disk.isDirectory(log) ? [member, log] : []),
+  ];
   const names = [dataDir, member, log].flatMap((dir) => disk.list(dir).map((name) => `${dir}/${name}`));
-  const others = names.filter((name) => !name.endsWith('/lost+found') && name !== restoreFolder(dataDir));
-  if (!disk.isDirectory(log) ? others.length > 0 : others.join() !== [member, log].join()) throw notEmpty(dataDir);
-  if (!hasSeparateLog({ dataDir, walDir }) || disk.size(walDir) < 0) return;
-  if (!disk.isDirectory(walDir) || disk.list(walDir).some((name) => name !== 'lost+found' && name !== LOG_LOCK)) {
+  if (names.some((name) => !name.endsWith('/lost+found') && !allowed.includes(name))) throw notEmpty(dataDir);
+  if (!paths.hasSeparateLog({ dataDir, walDir }) || disk.size(walDir) < 0) return;
+  if (!disk.isDirectory(walDir) || disk.list(walDir).some((name) => name !== 'lost+found' && name !== 'lock')) {
     throw new ConfigError(`wal-dir ${JSON.stringify(walDir)} exists`);
   }
 }
@@ -217,65 +206,27 @@ function notEmpty(dataDir: string): ConfigError {
   return new ConfigError(`data-dir ${JSON.stringify(dataDir)} not empty or could not be read`);
 }
 
-/** Calls back with the cluster's id, which depends on all rows. */
-function writeRows(
-  env: Env,
-  making: string,
-  plan: Plan,
-  reader: BboltReader,
-  cb: (err: Error | null, clusterId: bigint) => void,
-): void {
-  let clusterId = 0n;
-  const fill = (builder: StoreBuilder, done: IoCallback): void => {
-    const slices = copyRows(reader, builder, plan);
-    const slice = (): void => {
-      let next: IteratorResult<void, number>;
-      try {
-        next = slices.next();
-      } catch (err) {
-        return done(err as Error);
-      }
-      if (!next.done) return builder.whenRoom((err) => (err === null ? env.timers.defer(slice) : done(err)));
-      clusterId = clusterIdOf([...plan.members.map(({ id }) => id), BigInt(next.value), BigInt(plan.revision)]);
-      done(null);
-    };
-    slice();
-  };
-  buildBackend(env, `${making}/keel`, fill, (buildError, backend) => {
-    if (buildError !== null || backend === null) return cb(buildError, clusterId);
-    const close = (err: Error | null): void => backend.close((closeError) => cb(err ?? closeError, clusterId));
-    try {
-      backend.adopt({ memberId: plan.memberId, clusterId });
+/** @returns the cluster's id, which depends on the file's hash, as its status shows it */
+function* writeStore(env: Env, dir: string, plan: Plan, database: BboltReader): Task<bigint> {
+  let [hash, written] = [0, 0];
+  const clusterId = (): bigint =>
+    clusterIdOf([...plan.members.map(({ id }) => id), BigInt(hash), BigInt(plan.revision)]);
+  yield* buildStore(env, dir, {
+    database,
+    skipped: [Bucket.members, Bucket.membersRemoved, Bucket.cluster],
+    stateHash: 0,
+    onBucket: (name) => (hash = crc32c(Buffer.from(name), hash)),
+    onRow: (bucket, bytes, crc) => {
+      hash = continueCrc(hash, bucket, crc, bytes);
+      written += bytes;
+      plan.onWritten(written);
+    },
+    finish: (backend) => {
+      backend.adopt({ memberId: plan.memberId, clusterId: clusterId() });
       putClusterRows(backend, plan);
-    } catch (err) {
-      return close(err as Error);
-    }
-    backend.flush(close);
+    },
   });
-}
-
-/** Copies the rows that the new cluster keeps, and yields after each slice. @returns the file's hash, as in its status */
-function* copyRows(reader: BboltReader, builder: StoreBuilder, plan: Plan): Generator<void, number> {
-  let hash = 0;
-  let bytes = 0;
-  let sliceEnd = SLICE_BYTES;
-  for (const bucket of reader.buckets()) {
-    hash = crc32c(Buffer.from(bucket.name), hash);
-    const number = bucketNumber(bucket.name);
-    const isKept = number !== 0 && !OWN_BUCKETS.has(bucket.name);
-    for (const [key, value] of bucket.rows(true)) {
-      const crc = rowCrc(number, key, value);
-      hash = continueCrc(hash, number, crc, key.length + value.length);
-      if (isKept && !(number === Bucket.meta && OWN_META.has(key.toString('latin1'))))
-        builder.put(number, key, value, crc);
-      bytes += key.length + value.length;
-      plan.onWritten(bytes);
-      if (bytes < sliceEnd) continue;
-      sliceEnd = bytes + SLICE_BYTES;
-      yield;
-    }
-  }
-  return hash;
+  return clusterId();
 }
 
 /** Puts the new cluster's own rows: members, the bumped revision, configuration and applied index. */
@@ -294,28 +245,14 @@ function putClusterRows(backend: StoredBackend, plan: Plan): void {
   backend.setApplied(last.index, last.term);
 }
 
-function writeLog(
-  env: Env,
-  dir: string,
-  markFile: string,
-  plan: Plan & Restored,
-  cb: (err: Error | null) => void,
-): void {
-  const { entries } = plan.boot;
-  let wal: Wal;
-  try {
-    wal = Wal.create(env.disk, dir, { nodeId: plan.memberId, clusterId: plan.clusterId }, { markFile });
-  } catch (err) {
-    return env.timers.defer(() => cb(err as Error));
-  }
+function* writeLog(wal: Wal, { boot: { entries }, members, confState }: Plan): Task<void> {
   const { index, term } = entries.at(-1)!;
   for (const entry of entries) entryWire(entry);
-  // Vote for the first member, as etcdutl does, so that no other can be elected in term 1.
-  const hardState = { term, vote: plan.members[0]!.id, commit: index };
-  wal.save(hardState, entries as never, true, (saveError) => {
-    if (saveError !== null) return wal.close(() => cb(saveError));
-    wal.saveSnapshot(walSnapshot({ index, term, confState: plan.confState }), (snapError) => {
-      wal.close((closeError) => cb(snapError ?? closeError));
-    });
-  });
+  try {
+    // Vote for the first member, as etcdutl does, so that no other can be elected in term 1.
+    yield* wait((done) => wal.save({ term, vote: members[0]!.id, commit: index }, entries as never, true, done));
+    yield* wait((done) => wal.saveSnapshot(walSnapshot({ index, term, confState }), done));
+  } finally {
+    yield* wait((done) => wal.close(done));
+  }
 }

@@ -1,6 +1,6 @@
 import { hex } from '../../../base/util/hex.js';
 import type { Logger } from '../../../base/util/log.js';
-import { ConfChange } from '../../../base/wire/index.js';
+import { ConfChange, EntryType } from '../../../base/wire/index.js';
 import type { Entry, Raft } from '../../raft/index.js';
 import { ConfChangeType } from '../../raft/index.js';
 import type { Backend } from '../../storage/backend/index.js';
@@ -117,4 +117,26 @@ export function parseConfState(json: Buffer | undefined): { voters: bigint[]; le
       .map((id) => BigInt(id.trim()));
   };
   return { voters: ids('voters'), learners: ids('learners') };
+}
+
+/** Computes the members after `entries` are applied. */
+export function membersAt(
+  conf: { voters: readonly bigint[]; learners: readonly bigint[] },
+  entries: readonly { type: number; data: Buffer }[],
+): Map<bigint, { isLearner: boolean }> {
+  const members = new Map<bigint, { isLearner: boolean }>();
+  for (const id of conf.voters) members.set(id, { isLearner: false });
+  for (const id of conf.learners) members.set(id, { isLearner: true });
+  for (const entry of entries) {
+    if (entry.type !== EntryType.CONF_CHANGE) continue;
+    const { type, nodeId, context } = ConfChange.decode(entry.data);
+    // The log may hold changes that will be refused. An extra removal is harmless: removing a non-member has no effect.
+    if (type === ConfChangeType.REMOVE_NODE) members.delete(nodeId);
+    else if (type === ConfChangeType.ADD_LEARNER_NODE) members.set(nodeId, { isLearner: true });
+    else if (type === ConfChangeType.ADD_NODE) {
+      const promotes = context.length > 0 && parseMember(context.toString()).isPromote;
+      if (!promotes || members.has(nodeId)) members.set(nodeId, { isLearner: false });
+    }
+  }
+  return members;
 }

@@ -14,8 +14,38 @@ test('a member whose disk was wiped refuses to start, since it could vote twice 
   node.disk.removeTree('/m2');
   node.start();
   cluster.run(5000);
-  expect(node.failure?.message).toBe(`member ${id} has already been bootstrapped`);
+  expect(node.failure?.message).toContain(`member ${id} has already been bootstrapped`);
   expect(node.disk.list('/m2/member/wal')).toEqual([]);
+});
+
+test('a single member whose store and log were deleted refuses to serve an empty store, at every start', () => {
+  const cluster = new SimCluster({ seed: 3, size: 1 });
+  const node = cluster.node('m1');
+  node.start();
+  cluster.run(20_000, () => node.ready);
+  node.crash('process');
+  for (const name of ['keel', 'wal', 'wal.synced']) node.disk.removeTree(`/m1/member/${name}`);
+  for (let starts = 0; starts < 2; starts++) {
+    node.start();
+    cluster.run(5000);
+    expect(node.failure?.message).toMatch(/shows that it had some; .* To begin anew, empty \/m1/);
+  }
+});
+
+test('a member with peers may change its name if it keeps its peer URL, but not both', () => {
+  const cluster = new SimCluster({ seed: 3 });
+  cluster.startAll();
+  cluster.run(3000);
+  const node = cluster.node('m1');
+  const failureAt = (url: string): string | undefined => {
+    node.crash('process');
+    node.configure({ name: 'new', advertisePeerUrls: [url] });
+    node.start();
+    cluster.run(5000, () => node.ready || !node.up);
+    return node.failure?.message;
+  };
+  expect(failureAt('http://m1:12380')).toContain('belongs to member "m1"');
+  expect([failureAt('http://m1:2380'), node.ready]).toEqual([undefined, true]);
 });
 
 test('a new member starts, also if none of its peers answers', () => {

@@ -5,10 +5,11 @@ import { memoryLogger } from '../../../../src/base/util/log.js';
 import { PutRequest } from '../../../../src/base/wire/index.js';
 import { SimCluster } from '../../../../src/sim/cluster.js';
 import type { SimNode } from '../../../../src/sim/node.js';
-import { readerOf, snapshotOf } from '../../../../src/sim/restored.js';
+import { readerOf, restoreMembers, snapshotOf } from '../../../../src/sim/restored.js';
 import { ANONYMOUS, ask } from '../../../../src/store/peer/index.js';
 import type { MemberInfo } from '../../../../src/store/server/index.js';
 import { memberIdOf } from '../../../../src/store/server/index.js';
+import { Wal } from '../../../../src/store/storage/wal/index.js';
 import { extended } from '../../../support/tiers.js';
 import { NO_DEADLINE, Serving } from '../requests/members-support.js';
 
@@ -63,10 +64,49 @@ function restart(node: SimNode, autoRejoin: boolean): void {
 }
 
 describe('the first start with --auto-rejoin', () => {
-  test.each([1, 3, 5])('%i members found a cluster with the ids that etcd would give them', (size) => {
-    const cluster = new Rejoining(size);
-    const ids = cluster.nodes.map((node) => memberIdOf(node.config.advertisePeerUrls, 'etcd-cluster'));
-    expect(cluster.members().map(({ memberId }) => memberId)).toEqual(ids);
+  test.each([1, 3, 5])(
+    '%i members found a cluster with the member ids that etcd would give them, and a cluster id of its own',
+    (size) => {
+      const [cluster, later] = [new Rejoining(size), new Rejoining(size, 2)];
+      const ids = cluster.nodes.map((node) => memberIdOf(node.config.advertisePeerUrls, 'etcd-cluster'));
+      expect(cluster.members().map(({ memberId }) => memberId)).toEqual(ids);
+      expect(cluster.lead.member?.clusterId).not.toBe(later.lead.member?.clusterId);
+    },
+  );
+
+  test('the others follow the first founder even if all crash in between', () => {
+    const cluster = new SimCluster({ seed: 1, config });
+    cluster.startAll();
+    cluster.run(10_000, () => cluster.members().length > 0);
+    expect(cluster.members()).toHaveLength(1);
+    for (const node of cluster.nodes) node.crash('none');
+    cluster.startAll();
+    cluster.run(10_000);
+    expect(cluster.nodes.map(({ ready }) => ready)).toEqual([true, true, true]);
+  });
+
+  test('a late founder gives no vote in the term of the others', () => {
+    const cluster = new SimCluster({ seed: 1, config });
+    cluster.startAll();
+    cluster.run(10_000, () => cluster.members().length > 0);
+    const late = cluster.nodes.find(({ member }) => member === null) as SimNode;
+    late.crash('process');
+    cluster.run(10_000, () => cluster.leader()?.ready === true);
+    late.start();
+    cluster.run(10_000, () => late.member !== null);
+    const promise = Wal.promise(late.disk, `/${late.name}/member/wal`);
+    expect(promise).toMatchObject({ term: cluster.leader()?.member?.raftTerm, vote: late.member?.memberId });
+  });
+
+  test('a member that an etcd has dialed founds no cluster', () => {
+    const cluster = new SimCluster({ seed: 1, size: 1, config });
+    cluster.startAll();
+    cluster.run(500);
+    const conn = cluster.addNode('etcd', []).startTool().net.dial('m1:2380');
+    conn.onOpen = () =>
+      conn.write([Buffer.from('GET /raft/stream/message/1 HTTP/1.1\r\nX-Etcd-Cluster-Id: abc\r\n\r\n')]);
+    cluster.run(20_000);
+    expect([cluster.node('m1').up, cluster.members()]).toEqual([true, []]);
   });
 
   test('two of three members wait for the third, and name it', () => {
@@ -233,6 +273,44 @@ describe('a member with --auto-rejoin that has lost its data directory', () => {
   });
 });
 
+describe('--force-new-cluster on all members', () => {
+  test('is ignored by a cluster that has a leader, also when all restart together later', () => {
+    const cluster = new Rejoining();
+    for (const node of cluster.nodes) {
+      node.crash('process');
+      cluster.run(3000);
+      node.configure({ forceNewCluster: true });
+      node.start();
+      cluster.expectWhole();
+      expect(cluster.warnings(node, '--force-new-cluster is ignored')).toHaveLength(1);
+    }
+    for (const node of cluster.nodes) node.crash('process');
+    cluster.startAll();
+    cluster.expectWhole();
+  });
+
+  test('acts again after a start without it', () => {
+    const cluster = new Rejoining();
+    const [survivor, ...others] = cluster.nodes as [SimNode, SimNode, SimNode];
+    for (const forceNewCluster of [true, false, true]) {
+      if (forceNewCluster) for (const node of others) wipe(node);
+      survivor.configure({ forceNewCluster });
+      restart(survivor, true);
+      cluster.expectWhole();
+      cluster.run(6000);
+    }
+  });
+
+  test('is refused by members that were just restored, which would each go on alone', () => {
+    const cluster = new SimCluster({ seed: 1, config: { forceNewCluster: true } });
+    restoreMembers(cluster, cluster.rng, [], () => {});
+    cluster.startAll();
+    cluster.run(10_000);
+    for (const { failure } of cluster.nodes)
+      expect(failure?.message).toMatch(/new, restored or being repaired; remove the flag/);
+  });
+});
+
 describe('a request to rejoin from anybody else', () => {
   function request(cluster: Rejoining, peerUrls: unknown): string {
     const stranger = cluster.addNode('stranger', []);
@@ -250,6 +328,19 @@ describe('a request to rejoin from anybody else', () => {
   test('removes no member that runs', () => {
     const cluster = new Rejoining();
     expect(request(cluster, cluster.follower.config.advertisePeerUrls)).toContain('still connected');
+  });
+
+  test('is not even looked at by a leader that has lost its quorum', () => {
+    const cluster = new Rejoining();
+    const leader = cluster.lead;
+    for (const node of cluster.nodes) if (node !== leader) node.crash('process');
+    let answer = '';
+    const question = { kind: 'rejoin', body: { peerUrls: ['http://stranger:2380'] }, timeoutMs: 30_000 };
+    ask(cluster.addNode('stranger', []).startTool(), ANONYMOUS, leader.config.advertisePeerUrls, question, (err) => {
+      answer = err?.message ?? 'done';
+    });
+    cluster.run(30_000, () => answer !== '');
+    expect(answer).toContain('the leader could not change the members');
   });
 
   test('removes no member that is down', () => {

@@ -184,7 +184,7 @@ export class MemDisk implements Disk {
     };
   }
 
-  isLocked(): void {
+  lock(): never {
     throw new Error('storage asks for no locks');
   }
 

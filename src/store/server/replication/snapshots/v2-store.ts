@@ -7,7 +7,7 @@ interface V2Node {
   readonly Path: string;
   readonly CreatedIndex: 0;
   readonly ModifiedIndex: 0;
-  readonly ExpireTime: '0001-01-01T00:00:00Z';
+  readonly ExpireTime: string;
   readonly Value: string;
   readonly Children: Readonly<Record<string, V2Node>> | null;
 }
@@ -59,11 +59,20 @@ export function memberRowsOf(v2Store: string): Map<Bucket, KvRow[]> {
   ]);
 }
 
-/** Lists the keys that clients have written to a v2 store. @throws SyntaxError */
-export function v2KeysOf(v2Store: string): string[] {
+/**
+ * Lists the keys and directories that clients have written to a v2 store, each with the Unix time in ms at which it expires. The
+ * path of a directory ends in a slash.
+ * @throws SyntaxError
+ */
+export function v2NodesOf(v2Store: string): [path: string, end: number][] {
   const root = v2Store === '' ? undefined : (JSON.parse(v2Store) as { Root?: V2Node }).Root;
-  const below = ({ Path, Children }: V2Node): string[] =>
-    Children === null ? [Path.slice('/1'.length)] : Object.values(Children).flatMap(below);
+  const below = ({ Path, Children, ExpireTime }: V2Node): [string, number][] => {
+    // biome-ignore lint/style/noRestrictedGlobals: parsing reads no clock
+    const end = Date.parse(ExpireTime);
+    const path = `${Path.slice('/1'.length)}${Children === null ? '' : '/'}`;
+    // A node without a TTL has Go's zero time, which is in the year 1.
+    return [[path, end > 0 ? end : Infinity], ...Object.values(Children ?? {}).flatMap(below)];
+  };
   return Object.values(root?.Children?.['1']?.Children ?? {}).flatMap(below);
 }
 

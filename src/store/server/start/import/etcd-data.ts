@@ -1,4 +1,4 @@
-import type { Disk } from '../../../../base/util/env.js';
+import type { Disk, Env } from '../../../../base/util/env.js';
 import { hex16 } from '../../../../base/util/hex.js';
 import {
   compareVersions,
@@ -12,15 +12,14 @@ import { BboltError, BboltReader, blockReader, mustBeReadable } from '../../../s
 import { Wal, WalError } from '../../../storage/wal/index.js';
 import type { MemberConfig } from '../../config.js';
 import { ConfigError } from '../../config.js';
-import { logFolder } from '../../data-dir/paths.js';
+import { logFolder, snapFolder } from '../../data-dir/paths.js';
 import type { ClusterVersion } from '../../state/cluster-version.js';
 import { readClusterVersion } from '../../state/cluster-version.js';
 import type { Membership } from '../../state/membership.js';
-import { mustBeOwnName } from '../own-name.js';
+import { mistakenMember } from '../decide.js';
 import type { LogEnd } from './etcd-log.js';
 import { readEnd, readOutline } from './etcd-log.js';
 import { asInRaft, isAboutMembersOrV2, membershipOf, readV2Snapshot, replayMembers, v2Keys } from './etcd-members.js';
-import { snapFolder } from './layout.js';
 
 /** The state that etcd would start with. */
 export interface EtcdData {
@@ -40,7 +39,7 @@ export interface EtcdData {
  * @throws ConfigError for data that Keel cannot serve; WalError or BboltError for damage
  */
 export function readEtcdData(
-  disk: Disk,
+  { disk, clock }: Env,
   config: MemberConfig,
   onChecked: (bytes: number, total: number) => void,
 ): EtcdData {
@@ -70,15 +69,17 @@ export function readEtcdData(
           applied,
         )
       : replayV2(applied);
-  mustBeOwnName(outline.metadata, membership, config);
   const { metadata, hardState } = outline;
+  const members = membership.all();
+  const mistaken = members.length === 1 || config.forceNewCluster ? null : mistakenMember(metadata, members, config);
+  if (mistaken !== null) throw new ConfigError(mistaken);
   return { metadata, hardState, log, database: reader, bytes: check(database, onChecked), membership, clusterVersion };
 
   function replayV2(entries: readonly Entry[]): Membership {
     if (log.firstIndex > v2.index + 1) {
       throw new WalError('ERR_WAL_GAP', `no intact *.snap file reaches the log's first entry ${log.firstIndex}`, snap);
     }
-    const keys = v2Keys(v2, log.picked);
+    const keys = v2Keys(v2, log.picked, clock.wall());
     if (keys.length === 0) return replayMembers(v2, entries, config.maxLearners);
     throw new ConfigError(
       `it has keys of etcd's v2 API, such as ${JSON.stringify(keys[0])}, and Keel has no v2 API; start etcd with --enable-v2, copy what you need to v3, and delete them (ETCDCTL_API=2 etcdctl rm --recursive KEY)`,

@@ -16,7 +16,7 @@ import {
 } from '../../../../base/wire/index.js';
 import type { ConfState } from '../../../raft/index.js';
 import { Bucket, MemoryBackend } from '../../../storage/backend/index.js';
-import { memberRowsOf, v2KeysOf } from '../../replication/snapshots/v2-store.js';
+import { memberRowsOf, v2NodesOf } from '../../replication/snapshots/v2-store.js';
 import { memberChange } from '../../state/conf-changes.js';
 import { MemberRecord } from '../../state/member-record.js';
 import { Membership } from '../../state/membership.js';
@@ -54,8 +54,8 @@ export function readV2Snapshot(disk: Disk, dir: string, snapshots: readonly WalS
 export function isAboutMembersOrV2(entry: Entry): boolean {
   if (entry.type !== EntryType.NORMAL) return true;
   const { kind, body } = decodeInternalRequest(entry.data);
-  // A leader logs a SYNC twice a second while v2 keys have a TTL, and a QGET for each read.
-  if (kind === InternalKind.V2) return !['SYNC', 'QGET'].includes(V2Request.decode(body).method);
+  // A leader logs a QGET for each read.
+  if (kind === InternalKind.V2) return V2Request.decode(body).method !== 'QGET';
   return kind === InternalKind.CLUSTER_MEMBER_ATTR_SET;
 }
 
@@ -131,25 +131,47 @@ export function asInRaft(
 }
 
 /**
- * Lists the keys that clients of the v2 API have left. Where a request's outcome is not evident, its key counts as present.
+ * Lists the keys that clients of the v2 API have left, and that have not expired at `now`. Where a request's outcome is not evident,
+ * its key counts as present.
  * @param entries those after the snapshot
+ * @param now Unix time in ms
  */
-export function v2Keys({ store }: V2Snapshot, entries: readonly Entry[]): string[] {
-  const keys = new Set(v2KeysOf(store));
-  for (const entry of entries) {
-    if (entry.type !== EntryType.NORMAL) continue;
-    const { kind, body } = decodeInternalRequest(entry.data);
-    if (kind !== InternalKind.V2) continue;
-    const { method, path, dir, recursive, prevValue, prevIndex } = V2Request.decode(body);
+export function v2Keys({ store }: V2Snapshot, entries: readonly Entry[], now: number): string[] {
+  /** Times at which the keys and directories expire. A directory's path ends in a slash. */
+  const ends = new Map(v2NodesOf(store));
+  let soonest = 0;
+  const pathsIn = (dir: string): string[] => [...ends.keys()].filter((path) => path.startsWith(dir));
+  const expire = (time: number): void => {
+    if (time < soonest) return;
+    soonest = Number.POSITIVE_INFINITY;
+    for (const [path, end] of ends) {
+      if (end > time) soonest = Math.min(soonest, end);
+      else for (const gone of path.endsWith('/') ? pathsIn(path) : [path]) ends.delete(gone);
+    }
+  };
+  for (const { type, data, index } of entries) {
+    const request = type === EntryType.NORMAL ? decodeInternalRequest(data) : null;
+    if (request?.kind !== InternalKind.V2) continue;
+    const { method, path, dir, recursive, prevValue, prevIndex, prevExist, expiration, time } = V2Request.decode(
+      request.body,
+    );
+    // A leader logs a SYNC with its time twice a second while keys have a TTL.
+    if (method === 'SYNC') expire(Number(time) / 1e6);
     if (!path.startsWith('/1/')) continue;
     const key = path.slice(2);
-    // The key of a POST gets its name when it is applied.
-    if (method === 'POST') keys.add(`${key}/`);
-    else if (method === 'PUT' && !dir) keys.add(key);
-    else if (method === 'DELETE' && prevValue === '' && prevIndex === 0) {
-      keys.delete(key);
-      if (recursive) for (const below of keys) if (below.startsWith(`${key}/`)) keys.delete(below);
+    if (method === 'DELETE' && prevValue === '' && prevIndex === 0) {
+      for (const gone of [key, `${key}/`, ...(recursive ? pathsIn(`${key}/`) : [])]) ends.delete(gone);
+    } else if (method === 'PUT' || method === 'POST') {
+      // The key of a POST gets its name when it is applied.
+      const name = `${key}${method === 'POST' ? `/${index}` : ''}${dir ? '/' : ''}`;
+      // Only an update changes the TTL of a directory that exists. It may be one that a key below it has made.
+      const isUnchanged = dir && (prevExist ? pathsIn(name).length === 0 : pathsIn(name).length > 0);
+      const end = expiration === 0n ? Number.POSITIVE_INFINITY : Number(expiration) / 1e6;
+      // A write with a condition may have failed, so no write shortens a life.
+      if (!isUnchanged) ends.set(name, Math.max(end, ends.get(name) ?? 0));
+      soonest = Math.min(soonest, end);
     }
   }
-  return [...keys];
+  expire(now);
+  return [...ends.keys()].filter((path) => !path.endsWith('/'));
 }

@@ -1,144 +1,155 @@
 /** --import-etcd-data: turns a data directory of etcd into Keel's, for the same member (DESIGN.md). */
+import { dirname, resolve } from 'node:path';
 import { crc32c } from '../../../../base/util/crc32c.js';
-import type { Disk, Env, IoCallback } from '../../../../base/util/env.js';
+import type { Disk, Env } from '../../../../base/util/env.js';
 import { hex } from '../../../../base/util/hex.js';
+import type { Task } from '../../../../base/util/task.js';
 import { BboltError } from '../../../storage/bbolt/index.js';
-import { segmentsAmong, WalError } from '../../../storage/wal/index.js';
+import { fsyncIfAllowed, segmentsAmong, WalError } from '../../../storage/wal/index.js';
+import { forgetHistory } from '../../backup/history.js';
 import type { MemberConfig } from '../../config.js';
 import { ConfigError } from '../../config.js';
-import { logFolder, memberFolder } from '../../data-dir/paths.js';
-import { noteLogFolder } from '../log-folder.js';
+import { bestEffort } from '../../data-dir/damage.js';
+import { inspect, unfinishedWork } from '../../data-dir/inspect.js';
+import { lockFolder, writeFile, writeMarker } from '../../data-dir/markers.js';
+import type { Folders } from '../../data-dir/paths.js';
+import * as paths from '../../data-dir/paths.js';
+import { decideByFiles } from '../decide.js';
 import { mustHaveRoom, writeLog, writeStore } from './convert.js';
 import type { EtcdData } from './etcd-data.js';
 import { readEtcdData } from './etcd-data.js';
-import {
-  holdsEtcdData,
-  isSwitching,
-  keptLogFolder,
-  keptSnapFolder,
-  mustKeepNothing,
-  newLogFolder,
-  newMemberFolder,
-  prepareSwitch,
-  snapFolder,
-  switchOver,
-} from './layout.js';
-
-export { wasImported } from './layout.js';
 
 /** Interval of the log lines that show progress, ms. */
 const PROGRESS_MS = 2000;
 
-/** Whether `importEtcdData` has work. An interrupted switch is finished even without the flag, since etcd cannot start any more. */
-export function needsImport(disk: Disk, config: Pick<MemberConfig, 'dataDir' | 'importEtcdData'>): boolean {
-  return isSwitching(disk, config.dataDir) || (config.importEtcdData && holdsEtcdData(disk, config.dataDir));
-}
-
-/** Converts the directory if `needsImport` says so. After an error before the switch, it is as etcd has left it. */
-export function importEtcdData(env: Env, config: MemberConfig, cb: IoCallback): void {
-  const { disk } = env;
-  const { dataDir } = config;
-  const work = newMemberFolder(dataDir);
-  const fail = (err: Error, isUntouched: boolean): void => cb(explained(err, dataDir, isUntouched));
-  try {
-    if (!needsImport(disk, config)) return env.timers.defer(() => cb(null));
-    if (!isSwitching(disk, dataDir)) mustKeepNothing(disk, config);
-    disk.mkdirp(work);
-  } catch (err) {
-    return env.timers.defer(() => fail(err as Error, true));
-  }
-  // The lock of an empty store keeps a second Keel out.
-  env.stores.open(`${work}/lock`, { create: true }, (lockError, lock) => {
-    if ((lockError as { code?: string } | null)?.code === 'ERR_LOCKED') {
-      return fail(new ConfigError('another process is importing it'), false);
-    }
-    const end = (err: Error | null): void => {
-      try {
-        const isUnfinished = err !== null && isSwitching(disk, dataDir);
-        if (!isUnfinished) {
-          disk.removeTree(newLogFolder(config));
-          disk.removeTree(work);
-          disk.fsyncDir(memberFolder(dataDir));
-        }
-        if (err !== null) return env.timers.defer(() => fail(err, !isUnfinished));
-      } catch (cleanError) {
-        return env.timers.defer(() => fail(err ?? (cleanError as Error), false));
-      }
-      env.timers.defer(() => cb(null));
-    };
-    if (lock === null) return end(lockError);
-    runSteps(stepsOf(env, config), (err) => lock.close((closeError) => end(err ?? closeError)));
-  });
-}
-
-type Step = (cb: IoCallback) => void;
-
-/** Runs the code between the steps too, and ends at the first error that either throws or reports. */
-function runSteps(steps: Generator<Step, undefined>, cb: IoCallback): void {
-  const next = (err: Error | null): void => {
-    if (err !== null) return cb(err);
-    try {
-      const step = steps.next().value;
-      if (step !== undefined) return step(next);
-    } catch (thrown) {
-      return cb(thrown as Error);
-    }
-    cb(null);
+/**
+ * Converts the directory, or finishes an interrupted switch. After an error before the switch, the directory is as etcd has left it.
+ * For that reason the import's lock is in its own folder.
+ */
+export function* importEtcdData(env: Env, config: MemberConfig): Task<void> {
+  const [{ disk }, { dataDir }] = [env, config];
+  const isSwitching = (): boolean => unfinishedWork(disk, dataDir) === 'import';
+  const removeWork = (): void => {
+    disk.removeTree(paths.newLogFolder(config));
+    disk.removeTree(paths.newMemberFolder(dataDir));
+    disk.fsyncDir(paths.memberFolder(dataDir));
   };
-  next(null);
+  let unlock: (() => void) | null = null;
+  try {
+    unlock = lockFolder(disk, paths.newMemberFolder(dataDir));
+    if (unlock === null) throw new ConfigError('another process is importing it');
+    // Another process may have finished before this one got the lock.
+    const decision = decideByFiles(inspect(disk, config), config);
+    if (typeof decision !== 'string' && decision?.kind === 'import')
+      yield* convertAndSwitch(env, config, isSwitching());
+    // Windows cannot remove the folder of an open file.
+    unlock();
+    removeWork();
+  } catch (err) {
+    unlock?.();
+    if (unlock !== null && !isSwitching()) bestEffort(removeWork);
+    throw explained(err as Error, dataDir, !disk.isDirectory(paths.keptSnapFolder(dataDir)));
+  }
 }
 
-function* stepsOf(env: Env, config: MemberConfig): Generator<Step, undefined> {
-  const { disk, clock } = env;
-  const { dataDir } = config;
+function* convertAndSwitch(env: Env, config: MemberConfig, isConverted: boolean): Task<void> {
+  const [{ disk, clock }, { dataDir }] = [env, config];
   const log = env.log.with({ caller: 'store/server/start/import/index.ts' });
   const began = clock.now();
-  // Another process may have finished before this one got the lock.
-  if (!needsImport(disk, config)) return;
-  if (isSwitching(disk, dataDir)) log.info("finishing an interrupted import of etcd's data", { 'data-dir': dataDir });
+  let reported = began;
+  const report = (step: string, bytes: number, total: number): void => {
+    if (clock.now() - reported < PROGRESS_MS) return;
+    reported = clock.now();
+    log.info("import of etcd's data is in progress", {
+      step,
+      percent: Math.min(99, Math.floor((100 * bytes) / total)),
+    });
+  };
+  if (isConverted) log.info("finishing an interrupted import of etcd's data", { 'data-dir': dataDir });
   else {
-    log.info("importing etcd's data", { 'data-dir': dataDir, 'wal-dir': logFolder(config) });
-    let reported = began;
-    const report = (step: string, bytes: number, total: number): void => {
-      if (clock.now() - reported < PROGRESS_MS) return;
-      reported = clock.now();
-      log.info("import of etcd's data is in progress", {
-        step,
-        percent: Math.min(99, Math.floor((100 * bytes) / total)),
-      });
-    };
-    const work = newMemberFolder(dataDir);
-    yield* mustBeStopped(disk, config);
+    log.info("importing etcd's data", { 'data-dir': dataDir, 'wal-dir': paths.logFolder(config) });
+    const work = paths.newMemberFolder(dataDir);
+    mustBeStopped(disk, config);
     for (const name of disk.list(work)) if (name !== 'lock') disk.removeTree(`${work}/${name}`);
-    disk.removeTree(newLogFolder(config));
+    disk.removeTree(paths.newLogFolder(config));
 
     const before = fingerprint(disk, config);
-    const data = readEtcdData(disk, config, (bytes, total) => report('check', bytes, total));
+    const data = readEtcdData(env, config, (bytes, total) => report('check', bytes, total));
     mustHaveRoom(disk, config, data);
     log.info("checked etcd's data", summaryOf(data));
-    yield (cb) => writeStore(env, config, data, (bytes) => report('write', bytes, data.bytes), cb);
-    yield (cb) => writeLog(env, config, data, cb);
-    noteLogFolder(disk, config, work);
+    yield* writeStore(env, config, data, (bytes) => report('write', bytes, data.bytes));
+    yield* writeLog(env, config, data);
     prepareSwitch(disk, config);
 
-    yield* mustBeStopped(disk, config);
+    mustBeStopped(disk, config);
     if (fingerprint(disk, config) !== before) throw new ConfigError('etcd has run on it meanwhile; start Keel again');
   }
+  // An earlier try of Keel may have begun a backup, whose writes etcd's data does not have.
+  forgetHistory(disk, dataDir);
   switchOver(disk, config);
   log.info("imported etcd's data; etcd's own files are kept until you delete them", {
-    kept: [keptSnapFolder(dataDir), keptLogFolder(config)],
+    kept: [paths.keptSnapFolder(dataDir), paths.keptLogFolder(config)],
     took: `${((clock.now() - began) / 1000).toFixed(1)}s`,
   });
 }
 
 /** etcd locks its database, and the segments from its last snapshot on. */
-function* mustBeStopped(disk: Disk, config: MemberConfig): Generator<Step> {
-  const dir = logFolder(config);
+function mustBeStopped(disk: Disk, config: MemberConfig): void {
+  const dir = paths.logFolder(config);
   const last = segmentsAmong(disk.list(dir)).slice(-1);
-  for (const path of [`${snapFolder(config.dataDir)}/db`, ...last.map(({ name }) => `${dir}/${name}`)]) {
-    const refusal = new ConfigError(`etcd is still running on it (${path} is locked); stop that etcd first`);
-    yield (cb) => disk.isLocked(path, newMemberFolder(config.dataDir), (isLocked) => cb(isLocked ? refusal : null));
+  for (const path of [`${paths.snapFolder(config.dataDir)}/db`, ...last.map(({ name }) => `${dir}/${name}`)]) {
+    const unlock = disk.lock(path, 'shared');
+    if (unlock === null) throw new ConfigError(`etcd is still running on it (${path} is locked); stop that etcd first`);
+    unlock();
   }
+}
+
+/** Collects etcd's segments, and gets the name of `keptLogFolder` once it has them all. */
+const collectingFolder = (folders: Folders): string => `${paths.newLogFolder(folders)}/etcd`;
+
+/** Makes the last files of the switch, and all names durable. The new store and log must be complete. */
+function prepareSwitch(disk: Disk, folders: Folders): void {
+  const [member, log] = [paths.newMemberFolder(folders.dataDir), paths.newLogFolder(folders)];
+  if (paths.hasSeparateLog(folders)) writeFile(disk, `${member}/wal.path`, `${resolve(paths.logFolder(folders))}\n`);
+  writeMarker(disk, `${member}/snap`, 'imported');
+  disk.mkdirp(collectingFolder(folders));
+  for (const dir of [dirname(member), log, dirname(log)]) disk.fsyncDir(dir);
+  fsyncIfAllowed(disk, folders.dataDir);
+}
+
+/**
+ * Moves etcd's files aside and Keel's into their place. Skips the steps that were done before a crash.
+ * @throws ConfigError if the new log is not in the folder that the flags name
+ */
+function switchOver(disk: Disk, folders: Folders): void {
+  const { dataDir } = folders;
+  const [member, newMember] = [paths.memberFolder(dataDir), paths.newMemberFolder(dataDir)];
+  const [log, newLog, collecting] = [paths.logFolder(folders), paths.newLogFolder(folders), collectingFolder(folders)];
+  const move = (from: string, to: string): void => {
+    if (disk.size(from) < 0) return;
+    disk.rename(from, to);
+    disk.fsyncDir(dirname(to));
+    disk.fsyncDir(dirname(from));
+  };
+  if (disk.isDirectory(`${newMember}/keel`) && !disk.isDirectory(newLog)) {
+    throw new ConfigError(`${log} is not the log's folder with which the import began; give the same --wal-dir`);
+  }
+  // The process that crashed may have renamed a file without a sync.
+  for (const dir of [member, newMember, log, newLog, collecting]) if (disk.isDirectory(dir)) disk.fsyncDir(dir);
+
+  if (disk.isDirectory(`${newMember}/snap`)) {
+    move(paths.snapFolder(dataDir), paths.keptSnapFolder(dataDir));
+    move(`${newMember}/snap`, paths.snapFolder(dataDir));
+  }
+  if (disk.isDirectory(collecting)) {
+    const isOfEtcd = (name: string): boolean => /\.(wal|tmp|broken)$/.test(name);
+    for (const name of disk.list(log).filter(isOfEtcd)) move(`${log}/${name}`, `${collecting}/${name}`);
+    move(collecting, paths.keptLogFolder(folders));
+  }
+  for (const name of disk.list(newLog)) move(`${newLog}/${name}`, `${log}/${name}`);
+  for (const name of ['wal.synced', 'wal.path', 'keel']) move(`${newMember}/${name}`, `${member}/${name}`);
+  disk.removeTree(newLog);
+  if (disk.isDirectory(log)) disk.fsyncDir(log);
 }
 
 /** Bytes of a database that include both of its meta pages, at the largest page size. */
@@ -146,7 +157,7 @@ const META_BYTES = 128 << 10;
 
 /** Changes whenever etcd starts on the directory, since it then commits to its database. */
 function fingerprint(disk: Disk, { dataDir }: MemberConfig): number {
-  const path = `${snapFolder(dataDir)}/db`;
+  const path = `${paths.snapFolder(dataDir)}/db`;
   return disk.size(path) < 0 ? -1 : crc32c(disk.read(path, 0, META_BYTES));
 }
 
@@ -169,7 +180,9 @@ const DAMAGE_WAY_OUT =
 
 function explained(err: Error, dataDir: string, isUntouched: boolean): Error {
   const isDamage = err instanceof BboltError || (err instanceof WalError && err.code !== 'ERR_WAL_IO');
-  const why = isDamage ? `it is damaged: ${err.message}. ${DAMAGE_WAY_OUT}` : err.message;
+  const isMounted = ['EBUSY', 'EXDEV'].includes((err as { code?: string }).code ?? '');
+  const mounted = `a mount point is in the way (${err.message}); mount the volume at the data directory, at member/wal or at --wal-dir, and nothing below them`;
+  const why = isDamage ? `it is damaged: ${err.message}. ${DAMAGE_WAY_OUT}` : isMounted ? mounted : err.message;
   const text = `cannot import etcd's data directory ${dataDir}${isUntouched ? ', which is left as it is' : ''}: ${why}`;
   return new ConfigError(text, { cause: err });
 }

@@ -1,9 +1,10 @@
-import { describe, expect, test } from 'vitest';
+import { dirname } from 'node:path';
+import { describe, expect, test, vi } from 'vitest';
 import { SimCluster } from '../../../../../src/sim/cluster.js';
 import type { CrashMode } from '../../../../../src/sim/disk.js';
 import type { SimNode } from '../../../../../src/sim/node.js';
+import { readMarker } from '../../../../../src/store/server/data-dir/markers.js';
 import { logFolder } from '../../../../../src/store/server/data-dir/paths.js';
-import { wasImported } from '../../../../../src/store/server/start/import/index.js';
 import { Wal } from '../../../../../src/store/storage/wal/index.js';
 import { DiskLab } from '../../../../sim/support/disk-lab.js';
 import { extended } from '../../../../support/tiers.js';
@@ -34,7 +35,7 @@ function startAndDescribe(cluster: SimCluster, node: SimNode): string {
 
 /** An etcd must find all of its files or exit: with a database and without its log, it would begin a new cluster. */
 function expectSafeForEtcd(node: SimNode, etcd: Files): void {
-  if (wasImported(node.disk, '/m1')) return;
+  if (readMarker(node.disk, '/m1') === 'imported') return;
   const lacking = changed(etcd, filesOf(node.disk));
   // Between two renames there is no database. etcd then exits, or rebuilds it from a log that has all entries.
   expect(lacking).toEqual(node.disk.isDirectory('/m1/member/snap') ? [] : ['/m1/member/snap/db']);
@@ -81,6 +82,23 @@ describe('an import that crashes at any step is finished by the next start', () 
   );
 });
 
+// The simulated disk makes both ends of a rename durable with either folder. A real one may keep the removal alone.
+test('an import syncs the folder that a file has moved to before the folder that it has left', () => {
+  const lab = new DiskLab({ seed: 1, size: 1, config: { importEtcdData: true } });
+  const node = lab.nodes[0]!;
+  lab.start();
+  node.crash('process');
+  putFiles(node.disk, asEtcd(lab.cluster, node));
+  const [renames, syncs] = [vi.spyOn(node.disk, 'rename'), vi.spyOn(node.disk, 'fsyncDir')];
+  importUntil(lab.cluster, node, Number.POSITIVE_INFINITY, 'process');
+  const moves = renames.mock.calls.flatMap(([from, to], i) => {
+    const next = syncs.mock.invocationCallOrder.findIndex((order) => order > renames.mock.invocationCallOrder[i]!);
+    return dirname(from) === dirname(to) ? [] : [{ synced: syncs.mock.calls[next]?.[0], target: dirname(to) }];
+  });
+  expect(moves.length).toBeGreaterThan(4);
+  expect(moves.filter(({ synced, target }) => synced !== target)).toEqual([]);
+});
+
 describe('a cluster whose members are killed and imported one by one under load', () => {
   test.each([1, 4])('loses no acknowledged write and finds no divergence (seed %i)', (seed) => {
     const tuning = { stateHashEvery: 4, stateHashCheckMs: 200 };
@@ -97,7 +115,7 @@ describe('a cluster whose members are killed and imported one by one under load'
       importUntil(cluster, node, cluster.rng.below(150), cluster.rng.pick(MODES));
       node.start();
       lab.until(30_000, `${node.name} serves`, () => node.ready);
-      expect([wasImported(node.disk, node.config.dataDir), lab.withheld(node)]).toEqual([true, false]);
+      expect([readMarker(node.disk, node.config.dataDir), lab.withheld(node)]).toEqual(['imported', false]);
       lab.load(1500);
     }
     lab.settle();

@@ -1,11 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { Entry, EntryType, V2Request } from '../../../../../src/base/wire/index.js';
 import { SimCluster } from '../../../../../src/sim/cluster.js';
+import { ioError } from '../../../../../src/sim/disk.js';
 import type { SimNode } from '../../../../../src/sim/node.js';
 import type { MemberConfig } from '../../../../../src/store/server/index.js';
 import { asInRaft, membershipOf, v2Keys } from '../../../../../src/store/server/start/import/etcd-members.js';
 import { MemberRecord } from '../../../../../src/store/server/state/member-record.js';
 import { DiskLab } from '../../../../sim/support/disk-lab.js';
+import { NO_DEADLINE, Serving } from '../../requests/members-support.js';
 import type { Files } from './support.js';
 import { asEtcd, changed, filesOf, importUntil, putFiles } from './support.js';
 
@@ -65,12 +67,6 @@ describe('a data directory is refused and left as it is', () => {
       withDb((db) => Buffer.from(db.toString('latin1').replace('storageVersion3.7', 'storageVersion3.9'), 'latin1')),
     ],
     [
-      'of another member',
-      /belongs to member "m1"/,
-      now,
-      (node) => node.configure({ name: 'm2', advertisePeerUrls: ['http://m2:2380'] }),
-    ],
-    [
       'on a disk without room for the copy',
       /needs \d+ MiB of free space in \/m1/,
       now,
@@ -94,6 +90,30 @@ describe('a data directory is refused and left as it is', () => {
     expect(error).toMatch(text);
     expect(error).toContain('left as it is');
     expect([changed(before, filesOf(disk)), names()]).toEqual([[], namesBefore]);
+  });
+
+  test('if it is of another member of its cluster', () => {
+    const lab = new DiskLab({ seed: 3, tuning });
+    lab.start();
+    lab.load(300);
+    lab.nodes[0]!.crash('process');
+    const host = machine(asEtcd(lab.cluster, lab.nodes[0]!), { name: 'm2', advertisePeerUrls: ['http://m2:2380'] });
+    expect(start(host)).toMatch(/left as it is: .*belongs to member "m1"/);
+  });
+
+  test.each([
+    ['EBUSY', /left as it is: a mount point is in the way .*\/m1\/member\/snap/],
+    ['EACCES', /left as it is: .*run Keel as the user that owns \/m1/],
+  ])('if its folder cannot be moved (%s), with the reason in plain words', (code, text) => {
+    const host = machine(now);
+    const { disk } = host.node;
+    const rename = disk.rename.bind(disk);
+    disk.rename = (from, to) => {
+      if (from === '/m1/member/snap') throw ioError(code, 'rename', from);
+      rename(from, to);
+    };
+    expect(start(host)).toMatch(text);
+    expect([changed(now, filesOf(disk)), disk.list('/m1/member')]).toEqual([[], ['snap', 'wal']]);
   });
 
   test('if etcd has run on it during the conversion', () => {
@@ -136,7 +156,23 @@ describe('an import', () => {
       expect(start(host)).toBe('');
       host.node.crash('process');
     }
-    expect(host.node.disk.list('/m1/member')).toEqual(['keel', 'wal', 'wal.synced']);
+    expect(host.node.disk.list('/m1/member')).toEqual(['keel', 'lock', 'snap', 'wal', 'wal.synced']);
+  });
+
+  test('of a single member takes another name and address', () => {
+    expect(start(machine(history().now, { name: 'pod', advertisePeerUrls: ['http://m1:12380'] }))).toBe('');
+  });
+
+  test('keeps the removed members, which must never come back', () => {
+    const cluster = new Serving({ seed: 1, config: { strictReconfigCheck: false, importEtcdData: true } });
+    const [node, gone] = [cluster.lead, cluster.follower.member?.memberId as bigint];
+    expect(cluster.call(node, (member, done) => member.memberRemove(gone, NO_DEADLINE, done))).toBe('ok');
+    cluster.run(1000);
+    node.crash('process');
+    putFiles(node.disk, asEtcd(cluster, node));
+    node.start();
+    cluster.run(30_000, () => node.member !== null);
+    expect(node.member?.inside.membership.removed).toEqual([gone]);
   });
 
   test("corrects a database's members by raft's configuration", () => {
@@ -160,7 +196,38 @@ describe('an import', () => {
       { method: 'DELETE', path: '/1/maybe', prevValue: 'other' },
       { method: 'DELETE', path: '/1/dir', recursive: true },
     ];
-    const entries = requests.map((request, i) => new Entry(EntryType.NORMAL, 1, i + 1, V2Request.encode(request)));
-    expect(v2Keys({ index: 0, confState: null, store: '' }, entries)).toEqual(['/kept', '/maybe']);
+    expect(keysAfter(requests, 0)).toEqual(['/kept', '/maybe']);
+  });
+
+  const put = (path: string, endMs = 0, more = {}) => ({
+    method: 'PUT',
+    path,
+    expiration: BigInt(endMs * 1e6),
+    ...more,
+  });
+  const sync = (ms: number) => ({ method: 'SYNC', time: BigInt(ms * 1e6) });
+  const dir = { dir: true };
+
+  test.each([
+    ['a key whose TTL is over', [put('/1/a', 900), put('/1/b', 1100)], ['/b']],
+    ['a key whose TTL was extended', [put('/1/a', 900), put('/1/a', 1100)], ['/a']],
+    ['a key that a failed write has not given a TTL', [put('/1/a'), put('/1/a', 900, { prevValue: 'x' })], ['/a']],
+    ['a key in an expired directory', [put('/1/d', 900, dir), put('/1/d/a')], []],
+    ['a key in a directory that was made again', [put('/1/d', 500, dir), sync(600), put('/1/d/a')], ['/d/a']],
+    ['a key in a directory that existed before', [put('/1/d/a'), put('/1/d', 900, dir)], ['/d/a']],
+  ])('knows whether to count %s', (_, requests, keys) => {
+    expect(keysAfter(requests, 1000)).toEqual(keys);
+  });
+
+  test('does not count the expired keys of a v2 snapshot', () => {
+    const node = (Path: string, ExpireTime: string) => ({ Path, ExpireTime, Children: null });
+    const Children = { a: node('/1/a', '2020-01-01T00:00:00.5+01:00'), b: node('/1/b', '0001-01-01T00:00:00Z') };
+    const store = JSON.stringify({ Root: { Children: { 1: { Children } } } });
+    expect([keysAfter([], 1.5e12, store), keysAfter([], 1.7e12, store)]).toEqual([['/a', '/b'], ['/b']]);
   });
 });
+
+function keysAfter(requests: readonly object[], now: number, store = ''): string[] {
+  const entries = requests.map((request, i) => new Entry(EntryType.NORMAL, 1, i + 1, V2Request.encode(request)));
+  return v2Keys({ index: 0, confState: null, store }, entries, now);
+}

@@ -1,11 +1,13 @@
 import { expect } from 'vitest';
 import type { Disk } from '../../../../../src/base/util/env.js';
+import { runTask } from '../../../../../src/base/util/task.js';
 import type { SimCluster } from '../../../../../src/sim/cluster.js';
 import type { CrashMode } from '../../../../../src/sim/disk.js';
 import type { SimNode } from '../../../../../src/sim/node.js';
 import { logFolder } from '../../../../../src/store/server/data-dir/paths.js';
 import type { SnapshotFile } from '../../../../../src/store/server/index.js';
-import { importEtcdData, openClientSnapshot } from '../../../../../src/store/server/index.js';
+import { openClientSnapshot } from '../../../../../src/store/server/index.js';
+import { importEtcdData } from '../../../../../src/store/server/start/import/index.js';
 import type { StoredBackend } from '../../../../../src/store/storage/backend/index.js';
 import { openBackend } from '../../../../../src/store/storage/backend/index.js';
 
@@ -78,7 +80,7 @@ export function keptAs(files: Files): Files {
 export const ENDED = new Error('the process has ended');
 
 const CHANGES = new Set(
-  'mkdirp rename unlink removeTree fsyncDir open write writeSync truncateSync sync syncSync isLocked'.split(' '),
+  'mkdirp rename unlink removeTree fsyncDir open write writeSync truncateSync sync syncSync lock'.split(' '),
 );
 
 /**
@@ -111,7 +113,7 @@ export function importUntil(cluster: SimCluster, node: SimNode, step: number, mo
   const env = node.startTool();
   const outcomes: (Error | null)[] = [];
   const config = { ...node.config, importEtcdData: true };
-  importEtcdData({ ...env, disk: counting(env.disk) }, config, (err) => outcomes.push(err));
+  runTask(importEtcdData({ ...env, disk: counting(env.disk) }, config), (err) => outcomes.push(err));
   while (outcomes.length === 0 && --left >= 0) expect(cluster.engine.step()).toBe(true);
   node.crash(mode);
   if (left >= 0) expect(outcomes).toEqual([null]);

@@ -1,0 +1,159 @@
+/** Reads a data directory into plain facts. Nothing here writes or decides. */
+import { resolve, sep } from 'node:path';
+import type { Disk } from '../../../base/util/env.js';
+import type { Metadata } from '../../../base/wire/index.js';
+import { BackendError, readKeelFile } from '../../storage/backend/index.js';
+import { BboltError, BboltReader, blockReader } from '../../storage/bbolt/index.js';
+import type { WalPromise } from '../../storage/wal/index.js';
+import { endOfEarlyCopy, readLoggedMembers, readMark, readOwner, Wal } from '../../storage/wal/index.js';
+import { membersAt } from '../state/conf-changes.js';
+import type { Damage } from './damage.js';
+import { readNotedDamage } from './damage.js';
+import type { Marker } from './markers.js';
+import { readFounders, readMarker, readNote } from './markers.js';
+import type { Folders } from './paths.js';
+import * as paths from './paths.js';
+
+/** What can be read without a lock, and without opening the store or the log. */
+export interface Files {
+  readonly marker: Marker | null;
+  /** etcd's files in `member/snap`. An etcd that failed to start leaves a database that is `unused`. */
+  readonly etcd: 'none' | 'unused' | 'used';
+  /** There is a name that only Keel makes: the store's folder, or the log's mark. */
+  readonly hasOwnFiles: boolean;
+  readonly hasStore: boolean;
+  readonly hasLog: boolean;
+  /** Owner by the log's mark, or else by the store's file KEEL; null if neither tells. */
+  readonly owner: Metadata | null;
+  /** Owner of the log; null if no segment has a sound head. */
+  readonly logOwner: Metadata | null;
+  /** Owner, term and vote from the log's mark; null if nothing was ever written to a log, or the mark is unreadable. */
+  readonly promise: WalPromise | null;
+  /** Where the log should be. Null if the flags and the last start both have it in `member/wal`. */
+  readonly walDir: { readonly last: string; readonly isLeftThere: boolean; readonly isInStore: boolean } | null;
+  /** Work that was interrupted: a restore, the renames that end an import, or a repair that has set the log aside. */
+  readonly unfinished: 'restore' | 'import' | 'repair' | null;
+  /** Folders in which an earlier import has kept etcd's files. */
+  readonly kept: readonly string[];
+  /** Paths that exist only where a member has had data. */
+  readonly traces: readonly string[];
+  /** Damage that was found while the member ran. */
+  readonly noted: Damage | null;
+  /** Why the member has stopped with a state that differs from its cluster's. */
+  readonly differs: string | null;
+  readonly founders: readonly string[];
+  /** The member's name, if its last start had --force-new-cluster. */
+  readonly forcedAs: string | null;
+}
+
+export function inspect(disk: Disk, folders: Folders): Files {
+  const { dataDir } = folders;
+  const [member, store, log] = [paths.memberFolder(dataDir), paths.storeFolder(dataDir), paths.logFolder(folders)];
+  const names = disk.list(member);
+  const marker = readMarker(disk, dataDir);
+  const hasStore = disk.list(store).some((name) => name === 'KEEL' || name.startsWith('db-'));
+  const kept = [paths.keptSnapFolder(dataDir), paths.keptLogFolder(folders)].filter((dir) => disk.isDirectory(dir));
+  // A first start makes its store before the marker.
+  const isTrace = (name: string): boolean =>
+    paths.SET_ASIDE.test(name) || name === 'backup.history' || (name === 'snap' && marker !== null && !hasStore);
+  return {
+    marker,
+    etcd: marker === null ? useByEtcd(disk, paths.snapFolder(dataDir)) : 'none',
+    hasOwnFiles: names.includes('keel') || names.includes('wal.synced'),
+    hasStore,
+    hasLog: Wal.exists(disk, log),
+    owner: readMark(disk, log, paths.markFile(dataDir))?.metadata ?? storeOwner(disk, store),
+    logOwner: readOwner(disk, log),
+    promise: Wal.promise(disk, log, paths.markFile(dataDir)),
+    walDir: walDirOf(disk, folders),
+    unfinished: unfinishedWork(disk, dataDir),
+    kept,
+    traces: [...kept, ...names.filter(isTrace).map((name) => `${member}/${name}`)],
+    noted: readNotedDamage(disk, folders),
+    differs: readNote(disk, dataDir, 'state.differs'),
+    founders: readFounders(disk, dataDir),
+    forcedAs: readNote(disk, dataDir, 'forced'),
+  };
+}
+
+function storeOwner(disk: Disk, store: string): Metadata | null {
+  try {
+    const owner = readKeelFile(disk, store)?.owner;
+    return owner ? { nodeId: owner.memberId, clusterId: owner.clusterId } : null;
+  } catch (err) {
+    // Opening the store reports the damage.
+    if (err instanceof BackendError && err.code === 'ERR_CORRUPT') return null;
+    throw err;
+  }
+}
+
+/** etcd creates its database before it looks at the log, and first writes an index to it when it has applied an entry. */
+function useByEtcd(disk: Disk, snap: string): Files['etcd'] {
+  const size = disk.size(`${snap}/db`);
+  if (disk.list(snap).some((name) => /\.snap(\.db)?$/.test(name))) return 'used';
+  if (size < 0) return 'none';
+  // No database is smaller than a page. A crash can leave a new one as zeros.
+  if (size < 4096 || (size <= 1 << 20 && disk.read(`${snap}/db`, 0, size).every((byte) => byte === 0))) return 'unused';
+  try {
+    for (const bucket of new BboltReader(blockReader(disk, `${snap}/db`, 4096)).buckets()) {
+      for (const [key, value] of bucket.name === 'key' || bucket.name === 'meta' ? bucket.rows() : []) {
+        if (bucket.name === 'key' || (String(key) === 'consistent_index' && value.some(Boolean))) return 'used';
+      }
+    }
+    return 'unused';
+  } catch (err) {
+    if (err instanceof BboltError) return 'used';
+    throw err;
+  }
+}
+
+function walDirOf(disk: Disk, folders: Folders): Files['walDir'] {
+  const { dataDir } = folders;
+  const noted = readNote(disk, dataDir, 'wal.path');
+  if (!noted && !paths.hasSeparateLog(folders)) return null;
+  const [dir, last] = [resolve(paths.logFolder(folders)), noted || paths.logFolder({ dataDir })];
+  const isInStore = (dir + sep).startsWith(resolve(paths.storeFolder(dataDir)) + sep);
+  return { last, isLeftThere: resolve(last) !== dir && Wal.exists(disk, last), isInStore };
+}
+
+export function unfinishedWork(disk: Disk, dataDir: string): Files['unfinished'] {
+  const has = (dir: string): boolean => disk.isDirectory(dir);
+  if (has(paths.restoreFolder(dataDir)) && disk.size(`${paths.storeFolder(dataDir)}/KEEL`) < 0) return 'restore';
+  const work = paths.newMemberFolder(dataDir);
+  const hasBothSnapFolders = has(paths.snapFolder(dataDir)) && has(`${work}/snap`);
+  if (has(work) && has(paths.keptSnapFolder(dataDir)) && !hasBothSnapFolders) return 'import';
+  return readNote(disk, dataDir, 'wal.replacing') === null ? null : 'repair';
+}
+
+/** What a damaged directory still tells. These facts take a pass over the whole log, so they are read only for a repair. */
+export interface Remains {
+  /** The log is intact and has every entry, so that it can rebuild the store. */
+  readonly isLogComplete: boolean;
+  /** Whether the log names other voters; null if too little of it is left to tell. */
+  readonly logHasPeers: boolean | null;
+  /** A repair has set a log aside here, which only a member with peers does. */
+  readonly hadPeers: boolean;
+  /** The log's last index, if it looks as in a copy of a running member: it is sound, but ends before its mark. */
+  readonly endOfCopy: number | null;
+}
+
+/** @param applied index of the store; 0 if it is unknown */
+export function inspectRemains(disk: Disk, folders: Folders, applied: number): Remains {
+  const [log, mark, member] = [
+    paths.logFolder(folders),
+    paths.markFile(folders.dataDir),
+    paths.memberFolder(folders.dataDir),
+  ];
+  const owner = readOwner(disk, log);
+  const { confState, changes, isWhole } = readLoggedMembers(disk, log);
+  const members = [...membersAt(confState ?? { voters: [], learners: [] }, changes)];
+  const namesPeers = members.some(([id, { isLearner }]) => id !== owner?.nodeId && !isLearner);
+  return {
+    isLogComplete: Wal.isComplete(disk, log, mark),
+    logHasPeers: owner !== null && (namesPeers || isWhole) ? namesPeers : null,
+    hadPeers: disk
+      .list(member)
+      .some((name) => paths.SET_ASIDE.test(name) && disk.size(`${member}/${name}/wal.synced`) >= 0),
+    endOfCopy: endOfEarlyCopy(disk, log, mark, applied),
+  };
+}

@@ -1,0 +1,153 @@
+/** The part of `decide` that gives an empty data directory its identity. */
+import { hex } from '../../../base/util/hex.js';
+import { compareVersions, ETCD_VERSION, MIN_CLUSTER_VERSION } from '../../../base/util/versions.js';
+import type { Metadata } from '../../../base/wire/index.js';
+import { storeFolder } from '../data-dir/paths.js';
+import { clusterIdOf, memberIdOf, rejoinIdsOf } from '../ids.js';
+import type { MembersAnswer } from '../replication/peer-request-shapes.js';
+import { urlsKey } from '../requests/peer-urls.js';
+import type { Decision, Facts, Flags, Heard, Listed, Peer } from './facts.js';
+
+type Answered = Peer & { readonly answer: MembersAnswer };
+
+/** Computes the IDs that --initial-cluster gives to this member, to its cluster, and to all members. */
+export function foundingOf(flags: Flags, founders: readonly string[] = []): Metadata & { ids: bigint[] } {
+  const token = flags.initialClusterToken;
+  const ids = flags.initialCluster.map(({ peerUrls }) => memberIdOf(peerUrls, token));
+  const clusterId = clusterIdOf([...ids, ...founders.map((volume) => BigInt(`0x${volume}`))]);
+  return { nodeId: memberIdOf(listedUrls(flags), token), clusterId, ids };
+}
+
+/** Returns this member's peer URLs as --initial-cluster spells them. Member IDs are hashes of that text. */
+export function listedUrls({ initialCluster, name, advertisePeerUrls }: Flags): readonly string[] {
+  return initialCluster.find((member) => member.name === name)?.peerUrls ?? advertisePeerUrls;
+}
+
+/** A member publishes its client URLs at its first start. */
+export function hasRun(member: Listed | undefined): boolean {
+  return member !== undefined && member.clientUrls.length > 0;
+}
+
+/** Returns the volume's ID if this member would found a new cluster, which it never does once a cluster has shown itself. */
+export function offeredVolume({ volume, hasListened, clusters }: Heard): string | null {
+  return hasListened && clusters.length === 0 ? volume : null;
+}
+
+export function decideEmpty({ files, store, heard }: Facts, flags: Flags): Decision {
+  const trace = files.traces[0] ?? (store?.owner ? storeFolder(flags.dataDir) : undefined);
+  if (trace !== undefined && flags.initialClusterState === 'new') {
+    return `${flags.dataDir} has no log and no data, but ${trace} shows that it had some; put the missing files back, or mount their disk. To begin anew, empty ${flags.dataDir}`;
+  }
+  if (heard === null) return { kind: 'ask' };
+  const answered = heard.peers.filter((peer): peer is Answered => peer.answer !== null);
+  if (flags.initialClusterState === 'new' && !flags.autoRejoin) return decideFounding(heard, answered, flags);
+  const why = answered.map(({ answer }) => incompatible(answer.clusterVersion)).find((text) => text !== null);
+  if (why) return `incompatible with current running cluster: ${why}; start a release that supports it`;
+  return flags.autoRejoin ? decideRejoin(heard, answered, flags) : decideJoin(heard, answered, flags);
+}
+
+/** Returns the reason why this version cannot join a cluster of that version, in etcd's words, or null. */
+export function incompatible(clusterVersion: string | null): string | null {
+  if (clusterVersion === null) return null;
+  if (compareVersions(clusterVersion, MIN_CLUSTER_VERSION) < 0) {
+    return `the running cluster version(${clusterVersion}) is lower than the minimal cluster version(${MIN_CLUSTER_VERSION}) supported`;
+  }
+  if (compareVersions(clusterVersion, ETCD_VERSION) <= 0) return null;
+  return `the running cluster version(${clusterVersion}) is higher than the maximum cluster version(${ETCD_VERSION}) supported`;
+}
+
+/** A member that has run before has lost its votes and the entries that it acknowledged, and could vote twice in a term. */
+function refuseWiped({ id }: Listed): Decision {
+  return `member ${id} has already been bootstrapped, and its data directory is empty; mount its disk, or replace the member (keelctl member remove, member add)`;
+}
+
+function decideFounding({ peers }: Heard, answered: readonly Answered[], flags: Flags): Decision {
+  const id = hex(foundingOf(flags).nodeId);
+  const wiped = answered.flatMap(({ answer, own }) => [own, answer.members.find((one) => one.id === id)]).find(hasRun);
+  if (wiped !== undefined) return refuseWiped(wiped);
+  return peers.some(({ isPending }) => isPending) ? { kind: 'ask' } : { kind: 'found', founders: [], term: 1 };
+}
+
+/** One peer that knows this member is enough. Another may lag, and may never learn of it if the quorum needs its vote. */
+function decideJoin({ peers }: Heard, answered: readonly Answered[], flags: Flags): Decision {
+  const wiped = answered.map(({ own }) => own).find(hasRun);
+  if (wiped !== undefined) return refuseWiped(wiped);
+  for (const { own, answer } of answered) if (own !== undefined) return joinAs(own, answer);
+  if (peers.some(({ isPending }) => isPending)) return { kind: 'ask' };
+  if (answered[0] !== undefined) {
+    return `the cluster has no member with the peer URLs ${flags.advertisePeerUrls.join()}; add it first${answered[0].error}`;
+  }
+  const why =
+    peers.length === 0
+      ? '--initial-cluster names no other member'
+      : `${peers.flatMap(({ urls }) => urls).join()}: ${peers.at(-1)?.error}`;
+  return `cannot fetch cluster info from peer urls: ${why}; start those members, or correct --initial-cluster`;
+}
+
+function joinAs(own: Listed, { clusterId }: MembersAnswer): Decision {
+  return { kind: 'join', owner: { nodeId: BigInt(`0x${own.id}`), clusterId: BigInt(`0x${clusterId}`) } };
+}
+
+/** Decides for a member with --auto-rejoin, which waits for as long as its place is unclear. */
+function decideRejoin(heard: Heard, answered: readonly Answered[], flags: Flags): Decision {
+  const { nodeId, clusterId, ids } = foundingOf(flags);
+  // This member gives no vote in the others' term, since its ID may have voted in it on a volume that is lost.
+  const term = Math.max(1, ...answered.map(({ answer }) => answer.rejoin?.term ?? 0));
+
+  // The member with the lowest ID founds the cluster, so that no two do it with different volumes.
+  const volumes = [offeredVolume(heard), ...heard.peers.map(({ answer }) => answer?.rejoin?.volume ?? null)];
+  if (ids.every((id) => id >= nodeId) && volumes.every((volume) => volume !== null))
+    return { kind: 'found', founders: volumes, term };
+  // The others follow if their own volume is among the founders.
+  const isUnclaimed =
+    !heard.givenUp.includes(hex(nodeId)) &&
+    answered.every(({ answer, own }) => answer.members.length === 0 || own?.id === hex(nodeId));
+  for (const { answer } of isUnclaimed && heard.volume !== null ? answered : []) {
+    const founders = answer.rejoin?.founders ?? [];
+    const isOnlyCluster = [answer.clusterId, ...heard.clusters].every(
+      (id) => id === hex(foundingOf(flags, founders).clusterId),
+    );
+    if (isOnlyCluster && founders.some((volume) => volume === heard.volume)) return { kind: 'found', founders, term };
+  }
+
+  const leader = answered.find(({ answer }) => answer.rejoin?.isLeader);
+  for (const peer of answered) {
+    const { own, answer } = peer;
+    if (own === undefined || heard.givenUp.includes(own.id)) continue;
+    const isCurrent = leader === undefined || peer === leader;
+    if (!heard.newIds.includes(own.id) && !(isCurrent && isUnused(own, answer, answered, nodeId))) continue;
+    const isFounder =
+      own.id === hex(nodeId) && answer.clusterId === hex(clusterId) && flags.initialClusterState === 'new';
+    return isFounder ? { kind: 'found', founders: [], term } : joinAs(own, answer);
+  }
+  if (leader === undefined) return { kind: 'ask', reason: reasonToWait(heard, answered) };
+  // A member that was added by hand should keep its ID, so the other members get some time to confirm it.
+  const mayAsk = heard.hasListened || leader.own?.name !== '';
+  return { kind: 'ask', reason: 'it has asked the leader for a new id', ...(mayAsk && { leader }) };
+}
+
+/**
+ * Whether a listed ID may be taken as without the flag: an operator has added it, or its cluster has members that cannot replace
+ * it. Every other member must confirm that the ID has never run.
+ */
+function isUnused(own: Listed, { members }: MembersAnswer, answered: readonly Answered[], foundingId: bigint): boolean {
+  // The low half of an ID that was made for an earlier process is its nonce.
+  if (rejoinIdsOf(own.peerUrls, Number(BigInt(`0x${own.id}`) & 0xffff_ffffn)).includes(own.id)) return false;
+  const wasAdded = own.name === '' && own.id !== hex(foundingId);
+  // Of the members that have a log, only a founder that runs Keel 0.3.0 calls itself fresh.
+  const foundsLikeEtcd = ({ answer }: Answered): boolean =>
+    answer.rejoin === undefined || (answer.rejoin.isFresh && answer.members.length > 0);
+  if (!wasAdded && !answered.some(foundsLikeEtcd)) return false;
+  if (answered.some((peer) => (peer.own ?? own).id !== own.id)) return false;
+  const witnesses = members.filter((member) => member !== own && !(wasAdded && member.name === ''));
+  return witnesses.every(({ peerUrls }) => answered.some(({ urls }) => urlsKey(urls) === urlsKey(peerUrls)));
+}
+
+function reasonToWait(heard: Heard, answered: readonly Answered[]): string {
+  if (offeredVolume(heard) !== null)
+    return 'a new cluster starts when all members of --initial-cluster answer, and none has data';
+  if (answered.some(({ answer }) => answer.rejoin === undefined)) {
+    return 'not all members run Keel with --auto-rejoin; give them the flag, or remove this member and add it again (keelctl member remove, member add)';
+  }
+  return 'it can only rejoin a cluster that has a leader; if most members have lost their data, see "The quorum is lost" in the runbook';
+}

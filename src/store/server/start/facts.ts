@@ -1,0 +1,89 @@
+/** What a start knows, and what it can do. `decide.ts` leads from the one to the other. */
+import type { Metadata } from '../../../base/wire/index.js';
+import type { MemberConfig } from '../config.js';
+import type { Damage, DamagedPart } from '../data-dir/damage.js';
+import type { Files, Remains } from '../data-dir/inspect.js';
+import type { MembersAnswer } from '../replication/peer-request-shapes.js';
+import type { MemberRecord } from '../state/member-record.js';
+
+export type Flags = Readonly<MemberConfig>;
+
+export interface Facts {
+  readonly files: Files;
+  readonly isLocked: boolean;
+  /** Null until the store is open. */
+  readonly store: StoreFacts | null;
+  /** Null until the log is open. */
+  readonly log: LogFacts | null;
+  /** Damage that a note or the last action has shown. A log that is gone from beside its mark counts too. */
+  readonly damage: (Damage & Remains) | null;
+  /** Parts that this start has already set aside. */
+  readonly repaired: readonly DamagedPart[];
+  /** Null until the peers are asked. */
+  readonly heard: Heard | null;
+}
+
+export type KnownMember = Pick<MemberRecord, 'id' | 'name' | 'peerUrls' | 'clientUrls'>;
+
+export interface StoreFacts {
+  readonly owner: Metadata | null;
+  readonly applied: number;
+  readonly version: string | null;
+  readonly members: readonly KnownMember[];
+  /** Whether its configuration has other voters; null if it has no voters yet. */
+  readonly hasPeers: boolean | null;
+}
+
+export interface LogFacts {
+  readonly owner: Metadata;
+  /** Nothing was ever written to the log or the store. */
+  readonly isBlank: boolean;
+  /** The log or the store has an entry of an elected leader. */
+  readonly hasServed: boolean;
+  /** At the end of the log, this is the only member. */
+  readonly isAlone: boolean;
+}
+
+export interface Heard {
+  readonly peers: readonly Peer[];
+  /** The ID of this volume, if the member has --auto-rejoin and may take part in a founding. */
+  readonly volume: string | null;
+  /** The member has listened long enough to be dialed by a cluster that counts on it. */
+  readonly hasListened: boolean;
+  /** IDs of all clusters that have dialed or answered this process. They stay here when the witness disappears. */
+  readonly clusters: readonly string[];
+  /** Member IDs that this process never takes, because they have run before or the leader may be removing them. */
+  readonly givenUp: readonly string[];
+  /** Member IDs that a leader would make for this process alone. */
+  readonly newIds: readonly string[];
+}
+
+export type Listed = MembersAnswer['members'][number];
+
+export interface Peer {
+  readonly urls: readonly string[];
+  /** It has neither answered nor failed yet. */
+  readonly isPending: boolean;
+  /** Its answer to the last question; null if that failed. */
+  readonly answer: MembersAnswer | null;
+  /** The member in that answer that has this member's peer URLs. */
+  readonly own: Listed | undefined;
+  /** Why there is no answer, or no such member. */
+  readonly error: string;
+}
+
+export type Action =
+  /** Leaves damage as it is, because no repair is possible. */
+  | { readonly kind: 'give-up'; readonly damage: Damage; readonly why: string }
+  | { readonly kind: 'import' | 'lock' | 'open-store' | 'open-log' | 'accept-copy' | 'replace-log' | 'force' }
+  | { readonly kind: 'set-aside'; readonly damage: Damage; readonly parts: readonly DamagedPart[] }
+  /** Asks the peers, or waits for their next answer. With `leader`, asks that peer for a new member ID. */
+  | { readonly kind: 'ask'; readonly reason?: string; readonly leader?: Peer }
+  /** Writes the first log. `founders` are the volumes that give the cluster its ID; without any it gets the ID that etcd would. */
+  | { readonly kind: 'found'; readonly founders: readonly string[]; readonly term: number }
+  /** Makes an empty log, which the leader fills. */
+  | { readonly kind: 'join'; readonly owner: Metadata }
+  | { readonly kind: 'serve'; readonly ignoresForce?: string };
+
+/** A text is a refusal to start. It says what was found, and which command helps. */
+export type Decision = Action | string;

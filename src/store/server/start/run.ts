@@ -1,0 +1,223 @@
+/** The loop of a start: inspect the data directory, decide on one action, carry it out, and inspect again (DESIGN.md). */
+import { assert, unreachable } from '../../../base/util/assert.js';
+import type { Env, Unlock } from '../../../base/util/env.js';
+import { hex } from '../../../base/util/hex.js';
+import type { Logger } from '../../../base/util/log.js';
+import type { Task } from '../../../base/util/task.js';
+import { runTask, wait } from '../../../base/util/task.js';
+import type { Metadata } from '../../../base/wire/index.js';
+import { makeTokens } from '../../auth/index.js';
+import type { MemberConfig } from '../config.js';
+import { ConfigError, joinTimeoutMs, validate } from '../config.js';
+import type { Damage, DamagedPart } from '../data-dir/damage.js';
+import { acceptCopy, DamageError, damageOf, setAside } from '../data-dir/damage.js';
+import { inspect, inspectRemains } from '../data-dir/inspect.js';
+import { lockDataDir, noteLogFolder, readMarker, readNote, setNote, writeMarker } from '../data-dir/markers.js';
+import { logFolder, memberFolder, snapFolder } from '../data-dir/paths.js';
+import type { Member } from '../member/member.js';
+import { openParts } from '../member/open.js';
+import { asListed, bootstrapNew, findOwn, forceNewCluster } from './bootstrap.js';
+import { decide, followsAnother, keepsPeerUrl } from './decide.js';
+import { foundingOf, listedUrls } from './decide-empty.js';
+import type { Action, Facts } from './facts.js';
+import { importEtcdData } from './import/index.js';
+import { Storage } from './storage.js';
+import { Survey } from './survey.js';
+
+/**
+ * Opens or creates a data directory, and makes the member, whose `start` must then be called. After an error nothing is left open.
+ * @param peerAddresses where an empty member with --auto-rejoin listens until it has an ID, as host:port
+ */
+export function openMember(
+  env: Env,
+  config: MemberConfig,
+  cb: (err: Error | null, member: Member | null) => void,
+  peerAddresses: readonly string[] = [],
+): void {
+  const start = new Start(env, config, peerAddresses);
+  env.timers.defer(() => runTask(start.run(), (err, member) => cb(err && withWayOut(err, config), member)));
+}
+
+class Start {
+  readonly #env: Env;
+  readonly #config: MemberConfig;
+  readonly #log: Logger;
+  readonly #peerAddresses: readonly string[];
+  readonly #storage: Storage;
+  readonly #repaired: DamagedPart[] = [];
+  #unlock: Unlock | null = null;
+  #survey: Survey | null = null;
+  /** Damage that the last action has met. */
+  #damage: Damage | null = null;
+
+  constructor(env: Env, config: MemberConfig, peerAddresses: readonly string[]) {
+    this.#env = env;
+    this.#config = config;
+    this.#log = env.log.with({ caller: 'store/server/start/run.ts' });
+    this.#peerAddresses = peerAddresses;
+    this.#storage = new Storage(env, config);
+  }
+
+  *run(): Task<Member> {
+    const [env, config] = [this.#env, this.#config];
+    validate(config);
+    const tokens = makeTokens(config.authToken, config.authTokenTtlMs, env);
+    try {
+      for (;;) {
+        const facts = this.#inspect();
+        const action = decide(facts, config);
+        if (typeof action === 'string') throw new ConfigError(action);
+        if (action.kind !== 'ask') this.#endSurvey();
+        this.#damage = null;
+        try {
+          if (action.kind === 'serve')
+            return yield* openParts(env, config, { ...this.#handOver(facts, action), tokens });
+          yield* this.#act(action, facts);
+        } catch (err) {
+          // Only these actions read. Damage that another one meets would come again at every turn of the loop.
+          const reads = action.kind === 'open-store' || action.kind === 'open-log' || action.kind === 'serve';
+          this.#damage = reads ? damageOf(err as Error, config) : null;
+          if (this.#damage === null) throw err;
+        }
+      }
+    } catch (err) {
+      this.#endSurvey();
+      yield* this.#storage.close();
+      this.#unlock?.();
+      throw err;
+    }
+  }
+
+  #inspect(): Facts {
+    const [{ disk }, config] = [this.#env, this.#config];
+    const files = inspect(disk, config);
+    const { store, log } = this.#storage.facts();
+    const isLogGone = !files.hasLog && files.promise !== null;
+    const gone = {
+      part: 'log',
+      file: logFolder(config),
+      offset: -1,
+      reason: 'the log is gone (is its disk mounted?)',
+    } as const;
+    // A repair needs to know the store, so it waits until that has been opened or has failed.
+    const found =
+      store === null && this.#damage === null ? null : (files.noted ?? this.#damage ?? (isLogGone ? gone : null));
+    const damage = found && { ...found, ...inspectRemains(disk, config, store?.applied ?? 0) };
+    const heard = this.#survey?.heard() ?? null;
+    return { files, isLocked: this.#unlock !== null, store, log, damage, repaired: this.#repaired, heard };
+  }
+
+  *#act(action: Exclude<Action, { kind: 'serve' }>, facts: Facts): Task<void> {
+    const [env, config, storage] = [this.#env, this.#config, this.#storage];
+    switch (action.kind) {
+      case 'import':
+        return yield* importEtcdData(env, config);
+      case 'lock':
+        this.#unlock = lockDataDir(env.disk, config);
+        return;
+      case 'open-store':
+        return yield* storage.openStore();
+      case 'open-log':
+        return storage.openLog();
+      case 'replace-log':
+        return storage.replaceLog();
+      case 'accept-copy':
+        yield* storage.close();
+        return acceptCopy(env, config, Math.max(facts.damage?.endOfCopy ?? 0, facts.store?.applied ?? 0));
+      case 'set-aside':
+        yield* storage.close();
+        this.#repaired.push(...action.parts);
+        return setAside(env, config, action.parts, action.damage);
+      case 'give-up':
+        throw new DamageError(action.damage, action.why);
+      case 'ask':
+        return yield* this.#survey?.next(action.reason, action.leader) ?? this.#beginSurvey(facts);
+      case 'join':
+        return yield* this.#create(action.owner, [], 'joining the cluster');
+      case 'found': {
+        const { entries, hardState } = bootstrapNew({ ...config, advertisePeerUrls: listedUrls(config) }, action.term);
+        const { nodeId, clusterId } = foundingOf(config, action.founders);
+        // After a crash before the first entries, the log exists already.
+        if (facts.log === null)
+          yield* this.#create({ nodeId, clusterId }, action.founders, 'starting as a member of a new cluster');
+        return yield* storage.append(hardState, entries);
+      }
+      case 'force':
+        yield* forceNewCluster(env, config, storage);
+        return setNote(env.disk, config.dataDir, 'forced', config.name);
+      default:
+        unreachable(action);
+    }
+  }
+
+  *#beginSurvey({ store, log }: Facts): Task<void> {
+    const [env, config] = [this.#env, this.#config];
+    const { dataDir, initialCluster, electionMs } = config;
+    const survey = new Survey(env, config);
+    this.#survey = survey;
+    if (log !== null) return survey.askOnce([...(store?.members ?? []), ...initialCluster], 2 * electionMs);
+    const isNew = config.initialClusterState === 'new';
+    // Wrong flags are reported before any wait.
+    if (isNew)
+      findOwn(yield* wait<MemberConfig>((done) => asListed(env.net, config, (listed, err) => done(err, listed), env)));
+    // The members of a new cluster start together and may not answer yet, so their time is short.
+    if (!config.autoRejoin)
+      return survey.askOnce(initialCluster, isNew ? Math.max(500, electionMs / 2) : joinTimeoutMs(config), !isNew);
+    const noted = readNote(env.disk, dataDir, 'volume.id') ?? '';
+    const volume = !isNew ? null : /^[0-9a-f]{16}$/.test(noted) ? noted : env.crypto.randomBytes(8).toString('hex');
+    setNote(env.disk, dataDir, 'volume.id', volume);
+    yield* survey.keepAsking(this.#peerAddresses, volume);
+  }
+
+  #endSurvey(): void {
+    this.#survey?.close();
+    this.#survey = null;
+  }
+
+  /** Gives an empty directory its store, its markers and an empty log, in this order. */
+  *#create(owner: Metadata, founders: readonly string[], what: string): Task<void> {
+    this.#log.info(what, { 'local-member-id': hex(owner.nodeId), 'cluster-id': hex(owner.clusterId) });
+    if (this.#storage.facts().store === null) yield* this.#storage.openStore();
+    // A marker without a store would look like a directory whose data was deleted.
+    this.#env.disk.fsyncDir(memberFolder(this.#config.dataDir));
+    setNote(this.#env.disk, this.#config.dataDir, 'founders', founders.join(' ') || null);
+    this.#mark();
+    this.#storage.createLog(owner);
+  }
+
+  /** Records that Keel has run here, and whether it had --force-new-cluster. */
+  #mark(): void {
+    const [{ disk }, { dataDir, forceNewCluster: hasFlag, name }] = [this.#env, this.#config];
+    if (readMarker(disk, dataDir) === null) writeMarker(disk, snapFolder(dataDir), 'own');
+    setNote(disk, dataDir, 'forced', hasFlag ? name : null);
+  }
+
+  #handOver({ files, store }: Facts, { ignoresForce }: { readonly ignoresForce?: string }) {
+    const [{ disk }, config, { backend, log }] = [this.#env, this.#config, this.#storage];
+    assert(this.#unlock !== null, () => 'a member must not serve without the lock');
+    this.#mark();
+    noteLogFolder(disk, config);
+    // A volume takes part in one founding at most.
+    setNote(disk, config.dataDir, 'volume.id', null);
+    if (ignoresForce !== undefined) this.#log.warn('--force-new-cluster is ignored', { reason: ignoresForce });
+    const own = store?.members.find(({ id }) => id === log.metadata.nodeId);
+    if (own !== undefined && !keepsPeerUrl(own, config) && (config.forceNewCluster || own.name !== config.name)) {
+      this.#log.warn('the cluster still lists the old peer URLs of this member; update them before you add a member', {
+        'listed-peer-urls': own.peerUrls,
+        command: `keelctl member update ${hex(own.id)} --peer-urls=${config.advertisePeerUrls.join()}`,
+      });
+    }
+    const hasPeers = log.uncertain && followsAnother(files);
+    return { backend, log, hasPeers, wasImported: files.marker === 'imported', unlock: this.#unlock };
+  }
+}
+
+/** Adds the way out to the errors of a directory that this process cannot use. */
+function withWayOut(err: Error, { dataDir }: MemberConfig): Error {
+  if (/EROFS|read-only file system/i.test(err.message)) {
+    err.message += `; a member must write to its data directory: mount it read-write, copy it to another disk, or save its keys with "keelutl snapshot save FILE --data-dir ${dataDir}"`;
+  } else if (/EACCES|EPERM|permission denied/i.test(err.message) && !/listen|auth-token/.test(err.message)) {
+    err.message += `; run Keel as the user that owns ${dataDir}, or give the directory and its files to Keel's user (chown -R)`;
+  }
+  return err;
+}

@@ -1,0 +1,154 @@
+import { assert } from '../../../base/util/assert.js';
+import type { Env } from '../../../base/util/env.js';
+import type { Task } from '../../../base/util/task.js';
+import { wait } from '../../../base/util/task.js';
+import type { Entry, HardState, Metadata } from '../../../base/wire/index.js';
+import { entryWire } from '../../../base/wire/index.js';
+import type { StoredBackend } from '../../storage/backend/index.js';
+import { BackendError, openBackend } from '../../storage/backend/index.js';
+import type { WalOpened, WalOptions, WalPoint } from '../../storage/wal/index.js';
+import { segmentsAmong, Wal, WalError } from '../../storage/wal/index.js';
+import type { MemberConfig } from '../config.js';
+import { logFolder, markFile, storeFolder } from '../data-dir/paths.js';
+import { memoryShares } from '../memory-shares.js';
+import { readClusterVersion } from '../state/cluster-version.js';
+import { membersAt, parseConfState } from '../state/conf-changes.js';
+import { loadMembers } from '../state/load.js';
+import type { Facts, StoreFacts } from './facts.js';
+
+/** The store and the log while a start has them open. */
+export class Storage {
+  readonly #env: Env;
+  readonly #config: MemberConfig;
+  #backend: StoredBackend | null = null;
+  #store: StoreFacts | null = null;
+  #log: WalOpened<Wal> | null = null;
+
+  constructor(env: Env, config: MemberConfig) {
+    this.#env = env;
+    this.#config = config;
+  }
+
+  get backend(): StoredBackend {
+    assert(this.#backend !== null, () => 'the store is not open');
+    return this.#backend;
+  }
+
+  get log(): WalOpened<Wal> {
+    assert(this.#log !== null, () => 'the log is not open');
+    return this.#log;
+  }
+
+  facts(): Pick<Facts, 'store' | 'log'> {
+    if (this.#log === null) return { store: this.#store, log: null };
+    const { metadata: owner, hardState, entries } = this.#log;
+    const { appliedIndex, appliedTerm, confState } = this.backend;
+    const members = membersAt(parseConfState(confState), entries);
+    const isBlank = hardState === null && entries.length === 0 && appliedIndex === 0;
+    const hasServed = (entries.at(-1)?.term ?? appliedTerm) > 1;
+    return {
+      store: this.#store,
+      log: { owner, isBlank, hasServed, isAlone: members.size === 1 && members.has(owner.nodeId) },
+    };
+  }
+
+  /** Opens the store, or creates an empty one. */
+  *openStore(): Task<void> {
+    const { tuning, memoryBudget, dataDir } = this.#config;
+    const { flushIntervalMs: flushMs, largeRowBytes, valueFileBytes } = tuning;
+    const shares = memoryShares(memoryBudget);
+    const sizes = { flushBytes: Math.min(tuning.flushBytes, shares.flush), overlayBytesMax: shares.overlay };
+    const options = { ...sizes, flushMs, largeRowBytes, valueFileBytes, replayFrom: this.#replayFrom() };
+    const backend = yield* wait<StoredBackend>((done) => openBackend(this.#env, storeFolder(dataDir), options, done));
+    this.#backend = backend;
+    const { owner, appliedIndex: applied } = backend;
+    const { voters } = parseConfState(backend.confState);
+    const hasPeers = voters.length === 0 ? null : voters.some((id) => id !== owner?.memberId);
+    // A repair needs these facts even if the rows below are damaged.
+    this.#store = {
+      owner: owner ? { nodeId: owner.memberId, clusterId: owner.clusterId } : null,
+      applied,
+      hasPeers,
+      version: null,
+      members: [],
+    };
+    const members = (yield* loadMembers(backend)).all();
+    this.#store = { ...this.#store, members, version: readClusterVersion(backend).decided };
+  }
+
+  /** Lowest index of a flush that the log can repeat. It must also have the flush before, which may be in the segment before. */
+  #replayFrom(): number {
+    const [first, second] = segmentsAmong(this.#env.disk.list(logFolder(this.#config)));
+    if (this.#config.onDiskDamage === 'stop' || first === undefined) return Number.POSITIVE_INFINITY;
+    return first.sequence === 0 ? 1 : (second ?? first).index;
+  }
+
+  /** @throws BackendError if the log is intact, but the store that it continues from is missing */
+  openLog(): void {
+    const [{ disk, log }, dir, from] = [this.#env, logFolder(this.#config), this.#applied()];
+    const hadMark = Wal.promise(disk, dir, markFile(this.#config.dataDir)) !== null;
+    try {
+      this.#take(Wal.open(disk, dir, from, this.#logOptions()));
+    } catch (err) {
+      const lacksEntries = err instanceof WalError && (err.code === 'ERR_WAL_GAP' || err.code === 'ERR_WAL_MISSING');
+      if (from.index > 0 || !lacksEntries) throw err;
+      throw new BackendError('ERR_CORRUPT', `the store is gone, and cannot be made of the log: ${err.reason}`, err);
+    }
+    const { hardState, entries, cut, uncertain } = this.log;
+    // An intact log needs no mark: Wal.open has written a new one.
+    if (!hadMark && hardState !== null) log.warn('there was no readable mark beside the write-ahead log', { dir });
+    log.info('opened the write-ahead log', {
+      'applied-index': from.index,
+      entries: entries.length,
+      'last-index': entries.at(-1)?.index ?? from.index,
+      'commit-index': hardState?.commit ?? 0,
+      term: hardState?.term ?? 0,
+    });
+    if (cut !== null) log.warn('cut a torn tail off the write-ahead log', { ...cut, uncertain });
+  }
+
+  createLog(metadata: Metadata): void {
+    const wal = Wal.create(this.#env.disk, logFolder(this.#config), metadata, this.#logOptions());
+    this.#take({ wal, metadata, hardState: null, entries: [], older: [], snapshots: [], cut: null, uncertain: false });
+  }
+
+  /** Replaces a missing log by a new one that starts after the store's state, with the vote withheld. */
+  replaceLog(): void {
+    const from = this.#applied();
+    this.#take(Wal.replace(this.#env.disk, logFolder(this.#config), from, this.#logOptions()));
+    this.#env.log.warn('started a new log in place of a missing one', {
+      'applied-index': from.index,
+      term: this.log.hardState?.term ?? 0,
+    });
+  }
+
+  /** Durably appends entries that no leader has made. Such a member needs nobody to catch it up, so it may vote. */
+  *append(hardState: HardState, entries: readonly Entry[]): Task<void> {
+    const { log } = this;
+    for (const entry of entries) entryWire(entry);
+    yield* wait((done) => log.wal.save(hardState, entries as never, true, done));
+    if (log.uncertain) log.wal.settle();
+    this.#log = { ...log, hardState, entries: [...log.entries, ...entries], uncertain: false };
+  }
+
+  /** Closes both before a repair or after a refusal, when an error of closing would only hide the cause. */
+  *close(): Task<void> {
+    for (const part of [this.#log?.wal, this.#backend]) if (part) yield* wait((done) => part.close(() => done(null)));
+    [this.#backend, this.#store, this.#log] = [null, null, null];
+  }
+
+  #take(log: WalOpened<Wal>): void {
+    this.#log = log;
+    this.backend.adopt({ memberId: log.metadata.nodeId, clusterId: log.metadata.clusterId });
+  }
+
+  #applied(): WalPoint {
+    return { index: this.backend.appliedIndex, term: this.backend.appliedTerm };
+  }
+
+  #logOptions(): WalOptions {
+    const { tuning, maxWals, snapshotCatchUpEntries: keepEntries, memoryBudget, dataDir } = this.#config;
+    const keepBytes = memoryShares(memoryBudget).logForFollowers;
+    return { segmentBytes: tuning.walSegmentBytes, maxWals, keepEntries, keepBytes, markFile: markFile(dataDir) };
+  }
+}

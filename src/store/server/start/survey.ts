@@ -1,0 +1,227 @@
+import type { Env, TimerHandle } from '../../../base/util/env.js';
+import { hex } from '../../../base/util/hex.js';
+import type { Task } from '../../../base/util/task.js';
+import { wait } from '../../../base/util/task.js';
+import type { PeerAnswer, WaitingHandlers } from '../../peer/index.js';
+import { ANONYMOUS, ask, WaitingPort } from '../../peer/index.js';
+import { joinTimeoutMs, requestTimeoutMs } from '../config.js';
+import { rejoinIdsOf } from '../ids.js';
+import type { MembersAnswer } from '../replication/peer-request-shapes.js';
+import { flawOfRequest, isMembersAnswer } from '../replication/peer-request-shapes.js';
+import { findSameUrls, urlsKey } from '../requests/peer-urls.js';
+import { ID_USED } from '../requests/rejoins.js';
+import { foundingOf, hasRun, listedUrls, offeredVolume } from './decide-empty.js';
+import type { Flags, Heard, Peer } from './facts.js';
+
+/** Time for which a member listens before it may found a cluster, ms. Members of a live one dial it twice a second. */
+const LISTEN_MS = 2000;
+/** Pause between two questions to one peer, ms. */
+const POLL_MS = 200;
+/** Interval between log lines that say what the member waits for, ms. */
+const REPORT_MS = 10_000;
+/** Maximum number of peers that are asked beyond those of --initial-cluster, and of clusters that are remembered. */
+const LEARNED_MAX = 16;
+
+/** Collects what the other members say during a start. It decides nothing. */
+export class Survey implements WaitingHandlers {
+  readonly #env: Env;
+  readonly #flags: Flags;
+  readonly #port: WaitingPort;
+  /** This member's peer URLs as the flag and --initial-cluster spell them, by urlsKey. */
+  readonly #own: readonly string[];
+  readonly #peers = new Map<string, Peer>();
+  readonly #timers = new Set<TimerHandle>();
+  readonly #clusters = new Set<string>();
+  readonly #givenUp = new Set<string>();
+  #volume: string | null = null;
+  /** Makes the new member ID, which therefore belongs to this process alone. */
+  #nonce: number;
+  #hasListened = false;
+  #isAskingForId = false;
+  #reason = '';
+  #refusal = '';
+  #hasNews = false;
+  #wake: (() => void) | null = null;
+  #isClosed = false;
+
+  constructor(env: Env, flags: Flags) {
+    this.#env = env;
+    this.#flags = flags;
+    this.#port = new WaitingPort(env, this);
+    this.#own = [urlsKey(listedUrls(flags)), urlsKey(flags.advertisePeerUrls)];
+    this.#nonce = env.rng.u32();
+  }
+
+  /** Asks each of these members once. @param resolves whether host names are resolved to find this member in an answer */
+  askOnce(members: readonly { readonly peerUrls: readonly string[] }[], timeoutMs: number, resolves = false): void {
+    for (const urls of members.flatMap(({ peerUrls }) => this.#add(peerUrls))) {
+      this.#ask(urls, timeoutMs, (peer) => {
+        if (!resolves || peer.answer === null) return this.#note(peer);
+        const { members: listed } = peer.answer;
+        const compared = (index: number, unresolved: string[]): void => {
+          const error = unresolved.length === 0 ? '' : `, or give an address to ${unresolved.join(', ')}`;
+          this.#note({ ...peer, own: listed[index], error });
+        };
+        findSameUrls(
+          this.#env.net,
+          this.#flags.advertisePeerUrls,
+          listed.map(({ peerUrls }) => peerUrls),
+          compared,
+          this.#env,
+        );
+      });
+    }
+  }
+
+  /** For --auto-rejoin: listens at the peer port without an ID, and keeps asking every member that it learns of. */
+  *keepAsking(addresses: readonly string[], volume: string | null): Task<void> {
+    this.#volume = volume;
+    this.#env.log.info('the data directory is empty; asking the other members whether the cluster exists');
+    yield* wait((done) => this.#port.listen(addresses, done));
+    for (const { peerUrls } of this.#flags.initialCluster) this.#watch(peerUrls);
+    this.#after(LISTEN_MS, () => {
+      this.#hasListened = true;
+      this.#announce();
+    });
+    this.#after(2 * LISTEN_MS, () => this.#report());
+  }
+
+  heard(): Heard {
+    return {
+      peers: [...this.#peers.values()],
+      volume: this.#volume,
+      hasListened: this.#hasListened,
+      clusters: [...this.#clusters],
+      givenUp: [...this.#givenUp],
+      newIds: this.#own.flatMap((key) => rejoinIdsOf(key.split(','), this.#nonce)),
+    };
+  }
+
+  /** Waits until `heard` has changed. @param leader a peer to ask for a new member ID meanwhile */
+  *next(reason = '', leader?: Peer): Task<void> {
+    this.#reason = reason;
+    if (leader === undefined) this.#refusal = '';
+    else this.#askForId(leader);
+    if (!this.#hasNews) yield* wait((done) => (this.#wake = () => done(null)));
+    this.#hasNews = false;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const timer of this.#timers) this.#env.timers.clear(timer);
+    this.#port.close();
+  }
+
+  onRequest(kind: string, body: unknown, reply: PeerAnswer): void {
+    const flaw = flawOfRequest(kind, body);
+    if (flaw !== null) return reply({ code: 'ERR_BAD_REQUEST', message: flaw }, null);
+    if (kind === 'give-up-id') return this.#giveUp(body as { clusterId: string; id: string }, reply);
+    if (kind !== 'members') return reply({ code: 'ERR_STOPPED', message: 'this member has no data yet' }, null);
+    const volume = offeredVolume(this.heard());
+    const rejoin = { isFresh: volume !== null, term: 0, isLeader: false, ...(volume !== null && { volume }) };
+    const clusterId = hex(foundingOf(this.#flags).clusterId);
+    reply(null, { clusterId, clusterVersion: null, members: [], rejoin } satisfies MembersAnswer);
+  }
+
+  /** Members that were added after the first start are in no --initial-cluster, but they dial this one. */
+  onDialed({ clusterId, peerUrls }: Parameters<WaitingHandlers['onDialed']>[0]): void {
+    if (clusterId === 0n) return;
+    if (this.#clusters.size < LEARNED_MAX) this.#clusters.add(hex(clusterId));
+    this.#watch(peerUrls);
+  }
+
+  #giveUp({ clusterId, id }: { clusterId: string; id: string }, reply: PeerAnswer): void {
+    const { peers, newIds } = this.heard();
+    if (!this.#isAskingForId || !peers.some(({ answer }) => answer?.clusterId === clusterId) || newIds.includes(id)) {
+      return reply({ code: 'ERR_BAD_REQUEST', message: 'this member has not asked for a new id' }, null);
+    }
+    this.#givenUp.add(id);
+    reply(null, this.#nonce);
+  }
+
+  /** @returns the URLs in a list if they are those of a new peer, and otherwise an empty list */
+  #add(urls: readonly string[]): (readonly string[])[] {
+    const key = urlsKey(urls);
+    if (urls.length === 0 || this.#own.includes(key) || this.#peers.has(key)) return [];
+    this.#peers.set(key, { urls, isPending: true, answer: null, own: undefined, error: 'no answer yet' });
+    return [urls];
+  }
+
+  #watch(urls: readonly string[]): void {
+    if (this.#peers.size >= this.#flags.initialCluster.length + LEARNED_MAX || this.#add(urls).length === 0) return;
+    const poll = (): void =>
+      this.#ask(urls, joinTimeoutMs(this.#flags), (peer) => {
+        this.#after(POLL_MS, poll);
+        const { answer, own } = peer;
+        if (answer !== null && !this.#isOurs(answer)) {
+          const error = `it is of cluster ${answer.clusterId}; give all members the same --initial-cluster and --initial-cluster-token`;
+          return this.#note({ ...peer, answer: null, error });
+        }
+        if (answer !== null && answer.members.length > 0) this.#clusters.add(answer.clusterId);
+        if (own !== undefined && hasRun(own)) this.#givenUp.add(own.id);
+        for (const { peerUrls } of answer?.members ?? []) this.#watch(peerUrls);
+        this.#note(peer);
+      });
+    poll();
+  }
+
+  /** An address may have passed to a member of another cluster. The ID of ours seldom follows from the flags. */
+  #isOurs({ clusterId, members }: MembersAnswer): boolean {
+    const known = [...this.#own, ...this.#flags.initialCluster.map(({ peerUrls }) => urlsKey(peerUrls))];
+    return (
+      clusterId === hex(foundingOf(this.#flags).clusterId) ||
+      members.some(({ peerUrls }) => known.includes(urlsKey(peerUrls)))
+    );
+  }
+
+  #ask(urls: readonly string[], timeoutMs: number, cb: (peer: Peer) => void): void {
+    ask(this.#env, ANONYMOUS, urls, { kind: 'members', body: {}, timeoutMs }, (err, body) => {
+      if (this.#isClosed) return;
+      const answer = err === null && isMembersAnswer(body) ? body : null;
+      const own = answer?.members.find(({ peerUrls }) => this.#own.includes(urlsKey(peerUrls)));
+      cb({ urls, isPending: false, answer, own, error: answer === null ? (err?.message ?? 'malformed answer') : '' });
+    });
+  }
+
+  #note(peer: Peer): void {
+    this.#peers.set(urlsKey(peer.urls), peer);
+    this.#announce();
+  }
+
+  #announce(): void {
+    const wake = this.#wake;
+    [this.#hasNews, this.#wake] = [true, null];
+    wake?.();
+  }
+
+  #askForId({ urls, own }: Peer): void {
+    if (this.#isAskingForId) return;
+    this.#isAskingForId = true;
+    const body = { peerUrls: own?.peerUrls ?? this.#flags.advertisePeerUrls };
+    ask(this.#env, ANONYMOUS, urls, { kind: 'rejoin', body, timeoutMs: 2 * requestTimeoutMs(this.#flags) }, (err) => {
+      if (this.#isClosed) return;
+      if (err?.code === ID_USED) this.#nonce = this.#env.rng.u32();
+      this.#refusal = err?.message ?? '';
+      this.#after(1000, () => (this.#isAskingForId = false));
+    });
+  }
+
+  #report(): void {
+    this.#after(REPORT_MS, () => this.#report());
+    const { peers, clusters } = this.heard();
+    this.#env.log.warn('the data directory is empty, and this member waits', {
+      caller: 'store/server/start/survey.ts',
+      reason: this.#refusal || this.#reason,
+      unreachable: peers.flatMap(({ urls, answer, error }) => (answer === null ? [`${urls.join()}: ${error}`] : [])),
+      'seen-cluster-ids': clusters,
+    });
+  }
+
+  #after(ms: number, fn: () => void): void {
+    const timer = this.#env.timers.set(ms, () => {
+      this.#timers.delete(timer);
+      fn();
+    });
+    this.#timers.add(timer);
+  }
+}
