@@ -46,9 +46,11 @@ export interface Files {
   readonly forcedAs: string | null;
 }
 
+/** @throws BackendError ERR_FORMAT for a directory of a later format, about which nothing can be known */
 export function inspect(disk: Disk, folders: Folders): Files {
   const { dataDir } = folders;
   const [member, store, log] = [paths.memberFolder(dataDir), paths.storeFolder(dataDir), paths.logFolder(folders)];
+  const ownerOfStore = storeOwner(disk, store);
   const names = disk.list(member);
   const marker = readMarker(disk, dataDir);
   const hasStore = disk.list(store).some((name) => name === 'KEEL' || name.startsWith('db-'));
@@ -62,7 +64,7 @@ export function inspect(disk: Disk, folders: Folders): Files {
     hasOwnFiles: names.includes('keel') || names.includes('wal.synced'),
     hasStore,
     hasLog: Wal.exists(disk, log),
-    owner: readMark(disk, log, paths.markFile(dataDir))?.metadata ?? storeOwner(disk, store),
+    owner: readMark(disk, log, paths.markFile(dataDir))?.metadata ?? ownerOfStore,
     logOwner: readOwner(disk, log),
     promise: Wal.promise(disk, log, paths.markFile(dataDir)),
     walDir: walDirOf(disk, folders),

@@ -1,3 +1,4 @@
+import { parseGoTime } from '../../../../base/go/time.js';
 import type { KvRow } from '../../../../base/util/env.js';
 import { Bucket } from '../../../storage/backend/index.js';
 import { MemberRecord } from '../../state/member-record.js';
@@ -67,11 +68,8 @@ export function memberRowsOf(v2Store: string): Map<Bucket, KvRow[]> {
 export function v2NodesOf(v2Store: string): [path: string, end: number][] {
   const root = v2Store === '' ? undefined : (JSON.parse(v2Store) as { Root?: V2Node }).Root;
   const below = ({ Path, Children, ExpireTime }: V2Node): [string, number][] => {
-    // biome-ignore lint/style/noRestrictedGlobals: parsing reads no clock
-    const end = Date.parse(ExpireTime);
     const path = `${Path.slice('/1'.length)}${Children === null ? '' : '/'}`;
-    // A node without a TTL has Go's zero time, which is in the year 1.
-    return [[path, end > 0 ? end : Infinity], ...Object.values(Children ?? {}).flatMap(below)];
+    return [[path, parseGoTime(ExpireTime) ?? Infinity], ...Object.values(Children ?? {}).flatMap(below)];
   };
   return Object.values(root?.Children?.['1']?.Children ?? {}).flatMap(below);
 }
