@@ -103,6 +103,23 @@ describe('admission', () => {
     expect(reviews()).toEqual([]);
   });
 
+  test('is asked once about a write that it refuses', async () => {
+    const watch = await api.watch(`${CORE}/configmaps?watch=true`);
+    await create(`${CORE}/configmaps`, 'guarded');
+    await watch.count(1);
+    await intercept(['configmaps'], () => ({ allowed: false }));
+    await api.call(`DELETE ${CORE}/configmaps/guarded`);
+    hook.answer = () => ({ allowed: true });
+    expect(reviews()).toEqual(['DELETE configmaps/']);
+  });
+
+  test('sees the grace period of a pod, and is not asked again while it runs', async () => {
+    await pod('graceful', { nodeName: 'somewhere' });
+    await intercept(['pods']);
+    for (const _ of [1, 2]) await api.call(`DELETE ${CORE}/pods/graceful`);
+    expect(hook.requests.map(({ options }) => options.gracePeriodSeconds)).toEqual([30]);
+  });
+
   test('mutates a new object before it has a uid or a generated name', async () => {
     await intercept(['configmaps']);
     await create(`${CORE}/configmaps`, '', { metadata: { generateName: 'drawn-' } });
@@ -150,6 +167,20 @@ test('a watch of custom resources ends when their schema changes, so that it mis
   const headers = { 'content-type': 'application/json-patch+json' };
   await api.call(`PATCH ${DEFINITIONS}/growings.example.com`, { headers, body });
   await watch.until(({ ended }) => ended === 'clean');
+});
+
+test('a second deletion may choose another propagation policy', async () => {
+  await create(`${CORE}/configmaps`, '', { metadata: { name: 'held', finalizers: ['example.com/hold'] } });
+  const remove = async (policy: string) =>
+    (await api.call(`DELETE ${CORE}/configmaps/held?propagationPolicy=${policy}`)).json.metadata.finalizers;
+  expect(await remove('Orphan')).toEqual(['example.com/hold', 'orphan']);
+  expect(await remove('Foreground')).toEqual(['example.com/hold', 'foregroundDeletion']);
+  expect(await remove('Background')).toEqual(['example.com/hold']);
+});
+
+test('a subresource that a CRD lacks is reported as an object that is not found', async () => {
+  const { json } = await api.call(`GET ${await define('Plain', {})}/p/status`);
+  expect(json.message).toBe('plains.example.com "p" not found');
 });
 
 describe('a resize', () => {

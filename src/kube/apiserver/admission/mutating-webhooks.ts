@@ -74,11 +74,15 @@ export function mutatingWebhooks(
   }
 }
 
-/** Applies a webhook's patch. Unknown fields are dropped, as in a client's request. */
+/** Applies a webhook's patch. Unknown fields are dropped and defaults are set, as in a client's request. */
 function patched(kind: Kind, before: KubeObject, patch: readonly JsonObject[]): KubeObject {
   try {
     const after = applyJsonPatch(before as unknown as JsonObject, patch);
-    return (after.kind === kind.kind ? conform(kind.schema, after).value : after) as unknown as KubeObject;
+    if (after.kind !== kind.kind) return after as unknown as KubeObject;
+    const fitted = conform(kind.schema, after).value as unknown as KubeObject;
+    fitted.metadata ??= {};
+    kind.setDefaults?.(fitted);
+    return fitted;
   } catch (error) {
     if (error instanceof ApiError || error instanceof TypeMismatchError) throw internalError(error.message);
     throw error;

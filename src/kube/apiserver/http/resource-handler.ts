@@ -1,6 +1,6 @@
 /** Handles requests for objects: reads the body, calls the resource and sends the result. */
 
-import { methodNotAllowed, unknownResource } from '../../api/api-error.js';
+import { methodNotAllowed, notFound, unknownResource } from '../../api/api-error.js';
 import type { Binding } from '../../api/api-types.js';
 import type { KubeObject } from '../../api/object.js';
 import type { Kind, Verb } from '../kinds/kind.js';
@@ -68,6 +68,8 @@ export class ResourceHandler {
   async #subresource(exchange: Exchange, kind: Kind): Promise<void> {
     const { info } = exchange;
     const declared = kind.subresources?.find((one) => one.name === info.subresource);
+    // Operators know this answer as the sign of a CRD without `subresources.status`.
+    if (declared === undefined && kind.schema.ref === undefined) throw notFound(kind, info.name);
     if (declared === undefined || info.name === '') throw unknownResource();
     // CORS preflight requests of browsers are forwarded by proxies.
     const asksFirst = info.verb === 'options' && info.subresource === 'proxy';

@@ -156,7 +156,10 @@ export class PrefixStore implements ObjectStore {
         } catch (err) {
           // A refusal based on stale state may not hold for the current one.
           if (current.fresh) throw err;
+          const refused = current.revision;
           current = await this.#read(key);
+          // Another attempt on the same state would only ask the webhooks twice.
+          if (current.revision === refused) throw err;
           continue;
         }
         const done = await this.#settle(key, name, current, updated, options);

@@ -73,14 +73,20 @@ export function stepDeletion(kind: Kind, object: KubeObject, options: DeleteOpti
   return isOver ? 'remove' : 'change';
 }
 
-/** Handles a repeated delete, which may only shorten the grace period. */
+/** Whether the object's grace period is running, and the deletion does not shorten it. Such a deletion does nothing. */
+export function isGracePending({ metadata }: KubeObject, { gracePeriodSeconds: asked }: DeleteOptions): boolean {
+  const granted = metadata.deletionGracePeriodSeconds ?? 0;
+  return granted > 0 && (asked === undefined || asked >= granted);
+}
+
+/** Handles a repeated delete, which may shorten the grace period or choose another propagation policy. */
 function stepAgain(kind: Kind, object: KubeObject, options: DeleteOptions, now: number): DeletionStep {
+  if (isGracePending(object, options)) return 'pending';
   const { metadata } = object;
+  if (!isNamespace(kind) && kind.deletionFinalizer === undefined) setFinalizers(kind, object, options);
   const granted = metadata.deletionGracePeriodSeconds ?? 0;
   const asked = options.gracePeriodSeconds;
-  if (kind.graceSeconds === undefined || granted === 0 || asked === undefined || asked >= granted) {
-    return isDeletionComplete(kind, object) ? 'remove' : 'pending';
-  }
+  if (granted === 0 || asked === undefined) return isDeletionComplete(kind, object) ? 'remove' : 'change';
   const started = Date.parse(metadata.deletionTimestamp!) - secondsToMs(granted);
   metadata.deletionGracePeriodSeconds = notNegative(asked);
   metadata.deletionTimestamp = timeText(Number.isNaN(started) ? now : started + secondsToMs(notNegative(asked)));
@@ -106,9 +112,9 @@ function setFinalizers(kind: Kind, object: KubeObject, options: DeleteOptions): 
   if (kind.garbageCollected === false) return;
   const policy = policyOf(kind, object, options);
   const before = object.metadata.finalizers ?? [];
-  const finalizers = before.filter((f) => f !== ORPHAN_FINALIZER && f !== FOREGROUND_FINALIZER);
-  if (policy === 'Orphan') finalizers.push(ORPHAN_FINALIZER);
-  if (policy === 'Foreground') finalizers.push(FOREGROUND_FINALIZER);
+  const wanted = { Orphan: ORPHAN_FINALIZER, Foreground: FOREGROUND_FINALIZER, Background: undefined }[policy];
+  const finalizers = before.filter((f) => f === wanted || (f !== ORPHAN_FINALIZER && f !== FOREGROUND_FINALIZER));
+  if (wanted !== undefined && !finalizers.includes(wanted)) finalizers.push(wanted);
   if (finalizers.length > 0) object.metadata.finalizers = finalizers;
   else delete object.metadata.finalizers;
 }

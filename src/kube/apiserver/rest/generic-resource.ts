@@ -1,3 +1,4 @@
+import { given } from '../../../base/util/given.js';
 import { ApiError } from '../../api/api-error.js';
 import { decodePatched } from '../../api/encoding/accept.js';
 import { copyJson } from '../../api/json-value.js';
@@ -16,7 +17,7 @@ import type {
   WatchSink,
 } from '../registry/index.js';
 import { ObjectList } from '../registry/index.js';
-import { checkDeleteOptions, isDeletionComplete, stepDeletion } from './deletion.js';
+import { checkDeleteOptions, isDeletionComplete, isGracePending, stepDeletion } from './deletion.js';
 import {
   checkPatchedIdentity,
   checkSentIdentity,
@@ -183,8 +184,13 @@ export class GenericResource implements Resource {
     const step = async (stored: KubeObject | null): Promise<Updated> => {
       await undos.run();
       const old = this.#view.of(stored!);
-      if (cause !== 'admitted') {
-        const request = admissionRequest(this.#tools, 'DELETE', write, null, old, { ...options });
+      if (cause !== 'admitted' && !isGracePending(old, options)) {
+        // Admission sees the grace period that a pod will get.
+        const grace = old.metadata.deletionTimestamp
+          ? undefined
+          : this.kind.graceSeconds?.(old, options.gracePeriodSeconds);
+        const shown = { ...options, ...given({ gracePeriodSeconds: grace }) };
+        const request = admissionRequest(this.#tools, 'DELETE', write, null, old, shown);
         await this.#tools.admission.admit(request);
         await this.#tools.admission.validate(request);
       }

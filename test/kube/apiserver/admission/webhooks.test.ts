@@ -475,7 +475,8 @@ describe('mutating webhooks', () => {
         { op: 'add', path: '/spec/overhead', value: { memory: '1024Mi' } },
       );
     await mutate(given);
-    expect(object.spec).toEqual({ containers: [{ name: 'c' }], overhead: { memory: '1Gi' } });
+    expect(object.spec).toMatchObject({ containers: [{ name: 'c', resources: {} }], overhead: { memory: '1Gi' } });
+    expect(JSON.stringify(object)).not.toContain('colour');
     server.answer = () => patching({ op: 'add', path: '/spec/hostNetwork', value: 'yes' });
     expect(await refused(mutate(given))).toMatchObject({ code: 500, reason: 'InternalError' });
     expect(object.spec.hostNetwork).toBeUndefined();

@@ -416,7 +416,7 @@ describeBackends('the generic resource', (backendKind) => {
         deletionGracePeriodSeconds: 0,
         generation: 2,
       });
-      const again = await of(DEPLOYMENT).delete(context(), 'd', 'a', { propagationPolicy: 'Foreground' });
+      const again = await of(DEPLOYMENT).delete(context(), 'd', 'a', {});
       expect(again).toEqual({ done: false, object: marked });
       const add = { ...marked, metadata: { ...marked.metadata, finalizers: ['example.com/x', 'example.com/y'] } };
       expect((await refused(of(DEPLOYMENT).update(context(), 'd', 'a', add, ''))).message).toContain(
