@@ -48,3 +48,14 @@ test('keel kube allows a node what a real kube-apiserver allows it', options, as
 test('keel kube finds the same users in certificate chains as a real kube-apiserver', options, async () => {
   expect(await differential('--chains=200')).toMatch(/ \d{2,} of them accepted by the judge/);
 });
+
+test('webhooks and watches see the same of keel kube as of a real kube-apiserver', options, async () => {
+  expect(await differential('--sequences=25')).toMatch(/ \d{3,} of them accepted by the judge/);
+});
+
+test("Kubernetes' controllers come to rest on keel kube, with the same revisions as on a real kube-apiserver", {
+  ...options,
+  ...needs('kube-apiserver', 'etcd', 'kube-controller-manager', 'kube-scheduler'),
+}, async () => {
+  expect(await differential('--workloads=15')).toMatch(/^15 workloads, 30 answers/m);
+});

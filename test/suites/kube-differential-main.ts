@@ -1,9 +1,14 @@
 /** `npm run test:kube-differential`: the same requests go to `keel kube` and to a real kube-apiserver. */
+
 import { parseArgs } from 'node:util';
+import { compareWorkloads } from '../support/kube-differential/at-rest.js';
 import { compareChains } from '../support/kube-differential/chains.js';
+import type { Report } from '../support/kube-differential/run.js';
 import { runKubeDifferential } from '../support/kube-differential/run.js';
+import { compareSequences } from '../support/kube-differential/sequences/run.js';
 import { subjectsOf } from '../support/kube-differential/subjects.js';
 import { rerunOnLoopback } from './loopback-only.js';
+import { positive } from './suite-args.js';
 
 const USAGE = `usage: npm run test:kube-differential -- [OPTIONS] [FILE|FOLDER...]
 
@@ -12,8 +17,11 @@ With files, the manifests in them are tried, and the fields that they have.
 
   --kind REGEXP  only these kinds: 'Service|Ingress.*'. The kind AsNode stands for requests that nodes make
   --chains N     in place of objects, compare the users of N generated certificate chains
+  --sequences N  in place of objects, compare the answers, reviews and watch events of N drawn sequences, in which CRDs,
+                 webhooks and policies come and go between writes. A single sequence prints its steps
+  --workloads N  in place of objects, run Kubernetes' controllers on both servers until N drawn workloads are at rest
   --share N      share of the spoiled values to try, 0 to 1; default 1
-  --seed N       chooses that share, or the chains; default 1
+  --seed N       chooses that share, the chains, or the first sequence or workload; default 1
   --words        compare all messages, not only the words that programs look for
   --examples N   lines to print of each group of like differences; default 1
   --cache DIR    keep the answers of kube-apiserver there, and use those that are there
@@ -27,6 +35,8 @@ async function main(): Promise<number> {
     options: {
       kind: { type: 'string', default: '.*' },
       chains: { type: 'string' },
+      sequences: { type: 'string' },
+      workloads: { type: 'string' },
       share: { type: 'string', default: '1' },
       seed: { type: 'string', default: '1' },
       words: { type: 'boolean', default: false },
@@ -51,19 +61,30 @@ async function main(): Promise<number> {
     );
     return differences.length === 0 ? 0 : 1;
   }
+  const examples = Number(values.examples);
+  for (const [name, compareDrawn] of [
+    ['sequences', compareSequences],
+    ['workloads', compareWorkloads],
+  ] as const) {
+    const count = values[name];
+    if (count !== undefined)
+      return print(await compareDrawn(positive(name, count), draw.seed), `${count} ${name}`, examples);
+  }
   const kinds = new RegExp(`^(${values.kind})$`);
   const subjects = subjectsOf(positionals, kinds, draw);
   const asNodes = positionals.length === 0 && kinds.test('AsNode');
   if (subjects.length === 0 && !asNodes) throw new Error('no objects to try');
   const report = await runKubeDifferential(subjects, { allWords: values.words, cache: values.cache, asNodes });
+  return print(report, `${subjects.length} objects`, examples);
+}
+
+/** @returns the exit status */
+function print(report: Report, tried: string, examples: number): number {
   for (const lines of report.groups.values()) {
-    for (const line of lines.slice(0, Number(values.examples)))
-      console.log(`${String(lines.length).padStart(4)} ${line}`);
+    for (const line of lines.slice(0, examples)) console.log(`${String(lines.length).padStart(4)} ${line}`);
   }
   const counts = Object.entries(report.counts).map(([name, count]) => `${name} ${count}`);
-  console.log(
-    `${subjects.length} objects, ${report.compared} answers, ${report.accepted} of them accepted by the judge`,
-  );
+  console.log(`${tried}, ${report.compared} answers, ${report.accepted} of them accepted by the judge`);
   console.log(`differences on purpose: ${report.known}; others: ${counts.join(', ') || 'none'}`);
   return counts.length === 0 ? 0 : 1;
 }

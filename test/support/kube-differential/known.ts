@@ -77,9 +77,9 @@ export const KNOWN: readonly Known[] = [
     reason: 'kube-apiserver adds an internal error to the cause that says what is wrong.',
   },
   {
-    line: /=> object: \S+\.metadata\.creationTimestamp is null, not absent$/,
+    line: /=> object: \S*\.metadata\.creationTimestamp is null, not absent$/,
     reason:
-      'Templates have `creationTimestamp: null`, as before Kubernetes 1.34: stored revisions of workloads have it too.',
+      'Templates have `creationTimestamp: null`, as before Kubernetes 1.34: stored revisions of workloads have it too. So have new objects in reviews.',
   },
   {
     line: /^ResourceSlice .*=> object: .metadata.generation /,
@@ -126,5 +126,17 @@ export const KNOWN: readonly Known[] = [
   {
     line: /^HorizontalPodAutoscaler \w+ status\b.*=> managed: .*autoscaling.alpha.kubernetes.io\/current-metrics/,
     reason: 'In v1 this annotation only shows the status of v2. Keel gives it no owner unless a client wrote it.',
+  },
+  {
+    line: /^Sequence .*=> events: DELETED Pod instead of MODIFIED Pod, DELETED Pod$/,
+    reason: 'kube-apiserver marks a pod for deletion even if it removes the pod at once. Keel writes only once.',
+  },
+  {
+    line: /^Sequence \d+ pods \w: delete.*=> reviews: repeated by the judge/,
+    reason: 'kube-apiserver asks its webhooks about each of these two writes.',
+  },
+  {
+    line: /^Sequence .* delete the collection => object: .metadata.continue is absent, not ""$/,
+    reason: 'kube-apiserver prints an empty continue token in lists of custom resources.',
   },
 ];

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { Loose } from '../../../src/kube/api/object.js';
 import type { Answer, Server } from './servers.js';
-import { until } from './servers.js';
+import { APPLY, MERGE, STRATEGIC, until } from './servers.js';
 import type { Subject } from './subjects.js';
 import { readObjects } from './subjects.js';
 import type { Variant } from './variants.js';
@@ -12,9 +12,6 @@ export type Answers = Record<string, Answer>;
 
 const NAMESPACE = 'differential';
 const PARALLEL_REQUESTS = 4;
-const APPLY = { 'content-type': 'application/apply-patch+yaml' };
-const STRATEGIC = { 'content-type': 'application/strategic-merge-patch+json' };
-const MERGE = { 'content-type': 'application/merge-patch+json' };
 const JSON_PATCH = { 'content-type': 'application/json-patch+json' };
 const TABLE = { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' };
 /** Kinds whose status the server writes by itself, with the condition that it sets last. */

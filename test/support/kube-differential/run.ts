@@ -45,7 +45,9 @@ async function cached(folder: string | undefined, subject: Subject, ask: () => P
   return answers;
 }
 
-function note(report: Report, kind: string, step: string, differences: string[]): void {
+export const emptyReport = (): Report => ({ compared: 0, accepted: 0, known: 0, counts: {}, groups: new Map() });
+
+export function note(report: Report, kind: string, step: string, differences: string[]): void {
   const lineOf = (difference: string) => `${kind} ${step} => ${difference}`;
   const unknown = differences.filter((each) => !KNOWN.some(({ line }) => line.test(lineOf(each))));
   report.compared++;
@@ -53,7 +55,7 @@ function note(report: Report, kind: string, step: string, differences: string[])
   for (const [i, difference] of unknown.entries()) {
     const [name = ''] = difference.split(':');
     if (i === 0) report.counts[name] = (report.counts[name] ?? 0) + 1;
-    const shape = difference.replace(/\\?"[^"]*"|\[[^\]]*\]| is .*, not .*|-?\d+/g, '').slice(0, 90);
+    const shape = difference.replace(/\\?"[^"]*"|\[[^\]]*\]| is .*, not .*|-?\d+/g, '').slice(0, 140);
     const key = `${kind} ${shape}`;
     report.groups.set(key, report.groups.get(key) ?? []);
     report.groups.get(key)!.push(lineOf(difference));
@@ -61,7 +63,7 @@ function note(report: Report, kind: string, step: string, differences: string[])
 }
 
 export async function runKubeDifferential(subjects: readonly Subject[], options: Options): Promise<Report> {
-  const report: Report = { compared: 0, accepted: 0, known: 0, counts: {}, groups: new Map() };
+  const report = emptyReport();
   const keel = Server.keel().then(furnish);
   let judge: Promise<Server> | undefined;
   for (const subject of subjects) {

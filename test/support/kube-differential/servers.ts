@@ -1,4 +1,5 @@
 /** The two servers under comparison, both empty and by default without controllers. They may dial: run them on loopback alone. */
+
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
@@ -7,6 +8,7 @@ import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync }
 import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import type { Loose } from '../../../src/kube/api/object.js';
@@ -25,6 +27,17 @@ export interface Authorities {
   readonly frontProxy: string;
 }
 
+/** The events of a watch so far. */
+export interface Watch {
+  readonly events: Loose[];
+  hasEnded: boolean;
+  stop(): void;
+}
+
+export const APPLY = { 'content-type': 'application/apply-patch+yaml' };
+export const STRATEGIC = { 'content-type': 'application/strategic-merge-patch+json' };
+export const MERGE = { 'content-type': 'application/merge-patch+json' };
+
 const TOKEN = 'differential';
 const PATIENCE_MS = 300_000;
 const SHARED_FLAGS = [
@@ -35,9 +48,11 @@ const SHARED_FLAGS = [
 
 /** Repeats a check until it gives a value. */
 export async function until<T>(subject: string, check: () => Promise<T | undefined | false>): Promise<T> {
-  for (const late = performance.now() + PATIENCE_MS; performance.now() < late; await sleep(50)) {
+  const late = performance.now() + PATIENCE_MS;
+  for (let pauseMs = 20; performance.now() < late; pauseMs = Math.min(2 * pauseMs, 1000)) {
     const value = await check();
     if (value) return value;
+    await sleep(pauseMs);
   }
   throw new Error(`timed out waiting for ${subject}`);
 }
@@ -138,6 +153,22 @@ export class Server {
       await sleep(200);
       return (await this.call('GET', '/readyz').catch(() => undefined))?.code === 200 && this;
     });
+  }
+
+  /** @returns undefined if the server refuses to watch the collection */
+  async watch(path: string): Promise<Watch | undefined> {
+    const options = { host: '127.0.0.1', port: this.port, path: `${path}?watch=true`, agent: this.#agent };
+    const outgoing = request({ ...options, headers: { authorization: `Bearer ${TOKEN}` } });
+    const [response] = await once(outgoing.end(), 'response');
+    // kube-apiserver asks for a retry while it fills the cache of a new CRD.
+    if (response.statusCode === 429) return sleep(200, response.resume()).then(() => this.watch(path));
+    if (response.statusCode !== 200) return void response.resume();
+    const watch: Watch = { events: [], hasEnded: false, stop: () => outgoing.destroy() };
+    createInterface({ input: response })
+      .on('line', (line) => watch.events.push(JSON.parse(line)))
+      .on('error', () => {})
+      .on('close', () => (watch.hasEnded = true));
+    return watch;
   }
 
   async call(method: string, path: string, body?: unknown, headers: Record<string, string> = {}): Promise<Answer> {
