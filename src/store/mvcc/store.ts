@@ -134,6 +134,11 @@ export class MvccStore {
     return this.#space.index.countLive();
   }
 
+  /** Bytes of a key's current row; 0 if the key does not exist. */
+  rowBytes(key: string): number {
+    return this.#space.index.rowBytes(key);
+  }
+
   /** Memory of the index of the keys. */
   get indexBytes(): number {
     return this.#space.index.countBytes();

@@ -54,6 +54,11 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
     code: Code.RESOURCE_EXHAUSTED,
     message: 'grpc: trying to send message larger than max (2 GiB): read the range in pages, with a limit',
   },
+  ERR_WRITE_TOO_LARGE: {
+    code: Code.RESOURCE_EXHAUSTED,
+    message:
+      "keel: the transaction does not fit the member's memory budget: use fewer puts with ignore_value at a time",
+  },
   ERR_READ_TOO_LARGE: {
     code: Code.RESOURCE_EXHAUSTED,
     message:

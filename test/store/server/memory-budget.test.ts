@@ -1,5 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { encodePutRequest, makePutRequest } from '../../../src/base/wire/index.js';
+import {
+  encodePutRequest,
+  makePutRequest,
+  makeRequestOp,
+  OpKind,
+  PutRequest,
+  TxnRequest,
+} from '../../../src/base/wire/index.js';
 import type { SimNode } from '../../../src/sim/node.js';
 import { MessageKind } from '../../../src/store/raft/index.js';
 import type { Member } from '../../../src/store/server/index.js';
@@ -103,6 +110,24 @@ describe('a member with a memory budget', () => {
     cluster.fill(50, 200);
     expect(member.inside.raft.logBytes).toBeLessThan(SHARES.log / 4);
     expect(scaleAt(0.5)).toBe(1);
+  });
+
+  test('refuses a transaction that keeps more values than fit, before it enters the log', () => {
+    const cluster = new Cluster({ maxRequestBytes: 20_000 }, 1);
+    cluster.fill(10, 10_000);
+    const keep = (count: number): string => {
+      const put = (_: unknown, i: number) =>
+        makeRequestOp(OpKind.PUT, PutRequest.make({ key: `k${i}`, ignoreValue: true }));
+      const inner = TxnRequest.make({ success: Array.from({ length: count }, put), failure: [put(0, 0)] });
+      const txn = TxnRequest.make({ success: [makeRequestOp(OpKind.TXN, inner)] });
+      return cluster.call(cluster.lead, (member, done) => member.txn(txn, TxnRequest.encode(txn), NO_DEADLINE, done));
+    };
+    const fitting = Math.floor(SHARES.proposals / 10_100);
+    expect(keep(fitting)).toBe('ok');
+    const { commitIndex } = raftOf(cluster.lead);
+    expect(keep(fitting + 1)).toBe('ERR_WRITE_TOO_LARGE');
+    cluster.run(100);
+    expect(raftOf(cluster.lead).commitIndex).toBe(commitIndex);
   });
 
   test('warns once when its keys outgrow their share, and goes on serving', () => {

@@ -82,6 +82,13 @@ export class KeyIndex {
     return position >= 0 && leaf.version(position) !== 0;
   }
 
+  /** Bytes of a key's current row; 0 if the key does not exist. */
+  rowBytes(key: string): number {
+    const leaf = this.#leafAt(this.#leafIndex(key));
+    const position = leaf.search(key);
+    return position >= 0 && leaf.version(position) !== 0 ? leaf.size(position) : 0;
+  }
+
   #entry(leaf: Leaf, position: number, key: string): KeyEntry {
     return new KeyEntry(
       this.histories,

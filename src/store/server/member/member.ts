@@ -43,6 +43,7 @@ import type { SnapshotInstaller } from '../replication/snapshots/snapshot-instal
 import type { AuthGate } from '../requests/auth-gate.js';
 import type { Deadlines } from '../requests/deadlines.js';
 import { downgrade } from '../requests/downgrade.js';
+import { keptValueBytes } from '../requests/kept-values.js';
 import type { LeaderCalls } from '../requests/leader-calls.js';
 import type { LeaseKeeper } from '../requests/lease-keeper.js';
 import { moveLeader } from '../requests/move-leader.js';
@@ -198,9 +199,17 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   txn(req: TxnRequest, raw: Buffer, ctx: CallContext, done: Completion<TxnResult>): void {
+    if (!this.#fitsBudget(req)) return done.fail(refusal('ERR_WRITE_TOO_LARGE'));
     if (!isTxnReadonly(req)) return this.#proposer.propose(InternalKind.TXN, raw, done, ctx);
     const timed = new TimedRead(this.#services.counting.readTimes, req, ctx, done);
     this.#reads.read(new TxnRead(this.inside.mvcc, req, timed, ctx, this.#gate), isTxnSerializable(req));
+  }
+
+  /** This is decided before the proposal, since every member must apply what is in the log, and again after each restart. */
+  #fitsBudget(req: TxnRequest): boolean {
+    const { budget, shares } = this.memory;
+    if (budget === 0) return true;
+    return keptValueBytes(req, this.inside.mvcc) <= Math.max(shares.proposals, 2 * this.config.maxRequestBytes);
   }
 
   compact(_req: CompactionRequest, raw: Buffer, ctx: CallContext, done: Completion<{ revision: number }>): void {
