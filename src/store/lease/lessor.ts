@@ -33,6 +33,8 @@ export class Lessor {
   #backend: Backend;
   #leases = new Map<bigint, Lease>();
   #keys = new Map<string, Lease>();
+  /** Length of all attached keys. They are strings of their own, beside the bytes in the index. */
+  #keyBytes = 0;
   #heap = new ExpiryHeap();
   #primary = false;
   /** Leases granted while this member leads whose time does not run yet: apply has no clock. */
@@ -65,7 +67,7 @@ export class Lessor {
 
   /** Estimated memory of the leases and of their lists of keys. */
   get bytes(): number {
-    return 1000 * this.#leases.size + 150 * this.#keys.size;
+    return 1000 * this.#leases.size + 150 * this.#keys.size + this.#keyBytes;
   }
 
   get isPrimary(): boolean {
@@ -133,7 +135,8 @@ export class Lessor {
     assert(lease !== undefined, () => `lessor: key attached to lease ${id}, which does not exist`);
     const old = this.#keys.get(key);
     if (old === lease) return;
-    old?.detach(key);
+    if (old === undefined) this.#keyBytes += key.length;
+    else old.detach(key);
     lease.attach(key);
     this.#keys.set(key, lease);
   }
@@ -143,6 +146,7 @@ export class Lessor {
     if (lease === undefined) return;
     lease.detach(key);
     this.#keys.delete(key);
+    this.#keyBytes -= key.length;
   }
 
   // --- reads, on any member ---
@@ -354,6 +358,7 @@ export class Lessor {
     this.#unscheduled = [];
     this.#leases = new Map();
     this.#keys = new Map();
+    this.#keyBytes = 0;
     for (const row of rows) this.#leases.set(row.id, new Lease(row.id, row.ttl, row.remainingTtl));
     for (const [key, id] of attachments) if (this.#leases.has(id)) this.attach(id, key);
     if (this.#primary) this.promote(now, 0);

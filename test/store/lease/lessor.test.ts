@@ -85,6 +85,16 @@ describe('a key with a lease', () => {
     expect(lessor.leaseOf('k')).toBe(0n);
     expect(lessor.keysOf(9n)).toEqual([]);
   });
+
+  it('counts with its length in the memory of the leases, once, and until it is detached', () => {
+    const lessor = leader();
+    for (const id of [1n, 2n]) lessor.grant(id, 10);
+    const [before, key] = [lessor.bytes, 'k'.repeat(10_000)];
+    for (const id of [1n, 2n]) lessor.attach(id, key);
+    expect(Math.floor((lessor.bytes - before) / key.length)).toBe(1);
+    lessor.detach(key);
+    expect(lessor.bytes).toBe(before);
+  });
 });
 
 describe('lease expiry', () => {
