@@ -21,6 +21,7 @@ import { deleteKeys, deleteRange } from './deletion.js';
 import { HASH_OF_NOTHING, HashKvJob, hashRevision } from './hash-kv.js';
 import { CheckpointWalk } from './keys/checkpoint.js';
 import type { Keyspace } from './keyspace.js';
+import { rangeEndOf } from './keyspace.js';
 import type { Loaded } from './load.js';
 import { loadKeyspace, Preload } from './load.js';
 import { readRange } from './read/blocking.js';
@@ -137,6 +138,11 @@ export class MvccStore {
   /** Bytes of a key's current row; 0 if the key does not exist. */
   rowBytes(key: string): number {
     return this.#space.index.rowBytes(key);
+  }
+
+  /** Counts the keys of a request's range, and their bytes, without a look at each key. */
+  measureKeys(key: string, rangeEnd: string): { count: number; bytes: number } {
+    return this.#space.index.measure(key, rangeEndOf(rangeEnd) ?? `${key}\0`);
   }
 
   /** Memory of the index of the keys. */

@@ -56,8 +56,7 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
   },
   ERR_WRITE_TOO_LARGE: {
     code: Code.RESOURCE_EXHAUSTED,
-    message:
-      "keel: the transaction does not fit the member's memory budget: use fewer puts with ignore_value at a time",
+    message: "keel: the write does not fit the member's memory budget: delete or rewrite fewer keys at a time",
   },
   ERR_READ_TOO_LARGE: {
     code: Code.RESOURCE_EXHAUSTED,

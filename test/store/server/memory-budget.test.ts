@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import {
+  DeleteRangeRequest,
   encodePutRequest,
   makePutRequest,
   makeRequestOp,
@@ -122,12 +123,30 @@ describe('a member with a memory budget', () => {
       const txn = TxnRequest.make({ success: [makeRequestOp(OpKind.TXN, inner)] });
       return cluster.call(cluster.lead, (member, done) => member.txn(txn, TxnRequest.encode(txn), NO_DEADLINE, done));
     };
-    const fitting = Math.floor(SHARES.proposals / 10_100);
+    const fitting = Math.floor(SHARES.oneWrite / 10_100);
     expect(keep(fitting)).toBe('ok');
     const { commitIndex } = raftOf(cluster.lead);
     expect(keep(fitting + 1)).toBe('ERR_WRITE_TOO_LARGE');
     cluster.run(100);
     expect(raftOf(cluster.lead).commitIndex).toBe(commitIndex);
+  });
+
+  test('refuses a delete of more keys than fit, alone or in a transaction, and takes it in two parts', () => {
+    const cluster = new Cluster({ maxRequestBytes: 20_000 }, 1);
+    cluster.fill(700, 1, 100);
+    const remove = (key: string, rangeEnd: string): string => {
+      const request = DeleteRangeRequest.make({ key, rangeEnd });
+      const bytes = DeleteRangeRequest.encode(request);
+      return cluster.call(cluster.lead, (member, done) => member.deleteRange(request, bytes, NO_DEADLINE, done));
+    };
+    const all = DeleteRangeRequest.make({ key: '\0', rangeEnd: '\0' });
+    const txn = TxnRequest.make({ failure: [makeRequestOp(OpKind.DELETE_RANGE, all)] });
+    const inTxn = () =>
+      cluster.call(cluster.lead, (member, done) => member.txn(txn, TxnRequest.encode(txn), NO_DEADLINE, done));
+    expect([remove('k', 'l'), inTxn()]).toEqual(['ERR_WRITE_TOO_LARGE', 'ERR_WRITE_TOO_LARGE']);
+    const { mvcc } = memberOf(cluster.lead).inside;
+    expect(mvcc.measureKeys('k', 'l')).toEqual({ count: 700, bytes: 70_000 });
+    expect([remove('k', 'k4'), inTxn(), remove('k', 'l'), mvcc.keyCount]).toEqual(['ok', 'ok', 'ok', 0]);
   });
 
   test('warns once when its keys outgrow their share, and goes on serving', () => {

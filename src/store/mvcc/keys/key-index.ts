@@ -243,6 +243,27 @@ export class KeyIndex {
     return hits.count;
   }
 
+  /** Counts the keys that exist now in [key, end), and their bytes. A whole leaf counts with the mean length of its keys. */
+  measure(key: string, end: string): { count: number; bytes: number } {
+    const sum = { count: 0, bytes: 0 };
+    const [first, last] = [this.#leafIndex(key), end === '' ? this.#leaves.length - 1 : this.#leafIndex(end)];
+    for (let index = first; index <= last; index++) {
+      if (index > first && index < last) {
+        const { live, keyBytes, count } = this.#leaves[index] as Leaf | PackedLeaf;
+        sum.count += live;
+        sum.bytes += live === 0 ? 0 : (keyBytes * live) / count;
+        continue;
+      }
+      const leaf = this.#leafAt(index);
+      for (let position = from(leaf.search(key)), stop = stopOf(leaf, end); position < stop; position++) {
+        if (leaf.version(position) === 0) continue;
+        sum.count++;
+        sum.bytes += leaf.keyLength(position);
+      }
+    }
+    return sum;
+  }
+
   /** Whether any key exists at a revision. */
   someAt(revision: number): boolean {
     for (const [index, { mainMax, live }] of this.#leaves.entries()) {

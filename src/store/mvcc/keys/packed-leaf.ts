@@ -15,7 +15,7 @@ export class PackedLeaf {
   readonly live: number;
   readonly mainMax: number;
   readonly garbage: boolean;
-  readonly #keyBytes: number;
+  readonly keyBytes: number;
 
   /** Takes up to LEAF_KEYS_MAX entries of a block. @param onEntry called with each; may read its older revisions */
   constructor(block: Buffer, entry: EntryReader, onEntry: (entry: EntryReader) => void) {
@@ -40,7 +40,7 @@ export class PackedLeaf {
     this.live = live;
     this.mainMax = mainMax;
     this.garbage = garbage;
-    this.#keyBytes = keyBytes;
+    this.keyBytes = keyBytes;
     // A part of the block would keep all of it in memory.
     this.bytes = Buffer.allocUnsafeSlow(entry.at - from);
     block.copy(this.bytes, 0, from, entry.at);
@@ -52,7 +52,7 @@ export class PackedLeaf {
 
   open(histories: Histories): Leaf {
     const { bytes } = this;
-    const leaf = new Leaf(this.#keyBytes);
+    const leaf = new Leaf(this.keyBytes);
     const entry = new EntryReader(bytes);
     while (entry.at < bytes.length) {
       entry.next();

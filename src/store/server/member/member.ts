@@ -43,7 +43,6 @@ import type { SnapshotInstaller } from '../replication/snapshots/snapshot-instal
 import type { AuthGate } from '../requests/auth-gate.js';
 import type { Deadlines } from '../requests/deadlines.js';
 import { downgrade } from '../requests/downgrade.js';
-import { keptValueBytes } from '../requests/kept-values.js';
 import type { LeaderCalls } from '../requests/leader-calls.js';
 import type { LeaseKeeper } from '../requests/lease-keeper.js';
 import { moveLeader } from '../requests/move-leader.js';
@@ -53,6 +52,7 @@ import { RangeRead, TxnRead } from '../requests/range-read.js';
 import { TimedRead } from '../requests/read-times.js';
 import type { Reads } from '../requests/reads.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
+import { deleteBytes, txnBytes } from '../requests/write-size.js';
 import { AlarmAction } from '../state/alarms.js';
 import type { Applier } from '../state/applier.js';
 import { memberFromWire } from '../state/member-record.js';
@@ -194,22 +194,21 @@ export class Member implements MemberApi, MemberEvents {
     this.#proposer.propose(InternalKind.PUT, raw, done, ctx);
   }
 
-  deleteRange(_req: DeleteRangeRequest, raw: Buffer, ctx: CallContext, done: Completion<DeleteRangeResult>): void {
+  deleteRange(req: DeleteRangeRequest, raw: Buffer, ctx: CallContext, done: Completion<DeleteRangeResult>): void {
+    if (!this.#fits(deleteBytes(req, this.inside.mvcc))) return done.fail(refusal('ERR_WRITE_TOO_LARGE'));
     this.#proposer.propose(InternalKind.DELETE_RANGE, raw, done, ctx);
   }
 
   txn(req: TxnRequest, raw: Buffer, ctx: CallContext, done: Completion<TxnResult>): void {
-    if (!this.#fitsBudget(req)) return done.fail(refusal('ERR_WRITE_TOO_LARGE'));
+    if (!this.#fits(txnBytes(req, this.inside.mvcc))) return done.fail(refusal('ERR_WRITE_TOO_LARGE'));
     if (!isTxnReadonly(req)) return this.#proposer.propose(InternalKind.TXN, raw, done, ctx);
     const timed = new TimedRead(this.#services.counting.readTimes, req, ctx, done);
     this.#reads.read(new TxnRead(this.inside.mvcc, req, timed, ctx, this.#gate), isTxnSerializable(req));
   }
 
   /** This is decided before the proposal, since every member must apply what is in the log, and again after each restart. */
-  #fitsBudget(req: TxnRequest): boolean {
-    const { budget, shares } = this.memory;
-    if (budget === 0) return true;
-    return keptValueBytes(req, this.inside.mvcc) <= Math.max(shares.proposals, 2 * this.config.maxRequestBytes);
+  #fits(writtenBytes: number): boolean {
+    return writtenBytes <= Math.max(this.memory.shares.oneWrite, 2 * this.config.maxRequestBytes);
   }
 
   compact(_req: CompactionRequest, raw: Buffer, ctx: CallContext, done: Completion<{ revision: number }>): void {
