@@ -1,12 +1,16 @@
 import { Rng } from '../../base/util/rng.js';
 import {
+  DeleteRangeRequest,
   KV,
   Lease,
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
+  makeRequestOp,
   makeWatchRequest,
+  OpKind,
   PutRequest,
   RangeRequest,
+  TxnRequest,
   Watch,
   WatchCreateRequest,
   WatchKind,
@@ -85,10 +89,21 @@ class Drill {
       'lists that are not read': () => this.#frozenLists(),
       'a watch that is not read': () => this.#frozenWatch(),
       'a burst of renewals': () => this.#renewals(),
+      'one value for many watchers': () => this.#manyWatchers(),
+      'a transaction that writes and lists': () => this.#writeAndList(),
+    };
+    // These leave no keys, so they come last.
+    const deletions: Record<string, () => void> = {
+      'a delete with previous values': () => this.#deleteWithPreviousValues(),
+      'a delete under a watch': () => this.#deleteUnderWatch(),
+      'a watcher that catches up on a delete': () => this.#catchUp(),
     };
     this.#start();
     this.#step('a burst of writes', () => this.#mustSucceed(this.#write(DATA_BYTES, 'k')));
-    const drawn = this.#rng.shuffle(Object.entries(pressures)).slice(0, 3);
+    const drawn = [
+      ...this.#rng.shuffle(Object.entries(pressures)).slice(0, 3),
+      this.#rng.pick(Object.entries(deletions)),
+    ];
     for (const [name, press] of drawn) this.#step(name, press);
   }
 
@@ -127,6 +142,7 @@ class Drill {
   #frozenLists(): void {
     for (let i = 0; i < 20; i++) this.#connect().call(KV.Range.path, RangeRequest.encode(ALL), false);
     this.#watchMemory(200);
+    this.#mustSucceed([this.#connect().call(KV.Range.path, RangeRequest.encode({ ...ALL, limit: 20 }))], 5 * PROMPT_MS);
   }
 
   #frozenWatch(): void {
@@ -140,6 +156,40 @@ class Drill {
   /** One at a time, the renewals would take a round trip between members each. */
   #renewals(): void {
     this.#mustRenew(this.#connect(), 200, (50 * 2 * PEER_US) / 1000);
+  }
+
+  #manyWatchers(): void {
+    const client = this.#connect();
+    const watches = Array.from({ length: 40 }, () => this.#watch(client, { key: 'one' }, false));
+    this.#cluster.run(PROMPT_MS, () => watches.every((watch) => watch.messages > 0));
+    const put = PutRequest.encode({ key: 'one', value: Buffer.alloc(120_000, 'v') });
+    this.#mustSucceed([this.#connect().call(KV.Put.path, put)]);
+  }
+
+  #writeAndList(): void {
+    const put = makeRequestOp(OpKind.PUT, PutRequest.make({ key: 'one' }));
+    const success = [put, makeRequestOp(OpKind.RANGE, RangeRequest.make(ALL))];
+    this.#connect().call(KV.Txn.path, TxnRequest.encode({ success }), false);
+    this.#watchMemory(200);
+  }
+
+  #deleteWithPreviousValues(): void {
+    this.#connect().call(KV.DeleteRange.path, DeleteRangeRequest.encode({ ...ALL, prevKv: true }), false);
+    this.#watchMemory(200);
+  }
+
+  #deleteUnderWatch(): void {
+    const watch = this.#watch(this.#connect(), { ...ALL, prevKv: true }, this.#rng.chance(1, 2));
+    this.#cluster.run(PROMPT_MS, () => watch.messages > 0);
+    this.#deleteAll();
+    this.#watchMemory(200);
+  }
+
+  #catchUp(): void {
+    this.#deleteAll();
+    const startRevision = this.#node.member?.revision ?? 0;
+    this.#watch(this.#connect(), { ...ALL, startRevision, prevKv: true }, this.#rng.chance(1, 2));
+    this.#watchMemory(200);
   }
 
   // --- requests ---
@@ -158,6 +208,10 @@ class Drill {
     return Array.from({ length: bytes / this.#value.length }, (_, i) =>
       (clients[i % 4] as SimH2Client).call(KV.Put.path, PutRequest.encode({ key: prefix + i, value: this.#value })),
     );
+  }
+
+  #deleteAll(): void {
+    this.#mustSucceed([this.#connect().call(KV.DeleteRange.path, DeleteRangeRequest.encode(ALL))]);
   }
 
   #watch(client: SimH2Client, create: Partial<WatchCreateRequest>, isRead: boolean): H2Call {
