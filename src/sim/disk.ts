@@ -1,5 +1,5 @@
 import { assert } from '../base/util/assert.js';
-import type { BulkFile, Disk, DiskFile, IoCallback, IoError, LockMode, Unlock } from '../base/util/env.js';
+import type { BulkFile, Disk, DiskFile, FileIdentity, IoCallback, IoError, LockMode, Unlock } from '../base/util/env.js';
 import type { Rng } from '../base/util/rng.js';
 import type { CrashMode, SetFault, SimDiskOptions } from './disk-faults.js';
 import { diskDefaults } from './disk-faults.js';
@@ -52,6 +52,8 @@ export class SimDisk implements Disk, FileDisk {
   readonly locked = new Set<string>();
   /** Files that the running process has locked. */
   #held = new Set<string>();
+  /** One for all files. A power cut changes its mount. */
+  #identity: FileIdentity = { inode: '1', createdAt: '', mount: '1' };
   /** Counters for tests and coverage. */
   readonly stats = { writes: 0, syncs: 0, dirSyncs: 0, faults: 0, crashes: 0 };
 
@@ -74,6 +76,7 @@ export class SimDisk implements Disk, FileDisk {
     this.#bulkFiles = new Map();
     this.#held = new Set();
     if (mode === 'process') return;
+    this.#identity = { ...this.#identity, mount: `${this.#identity.mount}+` };
     const sectorBytes = this.#rng.chance(1, 2) ? 512 : 4096;
     const pick = (): PowerCut => (mode === 'mixed' ? this.#rng.pick(POWER_CUTS) : mode);
     SimDir.powerCut(this.#root, pick, this.#rng, sectorBytes);
@@ -164,6 +167,25 @@ export class SimDisk implements Disk, FileDisk {
   size(path: string): number {
     const node = this.#find(path);
     return node === undefined ? -1 : node instanceof SimInode ? node.length : 4096;
+  }
+
+  identify(): FileIdentity {
+    return this.#identity;
+  }
+
+  /** Takes all that another disk's readers see now. A clone of the whole disk keeps the inodes, and a copy of its files does not. */
+  copyFrom(other: SimDisk, kind: 'files' | 'disks', dir = ''): void {
+    this.#identity = { ...other.#identity, mount: 'copy', ...(kind === 'files' ? { inode: 'copy' } : {}) };
+    for (const path of other.list(dir || '/').map((name) => `${dir}/${name}`)) {
+      if (other.isDirectory(path)) {
+        this.mkdirp(path);
+        this.copyFrom(other, kind, path);
+      } else {
+        const file = this.open(path, { create: true });
+        file.writeSync(0, other.read(path, 0, other.size(path)));
+        file.close();
+      }
+    }
   }
 
   isDirectory(path: string): boolean {

@@ -12,7 +12,7 @@ import type { SimDiskOptions } from './disk-faults.js';
 import type { Engine, SimTimer } from './engine.js';
 import { Incarnation } from './engine.js';
 import type { SimNet } from './net.js';
-import { SimObjects } from './objects.js';
+import { SimObjects, simPacker, WALL_START } from './objects.js';
 import type { SimLevelOptions } from './store.js';
 import { SimLevel } from './store.js';
 
@@ -25,6 +25,8 @@ export interface NodeOptions {
   readonly store?: Partial<SimLevelOptions>;
   /** Destination of backups, whatever their URL. Default: one of its own. */
   readonly objects?: SimObjects;
+  /** Name under which the destination of backups knows this machine. Default: the member's. */
+  readonly machine?: string;
 }
 
 /** Duration from which an operation of the disk counts as a stall. */
@@ -269,7 +271,7 @@ export class SimNode {
     return {
       clock: {
         now: () => this.#localUs() / 1000,
-        wall: () => 1_700_000_000_000 + this.wallOffsetMs + Math.floor(engine.now / 1000),
+        wall: () => WALL_START + this.wallOffsetMs + Math.floor(engine.now / 1000),
       },
       timers: {
         set: (delayMs, fn) => life.schedule((delayMs * 1e9) / (1_000_000 + this.#driftPpm), fn),
@@ -283,9 +285,11 @@ export class SimNode {
       crypto: simCrypto(this.#rng.split(`secrets ${this.#lives}`), (us, fn) => life.schedule(us, fn)),
       log: this.#logger.with({ member: this.name }),
       openObjects: () =>
-        (this.#options.objects ?? new SimObjects(engine, this.#rng.split('objects'))).open(this.name, (us, fn) =>
-          life.schedule(us, fn),
+        (this.#options.objects ?? new SimObjects(engine, this.#rng.split('objects'))).open(
+          { machine: this.#options.machine ?? this.name, isAlive: () => life.alive },
+          (us, fn) => life.schedule(us, fn),
         ),
+      packer: simPacker((us, fn) => life.schedule(us, fn)),
       fatal: (err) => this.#died(life, err),
     };
   }

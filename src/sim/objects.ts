@@ -1,5 +1,7 @@
+import { assert } from '../base/util/assert.js';
 import type { IoCallback } from '../base/util/env.js';
 import type { ObjectStore } from '../base/util/object-store.js';
+import type { ByteSource, Packer } from '../base/util/packer.js';
 import type { Rng } from '../base/util/rng.js';
 import type { Engine } from './engine.js';
 
@@ -17,14 +19,36 @@ export const TROUBLES: readonly Trouble[] = ['fails', 'full', 'hangs', 'loses-an
 /** Time limit of a call. The real ones are longer than a run. */
 export const OBJECTS_LIMIT_MS = 6000;
 
+/** Unix time at the start of a run, by a clock that is right. */
+export const WALL_START = 1_700_000_000_000;
+
+/** The process that has opened the destination. */
+export interface Caller {
+  readonly machine: string;
+  isAlive(): boolean;
+}
+
+/** Leaves bytes as they are, since the real packer's output depends on the version of Node. */
+export function simPacker(schedule: (delayUs: number, fn: () => void) => void): Packer {
+  const pass = (source: ByteSource, keys: readonly string[]): ByteSource => {
+    assert(keys.length === 0, 'the simulator does not encrypt');
+    return (done) => schedule(50, () => source((err, bytes) => done(err, bytes && Buffer.from(bytes))));
+  };
+  return { pack: pass, unpack: pass };
+}
+
 /** The destination of backups that all machines share. A call takes effect even if its process has died meanwhile. */
 export class SimObjects {
   readonly objects: Map<string, Buffer> = new Map();
+  /** Time of each object's last write, by the destination's clock. */
+  readonly #modifiedAt = new Map<string, number>();
+  /** Error of the destination's clock in ms. May jump. */
+  wallOffsetMs = 0;
   /** Trouble of each machine's calls, or under `*` of all. It hits `percent` of them. */
   readonly troubles = new Map<string, { readonly kind: Trouble; readonly percent: number }>();
   readonly calls = { put: 0, upload: 0, read: 0, list: 0, delete: 0 };
   /** Called when an object has been stored or deleted. */
-  onChange: ((name: string) => void) | null = null;
+  onChange: ((name: string, caller: Caller) => void) | null = null;
   readonly #engine: Engine;
   readonly #rng: Rng;
 
@@ -34,10 +58,10 @@ export class SimObjects {
   }
 
   /** @param schedule runs a function in the calling process after some µs */
-  open(machine: string, schedule: (delayUs: number, fn: () => void) => void): ObjectStore {
+  open(caller: Caller, schedule: (delayUs: number, fn: () => void) => void): ObjectStore {
     let isClosed = false;
     const call = <T>(isWrite: boolean, effect: () => T, none: T, done: (err: Error | null, value: T) => void): void => {
-      const trouble = this.troubles.get(machine) ?? this.troubles.get('*');
+      const trouble = this.troubles.get(caller.machine) ?? this.troubles.get('*');
       const kind = trouble !== undefined && this.#rng.chance(trouble.percent, 100) ? trouble.kind : null;
       const delayUs = kind === 'slow' ? this.#rng.between(200_000, 4_000_000) : this.#rng.between(200, 20_000);
       const answer = (afterUs: number, err: Error | null, value: T): void =>
@@ -56,7 +80,9 @@ export class SimObjects {
       const effect = (): void => {
         if (bytes === null) this.objects.delete(name);
         else this.objects.set(name, bytes);
-        this.onChange?.(name);
+        // As in S3, times are whole seconds.
+        this.#modifiedAt.set(name, WALL_START + this.wallOffsetMs + 1000 * Math.floor(this.#engine.now / 1e6));
+        this.onChange?.(name, caller);
       };
       call(bytes !== null, effect, undefined, (err) => done(err));
     };
@@ -95,7 +121,11 @@ export class SimObjects {
             .filter((name) => name.startsWith(prefix) && name > (page?.after ?? ''))
             .sort()
             .slice(0, page?.limit)
-            .map((name) => ({ name, size: (this.objects.get(name) as Buffer).length }));
+            .map((name) => ({
+              name,
+              size: (this.objects.get(name) as Buffer).length,
+              modifiedAt: this.#modifiedAt.get(name) ?? 0,
+            }));
         call(false, effect, [], done);
       },
       delete: (name, done) => {

@@ -130,6 +130,14 @@ export class SimLevel implements KvStores {
     });
   }
 
+  /** Takes the stores of a machine whose disk was copied to this one's. */
+  copyFrom(other: SimLevel): void {
+    this.#tokens = other.#tokens;
+    for (const [token, folder] of other.#folders) {
+      this.#folders.set(token, { tables: rowsOf(folder), logs: [], deleted: new Set(folder.deleted) });
+    }
+  }
+
   /** Simulates a power cut: processes end, and of unsynced data a random part survives. */
   crash(): void {
     this.kill();

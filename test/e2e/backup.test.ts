@@ -1,18 +1,29 @@
-/** The whole way of a backup: three members under load, a real S3 server, and a restore into Keel and into etcd. */
-import { mkdtempSync, rmSync } from 'node:fs';
+/** The whole way of a backup: three members under load, encryption, a real S3 server, and a restore into Keel and into etcd. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { findProgram, KEEL_PROGRAM } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import { runKeelctl, runProgram } from '../support/ctl.js';
 import { describeIsolated } from '../support/isolated.js';
+import { ApiServer } from '../support/kube-apiserver.js';
 import { ACCESS_KEY, BUCKET, SECRET_KEY, startSeaweedfs } from '../support/seaweedfs.js';
 import { needs } from '../support/tiers.js';
 
 const URL = `s3://${BUCKET}/cluster`;
 const WAIT = { timeout: 120_000, interval: 100 };
 const KEELUTL = join(dirname(KEEL_PROGRAM), 'keelutl.js');
+
+const SECRETS = '/api/v1/namespaces/kube-system/secrets';
+const SECRET = { metadata: { name: 's' }, data: { password: 'aHVudGVyMg==' } };
+
+async function withApiServer(cluster: Cluster, work: (api: ApiServer) => Promise<void>): Promise<void> {
+  const api = await ApiServer.start(cluster.endpoints, ['--etcd-compaction-interval=0']);
+  await work(api).finally(() => api.stop());
+}
 
 async function ctl(cluster: Cluster, ...args: string[]): Promise<string> {
   const endpoints = cluster.endpoints.join(',');
@@ -26,6 +37,13 @@ async function stateOf(cluster: Cluster) {
   expect(hash.ok).toBe(true);
   const [users, roles] = [await ctl(cluster, 'user', 'list'), await ctl(cluster, 'role', 'list')];
   return { hash, users, roles, leases: await ctl(cluster, 'lease', 'list') };
+}
+
+function backedUp(cluster: Cluster, revision: number): Promise<void> {
+  return vi.waitFor(async () => {
+    const metrics = await (await fetch(`http://${cluster.member(await cluster.leader()).endpoint}/metrics`)).text();
+    expect(Number(/^keel_backup_revision (\d+)$/m.exec(metrics)?.[1])).toBeGreaterThanOrEqual(revision);
+  }, WAIT);
 }
 
 /** Writes through every member until `stop` is called. */
@@ -47,7 +65,7 @@ function startLoad(cluster: Cluster) {
   return load;
 }
 
-describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7'), () => {
+describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7', 'kube-apiserver'), () => {
   test('has the state before a deletion when two leaders were killed and all members are gone', {
     timeout: 800_000,
   }, async () => {
@@ -61,20 +79,19 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7'), (
       return out;
     };
     const keelutl = (...args: string[]) => run(process.execPath, KEELUTL, ...args);
+    const identity = await generateIdentity();
+    const key = join(dir, 'key');
+    writeFileSync(key, identity);
     const cluster = await Cluster.start({
       kind: 'keel',
-      keelFlags: ['--backup-url', URL],
+      keelFlags: ['--backup-url', URL, '--backup-encrypt-to', await identityToRecipient(identity)],
       env: s3.env,
       electionMs: 2000,
       lossyDisk: true,
     });
     onTestFinished(() => cluster.dispose());
-    const backedUp = (revision: number) =>
-      vi.waitFor(async () => {
-        const metrics = await (await fetch(`http://${cluster.member(await cluster.leader()).endpoint}/metrics`)).text();
-        expect(Number(/^keel_backup_revision (\d+)$/m.exec(metrics)?.[1])).toBeGreaterThanOrEqual(revision);
-      }, WAIT);
-    await backedUp(1);
+    await backedUp(cluster, 1);
+    await withApiServer(cluster, async (api) => expect((await api.call('POST', SECRETS, SECRET)).status).toBe(201));
 
     const load = startLoad(cluster);
     onTestFinished(load.stop);
@@ -112,14 +129,14 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7'), (
     const time = new Date();
     const recorded = await stateOf(cluster);
     await ctl(cluster, 'del', '--prefix', '/app/');
-    await backedUp(revision + 1);
+    await backedUp(cluster, revision + 1);
     logs.push(...cluster.members.map((member) => member.process.log()));
     await cluster.dispose();
 
     for (const secret of [ACCESS_KEY, SECRET_KEY]) expect(logs.join()).not.toContain(secret);
-    expect(await keelutl('backup', 'verify', URL)).toContain(`revisions 1 to ${revision + 1},`);
+    expect(await keelutl('backup', 'verify', URL, '-i', key)).toContain(`revisions 1 to ${revision + 1},`);
     const file = join(dir, 'before.db');
-    expect(await keelutl('backup', 'export', URL, file, '--time', time.toISOString())).toContain(
+    expect(await keelutl('backup', 'export', URL, file, '-i', key, '--time', time.toISOString())).toContain(
       `revision ${revision} `,
     );
     for (const kind of ['keel', 'etcd'] as const) {
@@ -139,6 +156,60 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7'), (
       await (kind === 'keel' ? keelutl(...args) : run(join(dirname(findProgram('etcd-3.7')!), 'etcdutl'), ...args));
       await restored.restart('m1');
       expect(await stateOf(restored), kind).toEqual(recorded);
+      if (kind === 'etcd') continue;
+      await withApiServer(restored, async (api) =>
+        expect((await api.call('GET', `${SECRETS}/s`)).body).toMatchObject(SECRET),
+      );
     }
   });
+});
+
+test('a rolling upgrade from Keel 0.3.0 leaves no gap, and the old files give the same hash as before', {
+  ...needs('keel-0.3.0'),
+  timeout: 400_000,
+}, async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-backup-'));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  const url = pathToFileURL(join(dir, 'backup')).href;
+  const old = findProgram('keel-0.3.0')!;
+  const run = async (keelutl: string, ...args: string[]): Promise<string> => {
+    const { code, out, err } = await runProgram(process.execPath, { args: [keelutl, ...args] }, 120_000);
+    expect(code, err).toBe(0);
+    return out;
+  };
+  const hashOf = async (keelutl: string, revision: number, name: string): Promise<string> => {
+    await run(keelutl, 'backup', 'export', url, join(dir, name), `--revision=${revision}`);
+    return run(KEELUTL, 'hashkv', join(dir, name));
+  };
+  const cluster = await Cluster.create({ kind: 'keel', keelFlags: ['--backup-url', url], electionMs: 2000 });
+  onTestFinished(() => cluster.dispose());
+  for (const { process } of cluster.members) process.spec.program = old;
+  await cluster.restart('m1', 'm2', 'm3');
+  const put = async () => JSON.parse(await ctl(cluster, 'put', 'k', 'v', '-w', 'json')).header.revision as number;
+  await backedUp(cluster, 1);
+  const before = await put();
+  await backedUp(cluster, before);
+  const recorded = await hashOf(`${old}utl`, before, 'old.db');
+
+  const load = startLoad(cluster);
+  onTestFinished(load.stop);
+  // The leader goes second, so that an old member leads a new one, and maybe the other way round.
+  const leader = await cluster.leader();
+  const [first, last] = cluster.members.filter(({ name }) => name !== leader);
+  for (const member of [first!, cluster.member(leader), last!]) {
+    await cluster.stop(member.name);
+    member.process.spec.program = KEEL_PROGRAM;
+    await cluster.restart(member.name);
+  }
+  await load.stop();
+  const after = await put();
+  await backedUp(cluster, after);
+  await cluster.dispose();
+  expect(await run(KEELUTL, 'backup', 'verify', url)).toMatch(
+    /^history \S+: no file .*\n.*\n {2}revisions 1 to \d+, .*\n$/,
+  );
+  expect(await hashOf(KEELUTL, before, 'new.db')).toBe(recorded);
+  expect(await run(KEELUTL, 'backup', 'export', url, join(dir, 'last.db'), `--revision=${after}`)).toContain(
+    `revision ${after} `,
+  );
 });

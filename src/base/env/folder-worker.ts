@@ -122,25 +122,49 @@ export function folderWorker(load: (name: string) => unknown): void {
     }
   };
 
-  /** Adds the objects below `dir`, which is empty or ends in a slash, in the order of their names. */
-  const walk = (dir: string, prefix: string, { after, limit }: ListPage, into: StoredObject[]): void => {
-    const names: string[] = [];
+  /**
+   * Returns the first `limit` names in `dir` that sort after `after`. Those of folders end in a slash.
+   * @param holder the folder in which `after` lies, which is returned too
+   */
+  const firstNames = (dir: string, prefix: string, after: string, holder: string, limit: number): string[] => {
+    let names: string[] = [];
+    /** Once enough names are known, those behind them are dropped at once. A folder may have a million. */
+    let last: string | undefined;
     const folder = unlessMissing(() => fs.opendirSync(join(root, dir), { bufferSize: 1024 }), null);
     try {
       for (let entry = folder?.readSync(); entry; entry = folder?.readSync()) {
         if (entry.name === PARTS || entry.name === 'lost+found') continue;
-        const name = `${dir}${entry.name}${entry.isDirectory() ? '/' : ''}`;
-        if (name.startsWith(prefix) && (name > after || (entry.isDirectory() && after.startsWith(name))))
-          names.push(name);
+        const name = entry.isDirectory() ? `${entry.name}/` : entry.name;
+        if (last !== undefined && name > last) continue;
+        if (!name.startsWith(prefix) || !(name > after || name === holder)) continue;
+        if (names.push(name) < 2 * limit) continue;
+        names = names.sort().slice(0, limit);
+        last = names.at(-1);
       }
     } finally {
       folder?.closeSync();
     }
-    for (const name of names.sort()) {
-      if (into.length >= limit) return;
-      const size = name.endsWith('/') ? null : fs.statSync(join(root, name), { throwIfNoEntry: false })?.size;
-      if (size === null) walk(name, prefix, { after, limit }, into);
-      else if (size !== undefined) into.push({ name, size });
+    return names.sort().slice(0, limit);
+  };
+
+  /** Adds the objects below `dir`, which is empty or ends in a slash, in the order of their names. */
+  const walk = (dir: string, prefix: string, page: ListPage, into: StoredObject[]): void => {
+    if (page.after > dir && !page.after.startsWith(dir)) return;
+    let after = page.after.startsWith(dir) ? page.after.slice(dir.length) : '';
+    let holder = after.slice(0, after.indexOf('/') + 1);
+    // A folder may be empty and a file may be gone by now, so one batch of names may not fill the page.
+    while (into.length < page.limit) {
+      const wanted = page.limit - into.length;
+      const names = firstNames(dir, prefix.slice(dir.length), after, holder, wanted);
+      for (const name of names) {
+        if (into.length >= page.limit) return;
+        const stat = name.endsWith('/') ? null : fs.statSync(join(root, dir, name), { throwIfNoEntry: false });
+        if (stat === null) walk(dir + name, prefix, page, into);
+        else if (stat !== undefined)
+          into.push({ name: dir + name, size: stat.size, modifiedAt: Math.floor(stat.mtimeMs) });
+      }
+      if (names.length < wanted) return;
+      [after, holder] = [names.at(-1) as string, ''];
     }
   };
 

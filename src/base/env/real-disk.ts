@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
+import { hostname, uptime } from 'node:os';
 import { dirname } from 'node:path';
-import type { BulkFile, Disk, DiskFile, IoCallback, LockMode, Unlock } from '../util/env.js';
+import type { BulkFile, Disk, DiskFile, FileIdentity, IoCallback, LockMode, Unlock } from '../util/env.js';
 import { RealBulkFile } from './bulk-file.js';
 import { DiskQueue } from './disk-queue.js';
 import { lockFile } from './file-lock.js';
@@ -57,6 +58,11 @@ export class RealDisk implements Disk {
   size(path: string): number {
     const stat = fs.statSync(path, { throwIfNoEntry: false });
     return stat === undefined ? -1 : stat.size;
+  }
+
+  identify(path: string): FileIdentity {
+    const { ino, birthtimeNs, dev } = fs.statSync(path, { bigint: true });
+    return { inode: String(ino), createdAt: birthtimeNs > 0n ? String(birthtimeNs) : '', mount: `${bootId()} ${dev}` };
   }
 
   isDirectory(path: string): boolean {
@@ -131,5 +137,14 @@ export class RealDisk implements Disk {
   /** Ends the worker thread after all queued operations. Close all files before. */
   stop(cb: () => void = () => {}): void {
     this.#queue.stop(cb);
+  }
+}
+
+/** Returns a text that changes with each boot. Outside of Linux it may also change when the clock is set. */
+function bootId(): string {
+  try {
+    return fs.readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim();
+  } catch {
+    return `${hostname()} ${Math.round((Date.now() / 1000 - uptime()) / 60)}`;
   }
 }

@@ -2,7 +2,8 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import type { Clock, Env, SlowCrypto, TimerHandle, Timers } from '../util/env.js';
 import type { Logger } from '../util/log.js';
-import type { ObjectStore } from '../util/object-store.js';
+import type { ObjectStore, ObjectStoreOptions } from '../util/object-store.js';
+import type { Packer } from '../util/packer.js';
 import { Rng } from '../util/rng.js';
 import { setLongTimeout } from '../util/timeout.js';
 import { BcryptThread } from './bcrypt.js';
@@ -13,6 +14,7 @@ import type { LevelOptions } from './level-store.js';
 import { LevelStores } from './level-store.js';
 import { RealDisk } from './real-disk.js';
 import { RealNet } from './real-net.js';
+import { realPacker } from './real-packer.js';
 import { openS3 } from './s3/index.js';
 import { makeTokenSigner } from './token-signer.js';
 
@@ -73,6 +75,7 @@ export class RealEnv implements Env {
   readonly disk: RealDisk;
   readonly stores: LevelStores;
   readonly net = new RealNet();
+  readonly packer: Packer = realPacker;
   readonly log: Logger;
   readonly #fatal: (err: Error) => void;
 
@@ -103,8 +106,8 @@ export class RealEnv implements Env {
       });
   }
 
-  openObjects(url: string): ObjectStore {
-    if (url.startsWith('s3:')) return openS3(url);
+  openObjects(url: string, options: ObjectStoreOptions = {}): ObjectStore {
+    if (url.startsWith('s3:')) return openS3(url, options);
     return new FolderStore(fileURLToPath(url));
   }
 

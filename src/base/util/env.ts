@@ -1,5 +1,6 @@
 import type { Logger } from './log.js';
-import type { ObjectStore } from './object-store.js';
+import type { ObjectStore, ObjectStoreOptions } from './object-store.js';
+import type { Packer } from './packer.js';
 import type { Rng } from './rng.js';
 
 /**
@@ -20,7 +21,8 @@ export interface Env {
   readonly crypto: SlowCrypto;
   readonly log: Logger;
   /** Opens a destination of backups, whose URL has passed `flawOfBackupUrl`. The caller closes it. */
-  openObjects(url: string): ObjectStore;
+  openObjects(url: string, options?: ObjectStoreOptions): ObjectStore;
+  readonly packer: Packer;
   /** Stops the member at once, after a failed fsync or assertion. In the real environment the process exits with 1. */
   fatal(err: Error): void;
 }
@@ -95,6 +97,16 @@ export interface Disk {
   lock(path: string, mode: LockMode): Unlock | null;
   /** Says that clients depend on this thread even if the disk hangs: for a while it syncs nothing by itself. */
   keepThreadFree?(): void;
+  identify?(path: string): FileIdentity;
+}
+
+/** Tells a file from its copies, as far as the system can. */
+export interface FileIdentity {
+  readonly inode: string;
+  /** Empty if the file system does not keep it. */
+  readonly createdAt: string;
+  /** Names the device and this boot of the machine. A clone of the whole disk differs in this alone, and so does a reboot. */
+  readonly mount: string;
 }
 
 /**

@@ -19,6 +19,14 @@ export interface ObjectStore {
   close(): void;
 }
 
+export interface ObjectStoreOptions {
+  /** Values of S3's headers for server-side encryption. */
+  readonly sse?: string | undefined;
+  readonly sseKmsKeyId?: string | undefined;
+  /** If given, calls outlast some minutes in which the destination is busy or away. It is told the reason for each wait. */
+  readonly onWait?: (reason: string) => void;
+}
+
 /** Part of a list. An answer with fewer than `limit` objects is the last one. */
 export interface ListPage {
   /** Only names that sort after this one, which need not exist; empty for the first page. S3 calls it start-after. */
@@ -29,6 +37,8 @@ export interface ListPage {
 export interface StoredObject {
   readonly name: string;
   readonly size: number;
+  /** Unix time in ms of the last write, by the destination's clock. */
+  readonly modifiedAt: number;
 }
 
 /** An object that is being written front to back. It takes one call at a time, and only `abort` after a failure. */

@@ -1,4 +1,5 @@
 export * from './auth.js';
+export * from './backup.js';
 export * from './cluster.js';
 export type { AnyCodec, Codec, EnumTable, Input, Kind, MessageType, NamedField, Oneof } from './codec.js';
 export { decodeRequest } from './codec.js';

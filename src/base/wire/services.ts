@@ -1,4 +1,5 @@
 import * as auth from './auth.js';
+import { BackupNowRequest, BackupNowResponse } from './backup.js';
 import * as cluster from './cluster.js';
 import type { Codec } from './codec.js';
 import { CompactionRequest, CompactionResponse } from './compaction.js';
@@ -165,6 +166,7 @@ export const Health = service('grpc.health.v1.Health', {
 
 export const Keel = service('keelpb.Keel', {
   Top: unary(TopRequest, TopResponse, '/v3/keel/top'),
+  BackupNow: unary(BackupNowRequest, BackupNowResponse),
 });
 
 /** Every rpc, in the order of the .proto files. */

@@ -1,6 +1,7 @@
 import { API_VERSION, PROGRAM, VERSION } from './about.js';
 import type { Command } from './command.js';
 import { AUTH } from './commands/auth.js';
+import { BACKUP } from './commands/backup.js';
 import { completionOf } from './commands/completion.js';
 import { DOWNGRADE } from './commands/downgrade.js';
 import { DEFRAG, ENDPOINT } from './commands/endpoint.js';
@@ -37,7 +38,18 @@ const OPTIONS: Command = {
 
 const GROUPS = {
   'Key-value commands': [GET, PUT, DEL, TXN, COMPACTION, WATCH, LEASE],
-  'Cluster maintenance commands': [ALARM, DEFRAG, DOWNGRADE, ENDPOINT, MOVE_LEADER, MEMBER, SNAPSHOT, TOP, USAGE],
+  'Cluster maintenance commands': [
+    ALARM,
+    BACKUP,
+    DEFRAG,
+    DOWNGRADE,
+    ENDPOINT,
+    MOVE_LEADER,
+    MEMBER,
+    SNAPSHOT,
+    TOP,
+    USAGE,
+  ],
   'Concurrency commands': [LOCK, ELECT],
   'Authentication commands': [AUTH, USER, ROLE],
   'Utility commands': [VERSION_COMMAND, MAKE_MIRROR, CHECK, completionOf(PROGRAM), OPTIONS, HELP],

@@ -6,6 +6,7 @@ import { readText } from '../../base/util/text-file.js';
 import type { Flag, Note, Parsed } from './flag-set.js';
 import { defaults, FlagError } from './flag-set.js';
 import type { FlagValue } from './flag-value.js';
+import { parseValue } from './flag-value.js';
 
 const LOADED =
   'loaded server configuration, other configuration command line flags and environment variables will be ignored if provided';
@@ -149,6 +150,7 @@ function convert(flag: Flag, key: string, value: unknown): FlagValue {
       if (typeof value !== 'boolean') throw mismatch(key, value, 'bool');
       return value;
     case 'duration':
+      if (flag.takesDays && typeof value === 'string') return durationOf(flag, value);
       return integer(key, value, 'time.Duration') / 1e6;
     case 'size': {
       const bytes = parseByteSize(String(value));
@@ -163,6 +165,14 @@ function convert(flag: Flag, key: string, value: unknown): FlagValue {
       if (number < 0) throw mismatch(key, value, 'uint');
       return number;
     }
+  }
+}
+
+function durationOf(flag: Flag, text: string): FlagValue {
+  try {
+    return parseValue(flag, text);
+  } catch {
+    throw new FlagError(`${flag.name} must be a duration such as 36h or 7d, not ${JSON.stringify(text)}`);
   }
 }
 

@@ -19,6 +19,8 @@ export interface Flag {
   readonly choices?: readonly string[];
   /** The values of a flag that is given twice are joined by a comma. Otherwise the last one counts. */
   readonly repeats?: boolean;
+  /** The duration may begin with days, as in `7d` or `1d12h`, and may be text in a configuration file. */
+  readonly takesDays?: boolean;
   /** Field of the member's configuration that takes the value as it is. */
   readonly config?: string;
   /** Option of startMember that takes the value as it is. */
@@ -48,7 +50,9 @@ export function parseValue(flag: Flag, text: string): FlagValue {
     case 'milliseconds':
       return parseInteger(text, /^/);
     case 'duration': {
-      const ms = parseDurationMs(text);
+      const ms = parseDurationMs(
+        flag.takesDays ? text.replace(/^(\d+(?:\.\d+)?)d/, (_, days) => `${24 * days}h`) : text,
+      );
       if (typeof ms === 'string') throw new Error('parse error');
       return ms;
     }

@@ -1,16 +1,10 @@
+import { readFileSync } from 'node:fs';
 import type { RealEnv } from '../../base/env/real-env.js';
+import { findBadIdentity } from '../../base/env/real-packer.js';
 import { flawOfBackupUrl } from '../../base/util/backup-url.js';
 import { isoTime } from '../../base/util/iso-time.js';
-import type { ObjectStore } from '../../base/util/object-store.js';
-import type { Catalog, Range, Task } from '../../store/embed/offline.js';
-import {
-  missingFiles,
-  rangesOf,
-  readCatalogs,
-  restorableText,
-  runTask,
-  verifyHistory,
-} from '../../store/embed/offline.js';
+import type { Archive, Catalog, Range, Task } from '../../store/embed/offline.js';
+import { rangeText, readCatalogs, runTask, verifyHistory } from '../../store/embed/offline.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
 import { formatBytes } from '../ctl/format-bytes.js';
@@ -19,62 +13,91 @@ import type { Output } from '../ctl/printers/output.js';
 import { Printer } from '../ctl/printers/printer.js';
 import { Progress } from '../ctl/progress.js';
 import { done, withEnv } from './env.js';
+import { reason } from './file.js';
 
 export function finish<T>(task: Task<T>): Promise<T> {
   return done<T>((cb) => runTask(task, cb));
 }
 
+/** An open backup, with the histories that the command is to work on. */
+export interface OpenBackup {
+  readonly env: RealEnv;
+  readonly url: string;
+  readonly archive: Archive;
+  readonly catalogs: readonly Catalog[];
+}
+
 /**
- * Gives `work` the histories at a URL, or the one that `chosen` names.
+ * Gives `work` the histories at a URL, or the one that --history names.
  * @throws Fail if there is none
  */
-export function withBackup(
+export async function withBackup(
+  { flags, io }: Context,
   url: string,
-  chosen: string,
-  work: (catalogs: Catalog[], store: ObjectStore, env: RealEnv) => Promise<void>,
+  work: (backup: OpenBackup) => Promise<void>,
 ): Promise<void> {
   const flaw = flawOfBackupUrl(url);
   if (flaw !== null) throw badArgs(`the URL of a backup ${flaw}`);
-  return withEnv(async (env) => {
-    const store = env.openObjects(url);
+  const chosen = flags.changed('history') ? flags.string('history') : '';
+  const identities = flags.changed('identity') ? await Promise.all(flags.strings('identity').map(readIdentities)) : [];
+  let warnedAt = Number.NEGATIVE_INFINITY;
+  const onWait = (why: string): void => {
+    if (performance.now() - warnedAt < 30_000) return;
+    warnedAt = performance.now();
+    io.err(`Warning: ${why}; trying again\n`);
+  };
+  await withEnv(async (env) => {
+    const store = env.openObjects(url, { onWait });
     try {
-      const all = await finish(readCatalogs(store));
-      if (all.length === 0) throw new Fail(Exit.ERROR, `${url} has no backup; give the --backup-url of the members`);
-      const catalogs = all.filter(({ history }) => chosen === '' || history === chosen);
-      if (catalogs.length === 0)
+      const catalogs = await finish(readCatalogs(store, chosen));
+      if (catalogs.length === 0) {
+        const all = await finish(readCatalogs(store));
+        if (all.length === 0) throw new Fail(Exit.ERROR, `${url} has no backup; give the --backup-url of the members`);
         throw new Fail(Exit.ERROR, `${url} has no history ${chosen}. It has:\n${listText(all)}`.trimEnd());
-      await work(catalogs, store, env);
+      }
+      await work({ env, url, catalogs, archive: { store, packer: env.packer, identities: identities.flat() } });
     } finally {
       store.close();
     }
   });
 }
 
-/** Runs `backup list`, which reads names alone. */
-export async function runList({ flags, io }: Context, args: string[]): Promise<void> {
-  if (args.length !== 1) throw badArgs('backup list requires exactly one argument, the URL');
-  const printer = new Printer(flags.string('write-out'), false, io);
-  await withBackup(args[0]!, '', async (catalogs) => {
-    printer.print(LIST, catalogs);
-    for (const problem of catalogs.flatMap(missingFiles)) io.err(`Warning: ${problem}\n`);
-  });
+/** Reads a file of age-keygen. Its lines are never quoted in an error. */
+async function readIdentities(path: string): Promise<string[]> {
+  let lines: string[];
+  try {
+    lines = readFileSync(path, 'utf8')
+      .split('\n')
+      .map((line) => line.trim());
+  } catch (err) {
+    throw badArgs(`--identity must name a file with a secret key, and that file cannot be read: ${reason(err)}`);
+  }
+  const keys = lines.filter((line) => line !== '' && !line.startsWith('#'));
+  if (keys.length > 0 && (await findBadIdentity(keys)) < 0) return keys;
+  throw badArgs(
+    `--identity ${path} must have secret keys in the age format, which begin with AGE-SECRET-KEY-, and nothing else`,
+  );
 }
 
-function bytesOf({ snapshots, logs }: Catalog): number {
-  return [...snapshots, ...logs].reduce((sum, file) => sum + file.size, 0);
+/** Runs `backup list`, which reads names alone. */
+export async function runList(context: Context, args: string[]): Promise<void> {
+  const { flags, io } = context;
+  if (args.length !== 1) throw badArgs('backup list requires exactly one argument, the URL');
+  const printer = new Printer(flags.string('write-out'), false, io);
+  await withBackup(context, args[0]!, async ({ catalogs }) => {
+    printer.print(LIST, catalogs);
+    for (const problem of catalogs.flatMap(({ problems }) => problems)) io.err(`Warning: ${problem}\n`);
+  });
 }
 
 export function listText(catalogs: readonly Catalog[]): string {
   const lines = catalogs.flatMap((catalog) => [
-    `history ${catalog.history} (snapshots: ${catalog.snapshots.length}, log files: ${catalog.logs.length}, ${formatBytes(bytesOf(catalog))})`,
-    ...rangesOf(catalog).flatMap(({ from, to }, i, ranges) => {
+    `history ${catalog.history} (snapshots: ${catalog.snapshots.length}, log files: ${catalog.logFiles}, ${formatBytes(catalog.bytes)})`,
+    ...catalog.ranges.flatMap(({ from, to }, i, ranges) => {
       const before = ranges[i - 1]?.to;
       const gap =
         before && `  gap after revision ${before.revision}, from ${isoTime(before.time)} to ${isoTime(from.time)}`;
-      return [
-        ...(gap ? [gap] : []),
-        `  revisions ${from.revision} to ${to.revision}, from ${isoTime(from.time)} to ${isoTime(to.time)}`,
-      ];
+      return [...(gap ? [gap] : []), `  ${rangeText({ from, to })}`];
     }),
   ]);
   return lines.map((line) => `${line}\n`).join('');
@@ -94,35 +117,43 @@ const LIST: Output<readonly Catalog[]> = {
   rows: (catalogs) => ({
     header: ['history', 'first revision', 'last revision', 'first time', 'last time'],
     rows: catalogs.flatMap((catalog) =>
-      rangesOf(catalog).map((range) => [catalog.history, ...Object.values(rangeFields(range)).map(String)]),
+      catalog.ranges.map((range) => [catalog.history, ...Object.values(rangeFields(range)).map(String)]),
     ),
   }),
   json: (catalogs) => {
     const histories = catalogs.map((catalog) => ({
       history: catalog.history,
       snapshots: catalog.snapshots.length,
-      logFiles: catalog.logs.length,
-      bytes: bytesOf(catalog),
-      ranges: rangesOf(catalog).map(rangeFields),
+      logFiles: catalog.logFiles,
+      bytes: catalog.bytes,
+      ranges: catalog.ranges.map(rangeFields),
     }));
     return new Json(JSON.stringify(histories));
   },
 };
 
 /** Runs `backup verify`. @throws Fail if a file is missing or damaged */
-export async function runVerify({ flags, io }: Context, args: string[]): Promise<void> {
+export async function runVerify(context: Context, args: string[]): Promise<void> {
+  const { io } = context;
   if (args.length !== 1) throw badArgs('backup verify requires exactly one argument, the URL');
-  await withBackup(args[0]!, flags.string('history'), async (catalogs, store) => {
+  await withBackup(context, args[0]!, async ({ catalogs, archive }) => {
     const progress = new Progress(io);
     let count = 0;
     for (const catalog of catalogs) {
-      const total = bytesOf(catalog);
       let bytes = 0;
-      const onRead = (more: number): void => progress.show('Verifying', (bytes += more), total, formatBytes);
-      const { problems, intact } = await finish(verifyHistory(store, catalog, onRead)).finally(() => progress.clear());
+      const onRead = (more: number): void => progress.show('Verifying', (bytes += more), catalog.bytes, formatBytes);
+      const { checked, unopenedFiles } = await finish(verifyHistory(archive, catalog, onRead)).finally(() =>
+        progress.clear(),
+      );
+      const { problems, restorableText } = checked;
       const verdict =
         problems.length === 0 ? ' no file is missing or damaged' : problems.map((text) => `\n  ${text}`).join('');
-      io.out(`history ${catalog.history}:${verdict}\n${restorableText(intact)}\n`);
+      io.out(`history ${catalog.history}:${verdict}\n${restorableText}\n`);
+      if (unopenedFiles > 0) {
+        io.err(
+          `Warning: ${unopenedFiles} encrypted files were checked by their checksums alone; give --identity to test the key too\n`,
+        );
+      }
       count += problems.length;
     }
     if (count > 0) throw new Fail(Exit.ERROR, `files of the backup are missing or damaged (problems: ${count})`);

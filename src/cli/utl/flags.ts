@@ -1,5 +1,6 @@
 import { memberDefaults } from '../../store/embed/start-options.js';
 import { flag } from '../ctl/flags.js';
+import { GLOBAL_FLAGS } from '../ctl/globals.js';
 
 const { name: NAME, advertisePeerUrls, initialClusterToken } = memberDefaults();
 const PEER_URL = advertisePeerUrls.join();
@@ -16,7 +17,35 @@ const HISTORY = flag(
   'Name of a history, as `backup list` shows it, if the backup has several',
 );
 
-export const VERIFY_FLAGS = [HISTORY];
+const IDENTITY = flag(
+  'identity',
+  'strings',
+  '',
+  'File with the secret key of an encrypted backup, as age-keygen writes it',
+  'i',
+);
+
+export const VERIFY_FLAGS = [HISTORY, IDENTITY];
+
+/** The flags of keelctl that say how to reach a cluster. */
+export const CLUSTER_FLAGS = GLOBAL_FLAGS.filter(({ name }) => !['debug', 'write-out'].includes(name));
+
+export const RESTORE_KEYS_FLAGS = [
+  flag('prefix', 'string', '', "Required. Restore the keys that begin with this; '' for all keys"),
+  flag('revision', 'int', '0', 'Restore the keys as they were right after this revision'),
+  flag('time', 'string', '', 'Restore the keys as they were at this time, such as 2026-12-26T17:00:00Z'),
+  flag('overwrite', 'bool', 'false', 'Also set keys that exist back to their old values'),
+  flag(
+    'without-leases',
+    'bool',
+    'false',
+    'Write keys without their leases, so that those whose lease has ended come back too',
+  ),
+  flag('dry-run', 'bool', 'false', 'Print what would be written, and write nothing'),
+  HISTORY,
+  IDENTITY,
+  ...CLUSTER_FLAGS,
+];
 
 export const EXPORT_FLAGS = [
   flag('revision', 'int', '0', 'Export the state right after this revision (default: the newest state)'),
@@ -27,6 +56,7 @@ export const EXPORT_FLAGS = [
     'Export the state at this time, such as 2026-12-26T17:00:00Z or 2026-12-26T18:00:00+01:00',
   ),
   HISTORY,
+  IDENTITY,
 ];
 
 export const DEFRAG_FLAGS = [

@@ -9,6 +9,7 @@ import {
   HASHKV_FLAGS,
   MIGRATE_FLAGS,
   RESTORE_FLAGS,
+  RESTORE_KEYS_FLAGS,
   SAVE_FLAGS,
   VERIFY_FLAGS,
 } from './flags.js';
@@ -61,6 +62,13 @@ const BACKUP: Command = {
       short: 'Writes the state at a revision or a time to a snapshot file, which keel and etcd restore',
       flags: EXPORT_FLAGS,
       run: async (context, args) => (await import('./backup-export.js')).runExport(context, args),
+    },
+    {
+      name: 'restore-keys',
+      use: 'restore-keys <url> --prefix P (--revision N | --time T)',
+      short: 'Writes keys from the backup to a running cluster, and never deletes any',
+      flags: RESTORE_KEYS_FLAGS,
+      run: async (context, args) => (await import('./backup-keys.js')).runRestoreKeys(context, args),
     },
     {
       name: 'verify',

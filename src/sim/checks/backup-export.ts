@@ -43,15 +43,15 @@ export interface Exported {
   readonly auth: string;
   /** Covers every row that entries have written, users and roles included. */
   readonly stateHash: number;
-  readonly damaged: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 export function* exported(store: ObjectStore, env: Env, catalog: Catalog, target: Target): Task<Exported> {
   const replica = yield* Replica.create(env, '/export');
-  const damaged: string[] = [];
-  const mark = yield* rebuild(replica, store, catalog, target, {
+  const warnings: string[] = [];
+  const mark = yield* rebuild(replica, { store, packer: env.packer, identities: [] }, catalog, target, {
     onProgress: () => {},
-    onDamage: (text) => damaged.push(text),
+    onWarning: (text) => warnings.push(text),
   });
   const { backend, mvcc } = replica;
   const keysAt = (revision: number): Kv[] => {
@@ -73,7 +73,7 @@ export function* exported(store: ObjectStore, env: Env, catalog: Catalog, target
       .join(' '),
     auth: authText(auth.enabled, auth.revision),
     stateHash: backend.stateHash,
-    damaged,
+    warnings,
   };
   yield* replica.close();
   return result;

@@ -1,59 +1,56 @@
 import type { Rng } from '../../base/util/rng.js';
 import { readHistory } from '../../store/server/backup/history.js';
-import type { Catalog, Range, Target } from '../../store/server/backup/index.js';
-import { rangesOf, readCatalogs, verifyHistory } from '../../store/server/backup/index.js';
-import type { BackupFile } from '../../store/server/backup/layout.js';
-import { parseFile } from '../../store/server/backup/layout.js';
-import type { Kv } from '../checkers/index.js';
-import { applyEvents } from '../checkers/index.js';
-import { sameKv } from '../checkers/model.js';
+import type { Catalog, Target } from '../../store/server/backup/index.js';
+import { readCatalogs, verifyHistory } from '../../store/server/backup/index.js';
 import type { SimCluster } from '../cluster.js';
 import type { SimNode } from '../node.js';
-import { TROUBLES } from '../objects.js';
+import type { Caller } from '../objects.js';
+import { TROUBLES, WALL_START } from '../objects.js';
+import { COPY_MACHINE, startCopy } from './backup-copy.js';
 import type { Exported } from './backup-export.js';
 import { exported, runTool } from './backup-export.js';
+import type { Stored } from './backup-files.js';
+import { historyOf, restorable, storedOf } from './backup-files.js';
+import { BackupStates } from './backup-states.js';
 import type { Oracle } from './oracle.js';
 
 const RULE = 'I23 backup';
 /** Time within which the backup must have every write once all is healed. */
 const CATCH_UP_MS = 90_000;
-/** Unix time at the start of a run, by a clock that is right. */
-const WALL_START = 1_700_000_000_000;
+const PULSE_MS = 3000;
+const WEEK_MS = 604_800_000;
 
 /** Draws limits under which a short run has gaps, further snapshots and deletions. */
 export function drawBackupSettings(rng: Rng) {
   return {
-    config: { backupUrl: 'file:///backup', backupRetentionMs: rng.pick([5000, 15_000, 604_800_000, 604_800_000]) },
+    config: { backupUrl: 'file:///backup', backupRetentionMs: rng.pick([5000, 15_000, WEEK_MS, WEEK_MS]) },
     tuning: {
       backupTailBytes: rng.pick([20_000, 200_000, 32 << 20]),
       backupLogBytes: rng.pick([10_000, 256 << 20]),
+      backupPulseMs: PULSE_MS,
     },
   };
 }
 
-/** The model after one entry. */
-interface Modelled {
-  readonly revision: number;
-  readonly compactRevision: number;
-  readonly leases: string;
-  readonly auth: string;
-  /** Unix time at which the first member applied it. */
-  readonly time: number;
-}
-
 /**
- * I23: troubles the destination of backups, and checks that
- * - no deletion takes a state away that is within the retention time;
+ * I23: troubles the destination of backups and its clock, and checks that
+ * - no deletion takes a state away that is within the retention time, whatever the clocks show, and that old files are deleted;
  * - after the faults the backup gets the newest write, in one history, and no file is damaged;
- * - exports at random revisions and times, and of the newest state, equal the model.
+ * - exports at random revisions and times, and of the newest state, equal the model, or name the revisions that they cannot tell apart;
+ * - a copy of the cluster changes nothing in the original's histories.
  */
 export class Backups {
   readonly #cluster: SimCluster;
   readonly #oracle: Oracle;
   readonly #rng: Rng;
   readonly #note: (text: string) => void;
-  readonly #states: Modelled[] = [];
-  readonly #files = new Map<string, BackupFile>();
+  readonly #states: BackupStates;
+  /** The original's files, in the order in which they were stored. */
+  readonly #files = new Map<string, Stored>();
+  /** For each error that a wall clock has had, the machines that had it. */
+  readonly #wrongClocks = new Map<number, Set<string>>();
+  /** Pulses that arrived after the death of their process. Two of them look like a running cluster. */
+  #latePulses = 0;
   #isHealed = false;
 
   constructor(cluster: SimCluster, oracle: Oracle, rng: Rng, note: (text: string) => void) {
@@ -61,24 +58,37 @@ export class Backups {
     this.#oracle = oracle;
     this.#rng = rng;
     this.#note = note;
-    const { model } = oracle;
-    oracle.onModelled = (index) => {
-      const { revision, compactRevision } = model;
-      const leases = [...model.leases].sort().join(' ');
-      this.#states[index] = { revision, compactRevision, leases, auth: model.auth.text, time: this.#wall };
-    };
-    cluster.objects.onChange = (name) => this.#changed(name);
+    this.#states = new BackupStates(oracle, () => {
+      this.#noteClocks();
+      return this.#wall;
+    });
+    cluster.objects.onChange = (name, caller) => this.#changed(name, caller);
   }
 
   get #wall(): number {
     return WALL_START + Math.floor(this.#cluster.engine.now / 1000);
   }
 
-  get #clocksAreRight(): boolean {
-    return this.#cluster.nodes.every((node) => node.wallOffsetMs === 0);
+  get #retentionMs(): number {
+    return (this.#cluster.nodes[0] as SimNode).config.backupRetentionMs;
   }
 
-  startTrouble(): void {
+  #noteClocks(): void {
+    const { nodes, objects } = this.#cluster;
+    for (const { name, wallOffsetMs } of [...nodes, { name: '', wallOffsetMs: objects.wallOffsetMs }]) {
+      if (wallOffsetMs !== 0)
+        this.#wrongClocks.set(wallOffsetMs, (this.#wrongClocks.get(wallOffsetMs) ?? new Set()).add(name));
+    }
+  }
+
+  /** Times can be told unless the destination's clock and a member's were both wrong, or two members' in the same way. */
+  get #canTellTimes(): boolean {
+    const groups = [...this.#wrongClocks.values()];
+    const machines = new Set(groups.flatMap((group) => [...group]));
+    return machines.size <= 1 || (!machines.has('') && groups.every(({ size }) => size === 1));
+  }
+
+  startTrouble(hasWrongClock = this.#rng.chance(1, 4)): void {
     const { engine, objects, nodes } = this.#cluster;
     const rng = this.#rng;
     engine.schedule(rng.between(200, 5000) * 1000, () => {
@@ -90,85 +100,141 @@ export class Backups {
         objects.troubles.set(who, trouble);
         this.#note(`the destination of backups ${trouble.kind} for ${trouble.percent} % of the calls of ${who}`);
       }
-      this.startTrouble();
+      if (hasWrongClock) {
+        objects.wallOffsetMs = rng.pick([0, -30_000, 30_000, -52 * WEEK_MS, 52 * WEEK_MS]);
+        this.#note(`the clock of the destination is off by ${objects.wallOffsetMs} ms`);
+        this.#noteClocks();
+      }
+      this.startTrouble(hasWrongClock);
     });
   }
 
   heal(): void {
     this.#isHealed = true;
+    this.#noteClocks();
     this.#cluster.objects.troubles.clear();
   }
 
-  #changed(name: string): void {
-    const size = this.#cluster.objects.objects.get(name)?.length;
-    this.#note(`backup: ${size === undefined ? 'deleted' : 'stored'} ${name}`);
-    if (size !== undefined) {
-      this.#files.set(name, parseFile({ name, size }) as BackupFile);
-      return;
-    }
-    const before = this.#rangesBeside(name);
+  #changed(name: string, caller: Caller): void {
+    const isStored = this.#cluster.objects.objects.has(name);
+    const what = `${isStored ? 'stored' : 'deleted'} ${name}`;
+    this.#note(`backup: ${caller.machine} ${what}`);
+    const file = storedOf(name);
+    if (caller.machine === COPY_MACHINE) {
+      if (this.#filesOf(historyOf(name)).length > 0) this.#oracle.report(RULE, `a copy of the cluster ${what}`);
+    } else if (file === null) this.#latePulses += Number(name.endsWith('/pulse') && !caller.isAlive());
+    else if (isStored) this.#files.set(name, file);
+    else this.#deleted(file);
+  }
+
+  #deleted({ name, history }: Stored): void {
+    const before = restorable(this.#filesOf(history));
     this.#files.delete(name);
-    const after = this.#rangesBeside(name);
-    // Wrong clocks may shorten the time, but even they leave the newest state.
-    const cutoff = this.#clocksAreRight
-      ? this.#wall - (this.#cluster.nodes[0] as SimNode).config.backupRetentionMs
-      : Number.POSITIVE_INFINITY;
-    for (const range of before) {
-      if (range.to.time <= cutoff && range !== before.at(-1)) continue;
-      const oldest = Math.max(cutoff, range.from.time);
-      const isKept = ({ from, to }: Range): boolean => to.index >= range.to.index && from.time <= oldest;
-      if (!after.some(isKept))
-        this.#oracle.report(RULE, `${name} was deleted, which a restore to ${oldest} or later needs`);
+    const after = new Set(restorable(this.#filesOf(history)));
+    const lost = before.findLast((index) => !after.has(index));
+    if (lost === undefined) return;
+    // The state was the current one until the next entry. Monotonic clocks may run a little fast.
+    const ageMs = this.#wall - (this.#states.timeOf(lost + 1) ?? this.#wall);
+    if (lost === before.at(-1) || ageMs < 0.99 * this.#retentionMs) {
+      this.#oracle.report(RULE, `${name} was deleted, and with it the state of entry ${lost} from ${ageMs} ms ago`);
     }
   }
 
-  #rangesBeside(name: string): Range[] {
-    const history = name.split('/')[1] as string;
-    const files = [...this.#files.values()].filter((file) => file.name.includes(history));
-    files.sort((a, b) => (a.name < b.name ? -1 : 1));
-    return rangesOf({ history, snapshots: files.filter((f) => f.first === 0), logs: files.filter((f) => f.first > 0) });
+  #filesOf(history: string | undefined): Stored[] {
+    return [...this.#files.values()].filter((file) => file.history === history);
   }
 
   check(failed: () => boolean): void {
-    const cluster = this.#cluster;
     const { applied } = this.#oracle;
-    for (let ms = 0; this.#behind(applied) !== null && !failed(); ms += 200) {
-      if (ms >= CATCH_UP_MS) return this.#oracle.report(RULE, `${ms} ms after the faults, ${this.#behind(applied)}`);
-      cluster.run(200, failed);
+    this.#within(CATCH_UP_MS, failed, () => this.#behind(applied));
+    if (!failed()) this.#checkExports(failed);
+    if (!failed() && this.#rng.chance(1, 3)) this.#checkCopy(failed);
+    if (!failed() && this.#retentionMs < WEEK_MS) this.#checkRetention(failed);
+  }
+
+  /** Runs until `wrong` returns null, and reports its text if that takes too long. */
+  #within(limitMs: number, failed: () => boolean, wrong: () => string | null): void {
+    for (let ms = 0; wrong() !== null && !failed(); ms += 200) {
+      if (ms >= limitMs) return this.#oracle.report(RULE, `after ${ms} ms without faults, ${wrong()}`);
+      this.#cluster.run(200, failed);
     }
-    if (failed()) return;
+  }
+
+  get #history(): string | undefined {
+    const leader = this.#cluster.leader();
+    return leader === null ? undefined : readHistory(leader.disk, leader.config.dataDir)?.name;
+  }
+
+  #behind(index: number): string | null {
+    const nodes = this.#cluster.nodes.filter((node) => node.ready && !node.leaving);
+    const hasLeft = nodes.some((node) => (readHistory(node.disk, node.config.dataDir)?.epoch ?? 1) > 1);
+    if (hasLeft && this.#latePulses < 2) return 'the cluster has taken itself for a copy';
+    if (this.#history === undefined) return 'the leader has no history';
+    const end = restorable(this.#filesOf(this.#history)).at(-1) ?? 0;
+    if (end < index) return `the backup ends at entry ${end}, and the log at ${index}`;
+    const lagging = nodes.find(({ member }) => (member?.metrics().backup?.lagSeconds ?? 0) > 5);
+    return lagging === undefined ? null : `${lagging.name} reports a lag`;
+  }
+
+  #cutOffMembers(): void {
+    for (const { name } of this.#cluster.nodes)
+      this.#cluster.objects.troubles.set(name, { kind: 'fails', percent: 100 });
+  }
+
+  /** A clone of the disks is told from a reboot by the original's pulse. A copy of the files is known even without that. */
+  #checkCopy(failed: () => boolean): void {
+    const cluster = this.#cluster;
+    const kind = this.#rng.pick(['files', 'disks'] as const);
+    const { applied } = this.#oracle;
+    this.#within(CATCH_UP_MS, failed, () => this.#behind(applied));
+    this.#note(`a copy of the members' ${kind} starts`);
+    if (kind === 'files') this.#cutOffMembers();
+    const copies = startCopy(cluster, this.#rng.split('copy'), kind);
+    cluster.run(5 * PULSE_MS, failed);
+    for (const copy of copies) copy.crash('process');
+    cluster.objects.troubles.clear();
+  }
+
+  #checkRetention(failed: () => boolean): void {
+    const files = this.#filesOf(this.#history);
+    const newest = files
+      .filter(({ first }) => first === 0)
+      .sort((a, b) => a.index - b.index)
+      .at(-1);
+    if (newest === undefined) return;
+    // A file that a hanging call has stored late may stay until the next snapshot is old.
+    const old = files.slice(0, files.indexOf(newest)).filter(({ index }) => index < newest.index);
+    this.#within(CATCH_UP_MS, failed, () => {
+      const left = old.find(({ name }) => this.#files.has(name));
+      return left === undefined ? null : `${left.name} is not deleted`;
+    });
+  }
+
+  #checkExports(failed: () => boolean): void {
+    const cluster = this.#cluster;
     // The members stand still as far as the destination can tell, so that no file is deleted under the exports.
-    for (const { name } of cluster.nodes) cluster.objects.troubles.set(name, { kind: 'fails', percent: 100 });
+    this.#cutOffMembers();
     cluster.run(15_000, failed);
     try {
-      for (const catalog of runTool(cluster, this.#rng.split('list'), readCatalogs)) this.#checkHistory(catalog);
+      for (const catalog of runTool(cluster, this.#rng.split('list'), (store) => readCatalogs(store)))
+        this.#checkHistory(catalog);
     } catch (err) {
       this.#oracle.report(RULE, (err as Error).message);
     }
     cluster.objects.troubles.clear();
   }
 
-  #behind(index: number): string | null {
-    const nodes = this.#cluster.nodes.filter((node) => node.ready && !node.leaving);
-    const histories = nodes.map((node) => readHistory(node.disk, node.config.dataDir));
-    if (histories.some((history) => (history?.epoch ?? 1) > 1)) return 'the cluster has taken itself for a copy';
-    const name = histories[nodes.indexOf(this.#cluster.leader() as SimNode)]?.name;
-    if (name === undefined) return 'the leader has no history';
-    const end = this.#rangesBeside(`/${name}`).at(-1)?.to.index ?? 0;
-    if (end < index) return `the backup ends at entry ${end}, and the log at ${index}`;
-    const lagging = nodes.find(({ member }) => (member?.metrics().backup?.lagSeconds ?? 0) > 5);
-    return lagging === undefined ? null : `${lagging.name} reports a lag`;
-  }
-
   #checkHistory(catalog: Catalog): void {
     const rng = this.#rng;
-    const ranges = rangesOf(catalog);
-    const { intact, problems } = runTool(this.#cluster, rng.split('verify'), (store) =>
-      verifyHistory(store, catalog, () => {}),
-    );
-    const isDamaged = intact.logs.length + intact.snapshots.length < catalog.logs.length + catalog.snapshots.length;
+    const { ranges } = catalog;
+    const { problems, damagedFiles } = runTool(this.#cluster, rng.split('verify'), (store, { packer }) =>
+      verifyHistory({ store, packer, identities: [] }, catalog, () => {}),
+    ).checked;
     // Log after a gap may lack its snapshot, in a history that the cluster has left or because the destination has just stopped.
-    if (isDamaged || problems.some((text) => text.includes('is missing'))) throw new Error(problems.join('; '));
+    if (damagedFiles > 0 || problems.some((text) => text.includes('is missing'))) throw new Error(problems.join('; '));
+    const states = restorable(this.#filesOf(catalog.history));
+    const listed = ranges.reduce((count, { from, to }) => count + to.index - from.index + 1, 0);
+    if (listed !== states.length) throw new Error(`the list has ${listed} states, and the files ${states.length}`);
     const last = ranges.at(-1);
     if (last === undefined) return;
     const { from, to } = rng.pick(ranges);
@@ -177,51 +243,38 @@ export class Backups {
       { revision: rng.between(last.from.revision, last.to.revision) },
     ];
     if (problems.length === 0) targets.push('newest');
-    const isInOrder = [...catalog.snapshots, ...catalog.logs].every(
-      (file) => file.index > last.from.index || file.time <= last.from.time,
-    );
-    if (this.#clocksAreRight && isInOrder && problems.length === 0)
-      targets.push({ time: last.from.time + rng.between(0, Math.max(0, last.to.time - last.from.time)) });
+    for (let i = 0; i < 4 && this.#canTellTimes; i++) {
+      targets.push({ time: (this.#states.timeOf(rng.pick(states)) ?? this.#wall) + rng.between(-1000, 4000) });
+    }
     for (const target of targets) {
-      const found = runTool(this.#cluster, rng.split(JSON.stringify(target)), (store, env) =>
+      const wrong = this.#wrongExport(catalog, target);
+      if (wrong !== null) throw new Error(`the export of ${JSON.stringify(target)} ${wrong}`);
+    }
+  }
+
+  #wrongExport(catalog: Catalog, target: Target): string | null {
+    let found: Exported;
+    try {
+      found = runTool(this.#cluster, this.#rng.split(JSON.stringify(target)), (store, env) =>
         exported(store, env, catalog, target),
       );
-      const wrong = this.#wrongPoint(target, found, last) ?? this.#wrongState(found);
-      if (wrong !== null)
-        throw new Error(`the export of ${JSON.stringify(target)}, at entry ${found.mark.index}, ${wrong}`);
+    } catch (err) {
+      if (target === 'newest' || 'revision' in target) throw err;
+      return this.#wrongRefusal(catalog, target.time, (err as Error).message);
     }
-  }
-
-  #wrongPoint(target: Target, { mark, stateHash }: Exported, last: Range): string | null {
-    if (target !== 'newest' && 'revision' in target)
-      return mark.revision === target.revision ? null : `has revision ${mark.revision}`;
-    if (target !== 'newest')
-      return (this.#states[mark.index] as Modelled).time > target.time ? 'has a later write' : null;
-    if (mark.index !== last.to.index) return `lacks entries up to ${last.to.index}`;
     const backend = this.#cluster.leader()?.member?.inside.backend;
-    const isComparable = !this.#cluster.skewed && backend?.appliedIndex === mark.index;
-    return isComparable && backend.stateHash !== stateHash ? "has other rows than the leader's store" : null;
+    const isComparable = !this.#cluster.skewed && backend?.appliedIndex === found.mark.index;
+    if (isComparable && backend.stateHash !== found.stateHash) return "has other rows than the leader's store";
+    return this.#states.wrongPoint(target, found, catalog) ?? this.#states.wrongState(found);
   }
 
-  #wrongState(found: Exported): string | null {
-    const right = this.#states[found.mark.index] as Modelled;
-    if (found.mark.revision !== right.revision) return `has revision ${found.mark.revision}, not ${right.revision}`;
-    for (const field of ['compactRevision', 'leases', 'auth'] as const) {
-      if (found[field] !== right[field]) return `has ${field} ${found[field]}, not ${right[field]}`;
-    }
-    return (
-      this.#wrongKeys(found.kvs, right.revision) ?? this.#wrongKeys(found.oldestKvs, Math.max(1, right.compactRevision))
+  #wrongRefusal(catalog: Catalog, time: number, message: string): string | null {
+    const [, first, last] = /between revision (\d+) and revision (\d+)/.exec(message) ?? [];
+    if (first !== undefined) return this.#states.wrongAtTime(time, Number(first), Number(last), catalog);
+    // Only a time at the edge of what the files have, or outside of it, may be missing.
+    const isInside = catalog.ranges.some(
+      ({ from, to }) => from.time <= time && time < to.earliest && to === catalog.newest,
     );
-  }
-
-  #wrongKeys(found: readonly Kv[], revision: number): string | null {
-    const kvs = new Map<string, Kv>();
-    for (const entry of this.#oracle.model.log) if (entry.revision <= revision) applyEvents(kvs, entry.events);
-    const right = [...kvs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
-    for (let i = 0; i < Math.max(found.length, right.length); i++) {
-      if (sameKv(found[i] ?? null, right[i] ?? null)) continue;
-      return `has ${JSON.stringify(found[i])} at revision ${revision}, not ${JSON.stringify(right[i])}`;
-    }
-    return null;
+    return isInside || !/does not have|cannot be restored/.test(message) ? `is refused: ${message}` : null;
   }
 }

@@ -7,12 +7,15 @@ function edit(file: string, from: string, to: string): Mutant['edits'] {
   return [{ file: `store/server/backup/${file}.js`, from, to }];
 }
 
+const WRONG_CLOCKS = { ...TROUBLED, faultKinds: ['wall-jump', 'crash'] } as const;
+const CUTOFF = 'env.clock.wall() - config.backupRetentionMs';
+
 export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'backup-failed-upload-counts',
     breaks: 'a file of the log whose upload failed is not written again',
     settings: TROUBLED,
-    edits: edit('shipper', 'if (err === null) this.#uploaded(', 'this.#uploaded('),
+    edits: edit('shipper', 'store.put(name, bytes, done)', 'store.put(name, bytes, () => done(null))'),
   },
   {
     name: 'backup-gap-without-snapshot',
@@ -24,34 +27,86 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'backup-snapshot-misnamed',
     breaks: 'a snapshot gets the name of the state before the flush',
     settings: { ...TROUBLED, opsPerSecond: 250 },
-    edits: edit('keeper', 'marks.find(({ index }) => index === pin.index)', 'marks[0]'),
+    edits: edit('snapshot-upload', 'moments.find(({ index }) => index === pin.index)', 'moments[0]'),
   },
   {
     name: 'backup-retention-too-eager',
     breaks: 'all before the newest snapshot is deleted, however recent it is',
     settings: TROUBLED,
-    edits: edit('retention', 'file.time > cutoff', 'false'),
+    edits: edit('keeper', 'ages.appliedBefore(config.backupRetentionMs)', 'ages.appliedBefore(0)'),
   },
   {
     name: 'backup-retention-cuts-log',
-    breaks: 'the file of the log that spans the oldest snapshot is deleted',
+    breaks: 'files of the log just after the oldest snapshot are deleted',
     settings: TROUBLED,
+    edits: edit('retention', 'base.index + 1', 'base.index + 100'),
+  },
+  {
+    name: 'backup-retention-by-wall-clock',
+    breaks: 'a clock that jumps ahead makes all snapshots old at once',
+    settings: WRONG_CLOCKS,
     edits: edit(
-      'retention',
-      'files.filter(({ index }) => index <= base.index)',
-      'files.filter(({ first }) => first <= base.index)',
+      'keeper',
+      'ages.appliedBefore(config.backupRetentionMs)',
+      `(snapshots.findLast(({ time }) => time < ${CUTOFF})?.index ?? -1)`,
+    ),
+  },
+  {
+    name: 'backup-retention-waits-for-wall-clock',
+    breaks: 'a snapshot that was written under a clock that was ahead stops retention for years',
+    settings: WRONG_CLOCKS,
+    edits: edit(
+      'keeper',
+      '(({ index }) => this.#prunedTo < index &&',
+      `(({ index, time }) => time < ${CUTOFF} && this.#prunedTo < index &&`,
     ),
   },
   {
     name: 'backup-export-overshoots',
     breaks: 'an export applies all entries that were applied together with its revision',
     settings: { ...TROUBLED, opsPerSecond: 250 },
-    edits: edit('export', 'isRevision(target) && revision >= target.revision', 'false'),
+    edits: edit('export', 'if (revision < limit)', 'if (true)'),
   },
   {
     name: 'backup-export-time-late',
-    breaks: 'an export at a time includes the rest of the file that has that time',
+    breaks: 'an export at a time includes the writes of the next two seconds',
     settings: TROUBLED,
-    edits: edit('export', 'record.time > target.time', 'record.time > target.time + 2000'),
+    edits: edit('time-cut', 'record.time <= time ||', 'record.time <= time + 2000 ||'),
+  },
+  {
+    name: 'backup-time-of-late-apply',
+    breaks: 'writes that a member uploads after its restart get the time of that restart',
+    settings: { ...TROUBLED, members: 1 },
+    edits: edit('clocks', 'Math.floor(notBefore + low)', 'Math.floor(appliedAt + low)'),
+  },
+  {
+    name: 'backup-trusts-own-clock',
+    breaks: 'writes get the time of a clock that no other clock agrees with',
+    settings: WRONG_CLOCKS,
+    edits: edit('clocks', 'if (this.#distance(own) > PRECISION_MS)', 'if (false)'),
+  },
+  {
+    name: 'backup-export-guesses-time',
+    breaks: 'an export at a time leaves out the writes whose time is in doubt, and does not say so',
+    settings: { ...TROUBLED, members: 1 },
+    edits: edit('export', 'cut.checkRecords(at);', ''),
+  },
+  {
+    name: 'backup-copied-files-share-history',
+    breaks: 'a copy of the data directories is taken for the original after a reboot',
+    settings: TROUBLED,
+    edits: edit('ownership', "if (origin === 'copy')", 'if (false)'),
+  },
+  {
+    name: 'backup-clone-ignores-pulse',
+    breaks: 'a clone of the disks writes to the history of the running original',
+    settings: TROUBLED,
+    edits: edit('pulse', '++changes === 2) return true;', '++changes === 2) return false;'),
+  },
+  {
+    name: 'backup-foreign-without-read-index',
+    breaks: 'a member that is behind takes the files of its own cluster for those of a copy',
+    settings: { ...TROUBLED, faultKinds: ['crash', 'pause'], opsPerSecond: 250 },
+    edits: edit('keeper', 'if (files.some(({ index }) => index > backend.appliedIndex))', 'if (false)'),
   },
 ];

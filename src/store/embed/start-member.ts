@@ -28,6 +28,7 @@ import {
   memoryShares,
   openMember,
 } from '../server/index.js';
+import { checkBackup } from './backup-check.js';
 import { discoverCluster } from './discovery.js';
 import { ListenError } from './listen-url.js';
 import type { OpenPort, PeerAddresses, PortGroup } from './listeners.js';
@@ -105,6 +106,7 @@ export async function startMember(given: StartOptions = {}): Promise<RunningMemb
     const clientUrls = ports.filter(({ serves }) => serves === 'all' || serves === 'grpc').map(({ url }) => url);
     const peerUrls = asked === undefined || peers.urls.length === 0 ? defaults.advertisePeerUrls : peers.urls;
     const config = completeConfig(defaults, { ...options.config, memoryBudget }, clientUrls, peerUrls);
+    await checkBackup(config);
     logStart(env.log, config, asked ?? moved.listenPeerUrls, clientUrls);
     const openDiscovered = async (): Promise<Member> =>
       open(env, { ...config, initialCluster: await discoverCluster(env, config, domain, discoverySrvName) }, peers);

@@ -71,6 +71,7 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
   ERR_CORRUPT: etcd(Code.DATA_LOSS, 'corrupt cluster'),
   ERR_NOT_CAPABLE: etcd(Code.FAILED_PRECONDITION, 'not capable'),
   ERR_NOT_SUPPORTED_FOR_LEARNER: etcd(Code.FAILED_PRECONDITION, 'rpc not supported for learner'),
+  ERR_NO_BACKUP: { code: Code.FAILED_PRECONDITION, message: 'keel: this member has no --backup-url' },
   ERR_INTERNAL: { code: Code.UNKNOWN, message: '' },
 
   ERR_EMPTY_KEY: etcd(Code.INVALID_ARGUMENT, 'key is not provided'),

@@ -8,6 +8,7 @@ import type { MemberApi } from '../server/index.js';
 import { Audit } from './audit.js';
 import { AuditedCall } from './audited-call.js';
 import { authRoutes } from './auth.js';
+import { backupRoutes } from './backup.js';
 import type { AnswerEnv, StreamCall, UnaryCall } from './call.js';
 import { CallMetrics, ClientVersions } from './call-metrics.js';
 import { clusterRoutes } from './cluster.js';
@@ -99,6 +100,7 @@ export class Router implements StreamContext {
       authRoutes,
       healthRoutes,
       lockRoutes,
+      backupRoutes,
       electionRoutes,
       topRoutes,
       options.reflection === undefined ? [] : reflectionRoutes(options.reflection),

@@ -58,6 +58,8 @@ export interface MemberApi {
   memberPromote(id: bigint, ctx: CallContext, done: Completion<MemberInfo[]>): void;
   /** Transfers leadership to a voter, and answers once it leads. Fails on followers. */
   moveLeader(target: bigint, ctx: CallContext, done: Completion<void>): void;
+  /** Writes a snapshot to --backup-url, and answers once it is checked. That has no time limit. */
+  backupNow(ctx: CallContext, done: Completion<BackupSnapshot>): void;
 
   status(): StatusInfo;
   /** Counters and gauges, for metrics. */
@@ -247,3 +249,11 @@ import type {
   TxnRequest,
 } from '../../base/wire/index.js';
 import type { DeleteRangeResult, PutResult, RangeResult, TxnResult } from '../mvcc/index.js';
+
+/** A snapshot in the backup. */
+export interface BackupSnapshot {
+  readonly revision: number;
+  /** Its name below --backup-url. */
+  readonly file: string;
+  readonly size: number;
+}

@@ -64,6 +64,12 @@ export interface MemberConfig {
   readonly backupUrl: string;
   /** Time for which every state stays restorable, ms; default seven days */
   readonly backupRetentionMs: number;
+  /** Public keys in the age format, separated by commas, to which the backup is encrypted; default '': it is not encrypted */
+  readonly backupEncryptTo?: string;
+  /** Encryption that S3 is asked for with each upload, such as `AES256` or `aws:kms`; default '': the bucket's own */
+  readonly backupS3Sse?: string;
+  /** The key for `aws:kms`; default '': the account's key for S3 */
+  readonly backupS3SseKmsKeyId?: string;
   /** Starts as a cluster of this member alone, with its data (start/bootstrap.ts) */
   readonly forceNewCluster: boolean;
   /** Converts a data directory of etcd, and starts as the same member; default false */
@@ -141,7 +147,11 @@ export interface MemberTuning {
   readonly backupTailBytes: number;
   /** Bytes of log in the backup after which a new snapshot is written, unless the store is larger. */
   readonly backupLogBytes: number;
+  /** Interval at which a cluster shows in its backup that it is running. */
+  readonly backupPulseMs?: number;
 }
+
+export const BACKUP_PULSE_MS = 10_000;
 
 export const defaultTuning: MemberTuning = {
   walSegmentBytes: 64_000_000,
@@ -173,6 +183,7 @@ export const defaultTuning: MemberTuning = {
   checkpointIntervalMs: 120_000,
   backupTailBytes: 32 << 20,
   backupLogBytes: 256 << 20,
+  backupPulseMs: BACKUP_PULSE_MS,
 };
 
 const GiB = 2 ** 30;
@@ -223,6 +234,9 @@ export function memberDefaults(name = 'default'): MemberConfig {
     autoRejoin: false,
     backupUrl: '',
     backupRetentionMs: 7 * 24 * 3_600_000,
+    backupEncryptTo: '',
+    backupS3Sse: '',
+    backupS3SseKmsKeyId: '',
     forceNewCluster: false,
     importEtcdData: false,
     onDiskDamage: 'repair',
@@ -254,11 +268,29 @@ export function validate(config: MemberConfig): void {
   }
   if (config.snapshotCount < 1) throw new ConfigError(`--snapshot-count must be >0 (set to ${config.snapshotCount})`);
   if (config.dataDir === '') throw new ConfigError('--data-dir must not be empty');
+  validateBackup(config);
+}
+
+function validateBackup(config: MemberConfig): void {
   const flaw = config.backupUrl === '' ? null : flawOfBackupUrl(config.backupUrl);
   if (flaw !== null) throw new ConfigError(`--backup-url ${flaw}`);
   if (!(config.backupRetentionMs >= 1000)) {
     throw new ConfigError(`--backup-retention must be at least 1s (set to ${config.backupRetentionMs}ms)`);
   }
+  const { backupUrl, backupEncryptTo, backupS3Sse: sse, backupS3SseKmsKeyId } = config;
+  if (backupEncryptTo && backupUrl === '') throw new ConfigError('--backup-encrypt-to needs --backup-url');
+  if (sse && !backupUrl.startsWith('s3:')) throw new ConfigError('--backup-s3-sse needs an s3:// URL as --backup-url');
+  if (sse && !['AES256', 'aws:kms', 'aws:kms:dsse'].includes(sse)) {
+    throw new ConfigError(`--backup-s3-sse must be AES256, aws:kms or aws:kms:dsse (set to ${sse})`);
+  }
+  if (backupS3SseKmsKeyId && !sse?.startsWith('aws:kms')) {
+    throw new ConfigError('--backup-s3-sse-kms-key-id needs --backup-s3-sse aws:kms');
+  }
+}
+
+/** Returns the keys of --backup-encrypt-to. An empty one among them stays, so that it is refused. */
+export function recipientsOf({ backupEncryptTo }: MemberConfig): string[] {
+  return backupEncryptTo ? backupEncryptTo.split(',').map((key) => key.trim()) : [];
 }
 
 /** Effective quota in bytes; Infinity if there is none. */

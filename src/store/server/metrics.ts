@@ -85,8 +85,10 @@ export interface BackupMetrics {
   readonly revision: number;
   /** Age of the newest entry that can be restored; null if none is known. It grows in an idle cluster. */
   readonly ageSeconds: number | null;
-  /** Age of the oldest applied entry that cannot be restored; 0 if all can. */
+  /** Age of the oldest applied entry that cannot be restored, or of the last check of the files if that is overdue; else 0. */
   readonly lagSeconds: number;
   /** Uploads and lists of this member that failed. */
   readonly failures: number;
+  /** Distance of this member's clock from the nearest of its peers' and the destination's; 0 if one agrees with it. */
+  readonly clockSkewSeconds?: number;
 }

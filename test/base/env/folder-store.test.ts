@@ -50,7 +50,7 @@ test('a folder lists its objects in the order of their names, for any prefix and
   await fc.assert(
     fc.asyncProperty(prefixes, text, fc.integer({ min: 1, max: 9 }), async (prefix, after, limit) => {
       const right = names.filter((name) => name.startsWith(prefix) && name > after).slice(0, limit);
-      expect(await list(prefix, { after, limit })).toEqual(right.map((name) => ({ name, size: name.length })));
+      expect(await list(prefix, { after, limit })).toMatchObject(right.map((name) => ({ name, size: name.length })));
     }),
   );
 });
@@ -63,7 +63,7 @@ test('an upload is visible only when it is finished, and an aborted one leaves n
   expect(await list('')).toEqual([]);
   aborted.abort();
   await promisify(kept.finish)();
-  expect(await list('')).toEqual([{ name: 's/kept', size: 6 }]);
+  expect(await list('')).toEqual([{ name: 's/kept', size: 6, modifiedAt: expect.any(Number) }]);
   expect(readdirSync(join(dir, 's/.partial'))).toEqual([]);
   expect(String(await read('s/kept', 2, 100))).toBe('etwo');
   await remove('s/kept');

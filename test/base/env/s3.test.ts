@@ -1,17 +1,19 @@
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer, request } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openS3 } from '../../../src/base/env/s3/index.js';
-import type { ListPage, StoredObject } from '../../../src/base/util/object-store.js';
+import type { ListPage, ObjectStoreOptions, StoredObject } from '../../../src/base/util/object-store.js';
 import { describeIsolated } from '../../support/isolated.js';
 import type { Seaweedfs } from '../../support/seaweedfs.js';
 import { ACCESS_KEY, BUCKET, S3_PORT, SECRET_KEY, startSeaweedfs } from '../../support/seaweedfs.js';
@@ -21,8 +23,8 @@ const MIB = 1024 * 1024;
 const FAULTS = ['none', 'slow down', 'internal error', 'lost request', 'lost answer', 'half an answer'] as const;
 type Fault = (typeof FAULTS)[number] | 'silence';
 
-function open(prefix: string, silenceMs?: number) {
-  const store = openS3(`s3://${BUCKET}/${prefix}`, silenceMs);
+function open(prefix: string, options: ObjectStoreOptions = {}, silenceMs?: number) {
+  const store = openS3(`s3://${BUCKET}/${prefix}`, options, silenceMs);
   onTestFinished(() => store.close());
   return {
     put: promisify(store.put.bind(store)),
@@ -130,7 +132,9 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
         } else if (verb === 'list') {
           const prefix = name.slice(0, offset % 5);
           const names = [...model.keys()].filter((key) => key.startsWith(prefix)).sort();
-          expect(await store.list(prefix)).toEqual(names.map((key) => ({ name: key, size: model.get(key)!.length })));
+          expect(await store.list(prefix)).toMatchObject(
+            names.map((key) => ({ name: key, size: model.get(key)!.length })),
+          );
         } else if (stored)
           expect(await store.read(name, offset, length)).toEqual(stored.subarray(offset, offset + length));
         else await expect(store.read(name, offset, length)).rejects.toMatchObject({ code: 'ENOENT' });
@@ -189,8 +193,8 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
     const line = await proxy();
     vi.stubEnv('AWS_MAX_ATTEMPTS', '10');
     line.faults = ['silence'];
-    await open('silent', 1000).put('a', Buffer.from('x'));
-    expect(await open('silent').list('')).toEqual([{ name: 'a', size: 1 }]);
+    await open('silent', {}, 1000).put('a', Buffer.from('x'));
+    expect(await open('silent').list('')).toMatchObject([{ name: 'a', size: 1 }]);
   });
 
   test('a refusal is not retried, and names the object but no credentials', async () => {
@@ -204,6 +208,80 @@ describeIsolated(import.meta.url, 'S3 works as the destination of backups', need
       /^cannot write s3:\/\/backups\/p\/a: InvalidAccessKeyId: \[hidden\] with \[hidden\] is unknown$/,
     );
     expect(requests).toBe(1);
+  });
+
+  test('a patient reader outlasts more SlowDown than the SDK does, and says so', async () => {
+    const line = await proxy();
+    const waits: string[] = [];
+    const store = open('busy', { onWait: (reason) => waits.push(reason) });
+    await store.put('a', Buffer.from('x'));
+    line.faults = Array(4).fill('slow down');
+    expect([String(await store.read('a', 0, 1)), waits]).toEqual(['x', ['S3 answers 503 SlowDown']]);
+  });
+
+  test.each([
+    [403, 'AccessDenied', 'ERR_S3_DENIED'],
+    [403, 'InvalidObjectState', 'ERR_S3_OBJECT'],
+    [404, 'NoSuchBucket', 'ERR_S3'],
+  ])('the answer %d %s to a read has the code %s', async (status, name, code) => {
+    vi.stubEnv('AWS_ENDPOINT_URL', await serve((_, res) => refuse(res, status, name)));
+    await expect(open('p').read('a', 0, 1)).rejects.toMatchObject({ code });
+  });
+
+  test('small and large objects are created with the headers for server-side encryption', async () => {
+    const asked: unknown[] = [];
+    const url = await serve(({ headers }, res) => {
+      asked.push([headers['x-amz-server-side-encryption'], headers['x-amz-server-side-encryption-aws-kms-key-id']]);
+      refuse(res, 403, 'AccessDenied');
+    });
+    vi.stubEnv('AWS_ENDPOINT_URL', url);
+    const store = open('p', { sse: 'aws:kms', sseKmsKeyId: 'key' });
+    await expect(store.put('a', Buffer.alloc(1))).rejects.toThrow('--backup-s3-sse');
+    await expect(store.upload('b').write(Buffer.alloc(8 * MIB))).rejects.toThrow('AccessDenied');
+    expect(asked).toEqual(Array(2).fill(['aws:kms', 'key']));
+  });
+
+  test('a credentials file that was replaced is read again', async () => {
+    forget('AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY');
+    const keys = (secret: string) =>
+      `[default]\naws_access_key_id = ${ACCESS_KEY}\naws_secret_access_key = ${secret}\n`;
+    const file = writeTemporary(keys('old'));
+    vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', file);
+    const store = open('replaced');
+    await expect(store.list('')).rejects.toThrow('SignatureDoesNotMatch');
+    writeFileSync(file, keys(SECRET_KEY));
+    await vi.waitFor(() => store.list(''), { timeout: 60_000, interval: 300 });
+  });
+
+  test('a request goes through HTTP_PROXY, with the bucket in the host name if the profile asks for that', async () => {
+    const urls: string[] = [];
+    const proxyUrl = await serve((req, res) => {
+      urls.push(req.url!);
+      res.end();
+    });
+    vi.stubEnv('http_proxy', proxyUrl);
+    vi.stubEnv('AWS_ENDPOINT_URL', 'http://s3.test:9000');
+    vi.stubEnv('AWS_CONFIG_FILE', writeTemporary('[default]\ns3 =\n  addressing_style = virtual\n'));
+    await open('p').put('a', Buffer.alloc(1));
+    expect(urls).toEqual([expect.stringMatching(/^http:\/\/backups\.s3\.test:9000\/p\/a/)]);
+  });
+
+  test('a server with a private CA is trusted by AWS_CA_BUNDLE, and not otherwise', async () => {
+    const dir = dirname(writeTemporary(''));
+    const [key, cert] = [join(dir, 'key'), join(dir, 'cert')];
+    const subject = ['-subj', '/CN=s3', '-addext', 'subjectAltName=IP:127.0.0.1'];
+    execFileSync(
+      'openssl',
+      ['req', '-x509', '-newkey', 'ed25519', '-nodes', '-keyout', key, '-out', cert, ...subject],
+      { stdio: 'ignore' },
+    );
+    const tls = createTlsServer({ key: readFileSync(key), cert: readFileSync(cert) }, (_, res) => res.end());
+    await once(tls.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void tls.close().closeAllConnections());
+    vi.stubEnv('AWS_ENDPOINT_URL', `https://127.0.0.1:${(tls.address() as AddressInfo).port}`);
+    await expect(open('p').put('a', Buffer.alloc(1))).rejects.toThrow('self-signed certificate');
+    vi.stubEnv('AWS_CA_BUNDLE', cert);
+    await open('p').put('a', Buffer.alloc(1));
   });
 
   test('the server checks the signature', async () => {

@@ -13,6 +13,14 @@ describe('flags are read as Go reads them', () => {
     expect(parse(args).values.get('name')).toBe('a');
   });
 
+  test.each([
+    ['7d', 168],
+    ['1.5d', 36],
+    ['1d12h', 36],
+  ])('--backup-retention also takes %s, which is %d hours', (text, hours) => {
+    expect(parse(['--backup-retention', text]).values.get('backup-retention')).toBe(hours * 3_600_000);
+  });
+
   test('a boolean takes a value only after =', () => {
     expect(parse(['--pre-vote']).values.get('pre-vote')).toBe(true);
     expect(parse(['--pre-vote=false']).values.get('pre-vote')).toBe(false);

@@ -61,10 +61,10 @@ async function withMember(
 }
 
 function files(kind: 'snapshots' | 'log', root = dir): string[] {
-  const folder = join(root, 'v1', readdirSync(join(root, 'v1'))[0]!, kind);
+  const folder = join(root, 'v2', readdirSync(join(root, 'v2'))[0]!, kind);
   return readdirSync(folder)
     .sort()
-    .flatMap((name) => (name.startsWith('.') ? [] : [join(folder, name)]));
+    .flatMap((name) => (name.startsWith('.') || name.endsWith('.sum') ? [] : [join(folder, name)]));
 }
 
 /** Makes revisions 2 to 6 in five runs of a member, so that each is in a file of its own, and snapshots at revision 1 and at revision 5. */
@@ -96,7 +96,7 @@ beforeAll(async () => {
       await vi.waitFor(async () => expect(await scrape()).toContain('keel_backup_revision 6\n'), WAIT);
     },
   );
-  history = readdirSync(join(made, 'v1'))[0]!;
+  history = readdirSync(join(made, 'v2'))[0]!;
 }, 180_000);
 afterAll(() => rmSync(base, { recursive: true, force: true }));
 
@@ -185,10 +185,10 @@ describe('a damaged backup', () => {
 
   test('is exported from an older snapshot if the newest is damaged', async () => {
     const newest = files('snapshots')[1]!;
-    flip(newest, 3000);
+    flip(newest, 300);
     const { out, err } = await exportTo();
     expect(out).toMatch(/^Snapshot of revision 6 /);
-    expect(err).toContain(`Warning: ${nameOf(newest)} is damaged`);
+    expect(err).toContain(`Warning: ${nameOf(newest)} fails its checksum`);
   });
 
   test.each([
@@ -234,6 +234,8 @@ describe('keelutl backup export', () => {
     [['--revision=2', '--time=2001-01-01T00:00:00Z'], 128, /not both/],
     [['--time=2001-01-01T00:00:00'], 128, /no time with a zone/],
     [['--time=2001-02-30T00:00:00Z'], 128, /no time with a zone/],
+    [['--time=2001-01-01 01:00 UTC'], 1, /does not have the state at 2001-01-01T01:00:00.000Z/],
+    [['--time=2001-01-01 01:00:00.5 +0000 UTC'], 1, /does not have the state at 2001-01-01T01:00:00.500Z/],
     [['--history=other'], 1, /has no history other. It has:\nhistory /],
   ])('refuses %s', async (flags, code, text) => {
     expect(await exportTo(...flags)).toMatchObject({ code, err: expect.stringMatching(text) });
@@ -248,12 +250,12 @@ describe('keelutl backup export', () => {
 
   test('names a URL without a backup, and one of a newer layout', async () => {
     expect((await backup('export', `${url}/none`, out)).err).toContain('/none has no backup');
-    renameSync(join(dir, 'v1'), join(dir, 'v2'));
-    expect((await exportTo()).err).toContain('layout version 2; read it with a newer keelutl');
+    renameSync(join(dir, 'v2'), join(dir, 'v3'));
+    expect((await exportTo()).err).toContain('layout version 3; read it with a newer keelutl');
   });
 
   test('asks which of several histories is meant', async () => {
-    cpSync(join(dir, 'v1', history), join(dir, 'v1', 'copy'), { recursive: true });
+    cpSync(join(dir, 'v2', history), join(dir, 'v2', 'copy'), { recursive: true });
     const { code, err } = await exportTo();
     expect([code, err]).toEqual([
       1,

@@ -82,6 +82,7 @@ const RULES: Readonly<Record<string, readonly [Who, object?]>> = {
   'Election/Leader': [KEYS, { name: 'held' }],
   'Election/Observe': [KEYS, { name: 'held' }],
   'Election/Resign': [KEYS, { leader }],
+  'Keel/BackupNow': ['root'],
   'Health/Check': ['anybody'],
   'Health/Watch': ['anybody'],
   'Health/List': ['anybody'],

@@ -17,6 +17,7 @@ const CORRUPT = 'corrupt cluster';
 const NO_LEASE = 'requested lease not found';
 const DENIED = 'permission denied';
 /** Changes that take place, and what a cluster of several refuses. */
+const NO_BACKUP = 'this member has no --backup-url';
 const MEMBERS = 'test/e2e/member-changes.test.ts';
 const NOT_STARTED = 're-configuration failed due to not enough started members';
 const UNHEALTHY = 'unhealthy cluster';
@@ -165,6 +166,10 @@ export const DOCUMENTED: Readonly<Record<string, Documented>> = {
   'Election/Leader': { errors: ['election: no leader'] },
   'Election/Observe': { errors: [] },
   'Election/Resign': { errors: ['"leader" field must be provided'] },
+  'Keel/BackupNow': {
+    errors: [NO_BACKUP],
+    elsewhere: { OK: 'test/cli/utl/backup-keys.test.ts', [NO_BACKUP]: 'test/cli/utl/backup-keys.test.ts' },
+  },
   'Health/Check': { errors: ['unknown service'] },
   'Health/Watch': { errors: [] },
   'Health/List': { errors: [] },

@@ -1,7 +1,7 @@
 /** A prefix in an S3 bucket as the destination of backups. The AWS SDK is loaded when one is opened. */
 import type { IoCallback } from '../../util/env.js';
-import type { ListPage, ObjectStore, ObjectUpload, StoredObject } from '../../util/object-store.js';
-import type { Multipart } from './bucket.js';
+import type { ListPage, ObjectStore, ObjectStoreOptions, ObjectUpload, StoredObject } from '../../util/object-store.js';
+import type { Multipart, S3Error } from './bucket.js';
 import { S3Bucket } from './bucket.js';
 import { makeClient } from './client.js';
 
@@ -32,8 +32,8 @@ export function parseS3Url(url: string): { bucket: string; prefix: string } {
  * Throws if the URL is malformed. All other faults, such as missing credentials, fail the calls.
  * @param silenceMs how long a connection may be silent before its request is tried again
  */
-export function openS3(url: string, silenceMs = SILENCE_MS): ObjectStore {
-  return new S3Store(parseS3Url(url), silenceMs);
+export function openS3(url: string, options: ObjectStoreOptions = {}, silenceMs = SILENCE_MS): ObjectStore {
+  return new S3Store(parseS3Url(url), options, silenceMs);
 }
 
 class S3Store implements ObjectStore {
@@ -42,10 +42,10 @@ class S3Store implements ObjectStore {
   readonly #prefix: string;
   #isClosed = false;
 
-  constructor({ bucket, prefix }: { bucket: string; prefix: string }, silenceMs: number) {
+  constructor({ bucket, prefix }: { bucket: string; prefix: string }, options: ObjectStoreOptions, silenceMs: number) {
     this.#url = `s3://${bucket}/${prefix}`;
     this.#prefix = prefix;
-    this.#bucket = makeClient(silenceMs).then(({ sdk, client }) => new S3Bucket(bucket, sdk, client));
+    this.#bucket = makeClient(silenceMs).then(({ sdk, client }) => new S3Bucket(bucket, sdk, client, options));
     // Each call reports a failure to load the SDK.
     this.#bucket.catch(() => {});
   }
@@ -72,7 +72,7 @@ class S3Store implements ObjectStore {
     const after = page?.after ? this.#prefix + page.after : '';
     const list = async (bucket: S3Bucket, key: string) =>
       (await bucket.list(key, after, page?.limit ?? Number.POSITIVE_INFINITY))
-        .map(({ name, size }) => ({ name: name.slice(this.#prefix.length), size }))
+        .map((object) => ({ ...object, name: object.name.slice(this.#prefix.length) }))
         .sort((a, b) => (a.name < b.name ? -1 : 1));
     this.#call('list', prefix, list, (err, objects) => done(err, objects ?? []));
   }
@@ -103,16 +103,27 @@ class S3Store implements ObjectStore {
   }
 
   /** Makes a new error, because the SDK's has the request and the answer in its fields. */
-  async #explain(what: string, error: Error & { code?: string }): Promise<Error> {
-    const code = error.name === 'NoSuchKey' ? 'ENOENT' : 'ERR_S3';
+  async #explain(what: string, error: S3Error): Promise<Error> {
+    const code = codeOf(error);
     if (error.name === 'CredentialsProviderError') {
       const advice = 'Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE or AWS_WEB_IDENTITY_TOKEN_FILE';
       return Object.assign(new Error(`${what}: no AWS credentials were found. ${advice}`), { code });
     }
     const told = [error.name === 'Error' ? '' : error.name, error.message || error.code].filter(Boolean).join(': ');
     const why = await this.#bucket.then((bucket) => bucket.withoutSecrets(told)).catch(() => told);
-    return Object.assign(new Error(`${what}: ${why}`), { code });
+    const advice = code === 'ERR_S3_DENIED' && what.startsWith('cannot write') ? DENIED_ADVICE : '';
+    return Object.assign(new Error(`${what}: ${why}${advice}`), { code });
   }
+}
+
+const DENIED_ADVICE = " (if the bucket's policy demands server-side encryption, set --backup-s3-sse)";
+
+/** ERR_S3_OBJECT says that this object cannot be read, although others may: it is archived, or its key or its disk is lost. */
+function codeOf({ name, $metadata }: S3Error): string {
+  if (name === 'NoSuchKey') return 'ENOENT';
+  if (name === 'AccessDenied') return 'ERR_S3_DENIED';
+  const isOfObject = name === 'InvalidObjectState' || name.startsWith('KMS.') || $metadata?.httpStatusCode === 500;
+  return isOfObject ? 'ERR_S3_OBJECT' : 'ERR_S3';
 }
 
 /** Gathers writes into parts. An object smaller than one part takes a single request. */

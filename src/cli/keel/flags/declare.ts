@@ -3,7 +3,8 @@ import type { MemberConfig, moved, StartOptions } from '../../../store/embed/sta
 import { memberDefaults } from '../../../store/embed/start-options.js';
 import type { Flag, FlagKind } from '../flag-set.js';
 
-export interface Extra extends Partial<Pick<Flag, 'shown' | 'choices' | 'repeats' | 'inert' | 'unbuilt'>> {
+export interface Extra
+  extends Partial<Pick<Flag, 'shown' | 'choices' | 'repeats' | 'takesDays' | 'inert' | 'unbuilt'>> {
   readonly option?: keyof StartOptions;
 }
 

@@ -75,8 +75,13 @@ function backupMetrics(metrics: Metrics, member: MemberApi): void {
   );
   metrics.gauges(
     'keel_backup_lag_seconds',
-    'Age of the oldest write that cannot be restored from the backup yet; 0 if there is none.',
+    'Age of the oldest write that cannot be restored from the backup yet; 0 if there is none. It also grows while the files cannot be checked.',
     samples('lagSeconds'),
+  );
+  metrics.gauges(
+    'keel_backup_clock_skew_seconds',
+    "Distance of this member's clock from the nearest of its peers' and the backup's clocks; 0 if one agrees with it.",
+    samples('clockSkewSeconds'),
   );
   metrics.counters('keel_backup_failures_total', 'Failed uploads and lists of this member.', samples('failures'));
 }

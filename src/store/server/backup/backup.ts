@@ -1,257 +1,250 @@
+import { AssertionError, assert } from '../../../base/util/assert.js';
 import type { Env } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { PeerAnswer } from '../../peer/index.js';
 import type { Entry } from '../../raft/index.js';
+import type { BackupSnapshot, Completion } from '../api.js';
+import { BACKUP_PULSE_MS, recipientsOf } from '../config.js';
+import { refusal, ServerError } from '../errors.js';
 import { memoryShares } from '../memory-shares.js';
 import type { BackupMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
-import type { History } from './history.js';
-import { isHistory, newHistory, readHistory, supersedes, writeHistory } from './history.js';
-import type { KeeperParts } from './keeper.js';
-import { Keeper } from './keeper.js';
-import type { Progress } from './shipper.js';
-import { isProgress, Shipper } from './shipper.js';
+import { isAges } from './ages.js';
+import { Clocks } from './clocks.js';
+import type { Reads } from './commit-floor.js';
+import { CommitFloor } from './commit-floor.js';
+import { isHistory } from './history.js';
+import { Lag } from './lag.js';
+import type { BackupFile } from './layout.js';
+import { Ownership } from './ownership.js';
+import type { Status } from './peers.js';
+import { Peers } from './peers.js';
+import { isProgress } from './shipper.js';
 import { Tail } from './tail.js';
+import { Writer } from './writer.js';
 
 export interface BackupParts
   extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc'> {
-  readonly reads: KeeperParts['reads'];
+  readonly reads: Reads;
 }
 
-/** What members tell each other in the peer request `backup`, and in its answer. */
-interface Status {
-  readonly history: History | null;
-  readonly url: string;
-  /** Null unless the member's uploads work. */
-  readonly progress: Progress | null;
-  readonly wall: number;
-}
+/**
+ * What a member does for the backup.
+ * - `following`: nothing, since the leader's uploads work or no entry waits.
+ * - `standing-in`: uploads the log. That is a follower without good news from the leader, or a leader that is still catching up.
+ * - `in-charge`: also decides on the history, checks the files, writes snapshots and deletes. That is the leader, or a follower that has
+ *   stood in for a while.
+ * - `stopping`: uploads its last entries.
+ */
+type Role = 'following' | 'standing-in' | 'in-charge' | 'stopping';
+
+const NEXT_ROLES: Readonly<Record<Role, readonly Role[]>> = {
+  following: ['standing-in', 'stopping'],
+  'standing-in': ['following', 'in-charge', 'stopping'],
+  'in-charge': ['following', 'standing-in', 'stopping'],
+  stopping: [],
+};
 
 /** Interval at which a follower asks the leader while entries wait. */
 const ASK_MS = 400;
-const ANSWER_MS = 1000;
-/** Time without good news from the leader after which a follower uploads the log, and after which it also writes snapshots. */
-const STEP_IN_MS = 1500;
+/** Time without good news from the leader after which a follower stands in, and the time after which it then takes charge. */
+const STAND_IN_MS = 1500;
 const TAKE_CHARGE_MS = 10_000;
-/** Duration from which an upload counts as hanging. */
-const HANGS_MS = 3000;
-const LATE_MS = 10_000;
-const WARN_EVERY_MS = 60_000;
 /** Longest delay of a member's stop for its last entries. */
 const STOP_MS = 1000;
 
-/** --backup-url: decides what this member does for the backup, and agrees on the history with its peers (DESIGN.md). */
+/** --backup-url: decides what this member does for the backup (DESIGN.md). */
 export class Backup {
   readonly #parts: BackupParts;
   readonly #env: Env;
   readonly #log: Logger;
   readonly #store: ObjectStore;
   readonly #tail: Tail;
+  readonly #floor: CommitFloor;
+  readonly #clocks: Clocks;
+  readonly #peers: Peers;
+  readonly #ownership: Ownership;
+  readonly #lag: Lag;
   readonly #fileBytes: number;
-  #current: { readonly history: History; readonly shipper: Shipper; readonly keeper: Keeper } | null = null;
-  /** Peers' wall clocks minus this member's monotonic one, ms. */
-  readonly #clockOffsets = new Map<bigint, number>();
-  #isFinding = false;
-  #isAsking = false;
-  #askedAt = Number.NEGATIVE_INFINITY;
-  #isDeferred = false;
-  /** Last time at which no entry waited, or the leader said that its uploads work. */
-  #calmAt: number;
-  /** Time since which this follower has uploaded in the leader's place without a failure; null if it does not. */
-  #aloneSince: number | null = null;
-  /** Time of the apply of the oldest entry that cannot be restored; null if all can. */
-  #waitingSince: number | null;
-  #safeIndex = -1;
-  #warnedAt: number | null = null;
-  #failedAt = Number.NEGATIVE_INFINITY;
-  #failures = 0;
-  /** Set while the member stops: called after each upload. */
-  #stopping: (() => void) | null = null;
+  readonly #pulseMs: number;
+  #role: Role = 'following';
+  /** Start of the time that leads to the next role. Good news restart it for a follower, and a failure for one that stands in. */
+  #roleSince: number;
+  #wasLeader = false;
+  #isTickDeferred = false;
+  /** Calls of `snapshot` that wait for a snapshot at their index or later. */
+  #requests: { readonly index: number; readonly done: Completion<BackupSnapshot> }[] = [];
+  /** Called after each upload while the member stops. */
+  #whileStopping = (): void => {};
 
   constructor(parts: BackupParts) {
-    const { env, config, raft, backend, mvcc } = parts;
+    const { env, config, raft, backend, mvcc, reads } = parts;
+    const log = env.log.with({ caller: 'store/server/backup/backup.ts' });
+    const tailBytes = Math.min(config.tuning.backupTailBytes, memoryShares(config.memoryBudget).backupTail);
+    const tail = new Tail(env.clock, raft, { index: backend.appliedIndex, revision: mvcc.currentRev }, tailBytes);
+    const store = env.openObjects(config.backupUrl, {
+      sse: config.backupS3Sse,
+      sseKmsKeyId: config.backupS3SseKmsKeyId,
+    });
+    const clocks = new Clocks(env.clock);
+    const pulseMs = config.tuning.backupPulseMs ?? BACKUP_PULSE_MS;
     this.#parts = parts;
     this.#env = env;
-    this.#log = env.log.with({ caller: 'store/server/backup/backup.ts' });
-    this.#store = env.openObjects(config.backupUrl);
-    const backupTailBytes = Math.min(config.tuning.backupTailBytes, memoryShares(config.memoryBudget).backupTail);
-    this.#tail = new Tail(env.clock, raft, { index: backend.appliedIndex, revision: mvcc.currentRev }, backupTailBytes);
-    this.#fileBytes = backupTailBytes / 8;
-    this.#calmAt = env.clock.now();
-    this.#waitingSince = this.#calmAt;
-    const history = readHistory(env.disk, config.dataDir);
-    if (history !== null) this.#use(history, false);
+    this.#log = log;
+    this.#store = store;
+    this.#tail = tail;
+    this.#clocks = clocks;
+    this.#fileBytes = tailBytes / 8;
+    this.#pulseMs = pulseMs;
+    this.#roleSince = env.clock.now();
+    this.#floor = new CommitFloor(env, raft, reads);
+    this.#lag = new Lag({ env, log, config, tail, clocks, pulseMs });
+    const heard = (from: bigint, status: Status): void => this.#heard(from, status);
+    this.#peers = new Peers({ ...parts, clocks, heard, status: () => this.#status() });
+    const onDone = (err: Error | null, foreign: string | null = null): void => this.#callEnded(err, foreign);
+    const common = { ...parts, log, store, tail, clocks, pulseMs, onDone };
+    const writing = {
+      ...common,
+      fileBytes: this.#fileBytes,
+      recipients: recipientsOf(config),
+      onSnapshot: (file: BackupFile) => this.#snapshotWritten(file),
+    };
+    this.#ownership = new Ownership({
+      ...common,
+      askAll: (done) => this.#peers.askAll(done),
+      makeWriter: (history, ages, isNew) => new Writer({ ...writing, ages }, history, isNew),
+    });
   }
 
   /** Called when the entries are applied, and before any further one. */
   applied(entries: readonly Entry[]): void {
-    this.#tail.add(entries, this.#parts.mvcc.currentRev);
-    this.#waitingSince ??= this.#env.clock.now();
+    this.#tail.add(entries, this.#parts.mvcc.currentRev, this.#floor.before(entries[0] as Entry));
     // A new cluster writes its first snapshot before its first client comes, and heavy load cannot wait for a tick.
-    const isUrgent = this.#current === null || this.#tail.bytes >= this.#fileBytes;
-    if (!isUrgent || this.#isDeferred) return;
-    this.#isDeferred = true;
+    if (this.#ownership.claim.state === 'none' || this.#tail.bytes >= this.#fileBytes) this.#tickSoon();
+  }
+
+  #tickSoon(): void {
+    if (this.#isTickDeferred) return;
+    this.#isTickDeferred = true;
     this.#env.timers.defer(() => {
-      this.#isDeferred = false;
+      this.#isTickDeferred = false;
       this.tick(this.#env.clock.now());
     });
   }
 
   tick(now: number): void {
-    if (this.#stopping !== null) return;
+    if (this.#role === 'stopping') return;
     const { raft, backend } = this.#parts;
-    this.#noteProgress();
-    if (this.#waitingSince === null || raft.isLeader) this.#calmAt = now;
-    const stepsIn = now - this.#calmAt > STEP_IN_MS;
-    if (raft.isLeader) this.#aloneSince = null;
-    else if (stepsIn) this.#aloneSince ??= now;
-    if (!raft.isLeader && (this.#waitingSince !== null || this.#aloneSince !== null)) this.#askLeader(now);
+    this.#floor.tick(now, backend.appliedIndex);
+    this.#lag.update(this.#ownership.writer);
+    this.#chooseRole(now);
+    const [uploads, isInCharge] = [this.#role !== 'following', this.#role === 'in-charge'];
+    if (raft.isLeader) this.#peers.askAllEvery(this.#pulseMs);
+    else this.#peers.askLeader(this.#askEveryMs);
+    this.#ownership.tick(now, isInCharge);
+    const { writer, failure } = this.#ownership;
+    writer?.work(uploads, { isInCharge, wantsSnapshot: this.#requests.length > 0 });
+    if (uploads) this.#lag.warn(writer, writer?.failure ?? failure);
+  }
+
+  get #askEveryMs(): number {
+    if (this.#role === 'following' && !this.#lag.isBehind) return this.#pulseMs;
+    return this.#tail.bytes >= 2 * this.#fileBytes ? ASK_MS / 8 : ASK_MS;
+  }
+
+  #chooseRole(now: number): void {
+    const { raft, backend } = this.#parts;
     // A member that is cut off, or still behind, must not decide on the history or on what is old.
     const isCurrent = raft.leader !== 0n && backend.appliedTerm === raft.term;
-    const isInCharge = isCurrent && (raft.isLeader || now - (this.#aloneSince ?? now) > TAKE_CHARGE_MS);
-    if (this.#current === null) {
-      if (isInCharge) this.#findHistory();
-      return;
+    if (this.#wasLeader && !raft.isLeader) this.#become('following');
+    this.#wasLeader = raft.isLeader;
+    if (this.#role === 'following') {
+      if (raft.isLeader || (this.#lag.isBehind && now - this.#roleSince > STAND_IN_MS)) this.#become('standing-in');
+      else if (!this.#lag.isBehind) this.#roleSince = now;
     }
-    const { shipper, keeper } = this.#current;
-    if (raft.isLeader || stepsIn) shipper.ship();
-    if (!isInCharge) keeper.forget();
-    if (isInCharge || stepsIn) keeper.work(isInCharge);
-    this.#warnIfLate(now, raft.isLeader || stepsIn);
+    if (this.#role === 'following') return;
+    if (!isCurrent) this.#become('standing-in');
+    else if (raft.isLeader || now - this.#roleSince > TAKE_CHARGE_MS) this.#become('in-charge');
   }
 
-  #noteProgress(): void {
-    const safeIndex = this.#current?.shipper.progress?.safe?.index ?? -1;
-    if (safeIndex >= this.#tail.last.index) this.#waitingSince = null;
-    else if (safeIndex > this.#safeIndex) this.#waitingSince = this.#tail.oldest?.appliedAt ?? this.#waitingSince;
-    if (safeIndex < this.#tail.last.index) this.#waitingSince ??= this.#env.clock.now();
-    this.#safeIndex = safeIndex;
+  /** Also restarts the time in the role, if the member has the role already. */
+  #become(role: Role): void {
+    assert(
+      role === this.#role || NEXT_ROLES[this.#role].includes(role),
+      () => `backup: ${this.#role} cannot become ${role}`,
+    );
+    this.#role = role;
+    this.#roleSince = this.#env.clock.now();
   }
 
-  #warnIfLate(now: number, isUploading: boolean): void {
-    const lagMs = now - (this.#waitingSince ?? now);
-    if (lagMs < LATE_MS) {
-      if (this.#warnedAt !== null) this.#log.info('the backup has caught up');
-      this.#warnedAt = null;
-    } else if (isUploading && (this.#warnedAt === null || now - this.#warnedAt >= WARN_EVERY_MS)) {
-      this.#warnedAt = now;
-      const { shipper, keeper } = this.#current ?? {};
-      const waitsFor = shipper?.progress?.gapAt === -1 ? 'the destination is slow' : 'a snapshot is not complete yet';
-      this.#log.warn('the backup is behind: the newest writes cannot be restored', {
-        'behind-seconds': Math.round(lagMs / 1000),
-        'restorable-revision': shipper?.progress?.safe?.revision ?? 0,
-        'backup-url': this.#parts.config.backupUrl,
-        reason: (shipper?.failure ?? keeper?.failure)?.message ?? waitsFor,
-      });
+  #callEnded(err: Error | null, foreign: string | null): void {
+    // A task hands its exceptions on as errors. A bug must stop the member, and not be tried again.
+    if (err instanceof AssertionError) return this.#env.fatal(err);
+    if (this.#role === 'stopping') return this.#whileStopping();
+    if (foreign !== null) {
+      const text =
+        'the backup has writes that this cluster has not, so this is a copy or was set back; a new history begins';
+      this.#log.warn(text, { file: foreign });
+      this.#ownership.beginHistory();
     }
+    if (err === null) return this.#tickSoon();
+    this.#lag.failed(err);
+    this.#failRequests(new ServerError('ERR_INTERNAL', `the backup cannot be written: ${err.message}`));
+    // When the destination is back, the leader has the first try.
+    if (!this.#parts.raft.isLeader && this.#role !== 'following') this.#become('standing-in');
   }
 
   metrics(): BackupMetrics {
-    const { clock } = this.#env;
-    this.#noteProgress();
-    const safe = this.#current?.shipper.progress?.safe ?? null;
-    return {
-      revision: safe?.revision ?? 0,
-      ageSeconds: safe === null ? null : Math.max(0, clock.wall() - safe.time) / 1000,
-      lagSeconds: this.#waitingSince === null ? 0 : (clock.now() - this.#waitingSince) / 1000,
-      failures: this.#failures,
-    };
+    return this.#lag.metrics(this.#ownership.writer);
+  }
+
+  /** Writes a snapshot that has all writes up to now, and answers when it is read back. */
+  snapshot(done: Completion<BackupSnapshot>): void {
+    const { reads, backend } = this.#parts;
+    reads.whenCurrent(done, () => {
+      this.#requests.push({ index: backend.appliedIndex, done });
+      this.#tickSoon();
+    });
+  }
+
+  #snapshotWritten({ index, revision, name, size }: BackupFile): void {
+    const met = this.#requests.filter((request) => request.index <= index);
+    this.#requests = this.#requests.filter((request) => request.index > index);
+    for (const { done } of met) done.ok({ revision, file: name, size });
+  }
+
+  #failRequests(err: ServerError): void {
+    for (const { done } of this.#requests.splice(0)) done.fail(err);
   }
 
   /** Uploads the last entries if the destination takes them at once, and closes it. */
   stop(done: () => void): void {
     const { timers } = this.#env;
     const { index } = this.#tail.last;
-    const shipper = this.#current?.shipper;
-    this.#current?.keeper.close();
+    const { writer } = this.#ownership;
+    this.#become('stopping');
+    this.#floor.close();
+    this.#ownership.stopSettling();
+    this.#ownership.save();
+    this.#failRequests(refusal('ERR_STOPPED'));
+    writer?.retire();
     const end = (): void => {
       timers.clear(timer);
-      shipper?.close();
+      writer?.close();
       this.#store.close();
       done();
     };
     const timer = timers.set(STOP_MS, end);
-    this.#stopping = () => {
+    this.#whileStopping = () => {
+      const shipper = writer?.shipper;
       if (shipper?.failure === null && (shipper.progress?.shipped ?? index) < index) shipper.ship(true);
       if (shipper === undefined || shipper.busySince === null) end();
     };
-    this.#stopping();
+    this.#whileStopping();
   }
 
-  // --- the history ---
-
-  #use(history: History, isNew: boolean): void {
-    const { env, config, backend, reads } = this.#parts;
-    this.#current?.shipper.close();
-    this.#current?.keeper.close();
-    const common = { log: this.#log, store: this.#store, tail: this.#tail };
-    const onDone = (err: Error | null, foreign: string | null = null): void => this.#callEnded(err, foreign);
-    const shipper = new Shipper({ ...common, clock: env.clock, fileBytes: this.#fileBytes, onDone }, history.name);
-    const earliestWall = (): number =>
-      Math.min(env.clock.wall(), env.clock.now() + Math.min(...this.#clockOffsets.values()));
-    const keeper = new Keeper(
-      { ...common, env, config, backend, reads, earliestWall, onDone },
-      history.name,
-      shipper,
-      isNew,
-    );
-    this.#current = { history, shipper, keeper };
-    this.#log.info('backing up', { 'backup-url': config.backupUrl, history: history.name });
-  }
-
-  #change(history: History, isNew: boolean): void {
-    const failed = (err: Error | null): void => {
-      if (err !== null)
-        this.#log.warn('cannot note the name of the backup in the data directory', { error: err.message });
-    };
-    this.#use(history, isNew);
-    try {
-      writeHistory(this.#env.disk, this.#parts.config.dataDir, history, failed);
-    } catch (err) {
-      failed(err as Error);
-    }
-    if (isNew) this.#askAll(() => {});
-  }
-
-  /** Takes the peers' history, or begins one if none of them has any. */
-  #findHistory(): void {
-    if (this.#isFinding) return;
-    this.#isFinding = true;
-    this.#askAll(() => {
-      if (this.#stopping !== null) return;
-      if (this.#current === null) this.#change(newHistory(this.#env, this.#parts.clusterId, 1), true);
-      this.tick(this.#env.clock.now());
-    });
-  }
-
-  #callEnded(err: Error | null, foreign: string | null): void {
-    const now = this.#env.clock.now();
-    if (this.#stopping !== null) return this.#stopping();
-    if (foreign !== null) {
-      this.#log.warn(
-        'the backup has writes that this cluster has not, so this is a copy or was set back; a new history begins',
-        {
-          file: foreign,
-        },
-      );
-      this.#change(newHistory(this.#env, this.#parts.clusterId, (this.#current?.history.epoch ?? 0) + 1), true);
-    }
-    if (err === null) return;
-    this.#failures++;
-    // When the destination is back, the leader has the first try.
-    if (this.#aloneSince !== null) this.#aloneSince = now;
-    if (now - this.#failedAt < WARN_EVERY_MS) return;
-    this.#failedAt = now;
-    this.#log.warn('a write to the backup failed, and is tried again', {
-      'backup-url': this.#parts.config.backupUrl,
-      error: err.message,
-    });
-  }
-
-  // --- peers ---
-
-  /** Answers the request `backup`. */
+  /** Answers the peer request `backup`. */
   answer(from: bigint, body: unknown, reply: PeerAnswer): void {
     if (from === 0n) return reply({ code: 'ERR_BAD_REQUEST', message: 'only members ask for the backup' }, null);
     this.#heard(from, body as Status);
@@ -259,59 +252,30 @@ export class Backup {
   }
 
   #status(): Status {
-    const { clock } = this.#env;
-    const shipper = this.#current?.shipper;
-    const works = shipper?.failure === null && clock.now() - (shipper.busySince ?? clock.now()) < HANGS_MS;
-    const { backupUrl: url } = this.#parts.config;
+    const { claim, writer, failure } = this.#ownership;
     return {
-      history: this.#current?.history ?? null,
-      url,
-      progress: works ? shipper.progress : null,
-      wall: clock.wall(),
+      history: claim.state === 'none' ? null : claim.history,
+      url: this.#parts.config.backupUrl,
+      progress: this.#lag.isUnchecked ? null : (writer?.goodProgress ?? null),
+      wall: this.#env.clock.wall(),
+      doubt: claim.state !== 'doubted' ? 'none' : failure === null ? 'checking' : 'failing',
+      ages: claim.state === 'none' ? [] : claim.ages.list(),
+      destination: this.#clocks.destination,
     };
   }
 
-  #heard(from: bigint, { history, url, progress, wall }: Status): void {
-    if (this.#stopping !== null) return;
+  #heard(from: bigint, { history, url, progress, doubt = 'none', ages }: Status): void {
+    if (this.#role === 'stopping' || !isHistory(history)) return;
     const { raft, config } = this.#parts;
-    if (Number.isFinite(wall)) this.#clockOffsets.set(from, wall - this.#env.clock.now());
-    for (const id of this.#clockOffsets.keys()) if (!this.#peers().includes(id)) this.#clockOffsets.delete(id);
-    if (!isHistory(history)) return;
-    if (supersedes(history, this.#current?.history ?? null)) this.#change(history, false);
-    const isSame = history.name === this.#current?.history.name && url === config.backupUrl;
-    if (from !== raft.leader || !isSame || !isProgress(progress)) return;
-    this.#current?.shipper.told(progress);
-    this.#calmAt = this.#env.clock.now();
-    this.#aloneSince = null;
-  }
-
-  #ask(id: bigint, done: () => void): void {
-    // An etcd, an older Keel and a member without the flag answer with an error.
-    this.#parts.hub.request(id, 'backup', this.#status(), ANSWER_MS, (err, body) => {
-      if (err === null && typeof body === 'object' && body !== null) this.#heard(id, body as Status);
-      done();
-    });
-  }
-
-  #askLeader(now: number): void {
-    const { leader } = this.#parts.raft;
-    const everyMs = this.#tail.bytes >= 2 * this.#fileBytes ? ASK_MS / 8 : ASK_MS;
-    if (leader === 0n || this.#isAsking || now - this.#askedAt < everyMs) return;
-    this.#isAsking = true;
-    this.#askedAt = now;
-    this.#ask(leader, () => {
-      this.#isAsking = false;
-    });
-  }
-
-  #peers(): bigint[] {
-    const { id: own, confState } = this.#parts.raft;
-    return [...confState.voters, ...confState.learners].filter((id) => id !== own);
-  }
-
-  #askAll(done: () => void): void {
-    let left = this.#peers().length;
-    if (left === 0) this.#env.timers.defer(done);
-    for (const id of this.#peers()) this.#ask(id, () => --left === 0 && done());
+    this.#ownership.heard(history, doubt === 'none');
+    const { claim, writer } = this.#ownership;
+    if (claim.state === 'none' || claim.history.name !== history.name) return;
+    if (isAges(ages)) claim.ages.note(ages);
+    if (from !== raft.leader || url !== config.backupUrl) return;
+    if (isProgress(progress)) {
+      writer?.shipper.told(progress);
+      this.#lag.vouch(this.#env.clock.now());
+    }
+    if (isProgress(progress) || doubt === 'checking') this.#become('following');
   }
 }

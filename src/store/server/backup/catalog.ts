@@ -2,83 +2,142 @@ import { isoTime } from '../../../base/util/iso-time.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { Task } from '../../../base/util/task.js';
 import type { BackupFile } from './layout.js';
-import { LAYOUT_VERSION, Listing, parseFile, reach } from './layout.js';
-
-/** The files of one history, each kind in the order of the log. */
-export interface Catalog {
-  readonly history: string;
-  readonly snapshots: readonly BackupFile[];
-  readonly logs: readonly BackupFile[];
-}
+import { continues, wrongSize } from './layout.js';
+import { LogListing, listHistories, listSnapshots } from './listing.js';
 
 /** Every state from the mark of `from`, which is a snapshot, to that of `to` can be restored. */
 export interface Range {
   readonly from: BackupFile;
+  to: BackupFile;
+}
+
+/** Files of the log that follow each other without a hole, whether or not they can be read. */
+interface Stretch {
+  readonly from: BackupFile;
   readonly to: BackupFile;
+}
+
+/** Damaged files that are named. The others are counted. */
+const NAMED_FILES_MAX = 100;
+
+/** What one history has. It is given the files in the order of the log, and keeps no list of the log's files. */
+export class Catalog {
+  readonly history: string;
+  readonly snapshots: BackupFile[] = [];
+  /** Oldest first. They leave out the damaged files. */
+  readonly ranges: Range[] = [];
+  /** The file with the newest write, even if that cannot be restored. */
+  newest: BackupFile | null = null;
+  logFiles = 0;
+  bytes = 0;
+  damagedFiles = 0;
+  readonly #damage: string[] = [];
+  readonly #stretches: Stretch[] = [];
+
+  constructor(history: string) {
+    this.history = history;
+  }
+
+  /** @param damage why the file cannot be used, if that is known */
+  add(file: BackupFile, damage = wrongSize(file)?.message): void {
+    this.newest = file;
+    this.bytes += file.size;
+    if (file.first === 0) this.snapshots.push(file);
+    else this.logFiles++;
+    if (file.first > 0) this.#extendStretches(file);
+    if (damage === undefined) this.#extendRanges(file);
+    else if (++this.damagedFiles <= NAMED_FILES_MAX) this.#damage.push(damage);
+  }
+
+  #extendRanges(file: BackupFile): void {
+    const { ranges } = this;
+    if (file.first === 0) {
+      if (file.index > (ranges.at(-1)?.to.index ?? -1)) ranges.push({ from: file, to: file });
+      return;
+    }
+    // A file that spans a snapshot joins that snapshot's range to the one before it.
+    while (ranges.length > 1 && continues(file, (ranges.at(-2) as Range).to.index)) ranges.pop();
+    const last = ranges.at(-1);
+    if (last !== undefined && continues(file, last.to.index)) last.to = file;
+  }
+
+  #extendStretches(file: BackupFile): void {
+    let from = file;
+    for (let last = this.#stretches.at(-1); last !== undefined && from.first <= last.to.index + 1; ) {
+      if (last.from.first < from.first || (last.from.first === from.first && last.from.isResumed)) from = last.from;
+      this.#stretches.pop();
+      last = this.#stretches.at(-1);
+    }
+    this.#stretches.push({ from, to: file });
+  }
+
+  /** Returns a sentence for each damaged file and each hole. A gap that a member has left on purpose is no hole. */
+  get problems(): string[] {
+    const unnamed = this.damagedFiles - this.#damage.length;
+    return [...this.#damage, ...(unnamed > 0 ? [`${unnamed} more files cannot be used`] : []), ...this.#missing()];
+  }
+
+  #missing(): string[] {
+    const missing: string[] = [];
+    let [end] = this.snapshots;
+    if (end === undefined)
+      return [`${this.history} has no snapshot: it was deleted, or the first one is not complete yet`];
+    let isAfterGap = false;
+    for (const { from, to } of this.#stretches) {
+      if (from.first > end.index + 1 && !from.isResumed) {
+        missing.push(
+          `the log from entry ${end.index + 1} to ${from.first - 1} is missing, between ${end.name} and ${from.name}`,
+        );
+      }
+      isAfterGap = from.first > (this.snapshots.at(-1) as BackupFile).index + 1;
+      if (to.index > end.index) end = to;
+    }
+    if (missing.length === 0 && isAfterGap) {
+      missing.push(`the log up to ${end.name} follows a gap, and no snapshot after that gap is complete`);
+    }
+    return missing;
+  }
+
+  /** Returns what can be restored, as the end of a message. */
+  get restorableText(): string {
+    const lines = this.ranges.map((range) => `\n  ${rangeText(range)}`);
+    return lines.length === 0 ? 'Nothing can be restored.' : `These can be restored:${lines.join('')}`;
+  }
+}
+
+export function rangeText({ from, to }: Range): string {
+  return `revisions ${from.revision} to ${to.revision}, from ${isoTime(from.time)} to ${isoTime(to.time)}`;
+}
+
+/** Calls `visit` for each file of a history in the order of the log. A snapshot follows the files of the log that end at its entry. */
+export function* visitFiles(store: ObjectStore, history: string, visit: (file: BackupFile) => void): Task<void> {
+  const snapshots = (yield* listSnapshots(store, history)).reverse();
+  const logs = new LogListing(store, history);
+  for (;;) {
+    const file = yield* logs.next();
+    while (snapshots.length > 0 && (file === null || (snapshots.at(-1) as BackupFile).index < file.index)) {
+      visit(snapshots.pop() as BackupFile);
+    }
+    if (file === null) return;
+    visit(file);
+  }
+}
+
+/** Reads the names of a history's files. @param damage reasons by the names of files that cannot be used */
+export function* readCatalog(store: ObjectStore, history: string, damage?: ReadonlyMap<string, string>): Task<Catalog> {
+  const catalog = new Catalog(history);
+  yield* visitFiles(store, history, (file) => catalog.add(file, damage?.get(file.name)));
+  return catalog;
 }
 
 /**
  * Lists the histories in a destination, oldest first. Objects that belong to no backup are ignored.
- * @throws Error if there are only files of a newer layout
+ * @param only the name of the one history that is wanted; empty for all
  */
-export function* readCatalogs(store: ObjectStore): Task<Catalog[]> {
-  const catalogs = new Map<string, { history: string; snapshots: BackupFile[]; logs: BackupFile[] }>();
-  for (const listing = new Listing(store, `v${LAYOUT_VERSION}/`); !listing.isOver; ) {
-    for (const object of yield* listing.nextObjects()) {
-      const file = parseFile(object);
-      if (file === null) continue;
-      const history = file.name.split('/')[1] as string;
-      const catalog = catalogs.get(history) ?? { history, snapshots: [], logs: [] };
-      catalogs.set(history, catalog);
-      (file.first === 0 ? catalog.snapshots : catalog.logs).push(file);
-    }
+export function* readCatalogs(store: ObjectStore, only = ''): Task<Catalog[]> {
+  const catalogs: Catalog[] = [];
+  for (const history of yield* listHistories(store)) {
+    if (only === '' || history === only) catalogs.push(yield* readCatalog(store, history));
   }
-  if (catalogs.size === 0 && (yield* new Listing(store, `v${LAYOUT_VERSION + 1}/`).nextObjects(1)).length > 0) {
-    throw new Error(`the backup has layout version ${LAYOUT_VERSION + 1}; read it with a newer keelutl`);
-  }
-  return [...catalogs.values()];
-}
-
-export function rangesOf({ snapshots, logs }: Catalog): Range[] {
-  const ranges: Range[] = [];
-  for (const from of snapshots) {
-    if (from.index > (ranges.at(-1)?.to.index ?? -1)) ranges.push({ from, to: reach(from, logs) });
-  }
-  return ranges;
-}
-
-export function without(catalog: Catalog, files: ReadonlySet<BackupFile>): Catalog {
-  const isKept = (file: BackupFile): boolean => !files.has(file);
-  return { history: catalog.history, snapshots: catalog.snapshots.filter(isKept), logs: catalog.logs.filter(isKept) };
-}
-
-/** Returns what can be restored, as the end of a message. */
-export function restorableText(catalog: Catalog): string {
-  const lines = rangesOf(catalog).map(
-    ({ from, to }) =>
-      `\n  revisions ${from.revision} to ${to.revision}, from ${isoTime(from.time)} to ${isoTime(to.time)}`,
-  );
-  return lines.length === 0 ? 'Nothing can be restored.' : `These can be restored:${lines.join('')}`;
-}
-
-/** Names what the list alone shows to be missing. A gap that a member has left on purpose is not among that. */
-export function missingFiles(catalog: Catalog): string[] {
-  const { history, snapshots, logs } = catalog;
-  const missing: string[] = [];
-  const [oldest] = snapshots;
-  if (oldest === undefined) return [`${history} has no snapshot: it was deleted, or the first one is not complete yet`];
-  let end = oldest;
-  for (const file of [...logs].sort((a, b) => a.first - b.first || Number(b.isResumed) - Number(a.isResumed))) {
-    if (file.first > end.index + 1 && !file.isResumed) {
-      missing.push(
-        `the log from entry ${end.index + 1} to ${file.first - 1} is missing, between ${end.name} and ${file.name}`,
-      );
-    }
-    if (file.index > end.index) end = file;
-  }
-  const { to } = rangesOf(catalog).at(-1) as Range;
-  if (missing.length === 0 && end.index > to.index) {
-    missing.push(`the log up to ${end.name} follows a gap, and no snapshot after that gap is complete`);
-  }
-  return missing;
+  return catalogs.filter(({ newest }) => newest !== null);
 }

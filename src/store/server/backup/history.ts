@@ -1,7 +1,8 @@
 import { crc32c } from '../../../base/util/crc32c.js';
-import type { Disk, Env } from '../../../base/util/env.js';
+import type { Disk, Env, FileIdentity, IoCallback } from '../../../base/util/env.js';
 import { hex } from '../../../base/util/hex.js';
 import { memberFolder } from '../data-dir/paths.js';
+import type { Age } from './ages.js';
 
 /** Identity of one line of writes, which has a folder of its own in the destination (DESIGN.md, "Histories"). */
 export interface History {
@@ -46,12 +47,63 @@ export function readHistory(disk: Disk, dataDir: string): History | null {
   return isHistory(history) && lineOf(history) === line ? history : null;
 }
 
-/** Replaces the file, through the disk's queue. */
-export function writeHistory(disk: Disk, dataDir: string, history: History, done: (err: Error | null) => void): void {
-  const file = disk.open(historyFile(dataDir), { create: true });
-  const line = Buffer.from(lineOf(history));
-  file.write(0, [line]);
-  file.truncate(line.length);
+export function writeHistory(disk: Disk, dataDir: string, history: History, done: IoCallback): void {
+  replace(disk, historyFile(dataDir), lineOf(history), done);
+}
+
+/** What a member notes while its cluster owns the history. */
+interface Noted {
+  readonly name: string;
+  /** Identity of the file backup.history, which a copy of the data directory does not share. */
+  readonly identity: FileIdentity | null;
+  readonly ages: readonly Age[];
+}
+
+/** How the data directory relates to the one that last owned the history. `unknown`: a reboot and a clone of the disk look alike. */
+export type Origin = 'same' | 'copy' | 'unknown';
+
+/** A file of its own, since Keel 0.3.0 takes no further field in backup.history. */
+function stateFile(dataDir: string): string {
+  return `${memberFolder(dataDir)}/backup.state`;
+}
+
+function withSum(json: string): string {
+  return `${json}\n${crc32c(Buffer.from(json)) >>> 0}\n`;
+}
+
+export function writeState(
+  disk: Disk,
+  dataDir: string,
+  { name }: History,
+  ages: readonly Age[],
+  done: IoCallback,
+): void {
+  const noted: Noted = { name, identity: disk.identify?.(historyFile(dataDir)) ?? null, ages };
+  replace(disk, stateFile(dataDir), withSum(JSON.stringify(noted)), done);
+}
+
+/** A missing or damaged file only delays the next upload and the next deletion. */
+export function readState(disk: Disk, dataDir: string, { name }: History): { origin: Origin; ages: readonly Age[] } {
+  const text = disk.size(stateFile(dataDir)) < 0 ? '' : disk.read(stateFile(dataDir), 0, 1 << 16).toString();
+  const [json = ''] = text.split('\n');
+  const noted = json !== '' && withSum(json) === text ? (JSON.parse(json) as Noted) : null;
+  if (noted?.name !== name) return { origin: 'unknown', ages: [] };
+  return { origin: originOf(noted.identity, disk.identify?.(historyFile(dataDir)) ?? null), ages: noted.ages };
+}
+
+function originOf(then: FileIdentity | null, now: FileIdentity | null): Origin {
+  if (then === null || now === null) return 'unknown';
+  // Some file systems number their files anew at each mount. The time of creation then shows that it is the same file.
+  if (now.inode !== then.inode) return now.createdAt !== '' && now.createdAt === then.createdAt ? 'unknown' : 'copy';
+  return now.mount === then.mount ? 'same' : 'unknown';
+}
+
+/** Replaces a file's content through the disk's queue. */
+function replace(disk: Disk, path: string, text: string, done: IoCallback): void {
+  const file = disk.open(path, { create: true });
+  const bytes = Buffer.from(text);
+  file.write(0, [bytes]);
+  file.truncate(bytes.length);
   file.syncDir();
   file.sync(done);
   file.close();

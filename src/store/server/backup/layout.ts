@@ -1,45 +1,63 @@
 import { crc32c } from '../../../base/util/crc32c.js';
-import type { ObjectStore, StoredObject } from '../../../base/util/object-store.js';
-import type { Task } from '../../../base/util/task.js';
-import { begin, wait } from '../../../base/util/task.js';
+import type { StoredObject } from '../../../base/util/object-store.js';
 import type { Entry } from '../../raft/index.js';
 
 /*
- * Names of the files in a destination. docs/store/backup.md describes them for users.
+ * Names of the files in a destination. docs/internals/backup-layout.md describes them and their bytes.
  *
- *   v1/HISTORY/snapshots/INDEX-REVISION-TIME-LINK-RANDOM.snap
- *   v1/HISTORY/log/INDEX-REVISION-TIME-LINK-FIRST.log          or FIRST.resumed.log
+ *   v2/HISTORY/log/MARK-FIRST-SIZE-CRC[.resumed].log[.age]      MARK is INDEX-REVISION-EARLIEST-TIME-LINK
+ *   v2/HISTORY/snapshots/MARK-RANDOM.snap[.age]
+ *   v2/HISTORY/snapshots/MARK-RANDOM-SIZE-CRC.sum
+ *   v2/HISTORY/pulse
  *
- * INDEX has 16 digits, so that the order of the names is that of the log.
+ * INDEX has 16 digits, so that the order of the names is that of the log. Layout 1 is only read. Its names begin with v1, and
+ * have no EARLIEST, SIZE or CRC. One history may have files of both layouts.
  */
-export const LAYOUT_VERSION = 1;
+export const LAYOUT_VERSION = 2;
+export const LAYOUTS: readonly number[] = [1, LAYOUT_VERSION];
 
-/** A point of a history: the state after the entry at `index`. */
-export interface Mark {
+/** Bounds of the Unix time, in ms, at which entries were committed. */
+export interface Bounds {
+  /** 0 if it is not known. */
+  readonly earliest: number;
+  /** The upper bound, which is usually the time of their apply. */
+  readonly time: number;
+}
+
+/** A point of a history: the state after the entry at `index`. The bounds are those of that entry. */
+export interface Mark extends Bounds {
   readonly index: number;
   readonly revision: number;
-  /** Unix time in ms at which the member that made the mark applied the entry. */
-  readonly time: number;
   /** `linkOf` the entry; 0 if it is not known. */
   readonly link: number;
 }
 
+/** Size and CRC-32C of a file as it was stored. They let a member check a file that it cannot decrypt. */
+export interface Sum {
+  readonly size: number;
+  readonly crc: number;
+}
+
 /** A snapshot at its mark, or a file of the log that ends at its mark. */
 export interface BackupFile extends Mark, StoredObject {
+  readonly layout: number;
   /** First entry of a file of the log; 0 for a snapshot. */
   readonly first: number;
   /** Whether its writer knew that the entries before it are not in the backup. */
   readonly isResumed: boolean;
+  readonly isEncrypted: boolean;
+  /** Null in layout 1, and for a snapshot whose .sum file is missing. */
+  readonly sum: Sum | null;
 }
 
 export type Kind = 'snapshots' | 'log';
 
-/** A file that is not what its name says, or is gone. */
+/** A file that is not what its name says, is gone, or cannot be read. */
 export class DamagedFile extends Error {
   override readonly name = 'DamagedFile';
 
-  constructor(file: BackupFile, reason: string) {
-    super(`${file.name} ${reason}`);
+  constructor(file: BackupFile, reason: string, cause?: unknown) {
+    super(`${file.name} ${reason}`, { cause });
   }
 }
 
@@ -55,118 +73,118 @@ export function linksDiffer(a: number, b: number): boolean {
   return a !== b && a !== 0 && b !== 0;
 }
 
-function folderOf(history: string, kind: Kind): string {
-  return `v${LAYOUT_VERSION}/${history}/${kind}/`;
+export function markOf({ index, revision, earliest, time, link }: Mark): Mark {
+  return { index, revision, earliest, time, link };
 }
 
-function indexText(index: number): string {
+export function historyFolder(history: string, layout = LAYOUT_VERSION): string {
+  return `v${layout}/${history}/`;
+}
+
+export function folderOf(history: string, kind: Kind, layout = LAYOUT_VERSION): string {
+  return `${historyFolder(history, layout)}${kind}/`;
+}
+
+export function pulseName(history: string): string {
+  return `${historyFolder(history)}pulse`;
+}
+
+export function indexText(index: number): string {
   return String(index).padStart(16, '0');
 }
 
-function markText({ index, revision, time, link }: Mark): string {
-  return `${indexText(index)}-${revision}-${time}-${link.toString(16).padStart(8, '0')}`;
+function hex32(value: number): string {
+  return value.toString(16).padStart(8, '0');
+}
+
+function markText({ index, revision, earliest, time, link }: Mark): string {
+  return `${indexText(index)}-${revision}-${earliest}-${time}-${hex32(link)}`;
 }
 
 /** @param random keeps two snapshots of one state apart, whose bytes may differ */
-export function snapshotName(history: string, mark: Mark, random: string): string {
-  return `${folderOf(history, 'snapshots')}${markText(mark)}-${random}.snap`;
+export function snapshotName(history: string, mark: Mark, random: string, isEncrypted: boolean): string {
+  return `${folderOf(history, 'snapshots')}${markText(mark)}-${random}.snap${isEncrypted ? '.age' : ''}`;
 }
 
-export function logName(history: string, first: number, mark: Mark, isResumed: boolean): string {
-  return `${folderOf(history, 'log')}${markText(mark)}-${first}${isResumed ? '.resumed' : ''}.log`;
+function stemOf(snapshot: string): string {
+  return snapshot.slice(0, snapshot.lastIndexOf('.snap'));
 }
 
-const MARK = '(\\d{16})-(\\d{1,16})-(\\d{1,15})-([0-9a-f]{8})';
-const NAME = new RegExp(
-  `^v${LAYOUT_VERSION}/[^/]+/(?:snapshots/${MARK}-[0-9a-f]+\\.snap|log/${MARK}-([1-9]\\d{0,15})(\\.resumed)?\\.log)$`,
-);
-
-/** @returns null for an object that is no file of a backup */
-export function parseFile({ name, size }: StoredObject): BackupFile | null {
-  const match = NAME.exec(name);
-  if (match === null) return null;
-  const [index, revision, time, link, first, resumed] = match[1] === undefined ? match.slice(5) : match.slice(1, 5);
-  return {
-    name,
-    size,
-    index: Number(index),
-    revision: Number(revision),
-    time: Number(time),
-    link: Number.parseInt(link as string, 16),
-    first: Number(first ?? 0),
-    isResumed: resumed !== undefined,
-  };
+/** A snapshot needs its name before its bytes are known, so its sum is the name of an empty file beside it. */
+export function sumName(snapshot: string, { size, crc }: Sum): string {
+  return `${stemOf(snapshot)}-${size}-${hex32(crc)}.sum`;
 }
 
-/** Names in one answer. A folder is read whole for each answer, so they are more than S3's 1,000. */
-const PAGE_NAMES = 10_000;
+export function logName(
+  history: string,
+  file: Mark & Pick<BackupFile, 'first' | 'isResumed' | 'isEncrypted'>,
+  { size, crc }: Sum,
+): string {
+  const ending = `${file.isResumed ? '.resumed' : ''}.log${file.isEncrypted ? '.age' : ''}`;
+  return `${folderOf(history, 'log')}${markText(file)}-${file.first}-${size}-${hex32(crc)}${ending}`;
+}
 
-/** Reads a list page by page. */
-export class Listing {
-  readonly #store: ObjectStore;
-  readonly #prefix: string;
-  /** Null after the last page. */
-  #after: string | null;
+const POINT = '(?<index>\\d{16})-(?<revision>\\d{1,16})';
+const TIME = '(?<time>\\d{1,15})-(?<link>[0-9a-f]{8})';
+const MARK = `${POINT}-(?<earliest>\\d{1,15})-${TIME}`;
+const FIRST = '(?<first>[1-9]\\d{0,15})';
+const SUM = '(?<size>\\d{1,16})-(?<crc>[0-9a-f]{8})';
+const NAMES = [
+  `v2/[^/]+/log/${MARK}-${FIRST}-${SUM}(?<resumed>\\.resumed)?\\.log(?<age>\\.age)?`,
+  `v1/[^/]+/log/${POINT}-${TIME}-${FIRST}(?<resumed>\\.resumed)?\\.log`,
+  `v2/[^/]+/snapshots/${MARK}-[0-9a-f]+\\.snap(?<age>\\.age)?`,
+  `v1/[^/]+/snapshots/${POINT}-${TIME}-[0-9a-f]+\\.snap`,
+].map((pattern) => new RegExp(`^${pattern}$`));
+const SUM_NAME = new RegExp(`^(?<stem>.*)-${SUM}\\.sum$`);
 
-  constructor(store: ObjectStore, prefix: string, after = '') {
-    this.#store = store;
-    this.#prefix = prefix;
-    this.#after = after;
+function sumOf({ size, crc }: Record<string, string | undefined>): Sum | null {
+  return crc === undefined ? null : { size: Number(size), crc: Number.parseInt(crc, 16) };
+}
+
+/** @returns null for an object that is neither a snapshot nor a file of the log */
+export function parseFile({ name, size, modifiedAt }: StoredObject): BackupFile | null {
+  for (const pattern of NAMES) {
+    const fields = pattern.exec(name)?.groups;
+    if (fields === undefined) continue;
+    return {
+      name,
+      size,
+      modifiedAt,
+      layout: Number(name[1]),
+      index: Number(fields.index),
+      revision: Number(fields.revision),
+      earliest: Number(fields.earliest ?? fields.time),
+      time: Number(fields.time),
+      link: Number.parseInt(fields.link as string, 16),
+      first: Number(fields.first ?? 0),
+      isResumed: fields.resumed !== undefined,
+      isEncrypted: fields.age !== undefined,
+      sum: sumOf(fields),
+    };
   }
+  return null;
+}
 
-  /** Lists the files of one kind whose marks are at `index` or later. */
-  static from(store: ObjectStore, history: string, kind: Kind, index: number): Listing {
-    return new Listing(store, folderOf(history, kind), folderOf(history, kind) + indexText(index));
+/** Returns the snapshots among the objects, with their sums, in the order of the log. */
+export function parseSnapshots(objects: readonly StoredObject[]): BackupFile[] {
+  const sums = new Map<string | undefined, Sum | null>();
+  for (const { name } of objects) {
+    const fields = SUM_NAME.exec(name)?.groups;
+    if (fields !== undefined) sums.set(fields.stem, sumOf(fields));
   }
+  return objects
+    .flatMap((object) => parseFile(object) ?? [])
+    .map((file) => ({ ...file, sum: sums.get(stemOf(file.name)) ?? null }))
+    .sort((a, b) => a.index - b.index);
+}
 
-  get isOver(): boolean {
-    return this.#after === null;
-  }
-
-  *nextObjects(limit = PAGE_NAMES): Task<StoredObject[]> {
-    const after = this.#after;
-    if (after === null) return [];
-    const objects = yield* wait<StoredObject[]>((done) => this.#store.list(this.#prefix, done, { after, limit }));
-    this.#after = objects.length < limit ? null : (objects.at(-1) as StoredObject).name;
-    return objects;
-  }
-
-  *next(limit = PAGE_NAMES): Task<BackupFile[]> {
-    return (yield* this.nextObjects(limit)).flatMap((object) => parseFile(object) ?? []);
-  }
-
-  *all(): Task<BackupFile[]> {
-    let files: BackupFile[] = [];
-    while (!this.isOver) files = files.concat(yield* this.next());
-    return files;
-  }
+/** Returns the damage that a list alone shows. */
+export function wrongSize(file: BackupFile): DamagedFile | null {
+  if (file.size === (file.sum?.size ?? file.size) && file.size > 0) return null;
+  return new DamagedFile(file, file.sum === null ? 'is empty' : `has ${file.size} bytes, not ${file.sum.size}`);
 }
 
 /** Whether a file of the log has the entry after `index`. */
 export function continues(file: BackupFile, index: number): boolean {
   return file.first <= index + 1 && index < file.index;
-}
-
-/** Returns the last file that the log reaches from `start` without a hole, or `start` itself. @param logs in the order of their names */
-export function reach(start: BackupFile, logs: readonly BackupFile[]): BackupFile {
-  let end = start;
-  for (const file of logs) if (continues(file, end.index)) end = file;
-  return end;
-}
-
-/** Begins to read a part of a file. @returns a task that waits for the bytes */
-export function readPart(store: ObjectStore, file: BackupFile, offset: number, length: number): Task<Buffer> {
-  if (length === 0) return wait((done) => done(null, Buffer.alloc(0)));
-  return unlessGone(
-    file,
-    begin<Buffer>((done) => store.read(file.name, offset, length, done)),
-  );
-}
-
-function* unlessGone(file: BackupFile, reading: Task<Buffer>): Task<Buffer> {
-  try {
-    return yield* reading;
-  } catch (err) {
-    throw (err as { code?: string }).code === 'ENOENT' ? new DamagedFile(file, 'is gone') : err;
-  }
 }

@@ -1,6 +1,5 @@
 import type { Env, IoCallback } from '../../../base/util/env.js';
 import { nullLogger } from '../../../base/util/log.js';
-import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { Task } from '../../../base/util/task.js';
 import { wait } from '../../../base/util/task.js';
 import { ConfChange } from '../../../base/wire/index.js';
@@ -17,6 +16,7 @@ import type { ReplicatedState } from '../state/load.js';
 import { openState, reloadState } from '../state/load.js';
 import { Quota } from '../state/quota.js';
 import { SlowApplies } from '../state/slow-applies.js';
+import type { Pieces } from './file-bytes.js';
 import type { BackupFile } from './layout.js';
 import { readSnapshot } from './snapshot-file.js';
 
@@ -57,12 +57,12 @@ export class Replica {
   }
 
   /** Takes the state of a snapshot. @throws DamagedFile, after which another snapshot may be loaded */
-  *load(store: ObjectStore, file: BackupFile, onRead: (bytes: number) => void): Task<void> {
+  *load(file: BackupFile, plain: Pieces): Task<void> {
     const { backend, mvcc } = this;
     const preload = mvcc.preload();
     const incoming = new SnapshotImport(this.#env, backend, preload);
     try {
-      yield* readSnapshot(store, file, (chunk) => wait((done) => incoming.write(chunk, done)), onRead);
+      yield* readSnapshot(file, plain, (chunk) => wait((done) => incoming.write(chunk, done)));
       yield* wait((done) => incoming.end((err) => done(err)));
     } catch (err) {
       yield* wait((done) => incoming.abort(() => done(null)));

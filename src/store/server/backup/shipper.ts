@@ -1,12 +1,18 @@
-import type { Clock } from '../../../base/util/env.js';
+import { assert } from '../../../base/util/assert.js';
+import { crc32c } from '../../../base/util/crc32c.js';
+import type { Env } from '../../../base/util/env.js';
 import type { Logger } from '../../../base/util/log.js';
 import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
+import { runTask, wait } from '../../../base/util/task.js';
+import type { Clocks } from './clocks.js';
+import { gather, piecesOf } from './file-bytes.js';
 import type { BackupFile, Mark } from './layout.js';
-import { logName } from './layout.js';
+import { logName, markOf } from './layout.js';
 import { logFileBytes, writeLogFile } from './log-file.js';
 import type { Piece, Tail } from './tail.js';
 
-/** How far a history is in the destination. The leader tells it to its followers. */
+/** How far a history is in the destination. The leader tells it to its followers, which may run Keel 0.3.0. */
 export interface Progress {
   /** Entries up to this index are uploaded, or given up. */
   readonly shipped: number;
@@ -15,7 +21,7 @@ export interface Progress {
   /** The uploaded log is of no use before there is a snapshot at this index or later; -1 if it is of use. */
   readonly gapAt: number;
   /** The newest state that can be restored. */
-  readonly safe: Mark | null;
+  readonly safe: Omit<Mark, 'earliest'> | null;
 }
 
 export function isProgress(value: unknown): value is Progress {
@@ -25,7 +31,9 @@ export function isProgress(value: unknown): value is Progress {
 }
 
 export interface ShipperParts {
-  readonly clock: Clock;
+  readonly env: Env;
+  readonly clocks: Clocks;
+  readonly recipients: readonly string[];
   readonly log: Logger;
   readonly store: ObjectStore;
   readonly tail: Tail;
@@ -47,7 +55,7 @@ export class Shipper {
   busySince: number | null = null;
   /** Error of the last upload. */
   failure: Error | null = null;
-  /** Bytes that this object has uploaded. */
+  /** Bytes of log that this object has uploaded, before their compression. */
   uploadedBytes = 0;
   readonly #parts: ShipperParts;
   readonly #history: string;
@@ -56,7 +64,7 @@ export class Shipper {
   /** Memory of the file in flight, which files of a like size use again. */
   #memory = Buffer.alloc(0);
   #dueAt = 0;
-  #isClosed = false;
+  #cancel: (() => void) | null = null;
 
   constructor(parts: ShipperParts, history: string) {
     this.#parts = parts;
@@ -71,28 +79,41 @@ export class Shipper {
   }
 
   /**
-   * Takes what a list of the destination has shown.
+   * Lets the log go on where a list of the destination has shown its end, while the files are still being checked.
    * @param end the last file that the newest snapshot and the log after it reach; null if there is no snapshot
-   * @param before the progress when the list began
    */
-  surveyed(end: BackupFile | null, before: Progress | null): void {
-    const start = end?.index ?? this.#parts.tail.last.index;
-    const own = this.progress ?? { shipped: start, isResumed: end === null || end.first === 0, gapAt: -1, safe: null };
-    const promised = before?.shipped ?? 0;
-    const safe = end && { index: end.index, revision: end.revision, time: end.time, link: end.link };
+  resume(end: BackupFile | null): void {
+    const shipped = end?.index ?? this.#parts.tail.last.index;
+    if (this.progress === null)
+      this.#set({ shipped, isResumed: end === null || end.first === 0, gapAt: shipped, safe: null });
+  }
+
+  /**
+   * Takes the result of a check of the destination.
+   * @param end the last file that a restore would reach; null if it would reach none
+   * @param promised `shipped` when the check began
+   */
+  checked(end: BackupFile | null, promised: number): void {
+    const own = this.#own;
+    const safe = end && markOf(end);
     if (safe === null || safe.index < promised) {
-      // Files were deleted, or another member has written them to a disk of its own.
+      // Files were deleted or damaged, or another member has written them to a disk of its own.
       this.#set({ ...own, gapAt: Math.max(own.gapAt, own.shipped), safe });
     } else {
       const isAhead = safe.index > own.shipped && end?.first !== 0;
-      this.#set(isAhead ? { ...own, shipped: safe.index, isResumed: false } : own);
+      if (isAhead) this.#set({ ...own, shipped: safe.index, isResumed: false });
       this.restorable(safe);
     }
   }
 
+  get #own(): Progress {
+    assert(this.progress !== null, 'backup: the end of the uploaded log is not known yet');
+    return this.progress;
+  }
+
   /** Notes a state that can be restored. It closes a gap before it. */
   restorable(mark: Mark): void {
-    const own = this.progress as Progress;
+    const own = this.#own;
     const safe = own.safe !== null && own.safe.index > mark.index ? own.safe : mark;
     if (mark.index < own.gapAt) return this.#set({ ...own, safe });
     const last = this.#lastUploaded;
@@ -100,43 +121,53 @@ export class Shipper {
   }
 
   #set(progress: Progress): void {
+    assert(progress.shipped >= (this.progress?.shipped ?? 0), 'backup: the uploaded log has become shorter');
     this.progress = progress;
     this.#parts.tail.keepAfter(progress.shipped);
   }
 
   /** Uploads the next file if one is due. @param isUrgent whether to upload however little there is */
   ship(isUrgent = false): void {
-    const { clock, store, tail, fileBytes, onDone } = this.#parts;
-    if (this.progress === null || this.busySince !== null || this.#isClosed) return;
+    const { env, clocks, tail, fileBytes, onDone } = this.#parts;
+    if (this.progress === null || this.busySince !== null || !clocks.knowsDestination) return;
     // A follower may have been told of entries before it applied them.
     tail.keepAfter(this.progress.shipped);
     this.#skipTo(tail.oldest === undefined ? tail.last.index : tail.oldest.first - 1);
-    const now = clock.now();
+    const now = env.clock.now();
     const isLarge = tail.bytes >= fileBytes && this.failure === null;
     if (tail.oldest === undefined || (now < this.#dueAt && !isLarge && !isUrgent)) return;
-    const pieces = tail.take(2 * fileBytes);
-    const { first, linkBefore } = tail.oldest;
-    const { index, revision, time, link } = pieces.at(-1) as Piece;
-    const mark = { index, revision, time, link };
-    const records = pieces.map((piece) => piece.record);
-    const length = logFileBytes(records);
-    if (this.#memory.length < length || this.#memory.length > 8 * length)
-      this.#memory = Buffer.allocUnsafeSlow(Math.ceil(1.25 * length));
-    const bytes = writeLogFile(this.#memory.subarray(0, length), linkBefore, records);
     this.busySince = now;
-    store.put(logName(this.#history, first, mark, this.progress.isResumed), bytes, (err) => {
-      if (this.#isClosed) return;
+    this.#cancel = runTask(this.#upload(tail.take(2 * fileBytes)), (err) => {
       this.busySince = null;
       this.#dueAt =
-        err === null ? now + FILE_EVERY_MS : clock.now() + (this.failure === null ? RETRY_MS : FILE_EVERY_MS);
+        err === null ? now + FILE_EVERY_MS : env.clock.now() + (this.failure === null ? RETRY_MS : FILE_EVERY_MS);
       this.failure = err;
-      if (err === null) this.#uploaded(mark, bytes.length);
       onDone(err);
     });
   }
 
+  *#upload(pieces: readonly Piece[]): Task<void> {
+    const { env, clocks, store, recipients } = this.#parts;
+    const { shipped, isResumed } = this.#own;
+    const { first, linkBefore } = pieces[0] as Piece;
+    const mark = clocks.mark(pieces.at(-1) as Piece);
+    assert(
+      first <= shipped + 1 && shipped < mark.index,
+      () => `backup: entries ${first} to ${mark.index} after ${shipped}`,
+    );
+    const length = logFileBytes(pieces);
+    if (this.#memory.length < length || this.#memory.length > 8 * length)
+      this.#memory = Buffer.allocUnsafeSlow(Math.ceil(1.25 * length));
+    const plain = [writeLogFile(this.#memory.subarray(0, length), linkBefore, pieces, (piece) => clocks.bounds(piece))];
+    const bytes = yield* gather(piecesOf(env.packer.pack((done) => done(null, plain.pop() ?? null), recipients)));
+    const file = { ...mark, first, isResumed, isEncrypted: recipients.length > 0 };
+    const name = logName(this.#history, file, { size: bytes.length, crc: crc32c(bytes) >>> 0 });
+    yield* wait((done) => store.put(name, bytes, done));
+    this.#uploaded(mark, length);
+  }
+
   #uploaded(mark: Mark, bytes: number): void {
-    const own = this.progress as Progress;
+    const own = this.#own;
     this.uploadedBytes += bytes;
     if (mark.index <= own.shipped) return;
     this.#lastUploaded = mark;
@@ -146,7 +177,7 @@ export class Shipper {
 
   /** Gives up the entries up to `index`, which this member no longer has. */
   #skipTo(index: number): void {
-    const own = this.progress as Progress;
+    const own = this.#own;
     if (index <= own.shipped) return;
     this.#parts.log.warn(
       'the backup has a gap: this member no longer has the log that is missing there; a new snapshot follows',
@@ -160,6 +191,6 @@ export class Shipper {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#cancel?.();
   }
 }

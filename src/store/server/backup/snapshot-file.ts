@@ -1,71 +1,65 @@
-import type { ObjectStore, ObjectUpload } from '../../../base/util/object-store.js';
 import type { Task } from '../../../base/util/task.js';
 import { wait } from '../../../base/util/task.js';
 import { ChunkReader, ChunkType, decodeHeader } from '../../storage/snapshot/format.js';
 import type { SnapshotExport } from '../../storage/snapshot/index.js';
 import { SnapshotError } from '../../storage/snapshot/index.js';
+import type { Pieces } from './file-bytes.js';
 import type { BackupFile } from './layout.js';
-import { DamagedFile, readPart } from './layout.js';
+import { DamagedFile } from './layout.js';
 
 /*
- * A snapshot file has the chunks that members send to each other (storage/snapshot/format.ts), with their own checksums:
+ * Before it is compressed, a snapshot file has the chunks that members send to each other (storage/snapshot/format.ts), with
+ * their own checksums:
  *
  *   | length u32 | the same with all bits flipped u32 | chunk | ...
  *
  * The length is there twice so that a damaged one is not believed, and gigabytes read for it.
  */
 const FRAME_BYTES = 8;
-const READ_BYTES = 4 << 20;
 
-/** Writes and finishes the object. @returns its size */
-export function* writeSnapshot(source: SnapshotExport, upload: ObjectUpload): Task<number> {
-  let size = 0;
+/** Returns the bytes of a snapshot file. Each piece is overwritten by the next one. */
+export function snapshotBytes(source: SnapshotExport): Pieces {
   let memory = Buffer.alloc(0);
-  for (;;) {
+  return function* () {
     const chunk = yield* wait<Buffer | null>((done) => source.next(done));
-    if (chunk === null) break;
+    if (chunk === null) return null;
     const length = FRAME_BYTES + chunk.length;
     if (memory.length < length) memory = Buffer.allocUnsafeSlow(length);
     memory.writeUInt32BE(chunk.length, 0);
     memory.writeInt32BE(~chunk.length, 4);
     chunk.copy(memory, FRAME_BYTES);
     source.recycle(chunk);
-    yield* wait((done) => upload.write(memory.subarray(0, length), done));
-    size += length;
-  }
-  yield* wait((done) => upload.finish(done));
-  return size;
+    return memory.subarray(0, length);
+  };
 }
 
 /**
  * Hands each chunk of a snapshot to `take`, which checks it.
- * @param onRead gets the number of further bytes that are done
  * @throws DamagedFile
  */
 export function* readSnapshot(
-  store: ObjectStore,
   file: BackupFile,
+  plain: Pieces,
   take: (chunk: Buffer) => Task<void> | undefined,
-  onRead: (bytes: number) => void,
 ): Task<void> {
-  let offset = 0;
-  const readNext = (): Task<Buffer> => readPart(store, file, offset, Math.min(READ_BYTES, file.size - offset));
-  let reading = readNext();
-  let block: Buffer = Buffer.alloc(0);
+  let rest: Buffer = Buffer.alloc(0);
+  function* hasMore(): Task<boolean> {
+    while (rest.length === 0) {
+      const piece = yield* plain();
+      if (piece === null) return false;
+      rest = piece;
+    }
+    return true;
+  }
   function* bytesOf(length: number): Task<Buffer> {
     const parts: Buffer[] = [];
     for (let missing = length; missing > 0; ) {
-      if (block.length === 0) {
-        block = yield* reading;
-        if (block.length === 0) throw new DamagedFile(file, 'is cut short');
-        offset += block.length;
-        reading = readNext();
-      }
-      parts.push(block.subarray(0, missing));
-      missing -= Math.min(missing, block.length);
-      block = block.subarray((parts.at(-1) as Buffer).length);
+      if (!(yield* hasMore())) throw new DamagedFile(file, 'is cut short');
+      const part = rest.subarray(0, missing);
+      parts.push(part);
+      missing -= part.length;
+      rest = rest.subarray(part.length);
     }
-    onRead(length);
     return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
   }
   try {
@@ -85,11 +79,11 @@ export function* readSnapshot(
     if (!(err instanceof SnapshotError) || err.code === 'ERR_IO') throw err;
     throw new DamagedFile(file, `is damaged (${err.message})`);
   }
-  if (offset - block.length < file.size) throw new DamagedFile(file, 'has bytes after its end');
+  if (yield* hasMore()) throw new DamagedFile(file, 'has bytes after its end');
 }
 
 /** Reads a snapshot for its checksums alone. @throws DamagedFile */
-export function checkSnapshot(store: ObjectStore, file: BackupFile, onRead: (bytes: number) => void): Task<void> {
+export function checkSnapshot(file: BackupFile, plain: Pieces): Task<void> {
   const reader = new ChunkReader();
-  return readSnapshot(store, file, (chunk) => void reader.read(chunk), onRead);
+  return readSnapshot(file, plain, (chunk) => void reader.read(chunk));
 }

@@ -1,47 +1,60 @@
-import type { ObjectStore } from '../../../base/util/object-store.js';
 import type { Task } from '../../../base/util/task.js';
-import type { Catalog } from './catalog.js';
-import { missingFiles, without } from './catalog.js';
+import { Catalog } from './catalog.js';
+import type { Archive, Pieces } from './file-bytes.js';
+import { checkSum, gather, plainBytes, storedBytes } from './file-bytes.js';
 import type { BackupFile } from './layout.js';
 import { continues, DamagedFile } from './layout.js';
-import { decodeLogFile, LogReader } from './log-file.js';
+import { LogListing } from './listing.js';
+import { decodeLogFile } from './log-file.js';
+import { LogReader } from './log-reader.js';
 import { checkSnapshot } from './snapshot-file.js';
 
 export interface Verdict {
-  /** A sentence for each missing or damaged file. */
-  readonly problems: readonly string[];
-  readonly intact: Catalog;
+  /** Has the damaged files among its problems. */
+  readonly checked: Catalog;
+  /** Encrypted files of which only the sum was checked, since there was no key. */
+  readonly unopenedFiles: number;
 }
 
 /** Reads every file of a history. @param onRead gets the number of further bytes that are done */
-export function* verifyHistory(store: ObjectStore, catalog: Catalog, onRead: (bytes: number) => void): Task<Verdict> {
-  const problems = missingFiles(catalog);
-  const damaged = new Set<BackupFile>();
-  const note = (file: BackupFile, err: unknown): void => {
-    if (!(err instanceof DamagedFile)) throw err;
-    damaged.add(file);
-    problems.push(err.message);
-  };
-  for (const file of catalog.snapshots) {
-    try {
-      yield* checkSnapshot(store, file, onRead);
-    } catch (err) {
-      note(file, err);
-    }
-  }
-  const reader = new LogReader(store, catalog.logs);
+export function* verifyHistory(archive: Archive, listed: Catalog, onRead: (bytes: number) => void): Task<Verdict> {
+  const { store, identities } = archive;
+  const checked = new Catalog(listed.history);
+  let unopenedFiles = 0;
+  /** The last intact file of the log. */
   let end: BackupFile | null = null;
-  for (const file of catalog.logs) {
-    try {
-      const bytes = yield* reader.next();
-      const shared = catalog.snapshots.filter(({ index }) => continues(file, index));
-      for (const before of shared) decodeLogFile(file, bytes, before);
-      decodeLogFile(file, bytes, end !== null && continues(file, end.index) ? end : null);
-      end = file;
-    } catch (err) {
-      note(file, err);
-    }
-    onRead(file.size);
+
+  function* checkLog(file: BackupFile, plain: Pieces): Task<void> {
+    const bytes = yield* gather(plain);
+    for (const before of listed.snapshots) if (continues(file, before.index)) decodeLogFile(file, bytes, before);
+    decodeLogFile(file, bytes, end !== null && continues(file, end.index) ? end : null);
+    end = file;
   }
-  return { problems, intact: without(catalog, damaged) };
+
+  function* check(file: BackupFile, stored: Pieces): Task<void> {
+    try {
+      if (file.isEncrypted && identities.length === 0) {
+        unopenedFiles++;
+        if (file.sum === null) throw new DamagedFile(file, 'has lost its .sum file, so only --identity can check it');
+        yield* checkSum(stored);
+      } else yield* (file.first === 0 ? checkSnapshot : checkLog)(file, plainBytes(archive, file, stored));
+      checked.add(file);
+    } catch (err) {
+      if (!(err instanceof DamagedFile)) throw err;
+      checked.add(file, err.message);
+    }
+  }
+
+  const snapshots = listed.snapshots.toReversed();
+  const logs = new LogReader(store, new LogListing(store, listed.history));
+  for (;;) {
+    const open = yield* logs.next();
+    while (snapshots.length > 0 && (open === null || (snapshots.at(-1) as BackupFile).index < open.file.index)) {
+      const snapshot = snapshots.pop() as BackupFile;
+      yield* check(snapshot, storedBytes(store, snapshot, onRead));
+    }
+    if (open === null) return { checked, unopenedFiles };
+    yield* check(open.file, open.stored);
+    onRead(open.file.size);
+  }
 }

@@ -16,6 +16,7 @@ import type {
   AlarmMember,
   AuthApi,
   AuthGuard,
+  BackupSnapshot,
   CallContext,
   Completion,
   LeaseTimeToLive,
@@ -339,6 +340,11 @@ export class Member implements MemberApi, MemberEvents {
 
   moveLeader(target: bigint, ctx: CallContext, done: Completion<void>): void {
     this.#gate.asRoot(ctx, done, () => moveLeader(this.inside, target, this.#services.deadlines.of(ctx), done));
+  }
+
+  backupNow(ctx: CallContext, done: Completion<BackupSnapshot>): void {
+    const { backup } = this.#services.counting;
+    this.#gate.asRoot(ctx, done, () => (backup === null ? done.fail(refusal('ERR_NO_BACKUP')) : backup.snapshot(done)));
   }
 
   status(): StatusInfo {

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { Rng } from '../../../../src/base/util/rng.js';
+import { COPY_MACHINE, startCopy } from '../../../../src/sim/checks/backup-copy.js';
+import { historyOf } from '../../../../src/sim/checks/backup-files.js';
 import type { SimNode } from '../../../../src/sim/node.js';
-import { missingFiles } from '../../../../src/store/server/backup/index.js';
 import { World } from './world.js';
 
 const LARGE = 'x'.repeat(2000);
@@ -57,7 +59,7 @@ describe('a write is in the backup within five seconds', () => {
       world.until(() => world.has(revision), 5000);
     }
     expect(followers).not.toContain(world.leader);
-    expect(world.catalogs().map(missingFiles)).toEqual([[]]);
+    expect(world.catalogs().map(({ problems }) => problems)).toEqual([[]]);
     expect(world.export({ revision: 7 }).kvs.map(({ mod }) => mod)).toEqual([6, 7]);
   });
 });
@@ -73,14 +75,17 @@ describe('a single member', () => {
     expect(world.has(revision)).toBe(true);
   });
 
-  test('goes on after a crash without a gap or a new snapshot', () => {
+  test.each([
+    ['a crash', 'process', 5000],
+    ['a power cut, once the pulse has stayed away,', 'none', 35_000],
+  ] as const)('goes on after %s without a gap or a new snapshot', (_, mode, limitMs) => {
     const world = new World({ size: 1 }).start();
     world.cluster.run(3000);
     const revision = putTwice(world);
     world.cluster.run(500);
     expect(world.has(revision)).toBe(false);
-    world.leader.crash('none');
-    world.start().until(() => world.has(revision), 5000);
+    world.leader.crash(mode);
+    world.start().until(() => world.has(revision), limitMs);
     expect(world.catalogs().map(({ snapshots }) => snapshots.length)).toEqual([1]);
     expect(world.keys({ revision })).toEqual(['first', 'second']);
   });
@@ -118,7 +123,7 @@ describe('a destination that is away', () => {
     // The log that was kept is some ten writes.
     expect(before).toEqual([1, expect.toSatisfy((end: number) => end > 5 && end < 15)]);
     expect(after).toEqual([41, 42]);
-    expect(world.catalogs().map((catalog) => [catalog.snapshots.length, missingFiles(catalog)])).toEqual([[2, []]]);
+    expect(world.catalogs().map((catalog) => [catalog.snapshots.length, catalog.problems])).toEqual([[2, []]]);
     expect(() => world.export({ revision: 30 })).toThrow('the backup does not have revision 30');
     expect(world.keys('newest')).toHaveLength(41);
     world.cluster.run(1000);
@@ -198,6 +203,47 @@ describe('a cluster with the same id gets a history of its own, and leaves the o
   );
 });
 
+describe('a copy of a quiet cluster gets a history of its own, and leaves the other one alone,', () => {
+  test.each([
+    ['if its disks were cloned beside the running original', 'disks', 1],
+    ['if the disks of three members were cloned', 'disks', 3],
+    ['if its files were copied, even while the original is down', 'files', 1],
+    ['if the files of three members were copied', 'files', 3],
+  ] as const)('%s', (_, kind, size) => {
+    const world = new World({ size }).start();
+    const revision = world.put('original');
+    world.until(() => world.has(revision));
+    world.cluster.run(3000);
+    const [original] = world.catalogs();
+    const changed = new Set<string>();
+    world.cluster.objects.onChange = (name, { machine }) => machine === COPY_MACHINE && changed.add(historyOf(name));
+    startCopy(world.cluster, new Rng(1), kind);
+    if (kind === 'files') for (const node of world.cluster.nodes) node.crash('process');
+    world.cluster.run(40_000);
+    const [first, second, third] = world.catalogs();
+    expect([first, [...changed], third]).toEqual([original, [second?.history], undefined]);
+    expect(world.keys('newest', second)).toEqual(['original']);
+  });
+});
+
+test('a follower that is behind does not take the files of its own cluster for those of a copy', () => {
+  const world = new World().start();
+  world.cluster.run(3000);
+  const { leader } = world;
+  const follower = world.cluster.nodes.find((node) => node !== leader)!;
+  follower.crash('process');
+  const revision = world.put('k');
+  world.until(() => world.has(revision));
+  // It hears of no progress, so it lists the destination by itself.
+  for (const node of world.cluster.nodes) node.pause();
+  follower.start();
+  world.cluster.run(4000);
+  for (const node of world.cluster.nodes) node.resume();
+  world.cluster.run(10_000);
+  expect(world.catalogs()).toHaveLength(1);
+  expect(world.lags()).toEqual([0, 0, 0]);
+});
+
 describe('retention', () => {
   const MINUTE = 60_000;
   const slowTicks = { heartbeatMs: 1000, electionMs: 5000 };
@@ -213,7 +259,7 @@ describe('retention', () => {
     expect(world.export({ time: world.wall - 2 * MINUTE }).kvs[0]?.value).toBe('48');
     expect(() => world.export({ time: times[30]! })).toThrow('the backup does not have the state at');
     expect(world.catalogs()[0]!.snapshots.length).toBeLessThan(5);
-    expect(world.catalogs()[0]!.logs.length).toBeLessThan(25);
+    expect(world.catalogs()[0]!.logFiles).toBeLessThan(25);
   });
 
   test('leaves an idle cluster its last state, and makes few requests', () => {
@@ -223,10 +269,12 @@ describe('retention', () => {
     const before = { ...world.cluster.objects.calls };
     world.cluster.run(2 * MINUTE);
     const { calls } = world.cluster.objects;
-    expect({ ...calls, list: 0 }).toEqual({ ...before, list: 0 });
-    // Four rounds in the retention time, each with four lists.
-    expect(calls.list - before.list).toBeLessThanOrEqual(32);
-    expect(world.cluster.objects.objects.size).toBe(1);
+    // A pulse is a put and a list. Each of the eight rounds has two lists.
+    const pulses = calls.put - before.put;
+    expect(pulses).toBeLessThanOrEqual(12);
+    expect(calls.list - before.list).toBeLessThanOrEqual(pulses + 16);
+    expect({ ...calls, list: 0, put: 0 }).toEqual({ ...before, list: 0, put: 0 });
+    expect(world.catalogs()).toMatchObject([{ snapshots: [{ revision: 2 }], logFiles: 0 }]);
     expect(world.keys({ time: world.wall - 1000 })).toEqual(['a']);
   });
 
@@ -241,50 +289,60 @@ describe('retention', () => {
     expect(world.keys('newest')).toEqual(['a']);
   });
 
-  test.each([-1, 1])("deletes nothing early if the leader's clock is wrong by %d year", (years) => {
-    const world = new World({ config: { ...slowTicks, backupRetentionMs: 4 * MINUTE } }).start();
-    const write = (): void => {
-      for (let i = 0; i < 10; i++) {
-        world.put('k');
-        world.cluster.run(10_000);
-      }
+  /** Writes for 100 seconds. */
+  function write(world: World): void {
+    for (let i = 0; i < 10; i++) {
+      world.put('k');
+      world.cluster.run(10_000);
+    }
+  }
+
+  test.each([-1, 1])('deletes nothing early, and goes on deleting, if all clocks were wrong by %d year', (years) => {
+    const world = new World({ size: 1, config: { ...slowTicks, backupRetentionMs: 4 * MINUTE } }).start();
+    const restartWith = (offsetMs: number): void => {
+      const node = world.leader;
+      node.crash('process');
+      node.wallOffsetMs = world.cluster.objects.wallOffsetMs = offsetMs;
+      write(world.start());
     };
-    write();
-    const wrong = world.leader;
-    wrong.wallOffsetMs = years * 365 * 24 * 60 * MINUTE;
-    write();
-    wrong.crash('process');
-    world.cluster.run(20_000);
-    expect(world.catalogs()[0]!.snapshots.length).toBeGreaterThan(1);
+    write(world);
+    restartWith(years * 365 * 24 * 60 * MINUTE);
     expect(world.ranges()).toEqual([[1, 21]]);
+    restartWith(0);
+    for (let i = 0; i < 4; i++) write(world);
+    expect(world.ranges()).toEqual([[expect.toSatisfy((first: number) => first > 21 && first <= 47), 71]]);
+  });
+
+  test('goes on when each member lives for less than the retention time', () => {
+    const world = new World({ config: { ...slowTicks, backupRetentionMs: 4 * MINUTE } }).start();
+    for (let i = 0; i < 6; i++) {
+      write(world);
+      for (const node of world.cluster.nodes) node.crash('process');
+      world.start();
+    }
+    expect(world.ranges()[0]![0]).toBeGreaterThan(1);
+  });
+
+  test('keeps the files before a snapshot that is damaged', () => {
+    const world = new World({ size: 1, config: { ...slowTicks, backupRetentionMs: 2 * MINUTE } }).start();
+    world.put('a');
+    world.until(() => world.names('.snap').length === 2, 2 * MINUTE);
+    world.cluster.run(1000);
+    world.trouble('full');
+    world.flip(world.names('.snap')[1]!);
+    world.cluster.run(5 * MINUTE);
+    expect(world.keys('newest')).toEqual(['a']);
   });
 });
 
-test('steady writes make one file in two seconds, and no lists', () => {
+test('steady writes make one file in two seconds', () => {
   const world = new World().start();
   world.cluster.run(3000);
-  const before = { ...world.cluster.objects.calls };
+  const before = world.names('.log').length;
   const start = world.wall;
   while (world.wall < start + 20_000) {
     world.put('k');
     world.cluster.run(100);
   }
-  expect(world.cluster.objects.calls).toEqual({
-    ...before,
-    put: expect.toBeOneOf([9, 10, 11].map((n) => before.put + n)),
-  });
-});
-
-test('an export at a time has no later write, although a leader with a slow clock has stamped that one', () => {
-  const world = new World().start();
-  world.put('before');
-  world.cluster.run(3000);
-  const time = world.wall;
-  world.cluster.run(1000);
-  world.put('mistake');
-  world.cluster.run(3000);
-  for (const node of world.cluster.nodes) node.wallOffsetMs = -60_000;
-  const last = world.put('later');
-  world.until(() => world.has(last));
-  expect(world.keys({ time })).toEqual(['before']);
+  expect(world.names('.log').length - before).toBeOneOf([9, 10, 11]);
 });

@@ -1,6 +1,7 @@
 /** A simulated cluster with a backup, for stories that take minutes or days of virtual time. */
 import { expect } from 'vitest';
 import type { LogFields, Logger } from '../../../../src/base/util/log.js';
+import type { ObjectStore } from '../../../../src/base/util/object-store.js';
 import { Rng } from '../../../../src/base/util/rng.js';
 import { encodePutRequest, makePutRequest } from '../../../../src/base/wire/index.js';
 import type { Exported } from '../../../../src/sim/checks/backup-export.js';
@@ -10,8 +11,7 @@ import { SimCluster } from '../../../../src/sim/cluster.js';
 import type { SimNode } from '../../../../src/sim/node.js';
 import type { Trouble } from '../../../../src/sim/objects.js';
 import type { Catalog, Target } from '../../../../src/store/server/backup/index.js';
-import { rangesOf } from '../../../../src/store/server/backup/index.js';
-import { parseFile } from '../../../../src/store/server/backup/layout.js';
+import { readCatalogs, runTask } from '../../../../src/store/server/backup/index.js';
 
 export class World {
   readonly cluster: SimCluster;
@@ -57,18 +57,47 @@ export class World {
     else this.cluster.objects.troubles.set(machine, { kind, percent: 100 });
   }
 
+  /** Reads the destination at once, whatever its trouble. */
   catalogs(): Catalog[] {
-    const objects = [...this.cluster.objects.objects].sort(([a], [b]) => (a < b ? -1 : 1));
-    const files = objects.map(([name, { length }]) => parseFile({ name, size: length })!);
-    return [...new Set(files.map(({ name }) => name.split('/')[1]!))].map((history) => {
-      const own = files.filter(({ name }) => name.includes(history));
-      return { history, snapshots: own.filter(({ first }) => first === 0), logs: own.filter(({ first }) => first > 0) };
-    });
+    const all = [...this.cluster.objects.objects].map(([name, { length }]) => ({ name, size: length, modifiedAt: 0 }));
+    all.sort((a, b) => (a.name < b.name ? -1 : 1));
+    const list: ObjectStore['list'] = (prefix, done, page) =>
+      done(null, all.filter(({ name }) => name.startsWith(prefix) && name > page!.after).slice(0, page!.limit));
+    let catalogs: Catalog[] | null = null;
+    runTask(readCatalogs({ list } as ObjectStore), (_, found) => (catalogs = found));
+    return catalogs!;
+  }
+
+  /** Names of the destination's objects that end like this. */
+  names(ending: string): string[] {
+    return [...this.cluster.objects.objects.keys()].filter((name) => name.endsWith(ending)).sort();
+  }
+
+  /** Changes one bit of an object, and keeps its size. */
+  flip(name: string): void {
+    const bytes = Buffer.from(this.cluster.objects.objects.get(name)!);
+    bytes[bytes.length >> 1]! ^= 1;
+    this.store(name, bytes);
+  }
+
+  /** Writes an object as another program would. */
+  store(name: string, bytes: Buffer): void {
+    const { engine, objects } = this.cluster;
+    let isStored = false;
+    objects.troubles.set('other', { kind: 'fails', percent: 0 });
+    const store = objects.open({ machine: 'other', isAlive: () => true }, (us, fn) => engine.schedule(us, fn));
+    store.put(name, bytes, () => (isStored = true));
+    this.until(() => isStored);
   }
 
   /** First and last revision of each range of the newest history. */
   ranges(catalog = this.catalogs().at(-1)): number[][] {
-    return catalog === undefined ? [] : rangesOf(catalog).map(({ from, to }) => [from.revision, to.revision]);
+    return catalog?.ranges.map(({ from, to }) => [from.revision, to.revision]) ?? [];
+  }
+
+  /** The lag that each running member reports. */
+  lags(): number[] {
+    return this.cluster.members().map((member) => member.metrics().backup!.lagSeconds);
   }
 
   has(revision: number): boolean {

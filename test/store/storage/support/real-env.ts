@@ -22,6 +22,7 @@ export function realEnv(): Env {
     stores: new LevelStores({ writeBufferSize: 4 << 20, cacheSize: 8 << 20 }),
     net: unused,
     crypto: unused,
+    packer: undefined as never,
     openObjects: () => unused,
     log: nullLogger,
     fatal: (err) => {

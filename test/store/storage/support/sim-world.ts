@@ -49,6 +49,7 @@ export class SimWorld {
       stores: this.stores,
       net: unused,
       crypto: unused,
+      packer: undefined as never,
       openObjects: () => unused,
       log: nullLogger,
       fatal: (err) => {

@@ -1,0 +1,104 @@
+/** Rebuilds a state of a backup in a temporary folder, for `backup export` and `backup restore-keys`. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { isoTime } from '../../base/util/iso-time.js';
+import type { Catalog, Mark, Target } from '../../store/embed/offline.js';
+import { Replica, rebuild } from '../../store/embed/offline.js';
+import type { Context } from '../ctl/context.js';
+import { badArgs, Exit, Fail } from '../ctl/fail.js';
+import { formatBytes } from '../ctl/format-bytes.js';
+import type { Io } from '../ctl/io.js';
+import { Progress } from '../ctl/progress.js';
+import type { OpenBackup } from './backup.js';
+import { finish, listText } from './backup.js';
+import { reason } from './file.js';
+
+export function targetOf({ flags }: Context): Target {
+  if (flags.changed('revision') && flags.changed('time')) throw badArgs('give --revision or --time, not both');
+  if (flags.changed('time')) return { time: parseTime(flags.string('time')) };
+  if (!flags.changed('revision')) return 'newest';
+  if (flags.int('revision') < 1) throw badArgs('--revision must be 1 or more');
+  return { revision: flags.int('revision') };
+}
+
+/** Takes RFC 3339, and `UTC` at the end as Go and `date` print it. A time without a zone is refused: an hour's error would restore the mistake along with the data. */
+function parseTime(text: string): number {
+  const [, day, clock, zone] =
+    /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)(?: UTC)?$/i.exec(text) ?? [];
+  const time = Date.parse(`${day}T${clock?.replace(',', '.')}${zone?.replace(/z|utc/i, 'Z')}`);
+  // Date.parse takes 30 February for a day in March.
+  if (Number.isNaN(time) || !isoTime(Date.parse(day as string)).startsWith(day as string)) {
+    throw badArgs(
+      `--time ${JSON.stringify(text)} is no time with a zone, such as 2026-12-26T17:00:00Z or 2026-12-26T18:00:00+01:00`,
+    );
+  }
+  return time;
+}
+
+export interface StateJob {
+  readonly io: Io;
+  readonly target: Target;
+  /** Start of the path of the temporary folder. */
+  readonly folder: string;
+  /** What the user is told after Ctrl-C. */
+  readonly interrupted: string;
+}
+
+/** Gives `work` the state, and the folder that holds it. The folder is removed however the command ends. */
+export async function withState(
+  { env, url, archive, catalogs }: OpenBackup,
+  { io, target, folder, interrupted }: StateJob,
+  work: (replica: Replica, mark: Mark, dir: string) => Promise<void>,
+): Promise<void> {
+  if (catalogs.length > 1) {
+    throw new Fail(
+      Exit.ERROR,
+      `${url} has several histories; choose one with --history NAME:\n${listText(catalogs).trimEnd()}`,
+    );
+  }
+  const dir = makeFolder(folder);
+  const remove = (): void => rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
+  io.onInterrupt?.(() => {
+    remove();
+    io.err(`\nError: interrupted; ${interrupted}\n`);
+    process.exit(Exit.INTERRUPTED);
+  });
+  try {
+    const replica = await finish(Replica.create(env, join(dir, 'store')));
+    try {
+      const progress = new Progress(io);
+      const rebuilding = rebuild(replica, archive, catalogs[0] as Catalog, target, eventsOf(io, progress));
+      await work(replica, await finish(rebuilding).finally(() => progress.clear()), dir);
+    } finally {
+      await finish(replica.close());
+    }
+  } finally {
+    remove();
+  }
+}
+
+function makeFolder(prefix: string): string {
+  try {
+    return mkdtempSync(prefix);
+  } catch (err) {
+    throw new Fail(Exit.ERROR, `cannot write to ${dirname(prefix)}: ${reason(err)}`);
+  }
+}
+
+function eventsOf(io: Io, progress: Progress): Parameters<typeof rebuild>[4] {
+  let current = '';
+  return {
+    onProgress: (step, done, total) => {
+      const [label, format] =
+        step === 'snapshot' ? ['Reading the snapshot', formatBytes] : ['Applying the log', String];
+      // A log file gets a line for each step, in place of the bar.
+      if (step !== current && !io.isTerminal) io.err(step === 'log' ? `${label}\n` : `${label} (${format(total)})\n`);
+      current = step;
+      progress.show(label, done, total, format);
+    },
+    onWarning: (message) => {
+      progress.clear();
+      io.err(`Warning: ${message}\n`);
+    },
+  };
+}

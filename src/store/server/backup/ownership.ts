@@ -1,0 +1,179 @@
+import { assert } from '../../../base/util/assert.js';
+import type { Env, IoCallback } from '../../../base/util/env.js';
+import type { Logger } from '../../../base/util/log.js';
+import type { ObjectStore } from '../../../base/util/object-store.js';
+import type { Task } from '../../../base/util/task.js';
+import { runTask, wait } from '../../../base/util/task.js';
+import type { MemberConfig } from '../config.js';
+import { Ages } from './ages.js';
+import type { History } from './history.js';
+import { newHistory, readHistory, readState, supersedes, writeHistory, writeState } from './history.js';
+import { isInUse } from './pulse.js';
+import type { Writer } from './writer.js';
+
+/**
+ * What a member knows of its cluster's right to a history.
+ *
+ *   none ──▶ doubted ──▶ owned ──▶ doubted or owned, with another history
+ *     └───────────────────▲
+ *
+ * - `none`: it knows no history.
+ * - `doubted`: it knows one, but its cluster may be a copy of the one that writes there. It only lists.
+ * - `owned`: it may write and delete.
+ */
+export type Claim =
+  | { readonly state: 'none' }
+  | { readonly state: 'doubted'; readonly history: History; readonly ages: Ages }
+  | { readonly state: 'owned'; readonly history: History; readonly ages: Ages; readonly writer: Writer };
+
+export interface OwnershipParts {
+  readonly env: Env;
+  readonly log: Logger;
+  readonly config: MemberConfig;
+  readonly clusterId: bigint;
+  readonly store: ObjectStore;
+  readonly pulseMs: number;
+  /** Exchanges the status with all peers, which calls `heard`. */
+  readonly askAll: (done: () => void) => void;
+  readonly makeWriter: (history: string, ages: Ages, isNew: boolean) => Writer;
+  /** Called when an attempt to settle the claim has ended. */
+  readonly onDone: (err: Error | null) => void;
+}
+
+const RETRY_MS = 1000;
+/** A crash loses this much of the snapshots' ages, so that they are deleted that much later. */
+const SAVE_EVERY_MS = 600_000;
+
+/** Decides to which history this member's cluster writes (DESIGN.md, "Histories"). */
+export class Ownership {
+  /** Error of the last attempt to settle the claim. */
+  failure: Error | null = null;
+  readonly #parts: OwnershipParts;
+  #claim: Claim = { state: 'none' };
+  /** Ends the attempt to settle the claim; null if there is none. */
+  #cancel: (() => void) | null = null;
+  #retryAt = 0;
+  #savedAt = 0;
+
+  constructor(parts: OwnershipParts) {
+    this.#parts = parts;
+    const { env, config, log } = parts;
+    const history = readHistory(env.disk, config.dataDir);
+    if (history === null) return;
+    const { origin, ages } = readState(env.disk, config.dataDir, history);
+    if (origin === 'copy') {
+      log.warn('the data directory is a copy; unless a peer owns its history in the backup, a new history begins', {
+        history: history.name,
+      });
+      return;
+    }
+    const claim = this.#doubt(history);
+    claim.ages.note(ages);
+    if (origin === 'same') this.#own(false);
+  }
+
+  get claim(): Claim {
+    return this.#claim;
+  }
+
+  get writer(): Writer | null {
+    return this.#claim.state === 'owned' ? this.#claim.writer : null;
+  }
+
+  /** @param isInCharge only such a member settles a claim: one that is cut off would take its own cluster for another */
+  tick(now: number, isInCharge: boolean): void {
+    if (this.#claim.state === 'owned') {
+      if (now - this.#savedAt >= Math.min(SAVE_EVERY_MS, this.#parts.config.backupRetentionMs / 4)) this.save();
+    } else if (!isInCharge) this.stopSettling();
+    else if (this.#cancel === null && now >= this.#retryAt) {
+      this.#cancel = runTask(this.#mayKeep(), (err, mayKeep) => this.#settled(err, mayKeep === true));
+    }
+  }
+
+  /** Finds out whether the cluster may go on with the history that this member knows. A peer's answer may end this at any step. */
+  *#mayKeep(): Task<boolean> {
+    const { env, log, store, pulseMs, askAll } = this.#parts;
+    const claim = this.#claim;
+    yield* wait((done) => askAll(() => done(null)));
+    if (claim.state === 'none') return false;
+    const { name } = claim.history;
+    if (this.failure === null)
+      log.info('checking that no other cluster writes to the history in the backup', { history: name });
+    if (!(yield* isInUse(env, store, name, pulseMs))) return true;
+    yield* wait((done) => askAll(() => done(null)));
+    log.warn('another cluster writes to the history in the backup, so this one is a copy; a new history begins', {
+      history: name,
+    });
+    return false;
+  }
+
+  #settled(err: Error | null, mayKeep: boolean): void {
+    this.#cancel = null;
+    this.failure = err;
+    if (err !== null) this.#retryAt = this.#parts.env.clock.now() + RETRY_MS;
+    else if (mayKeep) this.#own(false);
+    else this.beginHistory();
+    this.#parts.onDone(err);
+  }
+
+  stopSettling(): void {
+    this.#cancel?.();
+    this.#cancel = null;
+  }
+
+  /** Leaves the history, if there is one, for a new one. */
+  beginHistory(): void {
+    const { env, clusterId, askAll } = this.#parts;
+    const epoch = this.#claim.state === 'none' ? 1 : this.#claim.history.epoch + 1;
+    this.#change(newHistory(env, clusterId, epoch));
+    this.#own(true);
+    askAll(() => {});
+  }
+
+  /** Takes what a peer knows. */
+  heard(history: History, isOwned: boolean): void {
+    if (supersedes(history, this.#claim.state === 'none' ? null : this.#claim.history)) this.#change(history);
+    if (isOwned && this.#claim.state === 'doubted' && this.#claim.history.name === history.name) this.#own(false);
+  }
+
+  #change(history: History): void {
+    const { env, config } = this.#parts;
+    this.#doubt(history);
+    this.#write((done) => writeHistory(env.disk, config.dataDir, history, done));
+  }
+
+  #doubt(history: History): Claim & { state: 'doubted' } {
+    const { env, config } = this.#parts;
+    this.stopSettling();
+    this.writer?.close();
+    this.#claim = { state: 'doubted', history, ages: new Ages(env.clock, config.backupRetentionMs) };
+    return this.#claim;
+  }
+
+  #own(isNew: boolean): void {
+    const { log, config, makeWriter } = this.#parts;
+    assert(this.#claim.state === 'doubted', () => `backup: a history is taken in the state ${this.#claim.state}`);
+    const { history, ages } = this.#claim;
+    this.stopSettling();
+    this.failure = null;
+    this.#claim = { state: 'owned', history, ages, writer: makeWriter(history.name, ages, isNew) };
+    log.info('backing up', { 'backup-url': config.backupUrl, history: history.name });
+    this.save();
+  }
+
+  /** Notes in the data directory that it owns the history, and the ages of the snapshots. */
+  save(): void {
+    const { env, config } = this.#parts;
+    const claim = this.#claim;
+    if (claim.state !== 'owned') return;
+    this.#savedAt = env.clock.now();
+    this.#write((done) => writeState(env.disk, config.dataDir, claim.history, claim.ages.list(), done));
+  }
+
+  #write(write: (done: IoCallback) => void): void {
+    runTask(wait(write), (err) => {
+      if (err !== null)
+        this.#parts.log.warn('cannot note the state of the backup in the data directory', { error: err.message });
+    });
+  }
+}

@@ -1,0 +1,82 @@
+import type { Clock, Timers } from '../../../base/util/env.js';
+import type { MemberParts } from '../replication/parts.js';
+import type { Age } from './ages.js';
+import type { Clocks } from './clocks.js';
+import type { History } from './history.js';
+import type { Progress } from './shipper.js';
+
+/** What members tell each other in the peer request `backup`, and in its answer. Keel 0.3.0 lacks the optional fields. */
+export interface Status {
+  readonly history: History | null;
+  readonly url: string;
+  /** Null unless the member's uploads work. */
+  readonly progress: Progress | null;
+  readonly wall: number;
+  /** Whether the member has yet to find out if its cluster owns the history, and whether its attempt at that fails. */
+  readonly doubt?: 'none' | 'checking' | 'failing';
+  readonly ages?: readonly Age[];
+  /** Bounds of the Unix time that the destination shows. */
+  readonly destination?: readonly [number, number] | null;
+}
+
+export interface PeersParts extends Pick<MemberParts, 'raft' | 'hub'> {
+  readonly env: { readonly clock: Clock; readonly timers: Timers };
+  readonly clocks: Clocks;
+  readonly status: () => Status;
+  readonly heard: (from: bigint, status: Status) => void;
+}
+
+const ANSWER_MS = 1000;
+
+/** Sends the request `backup`, and reads the peers' clocks from the answers. */
+export class Peers {
+  readonly #parts: PeersParts;
+  #isAskingLeader = false;
+  #askedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: PeersParts) {
+    this.#parts = parts;
+  }
+
+  /** Asks the leader, unless this member has asked anyone within `everyMs`. */
+  askLeader(everyMs: number): void {
+    const { env, raft } = this.#parts;
+    if (raft.leader === 0n || this.#isAskingLeader || env.clock.now() - this.#askedAt < everyMs) return;
+    this.#isAskingLeader = true;
+    this.#ask(raft.leader, () => {
+      this.#isAskingLeader = false;
+    });
+  }
+
+  /** Asks all peers, unless this member has asked anyone within `everyMs`. */
+  askAllEvery(everyMs: number): void {
+    if (this.#parts.env.clock.now() - this.#askedAt >= everyMs) this.askAll(() => {});
+  }
+
+  askAll(done: () => void): void {
+    const { env, raft, clocks } = this.#parts;
+    const peers = [...raft.confState.voters, ...raft.confState.learners].filter((id) => id !== raft.id);
+    clocks.keep(peers);
+    this.#askedAt = env.clock.now();
+    let left = peers.length;
+    if (left === 0) env.timers.defer(done);
+    for (const id of peers) this.#ask(id, () => --left === 0 && done());
+  }
+
+  #ask(id: bigint, done: () => void): void {
+    const { env, raft, hub, clocks, status, heard } = this.#parts;
+    const start = env.clock.now();
+    this.#askedAt = start;
+    // An etcd, a Keel before 0.3.0 and a member without the flag answer with an error.
+    hub.request(id, 'backup', status(), ANSWER_MS, (err, body) => {
+      if (err === null && typeof body === 'object' && body !== null) {
+        const { wall, destination } = body as Status;
+        if (Number.isFinite(wall)) clocks.read(id, [wall, wall], start);
+        const isTime = Array.isArray(destination) && destination.length === 2 && destination.every(Number.isFinite);
+        if (isTime && id === raft.leader) clocks.read('destination', destination, start);
+        heard(id, body as Status);
+      }
+      done();
+    });
+  }
+}
