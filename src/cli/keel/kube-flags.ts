@@ -1,4 +1,5 @@
 import type { Flag } from './flag-set.js';
+import { FEATURES } from './flags/features.js';
 import { unservedKubeFlags } from './kube-apiserver-flags.js';
 
 const STORE = 'Store';
@@ -22,6 +23,9 @@ function list(name: string, initial: string, group: string, help: string): Flag 
 function duration(name: string, initial: string, group: string, help: string): Flag {
   return { name, kind: 'duration', initial, group, help };
 }
+
+/** Flags of `keel server` that `keel kube` passes on to its embedded member. */
+export const BACKUP_FLAGS: readonly Flag[] = FEATURES.filter(({ name }) => name.startsWith('backup-'));
 
 /** Flags of `keel kube`. Flags that kube-apiserver has too keep its names. */
 export const kubeFlags: readonly Flag[] = [
@@ -56,6 +60,7 @@ export const kubeFlags: readonly Flag[] = [
     STORE,
     'URL at which the embedded member also serves etcd clients. https://127.0.0.1:2379 requires a client certificate, which is generated; http:// lets everybody read and change everything; port 0 picks a free port. Default: none.',
   ),
+  ...BACKUP_FLAGS.map((flag) => ({ ...flag, group: STORE, help: flag.help.replace(/ Give all members.*/, '') })),
   text('bind-address', '127.0.0.1', SERVING, 'Address to listen on; 0.0.0.0 or :: for all.'),
   { name: 'secure-port', kind: 'uint', initial: '6443', group: SERVING, help: 'HTTPS port; 0 picks a free one.' },
   text(

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonLogger } from '../../base/env/json-logger.js';
-import type { RunningMember } from '../../index.js';
+import type { MemberConfig, RunningMember } from '../../index.js';
 import { startMember } from '../../index.js';
 import type { StorePki } from '../../kube/app/index.js';
 import { KubeConfigError, openStorePki } from '../../kube/app/index.js';
@@ -19,12 +19,17 @@ export interface EmbeddedStore {
  * Starts a single-member cluster inside this process, used without a socket.
  * @param url where it serves etcd clients too; '' for nowhere
  */
-export async function startEmbeddedStore(dataDir: string, url: string, log: JsonLogger): Promise<EmbeddedStore> {
+export async function startEmbeddedStore(
+  dataDir: string,
+  url: string,
+  backup: Partial<MemberConfig>,
+  log: JsonLogger,
+): Promise<EmbeddedStore> {
   const dir = join(dataDir, 'etcd');
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   const pki = /^https:/.test(url) ? storePki(dataDir, [url]) : null;
   const member = await startMember({
-    config: { name: 'kube', dataDir: dir },
+    config: { ...backup, name: 'kube', dataDir: dir },
     listenPeerUrls: [],
     listenClientUrls: url === '' ? [] : [url],
     ...(pki === null

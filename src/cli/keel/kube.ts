@@ -4,6 +4,7 @@ import { JsonLogger } from '../../base/env/json-logger.js';
 import type { LogLevel } from '../../base/util/log.js';
 import { readPem, readText } from '../../base/util/text-file.js';
 import { SERVES, SUPERVISED } from '../../cluster/member-process.js';
+import type { MemberConfig } from '../../index.js';
 import { KUBERNETES_VERSION } from '../../kube/api/types/version.js';
 import { isLoopbackAddress } from '../../kube/apiserver/http/proxy/address-guard.js';
 import type { AuthorizationMode, KubeOptions, LeaseTiming, RunningKube } from '../../kube/app/index.js';
@@ -12,7 +13,7 @@ import { outliveReaders } from '../closed-pipes.js';
 import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
 import type { Parsed } from './flag-set.js';
 import { FlagError, parseLine, UsageError } from './flag-set.js';
-import { acceptedKubeFlags, kubeUsage } from './kube-flags.js';
+import { acceptedKubeFlags, BACKUP_FLAGS, kubeUsage } from './kube-flags.js';
 import { printJoinCommand } from './kube-join.js';
 import type { EmbeddedStore } from './kube-store.js';
 import { startEmbeddedStore } from './kube-store.js';
@@ -54,6 +55,8 @@ interface Settings {
   /** Members of the store; empty for an embedded one. */
   readonly endpoints: readonly string[];
   readonly embeddedUrl: string;
+  /** Settings of the embedded member's backup. */
+  readonly backup: Partial<MemberConfig>;
   readonly level: LogLevel;
   /** Warnings about flags without effect. */
   readonly notes: readonly string[];
@@ -115,12 +118,19 @@ function settingsOf({ values, given: told }: Parsed): Settings {
   if (text('images') !== '' && text('node') !== 'process') {
     throw new KubeConfigError('--images needs --node=process');
   }
+  const backupFlags = BACKUP_FLAGS.filter(({ name }) => told.has(name));
+  if (backupFlags[0] !== undefined && text('etcd-servers') !== '') {
+    throw new KubeConfigError(
+      `--${backupFlags[0].name} is for the embedded store; give it to the members in --etcd-servers`,
+    );
+  }
   const mutatingPolicies =
     isOn(list('feature-gates'), ...POLICY_GATES) &&
     isOn(list('runtime-config'), 'admissionregistration.k8s.io/v1beta1', 'api/beta', 'api/all');
   return {
     endpoints: list('etcd-servers'),
     embeddedUrl: text('embedded-client-url'),
+    backup: Object.fromEntries(backupFlags.map(({ name, config }) => [config, values.get(name)])),
     level: text('log-level') as LogLevel,
     notes: [
       ...acceptedKubeFlags.flatMap(({ name, inert }) =>
@@ -283,7 +293,7 @@ function portList(flag: string, ports: readonly string[]): number[] {
 
 const ELSEWHERE = 'Is --etcd-servers right? Without it, state is kept in a store of its own below --data-dir.\n';
 
-async function run({ options, endpoints, embeddedUrl, level, notes }: Settings): Promise<void> {
+async function run({ options, endpoints, embeddedUrl, backup, level, notes }: Settings): Promise<void> {
   const startedAt = performance.now();
   const log = new JsonLogger({ level, caller: 'cli/keel/kube.ts' });
   for (const note of notes) log.warn(note);
@@ -302,7 +312,7 @@ async function run({ options, endpoints, embeddedUrl, level, notes }: Settings):
     else end();
   }
   try {
-    if (endpoints.length === 0) store = await startEmbeddedStore(options.dataDir, embeddedUrl, log);
+    if (endpoints.length === 0) store = await startEmbeddedStore(options.dataDir, embeddedUrl, backup, log);
     kube = await startKube({
       ...options,
       ...(store === null ? { endpoints } : { endpoints: ['embedded'], storeDialer: store.member.dialer }),

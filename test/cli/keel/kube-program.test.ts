@@ -16,6 +16,7 @@ import { fromKubeconfig, HttpApiClient, SERVICES } from '../../../src/kube/kit/i
 import { KEEL_PROGRAM, missing } from '../../support/binaries.js';
 import { freePorts } from '../../support/ports.js';
 import { needsSystem } from '../../support/systems.js';
+import { runKeelutl } from '../../support/utl.js';
 
 const reason = missing('keel');
 
@@ -129,6 +130,17 @@ describe.skipIf(reason !== undefined)(`keel kube${reason === undefined ? '' : `:
       }
     },
   );
+
+  test('backs up its embedded store, and refuses to do so for another store', needsSystem('posix'), async () => {
+    const flags = ['--backup-url', `file://${dir}/backup`, '--backup-retention=7d'];
+    const running = keel(['kube', '--data-dir', join(dir, 'backed-up'), '--secure-port=0', ...flags]);
+    await running.until(/export KUBECONFIG/);
+    const listed = async () => (await runKeelutl(['backup', 'list', flags[1]!])).out;
+    await expect.poll(listed, { timeout: 60_000 }).toMatch(/revisions \d+ to \d\d+,/);
+    expect(await running.stop('SIGTERM')).toBe(0);
+    const refused = keel(['kube', '--etcd-servers=http://127.0.0.1:1', ...flags]);
+    await expect.poll(() => refused.stderr, { timeout: 60_000 }).toContain('--backup-url is for the embedded store');
+  });
 
   test('names the flag for a free port if another program has the port', async () => {
     const other = createServer().listen(0, '127.0.0.1');
