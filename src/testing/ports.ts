@@ -54,6 +54,6 @@ export function listen(port: number, host = '127.0.0.1'): Promise<Server | undef
     server.once('error', (err: NodeJS.ErrnoException) =>
       err.code === 'EADDRINUSE' || err.code === 'EACCES' ? resolve(undefined) : reject(err),
     );
-    server.listen(port, host, () => resolve(server));
+    server.listen({ port, host, exclusive: true }, () => resolve(server));
   });
 }

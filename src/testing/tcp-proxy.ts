@@ -43,7 +43,9 @@ export class TcpProxy {
     const server = createServer({ noDelay: true });
     return new Promise((resolve, reject) => {
       server.once('error', reject);
-      server.listen(0, '127.0.0.1', () => resolve(new TcpProxy(server, target, options)));
+      server.listen({ port: 0, host: '127.0.0.1', exclusive: true }, () =>
+        resolve(new TcpProxy(server, target, options)),
+      );
     });
   }
 

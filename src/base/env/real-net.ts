@@ -171,7 +171,9 @@ function bind(
   const refused = (err: Error): void => cb(err, null);
   server.once('error', refused);
   // Without a host Node listens on both families, or on IPv4 where the machine has no IPv6.
-  server.listen(isEveryAddress(host ?? '') ? { port } : { host, port }, () => {
+  const where = isEveryAddress(host ?? '') ? { port } : { host, port };
+  // In a worker of node:cluster, a port that is not exclusive would be shared with the members of other workers.
+  server.listen({ ...where, exclusive: true }, () => {
     server.off('error', refused);
     // An accept fails when file descriptors run out. The listener survives.
     server.on('error', () => {});

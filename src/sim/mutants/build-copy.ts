@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { mutantNamed } from './index.js';
+import type { Edit } from './mutant.js';
 import { applyEdit } from './mutant.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -28,17 +29,22 @@ export async function importMutated(names: readonly string[], file: string): Pro
   const edits = new Set(names.flatMap((name) => mutantNamed(name).edits));
   const copy = mkdtempSync(join(tmpdir(), 'keel-mutant-'));
   try {
-    copyBuild(copy);
-    for (const edit of edits) {
-      const path = join(copy, 'dist', edit.file);
-      const text = applyEdit(readFileSync(path, 'utf8'), edit);
-      // The file may be a hard link to that of the build: replace it.
-      rmSync(path);
-      writeFileSync(path, text);
-    }
+    copyMutated(copy, edits);
     return await import(pathToFileURL(join(copy, 'dist', file)).href);
   } finally {
     rmSync(copy, { recursive: true, force: true });
+  }
+}
+
+/** Copies the build into the folder `dist` of `copy`, and edits it there. */
+export function copyMutated(copy: string, edits: Iterable<Edit>): void {
+  copyBuild(copy);
+  for (const edit of edits) {
+    const path = join(copy, 'dist', edit.file);
+    const text = applyEdit(readFileSync(path, 'utf8'), edit);
+    // The file may be a hard link to that of the build: replace it.
+    rmSync(path);
+    writeFileSync(path, text);
   }
 }
 

@@ -81,7 +81,8 @@ export class ClientPort {
       const port = new ClientPort(server, tls);
       server.on('connection', (socket) => port.#connected(socket));
       server.once('error', reject);
-      server.listen({ backlog: BACKLOG, ...where }, () => {
+      // In a worker of node:cluster, a port that is not exclusive would be shared with the members of other workers.
+      server.listen({ backlog: BACKLOG, ...where, exclusive: true }, () => {
         server.off('error', reject);
         // An accept can fail when file descriptors run out. The listener continues.
         server.on('error', () => {});
