@@ -9,7 +9,16 @@ const name = process.argv[2] ?? 'anonymous';
 async function lead({ signal }) {
   for (;;) await sleep(500, null, { signal }).then(() => console.log(name, 'leads'));
 }
-for (;;) {
-  await client.withLeadership('leaders/report', name, lead, { ttl: 5 }).catch((err) => console.log(err.message));
-  await sleep(1000);
+// At a shutdown the leadership is released, so that the next leader need not wait for the TTL.
+const stop = new AbortController();
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => stop.abort());
+while (!stop.signal.aborted) {
+  try {
+    await client.withLeadership('leaders/report', name, lead, { ttl: 5, signal: stop.signal });
+  } catch (err) {
+    if (stop.signal.aborted) break;
+    console.log(err.message);
+    await sleep(1000);
+  }
 }
+await client.close();

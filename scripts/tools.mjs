@@ -49,7 +49,16 @@ const TOOLS = {
 };
 
 /** Debian's names. */
-const SYSTEM_PACKAGES = ['chromium', 'nghttp2-client', 'python3-etcd3', 'zsh', 'fish', 'iproute2', 'nftables'];
+const SYSTEM_PACKAGES = [
+  'chromium',
+  'nghttp2-client',
+  'python3-etcd3',
+  'zsh',
+  'fish',
+  'iproute2',
+  'nftables',
+  'haproxy',
+];
 
 /** Debian's release that has etcd 3.5. */
 const DEBIAN_SUITE = 'trixie';

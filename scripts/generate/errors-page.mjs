@@ -1,5 +1,45 @@
-/** Makes the page of errors from the table of statuses. */
+/** Makes the page of errors from the member's table of statuses, and the client's tables of codes. */
 import { code, importBuilt, page, table } from './pages.mjs';
+
+/** Meanings of the client's codes that no text of etcd explains. */
+const MEANINGS = {
+  ERR_CANCELED: 'Your signal fired, or you called `close()`. If the signal was a timeout, the message says so.',
+  ERR_DATA_LOSS: 'The server reports damaged data.',
+  ERR_DEADLINE_EXCEEDED:
+    'No member answered within the timeout. If none was reached, the message ends with the reason.',
+  ERR_ELECTION_NOT_LEADER: '`proclaim` was called on an Election that does not lead.',
+  ERR_FAILED_PRECONDITION: 'The server refuses the call in its present state.',
+  ERR_GUARD_FAILED: 'The `guard` of a write did not hold, so nothing was written.',
+  ERR_INTERNAL: 'The transport failed, or the answer could not be decoded.',
+  ERR_INVALID_ARGUMENT: 'An argument or an option is wrong. The message names it.',
+  ERR_INVALID_VALUE: 'A value is not text, is not JSON, does not fit its schema, or would lose fields in an update.',
+  ERR_LEASE_LOST: 'A lease was not renewed for its whole TTL.',
+  ERR_LOCKED: 'Somebody else held the lock during all of `waitMs`, or when you called `tryLock`.',
+  ERR_NOT_FOUND: 'The server does not have what the call names.',
+  ERR_NOT_LOCKED: '`isHeld` was called on a Mutex that is not locked.',
+  ERR_OUT_OF_RANGE: 'A number in the call is outside the range that the server accepts.',
+  ERR_PERMISSION_DENIED: 'The user lacks the permission for this call.',
+  ERR_RESOURCE_EXHAUSTED:
+    'A request or an answer is larger than its limit, or the server has reached a limit of its own.',
+  ERR_SESSION_EXPIRED: 'The lease of a lock or election is gone, or its session was closed.',
+  ERR_UNAUTHENTICATED: 'Your password function failed, or a proxy refused the credentials.',
+  ERR_UNAVAILABLE: 'The connection was lost during a write or a stream, or could not be made for a stream.',
+  ERR_UNIMPLEMENTED: 'The server does not have this call. It may be an older etcd, or no etcd at all.',
+  ERR_UNKNOWN: 'No other code fits. Read the message.',
+};
+
+async function clientTables() {
+  const { CODE_BY_TEXT, CODE_BY_GRPC, OWN_CODES } = await importBuilt('src/client/errors.ts');
+  const meaning = (name) => {
+    if (!Object.hasOwn(MEANINGS, name)) throw new Error(`${name} needs a line in MEANINGS of ${import.meta.url}`);
+    return [code(name), MEANINGS[name]];
+  };
+  const byText = Object.entries(CODE_BY_TEXT).map(([text, name]) => [code(name), code(text)]);
+  return {
+    own: table(['`KeelError.code`', 'meaning'], [...Object.values(CODE_BY_GRPC), ...OWN_CODES].sort().map(meaning)),
+    texts: table(['`KeelError.code`', 'text'], byText.sort()),
+  };
+}
 
 export async function errorsPage() {
   const errors = await importBuilt('src/store/rpc/errors.ts');
@@ -21,6 +61,7 @@ export async function errorsPage() {
     ['an unknown method', errors.unknownPath('/etcdserverpb.KV/Nope', () => true)],
   ];
   return page('errors', {
+    ...(await clientTables()),
     member: table(['error of a member (`ServerError.code`)', 'gRPC status', 'text'], member.map(row)),
     request: table(['request', 'gRPC status', 'text'], request.map(row)),
   });

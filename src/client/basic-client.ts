@@ -1,8 +1,9 @@
 import type { Bytes } from './bytes.js';
 import type { Caller, CallOptions } from './caller.js';
+import type { WriteOptions } from './kv.js';
 import { KvService } from './kv.js';
 import { LeaseService } from './lease.js';
-import type { DeleteOptions, GetOptions, PutOptions, TxnSpec } from './ops.js';
+import type { DeleteOptions, GetOptions, TxnSpec } from './ops.js';
 import type { DeleteResult, PutResult, RangeResult, TxnResult } from './results.js';
 import type { WatchOptions } from './watch.js';
 import { Watch } from './watch.js';
@@ -24,7 +25,7 @@ export class BasicClient {
   }
 
   /** Writes a key. */
-  put(key: Bytes, value: Bytes, options?: PutOptions & CallOptions): Promise<PutResult> {
+  put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<PutResult> {
     return this.kv.put(key, value, options);
   }
 

@@ -1,12 +1,15 @@
-import { setMaxListeners } from 'node:events';
 import type { Input, Rpc } from '../base/wire/index.js';
 import { Turns } from './concurrency/turns.js';
 import type { ClientCore } from './core/client-core.js';
 import type { Repeat, Status } from './core/status.js';
 import { GrpcCode } from './core/status.js';
+import { observeCall } from './diagnostics.js';
 import { encode, wrongType } from './encode.js';
+import { endpointText } from './endpoint.js';
 import { KeelError } from './errors.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf } from './option-names.js';
+import { DURATION, isDuration } from './option-values.js';
+import { Shutdown } from './shutdown.js';
 
 /** Settings of one call. */
 export interface CallOptions {
@@ -34,7 +37,9 @@ export class Caller {
   readonly turns: Turns;
   /** @internal whether errors get the stack of their call, which costs every call microseconds */
   keepsStacks: boolean;
-  readonly #closing: AbortController;
+  /** @internal of the client and all its namespaces */
+  readonly shutdown: Shutdown;
+  #isForCleanup = false;
 
   constructor(core: ClientCore, timeoutMs: number, parent?: Caller, prefix = '') {
     this.core = core;
@@ -42,13 +47,12 @@ export class Caller {
     this.prefix = prefix;
     this.keepsStacks = parent?.keepsStacks ?? true;
     this.turns = parent?.turns ?? new Turns();
-    this.#closing = parent === undefined ? new AbortController() : parent.#closing;
-    setMaxListeners(0, this.closed);
+    this.shutdown = parent?.shutdown ?? new Shutdown(core);
   }
 
   /** @internal fires when the client is closed */
   get closed(): AbortSignal {
-    return this.#closing.signal;
+    return this.shutdown.signal;
   }
 
   /** @internal returns the caller of a namespace */
@@ -56,10 +60,11 @@ export class Caller {
     return new Caller(this.core, this.timeoutMs, this, this.prefix + prefix);
   }
 
-  /** @internal */
-  close(): void {
-    this.#closing.abort();
-    this.core.close();
+  /** @internal makes calls that release something, or that a release depends on. A closing client waits for them, and does not cancel them. */
+  cleanUp<T>(calls: (caller: Caller) => Promise<T>): Promise<T> {
+    const caller = this.within('');
+    caller.#isForCleanup = true;
+    return this.shutdown.awaits(() => calls(caller));
   }
 
   /** Calls an rpc by its entry in the service tables. @throws KeelError, also for a field of the wrong type */
@@ -68,7 +73,7 @@ export class Caller {
     request: Input<Req>,
     repeat: Repeat,
     options: CallOptions = {},
-    endpoint?: string,
+    endpoint?: string | URL,
   ): Promise<Res> {
     checkOptions(options);
     return this.call(rpc.path, encode(rpc.request, request), rpc.response, repeat, options, endpoint);
@@ -85,35 +90,36 @@ export class Caller {
     decoder: Decoder<T>,
     repeat: Repeat,
     options: CallOptions = {},
-    endpoint?: string,
+    endpoint?: string | URL,
   ): Promise<T> {
     const { signal, timeoutMs = this.timeoutMs, requireLeader = false } = options;
-    if (typeof timeoutMs !== 'number' || Number.isNaN(timeoutMs)) {
-      return Promise.reject(wrongType('timeoutMs', 'a number', timeoutMs));
-    }
+    if (!isDuration(timeoutMs)) return Promise.reject(wrongType('timeoutMs', DURATION, timeoutMs));
     if (signal?.aborted) return Promise.reject(KeelError.canceled(signal.reason));
     const origin = this.keepsStacks ? new Error() : undefined;
     return new Promise((resolve, reject) => {
-      const settings =
-        endpoint === undefined ? { repeat, timeoutMs, requireLeader } : { repeat, timeoutMs, requireLeader, endpoint };
+      const url = endpoint === undefined ? undefined : endpointText(endpoint);
+      const observed = observeCall(path);
+      const isCleanup = this.#isForCleanup;
+      const settings = { repeat, timeoutMs, requireLeader, endpoint: url, isCleanup, onRetry: observed?.retried };
+      const fail = (error: KeelError) => {
+        observed?.ended(error);
+        reject(error);
+      };
       const onAbort = () => call.cancel();
       const call = this.core.unary(path, request, settings, (status, reply) => {
         signal?.removeEventListener('abort', onAbort);
-        if (status.code === GrpcCode.OK && reply !== null) {
-          try {
-            resolve(decoder.decode(reply));
-          } catch (err) {
-            reject(
-              new KeelError('ERR_INTERNAL', `undecodable reply to ${path}`, {
-                grpcCode: GrpcCode.INTERNAL,
-                cause: err,
-                mayHaveHappened: true,
-              }),
-            );
-          }
-          return;
+        if (status.code !== GrpcCode.OK || reply === null) {
+          return fail(
+            KeelError.fromStatus(status, isAbort(status, signal) ? signal?.reason : undefined).calledAt(origin),
+          );
         }
-        reject(KeelError.fromStatus(status, isAbort(status, signal) ? signal?.reason : undefined).calledAt(origin));
+        try {
+          resolve(decoder.decode(reply));
+          observed?.ended();
+        } catch (cause) {
+          const detail = { grpcCode: GrpcCode.INTERNAL, cause, mayHaveHappened: true };
+          fail(new KeelError('ERR_INTERNAL', `undecodable reply to ${path}`, detail));
+        }
       });
       signal?.addEventListener('abort', onAbort, { once: true });
     });

@@ -17,7 +17,10 @@ const NO_TLS = /before secure TLS connection|wrong version number|packet length 
 const OVER_TLS: readonly (readonly [RegExp, string])[] = [
   [/signed by unknown authority/, 'name the authority that signed it: tls.ca, or --cacert'],
   [/certificate required/, "name the client's certificate: tls.cert and tls.key, or --cert and --key"],
-  [/is valid for|not valid for any|IP SANs/, 'the endpoint must be a name or address that the certificate is for'],
+  [
+    /is valid for|not valid for any|IP SANs/,
+    'the endpoint must be a name or address that the certificate is for, unless tls.servername gives one',
+  ],
   [/^it was closed|alert/, 'why the client was refused is in the log of the member'],
   [NO_TLS, 'if no TLS is spoken there, the endpoint begins with http://'],
 ];

@@ -50,9 +50,9 @@ function check({ name, kind, enums, message }: NamedField, value: unknown): void
   }
 }
 
-/** Leaves out strings and objects, which may hold secrets. */
+/** Leaves out strings, objects and functions, which may hold secrets. */
 export function wrongType(name: string, wanted: string, value: unknown): KeelError {
-  const got =
-    typeof value === 'string' ? 'a string' : typeof value === 'object' && value !== null ? 'an object' : value;
+  const kinds: Record<string, string> = { string: 'a string', object: 'an object', function: 'a function' };
+  const got = value === null ? value : (kinds[typeof value] ?? value);
   return new KeelError('ERR_INVALID_ARGUMENT', `${name} must be ${wanted}, not ${String(got)}`);
 }

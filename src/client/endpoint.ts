@@ -31,6 +31,21 @@ export function parseEndpoint(endpoint: string, tls = false): Target {
   return { target: `dns:${host}${port === undefined ? '' : `:${port}`}`, secure };
 }
 
+/** Returns an endpoint as text. @throws TypeError if it is neither text nor a URL */
+export function endpointText(endpoint: string | URL): string {
+  if (typeof endpoint === 'string') return endpoint;
+  if (!(endpoint instanceof URL))
+    throw new TypeError(`an endpoint must be text or a URL, not of type ${typeof endpoint}`);
+  // A URL leaves out the default port of its scheme.
+  const port = endpoint.port || { 'http:': '80', 'https:': '443' }[endpoint.protocol];
+  return port === undefined ? decodeURI(endpoint.href) : `${endpoint.protocol}//${endpoint.hostname}:${port}`;
+}
+
+/** Returns an endpoint without the user and password that it may have, for messages. */
+export function withoutUser(endpoint: string): string {
+  return endpoint.replace(/^(\s*(?:https?:\/\/)?)[^@/\s]*@/i, '$1');
+}
+
 /** @throws TypeError if none of the endpoints is valid */
 export function checkEndpoints(endpoints: readonly string[], tls: boolean): void {
   let problem = new TypeError('a client needs an endpoint, such as http://127.0.0.1:2379');

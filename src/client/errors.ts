@@ -3,7 +3,7 @@ import { CANCELED, GrpcCode } from './core/status.js';
 import type { WatchEnd } from './core/watcher.js';
 
 /** Codes by etcd's error text (api/v3rpc/rpctypes/error.go). */
-const CODE_BY_TEXT = {
+export const CODE_BY_TEXT = {
   'etcdserver: key is not provided': 'ERR_EMPTY_KEY',
   'etcdserver: key not found': 'ERR_KEY_NOT_FOUND',
   'etcdserver: value is provided': 'ERR_VALUE_PROVIDED',
@@ -69,7 +69,7 @@ const CODE_BY_TEXT = {
 } as const;
 
 /** Codes for texts that are not etcd's, by gRPC status code. */
-const CODE_BY_GRPC = {
+export const CODE_BY_GRPC = {
   [GrpcCode.CANCELLED]: 'ERR_CANCELED',
   [GrpcCode.INVALID_ARGUMENT]: 'ERR_INVALID_ARGUMENT',
   [GrpcCode.DEADLINE_EXCEEDED]: 'ERR_DEADLINE_EXCEEDED',
@@ -85,17 +85,23 @@ const CODE_BY_GRPC = {
   [GrpcCode.UNAUTHENTICATED]: 'ERR_UNAUTHENTICATED',
 } as const;
 
-/** Every `code` of a KeelError. */
+/** Codes that no gRPC status stands for. */
+export const OWN_CODES = [
+  'ERR_ELECTION_NOT_LEADER',
+  'ERR_GUARD_FAILED',
+  'ERR_INVALID_VALUE',
+  'ERR_LEASE_LOST',
+  'ERR_LOCKED',
+  'ERR_NOT_LOCKED',
+  'ERR_SESSION_EXPIRED',
+  'ERR_UNKNOWN',
+] as const;
+
+/** Every `code` of a KeelError. docs/reference/errors.md is generated from these three tables. */
 export type ErrorCode =
   | (typeof CODE_BY_TEXT)[keyof typeof CODE_BY_TEXT]
   | (typeof CODE_BY_GRPC)[keyof typeof CODE_BY_GRPC]
-  | 'ERR_ELECTION_NOT_LEADER'
-  | 'ERR_INVALID_VALUE'
-  | 'ERR_LEASE_LOST'
-  | 'ERR_LOCKED'
-  | 'ERR_NOT_LOCKED'
-  | 'ERR_SESSION_EXPIRED'
-  | 'ERR_UNKNOWN';
+  | (typeof OWN_CODES)[number];
 
 const CODES = new Map<string, ErrorCode>(Object.entries(CODE_BY_TEXT));
 const GRPC_CODES: Readonly<Record<number, ErrorCode>> = CODE_BY_GRPC;
@@ -168,6 +174,16 @@ export class KeelError extends Error {
 /** Whether the reason of an abort is that of `AbortSignal.timeout`. */
 export function isTimeout(reason: unknown): boolean {
   return (reason as Error | null | undefined)?.name === 'TimeoutError';
+}
+
+/**
+ * A helper's signal ends the helper, but a program that passes a timeout most often means to limit only the start.
+ * @returns the error that says so, or null if the signal is no timeout
+ */
+export function timedOut(signal: AbortSignal | undefined, subject: string): KeelError | null {
+  if (!isTimeout(signal?.reason)) return null;
+  const message = `the signal of ${subject} timed out: it limits the whole lifetime, not only the start`;
+  return new KeelError('ERR_CANCELED', message, { grpcCode: GrpcCode.CANCELLED, cause: signal?.reason });
 }
 
 /** Refuses a write before it is proposed, but is also the answer to the write that filled the database and was applied. */

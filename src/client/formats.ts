@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
-import { isDeepStrictEqual } from 'node:util';
 import type { Bytes } from './bytes.js';
 import { toBuffer } from './bytes.js';
 import { KeelError } from './errors.js';
-import { LITERALS, rewrite } from './json-rewrite.js';
+import { LITERALS, Rewrite } from './json-rewrite.js';
+import { unknownFields } from './unknown-fields.js';
 
 /** A validator of Zod, Valibot, ArkType or any other library that follows standardschema.dev, version 1. */
 export interface StandardSchema<In = unknown, Out = In> {
@@ -60,13 +60,11 @@ export function json<Out, In>(schema: StandardSchema<In, Out> | undefined): Form
       // The program may replace a value that it could not read. Nothing of that value is kept.
       const seen = await decode(key, stored).then(jsonOf, () => null);
       if (seen === null || seen === old) return written;
-      const merged = rewrite(old, seen ?? old, `${written}`);
-      if (merged === null) throw invalid(key, LOSES_FIELDS);
-      const whole = Buffer.from(merged);
-      if (standard === undefined || whole.equals(written)) return whole;
-      // A field that changes what the schema makes of the value is not unknown to it: the program left it out on purpose.
-      const [meant, got] = await Promise.all([decode(key, written), decode(key, whole).catch(() => undefined)]);
-      return isDeepStrictEqual(meant, got) ? whole : written;
+      const rewrite = new Rewrite(old, seen, `${written}`);
+      if (rewrite.isAmbiguous) throw invalid(key, `${LOSES_FIELDS}, in an array that has changed: ${PASS_THEM}`);
+      const kept = await unknownFields(rewrite, old, (text) => decode(key, Buffer.from(text)));
+      if (kept === null) throw invalid(key, `${LOSES_FIELDS}, since they do not fit the new value: ${PASS_THEM}`);
+      return Buffer.from(rewrite.writtenWith(kept));
     },
     encode(key, value) {
       try {
@@ -78,15 +76,15 @@ export function json<Out, In>(schema: StandardSchema<In, Out> | undefined): Form
   };
 }
 
-const LOSES_FIELDS =
-  'would lose fields that the schema does not know, in a changed element of an array: let the schema pass unknown fields, as looseObject does';
+const LOSES_FIELDS = 'would lose fields that the schema does not know';
+const PASS_THEM = 'let the schema pass unknown fields, as looseObject does, or replace the whole value with put';
 
-/** Undefined for what has no form in JSON, such as a bigint that a schema has made. */
-function jsonOf(value: unknown): string | undefined {
+/** Returns as much of a schema's result as JSON can show. What it cannot show counts as hidden from the program. */
+function jsonOf(value: unknown): string {
   try {
-    return JSON.stringify(value);
+    return JSON.stringify(value, (_, part) => (typeof part === 'bigint' ? `${part}` : part)) ?? 'null';
   } catch {
-    return undefined;
+    return 'null';
   }
 }
 

@@ -1,13 +1,12 @@
 import { setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
 import { isIP } from 'node:net';
-import type { SecureContext } from 'node:tls';
 import type { ChannelCredentials, ClientOptions, experimental, Client as GrpcClient } from '@grpc/grpc-js';
 import type { Names } from '../base/dns/name-lookup.js';
 import { connectTls } from '../base/pki/x509/connect.js';
-import type { Trust } from '../base/pki/x509/trust.js';
 import { clearInterval, clearTimeout, performance, setInterval, setTimeout } from '../base/util/real-timers.js';
 import { TIMEOUT_MS_MAX } from '../base/util/timeout.js';
+import type { TlsSettings } from './tls.js';
 
 export type Grpc = typeof import('@grpc/grpc-js');
 
@@ -27,8 +26,10 @@ const LOOKUP_OPTION = 'keel.lookup';
 export interface ChannelOptions {
   /** `dns:host:port` or `unix:path`. */
   readonly target: string;
-  /** Null for plain connections. A null `trust` verifies nothing. */
-  readonly tls: { readonly secureContext: SecureContext; readonly trust: Trust | null } | null;
+  /** Null for plain connections. */
+  readonly tls: (() => Promise<TlsSettings>) | null;
+  /** Which of a name's addresses is tried first, counted round and round. A new channel then reaches another member. */
+  readonly firstAddress: number;
   readonly names: Names;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
@@ -57,7 +58,12 @@ export class Channel {
     const { signal } = this.#dials;
     setMaxListeners(0, signal);
     // grpc-js passes each address to net.connect, which takes the signal.
-    const find = async () => (await options.names.lookup(host)).map((host) => ({ host, port: Number(port), signal }));
+    const find = async () =>
+      rotated(await options.names.lookup(host), options.firstAddress).map((host) => ({
+        host,
+        port: Number(port),
+        signal,
+      }));
     const lookup: Lookup = { grpc, find, isFixed: isIP(host) !== 0 };
     grpc.experimental.registerResolver(SCHEME, NameResolver);
     this.client = new grpc.Client(options.target.replace(/^dns:/, `${SCHEME}:`), this.#credentials(host), {
@@ -97,10 +103,16 @@ export class Channel {
       new Promise((resolve, reject) => {
         this.#watch(plain.on('error', reject));
         if (tls === null) return resolve({ socket: plain, secure: false });
-        const { secureContext, trust } = tls;
-        const socket = connectTls({ socket: plain, host, secureContext, ALPNProtocols: ['h2'] }, trust);
-        socket.once('secureConnect', () => socket.destroyed || resolve({ socket, secure: true }));
-        socket.on('error', reject).once('close', () => reject(new Error('Failed to connect')));
+        const closed = () => reject(new Error('Failed to connect'));
+        const handshake = ({ trust, ...settings }: TlsSettings) => {
+          if (plain.destroyed) return closed();
+          const socket = connectTls({ ...settings, socket: plain, host, ALPNProtocols: ['h2'] }, trust);
+          socket.once('secureConnect', () => socket.destroyed || resolve({ socket, secure: true }));
+          socket.on('error', reject).once('close', closed);
+        };
+        tls()
+          .then(handshake)
+          .catch((err) => plain.destroy(err));
       });
     const none = CallCredentials.createEmpty();
     return new (class extends ChannelCredentials {
@@ -134,6 +146,12 @@ export class Channel {
     }, tickMs).unref();
     socket.once('close', () => clearInterval(timer));
   }
+}
+
+/** Rotates the addresses of the preferred family. The others are most often the same machines again, and stay last. */
+function rotated(addresses: readonly string[], by: number): string[] {
+  const count = addresses.filter((address) => isIP(address) === isIP(addresses[0] as string)).length;
+  return [...addresses.slice(by % count, count), ...addresses.slice(0, by % count), ...addresses.slice(count)];
 }
 
 interface Lookup {

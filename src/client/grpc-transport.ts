@@ -1,11 +1,7 @@
-import { constants } from 'node:crypto';
 import { createRequire } from 'node:module';
-import { createSecureContext } from 'node:tls';
 import type { ClientDuplexStream, Metadata as GrpcMetadata, StatusObject } from '@grpc/grpc-js';
 import { Names } from '../base/dns/name-lookup.js';
-import { trustIn } from '../base/pki/authorities.js';
 import { clearImmediate, performance, setImmediate } from '../base/util/real-timers.js';
-import { utf8Of } from '../base/util/text-file.js';
 import { TIMEOUT_MS_MAX } from '../base/util/timeout.js';
 import { connectError } from './connect-error.js';
 import type { Status } from './core/status.js';
@@ -20,29 +16,17 @@ import type {
   StreamHandlers,
   UnaryDone,
 } from './core/transport.js';
-import { parseEndpoint } from './endpoint.js';
+import { parseEndpoint, withoutUser } from './endpoint.js';
 import type { ChannelOptions, Grpc } from './grpc-channel.js';
 import { Channel } from './grpc-channel.js';
 import loader from './load-grpc.cjs';
+import type { PemSource, TlsOptions } from './tls.js';
+import { checkTls, tlsSettings } from './tls.js';
 
 /** Largest request, as in etcd's client (client/v3/options.go). */
 export const REQUEST_BYTES_MAX = 2 * 1024 * 1024;
 /** An attempt to connect that has taken this long begins again, with a new look-up. The time is grpc-go's. */
 const CONNECT_MS = 20_000;
-
-/** Certificates for TLS connections. They are the contents of PEM files, not paths. */
-export interface TlsOptions {
-  /**
-   * PEM of the trusted authorities; an intermediate needs no root. Default: the system's, or those in SSL_CERT_FILE and
-   * SSL_CERT_DIR.
-   */
-  readonly ca?: Buffer;
-  /** PEM of the client's certificate and key, both or none. */
-  readonly cert?: Buffer;
-  readonly key?: Buffer;
-  /** Do not verify the server's certificate. */
-  readonly insecureSkipVerify?: boolean;
-}
 
 /** Options of a GrpcDialer. A KeelClient derives them from its own options. */
 export interface GrpcDialerOptions {
@@ -55,17 +39,20 @@ export interface GrpcDialerOptions {
   readonly requestBytesMax: number;
   /** Largest accepted response. Default 2 GiB. */
   readonly receiveBytesMax?: number;
-  readonly tls: TlsOptions | null;
+  readonly tls: TlsOptions<PemSource> | null;
 }
 
 /** Connects over @grpc/grpc-js, which is loaded for the first connection. */
 export class GrpcDialer implements Dialer {
   readonly #options: GrpcDialerOptions;
-  #tls: ChannelOptions['tls'] = null;
+  readonly #tls: ChannelOptions['tls'];
+  /** Number of connections that were made to each endpoint. */
+  readonly #dials = new Map<string, number>();
 
   /** @throws TypeError for invalid certificates */
   constructor(options: GrpcDialerOptions) {
     checkTls(options.tls ?? {});
+    this.#tls = tlsSettings(options.tls ?? {});
     this.#options = options;
   }
 
@@ -74,15 +61,18 @@ export class GrpcDialer implements Dialer {
     try {
       const { target, secure } = parseEndpoint(endpoint, this.#options.tls !== null);
       const isSecure = secure ?? this.#options.tls !== null;
-      const tls = isSecure ? (this.#tls ??= loadTls(this.#options.tls ?? {})) : null;
-      return new GrpcConnection(loadGrpc(), endpoint, { ...this.#options, target, tls, names: new Names() });
+      const tls = isSecure ? this.#tls : null;
+      const firstAddress = this.#dials.get(endpoint) ?? 0;
+      this.#dials.set(endpoint, firstAddress + 1);
+      const options = { ...this.#options, target, tls, firstAddress, names: new Names() };
+      return new GrpcConnection(loadGrpc(), withoutUser(endpoint), options);
     } catch (err) {
       return new FailedConnection(makeStatus(GrpcCode.UNAVAILABLE, (err as Error).message, false));
     }
   }
 }
 
-/** Fails each call with the reason why the endpoint or the certificates are invalid. */
+/** Fails each call with the reason why the endpoint is invalid. */
 class FailedConnection implements Connection {
   readonly #status: Status;
 
@@ -178,6 +168,10 @@ class GrpcConnection implements Connection {
     this.#options.names.close();
     for (const call of [...this.#waiting]) call.refuse(makeStatus(GrpcCode.CANCELLED, CLOSING, false));
     this.#waiting.clear();
+  }
+
+  get bytesRead(): number {
+    return this.#channel.bytesRead;
   }
 
   /** @internal for the calls */
@@ -453,26 +447,3 @@ const EMPTY = Buffer.alloc(0);
 
 const NEVER_SENT =
   /^(?:No connection established|Name resolution failed|Channel closed before call started$|Stream refused by server$)/;
-
-function checkTls({ ca, cert, key }: TlsOptions): void {
-  for (const [name, pem] of Object.entries({ ca, cert, key })) {
-    if (pem !== undefined && !Buffer.from(utf8Of(pem)).includes('-----BEGIN ')) {
-      throw new TypeError(`tls.${name} holds no PEM: pass the file's content, not its path`);
-    }
-  }
-  if ((cert === undefined) !== (key === undefined)) throw new TypeError('tls.cert and tls.key belong together');
-}
-
-function loadTls(given: TlsOptions): ChannelOptions['tls'] {
-  const [ca, cert, key] = [given.ca, given.cert, given.key].map((pem) => pem && Buffer.from(utf8Of(pem)));
-  return {
-    secureContext: createSecureContext({
-      // With `ca`, OpenSSL adds missing intermediates to our own certificate.
-      ...(cert === undefined ? { ca: [] } : { cert, key, ca: ca ?? [] }),
-      // As grpc-js' own contexts do.
-      ciphers: process.env.GRPC_SSL_CIPHER_SUITES,
-      secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
-    }),
-    trust: given.insecureSkipVerify === true ? null : trustIn(ca),
-  };
-}

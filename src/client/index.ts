@@ -6,7 +6,7 @@ export { ClusterService, type Member, type MembersResult } from './cluster.js';
 export { Election } from './concurrency/election.js';
 export { Mutex } from './concurrency/mutex.js';
 export { Session, type SessionOptions } from './concurrency/session.js';
-export type { Isolation, StmOptions, Transaction } from './concurrency/stm.js';
+export type { Isolation, StmOptions, Transaction, UpdateOptions } from './concurrency/stm.js';
 export type { HeldLock, LockOptions } from './concurrency/with-lock.js';
 export type { ClientEnv } from './core/env.js';
 export { GrpcCode, type Status } from './core/status.js';
@@ -20,11 +20,13 @@ export type {
   StreamHandlers,
   UnaryDone,
 } from './core/transport.js';
+export type { CallMessage, ReconnectMessage, RetryMessage, SessionLostMessage } from './diagnostics.js';
 export { type ErrorCode, KeelError } from './errors.js';
 export type { StandardSchema } from './formats.js';
-export { GrpcDialer, type GrpcDialerOptions, type TlsOptions } from './grpc-transport.js';
+export { GrpcDialer, type GrpcDialerOptions } from './grpc-transport.js';
+export type { GuardOptions } from './guard.js';
 export { KeelClient, type KeelClientOptions } from './keel-client.js';
-export { KvService } from './kv.js';
+export { KvService, type WriteOptions } from './kv.js';
 export {
   KeepAlive,
   type LeaseGrantResult,
@@ -64,5 +66,6 @@ export type {
   WatchEvent,
 } from './results.js';
 export type { ScanOptions } from './scan.js';
+export type { PemSource, TlsOptions } from './tls.js';
 export { type ValueOptions, Values } from './values.js';
 export { Watch, type WatchBatch, type WatchEvents, type WatchOptions } from './watch.js';

@@ -7,25 +7,31 @@ import { ClusterService } from './cluster.js';
 import { ClientCore } from './core/client-core.js';
 import type { Balance } from './core/endpoints.js';
 import type { ClientEnv } from './core/env.js';
+import type { Credentials } from './core/login.js';
 import type { Dialer } from './core/transport.js';
+import { publishReconnect } from './diagnostics.js';
 import { checked } from './encode.js';
-import { checkEndpoints } from './endpoint.js';
-import type { TlsOptions } from './grpc-transport.js';
+import { checkEndpoints, endpointText } from './endpoint.js';
 import { GrpcDialer, REQUEST_BYTES_MAX } from './grpc-transport.js';
 import { MaintenanceService } from './maintenance.js';
 import { Namespace } from './namespace.js';
 import { nodeEnv } from './node-env.js';
+import { checkValues } from './option-values.js';
 import type { Header } from './results.js';
+import type { PemSource, TlsOptions } from './tls.js';
 
 /** Options of a KeelClient. */
 export interface KeelClientOptions {
   /** Client URLs of members: `http://host:port`, `https://host:port`, `unix:path` or `host:port`. At least one. */
-  readonly endpoints: string | readonly string[];
+  readonly endpoints: string | URL | readonly (string | URL)[];
   /** Timeout of a connection attempt, in ms. Default 2000. With several endpoints the next is tried after 250 ms. */
   readonly dialTimeoutMs?: number;
   /** Timeout of a call with all its retries, in ms; 0 is none. Default 10,000, a little more than the server's own. */
   readonly requestTimeoutMs?: number;
-  /** Idle time after which a connection with open calls is pinged, in ms. Default 6000; etcd refuses less than 5000. */
+  /**
+   * Idle time after which a connection with open calls is pinged, and one without is no longer used, in ms. Default 6000;
+   * etcd refuses less than 5000.
+   */
   readonly keepaliveTimeMs?: number;
   /** Time after a ping, in ms, within which something must arrive, or the connection is dropped. Default 3000. */
   readonly keepaliveTimeoutMs?: number;
@@ -35,12 +41,12 @@ export interface KeelClientOptions {
   readonly maxReceiveBytes?: number;
   /** `round-robin` (default): each call to the next member. `pinned`: all to one until it fails. */
   readonly balance?: Balance;
-  /** User of the cluster, if authentication is enabled. */
-  readonly auth?: { readonly name: string; readonly password: string };
+  /** User of the cluster, if authentication is enabled. A password that is a function is asked for at each login. */
+  readonly auth?: { readonly name: string; readonly password: string | (() => string | Promise<string>) };
   /** Token that was issued elsewhere, such as a JWT, in place of `auth`. It is not renewed. */
   readonly token?: string;
-  /** For https endpoints. */
-  readonly tls?: TlsOptions;
+  /** For https endpoints. A certificate that is a function is asked for at each new connection. */
+  readonly tls?: TlsOptions<PemSource>;
   /**
    * Interval of progress requests, in ms, so that an idle watch can resume after a compaction.
    * Default 0: never.
@@ -64,7 +70,7 @@ const checkOptions = optionCheck<KeelClientOptions>(
     balance: true,
     auth: { name: true, password: true },
     token: true,
-    tls: { ca: true, cert: true, key: true, insecureSkipVerify: true },
+    tls: { ca: true, cert: true, key: true, servername: true, insecureSkipVerify: true },
     watchProgressIntervalMs: true,
     env: true,
     dialer: true,
@@ -146,9 +152,9 @@ export class KeelClient extends Namespace {
   }
 
   /** Replaces the endpoints; connections to those that stay are kept. */
-  setEndpoints(endpoints: readonly string[]): void {
+  setEndpoints(endpoints: readonly (string | URL)[]): void {
     if (endpoints.length === 0) throw new TypeError('a client needs an endpoint');
-    this.caller.core.endpoints.update(endpoints);
+    this.caller.core.endpoints.update(endpointsOf(endpoints));
   }
 
   /** Sets the endpoints to the client URLs of all started voters. */
@@ -158,9 +164,12 @@ export class KeelClient extends Namespace {
     if (urls.length > 0) this.setEndpoints(urls);
   }
 
-  /** Ends all that waits with ERR_CANCELED, and closes the connections. Leases are not revoked. Never fails. */
-  async close(): Promise<void> {
-    this.caller.close();
+  /**
+   * Ends all that waits with ERR_CANCELED, and fires the signals of held locks. Then, for at most 3 s, it removes
+   * registrations and releases each lock whose function has ended. The program's own leases and Sessions stay. Never fails.
+   */
+  close(): Promise<void> {
+    return this.caller.shutdown.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -170,20 +179,21 @@ export class KeelClient extends Namespace {
 
 function callerFor(options: KeelClientOptions): Caller {
   checkOptions(options);
-  const endpoints = typeof options.endpoints === 'string' ? options.endpoints.split(',') : (options.endpoints ?? []);
+  checkValues(options);
+  checkValues(options.tls ?? {});
+  const endpoints = endpointsOf(options.endpoints ?? []);
   if (endpoints.length === 0 || options.dialer === undefined) checkEndpoints(endpoints, options.tls !== undefined);
-  if (options.auth !== undefined)
-    checked(AuthenticateRequest, { name: options.auth.name, password: options.auth.password });
   const { token } = options;
   if (token !== undefined && options.auth !== undefined) throw new TypeError('give either auth or token');
   if (token !== undefined && !/^[!-~]+$/.test(token)) throw new TypeError('token must be ASCII text without spaces');
   const requestTimeoutMs = options.requestTimeoutMs ?? 10_000;
   const dialTimeoutMs = options.dialTimeoutMs ?? 2000;
+  const keepaliveTimeMs = options.keepaliveTimeMs ?? 6000;
   const dialer =
     options.dialer ??
     new GrpcDialer({
       dialTimeoutMs: endpoints.length > 1 ? Math.min(dialTimeoutMs, NEXT_MEMBER_MS) : dialTimeoutMs,
-      keepaliveTimeMs: options.keepaliveTimeMs ?? 6000,
+      keepaliveTimeMs,
       keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? 3000,
       requestBytesMax: options.maxRequestBytes ?? REQUEST_BYTES_MAX,
       ...(options.maxReceiveBytes === undefined ? {} : { receiveBytesMax: options.maxReceiveBytes }),
@@ -192,10 +202,26 @@ function callerFor(options: KeelClientOptions): Caller {
   const core = new ClientCore(options.env ?? nodeEnv(), dialer, {
     endpoints,
     balance: options.balance ?? 'round-robin',
-    credentials: options.auth ?? null,
+    credentials: options.auth === undefined ? null : credentialsOf(options.auth),
     ...(token === undefined ? {} : { token }),
     authTimeoutMs: Math.max(dialTimeoutMs + 3000, requestTimeoutMs || 10_000),
     progressRequestMs: options.watchProgressIntervalMs ?? 0,
+    idleMs: keepaliveTimeMs || Number.POSITIVE_INFINITY,
+    onReconnect: publishReconnect,
   });
   return new Caller(core, requestTimeoutMs);
+}
+
+function endpointsOf(given: KeelClientOptions['endpoints']): string[] {
+  if (typeof given === 'string') return given.split(',');
+  return Symbol.iterator in Object(given)
+    ? Array.from(given as Iterable<string | URL>, endpointText)
+    : [endpointText(given as URL)];
+}
+
+function credentialsOf({ name, password }: NonNullable<KeelClientOptions['auth']>): Credentials {
+  if (typeof password !== 'function') return checked(AuthenticateRequest, { name, password });
+  checked(AuthenticateRequest, { name });
+  const ask = async () => checked(AuthenticateRequest, { password: await password() }).password;
+  return { name, password: (done) => void ask().then(done, (err) => done(new Error(err?.message ?? err))) };
 }

@@ -1,7 +1,10 @@
 import * as wire from '../base/wire/index.js';
 import type { Bytes } from './bytes.js';
 import type { Caller, CallOptions } from './caller.js';
-import type { DeleteOptions, GetOptions, PutOptions, TxnSpec } from './ops.js';
+import { KeelError } from './errors.js';
+import type { GuardOptions } from './guard.js';
+import { checkGuard, GUARD_ALIASES, guardFailed } from './guard.js';
+import type { Compare, DeleteOptions, GetOptions, PutOptions, TxnSpec } from './ops.js';
 import {
   DELETE_ALIASES,
   DELETE_NAMES,
@@ -9,6 +12,7 @@ import {
   GET_ALIASES,
   GET_NAMES,
   isReadOnly,
+  Op,
   PUT_ALIASES,
   PUT_NAMES,
   putRequest,
@@ -18,12 +22,22 @@ import {
 import { callOptions, callPart } from './option-names.js';
 import { prefixed, prefixedTxn } from './prefixed.js';
 import type { DeleteResult, Header, PutResult, RangeResult, TxnResult } from './results.js';
-import { toDeleteResult, toHeader, toPutResult, toRangeResult, toTxnResult } from './results.js';
+import { toDeleteResult, toHeader, toPutResult, toRangeResult, toTxnResult, withJson } from './results.js';
 import { serverStream } from './server-stream.js';
 
 const { KV } = wire;
 
-const checkPut = callOptions('put', PUT_NAMES, PUT_ALIASES);
+/** Options of `put`, for bytes, text and JSON. */
+export interface WriteOptions extends PutOptions, GuardOptions, CallOptions {
+  /** Seconds after which the key is deleted. The key gets a new lease of its own, which nobody renews. */
+  readonly ttl?: number;
+}
+
+const checkPut = callOptions(
+  'put',
+  { ...PUT_NAMES, ttl: true, guard: true },
+  { ...PUT_ALIASES, ...GUARD_ALIASES, ttlMs: 'ttl (in seconds)', ttlSeconds: 'ttl' },
+);
 const checkGet = callOptions('get', GET_NAMES, GET_ALIASES);
 const checkStream = callOptions('stream', GET_NAMES, GET_ALIASES);
 const checkDelete = callOptions('delete', DELETE_NAMES, DELETE_ALIASES);
@@ -39,12 +53,39 @@ export class KvService {
   }
 
   /** Sets the value of a key, and creates the key if it does not exist. */
-  async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<PutResult> {
+  async put(key: Bytes, value: Bytes, options: WriteOptions = {}): Promise<PutResult> {
     checkPut(options);
+    checkGuard(options.guard);
+    if (options.ttl) return await this.#putWithTtl(key, value, options.ttl, options);
+    if (options.guard) return await this.#putIf(key, value, options.guard, options);
     const { prefix } = this.#caller;
     const request = wire.encodePutRequest(prefixed(prefix, putRequest(key, value, options)));
     const reply = await this.#caller.call(KV.Put.path, request, wire.PutResponse, 'write', options);
     return toPutResult(reply, prefix.length);
+  }
+
+  async #putWithTtl(key: Bytes, value: Bytes, ttl: number, options: WriteOptions): Promise<PutResult> {
+    const { ttl: _, timeoutMs = this.#caller.timeoutMs, ...rest } = options;
+    if (rest.lease || rest.ignoreLease) {
+      throw new KeelError('ERR_INVALID_ARGUMENT', 'put: give at most one of ttl, lease and ignoreLease');
+    }
+    // A key or value of the wrong type is refused before a lease is granted for it.
+    putRequest(key, value, rest);
+    const { clock } = this.#caller.core.env;
+    const began = clock.now();
+    // The grant is repeated like a read, because a second lease without keys does no harm.
+    const { id } = await this.#caller.ask(wire.Lease.LeaseGrant, { ttl, id: 0n }, 'read', callPart(options));
+    const leftMs = timeoutMs && Math.max(1, timeoutMs - (clock.now() - began));
+    return await this.put(key, value, { ...rest, lease: id, timeoutMs: leftMs });
+  }
+
+  async #putIf(key: Bytes, value: Bytes, guard: Compare, options: WriteOptions): Promise<PutResult> {
+    const { lease = 0n, prevKv = false, ignoreValue = false, ignoreLease = false } = options;
+    const put = Op.put(key, value, { lease, prevKv, ignoreValue, ignoreLease });
+    const { header, responses } = await this.txn({ compare: [guard], success: [put] }, callPart(options));
+    const [result] = responses;
+    if (result?.type !== 'put') throw guardFailed();
+    return withJson({ header, prevKv: result.prevKv });
   }
 
   /** Reads one key, or the range that the options name. If no key matches, `kvs` is empty. */

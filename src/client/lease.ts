@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
 import * as wire from '../base/wire/index.js';
 import { fromKey } from './bytes.js';
@@ -5,10 +6,11 @@ import type { Caller, CallOptions } from './caller.js';
 import type { LeaseKeeper, LeaseLoss, LeaseSink } from './core/lease-keeper.js';
 import { GrpcCode } from './core/status.js';
 import { checked } from './encode.js';
-import { KeelError } from './errors.js';
+import { KeelError, timedOut } from './errors.js';
 import { tell } from './listeners.js';
 import type { LeaseId } from './ops.js';
 import { callOptions, callPart, optionsOf } from './option-names.js';
+import { isDuration } from './option-values.js';
 import type { Header } from './results.js';
 import { toHeader, withJson } from './results.js';
 
@@ -121,7 +123,8 @@ export class LeaseService {
    * @throws KeelError if the id is not a bigint
    */
   keepAlive(id: LeaseId, options: { readonly ttl?: number; readonly signal?: AbortSignal } = {}): KeepAlive {
-    checkKeepAlive(options);
+    // This TTL is not sent, so it may have a fraction, and 0 stands for one that is not known.
+    checkKeepAlive(isDuration(options?.ttl) ? { ...options, ttl: undefined } : options);
     checked(wire.LeaseKeepAliveRequest, { id });
     return new KeepAlive(this.#caller.core.leases, id, options.ttl ?? 0, options.signal);
   }
@@ -158,23 +161,30 @@ export class KeepAlive extends EventEmitter<KeepAliveEvents> {
     this.lost = new Promise((resolve) => {
       settle = resolve;
     });
+    // Listeners run in the async context of this call, not in that of the stream, which all leases share.
+    const context = new AsyncResource('KeelKeepAlive');
+    const lose = (error: KeelError) => {
+      this.#over = true;
+      settle(error);
+      context.runInAsyncScope(() => tell<KeepAliveEvents, 'lost'>(this, 'lost', error));
+    };
     this.#sink = {
-      renewed: (response) =>
-        tell<KeepAliveEvents, 'renewed'>(
-          this,
-          'renewed',
-          withJson({ header: toHeader(response.header), id: response.id, ttl: response.ttl }),
-        ),
-      lost: (loss) => {
-        this.#over = true;
-        const error = lossError(loss);
-        settle(error);
-        tell<KeepAliveEvents, 'lost'>(this, 'lost', error);
+      renewed: ({ header, id, ttl }) => {
+        const result = withJson({ header: toHeader(header), id, ttl });
+        context.runInAsyncScope(() => tell<KeepAliveEvents, 'renewed'>(this, 'renewed', result));
       },
+      lost: (loss) => lose(lossError(loss)),
     };
     keeper.keep(id, ttl, this.#sink);
-    if (signal?.aborted) this.stop();
-    else signal?.addEventListener('abort', () => this.stop(), { once: true });
+    const onAbort = () => {
+      if (this.#over) return;
+      this.stop();
+      const error = timedOut(signal, 'the renewals of a lease');
+      // The signal may have fired before the caller could add its listeners.
+      if (error !== null) queueMicrotask(() => lose(error));
+    };
+    if (signal?.aborted) onAbort();
+    else signal?.addEventListener('abort', onAbort, { once: true });
   }
 
   /** Ends the renewals. The lease expires after at most its TTL. */

@@ -1,10 +1,13 @@
 import { EventEmitter } from 'node:events';
+import type { InspectOptions } from 'node:util';
+import { inspect } from 'node:util';
 import { sha256 } from '../base/util/sha.js';
 import type { BasicClient } from './basic-client.js';
 import type { Bytes } from './bytes.js';
 import type { KeelError } from './errors.js';
+import { timedOut } from './errors.js';
 import type { Format } from './formats.js';
-import { tell } from './listeners.js';
+import { tell, tellStopped } from './listeners.js';
 import type { KeyValue } from './results.js';
 import { pages } from './scan.js';
 import { following, hasCode, isTransient, persist, SAME_STORE_MS } from './waits.js';
@@ -16,11 +19,11 @@ export interface LiveMapEvents<T> {
   change: [key: string, value: T | undefined];
   /** A value could not be decoded; the key keeps the one that it had. Without a listener, the process gets a warning. */
   invalid: [error: KeelError];
-  /** The map has lost touch with the store. It keeps its last state, and tries all members. */
+  /** The map has lost touch with the store. It keeps its last state, and tries all members unless it has stopped. */
   disconnected: [];
   /** The map follows the store again; the changes that it missed come as `change` events. */
   connected: [];
-  /** The map has stopped for good, as when it connects again and its permission was revoked. */
+  /** The map has stopped for good, as after a changed password. Without a listener, the process gets a warning. */
   error: [error: KeelError];
 }
 
@@ -62,7 +65,7 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
     // The caller adds its listeners first.
     client.caller.core.env.timers.defer(() => {
       map.#announce(invalid);
-      void map.#follow();
+      void map.#follow(signal);
     });
     return map;
   }
@@ -124,6 +127,11 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
     return Object.fromEntries(this.#values);
   }
 
+  /** @internal lets console.log show the entries */
+  [inspect.custom](depth: number, options: InspectOptions): string {
+    return depth < 0 ? '[LiveMap]' : `Live${inspect(this.#values, { ...options, depth })}`;
+  }
+
   /** Stops following the store. The map keeps its last state. */
   close(): void {
     this.#stop.abort();
@@ -133,8 +141,10 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
     this.close();
   }
 
-  async #follow(): Promise<void> {
+  /** @param given the program's signal */
+  async #follow(given: AbortSignal | undefined): Promise<void> {
     const { signal } = this.#stop;
+    let failure: KeelError | null = null;
     try {
       while (!signal.aborted) {
         try {
@@ -145,10 +155,15 @@ export class LiveMap<T> extends EventEmitter<LiveMapEvents<T>> {
         }
       }
     } catch (err) {
-      if (signal.aborted) return;
-      this.close();
-      tell<LiveMapEvents<T>, 'error'>(this, 'error', err as KeelError);
+      if (!signal.aborted) failure = err as KeelError;
     }
+    const isSignalled = given?.aborted && signal.reason === given.reason;
+    // A program that has closed the map or the client knows that the map has stopped.
+    if (failure === null && !isSignalled) return;
+    this.close();
+    if (this.#isConnected) tell<LiveMapEvents<T>, 'disconnected'>(this, 'disconnected');
+    failure ??= timedOut(given, 'a live map');
+    if (failure !== null) tellStopped<LiveMapEvents<T>>(this, 'a live map', 'WARN_LIVE_MAP_STOPPED', failure);
   }
 
   /** Follows the store until the member is lost. */

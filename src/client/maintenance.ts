@@ -57,7 +57,7 @@ export class MaintenanceService {
   }
 
   /** Returns the state of one member. */
-  async status(endpoint?: string, options: CallOptions = {}): Promise<StatusResult> {
+  async status(endpoint?: string | URL, options: CallOptions = {}): Promise<StatusResult> {
     const r = await this.#caller.ask(Maintenance.Status, {}, 'read', options, endpoint);
     const { downgradeInfo, header, ...rest } = r;
     return withJson({ header: toHeader(header), ...rest, downgrade: downgradeInfo });
@@ -65,7 +65,7 @@ export class MaintenanceService {
 
   /** Hash of all keys and their history up to a revision (0: now). Equal on all healthy members. */
   async hashKv(
-    endpoint?: string,
+    endpoint?: string | URL,
     options: CallOptions & { readonly revision?: number } = {},
   ): Promise<{ header: Header; hash: number; compactRevision: number; hashRevision: number }> {
     checkHash(options);
@@ -102,13 +102,13 @@ export class MaintenanceService {
   }
 
   /** Rewrites one member's database, to free the space of compacted revisions. A large database needs a longer `timeoutMs`. */
-  async defragment(endpoint?: string, options: CallOptions = {}): Promise<{ header: Header }> {
+  async defragment(endpoint?: string | URL, options: CallOptions = {}): Promise<{ header: Header }> {
     const r = await this.#caller.ask(Maintenance.Defragment, {}, 'write', options, endpoint);
     return { header: toHeader(r.header) };
   }
 
   /** Hands leadership to a member. @param endpoint of the current leader; others refuse with ERR_NOT_LEADER */
-  async moveLeader(targetId: bigint, endpoint?: string, options: CallOptions = {}): Promise<{ header: Header }> {
+  async moveLeader(targetId: bigint, endpoint?: string | URL, options: CallOptions = {}): Promise<{ header: Header }> {
     const r = await this.#caller.ask(Maintenance.MoveLeader, { targetId }, 'write', options, endpoint);
     return { header: toHeader(r.header) };
   }
@@ -128,7 +128,10 @@ export class MaintenanceService {
    * Yields the database of a member as a file in etcd's format; the last 32 bytes are its SHA-256.
    * Throws if the connection is lost: a snapshot cannot be resumed.
    */
-  async *snapshot(endpoint?: string, options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<SnapshotChunk> {
+  async *snapshot(
+    endpoint?: string | URL,
+    options: { readonly signal?: AbortSignal } = {},
+  ): AsyncGenerator<SnapshotChunk> {
     checkSnapshot(options);
     const { path, request, response } = Maintenance.Snapshot;
     const settings = { endpoint, signal: options.signal, timeoutMs: 0 };

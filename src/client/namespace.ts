@@ -4,7 +4,7 @@ import { toBuffer, toKey } from './bytes.js';
 import type { CallOptions } from './caller.js';
 import { leaderOf, leadersOf } from './concurrency/leaders.js';
 import { queuePrefix } from './concurrency/queue-place.js';
-import type { StmOptions, Transaction } from './concurrency/stm.js';
+import type { StmOptions, Transaction, UpdateOptions } from './concurrency/stm.js';
 import { stm, update } from './concurrency/stm.js';
 import type { HeldLock, LockOptions } from './concurrency/with-lock.js';
 import { withLock } from './concurrency/with-lock.js';
@@ -54,7 +54,7 @@ export class Namespace extends BasicClient {
   update(
     key: Bytes,
     change: (old: Buffer | undefined) => Bytes | undefined | Promise<Bytes | undefined>,
-    options?: CallOptions,
+    options?: UpdateOptions,
   ): Promise<Buffer | undefined> {
     return update(this, BYTES, key, change, options);
   }
@@ -97,8 +97,8 @@ export class Namespace extends BasicClient {
     yield* leadersOf(this, queuePrefix(name), options.signal);
   }
 
-  /** Writes a key that is there while this program lives, or until the registration is closed. */
-  register(key: Bytes, value: Bytes, options?: RegisterOptions): Promise<Registration> {
-    return Registration.open(this, key, value, options);
+  /** Writes a key that is there while this program lives, or until the registration or the client is closed. */
+  register(key: Bytes, value: Bytes, options?: RegisterOptions): Promise<Registration<Bytes>> {
+    return Registration.open(this, BYTES, key, value, options);
   }
 }

@@ -17,7 +17,7 @@ import {
 import type { Bytes, KeyRange } from './bytes.js';
 import { resolveRange, toBuffer, toKey } from './bytes.js';
 import { checked, wrongType } from './encode.js';
-import { optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
+import { GUARD_ALIAS, optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
 
 /** ID of a lease, a signed 64-bit integer. 0n means no lease. */
 export type LeaseId = bigint;
@@ -62,7 +62,6 @@ export const PUT_ALIASES = {
   leaseId: 'lease',
   withLease: 'lease',
   withPrevKv: 'prevKv',
-  ttl: 'lease (see lease.grant)',
 };
 
 export const GET_NAMES = {
@@ -95,15 +94,26 @@ export const GET_ALIASES = {
 export const DELETE_NAMES = { ...RANGE_NAMES, prevKv: true } as const;
 export const DELETE_ALIASES = { ...RANGE_ALIASES, withPrevKv: 'prevKv' };
 
-const checkPut = optionsOf<PutOptions>('Op.put', PUT_NAMES, PUT_ALIASES);
+const checkPut = optionsOf<PutOptions>('Op.put', PUT_NAMES, {
+  ...PUT_ALIASES,
+  ...GUARD_ALIAS,
+  ttl: 'lease (see lease.grant)',
+});
 const checkGet = optionsOf<GetOptions>('Op.get', GET_NAMES, GET_ALIASES);
-const checkDelete = optionsOf<DeleteOptions>('Op.delete', DELETE_NAMES, DELETE_ALIASES);
+const checkDelete = optionsOf<DeleteOptions>('Op.delete', DELETE_NAMES, { ...DELETE_ALIASES, ...GUARD_ALIAS });
 const checkRange = optionsOf<KeyRange>('Compare', RANGE_NAMES, RANGE_ALIASES);
 const checkTxn = optionsOf<TxnSpec>(
   'txn',
   { compare: true, success: true, failure: true },
-  // biome-ignore lint/suspicious/noThenProperty: the word of Go's client; nothing awaits this table.
-  { if: 'compare', then: 'success', do: 'success', else: 'failure', idempotent: 'txn(txn, { idempotent })' },
+  {
+    if: 'compare',
+    // biome-ignore lint/suspicious/noThenProperty: the word of Go's client; nothing awaits this table.
+    then: 'success',
+    do: 'success',
+    guard: 'compare',
+    else: 'failure',
+    idempotent: 'txn(txn, { idempotent })',
+  },
 );
 
 /**

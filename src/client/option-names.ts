@@ -2,9 +2,12 @@ import type { OptionNames, OptionRules } from '../base/util/option-check.js';
 import { optionCheck } from '../base/util/option-check.js';
 import { wrongType } from './encode.js';
 import { KeelError } from './errors.js';
+import { checkValues } from './option-values.js';
 
 export const CALL_NAMES = { timeoutMs: true, signal: true, requireLeader: true } as const;
-export const CALL_ALIASES = { timeout: 'timeoutMs', deadline: 'timeoutMs', abortSignal: 'signal' };
+/** A call that takes no guard must refuse one, since it would write without it. */
+export const GUARD_ALIAS = { guard: 'txn({ compare, success })' };
+export const CALL_ALIASES = { timeout: 'timeoutMs', deadline: 'timeoutMs', abortSignal: 'signal', ...GUARD_ALIAS };
 
 export const RANGE_NAMES = { rangeEnd: true, prefix: true, fromKey: true } as const;
 /** As etcdctl, Go's client, jetcd and etcd v2 spell them. */
@@ -25,7 +28,10 @@ class InvalidOption extends KeelError {
   }
 }
 
-/** Makes the check of a call's options. It throws ERR_INVALID_ARGUMENT for one that is plainly meant as another. */
+/**
+ * Makes the check of a call's options. It throws ERR_INVALID_ARGUMENT for one that is plainly meant as another,
+ * and for an impossible value.
+ */
 export function optionsOf<T>(
   subject: string,
   names: OptionNames<T>,
@@ -37,6 +43,7 @@ export function optionsOf<T>(
     if (typeof options !== 'object') throw wrongType(`${subject}: the options`, 'an object', options);
     if (options instanceof AbortSignal) throw new InvalidOption(`${subject}: pass the signal as { signal }`);
     check(options);
+    checkValues(options, names);
   };
 }
 

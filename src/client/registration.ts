@@ -2,11 +2,12 @@ import { EventEmitter } from 'node:events';
 import type { BasicClient } from './basic-client.js';
 import type { Bytes } from './bytes.js';
 import { toBuffer } from './bytes.js';
-import type { KeelError } from './errors.js';
-import { tell } from './listeners.js';
-import { Op } from './ops.js';
-import { optionsOf } from './option-names.js';
-import { grant, RenewedLease } from './renewed-lease.js';
+import { KeelError, timedOut } from './errors.js';
+import type { Format } from './formats.js';
+import { tell, tellStopped } from './listeners.js';
+import { Compare, Op } from './ops.js';
+import { GUARD_ALIAS, optionsOf } from './option-names.js';
+import { grant, RenewedLease, sessionExpired } from './renewed-lease.js';
 import { following, hasCode, isTransient, nextChange, pause, persist } from './waits.js';
 
 const TTL_DEFAULT = 15;
@@ -17,6 +18,8 @@ const RETRY_MS = 500;
 export interface RegisterOptions {
   /** Seconds that the key outlives a program that dies. Default 15. */
   readonly ttl?: number;
+  /** Ends the call with ERR_CANCELED. Later it ends the registration, which deletes the key. */
+  readonly signal?: AbortSignal;
 }
 
 /** Events of a Registration. */
@@ -25,110 +28,195 @@ export interface RegistrationEvents {
   lost: [];
   /** The key is there again. */
   restored: [];
-  /** The key cannot be written again, as when a permission is revoked; the registration has ended. */
+  /** The registration has ended, as after a changed password. Without a listener, the process gets a warning. */
   error: [error: KeelError];
 }
 
 const checkOptions = optionsOf<RegisterOptions>(
   'register',
-  { ttl: true },
-  { ttlMs: 'ttl (in seconds)', ttlSeconds: 'ttl', lease: 'ttl' },
+  { ttl: true, signal: true },
+  { ttlMs: 'ttl (in seconds)', ttlSeconds: 'ttl', lease: 'ttl', abortSignal: 'signal', ...GUARD_ALIAS },
 );
 
 /**
  * A key that is there while this program lives: it is written again after a lost lease or a deletion. If another program
  * overwrites it, the other's value stays until it is deleted.
  */
-export class Registration extends EventEmitter<RegistrationEvents> {
+export class Registration<In = unknown> extends EventEmitter<RegistrationEvents> {
   readonly #client: BasicClient;
+  readonly #format: Format<unknown, never>;
   readonly #key: Buffer;
-  readonly #value: Buffer;
   readonly #ttl: number;
   readonly #stop: AbortController;
-  #session: RenewedLease | null = null;
+  #value: Buffer = Buffer.alloc(0);
+  /** The sessions under which the key may be stored. The last one is in use. */
+  #sessions: RenewedLease[] = [];
+  /** The key's revision as last seen. Each write depends on it, so that a request that arrives late undoes no update. */
+  #modRevision = 0;
+  /** Ends when the last of the reads and writes has ended, which run one after the other. */
+  #queue: Promise<unknown> = Promise.resolve();
+  #revoked: Promise<unknown> = Promise.resolve();
 
   /** @internal use Namespace.register */
-  static async open(client: BasicClient, key: Bytes, value: Bytes, options: RegisterOptions = {}) {
+  static async open<In>(
+    client: BasicClient,
+    format: Format<unknown, In>,
+    key: Bytes,
+    value: In,
+    options: RegisterOptions = {},
+  ): Promise<Registration<In>> {
     checkOptions(options);
-    const registration = new Registration(client, key, value, options.ttl ?? TTL_DEFAULT);
+    const registration = new Registration<In>(client, format, key, options);
     try {
-      void registration.#keep(await registration.#write());
+      registration.#value = await registration.#encode(value);
+      void registration.#keep(await registration.#write(), options.signal);
     } catch (err) {
-      void registration.close();
+      registration.#stop.abort();
       throw err;
     }
     return registration;
   }
 
-  private constructor(client: BasicClient, key: Bytes, value: Bytes, ttl: number) {
+  private constructor(client: BasicClient, format: Format<unknown, In>, key: Bytes, options: RegisterOptions) {
     super();
     this.#client = client;
+    this.#format = format;
     this.#key = Buffer.from(toBuffer(key));
-    this.#value = Buffer.from(toBuffer(value));
-    this.#ttl = ttl;
-    this.#stop = following(client.caller.closed);
+    this.#ttl = options.ttl ?? TTL_DEFAULT;
+    this.#stop = following(options.signal, client.caller.closed);
+    this.#stop.signal.addEventListener('abort', () => {
+      this.#revoked = Promise.all(this.#sessions.map((session) => session.close()));
+    });
+  }
+
+  /**
+   * Changes the value, and keeps the lease. If the store cannot be reached, the call fails, and the registration writes the
+   * new value as soon as it can. After any other error, it keeps the old value.
+   * @throws KeelError ERR_CANCELED if the registration has ended
+   */
+  async update(value: In): Promise<void> {
+    const encoded = this.#encode(value);
+    // A failure is reported below, when its turn has come.
+    encoded.catch(() => {});
+    await this.#inTurn(async () => {
+      const old = this.#value;
+      this.#value = await encoded;
+      try {
+        await this.#write();
+      } catch (err) {
+        // If this fails for good too, the renewals or the watch of the key meet the same error, and report it.
+        if (isTransient(err)) this.#writeAgain().catch(() => {});
+        else this.#value = old;
+        throw err;
+      }
+    });
   }
 
   /** Deletes the key by revoking its lease. Never fails: a lease that is not revoked expires. */
   async close(): Promise<void> {
     this.#stop.abort();
-    await this.#session?.close();
+    await this.#revoked;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
+  async #encode(value: In): Promise<Buffer> {
+    const bytes = Buffer.from(this.#format.encode(this.#key, value as never));
+    await this.#format.decode(this.#key, bytes);
+    return bytes;
+  }
+
+  #inTurn<T>(step: () => Promise<T>): Promise<T> {
+    const done = this.#queue.then(step);
+    this.#queue = done.catch(() => {});
+    return done;
+  }
+
   /** @returns the revision of the write */
   async #write(): Promise<number> {
     const { signal } = this.#stop;
-    if (!this.#session?.alive) {
-      const lease = await grant(this.#client, this.#ttl, signal);
-      signal.throwIfAborted();
-      this.#session = new RenewedLease(this.#client, lease, this.#ttl);
+    for (;;) {
+      const session = await this.#session();
+      const txn = {
+        compare: [Compare.modRevision(this.#key, '=', this.#modRevision)],
+        success: [Op.put(this.#key, this.#value, { lease: session.lease })],
+        failure: [Op.get(this.#key, { keysOnly: true })],
+      };
+      try {
+        const { header, responses } = await this.#client.txn(txn, { idempotent: true, signal });
+        const [found] = responses;
+        this.#modRevision = found?.type === 'range' ? (found.kvs[0]?.modRevision ?? 0) : header.revision;
+        if (found?.type === 'range') continue;
+        this.#sessions = [session];
+        return header.revision;
+      } catch (err) {
+        if (!hasCode(err, 'ERR_LEASE_NOT_FOUND')) throw err;
+        session.lose(sessionExpired(err));
+      }
     }
-    const put = Op.put(this.#key, this.#value, { lease: this.#session.lease });
-    return (await this.#client.txn({ success: [put] }, { idempotent: true, signal })).header.revision;
   }
 
-  async #keep(written: number): Promise<void> {
+  async #session(): Promise<RenewedLease> {
+    const last = this.#sessions.at(-1);
+    if (last?.alive) return last;
     const { signal } = this.#stop;
+    const lease = await grant(this.#client, this.#ttl, signal);
+    if (signal.aborted) throw KeelError.canceled(signal.reason);
+    const session = new RenewedLease(this.#client, lease, this.#ttl);
+    this.#sessions.push(session);
+    return session;
+  }
+
+  /** @param given the program's signal */
+  async #keep(written: number, given: AbortSignal | undefined): Promise<void> {
+    const { signal } = this.#stop;
+    let isLost = false;
     try {
       for (let revision = written; ; ) {
         await this.#loss(revision);
         signal.throwIfAborted();
+        isLost = true;
         tell<RegistrationEvents, 'lost'>(this, 'lost');
         revision = await this.#writeAgain();
+        isLost = false;
         tell<RegistrationEvents, 'restored'>(this, 'restored');
       }
     } catch (err) {
-      if (signal.aborted) return;
-      void this.close();
-      tell<RegistrationEvents, 'error'>(this, 'error', err as KeelError);
+      const isSignalled = given?.aborted && signal.reason === given.reason;
+      // A program that has closed the registration or the client knows that the key is gone.
+      if (signal.aborted && !isSignalled) return;
+      this.#stop.abort();
+      if (!isLost) tell<RegistrationEvents, 'lost'>(this, 'lost');
+      const failure = isSignalled ? timedOut(given, 'a registration') : (err as KeelError);
+      if (failure !== null)
+        tellStopped<RegistrationEvents>(this, 'a registration', 'WARN_REGISTRATION_STOPPED', failure);
     }
   }
 
   /** Waits until the key is missing or the lease has ended. */
   async #loss(written: number): Promise<void> {
-    const { signal } = this.#session as RenewedLease;
-    for (let revision = written; !signal.aborted; ) {
+    const { signal, lease } = this.#sessions.at(-1) as RenewedLease;
+    const look = async (): Promise<number | null> => {
+      const { kvs, header } = await this.#client.get(this.#key, { signal });
+      const [kv] = kvs;
+      this.#modRevision = kv?.modRevision ?? 0;
+      // A restore, or a request that arrived late, has brought an earlier value back.
+      if (kv?.lease === lease && !kv.value.equals(this.#value)) return await this.#write();
+      return kv === undefined ? null : header.revision;
+    };
+    for (let revision: number | null = written; revision !== null && !signal.aborted; ) {
       await nextChange(this.#client, this.#key, revision, { filters: ['noput'], signal });
-      const count = () => this.#client.get(this.#key, { countOnly: true, signal });
-      const found = await persist(this.#client.caller, signal, count).catch(() => null);
-      if (found === null || found.count === 0) return;
-      revision = found.header.revision;
+      revision = await persist(this.#client.caller, signal, () => this.#inTurn(look)).catch(() => null);
     }
   }
 
   async #writeAgain(): Promise<number> {
     for (;;) {
       try {
-        return await this.#write();
+        return await this.#inTurn(() => this.#write());
       } catch (err) {
-        if (hasCode(err, 'ERR_LEASE_NOT_FOUND')) {
-          this.#session?.orphan();
-          continue;
-        }
         if (!isTransient(err) && !hasCode(err, 'ERR_NO_SPACE')) throw err;
       }
       await pause(this.#client.caller, RETRY_MS, this.#stop.signal);

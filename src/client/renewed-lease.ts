@@ -1,6 +1,7 @@
 import * as wire from '../base/wire/index.js';
 import type { BasicClient } from './basic-client.js';
 import { GrpcCode } from './core/status.js';
+import { publishSessionLost } from './diagnostics.js';
 import { KeelError } from './errors.js';
 import type { KeepAlive } from './lease.js';
 import type { LeaseId } from './ops.js';
@@ -17,6 +18,7 @@ export class RenewedLease<C extends BasicClient = BasicClient> {
   readonly #keepAlive: KeepAlive;
   readonly #end = following();
   readonly #ttl: number;
+  #isLossReported = false;
 
   /** @internal use Session.open. `origin` has the stack of the program's call, for the error of a loss. */
   constructor(client: C, lease: LeaseId, ttl: number, origin?: Error) {
@@ -26,7 +28,8 @@ export class RenewedLease<C extends BasicClient = BasicClient> {
     this.#keepAlive = client.lease.keepAlive(lease, { ttl });
     this.#keepAlive.once('lost', (reason) => {
       reason.calledAt(origin);
-      this.#end.abort(reason.code === 'ERR_CANCELED' ? reason : sessionExpired(reason).calledAt(origin));
+      if (reason.code === 'ERR_CANCELED') this.#end.abort(reason);
+      else this.lose(sessionExpired(reason).calledAt(origin));
     });
     this.confirmed = new Promise((resolve) => {
       this.#keepAlive.once('renewed', () => resolve());
@@ -54,6 +57,20 @@ export class RenewedLease<C extends BasicClient = BasicClient> {
     this.client.caller.core.leases.endIfOverdue(this.lease);
   }
 
+  /** @internal ends the session because its lease is gone, which its user may learn before a renewal does */
+  lose(error: KeelError): void {
+    if (!this.alive) return;
+    this.#keepAlive.stop();
+    this.reportLoss(error);
+    this.#end.abort(error);
+  }
+
+  /** @internal publishes the first loss on diagnostics_channel */
+  reportLoss(error: KeelError): void {
+    if (!this.#isLossReported) publishSessionLost({ lease: this.lease, error });
+    this.#isLossReported = true;
+  }
+
   /** Stops renewing and ends the waits for locks. Locks stay held until the TTL runs out. */
   orphan(): void {
     this.#keepAlive.stop();
@@ -66,7 +83,9 @@ export class RenewedLease<C extends BasicClient = BasicClient> {
     const { caller } = this.client;
     // A client without a timeout would otherwise wait for a revoke that the expiry has long replaced.
     const timeoutMs = caller.timeoutMs || this.#ttl * 1000;
-    await caller.ask(wire.Lease.LeaseRevoke, { id: this.lease }, 'read', { timeoutMs }).catch(() => {});
+    await caller
+      .cleanUp((last) => last.ask(wire.Lease.LeaseRevoke, { id: this.lease }, 'read', { timeoutMs }))
+      .catch(() => {});
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,11 +1,13 @@
 import type { Caller } from './caller.js';
 import type { Status } from './core/status.js';
 import { CANCELED, deadlineExceeded, GrpcCode } from './core/status.js';
+import { observeCall } from './diagnostics.js';
+import { endpointText } from './endpoint.js';
 import { KeelError } from './errors.js';
 
 export interface ServerStreamOptions {
   /** The only endpoint to ask. */
-  readonly endpoint?: string | undefined;
+  readonly endpoint?: string | URL | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Longest wait for the next message; 0 is none. */
   readonly timeoutMs: number;
@@ -27,7 +29,10 @@ export async function* serverStream(
   let end = null as Status | null;
   let wake = (): void => {};
   const wakeUp = (): void => wake();
-  const stream = core.stream(path, request, endpoint ?? null, {
+  const url = endpoint === undefined ? null : endpointText(endpoint);
+  const observed = observeCall(path);
+  let failure: KeelError | undefined;
+  const stream = core.stream(path, request, url, {
     message: (reply) => {
       queue.push(reply);
       queuedBytes += reply.length;
@@ -60,7 +65,11 @@ export async function* serverStream(
         if (timer !== null) timers.clear(timer);
       }
     }
+  } catch (err) {
+    failure = err as KeelError;
+    throw err;
   } finally {
+    observed?.ended(failure);
     signal?.removeEventListener('abort', wakeUp);
     stream.abort(CANCELED);
   }

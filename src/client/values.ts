@@ -1,12 +1,12 @@
 import type { BasicClient } from './basic-client.js';
 import type { Bytes } from './bytes.js';
 import type { CallOptions } from './caller.js';
-import type { StmOptions, Transaction } from './concurrency/stm.js';
+import type { StmOptions, Transaction, UpdateOptions } from './concurrency/stm.js';
 import { stm, update } from './concurrency/stm.js';
 import type { Format } from './formats.js';
 import { roundTrip } from './formats.js';
+import type { WriteOptions } from './kv.js';
 import { LiveMap } from './live-map.js';
-import type { PutOptions } from './ops.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf, signalOnly } from './option-names.js';
 import type { RegisterOptions } from './registration.js';
 import { Registration } from './registration.js';
@@ -55,7 +55,7 @@ export class Values<Out, In = Out> {
   }
 
   /** Checks a value and writes it. */
-  async put(key: Bytes, value: In, options?: PutOptions & CallOptions): Promise<PutResult> {
+  async put(key: Bytes, value: In, options?: WriteOptions): Promise<PutResult> {
     const [bytes] = await roundTrip(this.#format, key, value);
     return await this.#client.put(key, bytes, options);
   }
@@ -70,7 +70,7 @@ export class Values<Out, In = Out> {
   update(
     key: Bytes,
     change: (old: Out | undefined) => In | undefined | Promise<In | undefined>,
-    options?: CallOptions,
+    options?: UpdateOptions,
   ): Promise<Out | undefined> {
     return update(this.#client, this.#format, key, change, options);
   }
@@ -94,8 +94,7 @@ export class Values<Out, In = Out> {
   }
 
   /** As Namespace.register, with a value that is checked and encoded. */
-  async register(key: Bytes, value: In, options?: RegisterOptions): Promise<Registration> {
-    const [bytes] = await roundTrip(this.#format, key, value);
-    return await Registration.open(this.#client, key, bytes, options);
+  register(key: Bytes, value: In, options?: RegisterOptions): Promise<Registration<In>> {
+    return Registration.open(this.#client, this.#format, key, value, options);
   }
 }

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
 import { setImmediate } from '../base/util/real-timers.js';
 import { FilterType, WatchCreateRequest } from '../base/wire/index.js';
@@ -7,7 +8,7 @@ import type { WatchMux } from './core/watch-mux.js';
 import type { WatchBatch as CoreBatch, Watcher } from './core/watcher.js';
 import { checked } from './encode.js';
 import { KeelError } from './errors.js';
-import { tell } from './listeners.js';
+import { tell, tellStopped } from './listeners.js';
 import { optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
 import { prefixed } from './prefixed.js';
 import type { Header, WatchEvent } from './results.js';
@@ -93,6 +94,8 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   readonly #watcher: Watcher;
   readonly #signal: AbortSignal | undefined;
   readonly #onAbort = () => this.cancel();
+  /** Listeners run in the async context of the call that made this watch, not in that of the stream, which all share. */
+  readonly #context = new AsyncResource('KeelWatch');
   #queue: CoreBatch[] = [];
   #queuedEvents = 0;
   #queuedBytes = 0;
@@ -242,7 +245,7 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
   }
 
   #emit<K extends keyof WatchEvents>(name: K, ...args: WatchEvents[K]): void {
-    tell<WatchEvents, K>(this, name, ...args);
+    this.#context.runInAsyncScope(() => tell<WatchEvents, K>(this, name, ...args));
   }
 
   #ended(error: KeelError): void {
@@ -260,16 +263,12 @@ export class Watch extends EventEmitter<WatchEvents> implements AsyncIterable<Wa
     this.#emit('error', this.#error);
   }
 
-  /** A warning rather than an uncaught error, which would end programs that make a new watch at `end`. */
   #warn(): void {
     const error = this.#error;
     if (error === null || error.code === 'ERR_CANCELED' || this.#isReported || this.#iterated || !this.#listened)
       return;
     this.#isReported = true;
-    process.emitWarning(`a watch has ended, and nobody listens to its 'error': ${error.message}`, {
-      code: 'WARN_WATCH_FAILED',
-      detail: error.stack?.slice(error.stack.indexOf('\n') + 1),
-    });
+    this.#context.runInAsyncScope(() => tellStopped<WatchEvents>(this, 'a watch', 'WARN_WATCH_FAILED', error));
   }
 
   #end(): void {

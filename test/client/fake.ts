@@ -69,6 +69,8 @@ export class FakeCall implements Call {
   readonly options: CallOptions;
   readonly #done: UnaryDone;
   readonly #env: ClientEnv;
+  /** Number of the connection that carries it, in the order of all dials. */
+  connection = 0;
   canceled = false;
   answered = false;
 
@@ -109,6 +111,7 @@ export class FakeStream implements Stream {
   readonly sent: Buffer[] = [];
   readonly #handlers: StreamHandlers;
   readonly #env: ClientEnv;
+  connection = 0;
   canceled = false;
   ended = false;
 
@@ -157,26 +160,33 @@ export class FakeNetwork implements Dialer {
   /** Handler of unary calls, by endpoint URL. Without one, the call waits for the test. */
   readonly answer = new Map<string, (call: FakeCall) => void>();
   readonly closed: string[] = [];
+  readonly connections: { bytesRead: number }[] = [];
 
   constructor(env: ClientEnv) {
     this.env = env;
   }
 
   dial(url: string): Connection {
-    return {
+    const number = this.connections.length;
+    const connection: Connection & { bytesRead: number } = {
+      bytesRead: 0,
       unary: (path, request, options, done) => {
         const call = new FakeCall(this.env, url, path, request, options, done);
+        call.connection = number;
         this.calls.push(call);
         this.answer.get(url)?.(call);
         return call;
       },
       stream: (path, options, handlers) => {
         const stream = new FakeStream(this.env, url, path, options, handlers);
+        stream.connection = number;
         this.streams.push(stream);
         return stream;
       },
       close: () => void this.closed.push(url),
     };
+    this.connections.push(connection);
+    return connection;
   }
 
   get last(): FakeStream {

@@ -8,7 +8,7 @@ const BROKEN: Status = { code: GrpcCode.UNAVAILABLE, message: 'the line broke', 
 export class FaultyLine implements Dialer {
   /** Number of transactions that were sent. */
   txns = 0;
-  /** Number of unary ranges that were sent. */
+  /** Number of unary ranges that were sent, without health checks. */
   ranges = 0;
   readonly #real = new GrpcDialer({
     dialTimeoutMs: 10_000,
@@ -50,7 +50,7 @@ export class FaultyLine implements Dialer {
     return {
       close: () => real.close(),
       unary: (path, request, options, done) => {
-        if (path.endsWith('/Range')) this.ranges++;
+        if (path.endsWith('/Range') && !request.includes('health')) this.ranges++;
         if (!path.endsWith('/Txn')) return real.unary(path, request, options, done);
         this.txns++;
         const fault = this.#onTxn;

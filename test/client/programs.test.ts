@@ -77,6 +77,16 @@ describe('programs that use the client', () => {
     expect([stdout, stderr]).toEqual(['ERR_CANCELED ERR_CANCELED\n', '']);
   });
 
+  it('examples/tracing.mjs makes a span of each call, below the span of its caller (D1)', async () => {
+    const env = { ...process.env, ENDPOINTS: cluster().endpoints.join(), NO_COLOR: '1' };
+    const { stdout } = await promisify(execFile)(process.execPath, [join(REPO_ROOT, 'examples', 'tracing.mjs')], {
+      env,
+    });
+    const all = (pattern: RegExp) => [...stdout.matchAll(pattern)].map(([, text]) => text);
+    expect(all(/^ {2}name: '(.*)'/gm)).toEqual(['etcdserverpb.KV/Range', 'etcdserverpb.KV/Txn', 'count a visit']);
+    expect(new Set(all(/traceId: '(\w+)'/g)).size).toBe(1);
+  });
+
   it('the stack of an error shows the line that called, also without await (E1)', async () => {
     const { stdout } = await run(
       write(`function mine() { client.get('a', { revision: 1e9 }).catch((err) => { console.log(err.stack); client.close(); }); }
@@ -113,7 +123,7 @@ describe('programs that use the client', () => {
     ['tls.ca', (_, options) => new KeelClient(options), { endpoints: 'a:1', ca: 'pem' }],
     ['prefix', (client, options) => client.delete('a', options), { isPrefix: true }],
     ['rangeEnd', (_, options) => Op.get('a', options), { range_end: 'b' }],
-    ['lease', (client, options) => client.put('a', '', options), { ttl: 10 }],
+    ['lease', (_, options) => Op.put('a', '', options), { ttl: 10 }],
     ['startRevision', (client, options) => client.watch('a', options), { revision: 1 }],
     ['success', (client, options) => client.txn(options), { do: [] }],
     ['timeoutMs', (client, options) => client.auth.userList(options), { timeout: 1 }],

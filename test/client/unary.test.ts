@@ -106,6 +106,8 @@ describe('a frozen member among three (C8)', () => {
   it('is sent no health check by an idle client, and none stays open after close()', () => {
     const client = freeze('round-robin');
     writeFor(1000, client);
+    // The check that the last calls have started runs to its end.
+    client.time.run(5000);
     const calls = client.network.calls.length;
     client.time.run(60_000);
     expect(client.network.calls.length).toBe(calls);
@@ -184,7 +186,7 @@ describe('a unary call of the client', () => {
       network.answer.set('a', (c) => c.fail(9, refusal));
       call('read', 5000, endpoint);
       time.run(10_000);
-      expect(network.calls.length).toBe(1);
+      expect(network.calls.filter(({ path }) => path === '/svc/Rpc').length).toBe(1);
       expect(results).toMatchObject([{ status: { code: 9, message: refusal }, at: 0 }]);
     }
   });
@@ -366,6 +368,14 @@ describe("the client's auth token", () => {
     network.answer.set('a', (c) => c.ok(c.path.endsWith('Authenticate') ? token('t1') : REPLY));
     time.run(5000);
     expect(results).toMatchObject([{ status: { code: 0 } }]);
+  });
+
+  it('that cannot be fetched gives its reason to a call that times out', () => {
+    const { time, network, results, call } = setUp({ auth: true });
+    for (const url of ['a', 'b', 'c']) network.answer.set(url, (c) => c.fail(14, 'ECONNREFUSED', false));
+    call('write', 2000);
+    time.run(2000);
+    expect(results).toMatchObject([{ status: { code: 4, sent: false, cause: { message: 'ECONNREFUSED' } } }]);
   });
 
   it('with which a call timed out is replaced, and stays in use until then (C2)', () => {

@@ -42,7 +42,56 @@ test.each<[string, () => Promise<unknown>, string]>([
     'permType must be one of READ, WRITE, READWRITE, not -1',
   ],
   ['one URL for several', () => client.cluster.memberAdd(any('http://a:1')), 'peerUrls must be an array, not a string'],
-  ['a time-out as text', () => client.get('a', { timeoutMs: any('5') }), 'timeoutMs must be a number, not a string'],
+  [
+    'a time-out as text',
+    () => client.get('a', { timeoutMs: any('5') }),
+    'timeoutMs must be a number that is not negative, not a string',
+  ],
+  [
+    'a negative time-out',
+    () => client.get('a', { timeoutMs: -1 }),
+    'timeoutMs must be a number that is not negative, not -1',
+  ],
+  [
+    'the prefix as an option',
+    () => client.delete('', { prefix: any('app/') }),
+    'prefix must be true or false, not a string',
+  ],
+  [
+    'a controller for a signal',
+    () => client.get('a', { signal: any(new AbortController()) }),
+    'signal must be an AbortSignal, not an object',
+  ],
+  [
+    'a lock without time',
+    () => client.withLock('a', () => {}, { ttl: 0 }),
+    'ttl must be a whole number of seconds above 0, not 0',
+  ],
+  [
+    'pages without keys',
+    () => client.scan('a', { pageSize: 0 }).next(),
+    'pageSize must be a whole number above 0, not 0',
+  ],
+  [
+    'a TTL and a lease',
+    () => client.put('a', '', { ttl: 5, lease: 1n }),
+    'put: give at most one of ttl, lease and ignoreLease',
+  ],
+  [
+    'null for a guard',
+    () => client.put('a', '', { guard: any(null) }),
+    'guard must be a condition, such as lock.isHeld(), not null',
+  ],
+  [
+    'a function for a guard',
+    () => client.update('a', () => '', { guard: any(() => {}) }),
+    'guard must be a condition, such as lock.isHeld(), not a function',
+  ],
+  [
+    'a guard that it would ignore',
+    () => client.text().delete('a', any({ guard: Compare.exists('b') })),
+    'delete: unknown option "guard". Did you mean txn({ compare, success })?',
+  ],
 ])('a call with %s rejects with a KeelError that names it', async (_, call, message) => {
   const err = await call().catch((err: unknown) => err);
   expect(err).toBeInstanceOf(KeelError);
@@ -78,6 +127,20 @@ test.each<[string, object, string]>([
     'tls.cert and tls.key belong together',
   ],
   ['a user without a password', { auth: { name: 'a' } }, 'password must be text, not undefined'],
-])('a client with %s is refused', (_, options, message) => {
+  ['a negative timeout', { dialTimeoutMs: -1 }, 'dialTimeoutMs must be a number that is not negative, not -1'],
+  ['a timeout that is no number', { keepaliveTimeMs: Number.NaN }, 'keepaliveTimeMs must be a number'],
+  ['no room for requests', { maxRequestBytes: 0 }, 'maxRequestBytes must be a number above 0, not 0'],
+  ['an unknown balance', { balance: 'random' }, 'balance must be round-robin or pinned'],
+  ['a switch as text', { tls: { insecureSkipVerify: 'false' } }, 'insecureSkipVerify must be true or false'],
+  ['a URL for a server name', { tls: { servername: 'https://a' } }, 'servername must be a host name'],
+  ['a number for an endpoint', { endpoints: [2379] }, 'an endpoint must be text or a URL, not of type number'],
+])('a client with %s is refused (C6)', (_, options, message) => {
   expect(() => new KeelClient({ endpoints: 'https://127.0.0.1:1', ...options })).toThrow(message);
+});
+
+test('an endpoint may be a URL object', async () => {
+  await using one = new KeelClient({ endpoints: new URL('http://ann:secret@127.0.0.1:1') });
+  expect(one.endpoints).toEqual(['http://127.0.0.1:1']);
+  one.setEndpoints([new URL('https://[::1]'), new URL('http://127.0.0.1:80'), new URL('unix:///a b'), '127.0.0.1:2']);
+  expect(one.endpoints).toEqual(['https://[::1]:443', 'http://127.0.0.1:80', 'unix:///a b', '127.0.0.1:2']);
 });

@@ -41,6 +41,19 @@ describe("the client's helpers in a simulated cluster", { timeout: 600_000 }, ()
         steps: [{ kind: 'unseen-restore', at: 1000, forMs: 4000, who: 0 }],
       },
     ],
+    [
+      'a NAT, shutdowns, and a member that is cut off behind a load balancer (C10, C11, C12)',
+      {
+        seed: 1,
+        login: 'none',
+        programs: ['patient', 'register', 'update'],
+        steps: [
+          { kind: 'nat', at: 0, forMs: 0, who: 0 },
+          ...[0, 1, 2].map((who) => ({ kind: 'shutdown', at: 1000, forMs: 2000, who }) as const),
+          { kind: 'balancer', at: 7500, forMs: 11_000, who: 0 },
+        ],
+      },
+    ],
   ])('keep their promises through %s', async (_, scenario) => {
     const { violation, counts } = await runScenario(scenario);
     expect(violation).toBeNull();

@@ -69,6 +69,7 @@ const PROGRAMS = {
   'headlamp-server': {},
   go: {},
   h2load: {},
+  haproxy: {},
   bash: {},
   zsh: {},
   fish: {},

@@ -5,7 +5,7 @@ import { createSecureContext } from 'node:tls';
 import { parseArgs } from 'node:util';
 import { parseDurationMs } from '../../base/go/duration.js';
 import { parseEndpoint } from '../../client/endpoint.js';
-import type { KeelClientOptions } from '../../client/index.js';
+import type { TlsOptions } from '../../client/index.js';
 
 export const USAGE = `Usage:
 
@@ -37,7 +37,11 @@ export interface BenchOptions extends Load {
   readonly target: Target | null;
 }
 
-export type Target = Pick<KeelClientOptions, 'auth' | 'tls'> & { readonly endpoints: readonly string[] };
+export type Target = {
+  readonly endpoints: readonly string[];
+  readonly auth?: { readonly name: string; readonly password: string };
+  readonly tls?: TlsOptions;
+};
 
 const UNITS: Readonly<Record<string, number>> = {
   '': 1,

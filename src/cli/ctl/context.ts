@@ -2,7 +2,7 @@ import { findSrvUrls } from '../../base/dns/srv.js';
 import { readAuthorities, readPair } from '../../base/env/tls/files.js';
 import { TlsError } from '../../base/env/tls/settings.js';
 import { GRPC_CODE_NAMES } from '../../base/go/grpc-codes.js';
-import type { KeelClientOptions } from '../../client/index.js';
+import type { KeelClientOptions, TlsOptions } from '../../client/index.js';
 import { KeelClient, KeelError } from '../../client/index.js';
 import { badArgs, Exit, Fail } from './fail.js';
 import type { Flags } from './flags.js';
@@ -77,7 +77,10 @@ export class Context {
   }
 
   /** @param other endpoint of another cluster, and the prefix of its flags */
-  clientOptions(other?: { readonly endpoint: string; readonly prefix: string }): KeelClientOptions {
+  clientOptions(other?: {
+    readonly endpoint: string;
+    readonly prefix: string;
+  }): Omit<KeelClientOptions, 'tls'> & { readonly tls?: TlsOptions } {
     const { flags } = this;
     const prefix = other?.prefix ?? '';
     // Creates the printer, so that an invalid format fails before anything is sent.
@@ -89,11 +92,11 @@ export class Context {
     const tls = tlsOptions(flags, prefix);
     return {
       endpoints,
-      dialTimeoutMs: flags.duration('dial-timeout'),
-      requestTimeoutMs: this.timeoutMs,
+      dialTimeoutMs: Math.max(0, flags.duration('dial-timeout')),
+      requestTimeoutMs: Math.max(0, this.timeoutMs),
       // grpc-go raises shorter intervals to 10 s.
       keepaliveTimeMs: Math.max(10_000, flags.duration('keepalive-time')),
-      keepaliveTimeoutMs: flags.duration('keepalive-timeout'),
+      keepaliveTimeoutMs: Math.max(0, flags.duration('keepalive-timeout')),
       ...(flags.int('max-request-bytes') > 0 ? { maxRequestBytes: flags.int('max-request-bytes') } : {}),
       ...(flags.int('max-recv-bytes') > 0 ? { maxReceiveBytes: flags.int('max-recv-bytes') } : {}),
       ...(auth === null ? {} : { auth }),
@@ -123,7 +126,7 @@ function credentials(flags: Flags, prefix: string): { name: string; password: st
 }
 
 /** @throws Fail with etcdctl's text */
-function tlsOptions(flags: Flags, prefix: string): NonNullable<KeelClientOptions['tls']> | null {
+function tlsOptions(flags: Flags, prefix: string): TlsOptions | null {
   const path = (name: string): string => {
     const given = flags.string(`${prefix}${name}`);
     if (given === '' && prefix === '' && flags.changed(name))

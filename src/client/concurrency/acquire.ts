@@ -32,7 +32,7 @@ export async function acquire(client: BasicClient, request: LockRequest): Promis
   const { caller } = client;
   const { timers } = caller.core.env;
   const prefix = queuePrefix(name);
-  const wait = following(signal);
+  const wait = following(signal, caller.closed);
   const timer = waitMs > 0 && Number.isFinite(waitMs) ? timers.set(waitMs, () => wait.abort(TOO_LONG)) : null;
 
   // Requests that go to different members overtake each other, so the calls of a client join the queue one by one.

@@ -1,6 +1,8 @@
 import type { Bytes } from '../bytes.js';
 import { fromKey, toBuffer, toKey } from '../bytes.js';
 import { KeelError } from '../errors.js';
+import { KvService } from '../kv.js';
+import type { TxnSpec } from '../ops.js';
 import { Compare, Op } from '../ops.js';
 import { markAbsolute } from '../prefixed.js';
 import type { RenewedLease } from '../renewed-lease.js';
@@ -18,7 +20,7 @@ export function queuePrefix(name: Bytes): Buffer {
 export interface TakeOptions {
   /** Value of the key. Without one, a key that the session already has keeps its own. */
   readonly value?: Bytes;
-  /** False: leave at once unless the place is the first. */
+  /** False: join only an empty queue. */
   readonly wait?: boolean;
   readonly signal?: AbortSignal | undefined;
   /** Called when the key is in the queue. */
@@ -64,15 +66,19 @@ export class Place {
    * @returns false if `wait` is false and somebody is ahead
    * @throws KeelError ERR_SESSION_EXPIRED, ERR_CANCELED
    */
-  async take({ value, wait = true, signal, onQueued }: TakeOptions): Promise<boolean> {
+  take(options: TakeOptions): Promise<boolean> {
+    return this.#session.client.caller.shutdown.awaits(() => this.#take(options));
+  }
+
+  async #take({ value, wait = true, signal, onQueued }: TakeOptions): Promise<boolean> {
     const session = this.#session;
     const stop = following(signal, session.signal, this.#left.signal);
     try {
       if (!wait && session.alive && session.client.caller.turns.isTaken(this.#absolute)) return false;
       await this.#takeTurn(stop.signal);
       stop.signal.throwIfAborted();
-      const { header, first } = await this.#join(value);
-      onQueued?.();
+      const { header, first } = await this.#join(value, wait);
+      if (this.revision !== 0) onQueued?.();
       stop.signal.throwIfAborted();
       if (first.createRevision === this.revision) this.header = header;
       else if (wait) this.header = await this.#waitForOlder(stop.signal);
@@ -80,8 +86,9 @@ export class Place {
       return this.header !== null;
     } catch (err) {
       const wasLeft = this.#left.signal.aborted;
-      // The key of a session that has ended goes with its lease.
+      // The key of a session that has ended goes with its lease, but a client that closes leaves a Session's lease alone.
       if (session.alive) await this.leave().catch(() => {});
+      else if (session.client.caller.closed.aborted) this.leave().catch(() => {});
       if (signal?.aborted) throw KeelError.canceled(signal.reason);
       if (!session.alive) throw session.signal.reason;
       throw wasLeft || hasCode(err, 'ERR_LEASE_NOT_FOUND') ? sessionExpired(err) : err;
@@ -133,28 +140,42 @@ export class Place {
     this.#session.client.caller.turns.pass(this.#absolute);
   };
 
-  /** Creates the key, or adopts the one that the session has. A task's abort waits for it, to know what to delete. */
-  async #join(value: Bytes | undefined): Promise<{ header: Header; first: KeyValue }> {
-    const { client, lease, signal } = this.#session;
+  /**
+   * Creates the key, or adopts the one that the session has. A task's abort waits for it, to know what to delete.
+   * @param waits false creates no key behind others: until it is deleted, that key would refuse the next caller in turn
+   */
+  async #join(value: Bytes | undefined, waits: boolean): Promise<{ header: Header; first: KeyValue }> {
+    const { client, lease } = this.#session;
     const put = Op.put(this.key, value === undefined ? '' : toBuffer(value), { lease });
     const reads = [Op.get(this.key), Op.get(this.#prefix, FIRST)];
     const txn = {
-      compare: [Compare.missing(this.key)],
+      compare: [waits ? Compare.missing(this.key) : Compare.createRevision(this.#prefix, '=', 0, { prefix: true })],
       success: [put, ...reads],
-      failure: value === undefined ? reads : [put, ...reads],
+      failure: value === undefined || !waits ? reads : [put, ...reads],
     };
-    let result: TxnResult;
+    const result = await client.caller.cleanUp((caller) => this.#send(new KvService(caller), txn));
+    const [own, first] = result.responses.slice(-2).map(firstKeyOf);
+    if (first === undefined || (own === undefined && waits)) throw sessionExpired();
+    this.revision = own?.createRevision ?? 0;
+    return { header: result.header, first };
+  }
+
+  /** Sends the request to join. It ends with the session, but not when the client closes, which then has to delete the key. */
+  async #send(kv: KvService, txn: TxnSpec): Promise<TxnResult> {
+    const { client, signal: ended } = this.#session;
+    const stop = following();
+    const giveUp = () => client.caller.closed.aborted || stop.abort(ended.reason);
+    ended.addEventListener('abort', giveUp);
+    const { signal } = stop;
     try {
-      result = await client.txn(txn, { signal, timeoutMs: client.caller.timeoutMs / 3 });
+      return await kv.txn(txn, { signal, timeoutMs: client.caller.timeoutMs / 3 });
     } catch (err) {
       if (!isTransient(err)) throw err;
       new Place(this.#session, this.#prefix).#sweep();
-      result = await client.txn(txn, { signal, idempotent: true });
+      return await kv.txn(txn, { signal, idempotent: true });
+    } finally {
+      ended.removeEventListener('abort', giveUp);
     }
-    const [own, first] = result.responses.slice(-2).map(firstKeyOf);
-    if (own === undefined || first === undefined) throw sessionExpired();
-    this.revision = own.createRevision;
-    return { header: result.header, first };
   }
 
   async #waitForOlder(signal: AbortSignal): Promise<Header> {
@@ -204,7 +225,7 @@ export class Place {
 
   #delete(createRevision: number): Promise<unknown> {
     const txn = { compare: [Compare.createRevision(this.key, '=', createRevision)], success: [Op.delete(this.key)] };
-    return this.#session.client.txn(txn, { idempotent: true });
+    return this.#session.client.caller.cleanUp((caller) => new KvService(caller).txn(txn, { idempotent: true }));
   }
 
   /** Waits until the key may have been deleted after the revision. */

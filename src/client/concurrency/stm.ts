@@ -5,6 +5,8 @@ import type { CallOptions } from '../caller.js';
 import { wrongType } from '../encode.js';
 import { KeelError } from '../errors.js';
 import type { Format } from '../formats.js';
+import type { GuardOptions } from '../guard.js';
+import { checkGuard, GUARD_ALIASES, guardFailed } from '../guard.js';
 import type { LeaseId } from '../ops.js';
 import { Compare, Op } from '../ops.js';
 import { CALL_ALIASES, CALL_NAMES, optionsOf } from '../option-names.js';
@@ -16,8 +18,11 @@ const ISOLATIONS = ['serializable-snapshot', 'serializable', 'repeatable-reads',
 /** Isolation levels of etcd's STM, the strictest first. */
 export type Isolation = (typeof ISOLATIONS)[number];
 
-/** Options of stm. `timeoutMs` holds for each call to the cluster; `signal` also ends the repetitions. */
-export interface StmOptions extends CallOptions {
+/** Options of update. `timeoutMs` holds for each call to the cluster; `signal` also ends the repetitions. */
+export interface UpdateOptions extends CallOptions, GuardOptions {}
+
+/** Options of stm. */
+export interface StmOptions extends UpdateOptions {
   /** Default `serializable-snapshot`. */
   readonly isolation?: Isolation;
 }
@@ -34,10 +39,14 @@ export interface Transaction<Out, In = Out> {
 
 const checkStm = optionsOf<StmOptions>(
   'stm',
-  { ...CALL_NAMES, isolation: true },
-  { ...CALL_ALIASES, isolationLevel: 'isolation', level: 'isolation' },
+  { ...CALL_NAMES, guard: true, isolation: true },
+  { ...CALL_ALIASES, ...GUARD_ALIASES, isolationLevel: 'isolation', level: 'isolation' },
 );
-const checkUpdate = optionsOf<CallOptions>('update', CALL_NAMES, CALL_ALIASES);
+const checkUpdate = optionsOf<UpdateOptions>(
+  'update',
+  { ...CALL_NAMES, guard: true },
+  { ...CALL_ALIASES, ...GUARD_ALIASES },
+);
 
 /** Longest random pause after a conflict. Without pauses, n contenders need n² attempts. */
 const BACKOFF_MS_MAX = 1000;
@@ -49,13 +58,14 @@ export async function stm<Out, In, R>(
   options: StmOptions = {},
 ): Promise<R> {
   checkStm(options);
-  const { isolation = 'serializable-snapshot', ...call } = options;
+  const { isolation = 'serializable-snapshot', guard, ...call } = options;
+  checkGuard(guard);
   if (!ISOLATIONS.includes(isolation)) throw wrongType('isolation', `one of ${ISOLATIONS.join(', ')}`, isolation);
   for (let conflicts = 0; ; conflicts++) {
     const attempt = new Attempt(client, format, isolation, call);
     try {
       const result = await work(attempt);
-      if (await attempt.commit()) return result;
+      if (await attempt.commit(guard)) return result;
     } catch (err) {
       if (!attempt.isCompacted) throw err;
     }
@@ -69,7 +79,7 @@ export async function update<Out, In>(
   format: Format<Out, In>,
   key: Bytes,
   change: (old: Out | undefined) => In | undefined | Promise<In | undefined>,
-  options?: CallOptions,
+  options?: UpdateOptions,
 ): Promise<Out | undefined> {
   checkUpdate(options);
   const work = async (tx: Attempt<Out, In>) => {
@@ -138,8 +148,8 @@ class Attempt<Out, In> implements Transaction<Out, In> {
     return kv;
   }
 
-  /** @returns false after a conflict */
-  async commit(): Promise<boolean> {
+  /** @returns false after a conflict. @throws KeelError ERR_GUARD_FAILED */
+  async commit(guard: Compare | undefined): Promise<boolean> {
     this.#isOver = true;
     const seen = new Map<string, number>();
     for (const [name, kv] of this.#reads) seen.set(name, (await kv)?.modRevision ?? 0);
@@ -159,16 +169,23 @@ class Attempt<Out, In> implements Transaction<Out, In> {
         if (!seen.has(name)) compare.push(Compare.modRevision(fromKey(name), '<', after));
       }
     }
-    const txn = { compare, success };
+    // The guard has an outer transaction of its own, so that its failure does not look like a conflict.
+    const isGuarded = guard !== undefined && this.#writes.size > 0;
+    const txn = isGuarded ? { compare: [guard], success: [Op.txn({ compare, success })] } : { compare, success };
+    const send = async (idempotent: boolean): Promise<boolean> => {
+      const { succeeded, responses } = await this.#client.txn(txn, { ...this.#call, idempotent });
+      if (!isGuarded) return succeeded;
+      if (responses[0]?.type !== 'txn') throw guardFailed();
+      return responses[0].succeeded;
+    };
     try {
-      return (await this.#client.txn(txn, this.#call)).succeeded;
+      return await send(false);
     } catch (err) {
       // A transaction that changes a key whose revision it compares can succeed only once. If it succeeds now, the first
       // did not. If it fails, nobody can tell whether the first or another writer was the cause.
       const isOnce = [...this.#writes.keys()].some((name) => (seen.get(name) ?? 0) > 0);
       if (!isOnce || !isTransient(err) || !err.mayHaveHappened) throw err;
-      const again = await this.#client.txn(txn, { ...this.#call, idempotent: true }).catch(() => null);
-      if (again?.succeeded) return true;
+      if (await send(true).catch(() => false)) return true;
       throw err;
     }
   }

@@ -4,6 +4,7 @@ import { wrongType } from '../encode.js';
 import type { KeelError } from '../errors.js';
 import type { Compare } from '../ops.js';
 import { optionsOf } from '../option-names.js';
+import { DURATION, isDuration } from '../option-values.js';
 import type { RenewedLease } from '../renewed-lease.js';
 import { sessionExpired } from '../renewed-lease.js';
 import { following, hasCode } from '../waits.js';
@@ -15,11 +16,11 @@ const TTL_DEFAULT = 15;
 
 /** A lock or leadership, as its function gets it. */
 export interface HeldLock {
-  /** Fires when the lock is lost, and with the signal in the options. It does not fire when the lock is released. */
+  /** Fires when the lock is lost, when the client closes, and with the signal in the options. It does not fire when the lock is released. */
   readonly signal: AbortSignal;
   /** Fencing token: greater than that of every earlier holder of the lock. */
   readonly token: number;
-  /** Condition for a transaction that must only run while the lock is held. */
+  /** Condition for a transaction, or `guard` of a write, that must only run while the lock is held. */
   isHeld(): Compare;
 }
 
@@ -47,7 +48,12 @@ const checkOptions = optionsOf<LockOptions>(
   },
 );
 
-export async function withLock<R>(
+/** A closing client waits for the whole call, since the lock is released only after the function has ended. */
+export function withLock<R>(...args: Parameters<typeof runUnderLock<R>>): Promise<R> {
+  return args[0].caller.shutdown.awaits(() => runUnderLock(...args));
+}
+
+async function runUnderLock<R>(
   client: BasicClient,
   name: Bytes,
   value: Bytes,
@@ -57,7 +63,7 @@ export async function withLock<R>(
   if (typeof work !== 'function') throw wrongType('the work under a lock', 'a function', work);
   checkOptions(options);
   const { ttl = TTL_DEFAULT, waitMs = Number.POSITIVE_INFINITY, signal } = options;
-  if (typeof waitMs !== 'number' || !(waitMs >= 0)) throw wrongType('waitMs', 'a number that is not negative', waitMs);
+  if (!isDuration(waitMs)) throw wrongType('waitMs', DURATION, waitMs);
   const origin = new Error();
   const [session, place] = await acquire(client, { name, value, ttl, waitMs, signal, origin });
 
@@ -66,7 +72,11 @@ export async function withLock<R>(
   /** The function's signal. It follows `stop` only while the function runs, since the release ends the session too. */
   const told = following();
   const tell = () => told.abort(stop.signal.reason);
-  const lose = (cause?: unknown) => lost.abort(sessionExpired(cause).calledAt(origin));
+  const lose = (cause?: unknown) => {
+    if (lost.signal.aborted) return;
+    lost.abort(sessionExpired(cause).calledAt(origin));
+    session.reportLoss(lost.signal.reason);
+  };
   let isInTouch = true;
   try {
     session.endIfOverdue();

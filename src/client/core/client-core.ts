@@ -1,11 +1,13 @@
-import { AuthenticateRequest, AuthenticateResponse } from '../../base/wire/index.js';
 import type { Balance } from './endpoints.js';
 import { Endpoints } from './endpoints.js';
 import type { ClientEnv } from './env.js';
 import { LeaseKeeper } from './lease-keeper.js';
+import type { Credentials } from './login.js';
+import { Login } from './login.js';
 import { OneStream } from './one-stream.js';
+import type { RedialOptions } from './redialer.js';
 import type { Repeat } from './status.js';
-import { CLOSED, GrpcCode } from './status.js';
+import { CLOSED, GrpcCode, makeStatus } from './status.js';
 import type { Link } from './token.js';
 import { TokenSource } from './token.js';
 import type { Call, Dialer, StreamHandlers, UnaryDone } from './transport.js';
@@ -15,10 +17,10 @@ import { WatchMux } from './watch-mux.js';
 
 const AUTHENTICATE_PATH = '/etcdserverpb.Auth/Authenticate';
 
-export interface CoreOptions {
+export interface CoreOptions extends RedialOptions {
   readonly endpoints: readonly string[];
   readonly balance: Balance;
-  readonly credentials: { readonly name: string; readonly password: string } | null;
+  readonly credentials: Credentials | null;
   /** Sent with every call, if there are no credentials. */
   readonly token?: string;
   /** Timeout of the Authenticate call. */
@@ -33,7 +35,10 @@ export interface CallSettings {
   readonly timeoutMs: number;
   readonly requireLeader: boolean;
   /** The only endpoint to ask. */
-  readonly endpoint?: string;
+  readonly endpoint?: string | undefined;
+  /** See UnaryOptions. */
+  readonly isCleanup?: boolean;
+  readonly onRetry?: UnaryOptions['onRetry'];
 }
 
 /**
@@ -47,6 +52,7 @@ export class ClientCore {
   readonly leases: LeaseKeeper;
   readonly #link: Link;
   readonly #options: CoreOptions;
+  readonly #login: Login | null;
   readonly #open = new Set<UnaryCall>();
   readonly #streams = new Set<OneStream>();
   #watches: WatchMux | null = null;
@@ -56,29 +62,19 @@ export class ClientCore {
   constructor(env: ClientEnv, dialer: Dialer, options: CoreOptions) {
     this.env = env;
     this.#options = options;
-    this.endpoints = new Endpoints(env, dialer, options.endpoints, options.balance);
-    const { credentials } = options;
-    const tokens = new TokenSource(
-      env.clock,
-      credentials === null
-        ? null
-        : (done) => {
-            this.#start(
-              AUTHENTICATE_PATH,
-              AuthenticateRequest.encode(credentials),
-              {
-                repeat: 'read',
-                timeoutMs: options.authTimeoutMs,
-                requireLeader: false,
-                endpoint: null,
-                anonymous: true,
-              },
-              (status, reply) => done(status, reply === null ? '' : AuthenticateResponse.decode(reply).token),
-            );
-          },
-      options.token,
-    );
-    this.#link = { env, endpoints: this.endpoints, tokens, closed: false };
+    this.endpoints = new Endpoints(env, dialer, options.endpoints, options.balance, options);
+    const { credentials, authTimeoutMs } = options;
+    const send = (request: Buffer, done: UnaryDone): void => {
+      // A cleanup may need a new token.
+      const settings = { repeat: 'read', timeoutMs: authTimeoutMs, requireLeader: false, isCleanup: true } as const;
+      const onRetry = (_: string, reason: string) =>
+        (tokens.delayedBy = makeStatus(GrpcCode.UNAVAILABLE, reason, false));
+      this.#start(AUTHENTICATE_PATH, request, { ...settings, endpoint: null, anonymous: true, onRetry }, done);
+    };
+    const login = credentials && new Login(env, credentials, authTimeoutMs, send);
+    this.#login = login;
+    const tokens: TokenSource = new TokenSource(env.clock, login && ((done) => login.run(done)), options.token);
+    this.#link = { env, endpoints: this.endpoints, tokens, closed: false, isCleaningUp: false };
     this.leases = new LeaseKeeper(this.#link);
   }
 
@@ -92,6 +88,8 @@ export class ClientCore {
         requireLeader: settings.requireLeader,
         endpoint: settings.endpoint === undefined ? null : this.endpoints.named(settings.endpoint),
         anonymous: false,
+        isCleanup: settings.isCleanup ?? false,
+        onRetry: settings.onRetry,
       },
       done,
     );
@@ -119,15 +117,24 @@ export class ClientCore {
     return (this.#looseWatches ??= new WatchMux(this.#link, { requireLeader, progressRequestMs }));
   }
 
-  /** Ends everything: calls, watches and leases end with Canceled; connections close. */
-  close(): void {
+  /** Ends watches, renewals and calls with Canceled. Only cleanups go on, and may begin, until `close`. */
+  beginClose(): void {
     if (this.#link.closed) return;
     this.#link.closed = true;
-    for (const call of [...this.#open]) call.abort(CLOSED);
+    this.#link.isCleaningUp = true;
+    for (const call of [...this.#open]) call.closing();
     for (const stream of [...this.#streams]) stream.abort(CLOSED);
     this.#watches?.close();
     this.#looseWatches?.close();
     this.leases.close();
+  }
+
+  /** Ends everything with Canceled, and closes the connections. */
+  close(): void {
+    this.beginClose();
+    this.#link.isCleaningUp = false;
+    for (const call of [...this.#open]) call.abort(CLOSED);
+    this.#login?.stop();
     this.endpoints.close();
   }
 

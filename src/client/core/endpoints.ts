@@ -1,5 +1,8 @@
+import type { TimerHandle } from '../../base/util/env.js';
 import type { ClientEnv } from './env.js';
 import { checkHealth } from './health.js';
+import type { ConnectionUser, RedialOptions } from './redialer.js';
+import { Redialer } from './redialer.js';
 import type { Call, Connection, Dialer } from './transport.js';
 
 /** First wait after a refused connection; doubles up to the maximum, with a quarter of jitter. */
@@ -21,19 +24,22 @@ export type Balance = 'round-robin' | 'pinned';
  *
  * Round robin gives each call the next good endpoint. Pinned stays with one until it is suspect. The other endpoints get a
  * call only if no good one is left, and health checks find out when they answer again. Calls start these checks, so an idle
- * client sends none.
+ * client sends none. A check that fails lets the endpoint's Redialer try another connection. The only endpoint of a client
+ * is also checked while a call waits for it, since that call has nowhere else to go.
  */
 export class Endpoints {
   readonly #env: ClientEnv;
   readonly #dialer: Dialer;
   readonly #balance: Balance;
+  readonly #redial: RedialOptions;
   #list: Endpoint[] = [];
   /** Endpoints named in a call that are not in the list. */
   readonly #unlisted = new Map<string, Endpoint>();
   /** Index where the search for the next call starts. 0 <= #next < #list.length */
   #next = 0;
 
-  constructor(env: ClientEnv, dialer: Dialer, urls: readonly string[], balance: Balance) {
+  constructor(env: ClientEnv, dialer: Dialer, urls: readonly string[], balance: Balance, redial: RedialOptions = {}) {
+    this.#redial = redial;
     this.#env = env;
     this.#dialer = dialer;
     this.#balance = balance;
@@ -55,12 +61,12 @@ export class Endpoints {
     const old = new Map(this.#list.map((e) => [e.url, e]));
     const list: Endpoint[] = [];
     for (const url of new Set(urls)) {
-      list.push(old.get(url) ?? new Endpoint(url));
+      list.push(old.get(url) ?? this.#make(url));
       old.delete(url);
     }
     this.#list = list;
     if (this.#next >= list.length) this.#next = 0;
-    for (const gone of old.values()) gone.close();
+    for (const gone of old.values()) this.#close(gone);
   }
 
   /**
@@ -76,7 +82,7 @@ export class Endpoints {
       const at = (this.#next + i) % this.#list.length;
       const endpoint = this.#list[at]!;
       if (endpoint.retryAt > now) continue;
-      const isSilent = now - endpoint.askedAt >= SILENT_MS;
+      const isSilent = endpoint.isSilent(now);
       if (endpoint.isSuspect || isSilent) this.#check(endpoint, now);
       const isAvoided = endpoint.isSuspect || (isSilent && this.#balance === 'round-robin');
       const rank = (avoid?.has(endpoint) ? 2 : 0) + (isAvoided ? 1 : 0);
@@ -96,7 +102,7 @@ export class Endpoints {
     const listed = this.#list.find((e) => e.url === url);
     if (listed !== undefined) return listed;
     let other = this.#unlisted.get(url);
-    if (other === undefined) this.#unlisted.set(url, (other = new Endpoint(url)));
+    if (other === undefined) this.#unlisted.set(url, (other = this.#make(url)));
     return other;
   }
 
@@ -109,13 +115,30 @@ export class Endpoints {
   }
 
   connection(endpoint: Endpoint): Connection {
-    endpoint.connection ??= this.#dialer.dial(endpoint.url);
-    return endpoint.connection;
+    return endpoint.redialer.connection();
+  }
+
+  /** Returns the connection for a call or a stream, which must `release` it at its end. */
+  use(endpoint: Endpoint, user: ConnectionUser): Connection {
+    const connection = endpoint.redialer.connection();
+    endpoint.redialer.add(user);
+    return connection;
+  }
+
+  release(endpoint: Endpoint, user: ConnectionUser): void {
+    endpoint.redialer.remove(user);
+    if (!endpoint.redialer.isInUse) this.#stopWatching(endpoint);
+  }
+
+  /** Reports that a stream is opened again. */
+  reconnecting(endpoint: Endpoint, reason: string): void {
+    this.#redial.onReconnect?.(endpoint.url, reason);
   }
 
   /** Records that a call was sent, to which an answer is due. It stays due if the caller gives up. */
   asked(endpoint: Endpoint): void {
     if (endpoint.askedAt === NEVER) endpoint.askedAt = this.#env.clock.now();
+    this.#watch(endpoint);
   }
 
   /** Records an answer of the endpoint, also an error of its own. */
@@ -131,33 +154,78 @@ export class Endpoints {
     const base = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** Math.min(endpoint.failures, 10));
     endpoint.failures++;
     endpoint.retryAt = this.#env.clock.now() + base + this.#env.rng.below(Math.ceil(base / 4));
-    this.suspect(endpoint);
+    this.#avoid(endpoint);
   }
 
   /** Records that a connected endpoint did not answer in time or cannot serve now. */
   suspect(endpoint: Endpoint): void {
-    if (!endpoint.isSuspect) endpoint.checkAt = this.#env.clock.now() + CHECK_EVERY_MS;
-    endpoint.isSuspect = true;
-    if (this.#list[this.#next] === endpoint) this.#next = (this.#next + 1) % this.#list.length;
+    // The check must not wait: a member without a leader answers serializable reads, and each answer ends the suspicion.
+    if (this.#isAlone(endpoint)) this.#check(endpoint, this.#env.clock.now());
+    this.#avoid(endpoint);
   }
 
   close(): void {
-    for (const endpoint of this.#list) endpoint.close();
-    for (const endpoint of this.#unlisted.values()) endpoint.close();
+    for (const endpoint of [...this.#list, ...this.#unlisted.values()]) this.#close(endpoint);
     this.#unlisted.clear();
     this.#list = [];
     this.#next = 0;
   }
 
+  #make(url: string): Endpoint {
+    const onReplaced = () => {
+      endpoint.endCheck();
+      this.good(endpoint);
+    };
+    const endpoint = new Endpoint(url, new Redialer(this.#env, this.#dialer, url, this.#redial, onReplaced));
+    return endpoint;
+  }
+
+  #close(endpoint: Endpoint): void {
+    this.#stopWatching(endpoint);
+    endpoint.endCheck();
+    endpoint.redialer.close();
+  }
+
+  #isAlone(endpoint: Endpoint): boolean {
+    return this.#list.length === 1 && this.#list[0] === endpoint;
+  }
+
+  #avoid(endpoint: Endpoint): void {
+    if (!endpoint.isSuspect) endpoint.checkAt = this.#env.clock.now() + CHECK_EVERY_MS;
+    endpoint.isSuspect = true;
+    if (this.#list[this.#next] === endpoint) this.#next = (this.#next + 1) % this.#list.length;
+  }
+
+  /** Checks the only endpoint for as long as it owes an answer. */
+  #watch(endpoint: Endpoint): void {
+    if (endpoint.timer !== null || !this.#isAlone(endpoint)) return;
+    endpoint.timer = this.#env.timers.set(SILENT_MS, () => {
+      endpoint.timer = null;
+      const now = this.#env.clock.now();
+      if (endpoint.isSuspect || endpoint.isSilent(now)) this.#check(endpoint, now);
+      if (endpoint.askedAt !== NEVER) this.#watch(endpoint);
+    });
+  }
+
+  #stopWatching(endpoint: Endpoint): void {
+    if (endpoint.timer !== null) this.#env.timers.clear(endpoint.timer);
+    endpoint.timer = null;
+  }
+
   #check(endpoint: Endpoint, now: number): void {
-    if (this.#list.length === 1 || endpoint.check !== null || now < endpoint.checkAt) return;
+    if (endpoint.check !== null || now < endpoint.checkAt) return;
     endpoint.checkAt = now + CHECK_EVERY_MS;
     endpoint.check = checkHealth(this.connection(endpoint), (health) => {
       endpoint.check = null;
+      if (health === 'healthy') {
+        endpoint.redialer.checkPassed();
+        return this.good(endpoint);
+      }
       if (health === 'unreachable') this.lost(endpoint);
-      else if (health === 'unhealthy') this.suspect(endpoint);
-      else this.good(endpoint);
+      else this.#avoid(endpoint);
+      endpoint.redialer.checkFailed(health === 'silent');
     });
+    endpoint.redialer.checkBegan();
   }
 }
 
@@ -165,7 +233,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 export class Endpoint {
   readonly url: string;
-  connection: Connection | null = null;
+  readonly redialer: Redialer;
   /** Connections refused or lost in a row. */
   failures = 0;
   /** Clock time until which the endpoint is not used. */
@@ -177,15 +245,20 @@ export class Endpoint {
   check: Call | null = null;
   /** Clock time before which no further health check begins. */
   checkAt = 0;
+  /** Runs while this is the only endpoint, and a call waits for it. */
+  timer: TimerHandle | null = null;
 
-  constructor(url: string) {
+  constructor(url: string, redialer: Redialer) {
     this.url = url;
+    this.redialer = redialer;
   }
 
-  close(): void {
+  isSilent(now: number): boolean {
+    return now - this.askedAt >= SILENT_MS;
+  }
+
+  endCheck(): void {
     this.check?.cancel();
     this.check = null;
-    this.connection?.close();
-    this.connection = null;
   }
 }

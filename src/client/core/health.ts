@@ -5,7 +5,7 @@ import type { Call, Connection } from './transport.js';
 const TIMEOUT_MS = 3000;
 
 /** A healthy member has reached its leader, and has applied all that was committed before the check began. */
-export type Health = 'healthy' | 'unhealthy' | 'unreachable';
+export type Health = 'healthy' | 'cannot serve' | 'silent' | 'unreachable';
 
 /**
  * Makes the linearizable read that `etcdctl endpoint health` makes. A member refuses it for want of a user only after it has
@@ -16,6 +16,7 @@ export function checkHealth(connection: Connection, done: (health: Health) => vo
   const options = { timeoutMs: TIMEOUT_MS, metadata: { hasleader: 'true' } };
   return connection.unary('/etcdserverpb.KV/Range', request, options, (status) => {
     if (!status.sent) done('unreachable');
-    else done(cannotServe(status) || status.code === GrpcCode.DEADLINE_EXCEEDED ? 'unhealthy' : 'healthy');
+    else if (status.code === GrpcCode.DEADLINE_EXCEEDED) done('silent');
+    else done(cannotServe(status) ? 'cannot serve' : 'healthy');
   });
 }

@@ -161,7 +161,8 @@ export class LeaseKeeper {
       if (lease.deadlineAt > now) nextAt = Math.min(nextAt, lease.deadlineAt);
     }
     if (late.length > 0) this.#end(late, { kind: 'unreachable' });
-    if (silent && this.#keeper.open && this.#link.endpoints.size > 1) {
+    // Even the only endpoint gets a second stream, which a proxy may pass to another member.
+    if (silent && this.#keeper.open) {
       if (!this.#keeper.mayReturn) for (const lease of this.#leases.values()) lease.slowAskedAt = lease.askedAt;
       this.#keeper.abandon();
     }

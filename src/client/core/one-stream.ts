@@ -1,3 +1,5 @@
+import type { Endpoint } from './endpoints.js';
+import type { ConnectionUser } from './redialer.js';
 import type { Status } from './status.js';
 import { CLOSED } from './status.js';
 import type { Link } from './token.js';
@@ -11,13 +13,14 @@ const SLOW_MS = 200;
 const CONNECT_MS = 20_000;
 
 /** A server stream with one request. Retried only until a connection succeeds; never resumed. */
-export class OneStream implements Call {
+export class OneStream implements Call, ConnectionUser {
   readonly #link: Link;
   readonly #path: string;
   readonly #request: Buffer;
   readonly #endpoint: string | null;
   readonly #handlers: StreamHandlers;
   #stream: Stream | null = null;
+  #inUse: Endpoint | null = null;
   #attempts = 0;
   #connectingMs = 0;
   #over = false;
@@ -50,7 +53,11 @@ export class OneStream implements Call {
   cancel(): void {
     this.#over = true;
     this.#stream?.cancel();
+    this.#release();
   }
+
+  /** The stream cannot be resumed, so it stays on the old connection. */
+  moved(): void {}
 
   pause(): void {
     this.#stream?.pause();
@@ -65,6 +72,11 @@ export class OneStream implements Call {
     if (this.#over) return;
     this.cancel();
     this.#handlers.end(status);
+  }
+
+  #release(): void {
+    if (this.#inUse !== null) this.#link.endpoints.release(this.#inUse, this);
+    this.#inUse = null;
   }
 
   #open(): void {
@@ -85,13 +97,15 @@ export class OneStream implements Call {
       return;
     }
     const startedAt = env.clock.now();
-    const stream = endpoints.connection(endpoint).stream(
+    this.#inUse = endpoint;
+    const stream = endpoints.use(endpoint, this).stream(
       this.#path,
       { timeoutMs: 0, metadata: callMetadata(tokens, false) },
       {
         message: (reply) => this.#handlers.message(reply),
         end: (status) => {
           if (this.#over) return;
+          this.#release();
           if (!status.sent) {
             this.#stream = null;
             endpoints.lost(endpoint);

@@ -1,6 +1,7 @@
 import type { TimerHandle } from '../../base/util/env.js';
 import type { Endpoint } from './endpoints.js';
 import { checkHealth } from './health.js';
+import type { ConnectionUser } from './redialer.js';
 import type { Status } from './status.js';
 import { cannotServe, isLoginDelayed, judgeStream } from './status.js';
 import type { Link } from './token.js';
@@ -31,7 +32,7 @@ export interface StreamOwner {
  *
  *   stopped --start--> waiting --> open --broken--> waiting        any --stop--> stopped
  */
-export class StreamKeeper {
+export class StreamKeeper implements ConnectionUser {
   readonly #link: Link;
   readonly #path: string;
   readonly #requireLeader: boolean;
@@ -82,6 +83,8 @@ export class StreamKeeper {
   send(request: Buffer): void {
     if (this.#stream === null) return;
     this.#stream.send(request);
+    const { endpoints } = this.#link;
+    if (endpoints.size === 1) endpoints.asked(this.#endpoint as Endpoint);
     if (!this.#hasAnswered && this.#doubtTimer === null && this.#link.tokens.used) this.#armDoubt();
   }
 
@@ -114,6 +117,10 @@ export class StreamKeeper {
     this.#checks.add(check);
   }
 
+  moved(): void {
+    this.#reopen();
+  }
+
   #reopen(): void {
     this.#drop();
     this.#owner.lost();
@@ -127,7 +134,10 @@ export class StreamKeeper {
 
   /** Moves to another endpoint, because this one does not answer. */
   abandon(): void {
-    if (this.#endpoint !== null) this.#link.endpoints.suspect(this.#endpoint);
+    if (this.#endpoint !== null) {
+      this.#link.endpoints.suspect(this.#endpoint);
+      this.#link.endpoints.reconnecting(this.#endpoint, 'the member did not answer');
+    }
     if (this.#slow === null) {
       this.#slow = this.#stream;
       this.#stream = null;
@@ -174,6 +184,7 @@ export class StreamKeeper {
     this.#endDoubt();
     for (const check of this.#checks) check.cancel();
     this.#checks.clear();
+    if (this.#endpoint !== null) this.#link.endpoints.release(this.#endpoint, this);
     this.#stream = null;
     this.#endpoint = null;
   }
@@ -211,7 +222,7 @@ export class StreamKeeper {
     }
     this.#tokenGeneration = tokens.generation;
     this.#hasAnswered = false;
-    const stream: Stream = endpoints.connection(endpoint).stream(
+    const stream: Stream = endpoints.use(endpoint, this).stream(
       this.#path,
       { timeoutMs: 0, metadata: callMetadata(tokens, this.#requireLeader) },
       {
@@ -221,6 +232,7 @@ export class StreamKeeper {
             this.#stream = stream;
             this.#endpoint = endpoint;
             this.#slow = null;
+            endpoints.use(endpoint, this);
             this.#owner.returned?.();
           }
           if (stream !== this.#stream) return;
@@ -254,6 +266,7 @@ export class StreamKeeper {
       if (!this.#link.tokens.used || this.#refreshes++ >= TOKEN_REFRESH_MAX) return this.#fail(status);
       this.#link.tokens.stale(this.#tokenGeneration);
     }
+    if (endpoint !== null) this.#link.endpoints.reconnecting(endpoint, status.message || 'the member ended the stream');
     this.#owner.lost();
     if (this.#started) this.#wait(this.#backoff());
   }

@@ -18,6 +18,8 @@ export type Authenticate = (done: (status: Status, token: string) => void) => vo
 export class TokenSource {
   readonly #authenticate: Authenticate | null;
   readonly #clock: Clock;
+  /** Why the last attempt of the login in progress has failed, for the calls that time out while they wait for it. */
+  delayedBy: Status | null = null;
   #token: string | null = null;
   /** Clock time at which the last call succeeded, or the last login ended. */
   #answeredAt = 0;
@@ -82,6 +84,7 @@ export class TokenSource {
     this.#fetching = true;
     this.#authenticate((status, token) => {
       this.#fetching = false;
+      this.delayedBy = null;
       this.answered();
       this.#off = status.message === 'etcdserver: authentication is not enabled';
       if (status.code === 0 || this.#off) {
@@ -100,8 +103,10 @@ export interface Link {
   readonly env: ClientEnv;
   readonly endpoints: Endpoints;
   readonly tokens: TokenSource;
-  /** True after close. */
+  /** True once the client has begun to close. */
   closed: boolean;
+  /** True while a closing client still makes the calls that release something. */
+  isCleaningUp: boolean;
 }
 
 /** @returns the metadata of a call, with the current token; null for none */

@@ -23,6 +23,8 @@ export interface Connection {
   stream(path: string, options: CallOptions, handlers: StreamHandlers): Stream;
   /** Refuses new calls. Calls and streams in flight run to their end. */
   close(): void;
+  /** Grows while anything arrives. */
+  readonly bytesRead?: number;
 }
 
 /** Timeout and metadata of one call on a Connection. */

@@ -1,6 +1,7 @@
 import { assert } from '../../base/util/assert.js';
 import type { TimerHandle } from '../../base/util/env.js';
 import type { Endpoint } from './endpoints.js';
+import type { ConnectionUser } from './redialer.js';
 import type { Repeat, Status } from './status.js';
 import {
   CANCELED,
@@ -24,6 +25,8 @@ const ROUND_WAIT_MAX_MS = 1000;
 const TOKEN_REFRESH_MAX = 3;
 /** With several endpoints, a read without an answer after this fraction (1/n) of its remaining time goes to the next too. */
 const READ_ATTEMPT_SHARE = 3;
+/** While the client closes, it does so after this long. */
+const CLOSING_ATTEMPT_MS = 500;
 
 export interface UnaryOptions {
   readonly repeat: Repeat;
@@ -34,10 +37,14 @@ export interface UnaryOptions {
   readonly endpoint: Endpoint | null;
   /** Sends no token: the call is Authenticate itself. */
   readonly anonymous: boolean;
+  /** The call goes on while the client closes: it releases something. */
+  readonly isCleanup: boolean;
+  /** Called when an attempt has failed or is too slow, and another will follow. */
+  readonly onRetry: ((url: string, reason: string) => void) | undefined;
 }
 
 /** A unary call with retries over all endpoints. Calls `done` once, never before `start` returns. */
-export class UnaryCall implements Call {
+export class UnaryCall implements Call, ConnectionUser {
   readonly #link: Link;
   readonly #path: string;
   readonly #request: Buffer;
@@ -70,7 +77,7 @@ export class UnaryCall implements Call {
   }
 
   start(): this {
-    if (this.#link.closed) {
+    if (this.#link.closed && !(this.#options.isCleanup && this.#link.isCleaningUp)) {
       this.#link.env.timers.defer(() => this.#finish({ ...CLOSED, sent: false }, null));
       return this;
     }
@@ -96,6 +103,21 @@ export class UnaryCall implements Call {
     this.#finish(status, null);
   }
 
+  /** Ends the call because the client closes. A cleanup goes on, and waits less for a silent member. */
+  closing(): void {
+    if (!this.#options.isCleanup) return this.abort(CLOSED);
+    if (this.#attemptTimer === null) return;
+    this.#link.env.timers.clear(this.#attemptTimer);
+    this.#tryNextAfter(CLOSING_ATTEMPT_MS);
+  }
+
+  /** Repeats a read on the new connection. A write may have been applied, so it waits for its answer on the old one. */
+  moved(): void {
+    if (this.#options.repeat === 'write' || this.#attempt === null || this.#attempt.isReceiving?.()) return;
+    this.#setAside();
+    this.#next();
+  }
+
   #next(): void {
     if (this.#finished) return;
     const { tokens, endpoints } = this.#link;
@@ -115,12 +137,12 @@ export class UnaryCall implements Call {
       this.#wait(endpoints.readyInMs());
       return;
     }
-    this.#attemptEndpoint = endpoint;
     this.#attemptToken = tokens.generation;
     const remaining = this.#deadlineAt - this.#link.env.clock.now();
     if (remaining <= 0) return this.#onDeadline();
+    this.#attemptEndpoint = endpoint;
     endpoints.asked(endpoint);
-    const attempt = endpoints.connection(endpoint).unary(
+    const attempt = endpoints.use(endpoint, this).unary(
       this.#path,
       this.#request,
       {
@@ -143,7 +165,7 @@ export class UnaryCall implements Call {
       endpoints.size > 1 &&
       Number.isFinite(remaining)
     ) {
-      this.#tryNextAfter(remaining / READ_ATTEMPT_SHARE, endpoint, attempt);
+      this.#tryNextAfter(this.#link.closed ? CLOSING_ATTEMPT_MS : remaining / READ_ATTEMPT_SHARE);
     }
   }
 
@@ -165,6 +187,7 @@ export class UnaryCall implements Call {
       }
       tokens.stale(this.#attemptToken);
       this.#lastFailure = status;
+      this.#options.onRetry?.(endpoint.url, status.message);
       this.#next();
       return;
     }
@@ -183,6 +206,7 @@ export class UnaryCall implements Call {
       return;
     }
     this.#lastFailure = status;
+    this.#options.onRetry?.(endpoint.url, status.message);
     this.#retry(endpoint);
   }
 
@@ -207,27 +231,36 @@ export class UnaryCall implements Call {
   }
 
   /** A large answer that is arriving is waited for: asking again would only share the line with it. */
-  #tryNextAfter(ms: number, endpoint: Endpoint, attempt: Call): void {
+  #tryNextAfter(ms: number): void {
     this.#attemptTimer = this.#link.env.timers.set(ms, () => {
-      const slow = (this.#slow ??= new Map<Endpoint, Call>());
-      if ([attempt, ...slow.values()].some((call) => call.isReceiving?.())) {
-        return this.#tryNextAfter(ms, endpoint, attempt);
-      }
-      if (slow.has(endpoint)) attempt.cancel();
-      else slow.set(endpoint, attempt);
-      this.#endAttempt();
+      const attempts = [this.#attempt, ...(this.#slow?.values() ?? [])];
+      if (attempts.some((call) => call?.isReceiving?.())) return this.#tryNextAfter(ms);
+      const endpoint = this.#setAside();
       this.#link.endpoints.suspect(endpoint);
       this.#retry(endpoint);
     });
   }
 
+  /** Stops waiting for the attempt of a read. @returns its endpoint */
+  #setAside(): Endpoint {
+    const [endpoint, attempt] = [this.#attemptEndpoint as Endpoint, this.#attempt as Call];
+    const slow = (this.#slow ??= new Map<Endpoint, Call>());
+    if (slow.has(endpoint)) attempt.cancel();
+    else slow.set(endpoint, attempt);
+    this.#endAttempt();
+    this.#options.onRetry?.(endpoint.url, 'the member did not answer');
+    return endpoint;
+  }
+
   #onDeadline(): void {
     if (this.#finished) return;
-    if (this.#attempt !== null && this.#attemptEndpoint !== null) this.#link.endpoints.suspect(this.#attemptEndpoint);
-    this.#finish(deadlineExceeded(this.#mayBeExecuted, this.#lastFailure), null);
+    if (this.#attemptEndpoint !== null) this.#link.endpoints.suspect(this.#attemptEndpoint);
+    this.#finish(deadlineExceeded(this.#mayBeExecuted, this.#lastFailure ?? this.#link.tokens.delayedBy), null);
   }
 
   #endAttempt(): void {
+    if (this.#attemptEndpoint !== null) this.#link.endpoints.release(this.#attemptEndpoint, this);
+    this.#attemptEndpoint = null;
     this.#attempt = null;
     if (this.#attemptTimer !== null) this.#link.env.timers.clear(this.#attemptTimer);
     this.#attemptTimer = null;

@@ -10,6 +10,8 @@ export interface ClientMutant extends Mutant {
 
 const WITH_LOCK = 'client/concurrency/with-lock.js';
 const ACQUIRE = 'client/concurrency/acquire.js';
+const PLACE = 'client/concurrency/queue-place.js';
+const REDIALER = 'client/core/redialer.js';
 const LIVE_MAP = 'client/live-map.js';
 
 export const CLIENT_MUTANTS: readonly ClientMutant[] = [
@@ -112,7 +114,7 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     breaks: "a lock's keys are kept apart from the keys below its name, where Go's clients do not see them",
     promises: ['L10'],
     aim: { programs: ['leader'], faults: ['reset'] },
-    edits: [{ file: 'client/concurrency/queue-place.js', from: '(name)}/`', to: '(name)}.lock/`' }],
+    edits: [{ file: PLACE, from: '(name)}/`', to: '(name)}.lock/`' }],
   },
   {
     name: 'client-map-ignores-restore',
@@ -140,7 +142,14 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     breaks: 'a live map emits no error after a revoked permission',
     promises: ['M6'],
     aim: { programs: ['revoked'], faults: ['reset'] },
-    edits: [{ file: LIVE_MAP, from: "tell(this, 'error', err);", to: '' }],
+    edits: [{ file: LIVE_MAP, from: "tellStopped(this, 'a live map', 'WARN_LIVE_MAP_STOPPED', failure);", to: ';' }],
+  },
+  {
+    name: 'client-map-stops-silently-at-signal',
+    breaks: 'a live map goes stale without an event when its signal fires',
+    promises: ['M4'],
+    aim: { programs: ['patient'], faults: ['shutdown'] },
+    edits: [{ file: LIVE_MAP, from: 'failure === null && !isSignalled', to: 'failure === null' }],
   },
   {
     name: 'client-rounds-long-integers',
@@ -155,5 +164,60 @@ export const CLIENT_MUTANTS: readonly ClientMutant[] = [
     promises: ['T3'],
     aim: { programs: ['update'], faults: ['reset'] },
     edits: [{ file: 'client/concurrency/stm.js', from: 'this.#format.keepHidden === undefined', to: 'true' }],
+  },
+  {
+    name: 'client-computed-value-drops-fields',
+    breaks: 'update drops unknown fields if its schema computes a value, such as the time',
+    promises: ['T3'],
+    aim: { programs: ['update'], faults: ['reset'] },
+    edits: [
+      {
+        file: 'client/unknown-fields.js',
+        from: 'await search(rewrite.hidden);',
+        to: 'return [];',
+      },
+      { file: 'client/unknown-fields.js', from: 'of TRIALS', to: 'of []' },
+    ],
+  },
+  {
+    name: 'client-try-joins-queue',
+    breaks: 'a call with waitMs 0 joins the queue, where its key refuses others while nobody holds the lock',
+    promises: ['L3'],
+    aim: { programs: ['order'], faults: ['reset'] },
+    edits: [{ file: PLACE, from: 'this.#join(value, wait)', to: 'this.#join(value, true)' }],
+  },
+  {
+    name: 'client-never-dials-again',
+    breaks: 'a client behind a load balancer stays with a member that is cut off',
+    promises: ['C10'],
+    aim: { programs: ['patient'], faults: ['balancer'] },
+    edits: [{ file: REDIALER, from: "health === 'healthy'", to: 'false' }],
+  },
+  {
+    name: 'client-trusts-idle-connection',
+    breaks: 'a write is lost on a connection that a NAT has forgotten',
+    promises: ['C11'],
+    aim: { programs: ['patient'], faults: ['nat'] },
+    edits: [{ file: REDIALER, from: 'this.#options.idleMs', to: 'undefined' }],
+  },
+  {
+    name: 'client-close-cancels-release',
+    breaks: 'close() cancels the release of a lock, so that the next holder waits for the whole TTL',
+    promises: ['C12'],
+    aim: { programs: ['patient'], faults: ['shutdown'] },
+    edits: [{ file: 'client/shutdown.js', from: 'if (this.#tasks === 0)', to: '' }],
+  },
+  {
+    name: 'client-close-releases-running-lock',
+    breaks: 'close() releases a lock whose function still runs',
+    promises: ['C12'],
+    aim: { programs: ['patient'], faults: ['shutdown'] },
+    edits: [
+      {
+        file: WITH_LOCK,
+        from: 'let isInTouch = true;',
+        to: "let isInTouch = true; session.signal.addEventListener('abort', () => session.close());",
+      },
+    ],
   },
 ];

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import type { HeldLock, KeelClient } from '../../../src/client/index.js';
+import type { Compare, HeldLock, KeelClient } from '../../../src/client/index.js';
 import { Election, Mutex, Op, Session } from '../../../src/client/index.js';
 import { Etcdctl } from '../../support/etcdctl.js';
 import { describeStores } from '../../support/stores.js';
@@ -225,6 +225,36 @@ describeStores('locks and elections of the client', (kind) => {
     expect(await client.withLock('limit', whileHeld, { waitMs: 60_000 })).toBe(false);
     for (const waitMs of [-1, Number.NaN, '5' as never])
       expect(await codeOf(attempt(waitMs))).toBe('ERR_INVALID_ARGUMENT');
+  });
+
+  it('a caller that is refused without waiting writes no key, which could refuse another (L3)', async () => {
+    const client = connect();
+    await client.withLock('tried', async ({ token }) => {
+      expect(await codeOf(client.withLock('tried', () => {}, { waitMs: 0 }))).toBe('ERR_LOCKED');
+      const mutex = new Mutex(await Session.open(client), 'tried');
+      expect([await codeOf(mutex.tryLock()), mutex.key]).toEqual(['ERR_LOCKED', null]);
+      const { kvs, header } = await client.get('tried/', { prefix: true });
+      expect([kvs.length, header.revision]).toEqual([1, token]);
+    });
+  });
+
+  it('isHeld guards put, update and stm, and a conflict is still repeated (L7)', async () => {
+    const client = connect();
+    const numbers = client.namespace('guarded/').json<number>();
+    const writes = (guard: Compare) => [
+      numbers.put('put', 1, { guard, ttl: 60 }),
+      ...[1, 2, 3].map(() => numbers.update('update', (old = 0) => old + 1, { guard })),
+      numbers.stm((tx) => tx.put('stm', 1), { guard }),
+    ];
+    const guard = await client.withLock('guard', async (lock) => {
+      await Promise.all(writes(lock.isHeld()));
+      const { prevKv } = await numbers.put('put', 2, { guard: lock.isHeld(), prevKv: true });
+      expect([`${prevKv?.key}`, prevKv?.lease === 0n]).toEqual(['put', false]);
+      return lock.isHeld();
+    });
+    await numbers.delete('stm');
+    expect(new Set(await Promise.all(writes(guard).map(codeOf)))).toEqual(new Set(['ERR_GUARD_FAILED']));
+    expect(await Promise.all(['put', 'update', 'stm'].map((key) => numbers.get(key)))).toEqual([2, 3, undefined]);
   });
 
   it('a wait that a timeout ends says so (L3, L4)', async () => {

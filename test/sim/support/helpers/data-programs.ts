@@ -102,8 +102,12 @@ export const settings: Program = async (run) => {
 export const update: Program = async (run) => {
   const rest = '"town":"Oslo","rate":0.12345678901234567891';
   const large = '{"count":0,"id":170141183460469231731687303715884105727}';
-  const onlyCount: StandardSchema<{ count: number }> = {
-    '~standard': { validate: (value) => ({ value: { count: (value as { count: number }).count } }) },
+  let readings = 0;
+  // The schema also computes a value, as one does that notes the time.
+  const onlyCount: StandardSchema<{ count: number }, { count: number; reading: number }> = {
+    '~standard': {
+      validate: (value) => ({ value: { count: (value as { count: number }).count, reading: readings++ } }),
+    },
   };
   await run.insist(() => run.admin.put('app/visits', `{"count":0,${rest}}`));
   await run.insist(() => run.admin.put('app/large', large));
@@ -135,10 +139,12 @@ export const update: Program = async (run) => {
 export const register: Program = async (run) => {
   const registrations = await Promise.all(
     run.actors.map(({ client, name }) =>
-      run.insist(() => client.register(`app/up/${name}`, '', { ttl: run.stage.ttl })),
+      run.insist(() => client.register(`app/up/${name}`, '0', { ttl: run.stage.ttl })),
     ),
   );
   const lost = new Set<unknown>();
+  /** The value that each process has given its registration last. */
+  const values = new Map(run.actors.map(({ name }) => [name, 0]));
   for (const registration of registrations) {
     registration.on('error', (err) => run.check('R2', false, () => `a registration ended with ${err}`));
     registration.on('restored', () => run.check('R2', lost.delete(registration), () => 'restored came without lost'));
@@ -147,23 +153,32 @@ export const register: Program = async (run) => {
       lost.add(registration);
     });
   }
-  run.repeat('deletion', [], async ({ client }, rng) => {
-    if (rng.chance(1, 10)) await client.delete(`app/up/${rng.pick(run.actors).name}`);
+  run.repeat('deletion or update', [], async (actor, rng) => {
+    const choice = rng.below(10);
+    if (choice === 0) await actor.client.delete(`app/up/${rng.pick(run.actors).name}`);
+    else if (choice === 1) {
+      const value = (values.get(actor.name) as number) + 1;
+      values.set(actor.name, value);
+      await registrations[run.actors.indexOf(actor)]?.update(`${value}`);
+    }
   });
-  const keysAre = (promise: string, names: string) =>
+  const keysAre = (promise: string, registered: readonly string[]) =>
     run.eventually(promise, async () => {
-      const keys = `${(await run.admin.namespace('app/up/').get('', { prefix: true })).kvs.map(({ key }) => key)}`;
+      const { kvs } = await run.admin.namespace('app/up/').get('', { prefix: true });
+      const keys = `${kvs.map(({ key, value }) => `${key}=${value}`)}`;
+      const names = `${registered.map((name) => `${name}=${values.get(name)}`)}`;
       return (
         (keys === names && lost.size === 0) || `the keys are ${keys}, not ${names}, and ${lost.size} count as lost`
       );
     });
   return async () => {
-    await keysAre('R2', 'c1,c2,c3');
-    // A client that is closed revokes nothing, as a process that dies.
+    await keysAre('R2', ['c1', 'c2', 'c3']);
     const { client } = run.actor('dying');
     await run.insist(() => client.register('app/up/dying', '', { ttl: run.stage.ttl }));
+    // Without its core a client can revoke nothing, like a process that dies.
+    client.caller.core.close();
     await Promise.all([client.close(), registrations[0]?.close()]);
-    await keysAre('R1', 'c2,c3');
+    await keysAre('R1', ['c2', 'c3']);
   };
 };
 

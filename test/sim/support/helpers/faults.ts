@@ -1,4 +1,6 @@
 /** The faults that a client can tell apart, and how the simulator makes them. */
+import { cutOffBehindBalancer, shutDown, writeThroughNat } from './production-faults.js';
+import type { Run } from './run.js';
 import type { SimStage } from './sim-stage.js';
 import { PROCESSES } from './stage.js';
 
@@ -19,7 +21,7 @@ interface Fault {
   readonly phrase: string;
   readonly durations: readonly number[];
   /** Resolves when the fault is over. */
-  make(stage: SimStage, step: Timing): Promise<void>;
+  make(stage: SimStage, step: Timing, run: Run): Promise<void>;
 }
 
 const processOf = ({ who }: Timing) => PROCESSES[who] as string;
@@ -85,6 +87,21 @@ export const HELPER_FAULTS = {
       'a backup is made; the store runs on FOR, is restored, and passes its old revision before the clients return',
     durations: [500, 4000],
     make: (stage, { forMs }) => stage.restore(forMs, true),
+  },
+  balancer: {
+    phrase: 'a member is cut off from the others FOR; the processes reach all members through one load balancer',
+    durations: [3000, 11_000],
+    make: (stage, { forMs }, run) => cutOffBehindBalancer(run, stage, forMs),
+  },
+  nat: {
+    phrase: 'a process writes, and writes again when its NAT has forgotten its connections',
+    durations: [0],
+    make: (stage, _, run) => writeThroughNat(run, stage),
+  },
+  shutdown: {
+    phrase: 'a process with locks, a registration and a live map runs FOR at most, and closes its client',
+    durations: [15, 60, 2000],
+    make: (stage, { at, forMs, who }, run) => shutDown(run, stage, at % forMs, who),
   },
 } as const satisfies Record<string, Fault>;
 

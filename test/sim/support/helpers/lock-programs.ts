@@ -144,9 +144,23 @@ export const mutex: Program = async (run) => {
   return () => queueEmpties(run, 'app/lock');
 };
 
-/** Each process asks for a lock several times without waiting between the calls. */
+/** Each process asks for a lock several times without waiting between the calls. Sometimes it only tries the lock. */
 export const order: Program = async (run) => {
-  run.repeat('calls in order', [], async ({ client, name }) => {
+  const tryThrice = ({ client, name }: Actor) => {
+    const lock = `app/inbox/${name}-tried`;
+    const look = async () => {
+      const { count } = await client.get(`${lock}/`, { prefix: true, countOnly: true });
+      run.check(
+        'L3',
+        count <= 1,
+        () => 'a caller that does not wait has joined the queue, where its key refuses others',
+      );
+    };
+    return Promise.allSettled([0, 1, 2].map(() => client.withLock(lock, look, { ttl: run.stage.ttl, waitMs: 0 })));
+  };
+  run.repeat('calls in order', [], async (actor, rng) => {
+    if (rng.chance(1, 4)) return void (await tryThrice(actor));
+    const { client, name } = actor;
     const { restores } = run.stage;
     const ran: number[] = [];
     const call = (i: number) => client.withLock(`app/inbox/${name}`, () => ran.push(i), { ttl: run.stage.ttl });

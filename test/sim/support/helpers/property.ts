@@ -106,9 +106,14 @@ export async function runScenario(
   api: Api = sound,
   moreFaults?: (stage: SimStage) => Promise<void>,
 ): Promise<Run> {
-  const stage = new SimStage(api, seed, login);
+  const stage = new SimStage(
+    api,
+    seed,
+    login,
+    steps.some(({ kind }) => kind === 'balancer'),
+  );
   const run = new Run(stage, seed, login !== 'none');
-  const make = (step: Step) => stage.sleep(step.at).then(() => HELPER_FAULTS[step.kind].make(stage, step));
+  const make = (step: Step) => stage.sleep(step.at).then(() => HELPER_FAULTS[step.kind].make(stage, step, run));
   const faults = () => Promise.all([...steps.map(make), moreFaults?.(stage)]).then(() => stage.sleep(AFTER_MS));
   const chosen = programs.map((name) => PROGRAMS[name]);
   await stage

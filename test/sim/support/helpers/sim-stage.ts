@@ -13,6 +13,7 @@ import { SimNode } from '../../../../src/sim/node.js';
 import { readerOf } from '../../../../src/sim/restored.js';
 import { SimDialer } from '../../../../src/sim/rpc/dialer.js';
 import { serveClients } from '../../../../src/sim/rpc/service.js';
+import { behindBalancer, behindNat } from './balancer.js';
 import type { Actor, Api, Stage } from './stage.js';
 import { PASSWORD, PROCESSES } from './stage.js';
 
@@ -24,6 +25,10 @@ const KEY_FILE = '/jwt.key';
 /** The client's transport drops a connection that is silent for its keepalive times. The simulated one has no pings. */
 const KEEPALIVE_MS = 9000;
 const RUN_MS_MAX = 1_200_000;
+/** Time after a fault of members within which they have a leader again, and have caught up. */
+const RECOVERY_MS = 8000;
+/** Time that the load balancer needs to notice that a member is cut off. */
+const PROBE_MS = 2000;
 
 /** Counts the faults that hold each thing, so that it comes back with the end of the last one. */
 class Holds {
@@ -58,12 +63,23 @@ export class SimStage implements Stage {
   readonly #resumedAt = new Map<string, number>();
   readonly #cutAt = new Map<string, number>();
   readonly #operator: KeelClient;
+  readonly #hasBalancer: boolean;
+  /** The member to which the load balancer has sent the last connection of each process. */
+  readonly #routes = new Map<string, number>();
+  #lastRoute = 0;
+  #names = 0;
+  /** Time at which the last crash or freeze of a member ends. */
+  #troubledUntil = Number.NEGATIVE_INFINITY;
+  /** Time at which the last member that was cut off from the others came back; Infinity while one is cut off. */
+  #isolatedUntil = Number.NEGATIVE_INFINITY;
   #blockMs = 0;
   #hasClientRun = false;
   #crash: Error | null = null;
 
-  constructor(api: Api, seed: number, login: Login) {
+  /** @param hasBalancer whether the processes know only one address, that of a load balancer */
+  constructor(api: Api, seed: number, login: Login, hasBalancer = false) {
     this.api = api;
+    this.#hasBalancer = hasBalancer;
     this.#rng = new Rng(seed);
     const jwt = `jwt,sign-method=HS256,priv-key=${KEY_FILE},ttl=${TOKEN_TTL_MS}ms`;
     const config = { authTokenTtlMs: TOKEN_TTL_MS, authToken: login === 'jwt' ? jwt : 'simple' };
@@ -101,9 +117,14 @@ export class SimStage implements Stage {
       defer: (fn) => life.schedule(0, fn),
     };
     const clock = { now: () => this.now(), wall: () => this.now() };
+    const isBalanced = this.#hasBalancer && name !== 'admin' && name !== 'operator';
+    let way = net.attach(name, life);
+    if (isBalanced) way = behindBalancer(way, () => this.#route(name));
+    // Only this process has no streams. The real transport keeps a connection with streams alive by its pings.
+    if (name.startsWith('nat')) way = behindNat(way, clock.now, timers.defer);
     const client = new this.api.KeelClient({
-      endpoints: nodes.map((node) => `http://${node.name}:2379`),
-      dialer: new SimDialer(net.attach(name, life), timers),
+      endpoints: isBalanced ? 'http://balancer:2379' : nodes.map((node) => `http://${node.name}:2379`),
+      dialer: new SimDialer(way, timers),
       env: { clock, timers, rng: this.#rng.split(name) },
       ...(user === null ? {} : { auth: { name: user, password: PASSWORD } }),
     });
@@ -136,7 +157,38 @@ export class SimStage implements Stage {
     return promise;
   }
 
+  /** Returns a name that no process has had. */
+  newName(kind: string): string {
+    return `${kind}${++this.#names}`;
+  }
+
+  /** Whether all members have been up since then, and had recovered from earlier faults. One may have been cut off. */
+  isCalmSince(ms: number): boolean {
+    return this.restores === 0 && this.#troubledUntil + RECOVERY_MS <= ms;
+  }
+
+  /** Whether a member has been cut off from the others since then, or was still recovering from that. */
+  hasIsolatedSince(ms: number): boolean {
+    return this.#isolatedUntil + RECOVERY_MS > ms;
+  }
+
+  /** Cuts a process's member off from the other members while a task runs. Does nothing if another was cut off lately. */
+  async isolateMemberOf(name: string, task: () => Promise<void>): Promise<void> {
+    if (this.hasIsolatedSince(this.now())) return;
+    const { net, nodes } = this.cluster;
+    const member = this.#routes.get(name) ?? 0;
+    const lone = this.#node(member).name;
+    const links = nodes.flatMap(({ name }) => (name === lone ? [] : [[lone, name] as const, [name, lone] as const]));
+    this.#isolatedUntil = Number.POSITIVE_INFINITY;
+    for (const [from, to] of links) net.cut(from, to);
+    await Promise.all([task(), this.sleep(PROBE_MS).then(() => this.#holds.add(`unready ${member}`))]);
+    for (const [from, to] of links) net.heal(from, to);
+    this.#holds.remove(`unready ${member}`);
+    this.#isolatedUntil = this.now();
+  }
+
   async takeDown(members: readonly number[], ms: number): Promise<void> {
+    this.#troubledUntil = Math.max(this.#troubledUntil, this.now() + ms);
     for (const i of members) {
       this.#holds.add(`down ${i}`);
       if (!this.#holds.has('restoring')) this.#node(i).crash('process');
@@ -146,6 +198,7 @@ export class SimStage implements Stage {
   }
 
   async freeze(member: number, ms: number): Promise<void> {
+    this.#troubledUntil = Math.max(this.#troubledUntil, this.now() + ms);
     const node = this.#node(member);
     this.#holds.add(`frozen ${member}`);
     node.pause();
@@ -242,6 +295,15 @@ export class SimStage implements Stage {
 
   #node(i: number): SimNode {
     return this.cluster.nodes[i] as SimNode;
+  }
+
+  /** Chooses the next member that is ready, or simply the next if none is. */
+  #route(name: string): string {
+    const next = [1, 2, 3].map((step) => (this.#lastRoute + step) % 3);
+    const isReady = (i: number) => !['down', 'frozen', 'unready'].some((state) => this.#holds.has(`${state} ${i}`));
+    this.#lastRoute = next.find(isReady) ?? (next[0] as number);
+    this.#routes.set(name, this.#lastRoute);
+    return this.#node(this.#lastRoute).name;
   }
 
   #prepare(node: SimNode): void {

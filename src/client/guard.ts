@@ -1,0 +1,23 @@
+import { GrpcCode } from './core/status.js';
+import { wrongType } from './encode.js';
+import { KeelError } from './errors.js';
+import type { Compare } from './ops.js';
+
+/** The option of `put`, `update` and `stm` that makes their write depend on a condition. */
+export interface GuardOptions {
+  /** A condition such as `lock.isHeld()`. Unless it holds, nothing is written, and the call fails with ERR_GUARD_FAILED. */
+  readonly guard?: Compare;
+}
+
+export const GUARD_ALIASES = { if: 'guard', compare: 'guard', condition: 'guard', lock: 'guard: lock.isHeld()' };
+
+/** Also refuses null, which a program would pass for a lock that it does not have. */
+export function checkGuard(guard: unknown): void {
+  if (guard === undefined || (guard instanceof Object && 'targetUnion' in guard)) return;
+  throw wrongType('guard', 'a condition, such as lock.isHeld()', guard);
+}
+
+export function guardFailed(): KeelError {
+  const message = 'the guard does not hold, so nothing was written';
+  return new KeelError('ERR_GUARD_FAILED', message, { grpcCode: GrpcCode.FAILED_PRECONDITION });
+}
