@@ -15,7 +15,9 @@ function answer(stream: ServerHttp2Stream): void {
 /** Starts a server that resets its first streams with this code. */
 async function clientOfServer(code: number) {
   const seen = { streams: 0, executed: 0 };
-  const server = createServer().on('stream', (stream: ServerHttp2Stream) => {
+  const server = createServer().on('stream', (stream: ServerHttp2Stream, headers) => {
+    // The client's health checks are not counted.
+    if (headers.hasleader) return void stream.on('error', () => {});
     stream.on('error', () => {});
     if (seen.streams++ < CALLS) return stream.close(code);
     stream.resume().on('end', () => {

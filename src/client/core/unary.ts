@@ -141,8 +141,10 @@ export class UnaryCall implements Call, ConnectionUser {
     const remaining = this.#deadlineAt - this.#link.env.clock.now();
     if (remaining <= 0) return this.#onDeadline();
     this.#attemptEndpoint = endpoint;
+    const connection = endpoints.use(endpoint, this);
+    // The first dial loads grpc-js, and that time is not the member's silence.
     endpoints.asked(endpoint);
-    const attempt = endpoints.use(endpoint, this).unary(
+    const attempt = connection.unary(
       this.#path,
       this.#request,
       {
