@@ -32,6 +32,7 @@ const TOOLS = {
   helm: { version: '4.2.0', install: fromConda('kubernetes-helm') },
   grpcurl: { version: '1.9.3', install: fromConda('grpcurl') },
   seaweedfs: { version: '4.18', install: fromConda('seaweedfs') },
+  prometheus: { version: 'debian', install: unpackPrometheus },
   'docker-compose': { version: '5.5.1', install: fromConda('docker-compose') },
   actionlint: { version: '1.7.12', install: fromConda('actionlint') },
   'node-20': { version: '20.20.2', install: installNode },
@@ -60,7 +61,7 @@ const SYSTEM_PACKAGES = [
   'haproxy',
 ];
 
-/** Debian's release that has etcd 3.5. */
+/** Debian's release that has etcd 3.5 and Prometheus 2.53. */
 const DEBIAN_SUITE = 'trixie';
 
 const args = process.argv.slice(2);
@@ -155,6 +156,11 @@ async function installOldEtcd(dir, version) {
     rmSync(dir, { recursive: true, force: true });
     await buildEtcd(dir, version);
   }
+}
+
+/** conda-forge's package lacks promtool. */
+function unpackPrometheus(dir) {
+  return unpackDebian(dir, DEBIAN_SUITE, ['prometheus', 'promtool'], ['usr/bin']);
 }
 
 /** These link to the system's libraries, so they come from the machine's own release. */

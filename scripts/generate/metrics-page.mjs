@@ -12,7 +12,7 @@ const NOTES = {
     'Applies and reads that took longer than `--warning-apply-duration`. A Range counts with its wait for a quorum, as in etcd.',
   etcd_disk_wal_fsync_duration_seconds: 'Measured by the thread that syncs, so a busy main thread does not add to it.',
   etcd_disk_backend_commit_duration_seconds:
-    'Time of a flush from memory to the store. A busy main thread adds at most 20 ms.',
+    'Time of a flush from memory to the store. A busy main thread adds at most 30 ms.',
   etcd_mvcc_db_total_size_in_bytes:
     "The size that etcd's file would have: the highest size in use since the last `defrag`.",
   keel_eventloop_lag_seconds: '`quantile="1"` is the longest.',

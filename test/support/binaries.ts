@@ -62,6 +62,8 @@ const PROGRAMS = {
   coredns: { tool: 'coredns' },
   helm: { tool: 'helm' },
   weed: { tool: 'seaweedfs' },
+  prometheus: { tool: 'prometheus' },
+  promtool: { tool: 'prometheus' },
   grpcurl: { tool: 'grpcurl' },
   'docker-compose': { tool: 'docker-compose' },
   buildah: {},
@@ -71,6 +73,7 @@ const PROGRAMS = {
   h2load: {},
   haproxy: {},
   bash: {},
+  cc: {},
   zsh: {},
   fish: {},
 } satisfies Record<string, Source>;

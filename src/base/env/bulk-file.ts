@@ -1,8 +1,9 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import type { BulkFile, IoCallback } from '../util/env.js';
+import type { BulkFile, SyncCallback } from '../util/env.js';
 import { syncFolderLater } from './open-folder.js';
+import { timePoolWork } from './pool-timer.js';
 
 const [writev, fdatasync] = [promisify(fs.writev), promisify(fs.fdatasync)];
 
@@ -15,14 +16,15 @@ export class RealBulkFile implements BulkFile {
     this.#path = path;
   }
 
-  append(offset: number, chunks: readonly Buffer[], cb: IoCallback): void {
+  append(offset: number, chunks: readonly Buffer[], cb: SyncCallback): void {
     this.#append(offset, chunks).then(
-      () => process.nextTick(cb, null),
+      (syncMs) => process.nextTick(cb, null, syncMs),
       (err) => process.nextTick(cb, err),
     );
   }
 
-  async #append(offset: number, chunks: readonly Buffer[]): Promise<void> {
+  /** @returns the ms of the sync */
+  async #append(offset: number, chunks: readonly Buffer[]): Promise<number> {
     if (this.#fd < 0) this.#fd = await promisify(fs.open)(this.#path, 'wx+', 0o600);
     for (let rest = chunks, at = offset; rest.length > 0; ) {
       // A short write is repeated, and then fails with its reason, such as ENOSPC.
@@ -33,8 +35,13 @@ export class RealBulkFile implements BulkFile {
           ? []
           : [Buffer.concat(rest).subarray(bytesWritten)];
     }
-    await fdatasync(this.#fd);
+    const timeOfSync = timePoolWork();
+    let syncMs = 0;
+    await fdatasync(this.#fd).finally(() => {
+      syncMs = timeOfSync();
+    });
     if (offset === 0) await syncFolderLater(dirname(this.#path));
+    return syncMs;
   }
 
   read(offset: number, into: Buffer, cb: (err: Error | null, bytes: number) => void): void {

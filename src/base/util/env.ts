@@ -152,7 +152,7 @@ export interface BulkFile {
    * Writes and syncs; offset 0 creates the file, and makes its name durable. One call at a time, and none after a failure.
    * Do not change the buffers before the callback.
    */
-  append(offset: number, chunks: readonly Buffer[], cb: IoCallback): void;
+  append(offset: number, chunks: readonly Buffer[], cb: SyncCallback): void;
   /** Fills `into`, and calls back with the number of bytes: fewer at the end of the file. */
   read(offset: number, into: Buffer, cb: (err: Error | null, bytes: number) => void): void;
   /** No call may be pending. */

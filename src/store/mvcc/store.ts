@@ -24,6 +24,8 @@ import type { Keyspace } from './keyspace.js';
 import { rangeEndOf } from './keyspace.js';
 import type { Loaded } from './load.js';
 import { loadKeyspace, Preload } from './load.js';
+import type { StoreTraffic } from './op-counts.js';
+import { OpCounts } from './op-counts.js';
 import { readRange } from './read/blocking.js';
 import type { Reading } from './read/plan.js';
 import { ReadScheduler } from './read/scheduler.js';
@@ -56,15 +58,6 @@ const BYTES_AS_A_ROW = 4096;
 const LISTENING: Caller = {};
 const NONE: readonly never[] = [];
 
-/** Keys put and deleted, bytes put, ranges outside of transactions, and transactions. */
-export interface StoreTraffic {
-  readonly puts: number;
-  readonly deletes: number;
-  readonly putBytes: number;
-  readonly ranges: number;
-  readonly txns: number;
-}
-
 /**
  * The replicated, revisioned key-value store of a member. A refusal is a string, a result an object. The `apply...`
  * methods take committed entries in order and depend only on earlier ones: no clock, no randomness, no progress of this
@@ -77,8 +70,7 @@ export class MvccStore {
   readonly #options: ResolvedOptions;
   readonly #leases: LeaseKeeper | null;
   readonly #txn: WriteTxn;
-  #ranges = 0;
-  #txns = 0;
+  readonly #counts = new OpCounts();
   #space: Keyspace;
   #compactor: Compactor;
   #attachments: Attachments;
@@ -163,8 +155,7 @@ export class MvccStore {
 
   /** Traffic since the start, for metrics. */
   get traffic(): StoreTraffic {
-    const { puts, deletes, putBytes } = this.#txn;
-    return { puts, deletes, putBytes, ranges: this.#ranges, txns: this.#txns };
+    return this.#counts;
   }
 
   /**
@@ -181,7 +172,7 @@ export class MvccStore {
 
   /** Reads at once, and blocks for rows that are not in memory. It is for checks; a member uses `rangeLater`. */
   range(req: RangeRequest): RangeResult | ReadRefusal {
-    this.#ranges++;
+    this.#counts.ranges++;
     return readRange(this.#space, req);
   }
 
@@ -194,7 +185,7 @@ export class MvccStore {
       this.#waiting.push(() => this.rangeLater(req, cb, caller));
       return;
     }
-    this.#ranges++;
+    this.#counts.ranges++;
     const space = this.#space;
     // A negative revision is the current one here, and refused in a transaction.
     const range = req.revision < 0 ? { ...req, revision: 0 } : req;
@@ -217,7 +208,6 @@ export class MvccStore {
       this.#waiting.push(again);
       return;
     }
-    this.#txns++;
     const reading: Reading = {
       compare: req.compare,
       success: rangesOf(req.success),
@@ -229,6 +219,7 @@ export class MvccStore {
       if (result === null || typeof result === 'string') return cb(err, result);
       const { revision, succeeded, ranges, large } = result;
       const parts = ranges.map(({ kvs, more, count }) => rangePart(revision, kvs, more, count));
+      this.#counts.txn(req, { succeeded, parts });
       cb(
         null,
         large === undefined
@@ -303,11 +294,13 @@ export class MvccStore {
     const space = this.#space;
     const refusal = refusePut(space, this.#leases, req);
     if (refusal !== null) return refusal;
+    this.#counts.put(req);
     return this.#commit(executePut(this.#openTxn(isAnswered), req, { revision: 0, prevKv: null }));
   }
 
   /** @returns null: not done yet. Nothing else may be applied until `goOn` returns the result, and reads wait */
   beginDeleteRange(req: DeleteRangeRequest, isAnswered = true): DeleteRangeResult | null {
+    this.#counts.deleteRange(req);
     return this.#run(
       deleteRange(this.#openTxn(isAnswered), req, this.#turn, { revision: 0, deleted: 0, prevKvs: NONE }),
     );
@@ -321,21 +314,26 @@ export class MvccStore {
    */
   beginDeleteKeys(keys: string[], then: () => void): DeleteRangeResult | null {
     this.#then = then;
+    this.#counts.deleteKeys(keys.length);
     return this.#run(deleteKeys(this.#openTxn(false), keys, this.#turn));
   }
 
   /** Applies a transaction completely or not at all. @returns as `beginDeleteRange` */
   beginTxn(req: TxnRequest, isAnswered = true): TxnResult | WriteRefusal | null {
-    this.#txns++;
     const path = chooseSimplePath(this.#space, req);
     if (path === null) return this.#run(this.#inSlices(this.#openTxn(isAnswered), req));
     const refusal = refusePath(this.#space, this.#leases, path);
-    return refusal ?? this.#commit(executeSimple(this.#openTxn(isAnswered), path));
+    return refusal ?? this.#counted(req, this.#commit(executeSimple(this.#openTxn(isAnswered), path)));
   }
 
   *#inSlices(txn: WriteTxn, req: TxnRequest): Slices<TxnResult | WriteRefusal> {
     const path = yield* choosePath(this.#space, req, this.#turn);
-    return refusePath(this.#space, this.#leases, path) ?? (yield* execute(txn, path, this.#turn));
+    return refusePath(this.#space, this.#leases, path) ?? this.#counted(req, yield* execute(txn, path, this.#turn));
+  }
+
+  #counted(req: TxnRequest, result: TxnResult): TxnResult {
+    this.#counts.txn(req, result);
+    return result;
   }
 
   #openTxn(isAnswered: boolean): WriteTxn {

@@ -28,9 +28,7 @@ export class WriteTxn {
   /** Collects the rows for the answer; null if no client of this member waits for it. */
   answer: AnswerRows | null = null;
 
-  /** Counters since the start, for metrics. */
-  puts = 0;
-  deletes = 0;
+  /** Bytes of the rows that were put since the start. */
   putBytes = 0;
 
   begin(space: Keyspace, answer: AnswerRows | null): void {
@@ -73,7 +71,6 @@ export class WriteTxn {
     const row = scratchKeyValue(kv);
     // A created key has no previous state, even if the same transaction deleted it before.
     const isWantedAsPrevious = this.#changes.add(space, key, row, before);
-    this.puts++;
     this.putBytes += row.length;
     space.backend.put(Bucket.key, scratchRevision(main, sub), row, -1);
     space.index.put(key, main, sub, kv.version, kv.createRevision, row.length);
@@ -119,7 +116,6 @@ export class WriteTxn {
     const sub = this.#count++;
     const key = entry.key;
     if (this.#changes.isRecording) this.#changes.add(space, key, null, entry.at(main - 1));
-    this.deletes++;
     const row = scratchKeyOnly(key);
     space.backend.put(Bucket.key, scratchRevision(main, sub, true), row, -1);
     space.cache.delete(entry.main, entry.sub);

@@ -52,7 +52,9 @@ export class Audit {
       ...detailsOf(request, result),
       code: status.code,
       ...(status.message === '' ? {} : { message: status.message }),
-      ...(status.code === Code.OK ? { result: { revision: this.#member.revision, ...outcome } } : {}),
+      ...(status.code === Code.OK || result !== null
+        ? { result: { revision: this.#member.revision, ...outcome } }
+        : {}),
     });
   }
 

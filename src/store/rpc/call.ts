@@ -130,6 +130,10 @@ export abstract class UnaryCall implements CallContext {
     }
   }
 
+  applied(value: unknown): void {
+    this.result = value;
+  }
+
   fail(err: ServerError): void {
     this.refuse(statusOf(err));
   }

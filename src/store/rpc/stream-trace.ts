@@ -91,9 +91,10 @@ export class StreamTrace implements Watching {
     if (!this.#hasCall) this.#traffic.stream(this.source, undefined, { calls: 1 });
     if (!this.#isNoted) return this.served(status);
     if (status.code === Code.OK || status.code === Code.CANCELLED) return;
-    // A refused renewal ends its stream, and has no line yet.
-    if (this.#rpc === Lease.LeaseKeepAlive) this.served(status);
-    else this.#traffic.stream(this.source, this.#key, { errors: 1 });
+    if (this.#rpc !== Lease.LeaseKeepAlive) return this.#traffic.stream(this.source, this.#key, { errors: 1 });
+    // A refused renewal ends its stream, and has no line yet. It need not be the newest request.
+    this.#request = null;
+    this.served(status);
   }
 
   watches(): ReturnType<Watching['watches']> {
@@ -127,10 +128,8 @@ export class StreamTrace implements Watching {
     if (this.#renewed.has(id) && ttl > 0) return;
     this.#renewed.add(id);
     // Later requests may have arrived before this answer.
-    const newest = this.#request;
     this.#request = { id };
     this.served(OK, { revision: header?.revision, ttl });
-    this.#request = newest;
   }
 }
 

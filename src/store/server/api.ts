@@ -176,6 +176,8 @@ export interface CallContext {
 export interface Completion<T> {
   ok(value: T): void;
   fail(err: ServerError): void;
+  /** Called for a write that stands, but whose answer may still be an error: above the quota, or if its rows cannot be read. */
+  applied?(value: T): void;
 }
 
 export interface VersionInfo {

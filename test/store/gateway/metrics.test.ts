@@ -167,3 +167,14 @@ test('requests, applies, compactions and hashes are timed under the names of etc
   expect(value('etcd_disk_defrag_inflight')).toBe(0);
   expect(value('etcd_server_feature_enabled', '{name="FastLeaseKeepAlive",stage="BETA"}')).toBe(1);
 });
+
+test.each([10, 10_000])('the disk is timed for a value of %i bytes', async (bytes) => {
+  const names = ['etcd_disk_wal_fsync_duration_seconds_sum', 'etcd_disk_backend_commit_duration_seconds_sum'];
+  const before = await scrape();
+  await call('KV/Put', { key: 'synced', value: 'x'.repeat(bytes) });
+  for (const name of names) {
+    await expect
+      .poll(async () => (await scrape()).value(name), { timeout: 30_000 })
+      .toBeGreaterThan(before.value(name));
+  }
+});

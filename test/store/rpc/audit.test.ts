@@ -15,6 +15,7 @@ import {
   WatchCreateRequest,
   WatchKind,
 } from '../../../src/base/wire/index.js';
+import { KeelClient } from '../../../src/client/index.js';
 import type { JsonGateway } from '../../../src/store/gateway/index.js';
 import { Site } from '../../../src/store/gateway/index.js';
 import { AuthCaller } from '../auth/support/caller.js';
@@ -41,8 +42,8 @@ afterAll(async () => {
   rmSync(dir, { recursive: true });
 });
 
-const linesNow = (): Line[] =>
-  readFileSync(path, 'utf8')
+const linesNow = (file = path): Line[] =>
+  readFileSync(file, 'utf8')
     .split('\n')
     .slice(0, -1)
     .map((line) => JSON.parse(line));
@@ -174,6 +175,20 @@ test('the lines of a lock name its key, and say whether the unlock has deleted i
     { name: 'job', lease: '7', result: { key: 'job/7' } },
     { key: 'job/7', result: { deleted: 1 } },
     { key: 'job/7', result: { deleted: 0 } },
+  ]);
+});
+
+test('a write that stands above the quota has its result beside the error', async () => {
+  const other = join(dir, 'quota.log');
+  const full = await startTestMember({ quotaBackendBytes: 200_000 }, { auditLogPath: other });
+  // Both fit when they are proposed, and only the first when they are applied.
+  const client = new KeelClient({ endpoints: 'local', dialer: full.keel.dialer });
+  await Promise.allSettled(['a', 'b'].map((key) => client.put(key, Buffer.alloc(120_000))));
+  await client.close();
+  await full.stop();
+  expect(linesNow(other).filter(({ rpc }) => rpc === 'KV.Put')).toMatchObject([
+    { key: 'a', code: 0, result: { revision: 2 } },
+    { key: 'b', code: 8, result: { revision: 3 } },
   ]);
 });
 

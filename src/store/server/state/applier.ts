@@ -279,6 +279,7 @@ export class Applier {
   /** Returns the answer of an applied write. Above the quota the write stands, but its client gets an error with the alarm. */
   #answerWithinQuota(fits: boolean, outcome: unknown, pending: PendingProposal | undefined): unknown {
     if (fits || outcome instanceof ServerError) return outcome;
+    pending?.done.applied?.(outcome as never);
     this.#quota.exceeded(pending?.done ?? null);
     return LATER;
   }

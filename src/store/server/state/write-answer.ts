@@ -14,5 +14,6 @@ export function answerWithRows(mvcc: MvccStore, applied: WriteResult, { done, ct
     else if (typeof result === 'string') done.fail(refusal('ERR_TIMEOUT'));
     else done.ok(result as never);
   };
+  done.applied?.(applied as never);
   mvcc.readAnswer(applied, answer, ctx ?? undefined);
 }

@@ -1,5 +1,5 @@
 import { assert } from '../../../../base/util/assert.js';
-import type { BulkFile, Disk, Env, IoCallback, Timers } from '../../../../base/util/env.js';
+import type { BulkFile, Disk, Env, Timers, SyncCallback } from '../../../../base/util/env.js';
 import { BackendError } from '../errors.js';
 import type { ValueFile } from './catalog.js';
 import { OpenFiles } from './open-files.js';
@@ -102,12 +102,12 @@ export class ValueFolder {
   }
 
   /** Writes values durably at the end of a file. */
-  append(number: number, offset: number, values: readonly Buffer[], cb: IoCallback): void {
+  append(number: number, offset: number, values: readonly Buffer[], cb: SyncCallback): void {
     const file = this.#files.get(number)!;
     assert(file.writer !== null && offset === file.size, () => `an append at ${offset} to ${this.#path(number)}`);
-    file.writer.append(offset, values, (err) => {
+    file.writer.append(offset, values, (err, diskMs) => {
       if (err === null) for (const { length } of values) file.size += length;
-      cb(err);
+      cb(err, diskMs);
     });
   }
 

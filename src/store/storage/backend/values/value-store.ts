@@ -8,6 +8,7 @@ import type {
   KvScan,
   KvSnapshot,
   KvStore,
+  SyncCallback,
 } from '../../../../base/util/env.js';
 import { Bucket } from '../bucket.js';
 import { CRC_BYTES } from '../row.js';
@@ -158,7 +159,7 @@ export class ValueStore implements KvStore {
     };
   }
 
-  #write(batch: KvBatch, { puts, deletions }: LargeRows, options: { sync: boolean }, cb: IoCallback): void {
+  #write(batch: KvBatch, { puts, deletions }: LargeRows, options: { sync: boolean }, cb: SyncCallback): void {
     // The last process may have ended before it had freed the space of its deletions.
     if (!this.#wasWritten) this.#collector.run();
     this.#wasWritten = true;
@@ -172,14 +173,15 @@ export class ValueStore implements KvStore {
     const goesOn = this.#appends && files.at(-1)!.size < this.#options.valueFileBytes;
     const file = goesOn ? files.pop()! : { number: this.#beginFile(), first: puts[0]!.id, size: 0, dead: 0 };
     const values = puts.map(({ value }) => value);
-    this.#folder.append(file.number, file.size, values, (err) => {
+    this.#folder.append(file.number, file.size, values, (err, appendMs = 0) => {
       if (err !== null) return cb(err);
       let size = file.size;
       for (const { id, value } of puts) {
         this.#point(batch, Buffer.from(id, 'latin1'), { file: file.number, offset: size, length: value.length });
         size += value.length;
       }
-      this.#commit(batch, [...files, { ...file, size, last: puts.at(-1)!.id }], options, cb);
+      const done: SyncCallback = (failure, diskMs = 0) => cb(failure, appendMs + diskMs);
+      this.#commit(batch, [...files, { ...file, size, last: puts.at(-1)!.id }], options, done);
     });
   }
 
@@ -198,19 +200,19 @@ export class ValueStore implements KvStore {
     batch.put(key, encodePointer(key, pointer));
   }
 
-  #commit(batch: KvBatch, files: readonly ValueFile[], options: { sync: boolean }, cb: IoCallback): void {
+  #commit(batch: KvBatch, files: readonly ValueFile[], options: { sync: boolean }, cb: SyncCallback): void {
     putCatalog(batch, this.#files, files);
     this.#files = files;
     batch.write(options, cb);
   }
 
   /** Runs a write when the earlier ones have ended. After a failure none runs: the catalog on disk is unknown. */
-  #inTurn(write: (done: IoCallback) => void, cb: IoCallback): void {
-    const done: IoCallback = (err) => {
+  #inTurn(write: (done: SyncCallback) => void, cb: SyncCallback): void {
+    const done: SyncCallback = (err, diskMs) => {
       this.#failure ??= err;
       this.#writes.shift();
       this.#writes[0]?.();
-      cb(err);
+      cb(err, diskMs);
       this.#noteIdle();
     };
     this.#writes.push(() => (this.#failure === null ? write(done) : this.#env.timers.defer(() => done(this.#failure))));
