@@ -4,6 +4,8 @@ import type { Socket, SocketListener } from './socket.js';
 
 /** Socket on a net.Socket or tls.TLSSocket. */
 export class NodeSocket implements Socket {
+  /** Read at the start, since every call needs it, and a closed socket no longer knows it. */
+  readonly remote: string;
   readonly #socket: NetSocket;
   /** Whether buffers are free after a write. TLS keeps them until they are encrypted. */
   readonly #plain: boolean;
@@ -13,12 +15,9 @@ export class NodeSocket implements Socket {
   /** @param certificateName name in the client's certificate, if the listener has verified it */
   constructor(socket: NetSocket, certificateName = '') {
     this.#socket = socket;
+    this.remote = remoteOf(socket);
     this.certificateName = certificateName;
     this.#plain = !('encrypted' in socket);
-  }
-
-  get remote(): string {
-    return remoteOf(this.#socket);
   }
 
   get full(): boolean {

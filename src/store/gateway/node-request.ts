@@ -32,10 +32,13 @@ export class NodeRequest implements HttpRequest {
   readonly method: string;
   readonly path: string;
   readonly query: URLSearchParams;
+  /** Read at the start, since a closed socket no longer knows it. */
+  readonly remote: string;
   readonly #in: IncomingMessage;
 
   constructor(incoming: IncomingMessage, target: Target, method = incoming.method ?? 'GET') {
     this.#in = incoming;
+    this.remote = remoteOf(incoming.socket);
     this.method = method;
     this.path = target.path;
     this.query = new URLSearchParams(target.query);
@@ -43,10 +46,6 @@ export class NodeRequest implements HttpRequest {
 
   get host(): string {
     return this.#in.headers.host ?? '';
-  }
-
-  get remote(): string {
-    return remoteOf(this.#in.socket);
   }
 
   get isAbandoned(): boolean {

@@ -45,7 +45,7 @@ export class StreamTrace implements Watching {
     this.#call = call;
     this.#traffic = traffic;
     this.#audit = audit;
-    this.source = { ...traffic.sourceOf(rpc, call) };
+    this.source = traffic.sourceOf(rpc, call);
     this.#user = audit?.nameOf(call) ?? '';
   }
 
@@ -81,7 +81,7 @@ export class StreamTrace implements Watching {
   served(status: Status, result: object | null = null): void {
     this.#isNoted = true;
     // A token from another member may have been unknown here when the stream began.
-    if (this.source.user === '') this.source = { ...this.#traffic.sourceOf(this.#rpc, this.#call) };
+    if (this.source.user === '') this.source = this.#traffic.sourceOf(this.#rpc, this.#call);
     if (status.code !== Code.OK && status.code !== Code.CANCELLED)
       this.#traffic.stream(this.source, this.#key, { errors: 1 });
     this.#audit?.note({ rpc: this.#rpc, request: this.#request, result, status, caller: this.#call, user: this.#user });

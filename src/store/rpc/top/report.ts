@@ -1,6 +1,6 @@
-import type { TopRequest, TopTable } from '../../../base/wire/index.js';
-import { TOP_SORTS, TOP_TABLES, TopResponse, TopRow } from '../../../base/wire/index.js';
-import { addRow } from './tally.js';
+import type { TopRequest, TopRow, TopTable } from '../../../base/wire/index.js';
+import { TOP_SORTS, TOP_TABLES, TopResponse } from '../../../base/wire/index.js';
+import { addRow, newRow } from './tally.js';
 
 /** Length of `callsPerSecond`. */
 export const CHART_SECONDS = 60;
@@ -13,7 +13,7 @@ export function figureOf({ sort }: TopRequest): (typeof TOP_SORTS)[keyof typeof 
 
 /** Adds up reports, which are those of several periods or of several members. Keeps the rows that the request asks for. */
 export function addReports(reports: readonly TopResponse[], request: TopRequest): TopResponse {
-  const total = TopRow.make();
+  const total = newRow();
   const sum = TopResponse.make({ total, callsPerSecond: new Array<number>(CHART_SECONDS).fill(0) });
   for (const report of reports) {
     if (report.total !== null) addRow(total, report.total);
@@ -34,7 +34,7 @@ function addTables(tables: readonly TopTable[], request: TopRequest): TopTable {
   const sums = new Map<string, { readonly sum: TopRow; inPartial: number }>();
   for (const { rows, partial } of tables) {
     for (const row of rows) {
-      const entry = sums.get(row.name) ?? { sum: TopRow.make({ name: row.name }), inPartial: 0 };
+      const entry = sums.get(row.name) ?? { sum: newRow(row.name), inPartial: 0 };
       sums.set(row.name, entry);
       addRow(entry.sum, row);
       entry.sum.estimated ||= row.estimated;

@@ -1,13 +1,28 @@
 import type { Rng } from '../../../base/util/rng.js';
-import type { TopTable } from '../../../base/wire/index.js';
-import { TopRow } from '../../../base/wire/index.js';
+import type { TopRow, TopTable } from '../../../base/wire/index.js';
 
 /** Names that a tally holds. */
 export const ROWS_MAX = 256;
 /** Bytes of a name that are kept. */
 export const NAME_BYTES_MAX = 128;
 /** Once a tally has been full, a new name gets a row for each so much of its load, on average. */
-const ADMISSION_LOAD = 16;
+const ADMISSION_LOAD = 64;
+
+/** Makes a row without counts. V8 adds to the fields of a literal faster than to those of the codec's messages. */
+export function newRow(name = '', estimated = false): TopRow {
+  return {
+    name,
+    load: 0,
+    calls: 0,
+    bytesIn: 0,
+    bytesOut: 0,
+    keysRead: 0,
+    errors: 0,
+    watches: 0,
+    backlog: 0,
+    estimated,
+  };
+}
 
 /** Adds the figures of `row` to `sum`. */
 export function addRow(sum: TopRow, row: TopRow): void {
@@ -52,10 +67,10 @@ export class Tally {
   #admit(name: string, load: number): TopRow | undefined {
     if (this.#isPartial && this.#rng.below(ADMISSION_LOAD) >= load) return undefined;
     // A name may be a slice of a large key, which it would keep in memory.
-    const row = TopRow.make({ name: Buffer.from(name, 'latin1').toString('latin1'), estimated: this.#isPartial });
+    const row = newRow(Buffer.from(name, 'latin1').toString('latin1'), this.#isPartial);
     if (this.#rows.size >= ROWS_MAX) {
-      const heavier = [...this.#rows].sort(([, a], [, b]) => b.load - a.load).slice(0, ROWS_MAX / 2);
-      this.#rows = new Map(heavier);
+      const heavier = [...this.#rows.values()].sort((a, b) => b.load - a.load).slice(0, ROWS_MAX / 2);
+      this.#rows = new Map(heavier.map((kept) => [kept.name, kept]));
       this.#isPartial = true;
     }
     this.#rows.set(row.name, row);

@@ -1,13 +1,13 @@
 import { hostOfRemote } from '../../../base/util/addresses.js';
 import type { Clock } from '../../../base/util/env.js';
 import { Rng } from '../../../base/util/rng.js';
-import type { AuthenticateRequest, Rpc, TopRequest } from '../../../base/wire/index.js';
-import { Auth, shortNameOf, TopResponse, TopRow } from '../../../base/wire/index.js';
+import type { AuthenticateRequest, Rpc, TopRequest, TopRow } from '../../../base/wire/index.js';
+import { Auth, shortNameOf, TopResponse } from '../../../base/wire/index.js';
 import type { AuthGuard, CallContext } from '../../server/index.js';
 import { keysReadBy } from './keys-read.js';
 import { keyOf, prefixOf } from './prefix.js';
 import { addReports, CHART_SECONDS } from './report.js';
-import { addRow, NAME_BYTES_MAX, Tally } from './tally.js';
+import { addRow, NAME_BYTES_MAX, newRow, Tally } from './tally.js';
 
 const PERIOD_SECONDS = 10;
 /** Periods that make up the last minute, with the current one. */
@@ -38,8 +38,11 @@ export interface Watching {
 /** Counts of some seconds. */
 class Period {
   readonly number: number;
-  readonly total = TopRow.make();
   readonly callsBySecond = new Float64Array(PERIOD_SECONDS);
+  readonly #total = newRow();
+  /** Calls come in runs from one source. A run is added up first, and then goes into the tables at once. */
+  #source: Source | null = null;
+  #run = newRow();
   readonly #clients: Tally;
   readonly #connections: Tally;
   readonly #users: Tally;
@@ -56,17 +59,31 @@ class Period {
   }
 
   add(source: Source, key: string | undefined, figures: TopRow): void {
-    addRow(this.total, figures);
-    this.#clients.add(source.client, figures);
-    this.#connections.add(source.connection, figures);
-    this.#users.add(source.user, figures);
-    this.#calls.add(source.call, figures);
+    if (source !== this.#source) {
+      this.#endRun();
+      this.#source = source;
+    }
+    addRow(this.#run, figures);
     if (key !== undefined) this.#prefixes.add(prefixOf(key), figures);
   }
 
-  get report(): TopResponse {
+  #endRun(): void {
+    const source = this.#source;
+    if (source === null) return;
+    const run = this.#run;
+    addRow(this.#total, run);
+    this.#clients.add(source.client, run);
+    this.#connections.add(source.connection, run);
+    this.#users.add(source.user, run);
+    this.#calls.add(source.call, run);
+    this.#source = null;
+    this.#run = newRow();
+  }
+
+  report(): TopResponse {
+    this.#endRun();
     return TopResponse.make({
-      total: this.total,
+      total: this.#total,
       clients: this.#clients.table,
       connections: this.#connections.table,
       users: this.#users.table,
@@ -84,9 +101,9 @@ export class Traffic {
   readonly #rng = new Rng(1);
   /** The current period comes first. */
   #periods: Period[] = [];
-  readonly #figures = TopRow.make();
-  /** Source of the last call. Calls come in runs from one connection, and finding a user takes longer than all the counting. */
-  readonly #source = { client: '', connection: '', user: '', call: '' };
+  readonly #figures = newRow();
+  /** Source of the last call. The next one often has the same, and finding a user takes longer than all the counting. */
+  #source: Source = { client: '', connection: '', user: '', call: '' };
   readonly #callNames = new Map<Rpc, string>();
   #token: string | undefined;
 
@@ -96,19 +113,20 @@ export class Traffic {
     this.#startedAt = clock.now();
   }
 
-  /** @returns an object that the next call changes */
   sourceOf(rpc: Rpc, call: CallContext): Source {
-    const source = this.#source;
     const { remote = '' } = call;
     const token = this.#guard.enabled ? call.token : undefined;
-    source.call = this.#callNames.get(rpc) ?? this.#nameCall(rpc);
+    let source = this.#source;
+    // A token from another member may be unknown at first.
     if (remote !== source.connection || token !== this.#token || (token !== undefined && source.user === '')) {
-      source.client = hostOfRemote(remote);
-      source.connection = remote;
       // Without authentication, the name in a certificate still tells programs apart.
-      source.user = bytesOf((this.#guard.enabled ? this.#guard.nameOf(call) : call.certificateName) ?? '');
+      const user = bytesOf((this.#guard.enabled ? this.#guard.nameOf(call) : call.certificateName) ?? '');
+      source = { client: hostOfRemote(remote), connection: remote, user, call: source.call };
     }
+    const name = this.#callNames.get(rpc) ?? this.#nameCall(rpc);
+    if (name !== source.call) source = { client: source.client, connection: remote, user: source.user, call: name };
     this.#token = token;
+    this.#source = source;
     return source;
   }
 
@@ -137,7 +155,7 @@ export class Traffic {
     const oldest = Math.floor(second / PERIOD_SECONDS) - PERIODS + 1;
     const periods = this.#periods.filter(({ number }) => number >= oldest);
     const open = new Period(0, this.#rng);
-    const watch = TopRow.make({ load: LOAD.openWatch, watches: 1 });
+    const watch = Object.assign(newRow(), { load: LOAD.openWatch, watches: 1 });
     for (const stream of streams) {
       for (const { key, backlog } of stream.watches()) {
         watch.backlog = backlog;
@@ -148,7 +166,7 @@ export class Traffic {
       periods.find(({ number }) => number === Math.floor(at / PERIOD_SECONDS))?.callsBySecond[at % PERIOD_SECONDS] ?? 0;
     return {
       ...addReports(
-        [...periods, open].map(({ report }) => report),
+        [...periods, open].map((period) => period.report()),
         request,
       ),
       seconds: Math.ceil((now - Math.max(this.#startedAt, oldest * PERIOD_SECONDS * 1000)) / 1000),
