@@ -169,6 +169,15 @@ test('a watch of custom resources ends when their schema changes, so that it mis
   await watch.until(({ ended }) => ended === 'clean');
 });
 
+test('a watch of custom resources shows their deletion before it ends with their CRD', async () => {
+  const path = await define('Passing', {});
+  const watch = await api.watch(`${path}?watch=true`);
+  await create(path, 'p', { apiVersion: 'example.com/v1', kind: 'Passing' });
+  await undefine('passings');
+  await watch.until(({ ended }) => ended !== null);
+  expect(watch.events.map(({ type }) => type)).toEqual(['ADDED', 'DELETED']);
+});
+
 test('a second deletion may choose another propagation policy', async () => {
   await create(`${CORE}/configmaps`, '', { metadata: { name: 'held', finalizers: ['example.com/hold'] } });
   const remove = async (policy: string) =>

@@ -171,7 +171,9 @@ function post(options: RequestOptions, data: Buffer, deadline: number): Promise<
     request.on('error', (error: NodeJS.ErrnoException) => {
       // The server closed this idle connection before it read the request: send it again.
       const stale = request.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
-      done(() => (stale ? resolve(post(options, data, deadline)) : reject(error)));
+      // Node drops a new connection, before it has sent the request, if the server's TLS handshake is there already.
+      const unsent = !request.socket && error.message === 'socket hang up';
+      done(() => (stale || unsent ? resolve(post(options, data, deadline)) : reject(error)));
     });
     request.on('response', (response) => {
       const chunks: Buffer[] = [];

@@ -97,6 +97,8 @@ class PrefixRegistry implements Registry {
   async close(dir: string): Promise<void> {
     const opened = this.#open.get(dir);
     this.#open.delete(dir);
+    // Watchers must see the deletion of the last objects, because they cannot list them again.
+    await opened?.cache.catchUp();
     opened?.cache.close(null);
   }
 
@@ -106,7 +108,8 @@ class PrefixRegistry implements Registry {
 
   async stop(): Promise<void> {
     this.#compactor.stop();
-    for (const dir of [...this.#open.keys()]) await this.close(dir);
+    for (const { cache } of this.#open.values()) cache.close(null);
+    this.#open.clear();
   }
 
   #openPrefix(spec: StoreSpec): OpenPrefix {
