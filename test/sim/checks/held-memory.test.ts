@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { heldMemory } from '../../../src/sim/checks/held-memory.js';
 import { memoryDrill } from '../../../src/sim/checks/memory-drill.js';
+import { extended } from '../../support/tiers.js';
 
 const MB = 1_000_000;
 
@@ -36,6 +37,6 @@ test('the walk leaves out what the simulated machine holds', () => {
   expect(megabytes(new Holder(new SimDisk(Buffer.alloc(MB))))).toBe(0);
 });
 
-test('a member stays within its memory budget in the drill', () => {
+test('a member stays within its memory budget in the drill', extended, () => {
   expect(memoryDrill(1)).toBeNull();
 });
