@@ -96,6 +96,7 @@ class Drill {
     const deletions: Record<string, () => void> = {
       'a delete with previous values': () => this.#deleteWithPreviousValues(),
       'a delete under a watch': () => this.#deleteUnderWatch(),
+      'single deletes under a watch': () => this.#singleDeletesUnderWatch(),
       'a watcher that catches up on a delete': () => this.#catchUp(),
     };
     this.#start();
@@ -182,6 +183,17 @@ class Drill {
     const watch = this.#watch(this.#connect(), { ...ALL, prevKv: true }, this.#rng.chance(1, 2));
     this.#cluster.run(PROMPT_MS, () => watch.messages > 0);
     this.#deleteAll();
+    this.#watchMemory(200);
+  }
+
+  #singleDeletesUnderWatch(): void {
+    const client = this.#connect();
+    const watch = this.#watch(client, { ...ALL, prevKv: true }, true);
+    for (let i = 0; i < DATA_BYTES / this.#value.length; i++) {
+      // The watcher keeps up: it has its created response, and the event of each earlier delete.
+      this.#cluster.run(PROMPT_MS, () => watch.messages > i);
+      client.call(KV.DeleteRange.path, DeleteRangeRequest.encode({ key: `k${i}` }));
+    }
     this.#watchMemory(200);
   }
 

@@ -5,6 +5,15 @@ import { focus } from './mutant.js';
 /** A run that is as short as can be, since the drill at its end finds these bugs. */
 const IN_DRILL = { settings: focus([], { members: 1, loadMs: 100 }), needs: hasMemoryDrill };
 
+/** Makes an apply read all rows for the parts of an answer that have this field. */
+function readsAtApply(field: string): Mutant['edits'] {
+  const rows = `const { mains, subs, count: found } = space.index.range(req.key, req.rangeEnd || undefined, revision, 0);
+    const kvs = mains.map((main, i) => space.row(main, subs[i]));`;
+  const from = 'const result = readKey(';
+  const to = `if ('${field}' in holder) { ${rows} return fillIn(holder, { kvs, more: false, count: found }); } ${from}`;
+  return [{ file: 'store/mvcc/answer-rows.js', from, to }];
+}
+
 export const MEMORY_MUTANTS: readonly Mutant[] = [
   {
     name: 'memory-intake-never-crowded',
@@ -65,5 +74,52 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     breaks: 'a stream renews one lease for each round trip between members',
     ...IN_DRILL,
     edits: [{ file: 'store/rpc/keep-alive.js', from: 'RENEWALS_MAX = 2048', to: 'RENEWALS_MAX = 1' }],
+  },
+  {
+    name: 'memory-apply-reads-ranges',
+    breaks: 'applying a transaction that writes and lists reads all rows at once',
+    ...IN_DRILL,
+    edits: readsAtApply('kvs'),
+  },
+  {
+    name: 'memory-apply-reads-deleted-rows',
+    breaks: 'applying a delete reads all previous values at once',
+    ...IN_DRILL,
+    edits: readsAtApply('prevKvs'),
+  },
+  {
+    name: 'memory-event-log-uncounted',
+    breaks: 'the recent events keep their previous values without counting them',
+    ...IN_DRILL,
+    edits: [{ file: 'store/mvcc/watch/event-log.js', from: 'this.#bytes > this.#bytesMax', to: 'false' }],
+  },
+  {
+    name: 'memory-event-copied-for-each-watcher',
+    breaks: 'each watcher gets a copy of a large event',
+    ...IN_DRILL,
+    edits: [
+      { file: 'store/rpc/watch-sender.js', from: 'COPIES_BYTES_MAX = 4 << 20', to: 'COPIES_BYTES_MAX = Infinity' },
+    ],
+  },
+  {
+    name: 'memory-large-revision-recorded',
+    breaks: 'a transaction keeps the events of all its changes, however many they are',
+    ...IN_DRILL,
+    edits: [{ file: 'store/mvcc/watch/change-list.js', from: 'this.#bytes > this.#bytesMax', to: 'false' }],
+  },
+  {
+    name: 'memory-round-holds-large-revision',
+    breaks: 'a watcher that catches up reads all previous values of a large revision at once',
+    ...IN_DRILL,
+    edits: [{ file: 'store/mvcc/watch/watch-round.js', from: 'bytes > this.#limits.revisionBytesMax', to: 'false' }],
+  },
+  {
+    name: 'memory-frozen-lists-keep-their-shares',
+    breaks: 'a page waits for clients that have stopped reading their lists',
+    ...IN_DRILL,
+    edits: [
+      { file: 'store/mvcc/read/budget.js', from: 'account.isBrief && this.#usedByBrief === 0', to: 'false' },
+      { file: 'store/rpc/large-answer.js', from: 'WANTED_MS_MAX = 2000', to: 'WANTED_MS_MAX = 20000' },
+    ],
   },
 ];
