@@ -24,22 +24,32 @@ export async function flagsPage() {
   });
 }
 
-/** A table for each group of flags. Flags without effect are listed last, by reason. */
+/** A table for each group of flags. Flags without effect, and refused ones that have no group, are listed last. */
 function flagGroups(flags) {
-  const effective = flags.filter((flag) => flag.inert === undefined);
+  const effective = flags.filter((flag) => flag.inert === undefined && flag.group !== '');
   const sections = [...new Set(effective.map((flag) => flag.group))].map((group) => {
     const rows = effective.filter((flag) => flag.group === group).map(flagRow);
     return `### ${group}\n\n${table(['flag', 'default', 'meaning'], rows)}`;
   });
-  const inert = flags.filter((flag) => flag.inert !== undefined);
-  const rows = [...new Set(inert.map((flag) => flag.inert))].map((reason) => [
-    inert
-      .filter((flag) => flag.inert === reason)
+  const refused = flags.filter((flag) => flag.group === '');
+  return [
+    ...sections,
+    ...byReason('Accepted without effect', flags, 'inert'),
+    ...byReason('Refused', refused, 'unbuilt'),
+  ].join('\n\n');
+}
+
+/** A section for the flags that have a reason in this field, or none. */
+function byReason(title, flags, field) {
+  const reasons = new Set(flags.flatMap((flag) => flag[field] ?? []));
+  const rows = [...reasons].map((reason) => [
+    flags
+      .filter((flag) => flag[field] === reason)
       .map((flag) => code(`--${flag.name}`))
       .join(', '),
     prose(reason),
   ]);
-  return [...sections, `### Accepted without effect\n\n${table(['flags', 'reason'], rows)}`].join('\n\n');
+  return rows.length === 0 ? [] : [`### ${title}\n\n${table(['flags', 'reason'], rows)}`];
 }
 
 function flagRow({ name, shown, initial, help, unbuilt }) {

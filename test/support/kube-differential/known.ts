@@ -128,7 +128,7 @@ export const KNOWN: readonly Known[] = [
     reason: 'In v1 this annotation only shows the status of v2. Keel gives it no owner unless a client wrote it.',
   },
   {
-    line: /^Sequence .*=> events: DELETED Pod instead of MODIFIED Pod, DELETED Pod$/,
+    line: /^Sequence .*=> events: (MODIFIED Pod, )?DELETED Pod instead of \1MODIFIED Pod, DELETED Pod$/,
     reason: 'kube-apiserver marks a pod for deletion even if it removes the pod at once. Keel writes only once.',
   },
   {
@@ -138,5 +138,9 @@ export const KNOWN: readonly Known[] = [
   {
     line: /^Sequence .* delete the collection => object: .metadata.continue is absent, not ""$/,
     reason: 'kube-apiserver prints an empty continue token in lists of custom resources.',
+  },
+  {
+    line: /^Sequence .* serviceaccounts\/token object => object: \S+ is absent, not /,
+    reason: 'Keel shows admission a TokenRequest as it was sent. kube-apiserver fills in its defaults first.',
   },
 ];
