@@ -125,6 +125,15 @@ groups:
           summary: 'The backup of {{ $labels.job }} lacks the writes of the last {{ $value | humanizeDuration }}.'
           runbook_url: docs/store/monitoring.md#keelbackupbehind
 
+      - alert: KeelClockWrong
+        expr: keel_backup_clock_skew_seconds{job=~".*keel.*"} > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}.'
+          runbook_url: docs/store/monitoring.md#keelclockwrong
+
       - alert: KeelCertificateExpiresSoon
         expr: keel_certificate_expiration_timestamp_seconds{job=~".*keel.*"} - time() < 14 * 86400
         for: 5m

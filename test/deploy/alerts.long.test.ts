@@ -189,6 +189,13 @@ describe('beside a real Prometheus', { ...needsSystem('linux'), ...needs('promet
     await fires('KeelAlarmRaised');
   });
 
+  test('the alert of a wrong clock fires', async () => {
+    const nodeArgs = ['--import', 'data:text/javascript,const { now } = Date; Date.now = () => now() + 3600000;'];
+    const { client, fires } = await watched({ nodeArgs, flags: [`--backup-url=${pathToFileURL(folder())}`] });
+    keep(1000, () => client.put('key', 'value'));
+    await fires('KeelClockWrong');
+  });
+
   test('the alerts of the certificate, the audit log and the backup fire', async () => {
     const dir = folder();
     const [audit, backup] = [join(dir, 'audit'), join(dir, 'backup')];

@@ -36,7 +36,6 @@ describe('the page of keel kube', needs('chromium'), () => {
     await viewer.getByLabel('Token').fill(token, WAIT);
     await viewer.getByRole('button', { name: 'Log in' }).click();
     await viewer.getByText('All 2 pods are well').waitFor(WAIT);
-    await viewer.getByText('Logs', { exact: true }).click();
     await viewer.getByText('served <b>a</b> page').first().waitFor(WAIT);
     await viewer.close();
     expect((await api.call('GET /')).json.paths).toContain('/apis');

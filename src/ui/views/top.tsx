@@ -66,8 +66,9 @@ export function TopView(): JSX.Element {
     <main class="list top">
       <Chart calls={answer.calls_per_second.map(Number)} />
       <p class="faint">
+        {answer.total.estimated && '~'}
         {grouped(Number(answer.total.calls ?? 0))} calls in the last {answer.seconds ?? 0} s.
-        {hasEstimates && ' A ~ marks an estimate: the true figure may be higher.'}
+        {hasEstimates && ' A ~ marks an estimate.'}
       </p>
       {answer.members.map(
         ({ ID, name = ID, error: why }) =>

@@ -14,7 +14,7 @@ function setUp() {
   const traffic = new Traffic({ enabled: false } as AuthGuard, clock);
   const call = (key: string, remote = '10.0.0.1:1'): void =>
     traffic.stream(traffic.sourceOf(KV.Put, { deadline: 0, remote }), key, { calls: 1 });
-  return { clock, call, report: () => traffic.report(ALL, []) };
+  return { traffic, clock, call, report: () => traffic.report(ALL, []) };
 }
 
 test.each([
@@ -87,4 +87,26 @@ test('a row is an estimate if a member that left rows out does not have it', () 
     { name: '/both/', calls: 3, estimated: false },
     { name: '/rare/', calls: 2, estimated: true },
   ]);
+});
+
+test('a flood of small calls is sampled and marked, and errors and large calls in it are all counted', () => {
+  const { traffic, report } = setUp();
+  const put = (remote: string, bytes: number, isError = false): void =>
+    traffic.unary(
+      KV.Put,
+      { deadline: 0, remote, request: Buffer.alloc(bytes), decoded: null, result: null },
+      isError,
+      0,
+      0,
+    );
+  for (let i = 0; i < 1000; i++) put('even:1', 10);
+  expect(report().clients?.rows).toMatchObject([{ calls: 1000, estimated: false }]);
+  for (let i = 0; i < 40_000; i++) put(i % 2 === 0 ? 'even:1' : 'odd:1', 10);
+  for (let i = 0; i < 3; i++) put('large:1', 100_000);
+  put('failing:1', 10, true);
+  const { total, clients } = report();
+  const [even, odd, large, failing] = clients?.rows ?? [];
+  expect([even?.calls, odd?.calls].map((calls = 0) => Math.abs(calls - 20_500) < 2000)).toEqual([true, true]);
+  expect(even).toMatchObject({ estimated: true, bytesIn: 10 * (even?.calls ?? 0) });
+  expect([total?.estimated, large?.calls, failing?.errors]).toEqual([true, 3, 1]);
 });

@@ -17,6 +17,7 @@ export function addReports(reports: readonly TopResponse[], request: TopRequest)
   const sum = TopResponse.make({ total, callsPerSecond: new Array<number>(CHART_SECONDS).fill(0) });
   for (const report of reports) {
     if (report.total !== null) addRow(total, report.total);
+    total.estimated ||= report.total?.estimated === true;
     sum.seconds = Math.max(sum.seconds, report.seconds);
     sum.callsPerSecond = sum.callsPerSecond.map((calls, i) => calls + (report.callsPerSecond[i] ?? 0));
   }

@@ -1,7 +1,7 @@
 import { hostOfRemote } from '../../../base/util/addresses.js';
 import type { Clock } from '../../../base/util/env.js';
 import { Rng } from '../../../base/util/rng.js';
-import type { AuthenticateRequest, Rpc, TopRequest, TopRow } from '../../../base/wire/index.js';
+import type { AuthenticateRequest, Rpc, TopRequest, TopRow, TopTable } from '../../../base/wire/index.js';
 import { Auth, shortNameOf, TopResponse } from '../../../base/wire/index.js';
 import type { AuthGuard, CallContext } from '../../server/index.js';
 import { keysReadBy } from './keys-read.js';
@@ -14,6 +14,14 @@ const PERIOD_SECONDS = 10;
 const PERIODS = 7;
 /** Load of each thing, in small calls. The figures follow the CPU time roughly, so that the culprit of any kind ranks first. */
 const LOAD = { key: 1 / 10, byte: 1 / 4096, login: 100, openWatch: 10 };
+
+/**
+ * Beyond so many calls in a second, only a sample of the small ones is counted. In such a flood the calls share their syncs and
+ * system calls, and counting each would take some 4 % of the CPU time.
+ */
+const EXACT_CALLS_PER_SECOND = 1000;
+const SAMPLED_ONE_IN = 8;
+const SMALL_LOAD = 3;
 
 /** Names under which a call is counted, with one character for each byte. */
 export interface Source {
@@ -39,6 +47,8 @@ export interface Watching {
 class Period {
   readonly number: number;
   readonly callsBySecond = new Float64Array(PERIOD_SECONDS);
+  /** Some calls were counted by a sample. */
+  isSampled = false;
   readonly #total = newRow();
   /** Calls come in runs from one source. A run is added up first, and then goes into the tables at once. */
   #source: Source | null = null;
@@ -82,13 +92,15 @@ class Period {
 
   report(): TopResponse {
     this.#endRun();
+    const tableOf = ({ table }: Tally): TopTable =>
+      this.isSampled ? { rows: table.rows.map((row) => ({ ...row, estimated: true })), partial: true } : table;
     return TopResponse.make({
-      total: this.#total,
-      clients: this.#clients.table,
-      connections: this.#connections.table,
-      users: this.#users.table,
-      calls: this.#calls.table,
-      prefixes: this.#prefixes.table,
+      total: { ...this.#total, estimated: this.isSampled },
+      clients: tableOf(this.#clients),
+      connections: tableOf(this.#connections),
+      users: tableOf(this.#users),
+      calls: tableOf(this.#calls),
+      prefixes: tableOf(this.#prefixes),
     });
   }
 }
@@ -106,6 +118,7 @@ export class Traffic {
   #source: Source = { client: '', connection: '', user: '', call: '' };
   readonly #callNames = new Map<Rpc, string>();
   #token: string | undefined;
+  #untilSample = 0;
 
   constructor(guard: AuthGuard, clock: Pick<Clock, 'now'>) {
     this.#guard = guard;
@@ -133,8 +146,14 @@ export class Traffic {
   /** Counts a unary call that has ended. */
   unary(rpc: Rpc, call: AnsweredCall, isError: boolean, bytesOut: number, now: number): void {
     const { decoded, result } = call;
+    const bytesIn = call.request.length;
+    const keysRead = keysReadBy(rpc, decoded, result);
+    const period = this.#periodAt(now);
+    const isSmall = !isError && loadOf(1, bytesIn + bytesOut, keysRead) < SMALL_LOAD && rpc !== Auth.Authenticate;
+    const n = isSmall ? this.#weightOfSmallCall(period, now) : 1;
+    if (n === 0) return;
     let source = this.sourceOf(rpc, call);
-    const figures = this.#measure(1, call.request.length, bytesOut, keysReadBy(rpc, decoded, result), isError ? 1 : 0);
+    const figures = this.#measure(n, n * bytesIn, n * bytesOut, n * keysRead, isError ? 1 : 0);
     if (rpc === Auth.Authenticate && decoded !== null) {
       source = { ...source, user: bytesOf((decoded as AuthenticateRequest).name) };
       figures.load += LOAD.login;
@@ -182,7 +201,7 @@ export class Traffic {
 
   #measure(calls: number, bytesIn: number, bytesOut: number, keysRead: number, errors: number): TopRow {
     const figures = this.#figures;
-    figures.load = calls + keysRead * LOAD.key + (bytesIn + bytesOut) * LOAD.byte;
+    figures.load = loadOf(calls, bytesIn + bytesOut, keysRead);
     figures.calls = calls;
     figures.bytesIn = bytesIn;
     figures.bytesOut = bytesOut;
@@ -191,17 +210,37 @@ export class Traffic {
     return figures;
   }
 
-  #add(source: Source, key: string | undefined, figures: TopRow, now: number): void {
-    const second = Math.floor(now / 1000);
-    const number = Math.floor(second / PERIOD_SECONDS);
-    let period = this.#periods[0];
-    if (period?.number !== number) {
-      period = new Period(number, this.#rng);
-      this.#periods = [period, ...this.#periods.slice(0, PERIODS - 1)];
+  /** Number of calls for which a small call is counted: 1, or in a flood either 0 or SAMPLED_ONE_IN. */
+  #weightOfSmallCall(period: Period, now: number): number {
+    if (period.callsBySecond[secondInPeriod(now)]! < EXACT_CALLS_PER_SECOND) return 1;
+    period.isSampled = true;
+    if (--this.#untilSample > 0) return 0;
+    // Even gaps could hit the same one of several clients each time.
+    this.#untilSample = 1 + this.#rng.below(2 * SAMPLED_ONE_IN - 1);
+    return SAMPLED_ONE_IN;
+  }
+
+  #periodAt(now: number): Period {
+    const number = Math.floor(now / 1000 / PERIOD_SECONDS);
+    if (this.#periods[0]?.number !== number) {
+      this.#periods = [new Period(number, this.#rng), ...this.#periods.slice(0, PERIODS - 1)];
     }
-    period.callsBySecond[second - number * PERIOD_SECONDS]! += figures.calls;
+    return this.#periods[0] as Period;
+  }
+
+  #add(source: Source, key: string | undefined, figures: TopRow, now: number): void {
+    const period = this.#periodAt(now);
+    period.callsBySecond[secondInPeriod(now)]! += figures.calls;
     period.add(source, key, figures);
   }
+}
+
+function secondInPeriod(now: number): number {
+  return Math.floor(now / 1000) % PERIOD_SECONDS;
+}
+
+function loadOf(calls: number, bytes: number, keysRead: number): number {
+  return calls + keysRead * LOAD.key + bytes * LOAD.byte;
 }
 
 /** Turns the beginning of a name into UTF-8, with one character for each byte. */

@@ -20,7 +20,7 @@ export const TOP_OUTPUT: Output<TopResponse> = {
     ),
   }),
   json(report) {
-    const { name: _, estimated: __, ...total } = jsonOf(report.total ?? TopRow.make());
+    const { name: _, ...total } = jsonOf(report.total ?? TopRow.make());
     const text = JSON.stringify({
       seconds: report.seconds,
       members: report.members.map(({ id, name, error }) => ({
@@ -47,21 +47,22 @@ export function topLines(report: TopResponse, hex: boolean): string[] {
   const memberName = ({ id, name }: { id: bigint; name: string }): string =>
     name === '' ? id.toString(16) : shownName(Buffer.from(name).toString('latin1'), false);
   const counted = report.members.filter(({ error }) => error === '').map(memberName);
-  const { calls, bytesIn, bytesOut, errors, watches } = report.total ?? TopRow.make();
+  const { calls, bytesIn, bytesOut, errors, watches, estimated } = report.total ?? TopRow.make();
+  const mark = estimated ? '~' : '';
   const tables = TOP_TABLES.map((table) => ({
     header: [...FIGURES, TITLES[table]],
     rows: rowsOf(report, table).map((row) => [...cellsOf(row, report), nameOf(row, table, hex)]),
   }));
   const widths = FIGURES.map((_, i) => Math.max(0, ...tables.flatMap(({ rows }) => rows.map((row) => row[i]!.length))));
-  const hasEstimates = TOP_TABLES.some((table) => rowsOf(report, table).some(({ estimated }) => estimated));
+  const hasEstimates = TOP_TABLES.some((table) => rowsOf(report, table).some((row) => row.estimated));
   return [
     `Last ${report.seconds} s of ${counted.join(', ')}`,
-    `calls: ${calls}, in: ${formatBytes(bytesIn)}, out: ${formatBytes(bytesOut)}, errors: ${errors}, watches: ${watches}`,
+    `calls: ${mark}${calls}, in: ${mark}${formatBytes(bytesIn)}, out: ${mark}${formatBytes(bytesOut)}, errors: ${errors}, watches: ${watches}`,
     ...report.members.flatMap((member) =>
       member.error === '' ? [] : [`${memberName(member)} is not counted: ${member.error}`],
     ),
     ...tables.flatMap((table) => ['', ...columnLines(table, widths)]),
-    ...(hasEstimates ? ['~ marks estimates: the true figures may be higher.'] : []),
+    ...(hasEstimates ? ['~ marks estimates.'] : []),
   ];
 }
 
