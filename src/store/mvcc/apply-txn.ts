@@ -22,6 +22,8 @@ export interface TxnPath {
   readonly nested: readonly TxnPath[];
 }
 
+/** Bytes of a stored row that count as one key of a turn. */
+const BYTES_PER_KEY = 1 << 10;
 const NO_NESTED: readonly TxnPath[] = [];
 const NO_ROWS: readonly Buffer[] = [];
 
@@ -76,7 +78,13 @@ export function* execute(txn: WriteTxn, path: TxnPath, turn: Turn): Slices<TxnRe
     } else if (op.kind === OpKind.TXN) {
       const inner = yield* execute(txn, path.nested[next++] as TxnPath, turn);
       parts.push(txnPart(inner.succeeded, inner.parts));
-    } else if (op.kind !== OpKind.NONE) parts.push(executeOne(txn, op));
+    } else if (op.kind !== OpKind.NONE) {
+      if (op.kind === OpKind.PUT && readsRow(op.request)) {
+        if (turn.keys <= 0) yield;
+        turn.keys -= Math.floor(txn.space.index.rowBytes(op.request.key) / BYTES_PER_KEY);
+      }
+      parts.push(executeOne(txn, op));
+    }
   }
   return { revision: txn.revision, succeeded: path.succeeded, parts };
 }
@@ -84,7 +92,12 @@ export function* execute(txn: WriteTxn, path: TxnPath, turn: Turn): Slices<TxnRe
 type SimpleOp = Extract<RequestOp, { kind: typeof OpKind.PUT | typeof OpKind.RANGE }>;
 
 function isSimple(op: RequestOp): boolean {
-  return op.kind === OpKind.PUT || op.kind === OpKind.RANGE;
+  return (op.kind === OpKind.PUT && !readsRow(op.request)) || op.kind === OpKind.RANGE;
+}
+
+/** Whether a put needs the stored row, which may be far larger than the request. */
+function readsRow(req: PutRequest): boolean {
+  return req.ignoreValue || req.ignoreLease;
 }
 
 function executeOne(txn: WriteTxn, op: SimpleOp): ResponsePart {
@@ -107,7 +120,7 @@ const EMPTY = Buffer.alloc(0);
 export function executePut<T extends PutAnswer>(txn: WriteTxn, req: PutRequest, answer: T): T {
   if (req.prevKv) txn.answer?.addPrevious(txn, req.key, '', answer);
   let { value, lease } = req;
-  if (req.ignoreValue || req.ignoreLease) {
+  if (readsRow(req)) {
     const entry = txn.space.index.get(req.key);
     // The key existed at the check, but a delete from-key earlier in the same transaction may have removed it: the
     // check for duplicates misses that case (check-txn.ts). etcd panics here; an empty value and no lease do no harm.

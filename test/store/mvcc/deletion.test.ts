@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { OpKind } from '../../../src/base/wire/index.js';
 import type { DeleteRangeResult, MvccOptions, TxnResult } from '../../../src/store/mvcc/index.js';
 import { plainDelete, plainRange, plainTxn } from './support/answers.js';
 import { TestStore } from './support/harness.js';
@@ -173,4 +174,15 @@ describe('the end of a lease with many keys', () => {
     const events = sink.take().flatMap((part) => part.events.map(plainEvent));
     expect(events.map(({ key, mod }) => `${key}@${mod}`)).toEqual(KEYS.map((key) => `${key}@502`));
   });
+});
+
+it('a transaction that keeps large values takes several turns, and is one revision', () => {
+  const test = new TestStore({ txnSliceKeys: 10 });
+  const keys = ['a', 'b', 'c'];
+  for (const key of keys) test.apply((store) => store.applyPut(put(key, key.repeat(20_000))));
+  const success = keys.map((key) => ({ kind: OpKind.PUT, request: { ...put(key, ''), ignoreValue: true } }));
+  expect(test.store.beginTxn({ compare: [], success, failure: [] })).toBeNull();
+  const { result, slices } = finish<TxnResult>(test);
+  expect([result.revision, slices]).toEqual([5, 2]);
+  expect(keys.map((key) => test.store.rowBytes(key) > 20_000)).toEqual([true, true, true]);
 });
