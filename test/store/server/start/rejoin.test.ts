@@ -221,6 +221,22 @@ describe('a member with --auto-rejoin that has lost its data directory', () => {
     cluster.expectWhole();
   });
 
+  test('joins a member that was restored as a cluster of one, as in the runbook for a StatefulSet', () => {
+    const cluster = new SimCluster({ seed: 1, config });
+    const first = cluster.node('m1');
+    const { initialCluster } = first.config;
+    first.configure({ initialCluster: initialCluster.slice(0, 1) });
+    const put = { kind: 'put', key: 'k', value: 'v', lease: '0', prev: false } as const;
+    first.restore(readerOf(snapshotOf(cluster.rng, [put], () => {})), () => {});
+    cluster.run(1000, () => !first.up);
+    first.configure({ initialCluster });
+    cluster.startAll();
+    cluster.run(60_000, () => cluster.nodes.every(({ member }) => member?.configuration.voters.length === 3));
+    expect(cluster.members().map(({ revision, isLearner }) => `${revision} ${isLearner}`)).toEqual(
+      Array(3).fill('2 false'),
+    );
+  });
+
   test('replaces the learner that it left behind when it lost the directory again', () => {
     const cluster = new Rejoining();
     const node = cluster.follower;
