@@ -32,22 +32,15 @@ export function decide(facts: Facts, flags: Flags): Decision {
 }
 
 /** Finds out whose directory it is, and whether another program has left its work unfinished. */
-export function decideByFiles(
-  files: Files,
-  flags: Pick<Flags, 'dataDir' | 'walDir' | 'importEtcdData'>,
-): Decision | null {
+export function decideByFiles(files: Files, flags: Flags): Decision | null {
   const { dataDir, walDir } = flags;
   if (files.unfinished === 'restore') {
     return `${dataDir} holds a restore that did not finish (member.restoring); unless it is still running, empty ${dataDir}${walDir ? ` and ${walDir}` : ''} and run "keelutl snapshot restore" again`;
   }
   if (files.etcd === 'used' && (files.hasOwnFiles || files.unfinished === 'import')) {
     const member = memberFolder(dataDir);
-    const keels = [
-      `${member}/keel`,
-      `${member}/wal.synced`,
-      ...(files.unfinished ? [`${member}/importing`] : []),
-      ...files.kept,
-    ];
+    const names = ['keel', 'wal.synced', ...(files.unfinished === 'import' ? ['importing'] : [])];
+    const keels = [...names.map((name) => `${member}/${name}`), ...files.kept];
     return `${dataDir} holds the data of both Keel and etcd, and is left as it is: etcd has run on it, or its files were copied there (${snapFolder(dataDir)}). To go on with etcd's data, move ${keels.join(', ')} elsewhere, and start with --import-etcd-data. To go on with Keel's, run "keelutl snapshot save FILE --data-dir ${dataDir}", and restore that file into a new directory`;
   }
   // An import that has begun to move files is finished even without the flag, since etcd cannot start any more.
@@ -102,6 +95,13 @@ function nameOf({ nodeId, clusterId }: Metadata): string {
   return `member ${hex(nodeId)} of cluster ${hex(clusterId)}`;
 }
 
+const STOP =
+  'it was left as it is (--on-disk-damage=stop); start the member without that flag to have it set aside and repaired';
+const AGAIN =
+  'and what took its place is damaged too: is the disk failing? Replace it, and then this member (keelctl member remove, member add)';
+const VOTE =
+  'and wal.synced cannot be read, so that nobody knows what this member has voted for: remove it from the cluster (keelctl member remove), and only when that is done empty its data folder and add it again';
+
 /** How a member without peers gets its data back. The store has the log's entries up to its last flush. */
 const WAY_OUT: Readonly<Record<DamagedPart, string>> = {
   log: 'save what its store holds (keelutl snapshot save --data-dir) and restore that into a new folder (keelutl snapshot restore)',
@@ -112,11 +112,7 @@ const WAY_OUT: Readonly<Record<DamagedPart, string>> = {
 function decideRepair(facts: Facts, damage: Damage & Remains, flags: Flags): Decision {
   const { files, store, repaired } = facts;
   const stop = (why: string): Decision => ({ kind: 'give-up', damage, why });
-  if (flags.onDiskDamage === 'stop') {
-    return stop(
-      'it was left as it is (--on-disk-damage=stop); start the member without that flag to have it set aside and repaired',
-    );
-  }
+  if (flags.onDiskDamage === 'stop') return stop(STOP);
   // The store counts even if the log has added voters since: with a new log after this store, the member would elect itself.
   const known = followsAnother(files) || (store?.hasPeers ?? damage.logHasPeers ?? (damage.hadPeers || null));
   // The flags are a last resort: the first member of a cluster that has grown names itself alone in --initial-cluster, for good.
@@ -127,10 +123,7 @@ function decideRepair(facts: Facts, damage: Damage & Remains, flags: Flags): Dec
   if (files.noted === null && damage.endOfCopy !== null && (isAlone || forces)) return { kind: 'accept-copy' };
   const isLogGone = files.noted === null && damage.part === 'log' && !files.hasLog && files.promise !== null;
   if (isLogGone && hasPeers) return { kind: 'replace-log' };
-  if (repaired.includes(damage.part))
-    return stop(
-      'and what took its place is damaged too: is the disk failing? Replace it, and then this member (keelctl member remove, member add)',
-    );
+  if (repaired.includes(damage.part)) return stop(AGAIN);
   if (damage.part === 'store' && damage.isLogComplete) return { kind: 'set-aside', damage, parts: ['store'] };
   if (forces || !hasPeers) {
     const why =
@@ -141,9 +134,7 @@ function decideRepair(facts: Facts, damage: Damage & Remains, flags: Flags): Dec
   }
   if (files.promise !== null)
     return { kind: 'set-aside', damage, parts: damage.part === 'log' ? ['log'] : ['store', 'log'] };
-  return stop(
-    'and wal.synced cannot be read, so that nobody knows what this member has voted for: remove it from the cluster (keelctl member remove), and only when that is done empty its data folder and add it again',
-  );
+  return stop(VOTE);
 }
 
 /** Whether the member's last term was another member's. A single voter elects itself in every term but the first. */
@@ -170,13 +161,8 @@ function decideOpened({ files, heard }: Facts, store: StoreFacts, log: LogFacts,
     const mistaken = log.isAlone ? null : mistakenMember(owner, store.members, flags);
     if (mistaken !== null) return mistaken;
     const note = notePath(flags.dataDir, 'forced');
-    const isLeftOn = flags.forceNewCluster && !log.isAlone;
-    return {
-      kind: 'serve',
-      ...(isLeftOn && {
-        ignoresForce: `the last start had it too; remove the flag, or delete ${note} to force a new cluster again`,
-      }),
-    };
+    const ignoresForce = `the last start had it too; remove the flag, or delete ${note} to force a new cluster again`;
+    return flags.forceNewCluster && !log.isAlone ? { kind: 'serve', ignoresForce } : { kind: 'serve' };
   }
   if (log.isAlone) return { kind: 'force' };
   // A copy on another machine is not the member that the cluster counts on, so it may go its own way.

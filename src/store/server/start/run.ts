@@ -92,16 +92,11 @@ class Start {
     const [{ disk }, config] = [this.#env, this.#config];
     const files = inspect(disk, config);
     const { store, log } = this.#storage.facts();
-    const isLogGone = !files.hasLog && files.promise !== null;
-    const gone = {
-      part: 'log',
-      file: logFolder(config),
-      offset: -1,
-      reason: 'the log is gone (is its disk mounted?)',
-    } as const;
+    const reason = 'the log is gone (is its disk mounted?)';
+    const gone: Damage = { part: 'log', file: logFolder(config), offset: -1, reason };
+    const met = this.#damage ?? (!files.hasLog && files.promise !== null ? gone : null);
     // A repair needs to know the store, so it waits until that has been opened or has failed.
-    const found =
-      store === null && this.#damage === null ? null : (files.noted ?? this.#damage ?? (isLogGone ? gone : null));
+    const found = store === null && this.#damage === null ? null : (files.noted ?? met);
     const damage = found && { ...found, ...inspectRemains(disk, config, store?.applied ?? 0) };
     const heard = this.#survey?.heard() ?? null;
     return { files, isLocked: this.#unlock !== null, store, log, damage, repaired: this.#repaired, heard };
