@@ -70,7 +70,8 @@ test('a call to a member that has vanished ends after the keepalive times (C5)',
 test('a connection that hangs in its handshake is redialed after 20 s', async () => {
   let connections = 0;
   const hanging = await line((from, to) => connections++ > 0 && from.pipe(to));
-  const answer = clientOf(hanging, { dialTimeoutMs: 100 }).get('a');
+  // An endpoint that is only named in a call gets no health checks, which would open further connections.
+  const answer = clientOf(port, { dialTimeoutMs: 100 }).maintenance.status(`127.0.0.1:${hanging}`);
   await expect.poll(() => connections, { timeout: 20_000 }).toBe(1);
   const now = performance.now.bind(performance);
   vi.spyOn(performance, 'now').mockImplementation(() => now() + 20_000);
