@@ -13,7 +13,10 @@ interface Addon {
 
 let loaded: Addon | null | undefined;
 
-/** @returns null on a system for which the package has no binary, such as Alpine Linux */
+/**
+ * package.json pins the package, because the binary of 1.6.0 crashes Node 20 when it is loaded.
+ * @returns null on a system for which the package has no binary, such as Alpine Linux
+ */
 function addon(): Addon | null {
   try {
     // A bundle in CommonJS has no import.meta.url.
