@@ -47,7 +47,7 @@ export class ApiServer {
       { stdio: ['ignore', log, log] },
     );
     const server = new ApiServer(port!, dir, child);
-    for (const until = Date.now() + 60_000; ; await sleep(200)) {
+    for (const until = Date.now() + 240_000; ; await sleep(200)) {
       const ready = await server.call('GET', '/readyz').catch(() => undefined);
       if (ready?.status === 200) return server;
       if (Date.now() > until || child.exitCode !== null) throw new Error(`not ready\n${server.#log()}`);
