@@ -1,5 +1,5 @@
 import type { Flag } from './flag-set.js';
-import { FEATURES } from './flags/features.js';
+import { OWN } from './flags/features.js';
 import { unservedKubeFlags } from './kube-apiserver-flags.js';
 
 const STORE = 'Store';
@@ -25,7 +25,7 @@ function duration(name: string, initial: string, group: string, help: string): F
 }
 
 /** Flags of `keel server` that `keel kube` passes on to its embedded member. */
-export const BACKUP_FLAGS: readonly Flag[] = FEATURES.filter(({ name }) => name.startsWith('backup-'));
+export const BACKUP_FLAGS: readonly Flag[] = OWN.filter(({ name }) => name.startsWith('backup-'));
 
 /** Flags of `keel kube`. Flags that kube-apiserver has too keep its names. */
 export const kubeFlags: readonly Flag[] = [
