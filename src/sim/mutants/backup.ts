@@ -7,7 +7,15 @@ function edit(file: string, from: string, to: string): Mutant['edits'] {
   return [{ file: `store/server/backup/${file}.js`, from, to }];
 }
 
-const WRONG_CLOCKS = { ...TROUBLED, faultKinds: ['wall-jump', 'crash'] } as const;
+/** A single member with few writes, so that no peer makes up for its crashes and its clock, and a seed is short. */
+const ALONE = focus(['wall-jump', 'crash'], {
+  backup: 'troubled',
+  members: 1,
+  loadMs: 16_000,
+  opsPerSecond: 5,
+  faultEveryMs: 3000,
+});
+const OFTEN = { ...ALONE, faultEveryMs: 1500 };
 const CUTOFF = 'env.clock.wall() - config.backupRetentionMs';
 
 export const BACKUP_MUTANTS: readonly Mutant[] = [
@@ -44,7 +52,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'backup-retention-by-wall-clock',
     breaks: 'a clock that jumps ahead makes all snapshots old at once',
-    settings: WRONG_CLOCKS,
+    settings: OFTEN,
     edits: edit(
       'keeper',
       'ages.appliedBefore(config.backupRetentionMs)',
@@ -54,7 +62,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'backup-retention-waits-for-wall-clock',
     breaks: 'a snapshot that was written under a clock that was ahead stops retention for years',
-    settings: WRONG_CLOCKS,
+    settings: OFTEN,
     edits: edit(
       'keeper',
       '(({ index }) => this.#prunedTo < index &&',
@@ -76,31 +84,31 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'backup-time-of-late-apply',
     breaks: 'writes that a member uploads after its restart get the time of that restart',
-    settings: { ...TROUBLED, members: 1 },
+    settings: ALONE,
     edits: edit('clocks', 'Math.floor(notBefore + low)', 'Math.floor(appliedAt + low)'),
   },
   {
     name: 'backup-trusts-own-clock',
     breaks: 'writes get the time of a clock that no other clock agrees with',
-    settings: WRONG_CLOCKS,
+    settings: ALONE,
     edits: edit('clocks', 'if (this.#distance(own) > PRECISION_MS)', 'if (false)'),
   },
   {
     name: 'backup-export-guesses-time',
     breaks: 'an export at a time leaves out the writes whose time is in doubt, and does not say so',
-    settings: { ...TROUBLED, members: 1 },
+    settings: OFTEN,
     edits: edit('export', 'cut.checkRecords(at);', ''),
   },
   {
     name: 'backup-copied-files-share-history',
     breaks: 'a copy of the data directories is taken for the original after a reboot',
-    settings: TROUBLED,
+    settings: ALONE,
     edits: edit('ownership', "if (origin === 'copy')", 'if (false)'),
   },
   {
     name: 'backup-clone-ignores-pulse',
     breaks: 'a clone of the disks writes to the history of the running original',
-    settings: TROUBLED,
+    settings: ALONE,
     edits: edit('pulse', '++changes === 2) return true;', '++changes === 2) return false;'),
   },
   {
