@@ -46,10 +46,8 @@ export function lockFolder(disk: Disk, dir: string): Unlock | null {
 }
 
 function inUse(flag: string): BackendError {
-  return new BackendError(
-    'ERR_LOCKED',
-    `${flag}: another process has it open; stop that one, or give each member its own`,
-  );
+  const text = `${flag}: another process has it open; stop that one, or give each member its own`;
+  return new BackendError('ERR_LOCKED', text);
 }
 
 /** Texts that take the place of etcd's database. etcd cannot open them and exits, where it would otherwise serve an empty store. */

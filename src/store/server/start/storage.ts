@@ -46,10 +46,8 @@ export class Storage {
     const members = membersAt(parseConfState(confState), entries);
     const isBlank = hardState === null && entries.length === 0 && appliedIndex === 0;
     const hasServed = (entries.at(-1)?.term ?? appliedTerm) > 1;
-    return {
-      store: this.#store,
-      log: { owner, isBlank, hasServed, isAlone: members.size === 1 && members.has(owner.nodeId) },
-    };
+    const isAlone = members.size === 1 && members.has(owner.nodeId);
+    return { store: this.#store, log: { owner, isBlank, hasServed, isAlone } };
   }
 
   /** Opens the store, or creates an empty one. */
@@ -65,13 +63,8 @@ export class Storage {
     const { voters } = parseConfState(backend.confState);
     const hasPeers = voters.length === 0 ? null : voters.some((id) => id !== owner?.memberId);
     // A repair needs these facts even if the rows below are damaged.
-    this.#store = {
-      owner: owner ? { nodeId: owner.memberId, clusterId: owner.clusterId } : null,
-      applied,
-      hasPeers,
-      version: null,
-      members: [],
-    };
+    const ids = owner ? { nodeId: owner.memberId, clusterId: owner.clusterId } : null;
+    this.#store = { owner: ids, applied, hasPeers, version: null, members: [] };
     const members = (yield* loadMembers(backend)).all();
     this.#store = { ...this.#store, members, version: readClusterVersion(backend).decided };
   }

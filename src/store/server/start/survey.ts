@@ -62,13 +62,8 @@ export class Survey implements WaitingHandlers {
           const error = unresolved.length === 0 ? '' : `, or give an address to ${unresolved.join(', ')}`;
           this.#note({ ...peer, own: listed[index], error });
         };
-        findSameUrls(
-          this.#env.net,
-          this.#flags.advertisePeerUrls,
-          listed.map(({ peerUrls }) => peerUrls),
-          compared,
-          this.#env,
-        );
+        const lists = listed.map(({ peerUrls }) => peerUrls);
+        findSameUrls(this.#env.net, this.#flags.advertisePeerUrls, lists, compared, this.#env);
       });
     }
   }
