@@ -185,10 +185,11 @@ export class GenericResource implements Resource {
       await undos.run();
       const old = this.#view.of(stored!);
       if (cause !== 'admitted' && !isGracePending(old, options)) {
-        // Admission sees the grace period that a pod will get.
-        const grace = old.metadata.deletionTimestamp
-          ? undefined
-          : this.kind.graceSeconds?.(old, options.gracePeriodSeconds);
+        // As in kube-apiserver, admission sees the grace period of a pod only if the request names that pod.
+        const grace =
+          old.metadata.deletionTimestamp || cause === 'collection'
+            ? undefined
+            : this.kind.graceSeconds?.(old, options.gracePeriodSeconds);
         const shown = { ...options, ...given({ gracePeriodSeconds: grace }) };
         const request = admissionRequest(this.#tools, 'DELETE', write, null, old, shown);
         await this.#tools.admission.admit(request);
