@@ -1,5 +1,14 @@
 import { assert } from '../base/util/assert.js';
-import type { BulkFile, Disk, DiskFile, FileIdentity, IoCallback, IoError, LockMode, Unlock } from '../base/util/env.js';
+import type {
+  BulkFile,
+  Disk,
+  DiskFile,
+  FileIdentity,
+  IoCallback,
+  IoError,
+  LockMode,
+  Unlock,
+} from '../base/util/env.js';
 import type { Rng } from '../base/util/rng.js';
 import type { CrashMode, SetFault, SimDiskOptions } from './disk-faults.js';
 import { diskDefaults } from './disk-faults.js';
