@@ -46,7 +46,7 @@ export function lockFolder(disk: Disk, dir: string): Unlock | null {
 }
 
 function inUse(flag: string): BackendError {
-  const text = `${flag}: another process has it open; stop that one, or give each member its own`;
+  const text = `${flag}: another process has it open, and holds its lock; stop that one, or give each member its own`;
   return new BackendError('ERR_LOCKED', text);
 }
 
