@@ -289,7 +289,8 @@ test('the address that a node connects from is its own, and stays so', async () 
       metadata: {},
       status: { addresses: hosts.map((address) => ({ address })) },
     };
-    await noteAddresses({ object, oldObject, sourceAddress } as AdmissionRequest, objects);
+    const subresource = oldObject === null ? '' : 'status';
+    await noteAddresses({ object, oldObject, sourceAddress, subresource } as AdmissionRequest, objects);
     return object;
   };
   const first = await write(`::ffff:${OWN}`, null, OWN, OTHER, 'Name');

@@ -162,16 +162,17 @@ describe('a cluster with the same id gets a history of its own, and leaves the o
   }
 
   const wipe = (node: SimNode): void => node.disk.removeTree(node.config.dataDir);
-  const changes: Record<string, (node: SimNode) => void> = {
+  const changes: Record<string, (node: SimNode, world: World) => void> = {
     'after it was wiped': wipe,
     'after --force-new-cluster': (node) => node.configure({ forceNewCluster: true }),
     // As after a start from an older copy, the data directory names the history and lacks its newest writes.
-    'after its data was set back': (node) => {
+    'after its data was set back': (node, world) => {
       const [[path, bytes]] = copyOf(node, '/m1/member').filter(([name]) => name.endsWith('backup.history')) as [
         [string, Buffer],
       ];
       wipe(node);
-      node.disk.mkdirp('/m1/member');
+      world.start();
+      node.crash('process');
       node.disk.open(path, { create: true }).writeSync(0, bytes);
     },
   };
@@ -186,8 +187,8 @@ describe('a cluster with the same id gets a history of its own, and leaves the o
       node.crash('process');
       world.cluster.run(2000);
       const [old] = world.catalogs();
-      changes[name]!(node);
       world.trouble('fails');
+      changes[name]!(node, world);
       world.start();
       for (let i = 0; i < writes; i++) world.put('new');
       world.trouble(null);
