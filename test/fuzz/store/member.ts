@@ -198,7 +198,7 @@ export const memberRoot: FuzzTarget = {
   ...common,
   name: 'member-root',
   inputs: fc.array(calls, { minLength: 10, maxLength: STEPS_MAX, size: 'max' }).map(joinParts),
-  quickInputs: 6,
+  quickInputs: 10,
   async run(input) {
     const rig = await startReady();
     try {

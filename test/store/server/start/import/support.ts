@@ -64,7 +64,8 @@ export function asEtcd(cluster: SimCluster, node: SimNode): Files {
   }
   file.close();
   node.crash('process');
-  return filesOf(node.disk, logFolder(node.config)).set(`${dataDir}/member/snap/db`, Buffer.concat(pages));
+  const log = [...filesOf(node.disk, logFolder(node.config))].filter(([path]) => !path.endsWith('/lock/LOCK'));
+  return new Map(log).set(`${dataDir}/member/snap/db`, Buffer.concat(pages));
 }
 
 /** Where etcd's files are after an import. */
