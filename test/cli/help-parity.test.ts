@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { Command } from '../../src/cli/ctl/command.js';
 import { ROOT } from '../../src/cli/ctl/tree.js';
-import { runEtcdctl, runKeelctl } from '../support/ctl.js';
+import { runEtcdctl, runKeelctl, withoutOwnCommands } from '../support/ctl.js';
 import { describeNewestEtcd } from '../support/stores.js';
 
 function pages({ commands = [] }: Command, words: string[] = []): string[] {
@@ -14,10 +14,9 @@ function pages({ commands = [] }: Command, words: string[] = []): string[] {
 
 /** Leaves out the prose, which is each program's own: description, examples, and what a flag is for. */
 function outline(help: string): string {
-  return help
+  return withoutOwnCommands(help)
     .slice(help.indexOf('Usage:'))
     .replace(/etcdctl(?!-)/g, 'keelctl')
-    .replace(/^ {2}usage .*\n/m, '')
     .replace(/Examples:\n( {2}.*\n)+\n/, '')
     .replace(/^( +(?:-\w, )?--\S+(?: \w+)?) {2,}.*?( \(default .*\))?$/gm, '$1$2');
 }

@@ -17,7 +17,7 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import type { StoreKind } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
-import { runEtcdctl, runKeelctl } from '../support/ctl.js';
+import { runEtcdctl, runKeelctl, withoutOwnCommands } from '../support/ctl.js';
 import { TESTS_ALL } from '../support/slow.js';
 import { describeNewestEtcd, storesNamed } from '../support/stores.js';
 import type { Line } from './parity/lines.js';
@@ -97,7 +97,7 @@ async function runLine(line: Line, seat: Seat): Promise<CtlResult> {
     const named = text.replaceAll(folder, '{D}');
     return line.hide === undefined ? named : named.replace(line.hide, 'HIDDEN');
   };
-  return { code: masked.code, out: hide(masked.out), err: hide(masked.err) };
+  return { code: masked.code, out: hide(withoutOwnCommands(masked.out)), err: hide(withoutOwnCommands(masked.err)) };
 }
 
 function stored(endpoint: string, { prefix, has }: NonNullable<Line['until']>): Promise<void> {

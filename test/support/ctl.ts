@@ -114,3 +114,8 @@ export function runProgram(program: string, run: CtlRun, untilMs = 40_000): Prom
     });
   });
 }
+
+/** Removes the lines of a help text or of suggestions that name a command which only keelctl has. */
+export function withoutOwnCommands(text: string): string {
+  return text.replace(/^( {2}|\t)(backup|top|usage)( {2,}.*)?\n/gm, '');
+}

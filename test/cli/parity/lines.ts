@@ -409,7 +409,7 @@ export const LINES: readonly Line[] = [
   { args: 'version' },
   { args: 'options' },
   // Only keelctl has the command usage.
-  { args: 'help nope', hide: /(?<=node snapshots\n)( {2}usage .*\n)?/ },
+  { args: 'help nope' },
   { args: 'downgrade validate' },
   { args: 'downgrade validate 3.1' },
   { args: 'downgrade enable a b' },
