@@ -6,7 +6,7 @@ import type { Request } from '../../bench/load/drive.js';
 import { driveAtRate, driveClosed } from '../../bench/load/drive.js';
 import { eventTails, MessageReader, PUT, putMessage, RANGE, rangeMessage } from '../../bench/load/requests.js';
 import { parseOptions } from '../../bench/options.js';
-import { grpcMessage, HeaderBlocks } from '../../src/cli/bench/frames.js';
+import { grpcMessage, HeaderBlocks } from '../../src/base/h2/client-frames.js';
 import { Histogram } from '../../src/cli/bench/histogram.js';
 import { decode, encode } from '../support/etcd-proto.js';
 

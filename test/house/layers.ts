@@ -52,7 +52,7 @@ const SEEN_ONLY_BY: Readonly<Record<string, readonly string[]>> = {
   // The real machine is chosen at the top and handed down as an Env.
   'base/env': ['cli', 'cluster', 'index', 'store/embed'],
   'base/leveldb': ['cli', 'store/embed', 'base/env'],
-  'base/h2': ['sim', 'kube', 'store/embed', 'store/gateway', 'store/rpc'],
+  'base/h2': ['sim', 'cli/bench', 'kube', 'store/embed', 'store/gateway', 'store/rpc'],
   client: ['sim', 'cli', 'testing', 'kube', 'cluster', 'index', 'store/embed'],
   // The page's code runs in browsers.
   ui: [],

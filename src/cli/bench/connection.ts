@@ -1,8 +1,6 @@
 import type { Socket } from 'node:net';
 import { connect, isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import { trustIn } from '../../base/pki/authorities.js';
-import { connectTls } from '../../base/pki/x509/connect.js';
 import {
   ACK,
   clientSettings,
@@ -21,7 +19,9 @@ import {
   WINDOW_UPDATE,
   windowUpdate,
   writeFrameHeader,
-} from './frames.js';
+} from '../../base/h2/client-frames.js';
+import { trustIn } from '../../base/pki/authorities.js';
+import { connectTls } from '../../base/pki/x509/connect.js';
 
 /** A request in flight. `failed` is set for a reset, or a status without any message: trailers alone are an error. */
 export interface Call {

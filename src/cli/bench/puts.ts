@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { grpcMessage } from '../../base/h2/client-frames.js';
 import { encodePutRequest, KV, makePutRequest } from '../../base/wire/index.js';
 import type { Call } from './connection.js';
 import { LoadConnection } from './connection.js';
-import { grpcMessage } from './frames.js';
 import { Histogram } from './histogram.js';
 import type { Load, Target } from './options.js';
 import { addressOf } from './options.js';

@@ -1,10 +1,10 @@
+import { frame, grpcMessage, HeaderBlocks, windowUpdate } from '../../base/h2/client-frames.js';
 import { Flag, FRAME_BYTES_DEFAULT, FrameType, INT31_MAX, PREFACE, WINDOW_DEFAULT } from '../../base/h2/frame.js';
 import { FrameReader } from '../../base/h2/frame-reader.js';
 import { HpackDecoder } from '../../base/h2/hpack/decoder.js';
 import type { Field } from '../../base/h2/hpack/field.js';
 import type { Socket, SocketListener } from '../../base/h2/index.js';
 import { RingBuffer } from '../../base/util/ring-buffer.js';
-import { frame, grpcMessage, HeaderBlocks, windowUpdate } from '../../cli/bench/frames.js';
 import type { SimNode } from '../node.js';
 
 /** Most bytes that one read of a socket returns. */

@@ -1,5 +1,5 @@
 /**
- * The little of HTTP/2 and gRPC that a load generator needs (RFC 9113, RFC 7541): requests whose bytes are made once
+ * The little of HTTP/2 and gRPC that a load generator or a simulated client needs (RFC 9113, RFC 7541): requests whose bytes are made once
  * and repeated, and a reader that only tells messages and ends of streams apart.
  */
 export const FRAME_HEADER_BYTES = 9;
