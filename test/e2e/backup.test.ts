@@ -2,13 +2,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { findProgram, KEEL_PROGRAM } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import { runKeelctl, runProgram } from '../support/ctl.js';
-import { describeIsolated } from '../support/isolated.js';
+import { describeIsolated, isIsolated } from '../support/isolated.js';
 import { ApiServer } from '../support/kube-apiserver.js';
 import { ACCESS_KEY, BUCKET, SECRET_KEY, startSeaweedfs } from '../support/seaweedfs.js';
 import { needs } from '../support/tiers.js';
@@ -126,8 +127,11 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7', 'k
       await vi.waitFor(async () => expect((await put()).ok).toBe(true), WAIT);
     }
     const revision = await cluster.converged();
-    const time = new Date();
     const recorded = await stateOf(cluster);
+    // An export refuses a time within the bounds of a write, and a busy machine widens them.
+    await backedUp(cluster, revision);
+    const time = new Date(Date.now() + 3000);
+    await sleep(10_000);
     await ctl(cluster, 'del', '--prefix', '/app/');
     await backedUp(cluster, revision + 1);
     logs.push(...cluster.members.map((member) => member.process.log()));
@@ -164,52 +168,55 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7', 'k
   });
 });
 
-test('a rolling upgrade from Keel 0.3.0 leaves no gap, and the old files give the same hash as before', {
-  ...needs('keel-0.3.0'),
-  timeout: 400_000,
-}, async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'keel-backup-'));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  const url = pathToFileURL(join(dir, 'backup')).href;
-  const old = findProgram('keel-0.3.0')!;
-  const run = async (keelutl: string, ...args: string[]): Promise<string> => {
-    const { code, out, err } = await runProgram(process.execPath, { args: [keelutl, ...args] }, 120_000);
-    expect(code, err).toBe(0);
-    return out;
-  };
-  const hashOf = async (keelutl: string, revision: number, name: string): Promise<string> => {
-    await run(keelutl, 'backup', 'export', url, join(dir, name), `--revision=${revision}`);
-    return run(KEELUTL, 'hashkv', join(dir, name));
-  };
-  const cluster = await Cluster.create({ kind: 'keel', keelFlags: ['--backup-url', url], electionMs: 2000 });
-  onTestFinished(() => cluster.dispose());
-  for (const { process } of cluster.members) process.spec.program = old;
-  await cluster.restart('m1', 'm2', 'm3');
-  const put = async () => JSON.parse(await ctl(cluster, 'put', 'k', 'v', '-w', 'json')).header.revision as number;
-  await backedUp(cluster, 1);
-  const before = await put();
-  await backedUp(cluster, before);
-  const recorded = await hashOf(`${old}utl`, before, 'old.db');
+// The group above runs this file again in a network namespace, where this test need not be repeated.
+if (!isIsolated()) {
+  test('a rolling upgrade from Keel 0.3.0 leaves no gap, and the old files give the same hash as before', {
+    ...needs('keel-0.3.0'),
+    timeout: 400_000,
+  }, async () => {
+    const dir = mkdtempSync(join(tmpdir(), 'keel-backup-'));
+    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+    const url = pathToFileURL(join(dir, 'backup')).href;
+    const old = findProgram('keel-0.3.0')!;
+    const run = async (keelutl: string, ...args: string[]): Promise<string> => {
+      const { code, out, err } = await runProgram(process.execPath, { args: [keelutl, ...args] }, 120_000);
+      expect(code, err).toBe(0);
+      return out;
+    };
+    const hashOf = async (keelutl: string, revision: number, name: string): Promise<string> => {
+      await run(keelutl, 'backup', 'export', url, join(dir, name), `--revision=${revision}`);
+      return run(KEELUTL, 'hashkv', join(dir, name));
+    };
+    const cluster = await Cluster.create({ kind: 'keel', keelFlags: ['--backup-url', url], electionMs: 2000 });
+    onTestFinished(() => cluster.dispose());
+    for (const { process } of cluster.members) process.spec.program = old;
+    await cluster.restart('m1', 'm2', 'm3');
+    const put = async () => JSON.parse(await ctl(cluster, 'put', 'k', 'v', '-w', 'json')).header.revision as number;
+    await backedUp(cluster, 1);
+    const before = await put();
+    await backedUp(cluster, before);
+    const recorded = await hashOf(`${old}utl`, before, 'old.db');
 
-  const load = startLoad(cluster);
-  onTestFinished(load.stop);
-  // The leader goes second, so that an old member leads a new one, and maybe the other way round.
-  const leader = await cluster.leader();
-  const [first, last] = cluster.members.filter(({ name }) => name !== leader);
-  for (const member of [first!, cluster.member(leader), last!]) {
-    await cluster.stop(member.name);
-    member.process.spec.program = KEEL_PROGRAM;
-    await cluster.restart(member.name);
-  }
-  await load.stop();
-  const after = await put();
-  await backedUp(cluster, after);
-  await cluster.dispose();
-  expect(await run(KEELUTL, 'backup', 'verify', url)).toMatch(
-    /^history \S+: no file .*\n.*\n {2}revisions 1 to \d+, .*\n$/,
-  );
-  expect(await hashOf(KEELUTL, before, 'new.db')).toBe(recorded);
-  expect(await run(KEELUTL, 'backup', 'export', url, join(dir, 'last.db'), `--revision=${after}`)).toContain(
-    `revision ${after} `,
-  );
-});
+    const load = startLoad(cluster);
+    onTestFinished(load.stop);
+    // The leader goes second, so that an old member leads a new one, and maybe the other way round.
+    const leader = await cluster.leader();
+    const [first, last] = cluster.members.filter(({ name }) => name !== leader);
+    for (const member of [first!, cluster.member(leader), last!]) {
+      await cluster.stop(member.name);
+      member.process.spec.program = KEEL_PROGRAM;
+      await cluster.restart(member.name);
+    }
+    await load.stop();
+    const after = await put();
+    await backedUp(cluster, after);
+    await cluster.dispose();
+    expect(await run(KEELUTL, 'backup', 'verify', url)).toMatch(
+      /^history \S+: no file .*\n.*\n {2}revisions 1 to \d+, .*\n$/,
+    );
+    expect(await hashOf(KEELUTL, before, 'new.db')).toBe(recorded);
+    expect(await run(KEELUTL, 'backup', 'export', url, join(dir, 'last.db'), `--revision=${after}`)).toContain(
+      `revision ${after} `,
+    );
+  });
+}

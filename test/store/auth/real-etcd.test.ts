@@ -40,7 +40,7 @@ const DIFFERENCES: readonly Difference[] = [
 const seen = new Set<Difference>();
 
 describe.each(Object.keys(STORIES) as (keyof typeof STORIES)[])('auth calls compared with etcd: the %s', (name) => {
-  it('a real etcd gives the same answers to auth calls', { timeout: 60_000 }, async () => {
+  it('a real etcd gives the same answers to auth calls', async () => {
     const path = join(REPO_ROOT, 'test', 'testdata', 'auth', `${name}.txt`);
     const [ours, live] = await Promise.all([tellKeel(name), etcd === undefined ? null : tellEtcd(name)]);
     if (live !== null && process.env.KEEL_TEST_RECORD === '1') writeFileSync(path, `${live.join('\n')}\n`);
