@@ -2,7 +2,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -37,7 +36,15 @@ async function stateOf(cluster: Cluster) {
   const hash = await cluster.client('m1').hashKv(0, 60_000);
   expect(hash.ok).toBe(true);
   const [users, roles] = [await ctl(cluster, 'user', 'list'), await ctl(cluster, 'role', 'list')];
-  return { hash, users, roles, leases: await ctl(cluster, 'lease', 'list') };
+  // The list also has the leases of kube-apiserver, which may end at any time, and its order is that of their expiry.
+  const lease = /"lease":(\d+)/.exec(await ctl(cluster, 'get', '/leased', '-w', 'json'))![1]!;
+  return {
+    hash,
+    users,
+    roles,
+    lease,
+    hasLease: (await ctl(cluster, 'lease', 'list')).includes(BigInt(lease).toString(16)),
+  };
 }
 
 function backedUp(cluster: Cluster, revision: number): Promise<void> {
@@ -127,11 +134,9 @@ describeIsolated(import.meta.url, 'a backup in S3', needs('weed', 'etcd-3.7', 'k
       await vi.waitFor(async () => expect((await put()).ok).toBe(true), WAIT);
     }
     const revision = await cluster.converged();
+    const time = new Date();
     const recorded = await stateOf(cluster);
-    // An export refuses a time within the bounds of a write, and a busy machine widens them.
-    await backedUp(cluster, revision);
-    const time = new Date(Date.now() + 3000);
-    await sleep(10_000);
+    expect(recorded.hasLease).toBe(true);
     await ctl(cluster, 'del', '--prefix', '/app/');
     await backedUp(cluster, revision + 1);
     logs.push(...cluster.members.map((member) => member.process.log()));
