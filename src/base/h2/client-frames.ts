@@ -2,43 +2,14 @@
  * The little of HTTP/2 and gRPC that a load generator or a simulated client needs (RFC 9113, RFC 7541): requests whose bytes are made once
  * and repeated, and a reader that only tells messages and ends of streams apart.
  */
-export const FRAME_HEADER_BYTES = 9;
-export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
-
-export const DATA = 0;
-export const HEADERS = 1;
-export const RST_STREAM = 3;
-export const SETTINGS = 4;
-export const PING = 6;
-export const GOAWAY = 7;
-export const WINDOW_UPDATE = 8;
-
-export const END_STREAM = 1;
-export const ACK = 1;
-export const END_HEADERS = 4;
+import { FRAME_HEAD_BYTES, FrameType, putFrameHead } from './frame.js';
 
 /** @returns one frame with its header */
 export function frame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
-  const out = Buffer.allocUnsafe(FRAME_HEADER_BYTES + payload.length);
-  writeFrameHeader(out, 0, payload.length, type, flags, stream);
-  payload.copy(out, FRAME_HEADER_BYTES);
+  const out = Buffer.allocUnsafe(FRAME_HEAD_BYTES + payload.length);
+  putFrameHead(out, 0, payload.length, type, flags, stream);
+  payload.copy(out, FRAME_HEAD_BYTES);
   return out;
-}
-
-export function writeFrameHeader(
-  out: Buffer,
-  at: number,
-  length: number,
-  type: number,
-  flags: number,
-  stream: number,
-): void {
-  out[at] = length >>> 16;
-  out[at + 1] = length >>> 8;
-  out[at + 2] = length;
-  out[at + 3] = type;
-  out[at + 4] = flags;
-  out.writeUInt32BE(stream, at + 5);
 }
 
 /** Our SETTINGS: windows so large that flow control never holds the server back. */
@@ -48,13 +19,13 @@ export function clientSettings(): Buffer {
   payload.writeUInt32BE(0x7fffffff, 2);
   payload.writeUInt16BE(2, 6); // SETTINGS_ENABLE_PUSH
   payload.writeUInt32BE(0, 8);
-  return frame(SETTINGS, 0, 0, payload);
+  return frame(FrameType.SETTINGS, 0, 0, payload);
 }
 
 export function windowUpdate(stream: number, bytes: number): Buffer {
   const payload = Buffer.alloc(4);
   payload.writeUInt32BE(bytes, 0);
-  return frame(WINDOW_UPDATE, 0, stream, payload);
+  return frame(FrameType.WINDOW_UPDATE, 0, stream, payload);
 }
 
 /** The length-prefixed, uncompressed form of one message. */

@@ -1,25 +1,8 @@
 import type { Socket } from 'node:net';
 import { connect, isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import {
-  ACK,
-  clientSettings,
-  DATA,
-  END_HEADERS,
-  END_STREAM,
-  FRAME_HEADER_BYTES,
-  frame,
-  GOAWAY,
-  HEADERS,
-  HeaderBlocks,
-  PING,
-  PREFACE,
-  RST_STREAM,
-  SETTINGS,
-  WINDOW_UPDATE,
-  windowUpdate,
-  writeFrameHeader,
-} from '../../base/h2/client-frames.js';
+import { clientSettings, frame, HeaderBlocks, windowUpdate } from '../../base/h2/client-frames.js';
+import { Flag, FRAME_HEAD_BYTES, FrameType, PREFACE, putFrameHead } from '../../base/h2/frame.js';
 import { trustIn } from '../../base/pki/authorities.js';
 import { connectTls } from '../../base/pki/x509/connect.js';
 
@@ -140,9 +123,9 @@ export class LoadConnection {
       if (short) this.#shortBlocks.set(path, block);
       else this.#shortBlocks.clear();
     }
-    const at = this.#reserve(FRAME_HEADER_BYTES + block.length);
-    writeFrameHeader(this.#out, at, block.length, HEADERS, END_HEADERS, stream);
-    block.copy(this.#out, at + FRAME_HEADER_BYTES);
+    const at = this.#reserve(FRAME_HEAD_BYTES + block.length);
+    putFrameHead(this.#out, at, block.length, FrameType.HEADERS, Flag.END_HEADERS, stream);
+    block.copy(this.#out, at + FRAME_HEAD_BYTES);
     return stream;
   }
 
@@ -151,9 +134,16 @@ export class LoadConnection {
     const bytes = Math.max(0, Math.min(message.length, window, this.#sendWindow));
     for (let from = 0; from < bytes; from += FRAME_BYTES_MAX) {
       const to = Math.min(bytes, from + FRAME_BYTES_MAX);
-      const at = this.#reserve(FRAME_HEADER_BYTES + to - from);
-      writeFrameHeader(this.#out, at, to - from, DATA, end && to === message.length ? END_STREAM : 0, stream);
-      message.copy(this.#out, at + FRAME_HEADER_BYTES, from, to);
+      const at = this.#reserve(FRAME_HEAD_BYTES + to - from);
+      putFrameHead(
+        this.#out,
+        at,
+        to - from,
+        FrameType.DATA,
+        end && to === message.length ? Flag.END_STREAM : 0,
+        stream,
+      );
+      message.copy(this.#out, at + FRAME_HEAD_BYTES, from, to);
     }
     this.#sendWindow -= bytes;
     return bytes;
@@ -199,9 +189,9 @@ export class LoadConnection {
   #read(end: number): void {
     const buf = this.#in;
     let at = 0;
-    while (end - at >= FRAME_HEADER_BYTES) {
+    while (end - at >= FRAME_HEAD_BYTES) {
       const length = (buf[at]! << 16) | (buf[at + 1]! << 8) | buf[at + 2]!;
-      const body = at + FRAME_HEADER_BYTES;
+      const body = at + FRAME_HEAD_BYTES;
       if (end < body + length) break;
       const stream = buf.readUInt32BE(at + 5) & 0x7fffffff;
       this.#frame(buf[at + 3]!, buf[at + 4]!, stream, buf, body, length);
@@ -213,7 +203,7 @@ export class LoadConnection {
 
   #frame(type: number, flags: number, stream: number, buf: Buffer, body: number, length: number): void {
     switch (type) {
-      case DATA: {
+      case FrameType.DATA: {
         this.#received += length;
         if (this.#received > RECEIVE_WINDOW / 4) {
           this.#append(windowUpdate(0, this.#received));
@@ -223,31 +213,32 @@ export class LoadConnection {
         if (!call) return;
         call.gotData = true;
         call.onData?.(buf, body, body + length);
-        if (flags & END_STREAM) this.#end(stream, call);
+        if (flags & Flag.END_STREAM) this.#end(stream, call);
         return;
       }
-      case HEADERS: {
+      case FrameType.HEADERS: {
         const call = this.#calls.get(stream);
-        if (call && flags & END_STREAM) this.#end(stream, call);
+        if (call && flags & Flag.END_STREAM) this.#end(stream, call);
         return;
       }
-      case RST_STREAM: {
+      case FrameType.RST_STREAM: {
         const call = this.#calls.get(stream);
         if (!call) return;
         call.failed = true;
         this.#end(stream, call);
         return;
       }
-      case SETTINGS:
-        if (!(flags & ACK)) this.#settings(buf.subarray(body, body + length));
+      case FrameType.SETTINGS:
+        if (!(flags & Flag.ACK)) this.#settings(buf.subarray(body, body + length));
         return;
-      case PING:
-        if (!(flags & ACK)) this.#append(frame(PING, ACK, 0, Buffer.from(buf.subarray(body, body + length))));
+      case FrameType.PING:
+        if (!(flags & Flag.ACK))
+          this.#append(frame(FrameType.PING, Flag.ACK, 0, Buffer.from(buf.subarray(body, body + length))));
         return;
-      case WINDOW_UPDATE:
+      case FrameType.WINDOW_UPDATE:
         this.#opened(stream, buf.readUInt32BE(body));
         return;
-      case GOAWAY:
+      case FrameType.GOAWAY:
         this.onError(new Error(`GOAWAY: ${buf.toString('latin1', body + 8, body + length)}`));
         return;
     }
@@ -260,7 +251,7 @@ export class LoadConnection {
       for (const unsent of this.#unsent.values()) unsent.window += window - this.#streamWindow;
       this.#streamWindow = window;
     }
-    this.#append(frame(SETTINGS, ACK, 0, Buffer.alloc(0)));
+    this.#append(frame(FrameType.SETTINGS, Flag.ACK, 0, Buffer.alloc(0)));
     this.#sendMore();
   }
 
