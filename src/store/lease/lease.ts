@@ -11,6 +11,8 @@ export class Lease {
   /** Seconds left at the last checkpoint; 0: no checkpoint, the full ttl counts. */
   remainingTtl: number;
   readonly #keys = new Set<string>();
+  /** Length of all keys together. */
+  keyBytes = 0;
   /** The keys in order. Only checks of permissions need that, so the first of them makes it. */
   #sorted: SortedKeys | null = null;
   /** Time of expiry, ms on the leader's monotonic clock; Infinity on other members. */
@@ -34,11 +36,13 @@ export class Lease {
 
   attach(key: string): void {
     this.#keys.add(key);
+    this.keyBytes += key.length;
     this.#sorted?.add(key);
   }
 
   detach(key: string): void {
     this.#keys.delete(key);
+    this.keyBytes -= key.length;
     this.#sorted?.delete(key);
   }
 

@@ -166,6 +166,12 @@ export class Lessor {
     return lease === undefined ? [] : [...lease.keys];
   }
 
+  /** Counts the keys of a lease, and their bytes. */
+  measureKeys(id: bigint): { readonly count: number; readonly bytes: number } {
+    const lease = this.#leases.get(id);
+    return { count: lease?.keys.size ?? 0, bytes: lease?.keyBytes ?? 0 };
+  }
+
   hasKeys(id: bigint): boolean {
     return (this.#leases.get(id)?.keys.size ?? 0) > 0;
   }

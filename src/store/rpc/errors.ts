@@ -58,6 +58,10 @@ export const SERVER_STATUS: Readonly<Record<ServerErrorCode, Status>> = {
     code: Code.RESOURCE_EXHAUSTED,
     message: "keel: the write does not fit the member's memory budget: delete or rewrite fewer keys at a time",
   },
+  ERR_LEASE_TOO_LARGE: {
+    code: Code.RESOURCE_EXHAUSTED,
+    message: "keel: the end of this lease would not fit the member's memory budget: put further keys on another lease",
+  },
   ERR_READ_TOO_LARGE: {
     code: Code.RESOURCE_EXHAUSTED,
     message:

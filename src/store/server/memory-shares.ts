@@ -4,6 +4,9 @@ const MiB = 1 << 20;
 /** Memory of a busy member that no setting changes: Node, compiled code, the young generation and the disk's thread. */
 const BASE_BYTES = 56 * MiB;
 
+/** Memory of a row until it is flushed, as a multiple of its size. It is in the overlay, a growing batch and LevelDB's write buffer. */
+export const WRITE_COPIES = 5;
+
 /** Smallest budget in which a member can work. */
 export const MEMORY_BUDGET_MIN = 96 * MiB;
 
@@ -34,8 +37,8 @@ export function memoryShares(budget = 0) {
     /** Writes in progress above which clients are slowed down, and above which they are refused. */
     intake: share(48, 32 * MiB),
     proposals: share(8, 128 * MiB),
-    /** Rows that one request may write beyond its own bytes. They are held about three times until they are flushed. */
-    oneWrite: share(6),
+    /** Rows that one request may write beyond its own bytes. This much fits even if the keys fill their share. */
+    oneWrite: share(2 * WRITE_COPIES),
     /** Entries that a follower holds in memory before it takes no more from its leader. */
     backlog: share(8, 256 * MiB),
     /** Entries that a leader sends to one follower ahead of its answers, and all that may be queued for a peer. */

@@ -115,7 +115,7 @@ describe('a member with a memory budget', () => {
 
   test('refuses a transaction that keeps more values than fit, before it enters the log', () => {
     const cluster = new Cluster({ maxRequestBytes: 20_000 }, 1);
-    cluster.fill(10, 10_000);
+    cluster.fill(12, 10_000);
     const keep = (count: number): string => {
       const put = (_: unknown, i: number) =>
         makeRequestOp(OpKind.PUT, PutRequest.make({ key: `k${i}`, ignoreValue: true }));
@@ -123,12 +123,49 @@ describe('a member with a memory budget', () => {
       const txn = TxnRequest.make({ success: [makeRequestOp(OpKind.TXN, inner)] });
       return cluster.call(cluster.lead, (member, done) => member.txn(txn, TxnRequest.encode(txn), NO_DEADLINE, done));
     };
-    const fitting = Math.floor(SHARES.oneWrite / 10_100);
+    cluster.run(1000);
+    const fitting = Math.floor(memberOf(cluster.lead).memory.writeBytesMax / 10_100);
     expect(keep(fitting)).toBe('ok');
     const { commitIndex } = raftOf(cluster.lead);
     expect(keep(fitting + 1)).toBe('ERR_WRITE_TOO_LARGE');
     cluster.run(100);
     expect(raftOf(cluster.lead).commitIndex).toBe(commitIndex);
+  });
+
+  test('allows a write less as the keys grow, and still some once they have outgrown their share', () => {
+    const cluster = new Cluster({}, 1);
+    const { memory } = memberOf(cluster.lead);
+    const limitAfter = (keys: number): number => {
+      cluster.fill(keys, 1, 1000);
+      cluster.run(1500);
+      return memory.writeBytesMax / SHARES.oneWrite;
+    };
+    const [few, more, tooMany] = [limitAfter(1), limitAfter(100), limitAfter(300)];
+    expect(few).toBeGreaterThan(1.7);
+    expect(few).toBeLessThan(2);
+    expect(more).toBeLessThan(few - 0.3);
+    expect(tooMany).toBe(1);
+  });
+
+  test('refuses a further key for a lease whose end would not fit, and lets its keys be written again or leave', () => {
+    const cluster = new Cluster({ maxRequestBytes: 20_000 }, 1);
+    for (const id of [1n, 2n])
+      cluster.call(cluster.lead, (member, done) => member.leaseGrant({ id, ttl: 600 }, NO_DEADLINE, done));
+    const request = (i: number, lease: bigint) => PutRequest.make({ key: `k${i}`.padEnd(1000, '-'), lease });
+    const put = (i: number, lease: bigint): string => {
+      const bytes = PutRequest.encode(request(i, lease));
+      return cluster.call(cluster.lead, (member, done) => member.put(request(i, lease), bytes, NO_DEADLINE, done));
+    };
+    const putInTxn = (i: number, lease: bigint): string => {
+      const inner = TxnRequest.make({ success: [makeRequestOp(OpKind.PUT, request(i, lease))] });
+      const txn = TxnRequest.make({ failure: [makeRequestOp(OpKind.TXN, inner)] });
+      return cluster.call(cluster.lead, (member, done) => member.txn(txn, TxnRequest.encode(txn), NO_DEADLINE, done));
+    };
+    const full = Math.ceil(SHARES.oneWrite / 1060);
+    for (let i = 0; i < full; i++) expect(put(i, 1n)).toBe('ok');
+    expect([put(full, 1n), putInTxn(full, 1n)]).toEqual(['ERR_LEASE_TOO_LARGE', 'ERR_LEASE_TOO_LARGE']);
+    expect([put(0, 1n), put(full, 2n), putInTxn(full, 2n)]).toEqual(['ok', 'ok', 'ok']);
+    expect([put(0, 0n), put(full, 1n), put(0, 1n)]).toEqual(['ok', 'ok', 'ERR_LEASE_TOO_LARGE']);
   });
 
   test('refuses a delete of more keys than fit, alone or in a transaction, and takes it in two parts', () => {

@@ -184,12 +184,16 @@ class MixRun {
       await must(Lease.LeaseGrant.path, LeaseGrantRequest.encode({ id, ttl: 3600 }));
     const { keyBytes, valueBytes, isLeased } = this.#mix;
     const each = Math.min(128, Math.ceil(500_000 / (keyBytes + valueBytes)));
-    await repeat(Math.ceil(this.#keys / each), 4, (n) => {
-      const puts = Array.from({ length: each }, (_, i) => ({
-        ...this.#put(n * each + i),
-        lease: isLeased ? DATA_LEASE : 0n,
-      }));
-      return must(KV.Txn.path, TxnRequest.encode({ success: puts.slice(0, this.#keys - n * each).map(putOp) }));
+    let lease = isLeased ? DATA_LEASE : 0n;
+    await repeat(Math.ceil(this.#keys / each), 4, async (n) => {
+      const puts = Array.from({ length: Math.min(each, this.#keys - n * each) }, (_, i) => this.#put(n * each + i));
+      const write = () =>
+        must(KV.Txn.path, TxnRequest.encode({ success: puts.map((put) => putOp({ ...put, lease })) }));
+      await write().catch((err: Error) => {
+        if (!err.message.includes('the end of this lease would not fit')) throw err;
+        lease = 0n;
+        return write();
+      });
     });
   }
 

@@ -37,7 +37,7 @@ export interface Mix {
   readonly valueBytes: number;
   /** Bytes of all keys and values, unless that would be too many keys for the budget. */
   readonly dataMiB: number;
-  /** Whether all keys are on one lease. */
+  /** Whether the keys are on one lease, as many as it takes. */
   readonly isLeased: boolean;
   readonly actions: readonly Action[];
 }

@@ -1,5 +1,6 @@
 import type { Logger } from '../../../base/util/log.js';
 import type { MemoryShares } from '../memory-shares.js';
+import { WRITE_COPIES } from '../memory-shares.js';
 
 const CHECK_MS = 250;
 /** Checks from one count of the keys' memory to the next. A count visits every leaf of the index. */
@@ -47,6 +48,11 @@ export class MemoryKeeper {
   /** Memory of the index and the leases, which only deletions and compactions free. */
   get keysBytes(): number {
     return this.#parts.mvcc.indexBytes + this.#parts.lessor.bytes;
+  }
+
+  /** Bytes of the rows that one request may write now. It may use the room that the keys leave. */
+  get writeBytesMax(): number {
+    return this.shares.oneWrite + Math.max(0, this.shares.keys - this.#keysBytes) / WRITE_COPIES;
   }
 
   /** Limits by which a server makes further writes wait in their sockets; null without a budget. */

@@ -53,7 +53,7 @@ import { RangeRead, TxnRead } from '../requests/range-read.js';
 import { TimedRead } from '../requests/read-times.js';
 import type { Reads } from '../requests/reads.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
-import { deleteBytes, txnBytes } from '../requests/write-size.js';
+import { deleteBytes, leaseEndBytes, txnBytes, txnLeaseEndBytes } from '../requests/write-size.js';
 import { AlarmAction } from '../state/alarms.js';
 import type { Applier } from '../state/applier.js';
 import { memberFromWire } from '../state/member-record.js';
@@ -191,7 +191,8 @@ export class Member implements MemberApi, MemberEvents {
     this.#reads.read(new RangeRead(this.inside.mvcc, req, timed, ctx, this.#gate), req.serializable);
   }
 
-  put(_req: PutRequest, raw: Buffer, ctx: CallContext, done: Completion<PutResult>): void {
+  put(req: PutRequest, raw: Buffer, ctx: CallContext, done: Completion<PutResult>): void {
+    if (!this.#fitsLater(leaseEndBytes(req, this.inside.lessor))) return done.fail(refusal('ERR_LEASE_TOO_LARGE'));
     this.#proposer.propose(InternalKind.PUT, raw, done, ctx);
   }
 
@@ -202,6 +203,7 @@ export class Member implements MemberApi, MemberEvents {
 
   txn(req: TxnRequest, raw: Buffer, ctx: CallContext, done: Completion<TxnResult>): void {
     if (!this.#fits(txnBytes(req, this.inside.mvcc))) return done.fail(refusal('ERR_WRITE_TOO_LARGE'));
+    if (!this.#fitsLater(txnLeaseEndBytes(req, this.inside.lessor))) return done.fail(refusal('ERR_LEASE_TOO_LARGE'));
     if (!isTxnReadonly(req)) return this.#proposer.propose(InternalKind.TXN, raw, done, ctx);
     const timed = new TimedRead(this.#services.counting.readTimes, req, ctx, done);
     this.#reads.read(new TxnRead(this.inside.mvcc, req, timed, ctx, this.#gate), isTxnSerializable(req));
@@ -209,6 +211,11 @@ export class Member implements MemberApi, MemberEvents {
 
   /** This is decided before the proposal, since every member must apply what is in the log, and again after each restart. */
   #fits(writtenBytes: number): boolean {
+    return writtenBytes <= Math.max(this.memory.writeBytesMax, 2 * this.config.maxRequestBytes);
+  }
+
+  /** Until a lease ends, the keys may take all their room. */
+  #fitsLater(writtenBytes: number): boolean {
     return writtenBytes <= Math.max(this.memory.shares.oneWrite, 2 * this.config.maxRequestBytes);
   }
 

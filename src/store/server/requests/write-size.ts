@@ -2,21 +2,55 @@
  * Bytes of the rows that a request writes without having them in it. Such a request is tiny in the log, but nothing of an entry
  * can be flushed before all of it is applied, so every member must hold its rows in memory.
  */
-import type { DeleteRangeRequest, RequestOp, TxnRequest } from '../../../base/wire/index.js';
+import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../base/wire/index.js';
 import { OpKind } from '../../../base/wire/index.js';
+
+interface KeysSize {
+  readonly count: number;
+  readonly bytes: number;
+}
 
 export interface StoredSizes {
   rowBytes(key: string): number;
-  measureKeys(key: string, rangeEnd: string): { readonly count: number; readonly bytes: number };
+  measureKeys(key: string, rangeEnd: string): KeysSize;
+}
+
+export interface LeaseSizes {
+  leaseOf(key: string): bigint;
+  measureKeys(id: bigint): KeysSize;
 }
 
 /** Memory of a tombstone beside its key. */
 const TOMBSTONE_BYTES = 60;
 
-export function deleteBytes({ key, rangeEnd }: DeleteRangeRequest, store: StoredSizes): number {
-  if (rangeEnd === '') return 0;
-  const { count, bytes } = store.measureKeys(key, rangeEnd);
+function tombstoneBytes({ count, bytes }: KeysSize): number {
   return bytes + count * TOMBSTONE_BYTES;
+}
+
+export function deleteBytes({ key, rangeEnd }: DeleteRangeRequest, store: StoredSizes): number {
+  return rangeEnd === '' ? 0 : tombstoneBytes(store.measureKeys(key, rangeEnd));
+}
+
+/**
+ * The end of a lease deletes all its keys in one entry, and cannot be refused. So a put that adds a key to a lease answers for it.
+ * @returns the bytes that the end of that lease would write before this put; 0 if the put adds no key to a lease
+ */
+export function leaseEndBytes({ key, lease }: PutRequest, leases: LeaseSizes): number {
+  return lease === 0n || leases.leaseOf(key) === lease ? 0 : tombstoneBytes(leases.measureKeys(lease));
+}
+
+/** Returns the largest `leaseEndBytes` of the puts in both branches. */
+export function txnLeaseEndBytes({ success, failure }: TxnRequest, leases: LeaseSizes): number {
+  return Math.max(branchLeaseEndBytes(success, leases), branchLeaseEndBytes(failure, leases));
+}
+
+function branchLeaseEndBytes(ops: readonly RequestOp[], leases: LeaseSizes): number {
+  let bytes = 0;
+  for (const { kind, request } of ops) {
+    if (kind === OpKind.TXN) bytes = Math.max(bytes, txnLeaseEndBytes(request, leases));
+    else if (kind === OpKind.PUT) bytes = Math.max(bytes, leaseEndBytes(request, leases));
+  }
+  return bytes;
 }
 
 /** Counts the deletes, and the values that puts with ignore_value write again, in the more expensive branch. */
