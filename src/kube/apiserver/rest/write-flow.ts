@@ -241,5 +241,7 @@ function isNewGeneration(kind: Kind, object: KubeObject, old: KubeObject): boole
   const differ = (field: 'labels' | 'annotations') =>
     !equalJson(object.metadata[field] ?? {}, old.metadata[field] ?? {});
   if (specChanged(object, old)) return true;
+  // Without its subresource, the status of a custom resource is a field like any other.
+  if (!kind.hasStatus && !equalJson(object.status, old.status)) return true;
   return (kind.countsAnnotations === true && differ('annotations')) || (kind.countsLabels === true && differ('labels'));
 }

@@ -179,6 +179,7 @@ describe('custom resources in a running server', () => {
     });
     const merged = { type: 'merge', body: { status: { replicas: 2 } }, force: false } as const;
     const next = await served()!.patch({ ...context, fieldManager: 'other' }, 'd', 'a', merged, '');
+    expect(next.object.metadata.generation).toBe(2);
     expect(next.object.metadata.managedFields!.map((e) => [e.manager, e.fieldsV1])).toEqual([
       ['test', { 'f:spec': { 'f:cidr': {} } }],
       ['other', { 'f:status': { 'f:replicas': {} } }],
