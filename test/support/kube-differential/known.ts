@@ -132,8 +132,9 @@ export const KNOWN: readonly Known[] = [
     reason: 'kube-apiserver marks a pod for deletion even if it removes the pod at once. Keel writes only once.',
   },
   {
-    line: /^Sequence \d+ pods \w: delete.*=> reviews: repeated by the judge/,
-    reason: 'kube-apiserver asks its webhooks about each of these two writes.',
+    line: /^Sequence .*=> reviews: repeated by the judge without a change/,
+    reason:
+      'kube-apiserver asks again after that mark, after a stale read from its cache, and after some patches that change nothing.',
   },
   {
     line: /^Sequence .* delete the collection => object: .metadata.continue is absent, not ""$/,

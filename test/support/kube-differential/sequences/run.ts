@@ -60,6 +60,19 @@ const compareBare = (theirs: Answer, ours: Answer) => compare(withoutManagers(th
 
 const titlesOf = (items: Loose[]) => new Set(items.map(({ title }) => title));
 
+/** Whether a webhook is asked again about the same stored object, because another one has changed what is written. */
+function hasReinvocation(reviews: Loose[]): boolean {
+  return reviews.some((review, i) => {
+    const { object, oldObject } = reviews.slice(0, i).findLast(({ title }) => title === review.title) ?? review;
+    return (
+      isDeepStrictEqual(oldObject, review.oldObject) && !isDeepStrictEqual(patchable(object), patchable(review.object))
+    );
+  });
+}
+
+/** Parts of an object that the recording webhooks change. */
+const patchable = (object: Loose) => [object?.metadata?.annotations, object?.spec, object?.status];
+
 /** Compares two lists, first by the titles of their items. The order counts only among items of one subject. */
 function compareLists(
   what: string,
@@ -73,7 +86,8 @@ function compareLists(
   const [theirTitles, ourTitles] = [theirs, ours].map((list) => list.map(({ title }) => title).join(', ') || 'none');
   const isRepeated =
     what === 'review' && theirs.length > ours.length && isDeepStrictEqual(titlesOf(theirs), titlesOf(ours));
-  if (isRepeated) return [`reviews: repeated by the judge: ${theirTitles}`];
+  if (isRepeated && hasReinvocation(theirs) === hasReinvocation(ours))
+    return [`reviews: repeated by the judge without a change: ${theirTitles}`];
   if (theirTitles !== ourTitles) return [`${what}s: ${ourTitles} instead of ${theirTitles}`];
   return theirs.flatMap(({ title, ...parts }, i) =>
     Object.keys(parts).flatMap((part) =>
