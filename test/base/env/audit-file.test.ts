@@ -66,7 +66,8 @@ describe('the file of the audit log', needsSystem('posix'), () => {
     for (let i = 0; i < 20; i++) file.write('x'.repeat(1 << 20));
     expect(file.lostLines).toBe(3);
     fs.rmdirSync(path);
-    await expect.poll(() => log.length, LONG).toBe(4);
+    // There is room for another line only when the lines that waited have been written.
+    await expect.poll(() => read().endsWith('{"lost":3}\n'), LONG).toBe(true);
     file.write('last');
     await file.close();
     const lines = read().split('\n');
