@@ -106,7 +106,7 @@ class Rebuild {
       for (const record of records) if (cut.takes(record, at)) at = yield* this.#apply(record);
       this.#events.onProgress('log', at.index - log.start, Math.max(at.index, index) - log.start);
     }
-    cut.checkRecords(at);
+    cut.checkRecords(at, log.end.index);
     // The very time at which a range ends stands for its last state.
     if (cut.isSettled(log.end.index) || (at.index >= index && at.time === time)) return at;
     if (log.end.index < (newest as BackupFile).index) yield* this.#giveUp();

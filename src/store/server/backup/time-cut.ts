@@ -37,7 +37,7 @@ export class TimeCut {
   readonly #time: number;
   #previous: BackupFile | null = null;
   /** The first file that certainly ends after the time, and the revision before it. */
-  #after: { readonly index: number; readonly revisionBefore: number } | null = null;
+  #after: { readonly index: number; readonly revision: number; readonly revisionBefore: number } | null = null;
   /** Revision of the first file after `before`. */
   #revisionNext: number | null = null;
   /** The highest lower bound of the records so far. */
@@ -57,7 +57,7 @@ export class TimeCut {
       this.#revisionNext = null;
     } else if (file.index > (this.before?.index ?? 0)) this.#revisionNext ??= file.revision;
     if (earliestOf(file) > this.#time + PRECISION_MS) {
-      this.#after ??= { index: file.index, revisionBefore: (this.#previous ?? file).revision };
+      this.#after ??= { index: file.index, revision: file.revision, revisionBefore: (this.#previous ?? file).revision };
     }
     if (file.index > (this.#previous?.index ?? 0)) this.#previous = file;
   }
@@ -86,11 +86,16 @@ export class TimeCut {
     return this.#isCut && this.#floor > this.#time && index >= (this.before as BackupFile).index;
   }
 
-  /** @throws Error if writes after the state may be before the time as well */
-  checkRecords(at: Mark): void {
+  /**
+   * @param index of the last record that was seen
+   * @throws Error if writes after the state may be before the time as well
+   */
+  checkRecords(at: Mark, index: number): void {
     if (this.#doubt === null) return;
+    // If the records end at a gap, the writes in the gap and after it may be before the time too.
+    const last = this.isSettled(index) ? 0 : (this.#after ?? (this.#previous as BackupFile)).revision;
     const why = 'they were uploaded after a restart or an outage, or the clocks did not agree';
-    throw this.#undecided(at.revision, this.#doubt, why);
+    throw this.#undecided(at.revision, Math.max(this.#doubt, last), why);
   }
 
   #undecided(first: number, last: number, why: string): Error {

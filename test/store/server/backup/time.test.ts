@@ -64,6 +64,22 @@ test('a follower that applies a write late does not give it that late time', () 
   expect(() => world.export({ time })).toThrow('is between revision 2 and revision 3');
 });
 
+test('the revisions in doubt include those of a gap that follows them', () => {
+  const world = new World({ tuning: { maxCommittedBytesPerReady: 1, backupTailBytes: 2000 } }).start();
+  putAndWait(world, 'a');
+  const { leader } = world;
+  const [late, other] = world.cluster.nodes.filter((node) => node !== leader);
+  for (const { name } of [leader, other!]) world.trouble('fails', name);
+  late!.pause();
+  for (let i = 0; i < 20; i++) world.put(`k${i}`);
+  const time = putAndWait(world, 'b');
+  late!.resume();
+  world.until(() => world.has(23));
+  putAndWait(world, 'c');
+  expect(world.ranges()).toHaveLength(2);
+  expect(() => world.export({ time })).toThrow('is between revision 2 and revision 24');
+});
+
 describe.each([-YEAR, -60_000, 60_000, YEAR])('a clock that is wrong by %d ms', (offsetMs) => {
   test('is outvoted by the clocks of the peers and the destination', () => {
     const world = new World();
