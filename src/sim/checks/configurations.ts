@@ -31,7 +31,8 @@ export class Configurations {
     if (!this.#removed.has(id)) {
       switch (change.type) {
         case ConfChangeType.REMOVE_NODE:
-          if (this.#members.delete(id)) this.#removed.add(id);
+          // Where etcd would panic, the last voter stays.
+          if (before.some((voter) => voter !== id) && this.#members.delete(id)) this.#removed.add(id);
           break;
         case ConfChangeType.UPDATE_NODE:
           if (known !== undefined && !taken) this.#members.set(id, { ...known, url });

@@ -82,7 +82,11 @@ export class Membership {
         if (known === undefined) return refusal('ERR_MEMBER_NOT_FOUND');
         return known.isLearner ? null : refusal('ERR_MEMBER_NOT_LEARNER');
       case 'remove':
-        return known === undefined ? refusal('ERR_MEMBER_NOT_FOUND') : null;
+        if (known === undefined) return refusal('ERR_MEMBER_NOT_FOUND');
+        // A cluster without a voter could never commit again, not even the promotion of a learner.
+        return this.all().some((other) => other !== known && !other.isLearner)
+          ? null
+          : refusal('ERR_NOT_ENOUGH_STARTED');
       case 'update':
         if (known === undefined) return refusal('ERR_MEMBER_NOT_FOUND');
         return this.#urlInUse(change) ? refusal('ERR_PEER_URL_EXIST') : null;

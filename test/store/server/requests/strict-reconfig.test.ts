@@ -25,6 +25,21 @@ function outcome(ends: string[], next: () => void = () => {}): Completion<never>
   };
 }
 
+test('the last voter is not removed, even without the strict check', () => {
+  const it = new DiskLab({ seed: 1, size: 1, config: { strictReconfigCheck: false } });
+  it.start();
+  const leader = it.leader as SimNode;
+  const { memberId } = leader.member!;
+  const ends: string[] = [];
+  const remove = () => leader.member!.memberRemove(memberId, CTX, outcome(ends));
+  const add = { peerUrls: ['http://127.0.0.1:9'], isLearner: true };
+  leader.enter((member) => member.memberAdd(add, CTX, outcome(ends, remove)));
+  it.cluster.run(20_000);
+  expect(ends).toEqual(['done', 'ERR_NOT_ENOUGH_STARTED']);
+  it.load(500);
+  expect(it.acked.size).toBeGreaterThan(0);
+});
+
 test('a lagging member cannot remove a voter that the quorum needs since the last change', () => {
   const { it, leader, other } = pair();
   const { memberId } = leader.member!;
