@@ -186,10 +186,12 @@ class Bounds {
     return this.fixedMs + 2 * this.#backlogMs + 1.5 * this.writtenMs;
   }
 
-  /** Time for entries by the bandwidth, and by the appends that may be in flight. */
+  /** Time for entries by the bandwidth, and by the appends and the bytes that may be in flight. */
   #transferMs(bytes: number, entries: number): number {
-    const { maxAppendBytes, maxInflightMessages } = this.#tuning;
+    const { maxAppendBytes, maxInflightMessages, peerPendingBytesMax } = this.#tuning;
     const appends = Math.max(0, Math.min(entries, (2 * bytes) / maxAppendBytes));
-    return bytes / this.#bytesPerMs + (appends / maxInflightMessages) * this.#roundTripMs;
+    // A full send queue drops appends, and the leader needs a second round trip to find out where to go on.
+    const roundTrips = appends / maxInflightMessages + (2 * bytes) / peerPendingBytesMax;
+    return bytes / this.#bytesPerMs + roundTrips * this.#roundTripMs;
   }
 }
