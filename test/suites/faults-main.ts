@@ -107,7 +107,7 @@ async function checkHelpers(options: Options): Promise<Outcome> {
   print(`\nThe smallest run that fails in this way:\n${describe(finding)}`);
   const { promise } = finding.violation;
   if (promise === UNEXPECTED) return { broken: "a run of the client's helpers ends with an unexpected error" };
-  return { broken: `a run breaks the promise ${promise} of docs/store/client.md` };
+  return { broken: `a run breaks the promise ${promise} of docs/internals/client-promises.md` };
 }
 
 async function main(): Promise<number> {

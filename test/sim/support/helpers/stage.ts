@@ -38,7 +38,7 @@ export interface Stage {
   actor(name: string, user: string | null): Actor;
 }
 
-/** A broken promise of docs/store/client.md. */
+/** A broken promise of docs/internals/client-promises.md. */
 export class Violation extends Error {
   readonly promise: string;
 
