@@ -97,7 +97,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     name: 'backup-export-guesses-time',
     breaks: 'an export at a time leaves out the writes whose time is in doubt, and does not say so',
     settings: OFTEN,
-    edits: edit('export', 'cut.checkRecords(at);', ''),
+    edits: edit('export', 'cut.checkRecords(at, log.end.index);', ''),
   },
   {
     name: 'backup-copied-files-share-history',
