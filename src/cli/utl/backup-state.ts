@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isoTime } from '../../base/util/iso-time.js';
-import type { Catalog, Mark, Target } from '../../store/embed/offline.js';
+import type { Catalog, HistoryMark, Target } from '../../store/embed/offline.js';
 import { Replica, rebuild } from '../../store/embed/offline.js';
 import type { Context } from '../ctl/context.js';
 import { badArgs, Exit, Fail } from '../ctl/fail.js';
@@ -48,7 +48,7 @@ export interface StateJob {
 export async function withState(
   { env, url, archive, catalogs }: OpenBackup,
   { io, target, folder, interrupted }: StateJob,
-  work: (replica: Replica, mark: Mark, dir: string) => Promise<void>,
+  work: (replica: Replica, mark: HistoryMark, dir: string) => Promise<void>,
 ): Promise<void> {
   if (catalogs.length > 1) {
     throw new Fail(

@@ -6,7 +6,7 @@ import { makeRangeRequest } from '../../base/wire/index.js';
 import { AuthStore } from '../../store/auth/index.js';
 import type { LeaseRow } from '../../store/lease/index.js';
 import { readLeases } from '../../store/lease/index.js';
-import type { Catalog, Mark, Target, Task } from '../../store/server/backup/index.js';
+import type { Catalog, HistoryMark, Target, Task } from '../../store/server/backup/index.js';
 import { Replica, rebuild, runTask } from '../../store/server/backup/index.js';
 import { memberDefaults } from '../../store/server/index.js';
 import { loadAuth } from '../../store/server/state/load.js';
@@ -34,7 +34,7 @@ export function runTool<T>(cluster: SimCluster, rng: Rng, make: (store: ObjectSt
 
 /** What an export holds. */
 export interface Exported {
-  readonly mark: Mark;
+  readonly mark: HistoryMark;
   readonly compactRevision: number;
   readonly kvs: readonly Kv[];
   /** The keys at the oldest revision that it can read. */

@@ -3,7 +3,7 @@ import type { ResolvedConfig } from './config.js';
 import { Entry, EntryType } from './entry.js';
 import { RaftLog } from './log.js';
 import { Message, MessageKind } from './message.js';
-import { Reads } from './reads.js';
+import { ReadRounds } from './reads.js';
 import { ProgressState } from './status.js';
 import { Tracker } from './tracker.js';
 import type { NodeId, OlderLog, ReadState } from './types.js';
@@ -21,7 +21,7 @@ export class Core {
   readonly trace: ((text: string) => void) | null;
   readonly log: RaftLog;
   readonly tracker: Tracker;
-  readonly reads = new Reads();
+  readonly reads = new ReadRounds();
   olderLog: OlderLog | null = null;
 
   // Durable, with log.committed: the hard state.

@@ -19,7 +19,7 @@ const READS_MAX = 16_384;
  * whose number only grows. Each heartbeat carries the newest round, so its response confirms all reads up to that round
  * and none that arrived later, however late the response is.
  */
-export class Reads {
+export class ReadRounds {
   /** Last round sent. Never reset: responses from an earlier term must not count in a later one. */
   round = 0;
   readonly #pending = new RingBuffer<PendingRead>(16);

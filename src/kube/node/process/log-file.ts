@@ -26,7 +26,7 @@ export interface LogFileOptions {
   readonly keepBytes?: number;
 }
 
-interface Mark {
+interface TimeMark {
   readonly from: number;
   /** Exclusive. */
   readonly to: number;
@@ -52,7 +52,7 @@ const NEWLINE = 10;
 export class LogFile {
   readonly path: string;
   readonly #options: LogFileOptions;
-  #marks: Mark[];
+  #marks: TimeMark[];
   /** Offset of the first byte that is kept. Everything before it is a hole, or will be soon. */
   #floor: number;
   #size = 0;
@@ -136,7 +136,7 @@ export class LogFile {
     // The log may grow during the search for the first line.
     const size = this.#size;
     const first = this.#marks.findIndex((mark) => mark.at >= since);
-    let start = first < 0 ? this.#size : (this.#marks[first] as Mark).from;
+    let start = first < 0 ? this.#size : (this.#marks[first] as TimeMark).from;
     if (start > 0) start = await this.#lineFrom(start);
     if (tailLines !== undefined) start = Math.max(start, await this.#tail(tailLines, size));
     let parts: Buffer[] = [];
@@ -231,7 +231,7 @@ export class LogFile {
     let [low, high] = [0, this.#marks.length - 1];
     while (low < high) {
       const middle = (low + high + 1) >> 1;
-      if ((this.#marks[middle] as Mark).from <= place) low = middle;
+      if ((this.#marks[middle] as TimeMark).from <= place) low = middle;
       else high = middle - 1;
     }
     return this.#marks[low]?.at ?? this.#options.now();
@@ -250,7 +250,7 @@ export class LogFile {
   #cut(): void {
     const { keepBytes = KEEP_BYTES } = this.#options;
     if (this.#cutting || (this.#size - this.#floor <= 2 * keepBytes && this.#marks.length <= MARKS_MAX)) return;
-    const half = this.#marks[this.#marks.length >> 1] as Mark;
+    const half = this.#marks[this.#marks.length >> 1] as TimeMark;
     const to = Math.max(this.#size - keepBytes, this.#marks.length > MARKS_MAX ? half.from : 0);
     const hole = to - (to % BLOCK);
     this.#cutting = true;
@@ -312,11 +312,11 @@ export function lastOf(path: string, bytes: number): Buffer {
   return buffer.subarray(0, length);
 }
 
-function textOf({ from, to, at }: Mark): string {
+function textOf({ from, to, at }: TimeMark): string {
   return `${from} ${to} ${at}\n`;
 }
 
-function marksOf(path: string): Mark[] {
+function marksOf(path: string): TimeMark[] {
   try {
     const lines = readFileSync(path, 'utf8').split('\n').slice(0, -1);
     // After a power failure the file may hold anything.

@@ -1,5 +1,5 @@
 /** Next part of a body. */
-export type Piece =
+export type BodyPiece =
   | { readonly kind: 'value'; readonly bytes: Buffer }
   /** The value is incomplete so far. */
   | { readonly kind: 'more' }
@@ -37,8 +37,8 @@ const Inside = { ARRAY: 0, KEY: 1, VALUE: 2 } as const;
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
-const MORE: Piece = { kind: 'more' };
-const END: Piece = { kind: 'end' };
+const MORE: BodyPiece = { kind: 'more' };
+const END: BodyPiece = { kind: 'end' };
 
 /**
  * Splits a body into consecutive JSON values, however it is split into chunks. Reports invalid JSON at the same byte
@@ -56,7 +56,7 @@ export class JsonSplitter {
   #literal = '';
   #expected = 0;
   #ended = false;
-  #error: Piece | null = null;
+  #error: BodyPiece | null = null;
 
   push(chunk: Buffer): void {
     this.#drop(this.#start < 0 ? this.#at : this.#start);
@@ -84,7 +84,7 @@ export class JsonSplitter {
     return this.#bytes.length - (this.#start < 0 ? this.#at : this.#start);
   }
 
-  next(): Piece {
+  next(): BodyPiece {
     if (this.#error !== null) return this.#error;
     const bytes = this.#bytes;
     while (this.#at < bytes.length) {
@@ -101,14 +101,14 @@ export class JsonSplitter {
     return this.#inside.length === 0 && isNumberEnd(this.#state) ? this.#value() : this.#fail('unexpected EOF');
   }
 
-  #value(): Piece {
+  #value(): BodyPiece {
     const bytes = this.#bytes.subarray(this.#start, this.#at);
     this.#start = -1;
     this.#state = State.BEGIN;
     return { kind: 'value', bytes };
   }
 
-  #fail(text: string): Piece {
+  #fail(text: string): BodyPiece {
     this.#error = { kind: 'error', text };
     return this.#error;
   }

@@ -12,7 +12,7 @@ import type { BackupMetrics } from '../metrics.js';
 import type { MemberParts } from '../replication/parts.js';
 import { isAges } from './ages.js';
 import { Clocks } from './clocks.js';
-import type { Reads } from './commit-floor.js';
+import type { ReadBarrier } from './commit-floor.js';
 import { CommitFloor } from './commit-floor.js';
 import { isHistory } from './history.js';
 import { Lag } from './lag.js';
@@ -26,7 +26,7 @@ import { Writer } from './writer.js';
 
 export interface BackupParts
   extends Pick<MemberParts, 'env' | 'config' | 'clusterId' | 'raft' | 'hub' | 'backend' | 'mvcc'> {
-  readonly reads: Reads;
+  readonly reads: ReadBarrier;
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/util/env.js';
-import type { Bounds, Mark } from './layout.js';
+import type { Bounds, HistoryMark } from './layout.js';
 import type { Moment } from './tail.js';
 import { PRECISION_MS } from './time-cut.js';
 
@@ -80,7 +80,7 @@ export class Clocks {
     return { earliest: Math.max(0, Math.floor(notBefore + low)), time: Math.max(0, Math.round(appliedAt + high)) };
   }
 
-  mark(moment: Moment): Mark {
+  mark(moment: Moment): HistoryMark {
     const { index, revision, link } = moment;
     return { index, revision, link, ...this.bounds(moment) };
   }

@@ -2,7 +2,7 @@ import type { Env, TimerHandle } from '../../../base/util/env.js';
 import type { Entry, Raft } from '../../raft/index.js';
 import type { Refused } from '../api.js';
 
-export interface Reads {
+export interface ReadBarrier {
   /** Calls `go` when this member has applied all that was committed at the time of the call. */
   whenCurrent(refused: Refused, go: () => void): void;
 }
@@ -16,14 +16,14 @@ const READ_EVERY_MS = 1000;
 export class CommitFloor {
   readonly #env: Env;
   readonly #raft: Raft;
-  readonly #reads: Reads;
+  readonly #reads: ReadBarrier;
   #timer: TimerHandle = null;
   /** Start of the last round of ReadIndex whose entries are all applied. */
   #currentAt = Number.NEGATIVE_INFINITY;
   /** Last time at which this member, as a leader, had no entry of its own that is not applied. */
   #idleAt: number;
 
-  constructor(env: Env, raft: Raft, reads: Reads) {
+  constructor(env: Env, raft: Raft, reads: ReadBarrier) {
     this.#env = env;
     this.#raft = raft;
     this.#reads = reads;

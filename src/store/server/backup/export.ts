@@ -5,7 +5,7 @@ import type { Catalog } from './catalog.js';
 import { readCatalog, visitFiles } from './catalog.js';
 import type { Archive } from './file-bytes.js';
 import { gather, plainBytes, storedBytes } from './file-bytes.js';
-import type { BackupFile, Mark } from './layout.js';
+import type { BackupFile, HistoryMark } from './layout.js';
 import { continues, DamagedFile, linkOf } from './layout.js';
 import { LogListing } from './listing.js';
 import type { LogRecord } from './log-file.js';
@@ -36,7 +36,7 @@ export function rebuild(
   catalog: Catalog,
   target: Target,
   events: RebuildEvents,
-): Task<Mark> {
+): Task<HistoryMark> {
   const job = new Rebuild(replica, archive, catalog, events);
   if (target === 'newest') return job.toNewest();
   return 'revision' in target ? job.toRevision(target.revision) : job.toTime(target.time);
@@ -59,9 +59,9 @@ class Rebuild {
     this.#events = events;
   }
 
-  *toNewest(): Task<Mark> {
+  *toNewest(): Task<HistoryMark> {
     const { index } = this.#catalog.newest as BackupFile;
-    let at: Mark = yield* this.#load(this.#catalog.snapshots.toReversed(), (end) => end.index >= index);
+    let at: HistoryMark = yield* this.#load(this.#catalog.snapshots.toReversed(), (end) => end.index >= index);
     const log = this.#logAfter(at);
     while (at.index < index) {
       for (const record of (yield* log.next()) ?? (yield* this.#giveUp())) at = yield* this.#apply(record);
@@ -70,7 +70,7 @@ class Rebuild {
     return at;
   }
 
-  *toRevision(revision: number): Task<Mark> {
+  *toRevision(revision: number): Task<HistoryMark> {
     this.#what = `revision ${revision}`;
     const { snapshots } = this.#catalog;
     // A snapshot with that very revision may have later changes of users, leases or the history, so it is the last choice.
@@ -78,7 +78,7 @@ class Rebuild {
       ...snapshots.filter((file) => file.revision < revision).reverse(),
       ...snapshots.filter((file) => file.revision === revision),
     ];
-    let at: Mark = yield* this.#load(candidates, (end) => end.revision >= revision);
+    let at: HistoryMark = yield* this.#load(candidates, (end) => end.revision >= revision);
     const first = at.revision;
     const log = this.#logAfter(at);
     while (at.revision < revision) {
@@ -90,7 +90,7 @@ class Rebuild {
     return at;
   }
 
-  *toTime(time: number): Task<Mark> {
+  *toTime(time: number): Task<HistoryMark> {
     this.#what = `the state at ${isoTime(time)}`;
     const { history, snapshots, newest } = this.#catalog;
     const cut = new TimeCut(time);
@@ -98,7 +98,7 @@ class Rebuild {
     cut.checkNames();
     const { index } = cut.before ?? (yield* this.#giveUp());
     const candidates = snapshots.filter((file) => file.index <= index).reverse();
-    let at: Mark = yield* this.#load(candidates, (end) => end.index >= index);
+    let at: HistoryMark = yield* this.#load(candidates, (end) => end.index >= index);
     const log = this.#logAfter(at);
     while (!cut.isSettled(log.end.index)) {
       const records = yield* log.next();
@@ -141,7 +141,7 @@ class Rebuild {
     return yield* this.#giveUp();
   }
 
-  #logAfter(start: Mark): LogChain {
+  #logAfter(start: HistoryMark): LogChain {
     return new LogChain(this.#archive, this.#catalog.history, start, (file, err) => this.#passOver(file, err));
   }
 
@@ -152,7 +152,7 @@ class Rebuild {
   }
 
   /** Applies the record, or as much of it as makes the revision `limit`. */
-  *#apply({ entries, revision, earliest, time }: LogRecord, limit = Number.POSITIVE_INFINITY): Task<Mark> {
+  *#apply({ entries, revision, earliest, time }: LogRecord, limit = Number.POSITIVE_INFINITY): Task<HistoryMark> {
     const replica = this.#replica;
     let count = 0;
     if (revision < limit) yield* replica.apply(entries.slice(0, (count = entries.length)));
@@ -186,12 +186,17 @@ class Rebuild {
 class LogChain {
   readonly start: number;
   /** The state after the records that were handed out. */
-  end: Mark;
+  end: HistoryMark;
   readonly #archive: Archive;
   readonly #reader: LogReader;
   readonly #passOver: (file: BackupFile, err: unknown) => void;
 
-  constructor(archive: Archive, history: string, start: Mark, passOver: (file: BackupFile, err: unknown) => void) {
+  constructor(
+    archive: Archive,
+    history: string,
+    start: HistoryMark,
+    passOver: (file: BackupFile, err: unknown) => void,
+  ) {
     this.start = start.index;
     this.end = start;
     this.#archive = archive;

@@ -8,7 +8,7 @@ import { exportSnapshot } from '../../storage/snapshot/index.js';
 import type { MemberConfig } from '../config.js';
 import type { Ages } from './ages.js';
 import type { Clocks } from './clocks.js';
-import type { Reads } from './commit-floor.js';
+import type { ReadBarrier } from './commit-floor.js';
 import { Inspector } from './inspector.js';
 import type { BackupFile } from './layout.js';
 import { linksDiffer, markOf, snapshotName } from './layout.js';
@@ -28,7 +28,7 @@ export interface KeeperParts {
   readonly tail: Tail;
   readonly clocks: Clocks;
   readonly ages: Ages;
-  readonly reads: Reads;
+  readonly reads: ReadBarrier;
   /** Called for each snapshot that this member has written and read back. */
   readonly onSnapshot: (snapshot: BackupFile) => void;
   /** Called after each round. @param foreign a file in this history's folder that another cluster has written */

@@ -25,7 +25,7 @@ export interface Bounds {
 }
 
 /** A point of a history: the state after the entry at `index`. The bounds are those of that entry. */
-export interface Mark extends Bounds {
+export interface HistoryMark extends Bounds {
   readonly index: number;
   readonly revision: number;
   /** `linkOf` the entry; 0 if it is not known. */
@@ -39,7 +39,7 @@ export interface Sum {
 }
 
 /** A snapshot at its mark, or a file of the log that ends at its mark. */
-export interface BackupFile extends Mark, StoredObject {
+export interface BackupFile extends HistoryMark, StoredObject {
   readonly layout: number;
   /** First entry of a file of the log; 0 for a snapshot. */
   readonly first: number;
@@ -73,7 +73,7 @@ export function linksDiffer(a: number, b: number): boolean {
   return a !== b && a !== 0 && b !== 0;
 }
 
-export function markOf({ index, revision, earliest, time, link }: Mark): Mark {
+export function markOf({ index, revision, earliest, time, link }: HistoryMark): HistoryMark {
   return { index, revision, earliest, time, link };
 }
 
@@ -97,12 +97,12 @@ function hex32(value: number): string {
   return value.toString(16).padStart(8, '0');
 }
 
-function markText({ index, revision, earliest, time, link }: Mark): string {
+function markText({ index, revision, earliest, time, link }: HistoryMark): string {
   return `${indexText(index)}-${revision}-${earliest}-${time}-${hex32(link)}`;
 }
 
 /** @param random keeps two snapshots of one state apart, whose bytes may differ */
-export function snapshotName(history: string, mark: Mark, random: string, isEncrypted: boolean): string {
+export function snapshotName(history: string, mark: HistoryMark, random: string, isEncrypted: boolean): string {
   return `${folderOf(history, 'snapshots')}${markText(mark)}-${random}.snap${isEncrypted ? '.age' : ''}`;
 }
 
@@ -117,7 +117,7 @@ export function sumName(snapshot: string, { size, crc }: Sum): string {
 
 export function logName(
   history: string,
-  file: Mark & Pick<BackupFile, 'first' | 'isResumed' | 'isEncrypted'>,
+  file: HistoryMark & Pick<BackupFile, 'first' | 'isResumed' | 'isEncrypted'>,
   { size, crc }: Sum,
 ): string {
   const ending = `${file.isResumed ? '.resumed' : ''}.log${file.isEncrypted ? '.age' : ''}`;

@@ -2,7 +2,7 @@ import { crc32c } from '../../../base/util/crc32c.js';
 import { putUint32 } from '../../../base/util/uint32.js';
 import { decodeEntry, entryWire } from '../../../base/wire/index.js';
 import type { Entry } from '../../raft/index.js';
-import type { BackupFile, Bounds, Mark } from './layout.js';
+import type { BackupFile, Bounds, HistoryMark } from './layout.js';
 import { DamagedFile, linkOf, linksDiffer } from './layout.js';
 
 /*
@@ -84,7 +84,7 @@ export function writeLogFile<R extends { readonly body: Buffer }>(
 export function decodeLogFile(
   file: BackupFile,
   bytes: Buffer,
-  after: Pick<Mark, 'index' | 'link'> | null,
+  after: Pick<HistoryMark, 'index' | 'link'> | null,
 ): LogRecord[] {
   const end = bytes.length - CRC_BYTES;
   if (end < HEAD_BYTES || crc32c(bytes.subarray(0, end)) >>> 0 !== bytes.readUInt32BE(end)) {

@@ -7,10 +7,10 @@ import type { Task } from '../../../base/util/task.js';
 import { runTask, wait } from '../../../base/util/task.js';
 import type { Clocks } from './clocks.js';
 import { gather, piecesOf } from './file-bytes.js';
-import type { BackupFile, Mark } from './layout.js';
+import type { BackupFile, HistoryMark } from './layout.js';
 import { logName, markOf } from './layout.js';
 import { logFileBytes, writeLogFile } from './log-file.js';
-import type { Piece, Tail } from './tail.js';
+import type { Tail, TailPiece } from './tail.js';
 
 /** How far a history is in the destination. The leader tells it to its followers, which may run Keel 0.3.0. */
 export interface Progress {
@@ -21,7 +21,7 @@ export interface Progress {
   /** The uploaded log is of no use before there is a snapshot at this index or later; -1 if it is of use. */
   readonly gapAt: number;
   /** The newest state that can be restored. */
-  readonly safe: Omit<Mark, 'earliest'> | null;
+  readonly safe: Omit<HistoryMark, 'earliest'> | null;
 }
 
 export function isProgress(value: unknown): value is Progress {
@@ -60,7 +60,7 @@ export class Shipper {
   readonly #parts: ShipperParts;
   readonly #history: string;
   /** End of the last file that this member has uploaded. */
-  #lastUploaded: Mark | null = null;
+  #lastUploaded: HistoryMark | null = null;
   /** Memory of the file in flight, which files of a like size use again. */
   #memory = Buffer.alloc(0);
   #dueAt = 0;
@@ -112,7 +112,7 @@ export class Shipper {
   }
 
   /** Notes a state that can be restored. It closes a gap before it. */
-  restorable(mark: Mark): void {
+  restorable(mark: HistoryMark): void {
     const own = this.#own;
     const safe = own.safe !== null && own.safe.index > mark.index ? own.safe : mark;
     if (mark.index < own.gapAt) return this.#set({ ...own, safe });
@@ -146,11 +146,11 @@ export class Shipper {
     });
   }
 
-  *#upload(pieces: readonly Piece[]): Task<void> {
+  *#upload(pieces: readonly TailPiece[]): Task<void> {
     const { env, clocks, store, recipients } = this.#parts;
     const { shipped, isResumed } = this.#own;
-    const { first, linkBefore } = pieces[0] as Piece;
-    const mark = clocks.mark(pieces.at(-1) as Piece);
+    const { first, linkBefore } = pieces[0] as TailPiece;
+    const mark = clocks.mark(pieces.at(-1) as TailPiece);
     assert(
       first <= shipped + 1 && shipped < mark.index,
       () => `backup: entries ${first} to ${mark.index} after ${shipped}`,
@@ -166,7 +166,7 @@ export class Shipper {
     this.#uploaded(mark, length);
   }
 
-  #uploaded(mark: Mark, bytes: number): void {
+  #uploaded(mark: HistoryMark, bytes: number): void {
     const own = this.#own;
     this.uploadedBytes += bytes;
     if (mark.index <= own.shipped) return;

@@ -19,7 +19,7 @@ export interface Moment {
 }
 
 /** Entries that were applied together, as a record of a log file. Its moment is that of the last entry. */
-export interface Piece extends Moment {
+export interface TailPiece extends Moment {
   readonly first: number;
   readonly linkBefore: number;
   /** Valid until the piece is dropped. */
@@ -46,7 +46,7 @@ export class Tail {
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #bytesMax: number;
-  readonly #pieces = new RingBuffer<Piece>();
+  readonly #pieces = new RingBuffer<TailPiece>();
   readonly #pages = new Pages();
   readonly #opened: Moment;
   /** Entries that an earlier process has applied, up to `#opened`. Kept until it is known how far the backup reaches. */
@@ -67,7 +67,7 @@ export class Tail {
     this.last = this.#opened;
   }
 
-  get oldest(): Piece | undefined {
+  get oldest(): TailPiece | undefined {
     return this.#pieces.peek();
   }
 
@@ -87,7 +87,7 @@ export class Tail {
     return { index, revision, link, notBefore, appliedAt: this.#clock.now(), wall: this.#clock.wall() };
   }
 
-  #piece(entries: readonly Entry[], moment: Moment, linkBefore: number): Piece {
+  #piece(entries: readonly Entry[], moment: Moment, linkBefore: number): TailPiece {
     const { index, revision, link, notBefore, appliedAt, wall } = moment;
     const length = bodyBytes(entries);
     const page = this.#pages.take(length);
@@ -110,11 +110,11 @@ export class Tail {
   }
 
   /** Returns the oldest pieces, as far as they follow each other, up to about `bytesMax`. */
-  take(bytesMax: number): Piece[] {
-    const taken: Piece[] = [];
+  take(bytesMax: number): TailPiece[] {
+    const taken: TailPiece[] = [];
     for (let bytes = 0; taken.length < this.#pieces.length && bytes < bytesMax; ) {
       const piece = this.#pieces.at(taken.length);
-      if (taken.length > 0 && piece.first !== (taken.at(-1) as Piece).index + 1) break;
+      if (taken.length > 0 && piece.first !== (taken.at(-1) as TailPiece).index + 1) break;
       taken.push(piece);
       bytes += piece.body.length + PIECE_BYTES;
     }

@@ -1,7 +1,7 @@
 import { isoTime } from '../../../base/util/iso-time.js';
 import { decodeInternalRequest, EntryType, InternalKind } from '../../../base/wire/index.js';
 import type { Entry } from '../../raft/index.js';
-import type { BackupFile, Bounds, Mark } from './layout.js';
+import type { BackupFile, Bounds, HistoryMark } from './layout.js';
 import type { LogRecord } from './log-file.js';
 
 /**
@@ -70,7 +70,7 @@ export class TimeCut {
   }
 
   /** Whether a record belongs to the state at the time. @param at the state before it */
-  takes(record: LogRecord, at: Mark): boolean {
+  takes(record: LogRecord, at: HistoryMark): boolean {
     const time = this.#time;
     const isBefore = record.time <= time || (record.entries.at(-1) as Entry).index <= (this.before as BackupFile).index;
     this.#floor = Math.max(this.#floor, earliestOf(record));
@@ -90,7 +90,7 @@ export class TimeCut {
    * @param index of the last record that was seen
    * @throws Error if writes after the state may be before the time as well
    */
-  checkRecords(at: Mark, index: number): void {
+  checkRecords(at: HistoryMark, index: number): void {
     if (this.#doubt === null) return;
     // If the records end at a gap, the writes in the gap and after it may be before the time too.
     const last = this.isSettled(index) ? 0 : (this.#after ?? (this.#previous as BackupFile)).revision;

@@ -36,7 +36,7 @@ import { LeaseLog } from '../requests/lease-log.js';
 import { PeerQuestions } from '../requests/peer-questions.js';
 import { Proposer } from '../requests/proposer.js';
 import { ReadTimes } from '../requests/read-times.js';
-import { Reads } from '../requests/reads.js';
+import { ReadRequests } from '../requests/reads.js';
 import { Reconfiguration } from '../requests/reconfiguration.js';
 import { Rejoins } from '../requests/rejoins.js';
 import { Applier } from '../state/applier.js';
@@ -75,7 +75,7 @@ export function makeMember(opened: MemberParts): Member {
   const deadlines = new Deadlines(env.clock, timeoutMs);
   const gate = new AuthGate(opened, deadlines);
   const limits = { ...tuning, maxRequestBytes: config.maxRequestBytes, requestTimeoutMs: timeoutMs, electionMs };
-  const reads = new Reads({ ...base, indexer, local: transfer }, limits);
+  const reads = new ReadRequests({ ...base, indexer, local: transfer }, limits);
   const agreement = new Agreement({ ...base, reads });
   const proposer = new Proposer(
     { ...base, ids, proposals, gate, agreement, reads },

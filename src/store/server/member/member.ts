@@ -51,7 +51,7 @@ import { checkPeerUrls } from '../requests/peer-urls.js';
 import type { Proposer } from '../requests/proposer.js';
 import { RangeRead, TxnRead } from '../requests/range-read.js';
 import { TimedRead } from '../requests/read-times.js';
-import type { Reads } from '../requests/reads.js';
+import type { ReadRequests } from '../requests/reads.js';
 import type { Reconfiguration } from '../requests/reconfiguration.js';
 import { deleteBytes, leaseEndBytes, txnBytes, txnLeaseEndBytes } from '../requests/write-size.js';
 import { AlarmAction } from '../state/alarms.js';
@@ -70,7 +70,7 @@ export interface MemberServices {
   readonly authCalls: AuthApi;
   readonly traffic: TrafficApi;
   readonly proposer: Proposer;
-  readonly reads: Reads;
+  readonly reads: ReadRequests;
   readonly deadlines: Deadlines;
   readonly calls: LeaderCalls;
   readonly leases: LeaseKeeper;
@@ -102,7 +102,7 @@ export class Member implements MemberApi, MemberEvents {
   readonly #services: MemberServices;
   readonly #gate: AuthGate;
   readonly #proposer: Proposer;
-  readonly #reads: Reads;
+  readonly #reads: ReadRequests;
 
   constructor(parts: MemberInside, services: MemberServices) {
     const { config } = parts;

@@ -3,11 +3,11 @@ import type { Completion } from '../api.js';
 import { refusal } from '../errors.js';
 import type { ClusterVersion } from '../state/cluster-version.js';
 import { DowngradeAction, downgradeRefusal } from '../state/downgrade.js';
-import type { Reads } from './reads.js';
+import type { ReadRequests } from './reads.js';
 
 export interface DowngradeParts {
   readonly clusterVersion: ClusterVersion;
-  readonly reads: Reads;
+  readonly reads: ReadRequests;
   /** maintenance/version-monitor.ts */
   readonly versions: {
     highest(): string | null;

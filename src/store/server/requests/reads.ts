@@ -20,7 +20,7 @@ export interface ReadsLimits {
 const EXPECTED_MS = 1000;
 
 /** Runs reads when they may see the local state. */
-export class Reads {
+export class ReadRequests {
   readonly #parts: ReadsParts;
   readonly #limits: ReadsLimits;
   #open = true;

@@ -9,12 +9,12 @@ import type { MemberParts } from '../replication/parts.js';
 import type { MembersAnswer, RejoinState } from '../replication/peer-request-shapes.js';
 import type { MemberRecord } from '../state/member-record.js';
 import { urlsKey } from './peer-urls.js';
-import type { Reads } from './reads.js';
+import type { ReadRequests } from './reads.js';
 import type { Reconfiguration } from './reconfiguration.js';
 
 export interface RejoinsParts extends MemberParts {
   readonly log: Logger;
-  readonly reads: Reads;
+  readonly reads: ReadRequests;
   readonly changes: Reconfiguration;
 }
 

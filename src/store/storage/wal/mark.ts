@@ -21,7 +21,7 @@ import type { HardState, Metadata } from '../../../base/wire/index.js';
  * Term and vote are those of the newest hard state. A change is written to both slots and synced before it counts as
  * saved: lost entries can be fetched from peers, a lost vote cannot.
  */
-export interface Mark {
+export interface SyncMark {
   readonly counter: number;
   readonly sequence: number;
   readonly offset: number;
@@ -93,7 +93,7 @@ export function encodeBoth(counter: number, ...rest: Tail<Parameters<typeof enco
 
 type Tail<T extends readonly unknown[]> = T extends readonly [unknown, ...infer R] ? R : never;
 
-export function decodeMark(buf: Buffer): Mark | null {
+export function decodeMark(buf: Buffer): SyncMark | null {
   if (buf.length < MARK_BYTES || !buf.subarray(0, 8).equals(MAGIC) || buf.readUInt32LE(8) !== VERSION) return null;
   if (crc32c(buf.subarray(0, CRC_AT)) !== buf.readUInt32LE(CRC_AT)) return null;
   return {
@@ -109,9 +109,9 @@ export function decodeMark(buf: Buffer): Mark | null {
 }
 
 /** Reads the newer valid slot; null if there is none. */
-export function readMark(disk: Disk, dir: string, path = markPath(dir)): Mark | null {
+export function readMark(disk: Disk, dir: string, path = markPath(dir)): SyncMark | null {
   if (disk.size(path) < 0) return null;
-  let newest: Mark | null = null;
+  let newest: SyncMark | null = null;
   for (const at of [0, SLOT_STRIDE]) {
     const mark = decodeMark(disk.read(path, at, MARK_BYTES));
     if (mark !== null && (newest === null || mark.counter > newest.counter)) newest = mark;

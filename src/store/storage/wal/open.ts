@@ -5,7 +5,7 @@ import { Metadata as MetadataCodec, WalRecordType } from '../../../base/wire/ind
 import { WalError } from './errors.js';
 import type { SegmentName } from './format.js';
 import { pathIn, segmentsAmong } from './format.js';
-import type { Mark } from './mark.js';
+import type { SyncMark } from './mark.js';
 import { readMark } from './mark.js';
 import { Replay } from './replay.js';
 import { SegmentReader } from './segment-reader.js';
@@ -25,7 +25,7 @@ export interface Found {
   /** All segments in the folder, oldest first; those before the first one read may have holes. */
   readonly segments: SegmentName[];
   /** The newest mark, or null. */
-  readonly mark: Mark | null;
+  readonly mark: SyncMark | null;
   /** Where the next record goes in the last segment, and the running CRC there. */
   readonly offset: number;
   readonly crc: number;
@@ -64,7 +64,7 @@ export function readLogWith(
   dir: string,
   from: WalPoint,
   keep: number,
-  mark: Mark | null,
+  mark: SyncMark | null,
   keepBytes?: number,
 ): Found {
   const segments = segmentsAmong(disk.list(dir));
@@ -118,7 +118,7 @@ export function readOwner(disk: Disk, dir: string): Metadata | null {
 }
 
 /** Finds the last segment that begins at or before `from`. No later segment may be missing. */
-function startAt(dir: string, segments: SegmentName[], from: WalPoint, mark: Mark | null): number {
+function startAt(dir: string, segments: SegmentName[], from: WalPoint, mark: SyncMark | null): number {
   const last = segments[segments.length - 1];
   if (last === undefined) throw new WalError('ERR_WAL_MISSING', 'there is no log', dir);
   if (mark !== null && mark.sequence > last.sequence) {
@@ -166,7 +166,7 @@ export const CRC_MISMATCH = 'CRC mismatch';
 export class LogReader {
   readonly #disk: Disk;
   readonly #dir: string;
-  readonly #mark: Mark | null;
+  readonly #mark: SyncMark | null;
   readonly #records: Pick<Replay, 'add'>;
   crc = 0;
   /** True after the first segment: the next one's Crc record must continue the chain. */
@@ -174,7 +174,7 @@ export class LogReader {
   metadata: Metadata | null = null;
   metadataBytes: Buffer | null = null;
 
-  constructor(disk: Disk, dir: string, mark: Mark | null, records: Pick<Replay, 'add'>) {
+  constructor(disk: Disk, dir: string, mark: SyncMark | null, records: Pick<Replay, 'add'>) {
     this.#disk = disk;
     this.#dir = dir;
     this.#mark = mark;
@@ -244,7 +244,7 @@ export class LogReader {
   /**
    * Compares the running CRC with the mark's. A mark inside a frame fails later, when the end of the log is checked.
    */
-  #atMark(reader: SegmentReader, mark: Mark): void {
+  #atMark(reader: SegmentReader, mark: SyncMark): void {
     if (reader.offset === mark.offset && this.crc !== mark.crc) {
       throw rot(reader, `the running CRC is ${this.crc}, and it was ${mark.crc} when this had been synced`);
     }
