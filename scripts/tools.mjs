@@ -5,7 +5,16 @@
  *   --system  also installs the missing SYSTEM_PACKAGES with apt-get, outside the cache; needs root
  */
 import { execFile } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { npmCommand, root, say } from './ensure.mjs';
@@ -191,7 +200,11 @@ async function unpackDebian(dir, suite, packages, folders) {
   await run('apt-get', ['-qq', ...options, 'download', ...packages], work);
   for (const file of readdirSync(work)) if (file.endsWith('.deb')) await run('dpkg', ['-x', file, '.'], work);
   const found = folders.map((folder) => join(work, folder)).filter(existsSync);
-  for (const folder of found) cpSync(folder, join(dir, 'bin'), { recursive: true, dereference: true });
+  mkdirSync(join(dir, 'bin'), { recursive: true });
+  // Two folders may have the same name, once as a link. The cpSync of Node 24 fails on that.
+  for (const folder of found) {
+    for (const name of readdirSync(folder)) copyFileSync(join(folder, name), join(dir, 'bin', name));
+  }
   rmSync(work, { recursive: true });
 }
 
