@@ -1,6 +1,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { decodeTimeout } from '../../../src/base/h2/grpc/timeout.js';
+import { until } from '../../support/until.js';
 import type { TestClient } from './support/dial.js';
 import { TestServer } from './support/dial.js';
 import { call, data, E, F, headers, message, request, reset, T, u32 } from './support/wire.js';
@@ -16,12 +17,11 @@ const STREAM = { ':path': '/t.T/Stream' };
 const ECHO_STREAM = { ':path': '/t.T/EchoStream' };
 
 /** zlib works on another thread. */
-async function until(condition: () => boolean): Promise<void> {
-  for (let i = 0; i < 5000 && !condition(); i++) {
-    await new Promise((done) => setTimeout(done, 2));
+function untilEnded(id: number): Promise<void> {
+  return until(() => {
     server.time.settle();
-  }
-  expect(condition()).toBe(true);
+    return client.ended(id);
+  }, `the end of stream ${id}`);
 }
 
 describe('gRPC answers', () => {
@@ -328,7 +328,7 @@ describe('gzip messages', () => {
 
   test('work in a unary call and its answer', async () => {
     client.send(headers(1, request(GZIP)), data(1, packed('squeezed'), true));
-    await until(() => client.ended(1));
+    await untilEnded(1);
     expect(server.calls).toEqual(['squeezed']);
     expect(unpack(client.body(1))).toEqual(['squeezed']);
     expect(client.body(1)[0]).toBe(1);
@@ -338,7 +338,7 @@ describe('gzip messages', () => {
 
   test('may be mixed with plain ones', async () => {
     client.send(call(1, 'plain', GZIP));
-    await until(() => client.ended(1));
+    await untilEnded(1);
     expect(unpack(client.body(1))).toEqual(['plain']);
   });
 
@@ -346,7 +346,7 @@ describe('gzip messages', () => {
     client.send(headers(1, request({ ...ECHO_STREAM, ...GZIP })));
     const texts = Array.from({ length: 20 }, (_, i) => `${i}`.repeat(i % 3 === 0 ? 300 : 3));
     client.send(data(1, Buffer.concat(texts.map((text, i) => (i % 2 === 0 ? packed(text) : message(text)))), true));
-    await until(() => client.ended(1));
+    await untilEnded(1);
     expect(server.streams[0]!.messages).toEqual(texts);
     expect(unpack(client.body(1))).toEqual(texts);
     expect(server.streams[0]!.events).toEqual(['half-close', 'close']);
@@ -369,10 +369,10 @@ describe('gzip messages', () => {
     ],
   ])('are refused if invalid: %s', async (_, bytes, code, text) => {
     client.send(headers(1, request(GZIP)), data(1, message(bytes, 1), true));
-    await until(() => client.ended(1));
+    await untilEnded(1);
     expect(client.answer(1)).toMatchObject({ code, message: text });
     client.send(headers(3, request({ ...ECHO_STREAM, ...GZIP })), data(3, message(bytes, 1)));
-    await until(() => client.ended(3));
+    await untilEnded(3);
     expect(client.answer(3)).toMatchObject({ code, message: text });
   });
 

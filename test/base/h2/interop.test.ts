@@ -12,6 +12,7 @@ import type { Handlers } from '../../../src/base/h2/index.js';
 import { H2Server, NodeSocket } from '../../../src/base/h2/index.js';
 import { REPO_ROOT } from '../../support/binaries.js';
 import { needs } from '../../support/tiers.js';
+import { until } from '../../support/until.js';
 import { message } from './support/wire.js';
 
 /** Tests with real clients and real sockets. */
@@ -228,9 +229,7 @@ test('clients that close in the middle of a message, or send nothing, do no harm
     await new Promise((done) => setTimeout(done, 20));
     socket.resetAndDestroy();
   }
-  const before = Date.now();
-  while (server.connectionCount > 4 && Date.now() - before < 2_000) await new Promise((done) => setTimeout(done, 10));
-  expect(server.connectionCount).toBeLessThanOrEqual(4);
+  await until(() => server.connectionCount <= 4, 'the server to close the broken connections');
 });
 
 test('h2load gets an answer to each of 5,000 calls on 10 connections', needs('h2load'), async () => {
