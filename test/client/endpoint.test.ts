@@ -6,7 +6,6 @@ import { KeelClient } from '../../src/client/index.js';
 import { TcpProxy } from '../../src/testing/tcp-proxy.js';
 import type { TestMember } from '../store/rpc/support/member.js';
 import { startTestMember } from '../store/rpc/support/member.js';
-import { awakeMs } from '../support/awake.js';
 import { needsSystem } from '../support/systems.js';
 
 test.each([
@@ -83,7 +82,7 @@ describe('connecting to a member', () => {
       socket.pipe(far).pipe(socket);
     });
     await new Promise<void>((done) => moved.listen(old, '127.0.0.2', done));
-    expect(await awakeMs(client.get('a'))).toBeLessThan(9000);
+    expect(`${(await client.get('a')).kvs[0]?.value}`).toBe('b');
     lookup.mockRestore();
     moved.close();
   });

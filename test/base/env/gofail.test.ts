@@ -3,11 +3,17 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Gofail } from '../../../src/base/env/gofail.js';
 import { FAILPOINTS, failpoint } from '../../../src/base/util/failpoints.js';
 
 const first = () => failpoint('afterCommit');
+/** Returns a function that lists the timeouts, in ms, with which this thread has blocked since. */
+function spyOnWaits(): () => number[] {
+  const wait = vi.spyOn(Atomics, 'wait');
+  onTestFinished(() => wait.mockRestore());
+  return () => wait.mock.calls.map(([, , , ms = Number.POSITIVE_INFINITY]) => ms);
+}
 const listing = (terms: Record<string, string>) => FAILPOINTS.map((name) => `${name}=${terms[name] ?? ''}\n`).join('');
 
 let gofail: Gofail;
@@ -103,6 +109,7 @@ describe('a failpoint that is hit', () => {
     const child = spawn(process.execPath, ['-e', script], { stdio: 'inherit' });
     const gone = new Promise((resolve) => child.once('exit', resolve));
     const slept: number[] = [];
+    const waits = spyOnWaits();
     for (const late = Date.now() + 20_000; slept.length < 5 || (answer() === '' && Date.now() < late); ) {
       gofail.enable('afterCommit', '1*sleep(50)');
       const start = performance.now();
@@ -112,22 +119,21 @@ describe('a failpoint that is hit', () => {
     // The answer can only have come during the sleep: the event loop has not turned.
     expect(answer()).toBe('204');
     expect(gofail.disable('beforeCommit')).toBe('failpoint: failpoint is disabled');
-    // The machine may stand still during one of them, and not during all.
     expect(Math.min(...slept)).toBeGreaterThan(49);
-    expect(Math.min(...slept)).toBeLessThan(100);
+    expect(Math.max(...waits())).toBeLessThanOrEqual(50);
     await gone;
     rmSync(dir, { recursive: true });
   });
 
   test('does nothing when its terms are used up, or after the stop', async () => {
-    const start = performance.now();
+    const waits = spyOnWaits();
     gofail.enable('afterCommit', '1*off');
     first();
     first();
     gofail.enable('afterCommit', 'sleep(60000)');
     await gofail.stop();
     first();
-    expect(performance.now() - start).toBeLessThan(30_000);
+    expect(waits()).toEqual([]);
   });
 });
 

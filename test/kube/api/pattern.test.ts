@@ -31,8 +31,8 @@ describe('patterns of schemas', () => {
   });
 
   it('takes no longer for input that would cause backtracking', () => {
-    const start = performance.now();
+    const before = process.cpuUsage();
     expect(matchesPattern('^(a+)+$', `${'a'.repeat(40)}!`)).toBe(false);
-    expect(performance.now() - start).toBeLessThan(10_000);
+    expect(process.cpuUsage(before).user).toBeLessThan(2e6);
   });
 });

@@ -14,6 +14,8 @@ import {
   LEASES,
   PODS,
 } from '../../../src/kube/kit/index.js';
+import { until } from '../../support/until.js';
+import { withoutTimeouts } from '../../support/without-timeouts.js';
 import { Plane } from '../support/plane.js';
 
 const idle: StartController = () => ({ name: 'idle', stop: async () => {} });
@@ -67,13 +69,6 @@ describe("controllers in the server's process", () => {
     await second?.stop();
     await plane?.stop();
   });
-  async function until(what: string, ask: () => Promise<boolean> | boolean): Promise<void> {
-    for (const late = Date.now() + 40_000; Date.now() < late; ) {
-      if (await ask()) return;
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-    throw new Error(`waited in vain for ${what}`);
-  }
   const holder = async () => {
     try {
       return (await client.resource(LEASES).get('kube-system', 'kube-controller-manager')).spec
@@ -92,7 +87,7 @@ describe("controllers in the server's process", () => {
       metadata: { name: 'x', namespace: 'default' },
       spec: { replicas: 2, selector: { matchLabels: { app: 'x' } }, template },
     });
-    await until('pods', async () => (await client.resource(PODS).list('default')).items.length === 2);
+    await until(async () => (await client.resource(PODS).list('default')).items.length === 2, 'pods');
     expect(await holder()).toMatch(/_[0-9a-f-]{36}$/);
   });
 
@@ -101,9 +96,7 @@ describe("controllers in the server's process", () => {
     const client = { server: 'https://127.0.0.1:1', connect: () => memorySockets()[0] };
     const running = startControllers({ client, log: nullLogger, controllers: [['idle', idle]] });
     await new Promise((done) => setTimeout(done, 50));
-    const began = performance.now();
-    await running.stop();
-    expect(performance.now() - began).toBeLessThan(15_000);
+    await withoutTimeouts(15_000, () => running.stop());
   }, 40_000);
 
   test('run in one of two replicas, and the other takes over when it stops', async () => {
@@ -127,13 +120,13 @@ describe("controllers in the server's process", () => {
         ],
       });
     const a = start('a');
-    await until('a to lead', () => a.leading && running.has('a'));
+    await until(() => a.leading && running.has('a'), 'a to lead');
     const b = start('b');
     await new Promise((resolve) => setTimeout(resolve, 200));
     expect(b.leading).toBe(false);
     await a.stop();
     expect(running.size).toBe(0);
-    await until('b to lead', () => b.leading && running.has('b'));
+    await until(() => b.leading && running.has('b'), 'b to lead');
     await b.stop();
     expect(runs).toEqual(['a', 'b']);
     expect(running.size).toBe(0);
@@ -171,10 +164,10 @@ describe("controllers in the server's process", () => {
       ],
     });
     const other = new HttpApiClient(fromKubeconfig(second.kube.kubeconfig));
-    await until('it to lead', () => replica.leading && writes.done > 0);
+    await until(() => replica.leading && writes.done > 0, 'it to lead');
     const spec = { holderIdentity: 'another', renewTime: new Date().toISOString().replace('Z', '000Z') };
     await other.resource(LEASES).patch('kube-system', 'kube-controller-manager', 'merge', { spec });
-    await until('its calls to fail', () => writes.failed > 0);
+    await until(() => writes.failed > 0, 'its calls to fail');
     await replica.stop();
     other.close();
   });

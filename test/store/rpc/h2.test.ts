@@ -1,11 +1,11 @@
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { awakeMs } from '../../support/awake.js';
 import { etcdctlBinary } from '../../support/binaries.js';
 import { decode, encode } from '../../support/etcd-proto.js';
 import { BackgroundCommand } from '../../support/etcdctl.js';
 import { needs } from '../../support/tiers.js';
+import { withoutTimeouts } from '../../support/without-timeouts.js';
 import { H2Client } from './support/h2-client.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
@@ -91,7 +91,7 @@ describe('a member over h2', () => {
     const stream = client.stream('/etcdserverpb.Watch/Watch');
     stream.send(watchFrom('x'));
     await stream.next();
-    expect(await awakeMs(own.stop())).toBeLessThan(3_000);
+    await withoutTimeouts(3000, () => own.stop());
     expect(await stream.ended).toMatchObject({ code: 14, message: 'etcdserver: server stopped' });
     client.close();
   });

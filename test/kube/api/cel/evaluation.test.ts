@@ -37,15 +37,15 @@ describe('a long CEL evaluation', () => {
 
   test('yields to other requests promptly', async () => {
     let longest = 0;
-    let last = performance.now();
+    let last = process.cpuUsage();
     const timer = setInterval(() => {
-      longest = Math.max(longest, performance.now() - last);
-      last = performance.now();
+      longest = Math.max(longest, process.cpuUsage(last).user / 1000);
+      last = process.cpuUsage();
     }, 1);
     const costly = 'self.numbers.all(x, self.numbers.all(y, self.numbers.all(z, x + y + z >= 0)))';
     await expect(run(costly)).rejects.toThrow(CostExceeded);
     clearInterval(timer);
-    // Alone on a machine it is 10 ms; a test machine may be busy.
+    // A turn takes 10 ms of CPU time. The threads of V8's compiler and collector count too.
     expect(longest).toBeLessThan(150);
   });
 });
