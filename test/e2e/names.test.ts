@@ -5,24 +5,21 @@ import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember } from '../../src/index.js';
 import { REPO_ROOT } from '../support/binaries.js';
+import { Members } from '../support/members.js';
 import { freePorts } from '../support/ports.js';
-import { TlsBench } from '../support/tls-bench.js';
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'));
 
-let bench: TlsBench;
-beforeEach(() => {
-  bench = new TlsBench();
-});
-afterEach(() => bench.dispose());
+const members = new Members();
+afterEach(() => members.dispose());
 
 async function start(folder: string, name: string, peerUrl: string): Promise<RunningMember> {
   const config = { name, advertisePeerUrls: [peerUrl], initialCluster: [{ name, peerUrls: [peerUrl] }] };
-  const member = await bench.start({ listenClientUrls: ['http://127.0.0.1:0'], config }, folder);
+  const member = await members.start({ config }, folder);
   await member.ready;
   return member;
 }
@@ -38,7 +35,7 @@ const nameOf = (member: RunningMember) =>
 test('0.0.0.0 listens on both families, for clients, peers and metrics', async () => {
   const ports = await freePorts(3);
   const [client, peer, metrics] = ports.map((port) => [`http://0.0.0.0:${port}`]) as [string[], string[], string[]];
-  await bench.start({ listenClientUrls: client, listenMetricsUrls: metrics, config: { listenPeerUrls: peer } });
+  await members.start({ listenClientUrls: client, listenMetricsUrls: metrics, config: { listenPeerUrls: peer } });
   for (const host of hasIpv6 ? ['127.0.0.1', '::1'] : ['127.0.0.1']) {
     for (const port of ports) {
       const socket = connect(port, host);
@@ -51,14 +48,14 @@ test('0.0.0.0 listens on both families, for clients, peers and metrics', async (
 
 test('a folder that was restored without a name starts with the usual flags, and takes their name', async () => {
   const first = await start('first', 'control-plane', 'http://127.0.0.1:1');
-  const backup = join(bench.dir, 'backup.db');
+  const backup = members.path('backup.db');
   await using(first, async (client) => {
     await client.put('precious', 'kept');
     const chunks: Buffer[] = [];
     for await (const { blob } of client.maintenance.snapshot(first.clientUrls[0]!)) chunks.push(blob);
     writeFileSync(backup, Buffer.concat(chunks));
   });
-  const restore = ['snapshot', 'restore', backup, '--data-dir', join(bench.dir, 'restored')];
+  const restore = ['snapshot', 'restore', backup, '--data-dir', members.path('restored')];
   await promisify(execFile)(process.execPath, [join(REPO_ROOT, 'dist', 'cli', 'keelutl.js'), ...restore]);
   const restored = await start('restored', 'control-plane', 'http://127.0.0.1:1');
   expect(await nameOf(restored)).toBe('control-plane');

@@ -2,42 +2,33 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember, TlsOptions } from '../../src/index.js';
-import { awakeMs } from '../support/awake.js';
 import { Authority } from '../support/certificates.js';
+import { Members } from '../support/members.js';
 import { freePorts } from '../support/ports.js';
-import { TlsBench } from '../support/tls-bench.js';
+import { until } from '../support/until.js';
+import { withoutTimeouts } from '../support/without-timeouts.js';
 
 // TLS between members.
 let ca: Authority;
-let bench: TlsBench;
+const members = new Members();
 
 beforeAll(() => {
   ca = Authority.make();
 });
 afterAll(() => ca.remove());
-beforeEach(() => {
-  bench = new TlsBench();
-});
-afterEach(() => bench.dispose());
+afterEach(() => members.dispose());
 
 /** Starts members in this process, each with its own TLS; does not wait for them. */
-async function members(tlsOf: (name: string) => TlsOptions, names = ['a', 'b', 'c']): Promise<RunningMember[]> {
+async function startPeers(tlsOf: (name: string) => TlsOptions, names = ['a', 'b', 'c']): Promise<RunningMember[]> {
   const ports = await freePorts(names.length);
   const urls = ports.map((port) => `https://127.0.0.1:${port}`);
   const initialCluster = names.map((name, i) => ({ name, peerUrls: [urls[i] as string] }));
   return Promise.all(
     names.map((name, i) =>
-      bench.start(
-        {
-          listenClientUrls: ['http://127.0.0.1:0'],
-          peerTls: tlsOf(name),
-          config: { name, initialCluster, listenPeerUrls: [urls[i] as string], electionMs: 400, heartbeatMs: 40 },
-        },
-        name,
-      ),
+      members.start({ peerTls: tlsOf(name), config: { name, initialCluster, listenPeerUrls: [urls[i] as string] } }),
     ),
   );
 }
@@ -48,7 +39,7 @@ const peer = (file: string, spec: Parameters<Authority['issue']>[1]): TlsOptions
 };
 
 test('three members form a cluster over peer TLS', async () => {
-  const all = await members((name) => ({
+  const all = await startPeers((name) => ({
     ...peer(`peer-${name}`, { commonName: 'member', hosts: ['127.0.0.1'] }),
     allowedCns: ['member'],
   }));
@@ -62,14 +53,14 @@ test('three members form a cluster over peer TLS', async () => {
     await one.close();
   }
   await client.close();
-  expect(bench.refusals('peer')).toEqual([]);
-  expect(bench.log.filter(({ level }) => level === 'error')).toEqual([]);
+  expect(members.refusals('peer')).toEqual([]);
+  expect(members.log.filter(({ level }) => level === 'error')).toEqual([]);
 });
 
 test('members form a cluster with --peer-auto-tls', async () => {
-  const all = await members(() => ({ auto: true }));
+  const all = await startPeers(() => ({ auto: true }));
   await Promise.all(all.map((member) => member.ready));
-  expect(existsSync(join(bench.dir, 'a', 'fixtures', 'peer', 'cert.pem'))).toBe(true);
+  expect(existsSync(members.path('a', 'fixtures', 'peer', 'cert.pem'))).toBe(true);
 });
 
 const HERE = { commonName: 'member', hosts: ['127.0.0.1'] };
@@ -98,17 +89,17 @@ test.each(outsiders)('a member %s is refused by its peers', async (what, tlsOf, 
   const revoked = what === 'that is revoked' ? [readFileSync(bad.certFile as string, 'utf8')] : [];
   const crlFile = ca.revoke('peer.crl', revoked);
   const good = (name: string): TlsOptions => ({ ...peer(`peer-${name}`, HERE), allowedCns: ['member'], crlFile });
-  const [a, b, x] = (await members((name) => (name === 'x' ? bad : good(name)), ['a', 'b', 'x'])) as [
+  const [a, b, x] = (await startPeers((name) => (name === 'x' ? bad : good(name)), ['a', 'b', 'x'])) as [
     RunningMember,
     RunningMember,
     RunningMember,
   ];
   await Promise.all([a.ready, b.ready]);
-  await bench.until(() => bench.refusals('peer').some((error) => why.test(String(error))));
+  await until(() => members.refusals('peer').some((error) => why.test(String(error))));
   // The other members do not connect to it either.
   const id = x.member.memberId.toString(16);
-  await bench.until(() =>
-    bench.log.some(({ msg, fields }) => msg === 'cannot connect to a remote peer' && fields['remote-peer-id'] === id),
+  await until(() =>
+    members.log.some(({ msg, fields }) => msg === 'cannot connect to a remote peer' && fields['remote-peer-id'] === id),
   );
   expect(
     [a, b].map(({ member }) => member.metrics().peers.find((one) => one.id === x.member.memberId)?.active),
@@ -123,13 +114,16 @@ test.each(outsiders)('a member %s is refused by its peers', async (what, tlsOf, 
 test('a member with an https peer URL and no certificate refuses to start', async () => {
   const [port] = await freePorts(1);
   const config = { listenPeerUrls: [`https://127.0.0.1:${port}`] };
-  await expect(bench.start({ config })).rejects.toThrow(
+  await expect(members.start({ config })).rejects.toThrow(
     `cannot listen on TLS for 127.0.0.1:${port}: KeyFile and CertFile are not presented`,
   );
 });
 
 test('a stopping member does not wait for unfinished TLS handshakes', async () => {
-  const [member] = await members((name) => peer(`peer-${name}`, { commonName: 'member', hosts: ['127.0.0.1'] }), ['a']);
+  const [member] = await startPeers(
+    (name) => peer(`peer-${name}`, { commonName: 'member', hosts: ['127.0.0.1'] }),
+    ['a'],
+  );
   await member?.ready;
   const { hostname, port } = new URL(member?.peerUrls[0] as string);
   const sockets = Array.from({ length: 3 }, () => connect(Number(port), hostname));
@@ -146,5 +140,7 @@ test('a stopping member does not wait for unfinished TLS handshakes', async () =
   sockets[0]?.write(Buffer.from('160301', 'hex'));
   await new Promise((resolve) => setTimeout(resolve, 100));
   expect(sockets.every((socket) => !socket.closed)).toBe(true);
-  expect(await awakeMs(Promise.all([member?.stop(), closed]))).toBeLessThan(5000);
+  await withoutTimeouts(5000, () => Promise.all([member?.stop(), closed]));
+  // The timers of the handshakes were set before the stop.
+  expect(members.refusals('peer')).not.toContain('i/o timeout');
 });

@@ -1,14 +1,13 @@
 // @module-tag extended
 import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember } from '../../src/index.js';
 import { Authority } from '../support/certificates.js';
 import { withCluster } from '../support/cluster.js';
+import { Members } from '../support/members.js';
 import { freePorts } from '../support/ports.js';
 import { needs } from '../support/tiers.js';
-import { TlsBench } from '../support/tls-bench.js';
 
 const PATIENT = { timeout: 90_000, interval: 100 };
 
@@ -39,7 +38,7 @@ test('a killed leader whose data directory is deleted rejoins with the same flag
 
 test('members with --auto-rejoin found a cluster and rejoin it over peer TLS with client certificates', async () => {
   const ca = Authority.make();
-  const bench = new TlsBench();
+  const members = new Members();
   try {
     const { cert, key } = ca.issue('peer', { commonName: 'member', hosts: ['127.0.0.1'] });
     const peerTls = { certFile: cert, keyFile: key, trustedCaFile: ca.caFile, clientCertAuth: true };
@@ -47,23 +46,20 @@ test('members with --auto-rejoin found a cluster and rejoin it over peer TLS wit
     const initialCluster = ports.map((port, i) => ({ name: `m${i}`, peerUrls: [`https://127.0.0.1:${port}`] }));
     const start = async (i: number): Promise<RunningMember> => {
       const { name, peerUrls: listenPeerUrls } = initialCluster[i]!;
-      const config = { name, initialCluster, autoRejoin: true, electionMs: 500, heartbeatMs: 50 };
-      const running = await bench.start(
-        { listenClientUrls: ['http://127.0.0.1:0'], listenPeerUrls, peerTls, config },
-        name,
-      );
+      const config = { name, initialCluster, autoRejoin: true };
+      const running = await members.start({ listenPeerUrls, peerTls, config });
       await running.ready;
       return running;
     };
     const [first] = await Promise.all([start(0), start(1), start(2)]);
     await first.stop();
-    rmSync(join(bench.dir, 'm0'), { recursive: true });
+    rmSync(members.path('m0'), { recursive: true });
     const { member } = await start(0);
     await vi.waitFor(() => expect(member.configuration.voters).toContain(member.memberId), PATIENT);
     expect(member.configuration.voters).toHaveLength(3);
     expect(member.memberId).not.toBe(first.member.memberId);
   } finally {
-    await bench.dispose();
+    await members.dispose();
     ca.remove();
   }
 }, 240_000);

@@ -6,24 +6,25 @@ import { tmpdir } from 'node:os';
 import { join, sep } from 'node:path';
 import * as tls from 'node:tls';
 import { Etcd3 } from 'etcd3';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';
 import type { RunningMember, TlsOptions } from '../../src/index.js';
 import { etcdctlBinary } from '../support/binaries.js';
 import type { CertFiles } from '../support/certificates.js';
 import { Authority } from '../support/certificates.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
+import { Members } from '../support/members.js';
 import { freePorts } from '../support/ports.js';
 import { needsSystem } from '../support/systems.js';
 import { needs } from '../support/tiers.js';
-import { TlsBench } from '../support/tls-bench.js';
+import { until } from '../support/until.js';
 
 // Everything that a client sees of TLS, over real members on the loopback.
 let ca: Authority;
 let server: CertFiles;
 let root: CertFiles;
 let alice: CertFiles;
-let bench: TlsBench;
+const members = new Members();
 
 beforeAll(() => {
   ca = Authority.make();
@@ -33,15 +34,16 @@ beforeAll(() => {
 });
 afterAll(() => ca.remove());
 
-beforeEach(() => {
-  bench = new TlsBench();
-});
-afterEach(() => bench.dispose());
+afterEach(() => members.dispose());
+
+const HTTPS = ['https://127.0.0.1:0'];
+const startWithTls: Members['start'] = (options, folder) =>
+  members.start({ listenClientUrls: HTTPS, ...options }, folder);
 
 /** A member alone that asks for certificates. */
 async function startMutual(more: TlsOptions = {}): Promise<RunningMember> {
   const clientTls = { certFile: server.cert, keyFile: server.key, trustedCaFile: ca.caFile, ...more };
-  const member = await bench.start({ clientTls: { clientCertAuth: true, ...clientTls } });
+  const member = await startWithTls({ clientTls: { clientCertAuth: true, ...clientTls } });
   await member.ready;
   return member;
 }
@@ -142,8 +144,8 @@ describe('mutual TLS', () => {
     session.close();
     expect(status).toBe(200);
     expect(JSON.parse(body)).toHaveProperty('etcdserver');
-    expect(bench.refusals()).toEqual([]);
-    expect(bench.log.map((line) => line.msg)).toContain('serving client traffic securely');
+    expect(members.refusals()).toEqual([]);
+    expect(members.log.map((line) => line.msg)).toContain('serving client traffic securely');
   });
 
   test('serves the real etcdctl', needs('etcdctl'), async () => {
@@ -156,7 +158,7 @@ describe('mutual TLS', () => {
     const nobody = await real(null, '--command-timeout=1s', 'get', 'a');
     expect(nobody.code).toBe(1);
     expect(nobody.err).toContain('Error: context deadline exceeded');
-    await bench.until(() => bench.refusals().includes("tls: client didn't provide a certificate"));
+    await until(() => members.refusals().includes("tls: client didn't provide a certificate"));
   });
 
   test('takes the common name as the user, but only with --client-cert-auth', async () => {
@@ -186,7 +188,7 @@ describe('mutual TLS', () => {
     expect((await keelctl(member, bob, 'put', 'app/x', '1')).code).not.toBe(0);
     await member.stop();
 
-    const again = await bench.start({
+    const again = await startWithTls({
       clientTls: { certFile: server.cert, keyFile: server.key, trustedCaFile: ca.caFile },
     });
     await again.ready;
@@ -207,7 +209,7 @@ describe('TLS trust', () => {
     const [a, b] = await Promise.all(
       initialCluster.map(({ name, peerUrls }) => {
         const config = { name, initialCluster, listenPeerUrls: peerUrls, advertisePeerUrls: peerUrls };
-        return bench.start({ clientTls: tls, peerTls: tls, config }, name);
+        return startWithTls({ clientTls: tls, peerTls: tls, config }, name);
       }),
     );
     await Promise.all([a!.ready, b!.ready]);
@@ -218,7 +220,7 @@ describe('TLS trust', () => {
   });
 
   test("the system's CAs are trusted if no CA file is given", async () => {
-    const member = await bench.start({ clientTls: { certFile: server.cert, keyFile: server.key } });
+    const member = await startWithTls({ clientTls: { certFile: server.cert, keyFile: server.key } });
     await member.ready;
     const args = [endpoint(member), '--insecure-transport=false', '--command-timeout=2s', 'put', 'a', 'b'];
     const why = /no connection to .*; name the authority that signed it: tls.ca, or --cacert/;
@@ -229,7 +231,7 @@ describe('TLS trust', () => {
   });
 
   test('a client without TLS is told that the endpoint begins with https://', async () => {
-    const member = await bench.start({ clientTls: { certFile: server.cert, keyFile: server.key } });
+    const member = await startWithTls({ clientTls: { certFile: server.cert, keyFile: server.key } });
     await member.ready;
     const endpoints = member.clientUrls[0]!.replace('https', 'http');
     const client = new KeelClient({ endpoints, requestTimeoutMs: 2000 });
@@ -272,11 +274,10 @@ describe("keelctl's TLS flags and errors match etcdctl's", () => {
     ['verification skipped, but TLS not asked for', () => ['--insecure-skip-tls-verify'], 'context deadline exceeded'],
   ];
 
-  let own: TlsBench;
+  const own = new Members();
   let member: RunningMember;
   beforeAll(async () => {
-    own = new TlsBench();
-    member = await own.start({ clientTls: { certFile: server.cert, keyFile: server.key } });
+    member = await own.start({ listenClientUrls: HTTPS, clientTls: { certFile: server.cert, keyFile: server.key } });
     await member.ready;
   });
   afterAll(() => own.dispose());
@@ -313,23 +314,23 @@ describe('a member with TLS refuses', () => {
     const serving = ca.issue('serving', { commonName: 'root', usages: ['server'] });
 
     expect(await knock(url, {})).toBe('ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED');
-    await bench.until(() => bench.refusals().length === 1);
+    await until(() => members.refusals().length === 1);
     const read = ({ cert, key }: CertFiles) => ({ cert: readFileSync(cert), key: readFileSync(key) });
     for (const [i, files] of [stranger, expired, serving].entries()) {
       expect(await knock(url, read(files))).toMatch(/^closed|ECONNRESET|EPIPE$/);
-      await bench.until(() => bench.refusals().length === i + 2);
+      await until(() => members.refusals().length === i + 2);
     }
     await sendPlain(url, 'GET /health HTTP/1.1\r\nHost: a\r\n\r\n');
-    await bench.until(() => bench.refusals().length === 5);
+    await until(() => members.refusals().length === 5);
     const failed = 'tls: failed to verify certificate: x509:';
-    expect(bench.refusals()).toEqual([
+    expect(members.refusals()).toEqual([
       "tls: client didn't provide a certificate",
       `${failed} certificate signed by unknown authority`,
       expect.stringContaining(`${failed} certificate has expired or is not yet valid: current time`),
       `${failed} certificate specifies an incompatible key usage`,
       'tls: first record does not look like a TLS handshake',
     ]);
-    for (const { msg, fields } of bench.log) {
+    for (const { msg, fields } of members.log) {
       if (msg.startsWith('rejected')) expect(fields['remote-addr']).toMatch(/^127\.0\.0\.1:\d+$/);
     }
     expect((await keelctl(member, root, 'put', 'still', 'there')).out).toBe('OK\n');
@@ -341,18 +342,18 @@ describe('a member with TLS refuses', () => {
     const url = member.clientUrls[0] as string;
     expect((await get(`${url}/health`, alice))[0]).toBe(200);
     for (const form of ['der', 'pem'] as const) {
-      bench.log.length = 0;
+      members.log.length = 0;
       ca.revoke('crl.der', [readFileSync(alice.cert, 'utf8')], form);
       await expect(get(`${url}/health`, alice)).rejects.toThrow(/socket hang up|ECONNRESET|EPIPE/);
-      await bench.until(() => bench.refusals().length === 1);
-      expect(bench.refusals()[0]).toMatch(/^transport: certificate serial [0-9a-f]{32} revoked$/);
+      await until(() => members.refusals().length === 1);
+      expect(members.refusals()[0]).toMatch(/^transport: certificate serial [0-9a-f]{32} revoked$/);
       expect((await get(`${url}/health`, root))[0]).toBe(200);
     }
     // With an unreadable revocation list, every client is refused.
     writeFileSync(crlFile, 'nonsense');
     await expect(get(`${url}/health`, root)).rejects.toThrow();
-    await bench.until(() => bench.refusals().length === 2);
-    expect(bench.refusals()[1]).toMatch(/^asn1: |^x509: malformed crl/);
+    await until(() => members.refusals().length === 2);
+    expect(members.refusals()[1]).toMatch(/^asn1: |^x509: malformed crl/);
   });
 
   test('a certificate that matches no allowed host name', async () => {
@@ -364,8 +365,8 @@ describe('a member with TLS refuses', () => {
     expect((await get(`${url}/health`, files[0] as CertFiles))[0]).toBe(200);
     expect((await get(`${url}/health`, files[1] as CertFiles))[0]).toBe(200);
     await expect(get(`${url}/health`, files[2] as CertFiles)).rejects.toThrow();
-    await bench.until(() => bench.refusals().length === 1);
-    expect(bench.log.find(({ msg }) => msg.startsWith('rejected'))?.fields).toMatchObject({
+    await until(() => members.refusals().length === 1);
+    expect(members.log.find(({ msg }) => msg.startsWith('rejected'))?.fields).toMatchObject({
       'ip-addresses': ['10.1.2.4'],
       'dns-names': ['other.example.org'],
       error: 'client certificate authentication failed',
@@ -378,7 +379,7 @@ describe('a member with TLS refuses', () => {
     const url = member.clientUrls[0] as string;
     expect(await knock(url, { ...pems(alice), maxVersion: 'TLSv1.2' })).toBe('ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION');
     expect(await knock(url, pems(alice))).toBe('HTTP/1.1 200 OK');
-    const some = await bench.start(
+    const some = await startWithTls(
       {
         clientTls: {
           certFile: server.cert,
@@ -410,12 +411,12 @@ describe('a member with TLS refuses', () => {
     ],
     ['a year of none', { auto: true, autoYears: 0 }, 'selfSignedCertValidity is invalid,it should be greater than 0'],
   ])('to start with %s', async (_, clientTls, message) => {
-    await expect(bench.start({ clientTls })).rejects.toThrow(message);
-    expect(existsSync(join(bench.dir, 'data'))).toBe(false);
+    await expect(startWithTls({ clientTls })).rejects.toThrow(message);
+    expect(existsSync(members.path('data'))).toBe(false);
   });
 
   test('to start with the key of another certificate', async () => {
-    const refused = bench.start({ clientTls: { certFile: server.cert, keyFile: alice.key } });
+    const refused = startWithTls({ clientTls: { certFile: server.cert, keyFile: alice.key } });
     await expect(refused).rejects.toThrow(`tls: private key does not match public key (${server.cert}, ${alice.key})`);
   });
 });
@@ -423,7 +424,7 @@ describe('a member with TLS refuses', () => {
 describe('certificate rotation', () => {
   test('a new certificate is used from the next handshake on, and open connections stay', async () => {
     const files = ca.issue('rotated', { commonName: 'first', hosts: ['127.0.0.1'] });
-    const member = await bench.start({ clientTls: { certFile: files.cert, keyFile: files.key } });
+    const member = await startWithTls({ clientTls: { certFile: files.cert, keyFile: files.key } });
     await member.ready;
     const url = member.clientUrls[0] as string;
     const shown = (): Promise<string> =>
@@ -444,16 +445,16 @@ describe('certificate rotation', () => {
     // After half of a rotation, the previous certificate stays in use.
     writeFileSync(files.key, readFileSync(alice.key));
     expect(await shown()).toBe('second');
-    const kept = bench.log.find(({ msg }) => msg.startsWith('failed to reload TLS files'));
+    const kept = members.log.find(({ msg }) => msg.startsWith('failed to reload TLS files'));
     expect(kept?.fields.error).toBe(`tls: private key does not match public key (${files.cert}, ${files.key})`);
     ca.issue('rotated', { commonName: 'third', hosts: ['127.0.0.1'] });
     expect(await shown()).toBe('third');
   });
 
   test('--auto-tls makes a certificate once, and keeps it', needsSystem('posix'), async () => {
-    const first = await bench.start({ clientTls: { auto: true, autoYears: 2 } });
+    const first = await startWithTls({ clientTls: { auto: true, autoYears: 2 } });
     await first.ready;
-    const folder = join(bench.dir, 'data', 'fixtures', 'client');
+    const folder = members.path('data', 'fixtures', 'client');
     const cert = readFileSync(join(folder, 'cert.pem'), 'utf8');
     expect(statSync(join(folder, 'key.pem')).mode & 0o777).toBe(0o600);
     const shown = await get(`${first.clientUrls[0]}/health`, null, { ca: cert });
@@ -461,7 +462,7 @@ describe('certificate rotation', () => {
     const args = [endpoint(first), '--insecure-skip-tls-verify', '--insecure-transport=false', 'put', 'a', 'b'];
     expect((await runKeelctl({ args })).out).toBe('OK\n');
     await first.stop();
-    const again = await bench.start({ clientTls: { auto: true } });
+    const again = await startWithTls({ clientTls: { auto: true } });
     await again.ready;
     expect(readFileSync(join(folder, 'cert.pem'), 'utf8')).toBe(cert);
   });
@@ -470,7 +471,7 @@ describe('certificate rotation', () => {
 describe('the listeners of a member', () => {
   test('serve only gRPC at the client URLs if HTTP and metrics have their own', async () => {
     const clientTls = { certFile: server.cert, keyFile: server.key };
-    const member = await bench.start({
+    const member = await startWithTls({
       listenClientUrls: ['https://127.0.0.1:0', 'http://127.0.0.1:0'],
       listenClientHttpUrls: ['https://127.0.0.1:0', 'http://127.0.0.1:0'],
       listenMetricsUrls: ['https://127.0.0.1:0', 'http://127.0.0.1:0'],
@@ -498,7 +499,7 @@ describe('the listeners of a member', () => {
     const lost = new KeelClient({ endpoints: http, requestTimeoutMs: 500 });
     await expect(lost.get('a')).rejects.toThrow();
     await lost.close();
-    const warned = bench.log.filter(({ msg }) => msg.startsWith('scheme is http or unix while key and cert files'));
+    const warned = members.log.filter(({ msg }) => msg.startsWith('scheme is http or unix while key and cert files'));
     expect(warned.map(({ fields }) => fields['client-url'])).toEqual(['http://127.0.0.1:0', 'http://127.0.0.1:0']);
   });
 
@@ -506,7 +507,7 @@ describe('the listeners of a member', () => {
     const [free] = await freePorts(1);
     const urls = [`http://127.0.0.1:${free}`, `https://127.0.0.1:${free}`];
     const clientTls = { certFile: server.cert, keyFile: server.key };
-    const member = await bench.start({ listenClientUrls: [...urls, urls[0] as string], clientTls });
+    const member = await startWithTls({ listenClientUrls: [...urls, urls[0] as string], clientTls });
     const early = fetch(`${urls[0]}/health`);
     await member.ready;
     expect((await early).status).toBe(200);
@@ -524,13 +525,13 @@ describe('the listeners of a member', () => {
 
   test('require a client certificate for metrics over TLS', async () => {
     await expect(
-      bench.start({ listenClientUrls: ['http://127.0.0.1:0'], listenMetricsUrls: ['https://127.0.0.1:0'] }),
+      startWithTls({ listenClientUrls: ['http://127.0.0.1:0'], listenMetricsUrls: ['https://127.0.0.1:0'] }),
     ).rejects.toThrow('client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url');
   });
 
   test('serve a unix socket, with and without TLS', needsSystem('posix'), async () => {
-    const paths = ['plain', 'secure'].map((name) => join(bench.dir, `${name}.sock`)) as [string, string];
-    const member = await bench.start({
+    const paths = ['plain', 'secure'].map((name) => members.path(`${name}.sock`)) as [string, string];
+    const member = await startWithTls({
       listenClientUrls: [`unix://${paths[0]}`, `unixs://${paths[1]}`],
       clientTls: { certFile: server.cert, keyFile: server.key },
     });

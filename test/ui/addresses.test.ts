@@ -2,28 +2,22 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { RunningMember, StartOptions } from '../../src/index.js';
-import { nullLogger, startMember } from '../../src/index.js';
+import type { StartOptions } from '../../src/index.js';
 import { KEEL_PROGRAM } from '../support/binaries.js';
 import { Browser } from '../support/browser.js';
 import { Authority } from '../support/certificates.js';
+import { Members } from '../support/members.js';
 import { freePorts, listen } from '../support/ports.js';
 import { needs } from '../support/tiers.js';
 
 const authority = Authority.make();
-const members: RunningMember[] = [];
+const members = new Members();
+let started = 0;
 const urls = { plain: '', tls: '', mutual: '', nobody: '' };
 
 async function start(options: Omit<StartOptions, 'config'>, config: StartOptions['config'] = {}): Promise<string> {
-  const dataDir = join(authority.dir, `m${members.length}`);
-  const member = await startMember({
-    ...options,
-    config: { ...config, dataDir, listenPeerUrls: [] },
-    logger: nullLogger,
-  });
-  members.push(member);
+  const member = await members.start({ ...options, config }, `m${started++}`);
   await member.ready;
   return member.clientUrls[0]!;
 }
@@ -38,7 +32,7 @@ beforeAll(async () => {
   urls.nobody = `http://127.0.0.1:${await freePorts(1)}`;
 });
 afterAll(async () => {
-  await Promise.all(members.map((member) => member.stop()));
+  await members.dispose();
   rmSync(authority.dir, { recursive: true, force: true });
 });
 

@@ -1,24 +1,16 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
-import { startMember } from '../../../src/index.js';
+import { Members } from '../../support/members.js';
 import { runKeelutl } from '../../support/utl.js';
 
 describe('keelutl migrate', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'keel-migrate-'));
-  const dataDir = join(folder, 'data');
+  const members = new Members();
+  const dataDir = members.path('data');
   beforeAll(async () => {
-    const member = await startMember({
-      config: { dataDir, listenPeerUrls: [] },
-      listenClientUrls: ['http://127.0.0.1:0'],
-      logger: nullLogger,
-    });
+    const member = await members.start({ config: { dataDir } });
     await member.ready;
     await member.stop();
   });
-  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+  afterAll(() => members.dispose());
 
   test.each([
     [[], 1, 'required flag(s) "data-dir", "target-version" not set'],
@@ -28,7 +20,7 @@ describe('keelutl migrate', () => {
     [['--data-dir', dataDir, '--target-version', '3.5'], 4, 'use "keelutl snapshot save" and restore the file there'],
     [['--data-dir', dataDir, '--target-version', '3.6'], 4, 'keelctl downgrade enable'],
     [['--data-dir', dataDir, '--target-version', '3.8'], 1, 'version "3.8.0" is not supported'],
-    [['--data-dir', join(folder, 'none'), '--target-version', '3.7'], 1, 'is not the data folder of a keel member'],
+    [['--data-dir', members.path('none'), '--target-version', '3.7'], 1, 'is not the data folder of a keel member'],
     [['--data-dir', dataDir, '--target-version', '3.7'], 0, 'storage version up-to-date'],
   ])('%j', async (args, status, text) => {
     const { code, out, err } = await runKeelutl(['migrate', ...args]);

@@ -1,48 +1,28 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import type { LogLine } from '../../../src/base/util/log.js';
 import { memoryLogger, nullLogger } from '../../../src/base/util/log.js';
 import { KeelClient } from '../../../src/client/index.js';
-import type { RunningMember, StartOptions } from '../../../src/index.js';
+import type { RunningMember } from '../../../src/index.js';
 import { ConfigError, KEEL_VERSION, ListenError, startMember } from '../../../src/index.js';
-import { awakeMs } from '../../support/awake.js';
 import { REPO_ROOT } from '../../support/binaries.js';
 import { decode, encode } from '../../support/etcd-proto.js';
+import { Members } from '../../support/members.js';
 import { freePorts } from '../../support/ports.js';
 import { needsSystem } from '../../support/systems.js';
+import { withoutTimeouts } from '../../support/without-timeouts.js';
 import { H2Client } from '../rpc/support/h2-client.js';
 
-let dir = '';
-const running: RunningMember[] = [];
+const local = new Members();
+const { start, path } = local;
 const clients: H2Client[] = [];
 
-beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'keel-start-'));
-});
 afterEach(async () => {
   for (const client of clients.splice(0)) client.close();
-  await Promise.all(running.splice(0).map((member) => member.stop()));
-  rmSync(dir, { recursive: true, force: true });
+  await local.dispose();
 });
-
-const QUICK = { heartbeatMs: 20, electionMs: 200 };
-
-async function start(options: StartOptions = {}): Promise<RunningMember> {
-  const member = await startMember({
-    listenClientUrls: ['http://127.0.0.1:0'],
-    logger: nullLogger,
-    onFatal: (err) => {
-      throw err;
-    },
-    ...options,
-    config: { ...QUICK, dataDir: join(dir, 'data'), listenPeerUrls: [], ...options.config },
-  });
-  running.push(member);
-  return member;
-}
 
 function wireTo(member: RunningMember): H2Client {
   const client = new H2Client(member.clientUrls[0]!.replace('http://', ''));
@@ -118,12 +98,12 @@ describe('a member started by startMember', () => {
     expect(Buffer.isBuffer(await watch.next())).toBe(true);
     const calls = Array.from({ length: 50 }, (_, i) => client.unary(PUT, put(String(i))));
     await Promise.race(calls);
-    const stopped = member.stop();
+    const stopped = withoutTimeouts(3000, () => member.stop());
     const stop = { code: 14, message: 'etcdserver: server stopped' };
     expect(await watch.ended).toMatchObject(stop);
     expect(await alive.ended).toMatchObject(stop);
     for (const call of calls) expect([0, 14]).toContain((await call).code);
-    expect(await awakeMs(stopped)).toBeLessThan(3000);
+    await stopped;
   });
 
   test('does not wait at a stop for clients that do not read', async () => {
@@ -138,30 +118,30 @@ describe('a member started by startMember', () => {
     }
     const writer = wireTo(member);
     for (let i = 0; i < 6; i++) expect((await writer.unary(PUT, put('x'.repeat(500_000)))).code).toBe(0);
-    expect(await awakeMs(member.stop())).toBeLessThan(4000);
+    await withoutTimeouts(4000, () => member.stop());
     for (const stream of deaf) stream.resume();
     await Promise.all(deaf.map((stream) => stream.ended));
   });
 
   test('listens on a socket file, also on one left behind by a killed member', needsSystem('posix'), async () => {
-    const path = join(dir, 'sock');
-    const member = await start({ listenClientUrls: [`unix://${path}`] });
-    expect(member.clientUrls).toEqual([`unix://${path}`]);
+    const socket = path('sock');
+    const member = await start({ listenClientUrls: [`unix://${socket}`] });
+    expect(member.clientUrls).toEqual([`unix://${socket}`]);
     await member.stop();
-    const again = await start({ listenClientUrls: [`unix://${path}`] });
+    const again = await start({ listenClientUrls: [`unix://${socket}`] });
     await again.ready;
-    expect(existsSync(path)).toBe(true);
+    expect(existsSync(socket)).toBe(true);
   });
 
   test('needs only a folder, and another member can run beside it, unless that one has peers', async ({ skip }) => {
     const alone = (name: string) =>
       startMember({
-        config: { ...QUICK, dataDir: join(dir, name) },
+        config: { dataDir: path(name) },
         listenClientUrls: ['http://localhost:0'],
         logger: nullLogger,
       });
-    const [first, second] = [await alone('1'), await alone('2')];
-    running.push(first, second);
+    await using first = await alone('1');
+    await using second = await alone('2');
     await Promise.all([first.ready, second.ready]);
     const client = new KeelClient({ endpoints: 'local', dialer: second.dialer });
     await client.cluster.memberAdd(['http://127.0.0.1:9'], { isLearner: true });
@@ -173,7 +153,7 @@ describe('a member started by startMember', () => {
   });
 
   test('still takes port and rpc settings in `config`, and top-level options win', async () => {
-    const [before, now] = ['before', 'now'].map((name) => join(dir, name)) as [string, string];
+    const [before, now] = ['before', 'now'].map((name) => path(name)) as [string, string];
     const url = 'http://127.0.0.1:0';
     const former = await start({ config: { auditLogPath: before, listenPeerUrls: [url] } });
     expect(former.peerUrls).toHaveLength(1);
@@ -189,7 +169,7 @@ describe('a member started by startMember', () => {
     });
     expect(both.peerUrls).toEqual([]);
     await both.stop();
-    expect([before, now].map((path) => existsSync(path))).toEqual([false, true]);
+    expect([before, now].map((file) => existsSync(file))).toEqual([false, true]);
   });
 
   test('has the version of the package', () => {
@@ -203,7 +183,7 @@ describe('startMember refuses, without any change,', () => {
     const refused = start({ listenClientUrls: ['http://127.0.0.1:0', `http://localhost:${port}`] });
     await expect(refused).rejects.toThrow(`listen tcp 127.0.0.1:${port}: bind: address already in use`);
     await expect(refused).rejects.toBeInstanceOf(ListenError);
-    expect(readdirSync(dir)).toEqual([]);
+    expect(readdirSync(path())).toEqual([]);
     free();
   });
 
@@ -213,7 +193,7 @@ describe('startMember refuses, without any change,', () => {
     const options = { listenClientUrls: [`http://127.0.0.1:${client}`] };
     const refused = start({ ...options, config: { listenPeerUrls: [`http://127.0.0.1:${port}`] } });
     await expect(refused).rejects.toThrow(`listen tcp 127.0.0.1:${port}: bind: address already in use`);
-    expect(readdirSync(dir)).toEqual([]);
+    expect(readdirSync(path())).toEqual([]);
     free();
     await (await start(options)).ready;
   });
@@ -230,7 +210,7 @@ describe('startMember refuses, without any change,', () => {
     const refused = start({ listenClientUrls });
     await expect(refused).rejects.toThrow(message);
     await expect(refused).rejects.toBeInstanceOf(ConfigError);
-    expect(readdirSync(dir)).toEqual([]);
+    expect(readdirSync(path())).toEqual([]);
   });
 
   test('a folder that another member has open', async () => {
@@ -240,7 +220,7 @@ describe('startMember refuses, without any change,', () => {
 
   test('a configuration that cannot work', async () => {
     await expect(start({ config: { heartbeatMs: 100, electionMs: 200 } })).rejects.toThrow('--election-timeout[200ms]');
-    expect(readdirSync(dir)).toEqual([]);
+    expect(readdirSync(path())).toEqual([]);
   });
 });
 
@@ -253,7 +233,6 @@ describe('a cluster of three members', () => {
         return start({
           config: {
             name,
-            dataDir: join(dir, name),
             initialCluster,
             listenPeerUrls: own.peerUrls,
             advertisePeerUrls: own.peerUrls,

@@ -3,16 +3,16 @@
  * Tests that the metrics in etcd's public alert rules and dashboards exist with their names and labels, and change when
  * they should. Of three members one stops after the other, so that the last ones lose their quorum.
  */
-import { spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { get } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { MvccStore } from '../../../src/store/mvcc/store.js';
-import { etcdBinary, REPO_ROOT } from '../../support/binaries.js';
+import { REPO_ROOT } from '../../support/binaries.js';
+import { withCluster } from '../../support/cluster.js';
 import { freePorts } from '../../support/ports.js';
 import { needs } from '../../support/tiers.js';
+import { until } from '../../support/until.js';
 import type { TestMember } from '../rpc/support/member.js';
 import { startTestMember } from '../rpc/support/member.js';
 import type { Family } from './support/prometheus.js';
@@ -27,7 +27,7 @@ beforeAll(async () => {
   const initialCluster = names.map((name, i) => ({ name, peerUrls: [url(i)] }));
   const started = names.map((name, i) =>
     startTestMember(
-      { name, initialCluster, listenPeerUrls: [url(i)], advertisePeerUrls: [url(i)], heartbeatMs: 30, electionMs: 300 },
+      { name, initialCluster, listenPeerUrls: [url(i)], advertisePeerUrls: [url(i)] },
       { extensiveMetrics: true },
     ),
   );
@@ -70,13 +70,6 @@ async function post(member: TestMember, path: string, body: string): Promise<num
 }
 
 const leader = (): TestMember => members.find(({ keel }) => keel.member.metrics().isLeader) as TestMember;
-
-async function until(what: () => Promise<boolean>): Promise<void> {
-  for (const end = Date.now() + 40_000; !(await what()); ) {
-    if (Date.now() > end) throw new Error('it did not come true');
-    await new Promise((done) => setTimeout(done, 50));
-  }
-}
 
 /** Metrics in the rules and dashboard of etcd's mixin, and in the most used dashboards for etcd. */
 const NAMES = [
@@ -130,25 +123,8 @@ test("all metrics of etcd's alert rules and dashboards exist, in a format that s
 });
 
 test('every metric of a real etcd exists, or the reference lists it as missing', needs('etcd'), async () => {
-  const [client, peer] = await freePorts(2);
-  const dir = mkdtempSync(join(tmpdir(), 'keel-metrics-'));
-  const url = `http://127.0.0.1:${client}`;
-  const args = [`--data-dir=${dir}`, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`];
-  const peers = [
-    `--listen-peer-urls=http://127.0.0.1:${peer}`,
-    `--initial-advertise-peer-urls=http://127.0.0.1:${peer}`,
-  ];
-  const cluster = `--initial-cluster=default=http://127.0.0.1:${peer}`;
-  const etcd = spawn(etcdBinary() as string, [...args, ...peers, cluster], { stdio: 'ignore' });
-  try {
-    let text = '';
-    await until(
-      async () =>
-        (text = await fetch(`${url}/metrics`).then(
-          (r) => r.text(),
-          () => '',
-        )) !== '',
-    );
+  await withCluster({ kind: 'etcd', size: 1 }, async ({ endpoints }) => {
+    const text = await (await fetch(`http://${endpoints[0]}/metrics`)).text();
     const section = readFileSync(join(REPO_ROOT, 'docs/reference/metrics.md'), 'utf8').split('\n## ')[1] as string;
     const leftOut = [...section.matchAll(/^\|(.*?)\|/gm)]
       .flatMap(([, cell]) => [...(cell as string).matchAll(/`([a-z_*]+)`/g)])
@@ -158,12 +134,7 @@ test('every metric of a real etcd exists, or the reference lists it as missing',
     expect(names.length).toBeGreaterThan(100);
     expect(names.filter((name) => !ours.has(name) && !leftOut.some((one) => one.test(name)))).toEqual([]);
     expect([...ours.keys()].filter((name) => leftOut.some((one) => one.test(name)))).toEqual([]);
-  } finally {
-    const ended = new Promise((done) => etcd.once('exit', done));
-    etcd.kill('SIGKILL');
-    await ended;
-    rmSync(dir, { recursive: true, force: true });
-  }
+  });
 });
 
 test('metrics change with the work of the members', async () => {

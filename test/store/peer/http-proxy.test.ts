@@ -38,10 +38,7 @@ test.each([
   const initialCluster = members.map(({ name, peerUrls }) => ({ name, peerUrls }));
   const running = await Promise.all(
     members.map(({ name, port, peerUrls }) =>
-      startTestMember(
-        { name, initialCluster, advertisePeerUrls: peerUrls, heartbeatMs: 100, electionMs: 1000 },
-        { listenPeerUrls: [urlOf(port)] },
-      ),
+      startTestMember({ name, initialCluster, advertisePeerUrls: peerUrls }, { listenPeerUrls: [urlOf(port)] }),
     ),
   );
   onTestFinished(async () => void (await Promise.all(running.map((member) => member.stop()))));

@@ -49,7 +49,7 @@ test('top adds up all members, and names a member that it cannot count', async (
   const initialCluster = urls.map((peerUrls, i) => ({ name: `m${i}`, peerUrls }));
   const members = await Promise.all(
     initialCluster.map(({ name, peerUrls }) =>
-      start({ name, initialCluster, listenPeerUrls: peerUrls, advertisePeerUrls: peerUrls, electionMs: 1000 }),
+      start({ name, initialCluster, listenPeerUrls: peerUrls, advertisePeerUrls: peerUrls }),
     ),
   );
   const [first, , last] = members as [TestMember, TestMember, TestMember];
