@@ -1,31 +1,26 @@
 // @module-tag extended
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { Etcd3 } from 'etcd3';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { StoreKind } from '../support/binaries.js';
 import { keelBuilt } from '../support/binaries.js';
 import type { CertFiles } from '../support/certificates.js';
 import { Authority } from '../support/certificates.js';
+import { Cluster } from '../support/cluster.js';
 import type { CtlResult } from '../support/ctl.js';
 import { runEtcdctl, runKeelctl } from '../support/ctl.js';
-import { MemberProcess } from '../support/member-process.js';
-import { freePorts } from '../support/ports.js';
 import { needs } from '../support/tiers.js';
 
 // Users and roles over mutual TLS, by name and password and by the name in the certificate, with the real etcdctl and
 // npm's etcd3: the same answers from Keel as from a real etcd.
 
 let ca: Authority;
-let dir: string;
 let server: CertFiles;
 /** Client certificates by common name. `nobody` is not a user. */
 let by: Record<'root' | 'alice' | 'bob' | 'nobody', CertFiles>;
 
 beforeAll(() => {
   ca = Authority.make();
-  dir = mkdtempSync(join(tmpdir(), 'keel-users-tls-'));
   server = ca.issue('server', { commonName: 'server', hosts: ['127.0.0.1', 'localhost'] });
   by = {
     root: ca.issue('root', { commonName: 'root' }),
@@ -34,40 +29,9 @@ beforeAll(() => {
     nobody: ca.issue('nobody', { commonName: 'nobody' }),
   };
 });
-afterAll(() => {
-  ca.remove();
-  rmSync(dir, { recursive: true, force: true });
-});
+afterAll(() => ca.remove());
 
 type Who = keyof typeof by;
-
-async function start(kind: StoreKind): Promise<[MemberProcess, string]> {
-  const [client, peer] = (await freePorts(2)) as [number, number];
-  const url = `https://127.0.0.1:${client}`;
-  const peerUrl = `http://127.0.0.1:${peer}`;
-  const member = new MemberProcess({
-    kind,
-    name: kind,
-    logFile: join(dir, `${kind}.log`),
-    flags: [
-      `--name=${kind}`,
-      `--data-dir=${join(dir, `${kind}-${client}`)}`,
-      `--listen-client-urls=${url}`,
-      `--advertise-client-urls=${url}`,
-      `--listen-peer-urls=${peerUrl}`,
-      `--initial-advertise-peer-urls=${peerUrl}`,
-      `--initial-cluster=${kind}=${peerUrl}`,
-      `--cert-file=${server.cert}`,
-      `--key-file=${server.key}`,
-      `--trusted-ca-file=${ca.caFile}`,
-      '--client-cert-auth=true',
-      '--bcrypt-cost=4',
-    ],
-  });
-  member.start();
-  await member.ready(20_000);
-  return [member, url];
-}
 
 /** Output of ctl, without the parts that differ between runs. */
 function line(result: CtlResult): string {
@@ -140,7 +104,10 @@ const steps: [Who, string, ...string[]][] = [
 ];
 
 async function tell(kind: StoreKind, ctl: typeof runEtcdctl): Promise<string[]> {
-  const [member, url] = await start(kind);
+  const flags = [`--trusted-ca-file=${ca.caFile}`, '--client-cert-auth=true', '--bcrypt-cost=4'];
+  const cluster = await Cluster.start({ kind, size: 1, certificate: server, flags });
+  onTestFinished(() => cluster.dispose());
+  const url = `https://${cluster.member('m1').tlsEndpoint}`;
   const lines: string[] = [];
   const run = async (who: Who, user: string, args: string[]): Promise<void> => {
     const { cert, key } = by[who];
@@ -153,7 +120,6 @@ async function tell(kind: StoreKind, ctl: typeof runEtcdctl): Promise<string[]> 
   lines.push(...(await tellEtcd3(url)));
   await run('root', '', ['auth', 'disable']);
   await run('nobody', '', ['get', 'other']);
-  await member.stop();
   return lines;
 }
 

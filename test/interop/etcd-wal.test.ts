@@ -2,11 +2,9 @@ import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { kindUnderTest } from '../support/binaries.js';
-import type { Cluster } from '../support/cluster.js';
-import { withCluster } from '../support/cluster.js';
+import { Cluster, withCluster } from '../support/cluster.js';
 import { MemberProcess } from '../support/member-process.js';
-import { freePorts } from '../support/ports.js';
-import { RawClient } from '../support/raw-client.js';
+import type { RawClient } from '../support/raw-client.js';
 import { needs } from '../support/tiers.js';
 
 /**
@@ -43,7 +41,7 @@ describe(`a real etcd on a copy of the log of ${kind}`, needs('etcd'), () => {
         expect(existsSync(wal)).toBe(true);
         mkdirSync(join(copy, 'member'), { recursive: true });
         cpSync(wal, join(copy, 'member', 'wal'), { recursive: true });
-        const replayed = await replay(cluster, name, copy, revision);
+        const replayed = await replay(copy, revision);
         expect(replayed, `${name}'s log`).toEqual({ revision, hash: expected });
       }
     });
@@ -137,29 +135,14 @@ async function hash(client: RawClient, revision: number): Promise<number> {
 }
 
 /** Starts a real etcd as the only member of what the copied log says, and asks for its state. */
-async function replay(cluster: Cluster, name: string, dataDir: string, revision: number) {
-  const [clientPort, peerPort] = await freePorts(2);
-  const member = new MemberProcess({
-    kind: 'etcd',
-    name: `etcd on the log of ${name}`,
-    logFile: join(cluster.dir, 'logs', `${name}.replay.log`),
-    flags: [
-      ...['--name', name, '--data-dir', dataDir, '--force-new-cluster', '--snapshot-count', '1000000'],
-      ...['--listen-client-urls', `http://127.0.0.1:${clientPort}`],
-      ...['--advertise-client-urls', `http://127.0.0.1:${clientPort}`],
-      ...['--listen-peer-urls', `http://127.0.0.1:${peerPort}`],
-      ...['--initial-advertise-peer-urls', `http://127.0.0.1:${peerPort}`],
-    ],
-  });
-  const client = new RawClient(`127.0.0.1:${clientPort}`);
+async function replay(dataDir: string, revision: number) {
+  const flags = ['--data-dir', dataDir, '--force-new-cluster'];
+  const etcd = await Cluster.start({ kind: 'etcd', size: 1, snapshotCount: 1_000_000, flags });
   try {
-    member.start();
-    await member.ready(20_000);
-    const status = await client.status(5000);
+    const status = await etcd.client('m1').status(5000);
     if (!status.ok) throw new Error(status.error.message);
-    return { revision: status.value.revision, hash: await hash(client, revision) };
+    return { revision: status.value.revision, hash: await hash(etcd.client('m1'), revision) };
   } finally {
-    client.close();
-    await member.kill9();
+    await etcd.dispose();
   }
 }

@@ -1,52 +1,28 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import type { Codec, WatchCreateRequest } from '../../../../src/base/wire/index.js';
 import { WatchKind, WatchRequest, WatchResponse } from '../../../../src/base/wire/index.js';
-import { MemberProcess } from '../../../support/member-process.js';
-import { freePorts } from '../../../support/ports.js';
+import { Cluster } from '../../../support/cluster.js';
 
 /** An answer, or the text of the error. */
 export type Answer<T> = T | string;
 
 /** A real etcd of one member, spoken to in our own codecs. */
 export class RealEtcd {
-  readonly #process: MemberProcess;
-  readonly #dir: string;
+  readonly #cluster: Cluster;
   readonly #client: grpc.Client;
 
-  private constructor(process: MemberProcess, dir: string, client: grpc.Client) {
-    this.#process = process;
-    this.#dir = dir;
-    this.#client = client;
+  private constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+    this.#client = new grpc.Client(cluster.endpoints[0]!, grpc.credentials.createInsecure());
   }
 
   static async start(): Promise<RealEtcd> {
-    const dir = mkdtempSync(join(tmpdir(), 'keel-etcd-'));
-    const [clientPort, peerPort] = await freePorts(2);
-    const [clientUrl, peerUrl] = [`http://127.0.0.1:${clientPort}`, `http://127.0.0.1:${peerPort}`];
-    const flags = ['--name', 'e', '--data-dir', join(dir, 'data'), '--unsafe-no-fsync', '--log-level', 'info'];
-    flags.push('--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl);
-    flags.push(
-      '--listen-peer-urls',
-      peerUrl,
-      '--initial-advertise-peer-urls',
-      peerUrl,
-      '--initial-cluster',
-      `e=${peerUrl}`,
-    );
-    const process = new MemberProcess({ kind: 'etcd', name: 'e', flags, logFile: join(dir, 'log') });
-    process.start();
-    await process.ready(20_000);
-    const client = new grpc.Client(`127.0.0.1:${clientPort}`, grpc.credentials.createInsecure());
-    return new RealEtcd(process, dir, client);
+    return new RealEtcd(await Cluster.start({ kind: 'etcd', size: 1, flags: ['--unsafe-no-fsync'] }));
   }
 
   async stop(): Promise<void> {
     this.#client.close();
-    await this.#process.kill9();
-    rmSync(this.#dir, { recursive: true, force: true });
+    await this.#cluster.dispose();
   }
 
   call<Req, Res>(method: string, request: Codec<Req>, response: Codec<Res>, req: Req): Promise<Answer<Res>> {

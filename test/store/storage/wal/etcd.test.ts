@@ -6,9 +6,8 @@ import { RealDisk } from '../../../../src/base/env/real-disk.js';
 import { Entry, encodeInternalRequest, InternalKind, PutRequest } from '../../../../src/base/wire/index.js';
 import type { WalOptions } from '../../../../src/store/storage/wal/index.js';
 import { Wal } from '../../../../src/store/storage/wal/index.js';
-import { MemberProcess } from '../../../support/member-process.js';
-import { freePorts } from '../../../support/ports.js';
-import { RawClient } from '../../../support/raw-client.js';
+import { Cluster } from '../../../support/cluster.js';
+import type { RawClient } from '../../../support/raw-client.js';
 import { needs } from '../../../support/tiers.js';
 
 let dir = '';
@@ -24,25 +23,12 @@ afterAll(async () => {
 
 /** A real etcd, alone, on a data folder; `use` gets a client of it. Then it is ended as `how` says. */
 async function withEtcd<T>(dataDir: string, how: 'stop' | 'kill', use: (client: RawClient) => Promise<T>): Promise<T> {
-  const [client, peer] = await freePorts(2);
-  const member = new MemberProcess({
-    kind: 'etcd',
-    name: 'etcd',
-    logFile: `${dataDir}.log`,
-    flags: [
-      ...['--data-dir', dataDir, '--listen-client-urls', `http://127.0.0.1:${client}`],
-      ...['--advertise-client-urls', `http://127.0.0.1:${client}`, '--listen-peer-urls', `http://127.0.0.1:${peer}`],
-    ],
-  });
-  const raw = new RawClient(`127.0.0.1:${client}`);
+  const cluster = await Cluster.start({ kind: 'etcd', size: 1, flags: ['--data-dir', dataDir] });
   try {
-    member.start();
-    await member.ready(20_000);
-    return await use(raw);
+    return await use(cluster.client('m1'));
   } finally {
-    raw.close();
-    if (how === 'stop') await member.stop();
-    else await member.kill9();
+    if (how === 'stop') await cluster.stop('m1');
+    await cluster.dispose();
   }
 }
 
