@@ -96,13 +96,20 @@ export class LoadConnection {
   /**
    * Sends one message on a new stream. @param end half-closes: a unary call
    * @param message with its gRPC prefix; not kept
+   * @returns the stream's id
    */
-  call(path: string, message: Buffer, call: Call, end = true): void {
+  call(path: string, message: Buffer, call: Call, end = true): number {
     const stream = this.#open(path, call);
     const sent = this.#data(stream, message, this.#unsent.size > 0 ? 0 : this.#streamWindow, end);
-    if (sent === message.length) return;
+    if (sent === message.length) return stream;
     this.#unsent.set(stream, { rest: Buffer.from(message.subarray(sent)), window: this.#streamWindow - sent, end });
     this.#sendMore();
+    return stream;
+  }
+
+  /** Gives a stream's window back the bytes that have been read from it. Only a stream of 2 GiB or more needs this. */
+  widen(stream: number, bytes: number): void {
+    this.#append(windowUpdate(stream, bytes));
   }
 
   close(): void {

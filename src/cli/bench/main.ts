@@ -1,31 +1,30 @@
-/** `keel bench`: throughput and latency of puts. */
+/** `keel bench`: throughput and latency of writes. */
 import { randomBytes } from 'node:crypto';
 import { statfsSync } from 'node:fs';
 import { Auth } from '../../base/wire/index.js';
 import { KeelClient } from '../../client/index.js';
 import { formatBytes } from '../ctl/format-bytes.js';
 import { TERMINAL_STOP_SIGNALS } from '../stop-signals.js';
+import { kubernetesWork } from './kubernetes/work.js';
 import { Members, QUOTA_BYTES as OWN_QUOTA_BYTES } from './members.js';
-import type { BenchOptions, Load, Target } from './options.js';
+import type { BenchOptions, Target } from './options.js';
 import { parseOptions, USAGE, VALUE_BYTES_MAX } from './options.js';
-import type { PutsResult } from './puts.js';
-import { measurePuts, PutRefused } from './puts.js';
+import { putsWork } from './puts-work.js';
+import type { Figure, Work } from './work.js';
+import { cleaningUp, Refused } from './work.js';
 
 /** etcd's default, for a server that does not tell its own. */
 const QUOTA_BYTES = 2 * 2 ** 30;
-/** Bytes that a put adds to a database beside its value, at most; a database's file may take twice its rows. */
-const ROW_BYTES = 200;
 /** Copies of a value on a disk with three members: in each log and each store. */
 const COPIES = 6;
-/** The time for removing the keys after Ctrl-C. */
-const HURRIED_MS = 1000;
 const TMPFS = 0x01021994;
 
-type Column = PutsResult & { readonly name: string };
+interface Column {
+  readonly name: string;
+  readonly figures: readonly Figure[];
+}
 
 const tell = (line: string): void => void process.stderr.write(`${line}\n`);
-const whole = (n: number): string => Math.round(n).toLocaleString('en-US');
-const rateOf = ({ latency, elapsedMs }: PutsResult): number => (1000 * latency.count) / elapsedMs;
 
 /** `keel bench ...`. Sets the exit status. @param keel path of this program */
 export async function benchCommand(args: readonly string[], keel: string): Promise<void> {
@@ -41,13 +40,14 @@ export async function benchCommand(args: readonly string[], keel: string): Promi
   const stop = new AbortController();
   for (const signal of TERMINAL_STOP_SIGNALS) process.on(signal, () => stop.abort());
   stop.signal.addEventListener('abort', () => tell('Stopping.'));
-  const { target, etcd, valueBytes, clients, durationMs } = options;
+  const { load, target, etcd, dir } = options;
+  const work = load.work === 'puts' ? putsWork(load) : kubernetesWork(load);
   const columns: Column[] = [];
   try {
-    tell(`Puts of ${whole(valueBytes)} bytes, ${whole(clients)} at a time, for ${durationMs / 1000} s.`);
-    if (target !== null) columns.push(await measure('the endpoints', target, options, Infinity, stop.signal));
-    else columns.push(await measureOwn('Keel', [process.execPath, keel, 'server'], options, stop.signal));
-    if (etcd !== undefined) columns.push(await measureOwn('etcd', [etcd], options, stop.signal));
+    tell(work.title);
+    if (target !== null) columns.push(await measure('the endpoints', target, work, Infinity, stop.signal));
+    else columns.push(await measureOwn('Keel', [process.execPath, keel, 'server'], work, dir, stop.signal));
+    if (etcd !== undefined) columns.push(await measureOwn('etcd', [etcd], work, dir, stop.signal));
   } catch (err) {
     if (!stop.signal.aborted) tell(`Error: ${(err as Error).message}`);
     process.exitCode = 1;
@@ -58,19 +58,20 @@ export async function benchCommand(args: readonly string[], keel: string): Promi
 async function measureOwn(
   name: string,
   command: string[],
-  options: BenchOptions,
+  work: Work,
+  dir: string,
   signal: AbortSignal,
 ): Promise<Column> {
   signal.throwIfAborted();
-  const { type, bavail, bsize } = statfsSync(options.dir);
+  const { type, bavail, bsize } = statfsSync(dir);
   const diskBytes = (bavail * bsize) / COPIES / 2;
-  putsWithin(Math.min(diskBytes, OWN_QUOTA_BYTES / 4), options, name);
+  checkRoom(Math.min(diskBytes, OWN_QUOTA_BYTES / 4), work, name);
   const inMemory = type === TMPFS ? ' That is memory, not a disk: name another folder with --dir.' : '';
-  tell(`${name}: starting three members, with their data below ${options.dir}.${inMemory}`);
-  const members = new Members(options.dir);
+  tell(`${name}: starting three members, with their data below ${dir}.${inMemory}`);
+  const members = new Members(dir);
   try {
-    const leader = await members.start(command, signal);
-    return await measure(name, { endpoints: [leader] }, options, diskBytes, signal);
+    const urls = await members.start(command, signal);
+    return await measure(name, { endpoints: work.usesFollowers ? urls : urls.slice(0, 1) }, work, diskBytes, signal);
   } catch (err) {
     throw members.failure ?? err;
   } finally {
@@ -82,32 +83,37 @@ async function measureOwn(
 async function measure(
   name: string,
   target: Target,
-  load: Load,
+  work: Work,
   diskBytes: number,
   signal: AbortSignal,
 ): Promise<Column> {
   const client = new KeelClient({ ...target, maxRequestBytes: 2 * VALUE_BYTES_MAX });
   const prefix = `keel-bench/${randomBytes(4).toString('hex')}/`;
-  const probe = () => client.put(`${prefix}0`, Buffer.alloc(load.valueBytes), { signal });
+  const probe = () => client.put(`${prefix}0`, Buffer.alloc(work.valueBytes), { signal });
   try {
     const { dbSize, dbSizeQuota } = await client.maintenance.status(undefined, { signal });
     // An exhausted quota would stop the writes of all the cluster's users.
     const bytesMax = Math.min(diskBytes, ((dbSizeQuota > 0 ? dbSizeQuota : QUOTA_BYTES) - dbSize) / 4);
-    const putsMax = putsWithin(bytesMax, load, name);
+    checkRoom(bytesMax, work, name);
     tell(`${name}: writing at most ${formatBytes(Math.floor(bytesMax))} below ${prefix}`);
     try {
       await probe();
       const token = target.auth && (await client.caller.ask(Auth.Authenticate, target.auth, 'read', { signal })).token;
-      const progress = (now: PutsResult) =>
-        tell(`${name}: ${Math.round(now.elapsedMs / 1000)} s, ${whole(rateOf(now))} puts/s`);
-      const result = await measurePuts(load, { target, token, prefix, putsMax, signal, progress });
-      signal.throwIfAborted();
-      if (result.elapsedMs < load.durationMs) tell(`${name}: ended early, at the limit of bytes.`);
-      if (result.ownCpu > 0.8) tell(`${name}: the load took a whole core, so the store may be faster than shown.`);
-      return { name, ...result };
+      const site = {
+        client,
+        target,
+        token,
+        prefix,
+        bytesMax,
+        signal,
+        tell: (line: string) => tell(`${name}: ${line}`),
+      };
+      const { figures, ownCpu } = await work.measure(site);
+      if (ownCpu > 0.8) site.tell('the load took a whole core, so the store may be faster than shown.');
+      return { name, figures };
     } catch (err) {
       // The client tells why, if the reason lasts.
-      if (err instanceof PutRefused) await probe();
+      if (err instanceof Refused) await probe();
       throw err;
     } finally {
       // Members that were started for the measurement are removed whole.
@@ -118,16 +124,15 @@ async function measure(
   }
 }
 
-/** @throws if they are too few for a measurement */
-function putsWithin(bytes: number, { valueBytes, clients }: Load, name: string): number {
-  const puts = Math.floor(bytes / (valueBytes + ROW_BYTES));
-  if (puts < 4 * clients) throw new Error(`${name}: the quota or the disk has too little room; use fewer --clients`);
-  return puts;
+/** @throws if so many bytes are too few for a measurement */
+function checkRoom(bytesMax: number, work: Work, name: string): void {
+  const advice = work.adviceFor(bytesMax);
+  if (advice !== undefined) throw new Error(`${name}: the quota or the disk has too little room; ${advice}`);
 }
 
 async function removePrefix(client: KeelClient, prefix: string, signal: AbortSignal): Promise<void> {
   try {
-    await client.delete(prefix, { prefix: true, ...(signal.aborted ? { timeoutMs: HURRIED_MS } : { signal }) });
+    await client.delete(prefix, { prefix: true, ...cleaningUp(signal) });
     tell(`Removed ${prefix}; its history takes room until the next compaction.`);
   } catch (err) {
     tell(`Could not remove the keys (${(err as Error).message}): run keelctl del --prefix ${prefix}`);
@@ -135,23 +140,14 @@ async function removePrefix(client: KeelClient, prefix: string, signal: AbortSig
 }
 
 function tableOf(columns: readonly Column[]): string {
-  const ms = (value: number) => value.toFixed(value < 10 ? 2 : 1);
-  const figures = [
-    ['puts/s', rateOf, whole],
-    ['median, ms', ({ latency }: Column) => latency.quantile(0.5), ms],
-    ['99 %, ms', ({ latency }: Column) => latency.quantile(0.99), ms],
-    ['slowest, ms', ({ latency }: Column) => latency.max, ms],
-  ] as const;
   const rows = [['', ...columns.map(({ name }) => name), ...(columns.length > 1 ? ['ratio'] : [])]];
-  for (const [label, of, format] of figures) {
-    const values = columns.map(of);
-    rows.push([
-      label,
-      ...values.map(format),
-      ...(values.length > 1 ? [`${(values[0]! / values[1]!).toFixed(2)}x`] : []),
-    ]);
+  for (const [i, { label }] of columns[0]!.figures.entries()) {
+    const cells = columns.map(({ figures }) => figures[i]!);
+    const ratio = cells.length > 1 ? [`${(cells[0]!.value / cells[1]!.value).toFixed(2)}x`] : [];
+    rows.push([label, ...cells.map(({ text }) => text), ...ratio]);
   }
+  const width = 1 + Math.max(...rows.map(([label]) => label!.length));
   return rows
-    .map(([label, ...cells]) => `${label!.padEnd(12)}${cells.map((cell) => cell.padStart(14)).join('')}\n`)
+    .map(([label, ...cells]) => `${label!.padEnd(width)}${cells.map((cell) => cell.padStart(14)).join('')}\n`)
     .join('');
 }

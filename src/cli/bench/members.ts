@@ -25,8 +25,8 @@ export class Members {
     this.#folder = mkdtempSync(join(parent, 'keel-bench-'));
   }
 
-  /** @param command the server's program and first arguments @returns the leader's URL */
-  async start(command: readonly string[], signal: AbortSignal): Promise<string> {
+  /** @param command the server's program and first arguments @returns the client URLs, the leader's first */
+  async start(command: readonly string[], signal: AbortSignal): Promise<string[]> {
     const urls = (await freePorts(2 * NAMES.length)).map((port) => `http://127.0.0.1:${port}`);
     const [clients, peers] = [urls.slice(0, NAMES.length), urls.slice(NAMES.length)];
     for (const [i, name] of NAMES.entries()) {
@@ -52,7 +52,7 @@ export class Members {
         );
         if (this.#failure !== null) throw this.#failure;
         const at = all.findIndex((status) => status !== null && status.leader === status.header.memberId);
-        if (at >= 0 && !all.includes(null)) return clients[at]!;
+        if (at >= 0 && !all.includes(null)) return [clients[at]!, ...clients.filter((_, i) => i !== at)];
       }
       throw new Error(`the members of ${command.join(' ')} chose no leader within ${START_MS / 1000} s`);
     } finally {

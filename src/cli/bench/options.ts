@@ -13,24 +13,50 @@ export const USAGE = `Usage:
 
 Without --endpoints it starts three members on this machine, and removes them afterwards.
 
-  --value-size SIZE     of each value: 256, 4KiB, 1MiB. Default 256
-  --clients N           puts in flight. Default 1000, and fewer for values above 16 KiB
-  --duration TIME       of the measurement: 30s, 2m. Default 8s, after 2s to warm up
+  --work WORK           puts, or kubernetes for the traffic of its API servers. Default puts
   --etcd PATH           measure three members of this etcd too, and show both
   --dir FOLDER          for the members' data: the disk that is measured. Default: the one for temporary files
 
   --endpoints URL,...   measure a running Keel or etcd instead, below a prefix that is removed afterwards
   --user NAME:PASSWORD  for those endpoints; so are --cacert FILE, --cert FILE and --key FILE
+
+--work puts sends plain puts.
+
+  --value-size SIZE     of each value: 256, 4KiB, 1MiB. Default 256
+  --clients N           puts in flight. Default 1000, and fewer for values above 16 KiB
+  --duration TIME       of the measurement: 30s, 2m. Default 8s, after 2s to warm up
+
+--work kubernetes sends guarded writes of node leases, pods and events to all members, beside watches, a list and a
+compaction. It fails unless every watcher gets every event once and in order, with the right previous value.
+
+  --nodes N             nodes, each of which renews a lease. Default 5000
+  --pods N              pods. Default 20000
+  --pod-size SIZE       of each pod. Default 6000
+  --writes N            measured writes, after the node leases and the pods have been created. Default 40000
+  --clients N           writes in flight. Default 200, and fewer for few nodes, few pods or large pods
+  --compact             compact the cluster of --endpoints too. This discards the history of ALL its keys
 `;
 
-/** Work of a measurement. */
-export interface Load {
+export interface PutsLoad {
+  readonly work: 'puts';
   readonly valueBytes: number;
   readonly clients: number;
   readonly durationMs: number;
 }
 
-export interface BenchOptions extends Load {
+export interface KubernetesLoad {
+  readonly work: 'kubernetes';
+  readonly nodes: number;
+  readonly pods: number;
+  readonly podBytes: number;
+  readonly writes: number;
+  /** At most as many as there are nodes, and as there are pods. */
+  readonly clients: number;
+  readonly compacts: boolean;
+}
+
+export interface BenchOptions {
+  readonly load: PutsLoad | KubernetesLoad;
   readonly etcd: string | undefined;
   readonly dir: string;
   /** Cluster that runs already; null if one is to be started. */
@@ -58,43 +84,94 @@ const VERSION_MS = 30_000;
 const CLIENTS_MAX = 100_000;
 /** Bytes that the default number of clients keeps in flight at most. */
 const IN_FLIGHT_BYTES = 16 << 20;
-const FLAGS = [
-  'value-size',
-  'clients',
-  'duration',
-  'etcd',
-  'dir',
-  'endpoints',
-  'user',
-  'cacert',
-  'cert',
-  'key',
-] as const;
+/** Smallest pod. A value has to hold the serial number of its write. */
+const POD_BYTES_MIN = 16;
+/** Most nodes, pods or writes. The checks keep a record of every write in memory. */
+const COUNT_MAX = 2_000_000;
+const TEXT = { type: 'string' } as const;
+const FLAGS = {
+  work: TEXT,
+  clients: TEXT,
+  etcd: TEXT,
+  dir: TEXT,
+  endpoints: TEXT,
+  user: TEXT,
+  cacert: TEXT,
+  cert: TEXT,
+  key: TEXT,
+  'value-size': TEXT,
+  duration: TEXT,
+  nodes: TEXT,
+  pods: TEXT,
+  'pod-size': TEXT,
+  writes: TEXT,
+  compact: { type: 'boolean' },
+} as const;
+
+type Given = ReturnType<typeof parseArgs<{ options: typeof FLAGS }>>['values'];
 
 /** @throws Error with a line for the user */
 export function parseOptions(args: readonly string[]): BenchOptions {
-  const options = Object.fromEntries(FLAGS.map((name) => [name, { type: 'string' as const }]));
-  const given = parseArgs({ args: [...args], options }).values as Partial<Record<(typeof FLAGS)[number], string>>;
-  const { 'value-size': size = '256', duration = '8s', endpoints } = given;
-  const [, digits, unit = ''] = /^(\d+) ?([a-z]*)$/i.exec(size) ?? [];
-  const valueBytes = Number(digits) * Number(UNITS[unit.toLowerCase()]);
-  if (!(valueBytes <= VALUE_BYTES_MAX)) throw new Error(`--value-size ${size}: write 256, 4KiB or so, up to 10MiB`);
-  const clients = Number(given.clients ?? Math.min(1000, Math.ceil(IN_FLIGHT_BYTES / valueBytes)));
-  if (!Number.isInteger(clients) || clients < 1 || clients > CLIENTS_MAX)
-    throw new Error(`--clients ${given.clients}: write a whole number from 1 to ${CLIENTS_MAX}`);
-  const durationMs = parseDurationMs(/^[\d.]+$/.test(duration) ? `${duration}s` : duration);
-  if (typeof durationMs === 'string' || durationMs <= 0) throw new Error(`--duration ${duration}: write 30s, 2m or so`);
-  const unused = endpoints === undefined ? (['user', 'cacert', 'cert', 'key'] as const) : (['dir'] as const);
-  for (const name of unused) {
-    if (given[name] !== undefined)
-      throw new Error(`--${name} has no effect ${endpoints === undefined ? 'without' : 'with'} --endpoints`);
-  }
+  const given: Given = parseArgs({ args: [...args], options: FLAGS }).values;
+  const { work = 'puts', endpoints } = given;
+  if (work !== 'puts' && work !== 'kubernetes') throw new Error(`--work ${work}: write puts or kubernetes`);
+  const load = work === 'puts' ? putsLoad(given) : kubernetesLoad(given);
+  if (endpoints === undefined) refuse(given, ['user', 'cacert', 'cert', 'key', 'compact'], 'without --endpoints');
+  else refuse(given, ['dir'], 'with --endpoints');
   const target = endpoints === undefined ? null : { endpoints: endpoints.split(','), ...accessOf(given) };
   for (const endpoint of target?.endpoints ?? []) addressOf(endpoint, target!);
   const { etcd, dir = tmpdir() } = given;
   if (target === null || etcd !== undefined) checkFolder(dir);
   if (etcd !== undefined) checkEtcd(etcd);
-  return { valueBytes, clients, durationMs, etcd, dir, target };
+  return { load, etcd, dir, target };
+}
+
+function putsLoad(given: Given): PutsLoad {
+  refuse(given, ['nodes', 'pods', 'pod-size', 'writes', 'compact'], 'without --work kubernetes');
+  const { 'value-size': size = '256', duration = '8s' } = given;
+  const valueBytes = bytesOf(size);
+  if (!(valueBytes <= VALUE_BYTES_MAX)) throw new Error(`--value-size ${size}: write 256, 4KiB or so, up to 10MiB`);
+  const clientsDefault = Math.min(1000, Math.ceil(IN_FLIGHT_BYTES / valueBytes));
+  const clients = countOf('clients', given.clients ?? clientsDefault, CLIENTS_MAX);
+  const durationMs = parseDurationMs(/^[\d.]+$/.test(duration) ? `${duration}s` : duration);
+  if (typeof durationMs === 'string' || durationMs <= 0) throw new Error(`--duration ${duration}: write 30s, 2m or so`);
+  return { work: 'puts', valueBytes, clients, durationMs };
+}
+
+function kubernetesLoad(given: Given): KubernetesLoad {
+  refuse(given, ['value-size', 'duration'], 'with --work kubernetes');
+  const nodes = countOf('nodes', given.nodes ?? 5000, COUNT_MAX);
+  const pods = countOf('pods', given.pods ?? 20_000, COUNT_MAX);
+  const writes = countOf('writes', given.writes ?? 40_000, COUNT_MAX);
+  const { 'pod-size': size = '6000' } = given;
+  const podBytes = bytesOf(size);
+  if (!(podBytes >= POD_BYTES_MIN && podBytes <= VALUE_BYTES_MAX))
+    throw new Error(`--pod-size ${size}: write 6000, 20KiB or so, from ${POD_BYTES_MIN} up to 10MiB`);
+  const clientsDefault = Math.min(200, nodes, pods, Math.ceil(IN_FLIGHT_BYTES / podBytes));
+  const clients = countOf('clients', given.clients ?? clientsDefault, CLIENTS_MAX);
+  if (clients > Math.min(nodes, pods))
+    throw new Error(`--clients ${clients}: no two clients write the same object, so use as many --nodes and --pods`);
+  const compacts = given.endpoints === undefined || given.compact === true;
+  return { work: 'kubernetes', nodes, pods, podBytes, writes, clients, compacts };
+}
+
+/** @throws if one of these flags is given */
+function refuse(given: Given, names: readonly (keyof Given)[], when: string): void {
+  const name = names.find((one) => given[one] !== undefined);
+  if (name !== undefined) throw new Error(`--${name} has no effect ${when}`);
+}
+
+/** @returns NaN if the text is no size */
+function bytesOf(size: string): number {
+  const [, digits, unit = ''] = /^(\d+) ?([a-z]*)$/i.exec(size) ?? [];
+  return Number(digits) * Number(UNITS[unit.toLowerCase()]);
+}
+
+function countOf(name: string, value: string | number, max: number): number {
+  const count = Number(value);
+  if (!Number.isInteger(count) || count < 1 || count > max)
+    throw new Error(`--${name} ${value}: write a whole number from 1 to ${max}`);
+  return count;
 }
 
 /** @throws if the load cannot connect to such an endpoint */
@@ -126,7 +203,7 @@ function checkEtcd(program: string): void {
   if (!version.includes('etcd Version')) throw new Error(`--etcd ${program}: that is not the program etcd`);
 }
 
-function accessOf({ user, cacert, cert, key }: Partial<Record<string, string>>): Omit<Target, 'endpoints'> {
+function accessOf({ user, cacert, cert, key }: Given): Omit<Target, 'endpoints'> {
   const [, name, password] = /^([^:]+):(.*)$/s.exec(user ?? '') ?? [];
   if (user !== undefined && name === undefined) throw new Error('--user: write NAME:PASSWORD');
   if ((cert === undefined) !== (key === undefined)) throw new Error('--cert and --key go together');

@@ -2,20 +2,16 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { grpcMessage } from '../../base/h2/client-frames.js';
 import { encodePutRequest, KV, makePutRequest } from '../../base/wire/index.js';
-import type { Call } from './connection.js';
-import { LoadConnection } from './connection.js';
+import { connect } from './connect.js';
+import type { Call, LoadConnection } from './connection.js';
 import { Histogram } from './histogram.js';
-import type { Load, Target } from './options.js';
-import { addressOf } from './options.js';
+import type { PutsLoad, Target } from './options.js';
+import { LAST_ANSWERS_MS, Refused, SILENCE_MS } from './work.js';
 
 const WARM_UP_MS = 2000;
 const CLIENTS_PER_CONNECTION = 20;
 const KEYS = 10_000;
 const KEY_DIGITS = 4;
-/** Longest wait for any answer. */
-const SILENCE_MS = 30_000;
-/** The wait for the puts in flight after Ctrl-C. One that came later would outlive the removal of the prefix. */
-const LAST_ANSWERS_MS = 500;
 
 export interface PutsOptions {
   readonly target: Target;
@@ -35,11 +31,8 @@ export interface PutsResult {
   readonly ownCpu: number;
 }
 
-/** A put was answered with an error, which the load's connections do not read. */
-export class PutRefused extends Error {}
-
 /** Lets each client send its next put when it has its answer. Returns when none is in flight. */
-export async function measurePuts(load: Load, options: PutsOptions): Promise<PutsResult> {
+export async function measurePuts(load: PutsLoad, options: PutsOptions): Promise<PutsResult> {
   const { target, token, prefix, putsMax, signal } = options;
   const key = prefix + '0'.repeat(KEY_DIGITS);
   // Random bytes, so that compression flatters no store.
@@ -69,7 +62,7 @@ export async function measurePuts(load: Load, options: PutsOptions): Promise<Put
     connection.onEnd = (call) => {
       inFlight--;
       answeredAt = performance.now();
-      if (call.failed) failure ??= new PutRefused(`${endpoint} has refused a put`);
+      if (call.failed) failure ??= new Refused(`${endpoint} has refused a put`);
       else if (began > 0) latency.record(answeredAt - call.at);
       else if (answeredAt >= warmAt || issued >= putsMax / 4) [began, cpu] = [answeredAt, process.cpuUsage()];
       issue(connection, call);
@@ -105,13 +98,7 @@ export async function measurePuts(load: Load, options: PutsOptions): Promise<Put
   } finally {
     running = false;
     // A put that is still on its way would outlive the removal of the prefix.
-    if (failure instanceof PutRefused)
-      for (let i = 0; inFlight > 0 && i < 1000 && !signal.aborted; i++) await sleep(10);
+    if (failure instanceof Refused) for (let i = 0; inFlight > 0 && i < 1000 && !signal.aborted; i++) await sleep(10);
     for (const connection of connections) connection.close();
   }
-}
-
-function connect(endpoint: string, target: Target, token: string | undefined): LoadConnection {
-  const { host, port, isTls } = addressOf(endpoint, target);
-  return new LoadConnection(host, port, { token, tls: isTls ? (target.tls ?? {}) : undefined });
 }

@@ -14,6 +14,7 @@ import { withCluster } from '../../support/cluster.js';
 import { needs } from '../../support/tiers.js';
 
 const SHORT = ['--duration', '300ms', '--clients', '4'];
+const KUBERNETES = ['--work=kubernetes', '--nodes=10', '--pods=30'];
 
 function bench(...args: string[]): Promise<{ code: number; out: string; err: string }> {
   return new Promise((resolve) =>
@@ -80,6 +81,65 @@ describe('keel bench', { timeout: 120_000 }, () => {
     });
   });
 
+  test('sends the traffic of Kubernetes to all three members of Keel and of etcd', needs('etcd-3.7'), async () => {
+    const { code, out, err } = await bench(
+      ...KUBERNETES,
+      '--writes=200',
+      '--dir',
+      dir,
+      '--etcd',
+      findProgram('etcd-3.7')!,
+    );
+    expect(code, err).toBe(0);
+    expect(out).toMatch(/^ +Keel +etcd +ratio\nwrites\/s +[1-9].*x\n(.*\n){3}events 99 %, ms .*x\n$/);
+    for (const name of ['Keel', 'etcd']) {
+      expect(err).toContain(`${name}: compacting`);
+      expect(err).toContain(`${name}: the watchers got all 600 events`);
+    }
+    expect(readdirSync(dir)).toEqual([]);
+  });
+
+  test('leaves a running cluster no key or lease of Kubernetes, and compacts it only with --compact', async () => {
+    const member = await startTestMember({ flags: { 'quota-backend-bytes': 40_000_000 } });
+    onTestFinished(() => member.stop());
+    const { client } = member;
+    const { revision } = (await client.put('of a user', 'old')).header;
+    await client.put('of a user', 'new');
+    const to = [...KUBERNETES, `--endpoints=${member.endpoints}`];
+    expect(await bench(...to)).toMatchObject({ code: 1, err: expect.stringContaining('use fewer --pods') });
+    expect(await bench(...to, '--writes=100')).toMatchObject({
+      code: 0,
+      err: expect.stringContaining('--compact adds'),
+    });
+    expect((await client.get('of a user', { revision })).kvs.map(({ value }) => `${value}`)).toEqual(['old']);
+    expect((await bench(...to, '--writes=100', '--compact')).code).toBe(0);
+    await expect(client.get('of a user', { revision })).rejects.toMatchObject({ code: 'ERR_COMPACTED' });
+    expect((await client.get('', { prefix: true })).kvs.map(({ key }) => `${key}`)).toEqual(['of a user']);
+    expect((await client.lease.leases()).leases).toEqual([]);
+  });
+
+  test.each([
+    [
+      'another client writes below its prefix',
+      /Error: the watch of leases at \S+ got a change that the benchmark has not/,
+    ],
+    ['the user presses Ctrl-C', /\nStopping\.\n/],
+  ])('ends the traffic of Kubernetes without figures and removes its keys if %s', async (cause, message) => {
+    const member = await startTestMember();
+    onTestFinished(() => member.stop());
+    const args = ['bench', ...KUBERNETES, `--endpoints=${member.endpoints}`, '--writes=200000', '--clients=2'];
+    const child = spawn(process.execPath, [KEEL_PROGRAM, ...args]);
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const said = stderrOf(child);
+    const ended = Promise.all([once(child, 'close'), child.stdout.toArray()]);
+    await expect.poll(said, { timeout: 90_000 }).toContain('writes/s');
+    if (cause.includes('Ctrl-C')) child.kill('SIGINT');
+    else await member.client.put(`${/keel-bench\/\w+\//.exec(said())}leases/kube-node-lease/foreign`, 'value');
+    expect(await ended).toEqual([[1, null], []]);
+    expect(said()).toMatch(message);
+    expect((await member.client.get('', { prefix: true })).kvs).toEqual([]);
+  });
+
   test('says why an etcd exits, and shows what it has', async () => {
     const etcd = join(dir, 'etcd');
     writeFileSync(etcd, '#!/bin/sh\necho "etcd Version: 2.3.8"', { mode: 0o755 });
@@ -131,6 +191,13 @@ describe('keel bench', { timeout: 120_000 }, () => {
     ['--endpoints unix:socket', 'keel bench needs a TCP port'],
     ['--endpoints 127.0.0.1:1 --cert package.json', '--cert and --key go together'],
     ['--endpoints 127.0.0.1:1 --cert LICENSE --key LICENSE', 'are no certificate with its key'],
+    ['--work reads', '--work reads: write puts or kubernetes'],
+    ['--pods 5', '--pods has no effect without --work kubernetes'],
+    ['--work kubernetes --duration 5s', '--duration has no effect with --work kubernetes'],
+    ['--work kubernetes --compact', '--compact has no effect without --endpoints'],
+    ['--work kubernetes --writes many', '--writes many: write a whole number'],
+    ['--work kubernetes --pod-size 3', '--pod-size 3: write 6000'],
+    ['--work kubernetes --nodes 5 --clients 6', '--clients 6: no two clients write the same object'],
     ['--rate 5', "Unknown option '--rate'"],
   ])('refuses %s before it starts', async (line, text) => {
     expect(await bench(...line.split(' '))).toMatchObject({ code: 2, err: expect.stringContaining(text) });

@@ -1,0 +1,213 @@
+/**
+ * The traffic between the API servers of a Kubernetes cluster and their store. Each endpoint has one API server, which watches
+ * every resource with previous values and sends its share of the guarded writes.
+ */
+import { Rng } from '../../../base/util/rng.js';
+import { connect } from '../connect.js';
+import { Histogram } from '../histogram.js';
+import type { KubernetesLoad, Target } from '../options.js';
+import { ROW_BYTES } from '../work.js';
+import { ApiServer } from './api-server.js';
+import type { Write } from './ledger.js';
+import { Ledger, noteRevision } from './ledger.js';
+import { list } from './list.js';
+import { Resource } from './resource.js';
+import { Tasks } from './tasks.js';
+import { Watcher } from './watcher.js';
+
+const NODE_LEASE_BYTES = 450;
+const EVENT_BYTES = 650;
+/** kube-apiserver's default for --event-ttl. */
+export const EVENT_TTL_SECONDS = 3600;
+
+/** The measured writes take these resources in turn. Node leases and pods are updated, and events are created. */
+const MIX = ['leases', 'pods', 'leases', 'events'] as const;
+
+export interface TrafficOptions {
+  readonly target: Target;
+  readonly token?: string | undefined;
+  readonly prefix: string;
+  /** The etcd lease of the events. The caller grants and revokes it. */
+  readonly lease: bigint;
+  /** Compacts the store. It is called once, if the load has a compaction. */
+  readonly compact: (revision: number) => Promise<unknown>;
+  readonly signal: AbortSignal;
+  /** Called when the objects exist and the watches are open, right before the first measured write. */
+  readonly onBegin?: () => void;
+  /** Called about once a second during the measurement. */
+  readonly progress?: (result: TrafficResult) => void;
+  /** Longest wait for the next event after all writes have been answered. Default 30 s. */
+  readonly lastEventsMs?: number;
+}
+
+export interface TrafficResult {
+  /** From sending a write to receiving its answer. */
+  readonly latency: Histogram;
+  /** From sending a write to receiving its event, over all watchers. */
+  readonly lag: Histogram;
+  /** From the first measured write until every write is answered and every watcher has its last event. */
+  readonly elapsedMs: number;
+  /** Part of a core that this process took. */
+  readonly ownCpu: number;
+}
+
+export const largestValueBytes = ({ podBytes }: KubernetesLoad): number => Math.max(podBytes, EVENT_BYTES);
+
+/** @returns the bytes that a run adds to a database, at most */
+export function bytesOf({ nodes, pods, podBytes, writes }: KubernetesLoad): number {
+  const row = { leases: NODE_LEASE_BYTES + ROW_BYTES, pods: podBytes + ROW_BYTES, events: EVENT_BYTES + ROW_BYTES };
+  const turnBytes = MIX.reduce((sum, name) => sum + row[name], 0);
+  return nodes * row.leases + pods * row.pods + Math.ceil(writes / MIX.length) * turnBytes;
+}
+
+/**
+ * Creates the node leases and the pods, and then measures the writes. The keys stay in the store.
+ * @throws if a call fails, or if an event or the list differs from what was written
+ */
+export async function measureTraffic(load: KubernetesLoad, options: TrafficOptions): Promise<TrafficResult> {
+  const traffic = new Traffic(load, options);
+  try {
+    await traffic.fill();
+    await traffic.watch();
+    return await traffic.measure();
+  } finally {
+    await traffic.close();
+  }
+}
+
+class Traffic {
+  readonly #load: KubernetesLoad;
+  readonly #options: TrafficOptions;
+  readonly #ledger: Ledger;
+  readonly #tasks: Tasks;
+  readonly #servers: readonly ApiServer[];
+  readonly #resources: Readonly<Record<(typeof MIX)[number], Resource>>;
+  readonly #watchers: Watcher[] = [];
+  readonly #latency = new Histogram();
+  readonly #lag = new Histogram();
+  readonly #rng = new Rng(1);
+  /** The highest revision of an acknowledged write. */
+  #revision = 0;
+
+  constructor(load: KubernetesLoad, options: TrafficOptions) {
+    const { target, token, prefix, lease, signal } = options;
+    this.#load = load;
+    this.#options = options;
+    this.#ledger = new Ledger(largestValueBytes(load));
+    this.#tasks = new Tasks(signal);
+    this.#resources = {
+      leases: new Resource(prefix, 'leases', 'kube-node-lease', NODE_LEASE_BYTES),
+      pods: new Resource(prefix, 'pods', 'default', load.podBytes),
+      events: new Resource(prefix, 'events', 'default', EVENT_BYTES, lease),
+    };
+    this.#servers = target.endpoints.map(
+      (endpoint) => new ApiServer(endpoint, connect(endpoint, target, token), (err) => this.#tasks.fail(err)),
+    );
+  }
+
+  /** Creates the objects, which also warms the members up. */
+  async fill(): Promise<void> {
+    const { nodes, pods } = this.#load;
+    this.#startClients(nodes + pods, (server, n) =>
+      this.#write(server, n < nodes ? this.#resources.leases : this.#resources.pods, null),
+    );
+    await this.#tasks.until(() => this.#tasks.isIdle, 'the writes');
+  }
+
+  async watch(): Promise<void> {
+    for (const server of this.#servers) {
+      for (const resource of Object.values(this.#resources)) {
+        const watcher = new Watcher(server.endpoint, resource, this.#revision, this.#ledger, this.#lag);
+        this.#watchers.push(watcher);
+        server.watch(resource, this.#revision + 1, (response) => {
+          // A server's notices of progress must not prolong the wait for an event that is lost.
+          if (response.events.length > 0) this.#tasks.heard();
+          watcher.receive(response);
+        });
+      }
+    }
+    await this.#tasks.until(() => this.#watchers.every(({ isCreated }) => isCreated), 'the watches');
+  }
+
+  async measure(): Promise<TrafficResult> {
+    const { writes } = this.#load;
+    const tasks = this.#tasks;
+    this.#options.onBegin?.();
+    const [began, cpu] = [performance.now(), process.cpuUsage()];
+    const result = (): TrafficResult => {
+      const [elapsedMs, { user, system }] = [performance.now() - began, process.cpuUsage(cpu)];
+      return { latency: this.#latency, lag: this.#lag, elapsedMs, ownCpu: (user + system) / 1000 / elapsedMs };
+    };
+    let beforeList = 0;
+    this.#startClients(writes, (server, n) => {
+      if (n === Math.floor(writes / 3)) {
+        beforeList = this.#revision;
+        tasks.start(this.#listPods());
+      }
+      if (n === Math.floor(writes / 2) && this.#load.compacts) tasks.start(this.#compact(beforeList));
+      return this.#writeMeasured(server, this.#resources[MIX[n % MIX.length]!]);
+    });
+    const timer = setInterval(() => tasks.isStopping || this.#options.progress?.(result()), 1000);
+    await tasks.until(() => this.#latency.count === writes, 'the writes').finally(() => clearInterval(timer));
+    await this.#awaitEvents();
+    const measured = result();
+    await tasks.until(() => tasks.isIdle, 'the list or the compaction');
+    return measured;
+  }
+
+  async close(): Promise<void> {
+    await this.#tasks.stop();
+    for (const server of this.#servers) server.close();
+  }
+
+  /** Shares `count` writes among the clients. When a client has its answer, it sends its next write to the next endpoint. */
+  #startClients(count: number, write: (server: ApiServer, n: number) => Promise<unknown>): void {
+    let next = 0;
+    const client = async (turn: number): Promise<void> => {
+      while (next < count && !this.#tasks.isStopping)
+        await write(this.#servers[turn++ % this.#servers.length]!, next++);
+    };
+    for (let i = 0; i < this.#load.clients; i++) this.#tasks.start(client(i));
+  }
+
+  async #writeMeasured(server: ApiServer, resource: Resource): Promise<void> {
+    const previous = resource === this.#resources.events ? null : resource.reserve(this.#rng);
+    const write = await this.#write(server, resource, previous);
+    resource.measured.push(write);
+    this.#latency.record(performance.now() - write.sentAt);
+  }
+
+  /** @param previous the last write of the object to update, or null to create an object */
+  async #write(server: ApiServer, resource: Resource, previous: Write | null): Promise<Write> {
+    const write = this.#ledger.add(previous?.key ?? resource.newKey(), resource.valueBytes, previous);
+    const revision = await server.write(
+      write.key,
+      this.#ledger.valueOf(write),
+      resource.lease,
+      previous?.revision ?? 0,
+    );
+    this.#tasks.heard();
+    noteRevision(write, revision);
+    this.#revision = Math.max(this.#revision, revision);
+    resource.release(write);
+    return write;
+  }
+
+  #listPods(): Promise<void> {
+    return list(this.#servers.at(-1)!, this.#resources.pods, this.#ledger, () => {
+      this.#tasks.heard();
+      return !this.#tasks.isStopping;
+    });
+  }
+
+  /** Compacts only history that neither the list nor a watcher that lags behind still needs. */
+  #compact(beforeList: number): Promise<unknown> {
+    return this.#options.compact(Math.min(beforeList, ...this.#watchers.map(({ revision }) => revision)));
+  }
+
+  async #awaitEvents(): Promise<void> {
+    // After a silence, the check below names the event that has not come.
+    await this.#tasks.reach(() => this.#watchers.every((watcher) => watcher.hasEnded()), this.#options.lastEventsMs);
+    for (const watcher of this.#watchers) watcher.checkComplete();
+  }
+}
