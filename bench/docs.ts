@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { REPO_ROOT } from '../test/support/binaries.js';
 import type { RoundReport } from './metrics.js';
 import type { Report } from './report.js';
-import { ceilingRows, summaryRows } from './summary.js';
+import { ceilingRows, KUBERNETES, summaryRows } from './summary.js';
 
 const path = (extension: string): string => join(REPO_ROOT, `docs/internals/benchmarks.${extension}`);
 
@@ -26,7 +26,12 @@ export function writeJson(file: string, report: Report): void {
 
 export const publishedTable = (rounds: readonly RoundReport[]): string => rows(summaryRows(rounds));
 
+const KUBERNETES_NOTE = `
+- **Kubernetes** is \`keel bench --work kubernetes\`, which is also the generator of these rows: 40,000 guarded writes for 5,000 nodes
+  and 20,000 pods, 200 at a time and spread over all members, beside nine watches with previous values, a list and a compaction.`;
+
 export function markdown({ machine, versions, rounds }: Report): string {
+  const kubernetes = rounds.some(({ name }) => name === KUBERNETES) ? KUBERNETES_NOTE : '';
   return `# Benchmarks
 
 Keel beside etcd ${versions.etcd}. \`npm run bench -- --write-docs\` measures both and writes this page.
@@ -40,7 +45,7 @@ ${publishedTable(rounds)}
 
 - **Span** is the lowest and the highest result among the pairs of runs. **Even** means within 15 %.
 - **Generator's CPU** is the load generator's share of the CPU time, with Keel and with etcd. These rows saturate the machine, so a
-  large share narrows the ratio. The generator is etcd's own \`benchmark\` tool, except in the rows of h2load and of watch events.
+  large share narrows the ratio. The generator is etcd's own \`benchmark\` tool, except in the rows of h2load and of watch events.${kubernetes}
 - **Light load** is 1,000 puts a second of 3 KB to 20,000 keys, with a list of 5,000 keys every 5 s and a compaction every 10 s.
   Its clients and the single client use the leader. Followers that have clients of their own get each write at once, which costs more.
 - **The container** has one new member, which is told of a limit of 256 MiB. One watcher follows 8,000 keys of 10 KB with their

@@ -18,7 +18,14 @@ export interface Metrics {
   /** Further figures of the published table. CPU times are per operation. */
   figures?: Partial<
     Record<
-      'leaderMicros' | 'mainMicros' | 'peakMiB' | 'anonymousMiB' | 'diskBytes' | 'storeMicros' | 'storeMiB',
+      | 'leaderMicros'
+      | 'mainMicros'
+      | 'eventP99Ms'
+      | 'peakMiB'
+      | 'anonymousMiB'
+      | 'diskBytes'
+      | 'storeMicros'
+      | 'storeMiB',
       number
     >
   >;

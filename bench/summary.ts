@@ -15,6 +15,7 @@ const RATE: Figure = { of: (run) => run.perSecond, unit: '/s', saturates: true }
 /** The rate of one client, which waits most of the time. */
 const SERIAL_RATE: Figure = { of: RATE.of, unit: '/s' };
 const P99: Figure = { of: (run) => run.latency?.p99, unit: 'ms' };
+const EVENT_P99: Figure = { of: (run) => run.figures?.eventP99Ms, unit: 'ms' };
 const ANONYMOUS: Figure = { of: (run) => run.figures?.anonymousMiB, unit: 'MiB', isDifference: true };
 const CPU: Figure = { of: (run) => run.cpuMicros, unit: 'µs' };
 const AMOUNT: Figure = { of: (run) => run.amount?.value };
@@ -23,10 +24,16 @@ const DISK: Figure = { of: (run) => run.figures?.diskBytes, unit: 'bytes' };
 const STORE_CPU: Figure = { of: (run) => run.figures?.storeMicros, unit: 'µs' };
 const STORE_MEMORY: Figure = { of: (run) => run.figures?.storeMiB, unit: 'MiB' };
 
+export const KUBERNETES = 'the traffic of Kubernetes';
 const LIGHT = '1,000 puts a second of 3 KB';
 
 /** The published table. A row is named as its round, unless it says otherwise. */
 const ROWS: readonly (readonly [round: string, figure: Figure, work?: string])[] = [
+  [KUBERNETES, RATE, 'Kubernetes: guarded writes, with watches'],
+  [KUBERNETES, CPU, 'Kubernetes: CPU of three members for a write'],
+  [KUBERNETES, P99, 'Kubernetes: 99th percentile of a write'],
+  [KUBERNETES, EVENT_P99, 'Kubernetes: 99th percentile of an event'],
+  [KUBERNETES, ANONYMOUS, 'Kubernetes: anonymous memory of the largest member'],
   [LIGHT, CPU, 'light load: CPU of three members for a put'],
   [LIGHT, P99, 'light load: 99th percentile of latency'],
   [LIGHT, ANONYMOUS, "light load: the leader's anonymous memory"],

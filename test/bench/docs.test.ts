@@ -23,6 +23,28 @@ test("the benchmark page shows the generator's share of the CPU only where the l
   expect(page('puts of 256 B, 1 client', runs(0.6), runs(0.35))).toContain('| even |  |');
 });
 
+test('the benchmark page begins with the traffic of Kubernetes once that has been measured', () => {
+  const run = (n: number): Metrics => ({
+    ...rate(1000 / n),
+    cpuMicros: 200 * n,
+    latency: { p50: 1, p99: 30 * n, p999: 99, max: 99 },
+    figures: { eventP99Ms: 40 * n, anonymousMiB: 100 * n },
+  });
+  const round = (name: string) => ({ name, build: '', runs: { keel: [run(1)], etcd: [run(2)] } });
+  const light = round('1,000 puts a second of 3 KB');
+  expect(markdown({ machine: {}, versions: {}, rounds: [light] })).not.toContain('Kubernetes');
+  const text = markdown({ machine: {}, versions: {}, rounds: [light, round('the traffic of Kubernetes')] });
+  const rows = text.split('\n').filter((line) => line.startsWith('| '));
+  expect(rows.slice(1, 6).map((row) => row.slice(2).split(' | ').slice(0, 3))).toEqual([
+    ['Kubernetes: guarded writes, with watches', '1,000 /s', '500 /s'],
+    ['Kubernetes: CPU of three members for a write', '200 µs', '400 µs'],
+    ['Kubernetes: 99th percentile of a write', '30 ms', '60 ms'],
+    ['Kubernetes: 99th percentile of an event', '40 ms', '80 ms'],
+    ['Kubernetes: anonymous memory of the largest member', '100 MiB', '200 MiB'],
+  ]);
+  expect(text).toContain('- **Kubernetes** is `keel bench --work kubernetes`');
+});
+
 test('the comparison with an older Keel marks a loss of more than a tenth', () => {
   const verdict = (perSecond: number) => {
     const runs = { 'older keel': [rate(100)], keel: [rate(perSecond)], etcd: [rate(1)] };
