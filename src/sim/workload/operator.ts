@@ -19,6 +19,8 @@ const REFUSALS: ReadonlySet<string> = new Set([
   'ERR_NOT_ENOUGH_STARTED',
   'ERR_UNHEALTHY',
 ]);
+/** Number of requests that may have promoted a learner, by its id. All operators of a run count together. */
+const PROMOTIONS = new WeakMap<Workload, Map<bigint, number>>();
 
 /**
  * An operator who changes the cluster: adds voters and learners, promotes, removes, replaces, moves the leader, and in
@@ -39,8 +41,7 @@ class Operator implements SimClient {
   readonly #unwanted = new Set<bigint>();
   /** Errors of refused additions, by peer URL. */
   readonly #refused = new Map<string, string>();
-  /** Number of requests that may have promoted a learner, by its id. */
-  readonly #promotions = new Map<bigint, number>();
+  readonly #promotions: Map<bigint, number>;
   /** Peer URLs of all current and past members. */
   readonly #seen = new Set<string>();
 
@@ -48,6 +49,8 @@ class Operator implements SimClient {
     this.#work = work;
     this.#id = id;
     this.#rng = rng;
+    this.#promotions = PROMOTIONS.get(work) ?? new Map();
+    PROMOTIONS.set(work, this.#promotions);
     this.#atATime = rng.pick([1, 1, 2, 3]);
   }
 
