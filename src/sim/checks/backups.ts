@@ -133,9 +133,10 @@ export class Backups {
     const after = new Set(restorable(this.#filesOf(history)));
     const lost = before.findLast((index) => !after.has(index));
     if (lost === undefined) return;
-    // The state was the current one until the next entry. Monotonic clocks may run a little fast.
+    // The state was the current one until the next entry. The members count its age on clocks that may run fast.
     const ageMs = this.#wall - (this.#states.timeOf(lost + 1) ?? this.#wall);
-    if (lost === before.at(-1) || ageMs < 0.99 * this.#retentionMs) {
+    const leastMs = this.#retentionMs / (1 + Math.max(0.01, this.#cluster.driftPpm / 1_000_000));
+    if (lost === before.at(-1) || ageMs < Math.floor(leastMs)) {
       this.#oracle.report(RULE, `${name} was deleted, and with it the state of entry ${lost} from ${ageMs} ms ago`);
     }
   }
