@@ -9,6 +9,7 @@ import { KeelClient } from '../../src/client/index.js';
 import { KEEL_PROGRAM } from '../support/binaries.js';
 import { freePorts } from '../support/ports.js';
 import { needsSystem } from '../support/systems.js';
+import { until } from '../support/until.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'keel-local-'));
 const configFile = join(dir, 'cluster.config.json');
@@ -34,14 +35,6 @@ function keel(
   });
 }
 
-async function until(what: string, done: () => boolean | Promise<boolean>, timeoutMs = 20_000): Promise<void> {
-  const end = Date.now() + timeoutMs;
-  while (!(await done())) {
-    if (Date.now() > end) throw new Error(`${what}: not within ${timeoutMs} ms; output:\n${output}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
-
 beforeAll(async () => {
   const ports = await freePorts(6);
   clientPorts = ports.slice(0, 3);
@@ -59,7 +52,10 @@ beforeAll(async () => {
   up.stderr?.on('data', (chunk: Buffer) => {
     output += chunk.toString();
   });
-  await until('a leader', () => /keel: leader n\d, term \d+, revision \d+ \| n\d lag \d+ \| n\d lag \d+/.test(output));
+  await until(
+    () => /keel: leader n\d, term \d+, revision \d+ \| n\d lag \d+ \| n\d lag \d+/.test(output),
+    () => `a leader; the output is:\n${output}`,
+  );
 });
 
 afterAll(async () => {
@@ -99,12 +95,16 @@ describe('keel cluster', () => {
     try {
       await client.put('a', '1');
       expect(await keel(['cluster', 'kill', 'n2'])).toMatchObject({ code: 0, stdout: 'killed n2\n' });
-      await until('n2 is missed', () => /n2 down/.test(output));
+      await until(
+        () => /n2 down/.test(output),
+        () => `n2 is missed; the output is:\n${output}`,
+      );
       await client.put('a', '2');
       expect(await keel(['cluster', 'kill', 'n2'])).toMatchObject({ code: 1, stderr: 'Error: n2 is not running\n' });
       expect(await keel(['cluster', 'restart', 'n2'])).toMatchObject({ code: 0, stdout: 'restarted n2\n' });
-      await until('n2 is back', async () =>
-        / (leader n2|n2 lag 0)/.test(` ${(await keel(['cluster', 'status'])).stdout}`),
+      await until(
+        async () => / (leader n2|n2 lag 0)/.test(` ${(await keel(['cluster', 'status'])).stdout}`),
+        () => `n2 is back; the output is:\n${output}`,
       );
       expect((await client.get('a')).kvs[0]?.value.toString()).toBe('2');
     } finally {

@@ -5,6 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { kindUnderTest, reportIfMissing } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import { sleep } from '../support/member-process.js';
+import { until } from '../support/until.js';
 
 // The npm package `etcd3` is an independent client: whatever works with a real etcd must work with Keel.
 const kind = kindUnderTest();
@@ -153,7 +154,7 @@ describe.skipIf(reportIfMissing('the npm package etcd3', kind))(`npm package etc
     await retry(() => others.put('resumed/2').value('meanwhile').exec());
     await cluster.restart(member.name);
     await retry(() => others.put('resumed/3').value('after').exec());
-    await until(() => seen.length >= 3, 20_000);
+    await until(() => seen.length >= 3);
     expect(seen).toEqual(['before', 'meanwhile', 'after']);
     await watcher.cancel();
     others.close();
@@ -167,7 +168,7 @@ describe.skipIf(reportIfMissing('the npm package etcd3', kind))(`npm package etc
     let renewed = 0;
     lease.on('keepaliveSucceeded', () => renewed++);
     // The client asks every third of the TTL: without it the lease would be gone by now.
-    await until(() => renewed >= 4, 20_000);
+    await until(() => renewed >= 4);
     expect(await client.get('leased/kept').string()).toBe('1');
     await lease.revoke();
     expect(await client.get('leased/kept')).toBeNull();
@@ -176,7 +177,7 @@ describe.skipIf(reportIfMissing('the npm package etcd3', kind))(`npm package etc
     const forgotten = client.lease(4, { autoKeepAlive: false });
     await forgotten.put('leased/lost').value('1');
     expect(await client.get('leased/lost').string()).toBe('1');
-    await until(async () => (await client.get('leased/lost')) === null, 20_000);
+    await until(async () => (await client.get('leased/lost')) === null);
     expect(Date.now() - began).toBeGreaterThan(3900);
     await forgotten.keepaliveOnce().then(
       () => expect.fail('the lease is gone'),
@@ -256,14 +257,6 @@ describe.skipIf(reportIfMissing('the npm package etcd3', kind))(`npm package etc
       );
   });
 });
-
-async function until(done: () => boolean | Promise<boolean>, timeoutMs = 30_000): Promise<void> {
-  const end = Date.now() + timeoutMs;
-  while (!(await done())) {
-    if (Date.now() > end) throw new Error(`not so after ${timeoutMs} ms`);
-    await sleep(20);
-  }
-}
 
 /** Tries again while the cluster elects, or a lock is taken. */
 async function retry<T>(body: () => Promise<T>, timeoutMs = 30_000): Promise<T> {

@@ -3,6 +3,7 @@ import { connect, createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { TcpProxy } from '../../src/testing/tcp-proxy.js';
 import { sleep } from '../support/member-process.js';
+import { until } from '../support/until.js';
 
 /** An echo server. */
 let echo: Server;
@@ -42,11 +43,6 @@ function dial(): { say(text: string): void; heard: string; over: string | null }
     client.over ??= 'closed';
   });
   return client;
-}
-
-async function until(what: () => boolean): Promise<void> {
-  for (let i = 0; i < 2000 && !what(); i++) await sleep(10);
-  expect(what()).toBe(true);
 }
 
 describe('TcpProxy', () => {

@@ -16,6 +16,7 @@ import {
 } from '../../../src/kube/kit/index.js';
 import { REPO_ROOT } from '../../support/binaries.js';
 import { blocksOf } from '../../support/docs.js';
+import { until } from '../../support/until.js';
 import { Plane } from '../support/plane.js';
 
 const KIT = join(REPO_ROOT, 'dist', 'kube', 'kit', 'index.js');
@@ -66,7 +67,10 @@ test.skipIf(lacking)(
         throw err;
       }
     };
-    await until(async () => (await greeting()) === 'hello');
+    await until(
+      async () => (await greeting()) === 'hello',
+      () => `the greeting "hello"; the example printed:\n${printed}`,
+    );
     const made = await client.resource(CONFIG_MAPS).get('default', 'web-greeting');
     expect(made.metadata.ownerReferences).toEqual([
       {
@@ -80,10 +84,16 @@ test.skipIf(lacking)(
     ]);
     // Somebody meddles, and the wish changes.
     await client.resource(CONFIG_MAPS).patch('default', 'web-greeting', 'merge', { data: { greeting: 'bye' } });
-    await until(async () => (await greeting()) === 'hello');
+    await until(
+      async () => (await greeting()) === 'hello',
+      () => `the greeting "hello"; the example printed:\n${printed}`,
+    );
     const wish = { metadata: { annotations: { 'example.com/greet': 'good day' } } };
     await client.resource(SERVICES).patch('default', 'web', 'merge', wish);
-    await until(async () => (await greeting()) === 'good day');
+    await until(
+      async () => (await greeting()) === 'good day',
+      () => `the greeting "good day"; the example printed:\n${printed}`,
+    );
     await until(async () => (await client.resource(EVENTS).list('default')).items.some((e) => e.reason === 'Greeted'));
 
     // Both ask for the Lease; one has it.
@@ -93,11 +103,3 @@ test.skipIf(lacking)(
   },
   60_000,
 );
-
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  const end = Date.now() + 40_000;
-  while (!(await holds())) {
-    if (Date.now() > end) throw new Error(`not within 40 s; printed:\n${printed}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
