@@ -8,9 +8,9 @@ import type { LogLine } from '../../../src/base/util/log.js';
 import { memoryLogger } from '../../../src/base/util/log.js';
 import type { RunningKube } from '../../../src/kube/app/index.js';
 import { startKube } from '../../../src/kube/app/index.js';
+import { until } from '../../support/until.js';
 import type { Kubectl } from '../support/kubectl.js';
 import { describeKubectl, rows } from '../support/kubectl.js';
-import { until } from '../support/server.js';
 
 const TIMES = { nodeStatusMs: 500, nodeGraceMs: 60_000 };
 

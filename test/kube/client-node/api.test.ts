@@ -12,8 +12,8 @@ import {
   VersionApi,
 } from '@kubernetes/client-node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '../../support/until.js';
 import { Plane } from '../support/plane.js';
-import { until } from '../support/server.js';
 import { configOf } from './config.js';
 
 let plane: Plane;

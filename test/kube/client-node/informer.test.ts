@@ -6,7 +6,8 @@ import { KeelClient } from '../../../src/client/index.js';
 import type { TestMember } from '../../store/rpc/support/member.js';
 import { startTestMember } from '../../store/rpc/support/member.js';
 import { freePorts } from '../../support/ports.js';
-import { Server, until } from '../support/server.js';
+import { until } from '../../support/until.js';
+import { Server } from '../support/server.js';
 import { configOf } from './config.js';
 
 let member: TestMember;

@@ -8,10 +8,10 @@ import type { CertificateSigningRequest } from '../../../src/kube/api/api-types.
 import { joinCommand } from '../../../src/kube/app/index.js';
 import { expiryOf } from '../../../src/kube/controllers/certificates/cleaner.js';
 import { KEEL_PROGRAM } from '../../support/binaries.js';
+import { until } from '../../support/until.js';
 import { ApiClient } from '../support/api-client.js';
 import { base64Of, COMMON_NAME, certificateRequest, ORGANIZATION } from '../support/certificate-request.js';
 import { Plane } from '../support/plane.js';
-import { until } from '../support/server.js';
 
 const REQUESTS = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
 const SYSTEM = '/api/v1/namespaces/kube-system';

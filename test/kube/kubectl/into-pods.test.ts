@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { KubeOptions } from '../../../src/kube/app/index.js';
 import { onPath } from '../../support/binaries.js';
+import { until } from '../../support/until.js';
 import type { Background, Kubectl } from '../support/kubectl.js';
 import { describeKubectl, kubectlBinary } from '../support/kubectl.js';
-import { until } from '../support/server.js';
 
 const PODS = `
 apiVersion: v1

@@ -1,8 +1,8 @@
 /** Users with rights in one namespace, or on one object, who try to get beyond. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '../../../support/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
-import { until } from '../../support/server.js';
 
 const RBAC = 'rbac.authorization.k8s.io';
 const SECRETS = '/api/v1/namespaces/other/secrets';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '../../../support/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
-import { until } from '../../support/server.js';
 
 const CORE = '/api/v1';
 const HERE = `${CORE}/namespaces/default`;

@@ -1,9 +1,9 @@
 /** Requests that are small, but would make much: memory, time, depth or text. Each gets a short answer. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '../../../support/until.js';
 import { bytesField } from '../../api/encoding/protobuf-encoder.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
-import { until } from '../../support/server.js';
 
 let plane: Plane;
 let api: ApiClient;

@@ -6,9 +6,9 @@ import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { InflightLimit } from '../../../../src/kube/apiserver/http/inflight-limit.js';
 import { readBody } from '../../../../src/kube/apiserver/http/request-body.js';
+import { until } from '../../../support/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
-import { until } from '../../support/server.js';
 
 const REVIEWS = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
 const user = (username: string) => ({ username, uid: '', groups: [], extra: {} });

@@ -15,9 +15,9 @@ import type { KubeObject } from '../../../../src/kube/api/object.js';
 import { noteAddresses, UNVERIFIED_ADDRESSES } from '../../../../src/kube/apiserver/admission/node-addresses.js';
 import { TargetPolicy } from '../../../../src/kube/apiserver/http/index.js';
 import type { AdmissionRequest } from '../../../../src/kube/apiserver/rest/admission.js';
+import { until } from '../../../support/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
-import { until } from '../../support/server.js';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const NODES = '/api/v1/nodes';

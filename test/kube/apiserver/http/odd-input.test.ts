@@ -1,9 +1,9 @@
 /** Input that is valid HTTP and JSON, but unusual: it gets its answer, and never an internal error. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { EncodedEvents } from '../../../../src/kube/apiserver/http/encoded-events.js';
+import { until } from '../../../support/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
-import { until } from '../../support/server.js';
 
 let plane: Plane;
 let api: ApiClient;

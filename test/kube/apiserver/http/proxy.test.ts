@@ -7,10 +7,10 @@ import { createServer as createTcpServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { makeCertificate } from '../../../../src/base/pki/certificate.js';
 import { KeelClient } from '../../../../src/client/index.js';
+import { until } from '../../../support/until.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 import { ProcessAgent } from '../../support/process-agent.js';
-import { until } from '../../support/server.js';
 
 let plane: Plane;
 let api: ApiClient;

@@ -22,7 +22,8 @@ import {
   uint32,
 } from '../../../../src/kube/apiserver/http/streaming/spdy/frames.js';
 import { check } from '../../../support/fc.js';
-import { settled, uncaughtWithin, until } from '../../support/server.js';
+import { until } from '../../../support/until.js';
+import { settled, uncaughtWithin } from '../../support/server.js';
 
 const text = (...words: string[]): Buffer =>
   Buffer.concat(words.flatMap((word) => [uint32(word.length), Buffer.from(word)]));

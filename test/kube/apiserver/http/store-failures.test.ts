@@ -3,12 +3,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { missing } from '../../../support/binaries.js';
 import { Cluster } from '../../../support/cluster.js';
 import { needs } from '../../../support/tiers.js';
+import { until } from '../../../support/until.js';
 import type { Answer, WatchLines } from '../../support/api-client.js';
 import { ApiClient } from '../../support/api-client.js';
 import type { Outcome } from '../../support/kubectl.js';
 import { Kubectl, kubectlBinary } from '../../support/kubectl.js';
 import type { Plane } from '../../support/plane.js';
-import { Server, until } from '../../support/server.js';
+import { Server } from '../../support/server.js';
 
 const SECRETS = '/api/v1/namespaces/default/secrets';
 const secret = (name: string, data = '') => ({

@@ -15,11 +15,12 @@ import {
 } from '@kubernetes/client-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import WebSocket from 'ws';
+import { until } from '../../../support/until.js';
 import { configOf } from '../../client-node/config.js';
 import { ApiClient } from '../../support/api-client.js';
 import { Plane } from '../../support/plane.js';
 import { ProcessAgent } from '../../support/process-agent.js';
-import { settled, uncaughtWithin, until } from '../../support/server.js';
+import { settled, uncaughtWithin } from '../../support/server.js';
 import { WebhookServer } from '../../support/webhook-server.js';
 
 const agent = new ProcessAgent();
