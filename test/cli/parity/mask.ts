@@ -31,7 +31,8 @@ export function mask(r: CtlResult, cluster: Cluster, captured: Record<string, st
     to = to.replaceAll('etcdctl', 'keelctl');
     for (const [name, value] of Object.entries(captured)) {
       if (value === '') continue;
-      to = to.replaceAll(value, `{${name}}`);
+      // etcdctl pads an id to 16 places with spaces, and one id in 16 is shorter.
+      to = to.replaceAll(` ${value.padStart(16)}`, ` {${name}}`).replaceAll(value, `{${name}}`);
       // The same id as a decimal.
       if (name === 'L') to = to.replaceAll(String(BigInt(`0x${value}`)), `{${name}}`);
     }
