@@ -4,6 +4,7 @@ import type { LargeRows, WatchPart, WatchSink } from '../mvcc/index.js';
 import type { MemberApi } from '../server/index.js';
 import type { AnswerEnv, PartSink, StreamCall } from './call.js';
 import { Code } from './errors.js';
+import { partsOf } from './event-parts.js';
 import { headerOf } from './header.js';
 import { LargeAnswer } from './large-answer.js';
 
@@ -66,7 +67,7 @@ export class WatchSender implements WatchSink {
       return;
     }
     this.#call.beginMessage(this.#encode(part, NO_EVENTS), bytes);
-    for (const event of events) this.#note(this.#call.sendPart(event));
+    for (const buffer of partsOf(events, bytes, this.#env.timers)) this.#note(this.#call.sendPart(buffer));
   }
 
   /** Sends a revision as the client reads it: as one message, or as a fragment for each piece. */
