@@ -267,7 +267,7 @@ export const kubeFlags: readonly Flag[] = [
     initial: 'auto',
     group: LOOPS,
     choices: ['auto', 'own', 'machine'],
-    help: "With --node=process: auto gives each pod its own ports and localhost where it can, on Linux as root; own also where pods then reach no other machines; machine lets all share the machine's.",
+    help: "With --node=process: auto gives each pod its own ports and localhost where it can, on Linux as root; own does so even if pods then cannot reach other machines; machine lets all share the machine's.",
   },
   text('images', '', LOOPS, 'With --node=process: file that maps images to local programs, YAML or JSON.'),
   text(

@@ -39,7 +39,7 @@ export function measure(node: SimNode, store: string): FileUse[] {
 }
 
 /**
- * I20, for a store at rest: the bounds of docs/store/operations.md. Beside the files that it had when an open reader began,
+ * I20, for a store at rest: the bounds of docs/internals/data-directory.md. Beside the files that it had when an open reader began,
  * its value files take at most one and a half times their live bytes, and there are at most 16 and four for each full file.
  * @returns the first bound that is exceeded, for a report
  */
