@@ -27,7 +27,7 @@ export interface Authorizes {
 }
 
 export interface ExpressionTools {
-  /** Reads from memory. */
+  /** Reads from memory, and from the store if a named object is not there. */
   readonly objects: ObjectReader;
   readonly authorizer: Authorizes;
 }

@@ -18,6 +18,7 @@ import { NodeRestriction } from './node-restriction.js';
 import { podResize } from './pod-resize.js';
 import { podSecurity } from './pod-security/index.js';
 import { priority } from './priority.js';
+import { readThrough } from './read-through.js';
 import { ResourceQuotaPlugin } from './resource-quota.js';
 import { runtimeClass } from './runtime-class.js';
 import { ServiceAccountPlugin } from './service-account.js';
@@ -83,14 +84,15 @@ export const ADMISSION_PLUGINS: readonly string[] = [
  * @returns a function that closes the connections to webhooks
  */
 export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions): () => void {
-  const { kinds, resources, cached, live, authorizer, guards = [], services, disabled = [], now = Date.now } = options;
+  const { kinds, resources, live, authorizer, guards = [], services, disabled = [], now = Date.now } = options;
+  const cached = readThrough(options.cached, live);
   const enabled = ({ name }: AdmissionPlugin) => !disabled.includes(name);
   const tools = { objects: cached, authorizer };
   const policies = new MutatingPolicies(tools, kinds);
   const mutating: AdmissionPlugin[] = [
     csrRequestor,
     new NamespaceLifecycle(cached, live, now),
-    limitRanger(cached),
+    limitRanger(cached, live, now),
     new ServiceAccountPlugin({ cached, live }),
     taintNodes,
     priority(cached, live),
@@ -99,7 +101,7 @@ export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions):
     storageProtection,
     defaultIngressClass(cached),
     claimResize(cached),
-    runtimeClass(cached, live),
+    runtimeClass(cached),
     topologyLabels(cached),
     policies,
   ].filter(enabled);
@@ -115,7 +117,7 @@ export function plugAdmission(chain: AdmissionChain, options: AdmissionOptions):
   const last = [
     enabled(webhooks) ? webhooks : again,
     new NodeRestriction(cached, authorizer),
-    podSecurity(cached, live),
+    podSecurity(cached),
     podResize(live),
     ...guards,
     new ValidatingPolicies(tools, kinds, options.notesPolicyTypes),

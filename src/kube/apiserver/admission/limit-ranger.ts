@@ -16,8 +16,14 @@ import { containersOf, initContainersOf, isPod } from './pod.js';
 type Resources = Record<string, string>;
 
 const ANNOTATION = 'kubernetes.io/limit-ranger';
+/** Longest time for which the store is not asked again about a namespace without LimitRanges, in ms. */
+const EMPTY_MS = 30_000;
 
-export function limitRanger(cached: ObjectReader) {
+/** @param now returns the time in ms */
+export function limitRanger(cached: ObjectReader, live: ObjectReader, now: () => number = Date.now) {
+  /** Namespaces in which the store had no LimitRange. They are all forgotten at `forgetAt`. */
+  const empty = new Set<string>();
+  let forgetAt = 0;
   return {
     name: 'LimitRanger',
     async admit(request) {
@@ -40,8 +46,20 @@ export function limitRanger(cached: ObjectReader) {
   } satisfies AdmissionPlugin;
 
   async function itemsIn(namespace: string): Promise<LimitRangeItem[]> {
-    const ranges = await cached.list('', 'limitranges', namespace);
-    return ranges.flatMap((range) => (range.spec?.limits ?? []) as LimitRangeItem[]);
+    return (await rangesIn(namespace)).flatMap((range) => (range.spec?.limits ?? []) as LimitRangeItem[]);
+  }
+
+  /** The first pod of a namespace often follows its LimitRange at once, so an empty cache is checked with the store. */
+  async function rangesIn(namespace: string): Promise<KubeObject[]> {
+    if (now() >= forgetAt) {
+      empty.clear();
+      forgetAt = now() + EMPTY_MS;
+    }
+    const known = await cached.list('', 'limitranges', namespace);
+    if (known.length > 0 || empty.has(namespace)) return known;
+    const stored = await live.list('', 'limitranges', namespace);
+    if (stored.length === 0) empty.add(namespace);
+    return stored;
   }
 }
 

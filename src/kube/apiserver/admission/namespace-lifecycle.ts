@@ -53,13 +53,9 @@ export class NamespaceLifecycle implements AdmissionPlugin {
     ]);
   }
 
-  /** Reads a namespace from the cache; live if the cache lacks it (just created) or may miss its deletion. */
-  async #find(namespace: string): Promise<KubeObject | null> {
-    if (!this.#isInDoubt(namespace)) {
-      const cached = await this.#cached.get('', 'namespaces', '', namespace);
-      if (cached !== null) return cached;
-    }
-    return this.#live.get('', 'namespaces', '', namespace);
+  /** Reads a namespace live if the cache may miss its deletion. */
+  #find(namespace: string): Promise<KubeObject | null> {
+    return (this.#isInDoubt(namespace) ? this.#live : this.#cached).get('', 'namespaces', '', namespace);
   }
 
   #doubt(name: string): void {

@@ -42,7 +42,7 @@ export function priority(cached: ObjectReader, live: ObjectReader) {
     let found: KubeObject | undefined;
     if (spec.priorityClassName) {
       const name: string = spec.priorityClassName;
-      found = (await cached.get(GROUP, PLURAL, '', name)) ?? (await live.get(GROUP, PLURAL, '', name)) ?? undefined;
+      found = (await cached.get(GROUP, PLURAL, '', name)) ?? undefined;
       if (found === undefined) throw refuse(`no PriorityClass with name ${name} was found`);
     } else {
       found = await defaultOf(cached);

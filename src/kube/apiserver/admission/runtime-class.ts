@@ -9,7 +9,7 @@ import { isPod } from './pod.js';
 const GROUP = 'node.k8s.io';
 const PLURAL = 'runtimeclasses';
 
-export function runtimeClass(cached: ObjectReader, live: ObjectReader) {
+export function runtimeClass(cached: ObjectReader) {
   return {
     name: 'RuntimeClass',
     async admit(request) {
@@ -22,7 +22,7 @@ export function runtimeClass(cached: ObjectReader, live: ObjectReader) {
         if (spec.overhead === undefined) return;
         throw refuse('Pod Overhead set without corresponding RuntimeClass defined Overhead');
       }
-      const found = (await cached.get(GROUP, PLURAL, '', name)) ?? (await live.get(GROUP, PLURAL, '', name));
+      const found = await cached.get(GROUP, PLURAL, '', name);
       if (found === null) throw refuse(`RuntimeClass "${name}" not found`);
       const overhead = found.overhead?.podFixed;
       const isOpen = spec.overhead === undefined || (overhead !== undefined && equalJson(spec.overhead, {}));

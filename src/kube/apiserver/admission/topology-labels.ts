@@ -1,10 +1,10 @@
 /** Copies the zone and the region of a pod's node to the pod, which can then read them through the downward API. */
+import type { ObjectReader } from '../kinds/kind.js';
 import type { AdmissionPlugin } from '../rest/admission.js';
-import type { CachedReader } from './cached-reader.js';
 
 const LABELS = ['topology.kubernetes.io/zone', 'topology.kubernetes.io/region'];
 
-export function topologyLabels(objects: CachedReader) {
+export function topologyLabels(objects: ObjectReader) {
   return {
     name: 'PodTopologyLabels',
     async admit({ kind, operation, subresource, object }) {

@@ -9,7 +9,7 @@ let cluster: FakeCluster;
 let ranger: ReturnType<typeof limitRanger>;
 beforeEach(() => {
   cluster = new FakeCluster();
-  ranger = limitRanger(cluster);
+  ranger = limitRanger(cluster, cluster);
 });
 
 type Lists = { requests?: Record<string, string>; limits?: Record<string, string>; restartPolicy?: string };

@@ -8,6 +8,7 @@ import { defaultIngressClass, defaultStorageClass } from '../../../../src/kube/a
 import { defaultTolerationSeconds } from '../../../../src/kube/apiserver/admission/default-toleration-seconds.js';
 import { NamespaceLifecycle } from '../../../../src/kube/apiserver/admission/namespace-lifecycle.js';
 import { priority } from '../../../../src/kube/apiserver/admission/priority.js';
+import { readThrough } from '../../../../src/kube/apiserver/admission/read-through.js';
 import { ServiceAccountPlugin } from '../../../../src/kube/apiserver/admission/service-account.js';
 import { storageProtection } from '../../../../src/kube/apiserver/admission/storage-protection.js';
 import { taintNodes } from '../../../../src/kube/apiserver/admission/taint-nodes.js';
@@ -81,7 +82,7 @@ describe('NamespaceLifecycle', () => {
   beforeEach(() => {
     now = 0;
     cached = new FakeCluster();
-    lifecycle = new NamespaceLifecycle(cached, cluster, () => now);
+    lifecycle = new NamespaceLifecycle(readThrough(cached, cluster), cluster, () => now);
   });
 
   it('requires the namespace, and reads it from the store on a cache miss', async () => {

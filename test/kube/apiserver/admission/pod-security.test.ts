@@ -130,7 +130,7 @@ describe('PodSecurity', () => {
       operation: oldObject === null ? 'CREATE' : 'UPDATE',
       namespace: object.kind === 'Namespace' ? '' : 'ns',
     });
-  const plugin = () => podSecurity(cluster, cluster);
+  const plugin = () => podSecurity(cluster);
 
   it('refuses pods and warns about templates', async () => {
     cluster.seed(namespace({ enforce: 'baseline', warn: 'baseline', 'warn-version': 'v1.30' }));
@@ -184,7 +184,7 @@ describe('PodSecurity', () => {
 describe('RuntimeClass', () => {
   const pod = (spec: object): KubeObject => ({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'p' }, spec });
   const admit = async (object: KubeObject) => {
-    await runtimeClass(cluster, cluster).admit(admissionRequest({ kind: 'Pod', object, namespace: 'ns' }));
+    await runtimeClass(cluster).admit(admissionRequest({ kind: 'Pod', object, namespace: 'ns' }));
     return object.spec;
   };
 

@@ -22,7 +22,7 @@ const TEMPLATES: readonly string[] = [
   'cronjobs.batch',
 ];
 
-export function podSecurity(cached: ObjectReader, live: ObjectReader) {
+export function podSecurity(cached: ObjectReader) {
   return {
     name: 'PodSecurity',
     async validate(request) {
@@ -40,9 +40,8 @@ export function podSecurity(cached: ObjectReader, live: ObjectReader) {
     },
   } satisfies AdmissionPlugin;
 
-  async function namespaceOf({ namespace }: AdmissionRequest): Promise<KubeObject | null> {
-    const known = await cached.get('', 'namespaces', '', namespace);
-    return known ?? live.get('', 'namespaces', '', namespace);
+  function namespaceOf({ namespace }: AdmissionRequest): Promise<KubeObject | null> {
+    return cached.get('', 'namespaces', '', namespace);
   }
 
   async function checkPod(request: AdmissionRequest, pod: Pod): Promise<void> {
