@@ -6,7 +6,7 @@ import { compare } from '../compare.js';
 import type { Report } from '../run.js';
 import { emptyReport, note } from '../run.js';
 import type { Answer } from '../servers.js';
-import { Server, until } from '../servers.js';
+import { Server } from '../servers.js';
 import type { Installable } from './installs.js';
 import { DEFINITION, MUTATING, POLICY, POLICY_WITH_PARAMETER, VALIDATING } from './installs.js';
 import { Recorder } from './recorder.js';
@@ -127,12 +127,10 @@ export async function compareSequences(count: number, first: number): Promise<Re
 
   async function play(seed: number): Promise<void> {
     const scenes = servers.map((server) => new Scene(server, recorder, `s${seed}`));
-    const [judged, tested] = scenes as [Scene, Scene];
-    const account = ['POST', judged.path('serviceaccounts'), { metadata: { name: 'default' } }] as const;
-    for (const scene of scenes) await scene.must('POST', '/api/v1/namespaces', { metadata: { name: scene.name } });
-    // While the policies of other sequences exist, kube-apiserver may look for the new namespace only in its cache.
-    await until('the namespace to be known', async () => (await judged.server.call(...account)).code !== 404);
-    await tested.must(...account);
+    for (const scene of scenes) {
+      await scene.must('POST', '/api/v1/namespaces', { metadata: { name: scene.name } });
+      await scene.must('POST', scene.path('serviceaccounts'), { metadata: { name: 'default' } });
+    }
     for (const step of drawSequence(seed)) {
       if (count === 1) console.log(step.name);
       const played = scenes.map((scene) =>
