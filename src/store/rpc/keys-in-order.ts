@@ -64,7 +64,17 @@ export class Requests {
 
   constructor(member: MemberApi, context: CallContext, refuse: (status: Status) => void) {
     this.#member = member;
-    this.#context = context;
+    // The call's `delivery` is left out, since these requests take their answers whole.
+    const { deadline, token, certificateName, remote } = context;
+    this.#context = {
+      deadline,
+      token,
+      certificateName,
+      remote,
+      get isOver() {
+        return context.isOver;
+      },
+    };
     this.#refuse = refuse;
   }
 

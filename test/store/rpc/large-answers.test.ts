@@ -2,7 +2,14 @@ import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { nullLogger } from '../../../src/base/util/log.js';
-import { DeleteRangeResponse, PutResponse, RangeResponse, TxnResponse } from '../../../src/base/wire/index.js';
+import {
+  DeleteRangeResponse,
+  LeaderRequest,
+  LeaderResponse,
+  PutResponse,
+  RangeResponse,
+  TxnResponse,
+} from '../../../src/base/wire/index.js';
 import { toJson } from '../../../src/store/gateway/json/encode.js';
 import type { LargeRows } from '../../../src/store/mvcc/index.js';
 import { LargeAnswer } from '../../../src/store/rpc/large-answer.js';
@@ -53,6 +60,15 @@ describe('a large answer of a member', () => {
     const packed = await client.raw(`${KV}/Range`, framed(gzipSync(request), 1), { 'grpc-encoding': 'gzip' });
     expect(packed.messages[0]?.equals(message)).toBe(true);
     expect((await post('range', { ...ALL_JSON, ...options })) === toJson(RangeResponse, response)).toBe(true);
+  });
+
+  test('to Election.Leader names the leader, although the values of all candidates are read', async () => {
+    const candidates = ['post/b', 'post/a', 'post/c'];
+    for (const key of candidates)
+      await client.unary(`${KV}/Put`, encode('PutRequest', { key: Buffer.from(key), value: VALUES[1] }));
+    const request = LeaderRequest.encode(LeaderRequest.make({ name: 'post' }));
+    const { messages } = await client.unary('/v3electionpb.Election/Leader', request);
+    expect(messages.map((message) => LeaderResponse.decode(message).kv?.key)).toEqual(['post/b']);
   });
 
   test('to a read-only transaction is the same by gRPC and as JSON', async () => {
