@@ -88,7 +88,9 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
     const wanted = new Map(peers.map((peer) => [peer.id, peer]));
     for (const [id, link] of this.#links) {
       if (wanted.has(id)) this.#unlisted.delete(id);
-      else if (!this.#unlisted.has(id) || this.#removed.has(id)) this.#drop(id, link);
+      else if (this.#removed.has(id) || !(this.#unlisted.has(id) || this.#hasDialed(id))) this.#drop(id, link);
+      // It says hello only once for each connection, so nothing would bring its link back.
+      else this.#unlisted.add(id);
     }
     for (const inbound of [...this.#inbound]) if (this.#removed.has(inbound.from)) inbound.close();
     for (const peer of peers) {
@@ -285,9 +287,11 @@ export class NetPeerHub implements PeerHub, InboundOwner, HttpOwner, LinkEvents 
   /** Drops the link to an unlisted member with its last connection. */
   #memberLeft(from: bigint): void {
     const link = this.#unlisted.has(from) ? this.#links.get(from) : undefined;
-    if (link === undefined || this.#closed) return;
-    for (const other of this.#inbound) if (other.from === from) return;
-    this.#drop(from, link);
+    if (link !== undefined && !this.#closed && !this.#hasDialed(from)) this.#drop(from, link);
+  }
+
+  #hasDialed(id: bigint): boolean {
+    return [...this.#inbound].some(({ from }) => from === id);
   }
 
   // --- HttpOwner: members that speak etcd's protocol ---

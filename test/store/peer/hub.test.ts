@@ -113,12 +113,17 @@ beforeEach(() => {
 
 describe('a member that is not in our member list', () => {
   let c: Peer;
-  beforeEach(() => {
+  const connect = (): void => {
     c = new Peer('c', 3n);
     run(10);
     c.hub.setPeers([address('a', 1n)], []);
     run(200);
-  });
+  };
+  const disconnect = (): void => {
+    c.hub.close(() => {});
+    run(200);
+  };
+  beforeEach(connect);
   const answer = (): void => {
     a.hub.send(new Message(MessageKind.Heartbeat, 3n, 1n, 4));
     a.hub.flush();
@@ -138,15 +143,21 @@ describe('a member that is not in our member list', () => {
     expect(a.hub.activeSince(3n)).toBe(-1);
   });
 
-  test('is dropped when it disconnects, unless it was added to the list', () => {
-    c.hub.setPeers([], []);
-    run(200);
-    expect(a.hub.metrics().map(({ id }) => id)).toEqual([2n]);
-    c.hub.setPeers([address('a', 1n)], []);
-    run(200);
+  test('is still answered if it was listed for a while, as long as it stays connected', () => {
     a.hub.setPeers([address('b', 2n), address('c', 3n)], []);
-    c.hub.setPeers([], []);
-    run(200);
+    a.hub.setPeers([address('b', 2n)], []);
+    answer();
+    expect(c.heard).toContain(`1: ${MessageKind.Heartbeat} term 4 to 3`);
+    disconnect();
+    expect(a.hub.metrics().map(({ id }) => id)).toEqual([2n]);
+  });
+
+  test('is dropped when it disconnects, unless it was added to the list', () => {
+    disconnect();
+    expect(a.hub.metrics().map(({ id }) => id)).toEqual([2n]);
+    connect();
+    a.hub.setPeers([address('b', 2n), address('c', 3n)], []);
+    disconnect();
     expect(a.hub.metrics().map(({ id }) => id)).toEqual([2n, 3n]);
   });
 });
