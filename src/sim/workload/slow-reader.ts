@@ -1,7 +1,7 @@
 import type { Rng } from '../../base/util/rng.js';
 import { makeRangeRequest } from '../../base/wire/index.js';
 import type { LargeRows } from '../../store/mvcc/index.js';
-import type { Completion, Member } from '../../store/server/index.js';
+import type { CallContext, Completion, Member } from '../../store/server/index.js';
 import { ServerError } from '../../store/server/index.js';
 import { AS_ROOT } from '../caller.js';
 import type { Kv, Response, SimpleOp } from '../checkers/index.js';
@@ -15,6 +15,7 @@ import { pickNode } from './workload.js';
 /** Interval between the starts of two lists, ms. Each takes two or three times as long. */
 const EVERY_MS = 700;
 const AT_A_TIME = 6;
+const CALL_MS = 8000;
 /** Size of a value that makes the list large, so that its rows are read only as they are taken. */
 const VALUE_BYTES = 530_000;
 /** The large value, and the keys that other clients write. */
@@ -54,26 +55,24 @@ class SlowReader implements SimClient {
     if (client === undefined) return;
     const record = history.begin(client, node.name, { kind: 'range', ...LIST, revision: 0, serializable: false });
     const reply = history.reply(record, () => this.#free.push(client));
-    port.call<Response>(node, 8000, (member, done) => this.#list(node, member, done), reply);
+    // A client cancels a call that is late. Otherwise lists that wait for memory would pile up without bound.
+    const caller = { ...AS_ROOT, delivery: 'streamed' as const, isOver: false };
+    port.later(CALL_MS * 1000, () => (caller.isOver = true));
+    port.call<Response>(node, CALL_MS, (member, done) => this.#list(node, member, caller, done), reply);
   }
 
-  #list(node: SimNode, member: Member, done: Completion<Response>): void {
+  #list(node: SimNode, member: Member, caller: CallContext, done: Completion<Response>): void {
     const fail = (err: ServerError): void => done.fail(err);
-    member.range(
-      { ...makeRangeRequest(), ...LIST },
-      { ...AS_ROOT, delivery: 'streamed' },
-      {
-        ok: ({ revision, kvs, count, large }) => {
-          const ok = (rows: readonly Buffer[]): void =>
-            done.ok({ kind: 'range', revision, kvs: rows.map(kvOf) as Kv[] });
-          if (large === undefined) return ok(kvs);
-          this.#work.port.later(1000 * this.#rng.between(2 * EVERY_MS, 3 * EVERY_MS), () => {
-            if (node.member === member) node.enter(() => takeRows(large, count, [], { ok, fail }));
-          });
-        },
-        fail,
+    member.range({ ...makeRangeRequest(), ...LIST }, caller, {
+      ok: ({ revision, kvs, count, large }) => {
+        const ok = (rows: readonly Buffer[]): void => done.ok({ kind: 'range', revision, kvs: rows.map(kvOf) as Kv[] });
+        if (large === undefined) return ok(kvs);
+        this.#work.port.later(1000 * this.#rng.between(2 * EVERY_MS, 3 * EVERY_MS), () => {
+          if (node.member === member) node.enter(() => takeRows(large, count, [], { ok, fail }));
+        });
       },
-    );
+      fail,
+    });
   }
 }
 
