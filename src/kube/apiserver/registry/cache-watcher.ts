@@ -28,6 +28,8 @@ export interface WatcherHost {
   readonly ring: EventRing;
   /** Revision of the cache: all events up to it have been pushed to the ring. */
   readonly revision: number;
+  /** Whether the ring has had its last event. */
+  readonly closed: boolean;
   bookmark(revision: number, initialEventsEnd: boolean): StoreEvent;
   gone(watcher: CacheWatcher): void;
 }
@@ -122,6 +124,7 @@ export class CacheWatcher implements StoreWatch {
       if (this.#initial !== null) this.#sendInitial(this.#initial);
       else if (this.#next < this.#host.ring.first) this.checkPlace();
       else if (this.#next < this.#host.ring.end) this.#sendEvent(this.#host.ring.at(this.#next++));
+      else if (this.#host.closed) this.end(null);
       else break;
     }
   }

@@ -197,7 +197,7 @@ export interface Registry {
   store(spec: StoreSpec): ObjectStore;
   /** Ends the watches of a prefix, after its custom resource was changed. Their clients continue by the new schema. */
   endWatches(dir: string): void;
-  /** Ends the watches of a prefix and drops its cache, after a custom resource was removed. */
+  /** Drops the cache of a prefix, after a custom resource was removed. Its watches end after their last events. */
   close(dir: string): Promise<void>;
   /** Resolves if the store answers. @throws ApiError 503 or 504 with the reason */
   healthy(): Promise<void>;

@@ -99,7 +99,7 @@ class PrefixRegistry implements Registry {
     this.#open.delete(dir);
     // Watchers must see the deletion of the last objects, because they cannot list them again.
     await opened?.cache.catchUp();
-    opened?.cache.close(null);
+    opened?.cache.drain();
   }
 
   async healthy(): Promise<void> {

@@ -56,7 +56,7 @@ const EVENT_BYTES = 200;
  *   off --start--> reading --list done--> live --watch lost (compacted)--> live, read again; differences become events
  *                     ^                      |
  *                     `-- cache is dropped --'-- the store was restored: watchers end
- *   any --close--> closed
+ *   any --close, drain--> closed
  */
 export class WatchCache implements WatcherHost {
   readonly ring: EventRing;
@@ -136,17 +136,24 @@ export class WatchCache implements WatcherHost {
     for (const watcher of [...this.#watchers]) watcher.end(error);
   }
 
+  /** Closes the cache, and ends its watches at once. */
   close(error: Error | null): void {
+    this.drain();
+    this.endWatches(error);
+  }
+
+  /** Closes the cache. Each watch ends when it has delivered the events that the cache has received. */
+  drain(): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     this.#watch?.cancel();
     this.#watch = null;
     if (this.#bookmarkTimer !== null) this.#clock.clearTimeout(this.#bookmarkTimer);
-    this.endWatches(error);
     for (const waiter of this.#waiters.splice(0)) waiter.wake();
     this.#own.clear();
     this.#objects.clear();
-    this.ring.clear();
+    if (this.#watchers.size === 0) this.ring.clear();
+    else setImmediate(() => this.#pump());
   }
 
   /** @returns the last known object, if it exists */
@@ -266,6 +273,7 @@ export class WatchCache implements WatcherHost {
 
   gone(watcher: CacheWatcher): void {
     this.#watchers.delete(watcher);
+    if (this.closed && this.#watchers.size === 0) this.ring.clear();
   }
 
   /** @throws ApiError 503 if the prefix was closed meanwhile, since nothing would end the watch */

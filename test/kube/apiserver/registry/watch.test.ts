@@ -348,7 +348,20 @@ describeBackends('a registry watch', (kind) => {
   it('ends its watches when the prefix is closed', async () => {
     const seen = await start();
     await t.registry.close('configmaps');
-    expect(seen.ended).toBeNull();
+    await seen.count(1);
+    expect([seen.lines, seen.ended]).toEqual([[], null]);
+  });
+
+  it('delivers the events that a watch has not taken yet before it ends with its prefix', async () => {
+    const seen = await start();
+    seen.takes = () => false;
+    for (const name of ['a', 'b', 'c']) await put(name);
+    await seen.count(1);
+    await t.registry.close('configmaps');
+    await turn();
+    seen.takes = () => true;
+    seen.watch.resume();
+    expect([seen.lines, seen.ended]).toEqual([['ADDED a', 'ADDED b', 'ADDED c'], null]);
   });
 
   it('starts no watch on a prefix that is being closed', async () => {
