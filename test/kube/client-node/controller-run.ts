@@ -11,7 +11,8 @@ import {
 } from '@kubernetes/client-node';
 import { expect } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
-import { Server, until } from '../support/server.js';
+import { until } from '../../support/until.js';
+import { Server } from '../support/server.js';
 import { configOf } from './config.js';
 import type { Journal, Sail } from './controller.js';
 import { Controller, GROUP, NAMESPACE } from './controller.js';

@@ -2,11 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { KeelClient } from '../../../src/client/index.js';
+import { until } from '../../support/until.js';
 import type { Answer } from '../support/api-client.js';
 import { ApiClient } from '../support/api-client.js';
 import type { Plane, PlaneStore } from '../support/plane.js';
 import { startPlaneStore } from '../support/plane.js';
-import { Server, until } from '../support/server.js';
+import { Server } from '../support/server.js';
 import { Reflector } from './reflector.js';
 
 const MERGE = { 'content-type': 'application/merge-patch+json' };

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { nullLogger } from '../../../src/base/util/log.js';
 import type { KubeOptions, RunningKube } from '../../../src/kube/app/index.js';
 import { freePorts } from '../../support/ports.js';
+import { until } from '../../support/until.js';
 import { startFitKube } from './plane.js';
 
 /** A control plane on a store that is there already, which can go away and come back where it was. */
@@ -44,15 +45,6 @@ export class Server {
   async stop(): Promise<void> {
     await this.kube.stop();
     rmSync(this.dir, { recursive: true, force: true });
-  }
-}
-
-/** Polls. @throws when it is not so after 20 s */
-export async function until(condition: () => boolean | Promise<boolean>, what: string, ms = 20_000): Promise<void> {
-  const late = Date.now() + ms;
-  while (!(await condition())) {
-    if (Date.now() > late) throw new Error(`waited in vain: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
 
