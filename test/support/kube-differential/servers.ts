@@ -39,6 +39,7 @@ export const STRATEGIC = { 'content-type': 'application/strategic-merge-patch+js
 export const MERGE = { 'content-type': 'application/merge-patch+json' };
 
 const TOKEN = 'differential';
+const JUDGE_PORT = 6444;
 const PATIENCE_MS = 300_000;
 const SHARED_FLAGS = [
   '--service-cluster-ip-range=10.96.0.0/12',
@@ -73,6 +74,10 @@ export class Server {
     });
   }
 
+  get isJudge(): boolean {
+    return this.port === JUDGE_PORT;
+  }
+
   static keel(authorities?: Authorities, flags = ['--controllers=']): Promise<Server> {
     const server = new Server(6443);
     return server.#serve(process.execPath, [
@@ -86,7 +91,7 @@ export class Server {
 
   /** Starts a real kube-apiserver on a real etcd. */
   static judge(authorities?: Authorities): Promise<Server> {
-    const server = new Server(6444);
+    const server = new Server(JUDGE_PORT);
     const key = join(server.#dir, 'sa.key');
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     writeFileSync(key, privateKey.export({ type: 'sec1', format: 'pem' }));

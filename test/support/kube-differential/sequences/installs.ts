@@ -127,6 +127,9 @@ function webhooks(sort: 'mutating' | 'validating', behaviours: readonly Behaviou
           ...{ ...within(scene), ...rest },
         }));
         await scene.must('POST', path, { metadata: { name: scene.name }, webhooks: hooks });
+        // kube-apiserver may go on using the webhooks of a deleted configuration of this name, until it sees an update.
+        const touch = { metadata: { labels: { touched: 'yes' } } };
+        if (scene.server.isJudge) await scene.must('PATCH', `${path}/${scene.name}`, touch, MERGE);
         await probe(scene, 'secrets', `${sort}-probe${mark}`, true);
       });
     },
