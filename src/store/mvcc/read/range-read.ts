@@ -119,15 +119,18 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
     const sizes = new Uint32Array(plan.rows);
     const kept = budget.borrow(rowBytesOf(plan), (): (Buffer | null)[] => []);
     this.#kept.set(plan, kept);
-    for (let at = 0, keptBytes = 0; plan.pieces.length > 0; yield) {
-      for (const row of yield* this.source.fetchFirst(plan.pieces)) {
+    let [at, keptBytes] = [0, 0];
+    // A variable of this generator would keep the last row alive until the read's next turn, and no share counts that.
+    const add = (rows: readonly Buffer[]): void => {
+      for (const row of rows) {
         const answered = selection.add(row);
         keptBytes += sizes[at++] = answered?.length ?? 0;
         kept.value?.push(answered);
       }
       // Long keys take more than was estimated.
       if (keptBytes > kept.bytes) budget.repay(kept);
-    }
+    };
+    for (; plan.pieces.length > 0; yield) add(yield* this.source.fetchFirst(plan.pieces));
     const positions = yield* selection.finish(limits.readSliceKeys);
     kept.value &&= positions.map((at) => kept.value![at]!).reverse();
     plan.rows = positions.length;
