@@ -37,8 +37,8 @@ export function memoryShares(budget = 0) {
     /** Writes in progress above which clients are slowed down, and above which they are refused. */
     intake: share(48, 32 * MiB),
     proposals: share(8, 128 * MiB),
-    /** Rows that one request may write beyond its own bytes. This much fits even if the keys fill their share. */
-    oneWrite: share(2 * WRITE_COPIES),
+    /** Rows that one request may write beyond its own bytes. This much fits beside full shares of keys, reads and garbage. */
+    oneWrite: share(4 * WRITE_COPIES),
     /** Entries that a follower holds in memory before it takes no more from its leader. */
     backlog: share(8, 256 * MiB),
     /** Entries that a leader sends to one follower ahead of its answers, and all that may be queued for a peer. */

@@ -12,6 +12,7 @@ import type { SimNode } from '../../../src/sim/node.js';
 import { MessageKind } from '../../../src/store/raft/index.js';
 import type { Member } from '../../../src/store/server/index.js';
 import { MEMORY_BUDGET_MIN, memoryShares } from '../../../src/store/server/index.js';
+import { WRITE_COPIES } from '../../../src/store/server/memory-shares.js';
 import { PeerInbox } from '../../../src/store/server/replication/peer-inbox.js';
 import { NO_DEADLINE, Serving } from './requests/members-support.js';
 
@@ -51,6 +52,14 @@ test('no share of the memory falls as the budget grows, and each is above zero',
   const all = budgets.map((budget) => Object.values(memoryShares(budget)));
   for (const [i, shares] of all.entries()) {
     for (const [k, bytes] of shares.entries()) expect(bytes).toBeGreaterThanOrEqual(all[i - 1]?.[k] ?? 1);
+  }
+});
+
+test('the end of the largest lease fits beside all the keys, the reads and the garbage', () => {
+  for (const budget of [MEMORY_BUDGET_MIN, 256 << 20, 2 ** 32]) {
+    const { keys, oneWrite, reads, garbage } = memoryShares(budget);
+    // The keys may take half of what Node leaves.
+    expect(oneWrite * WRITE_COPIES + reads + garbage).toBeLessThan(keys);
   }
 });
 
@@ -141,14 +150,14 @@ describe('a member with a memory budget', () => {
       return memory.writeBytesMax / SHARES.oneWrite;
     };
     const [few, more, tooMany] = [limitAfter(1), limitAfter(100), limitAfter(300)];
-    expect(few).toBeGreaterThan(1.7);
-    expect(few).toBeLessThan(2);
-    expect(more).toBeLessThan(few - 0.3);
+    expect(few).toBeGreaterThan(2.4);
+    expect(few).toBeLessThan(3);
+    expect(more).toBeLessThan(few - 0.6);
     expect(tooMany).toBe(1);
   });
 
   test('refuses a further key for a lease whose end would not fit, and lets its keys be written again or leave', () => {
-    const cluster = new Cluster({ maxRequestBytes: 20_000 }, 1);
+    const cluster = new Cluster({ maxRequestBytes: 10_000 }, 1);
     for (const id of [1n, 2n])
       cluster.call(cluster.lead, (member, done) => member.leaseGrant({ id, ttl: 600 }, NO_DEADLINE, done));
     const request = (i: number, lease: bigint) => PutRequest.make({ key: `k${i}`.padEnd(1000, '-'), lease });
