@@ -38,7 +38,7 @@ export function enforceMemoryLimit(connections: Iterable<Connection>, bytesMax: 
   }
 }
 
-/** Weighs connections so that each pays its part of a buffer that many have queued, such as an event for many watchers. */
+/** Weighs connections so that each pays its part of memory that many have queued, such as an event for many watchers. */
 function weightsOf(connections: readonly Connection[]): Map<Connection, number> {
   const forEachLarge = ({ streams }: Connection, visit: (buffer: Buffer, unsent: number) => void): void => {
     for (const stream of streams.values()) {
@@ -46,14 +46,15 @@ function weightsOf(connections: readonly Connection[]): Map<Connection, number> 
         stream.forEachQueued((buffer, unsent) => buffer.length >= SHARED_BYTES_MIN && visit(buffer, unsent));
     }
   };
-  const holders = new Map<Buffer, number>();
+  // Streams may have views of their own on the same bytes.
+  const queued = new Map<ArrayBufferLike, number>();
   for (const connection of connections)
-    forEachLarge(connection, (buffer) => holders.set(buffer, (holders.get(buffer) ?? 0) + 1));
+    forEachLarge(connection, ({ buffer, length }) => queued.set(buffer, (queued.get(buffer) ?? 0) + length));
   const weights = new Map<Connection, number>();
   for (const connection of connections) {
     let { weight } = connection;
-    forEachLarge(connection, (buffer, unsent) => {
-      weight -= unsent - unsent / (holders.get(buffer) as number);
+    forEachLarge(connection, ({ buffer }, unsent) => {
+      weight -= unsent * Math.max(0, 1 - buffer.byteLength / (queued.get(buffer) as number));
     });
     weights.set(connection, weight);
   }

@@ -194,6 +194,8 @@ export interface WatchPart {
   readonly fragment: boolean;
   /** Marshalled events, each with the tag and length of its field. */
   readonly events: readonly Buffer[];
+  /** Bytes of all `events`. */
+  readonly eventBytes: number;
   /** Events of a large revision, in place of `events`. `fragment` then says whether each piece may be a response of its own. */
   readonly large: LargeRows | null;
 }

@@ -1,23 +1,22 @@
-import type { Timers } from '../../base/util/env.js';
-
-/** Mean size below which events are joined. A stream's queue needs more memory and time for such an event than a copy does. */
-const SMALL_EVENT_BYTES = 512;
-
-/** The joins of this turn, by their first event. */
-const joins = new WeakMap<Buffer, { readonly events: readonly Buffer[]; readonly parts: readonly Buffer[] }>();
+/** Watchers that catch up together get the same list of events, so it is looked at once. */
+const known = new WeakMap<readonly Buffer[], readonly Buffer[]>();
 
 /**
- * Returns the buffers in which streams queue the events of a response. All streams that get the same events in one turn share them.
- * @param bytes of all events together
+ * Returns the buffers in which a stream queues events: a view of each run of events that are neighbours in memory. The store
+ * encodes events one after the other, so runs are long. A buffer for each small event would cost more than the event itself.
  */
-export function partsOf(events: readonly Buffer[], bytes: number, timers: Pick<Timers, 'defer'>): readonly Buffer[] {
-  const [first] = events;
-  if (first === undefined || events.length === 1 || bytes >= events.length * SMALL_EVENT_BYTES) return events;
-  const known = joins.get(first);
-  if (known?.events.length === events.length && known.events.every((event, i) => event === events[i]))
-    return known.parts;
-  if (known === undefined) timers.defer(() => joins.delete(first));
-  const parts = [Buffer.concat(events, bytes)];
-  joins.set(first, { events: [...events], parts });
+export function partsOf(events: readonly Buffer[]): readonly Buffer[] {
+  const found = events.length === 1 ? events : known.get(events);
+  if (found !== undefined) return found;
+  const parts: Buffer[] = [];
+  for (let i = 0; i < events.length; ) {
+    const first = events[i++] as Buffer;
+    const { buffer, byteOffset } = first;
+    let { length } = first;
+    for (let next = events[i]; next?.byteOffset === byteOffset + length && next.buffer === buffer; next = events[++i])
+      length += next.length;
+    parts.push(length === first.length ? first : Buffer.from(buffer, byteOffset, length));
+  }
+  known.set(events, parts);
   return parts;
 }

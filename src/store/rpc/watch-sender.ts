@@ -59,15 +59,13 @@ export class WatchSender implements WatchSink {
   }
 
   #sendWhole(part: WatchPart): void {
-    const { events } = part;
-    let bytes = 0;
-    for (const event of events) bytes += event.length;
+    const { events, eventBytes: bytes } = part;
     if (bytes * this.#member.watch.streamCount <= COPIES_BYTES_MAX) {
       this.#note(this.#call.send(this.#encode(part, events)));
       return;
     }
     this.#call.beginMessage(this.#encode(part, NO_EVENTS), bytes);
-    for (const buffer of partsOf(events, bytes, this.#env.timers)) this.#note(this.#call.sendPart(buffer));
+    for (const buffer of partsOf(events)) this.#note(this.#call.sendPart(buffer));
   }
 
   /** Sends a revision as the client reads it: as one message, or as a fragment for each piece. */

@@ -112,11 +112,21 @@ test.each([true, false])('unread bytes count once for all the streams that share
   const event = Buffer.alloc(200_000);
   for (const { call } of server.streams) {
     call.beginMessage(event.length);
-    call.sendPart(isShared ? event : Buffer.from(event));
+    call.sendPart(isShared ? event.subarray() : Buffer.from(event));
   }
   server.time.settle();
   server.time.advance(LOOK_MS);
   expect(clients.filter((client) => client.resetOf(1) === null)).toHaveLength(isShared ? 10 : 1);
+});
+
+test('unread bytes count in full if streams hold different parts of the same memory', () => {
+  const [clients, server] = connect(10, { serverBytesMax: 300_000 });
+  for (const client of clients) client.send(headers(1, request({ ':path': '/t.T/Stream' })));
+  const memory = Buffer.alloc(10 * 200_000);
+  for (const [i, { call }] of server.streams.entries()) call.send(memory.subarray(i * 200_000, (i + 1) * 200_000));
+  server.time.settle();
+  server.time.advance(LOOK_MS);
+  expect(clients.filter((client) => client.resetOf(1) === null)).toHaveLength(1);
 });
 
 test('a message in parts keeps its place among the whole messages of its stream', () => {

@@ -1,42 +1,26 @@
 import { expect, test } from 'vitest';
 import { partsOf } from '../../../src/store/rpc/event-parts.js';
 
-function turn() {
-  const deferred: (() => void)[] = [];
-  const timers = { defer: (fn: () => void) => void deferred.push(fn) };
-  return {
-    parts: (events: Buffer[]) => partsOf(events, Buffer.concat(events).length, timers),
-    end() {
-      for (const fn of deferred.splice(0)) fn();
-    },
-  };
+function lettersOf(text: string): Buffer[] {
+  const memory = Buffer.alloc(text.length, text);
+  return [...text].map((_, at) => memory.subarray(at, at + 1));
 }
 
-const [a, b, c] = ['a', 'b', 'c'].map((text) => Buffer.from(text)) as [Buffer, Buffer, Buffer];
+const [a, b, c, d] = lettersOf('abcd') as [Buffer, Buffer, Buffer, Buffer];
 
-test('streams share one buffer for the same small events, until the turn ends', () => {
-  const { parts, end } = turn();
-  const first = parts([a, b]);
-  expect(first.map(String)).toEqual(['ab']);
-  expect(parts([a, b])[0]).toBe(first[0]);
-  end();
-  expect(parts([a, b])[0]).not.toBe(first[0]);
-  end();
+test('events that are neighbours in memory are one part, without a copy', () => {
+  const parts = partsOf([b, c, d]);
+  expect(parts.map(String)).toEqual(['bcd']);
+  expect(parts[0]!.buffer).toBe(a.buffer);
 });
 
-test('a stream gets its own events, even if they begin like those of another', () => {
-  const { parts, end } = turn();
-  const lists = [
-    [a, b],
-    [a, c],
-    [a, c, b],
-    [a, c],
-  ];
-  expect(lists.map((events) => parts(events).join('|'))).toEqual(['ab', 'ac', 'acb', 'ac']);
-  end();
+test('a part ends at a gap, and at an event in other memory', () => {
+  const other = lettersOf('wxyz');
+  const lists = [[a, b, d], [b, a], [a, other[1]!, other[2]!, d], [a], []];
+  expect(lists.map((events) => partsOf(events).join('|'))).toEqual(['ab|d', 'b|a', 'a|xy|d', 'a', '']);
 });
 
-test('large events are not copied', () => {
-  const events = [Buffer.alloc(512), Buffer.alloc(512)];
-  expect(turn().parts(events)).toBe(events);
+test('streams that get the same list of events share its parts', () => {
+  const events = [a, b];
+  expect(partsOf(events)).toBe(partsOf(events));
 });

@@ -253,6 +253,7 @@ const part = (over: Partial<WatchPart>): WatchPart => ({
   compactRevision: 0,
   cancelReason: '',
   fragment: false,
+  eventBytes: 0,
   large: null,
   events: [],
   ...over,

@@ -1,8 +1,7 @@
-import { Slab } from '../../../base/wire/slab.js';
 import type { State } from '../keys/key-entry.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Changes } from './change.js';
-import { Change } from './change.js';
+import { Change, EventSlabs } from './change.js';
 
 /** Shared; must not be changed. */
 const NO_CHANGES: Change[] = [];
@@ -12,7 +11,7 @@ export class ChangeList {
   /** Null: the changes are not recorded, and watchers read them from the store. */
   #changes: Change[] | null = null;
   /** Memory of the events, which the event log keeps. Short-lived buffers between them would be kept as well. */
-  readonly #slab = new Slab();
+  readonly #slabs = new EventSlabs();
   readonly #bytesMax: number;
   readonly #wantsPrevious: (key: string) => boolean;
   #bytes = 0;
@@ -46,7 +45,7 @@ export class ChangeList {
    */
   add(space: Keyspace, key: string, row: Buffer | null, before: State | null): boolean {
     if (this.#changes === null) return false;
-    const change = new Change(key, space.currentRev + 1, row, before, this.#slab);
+    const change = new Change(key, space.currentRev + 1, row, before, this.#slabs);
     const isWanted = before !== null && this.#wantsPrevious(key);
     if (isWanted) {
       const previous = space.rowInMemory(before.main, before.sub);

@@ -1,5 +1,5 @@
 import { EventType, encodeDeletedKeyValue, encodeEventField } from '../../../base/wire/key-value.js';
-import type { Slab } from '../../../base/wire/slab.js';
+import { Slab } from '../../../base/wire/slab.js';
 import type { BackendError } from '../../storage/backend/index.js';
 import type { State } from '../keys/key-entry.js';
 import type { Keyspace } from '../keyspace.js';
@@ -7,6 +7,12 @@ import { Fetch } from '../read/fetch.js';
 
 /** Memory of a change and of its buffers' objects. */
 const OBJECT_BYTES = 384;
+
+/** Memory of events without and with their previous rows. The events of a response are thus neighbours, and are sent as one buffer. */
+export class EventSlabs {
+  readonly plain = new Slab();
+  readonly full = new Slab();
+}
 
 /**
  * Change of one key, as watchers see it. Its event is encoded once without the previous row, and once with it if a watcher
@@ -20,21 +26,21 @@ export class Change {
   readonly before: State | null;
   /** A watcher wants the previous row, and `setPrevious` has not been called yet. */
   lacksPrevious = false;
-  readonly #slab: Slab | null;
+  readonly #fullSlab: Slab;
   readonly #kvBytes: number;
   readonly #plain: Buffer;
   #full: Buffer | null = null;
 
   /** @param row of a put, which is copied; null for a deletion */
-  constructor(key: string, main: number, row: Buffer | null, before: State | null, slab: Slab | null) {
+  constructor(key: string, main: number, row: Buffer | null, before: State | null, slabs: EventSlabs) {
     const kv = row ?? encodeDeletedKeyValue(key, main);
     this.key = key;
     this.main = main;
     this.isDelete = row === null;
     this.before = before === null ? null : { main: before.main, sub: before.sub, size: before.size };
-    this.#slab = slab;
+    this.#fullSlab = slabs.full;
     this.#kvBytes = kv.length;
-    this.#plain = encodeEventField(row === null ? EventType.DELETE : EventType.PUT, kv, null, slab);
+    this.#plain = encodeEventField(row === null ? EventType.DELETE : EventType.PUT, kv, null, slabs.plain);
   }
 
   /** Memory that the change holds now. */
@@ -54,7 +60,7 @@ export class Change {
 
   setPrevious(row: Buffer): void {
     const kv = this.#plain.subarray(this.#plain.length - this.#kvBytes);
-    this.#full = encodeEventField(this.isDelete ? EventType.DELETE : EventType.PUT, kv, row, this.#slab);
+    this.#full = encodeEventField(this.isDelete ? EventType.DELETE : EventType.PUT, kv, row, this.#fullSlab);
     this.lacksPrevious = false;
   }
 

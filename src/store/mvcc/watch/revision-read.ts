@@ -7,6 +7,7 @@ import {
   modRevisionBytes,
   rowFieldBytes,
 } from '../../../base/wire/key-value.js';
+import type { Slab } from '../../../base/wire/slab.js';
 import type { KeyChange, KeyEntry, State } from '../keys/key-entry.js';
 import type { Keyspace } from '../keyspace.js';
 import type { Need, ReadOwner } from '../read/large-read.js';
@@ -45,25 +46,27 @@ export class RevisionRead extends LargeRead<EventPlan, RevisionEvents> {
   readonly #watcher: Watcher;
   readonly #main: number;
   readonly #pieceBytes: number;
+  readonly #slab: Slab;
   #compactRev: number;
   #hasBegun = false;
 
   /**
    * Reads the revision at the watcher's cursor.
-   * @param limits `compactRev` is the compact revision for this watcher, unless the read has to wait for memory
+   * @param how `compactRev` is the compact revision for this watcher, unless the read has to wait for memory
    */
   constructor(
     space: Keyspace,
     watcher: Watcher,
-    limits: { readonly compactRev: number; readonly pieceBytes: number },
+    how: { readonly compactRev: number; readonly pieceBytes: number; readonly slab: Slab },
     owner: ReadOwner,
     cb: ReadCallback<RevisionEvents>,
   ) {
     super(space, callerOf(watcher), owner, cb);
     this.#watcher = watcher;
     this.#main = watcher.next;
-    this.#compactRev = limits.compactRev;
-    this.#pieceBytes = limits.pieceBytes;
+    this.#compactRev = how.compactRev;
+    this.#pieceBytes = how.pieceBytes;
+    this.#slab = how.slab;
   }
 
   protected pin(): number {
@@ -130,8 +133,9 @@ export class RevisionRead extends LargeRead<EventPlan, RevisionEvents> {
     return planned.map((event) => {
       const row = rows[at++]!;
       const previous = event[PREV_SIZE] === 0 ? null : rows[at++]!;
-      if (event[SIZE]! > 0) return encodeEventField(EventType.PUT, row, previous);
-      return encodeEventField(EventType.DELETE, encodeDeletedKeyValue(decodeKeyValue(row).key, this.#main), previous);
+      if (event[SIZE]! > 0) return encodeEventField(EventType.PUT, row, previous, this.#slab);
+      const deleted = encodeDeletedKeyValue(decodeKeyValue(row).key, this.#main);
+      return encodeEventField(EventType.DELETE, deleted, previous, this.#slab);
     });
   }
 }

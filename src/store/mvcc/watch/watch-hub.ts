@@ -3,6 +3,7 @@ import type { Keyspace } from '../keyspace.js';
 import type { ReadScheduler } from '../read/scheduler.js';
 import type { WatchSink, WatchStreamOptions } from '../types.js';
 import type { Change, Changes } from './change.js';
+import { EventSlabs } from './change.js';
 import { ChangeList } from './change-list.js';
 import { EventLog } from './event-log.js';
 import type { LiveReceiver } from './live-queue.js';
@@ -63,6 +64,8 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
   readonly #wantPrevious = new WatcherIndex();
   /** Unsynced watchers that are in no round, and whose stream may have room. */
   readonly #ready = new Set<Watcher>();
+  /** Memory of the events that are read from the store. Among those of the event log, they would live as long as these. */
+  readonly #slabs = new EventSlabs();
   readonly #rounds = new Set<WatchRound>();
   readonly #streams = new Set<WatchStream>();
   /** Streams whose progress request waits for the live queue, with the revision that it must reach. */
@@ -247,7 +250,8 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
       return this.enqueue(watcher);
     }
     const pieceBytes = Math.min(this.#options.readPieceBytes, this.#options.watchFragmentBytes - ENVELOPE_BYTES);
-    const read = new RevisionRead(this.space, watcher, { compactRev, pieceBytes }, this.#reads, (err, result) => {
+    const how = { compactRev, pieceBytes, slab: this.#slabs.plain };
+    const read = new RevisionRead(this.space, watcher, how, this.#reads, (err, result) => {
       if (err !== null) return this.failed(err);
       if (watcher.state === UNSYNCED && result === 'too-large') return stream.cancel(watcher.id, TOO_LARGE);
       // A read that finds its watcher cancelled or its stream full has no result.
@@ -264,7 +268,7 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
     if (large === undefined) return count === 0 ? undefined : this.deliver(watcher, main, events, bytes);
     watcher.idle = false;
     this.eventsSent += count;
-    watcher.stream.send({ ...eventsPart(watcher.id, main, events, watcher.fragment), large });
+    watcher.stream.send({ ...eventsPart(watcher.id, main, events, 0, watcher.fragment), large });
   }
 
   /** Sends a response with events, and marks the stream if its sink is full. */
@@ -276,7 +280,7 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
     const room =
       watcher.fragment && events.length > 1 && bytes + ENVELOPE_BYTES >= fragmentBytes
         ? sendFragments(stream.sink, watcher.id, revision, events, fragmentBytes)
-        : stream.sink.send(eventsPart(watcher.id, revision, events, false));
+        : stream.sink.send(eventsPart(watcher.id, revision, events, bytes, false));
     if (!room) stream.full = true;
   }
 
@@ -373,9 +377,9 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
       }
       for (const event of events) watcher.push(main, event as Buffer);
       watcher.next = main + 1;
-      if (watcher.batchRevs >= REPLAY_REVISIONS_MAX || watcher.batchBytes >= REPLAY_BYTES) this.flush(watcher, main);
+      if (watcher.batchRevs >= REPLAY_REVISIONS_MAX || watcher.batchBytes >= REPLAY_BYTES) this.#flush(watcher, main);
     }
-    this.flush(watcher, watcher.next - 1);
+    this.#flush(watcher, watcher.next - 1);
     if (watcher.state !== UNSYNCED) return looked;
     if (watcher.next > this.revision) this.#sync(watcher);
     else if (changes === null) this.#readRevision(watcher, compactRev);
@@ -383,7 +387,7 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
     return looked;
   }
 
-  flush(watcher: Watcher, upTo: number): void {
+  #flush(watcher: Watcher, upTo: number): void {
     const { batch, batchBytes } = watcher;
     if (batch.length === 0) return;
     watcher.clearBatch();
@@ -399,7 +403,7 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
       pieceBytes: readPieceBytes,
       revisionBytesMax: this.#revisionBytesMax,
     };
-    this.#rounds.add(new WatchRound(this, this.space, watchers, limits));
+    this.#rounds.add(new WatchRound(this, this.space, watchers, limits, this.#slabs));
   }
 
   roundDone(round: WatchRound, members: Iterable<Watcher>, largeRev = 0): void {

@@ -29,9 +29,10 @@ export function eventsPart(
   watchId: WatchId,
   revision: number,
   events: readonly Buffer[],
+  eventBytes: number,
   fragment: boolean,
 ): WatchPart {
-  return makePart(watchId, revision, false, false, 0, '', fragment, events);
+  return makePart(watchId, revision, false, false, 0, '', fragment, events, eventBytes);
 }
 
 /**
@@ -52,13 +53,14 @@ export function sendFragments(
   for (let i = 0; i < events.length; i++) {
     const bytes = (events[i] as Buffer).length;
     if (i > start && size + bytes >= bytesMax) {
-      room = sink.send(eventsPart(watchId, revision, events.slice(start, i), true)) && room;
+      room = sink.send(eventsPart(watchId, revision, events.slice(start, i), size - ENVELOPE_BYTES, true)) && room;
       start = i;
       size = ENVELOPE_BYTES;
     }
     size += bytes;
   }
-  return sink.send(eventsPart(watchId, revision, start === 0 ? events : events.slice(start), false)) && room;
+  const rest = start === 0 ? events : events.slice(start);
+  return sink.send(eventsPart(watchId, revision, rest, size - ENVELOPE_BYTES, false)) && room;
 }
 
 /** Upper bound for header, watch id and flags of a response. */
@@ -73,6 +75,18 @@ function makePart(
   cancelReason: string,
   fragment: boolean,
   events: readonly Buffer[],
+  eventBytes = 0,
 ): WatchPart {
-  return { watchId, revision, created, canceled, compactRevision, cancelReason, fragment, events, large: null };
+  return {
+    watchId,
+    revision,
+    created,
+    canceled,
+    compactRevision,
+    cancelReason,
+    fragment,
+    events,
+    eventBytes,
+    large: null,
+  };
 }

@@ -5,16 +5,21 @@ import { Bucket } from '../../storage/backend/index.js';
 import type { Keyspace } from '../keyspace.js';
 import { sumOf } from '../read/piece.js';
 import { encodeRevision, isTombstone, mainOf } from '../revision.js';
+import { Audience } from './audience.js';
+import type { EventSlabs } from './change.js';
 import { Change, fetchPrevious } from './change.js';
 import { REPLAY_BYTES, REPLAY_REVISIONS_MAX } from './watch-limits.js';
 import type { Watcher } from './watcher.js';
 import { UNSYNCED } from './watcher.js';
 import { WatcherIndex } from './watcher-index.js';
 
+/** Memory of an event for each further audience: a place in its item, and two in the audience's queue. */
+const AUDIENCE_EVENT_BYTES = 24;
+
 /** Hub as its rounds see it. */
 export interface RoundHub {
-  /** Sends a watcher's batch. @param upTo the watcher has then been sent everything up to this revision (W5) */
-  flush(watcher: Watcher, upTo: number): void;
+  /** Sends a response. @param upTo the watcher has then been sent everything up to this revision (W5) */
+  deliver(watcher: Watcher, upTo: number, events: readonly Buffer[], bytes: number): void;
   /** Lets an unsynced watcher that left the round catch up. */
   enqueue(watcher: Watcher): void;
   /** Cancels a watcher that is behind the compact revision. */
@@ -43,7 +48,7 @@ type Sending = Generator<'room' | 'rows', void>;
 /** Change with the watchers that want it. */
 interface Item {
   readonly change: Change;
-  readonly watchers: Watcher[];
+  readonly audiences: Audience[];
 }
 
 /**
@@ -59,29 +64,29 @@ export class WatchRound {
   readonly #space: Keyspace;
   readonly #limits: RoundLimits;
   readonly #cursor: BackendCursor;
-  readonly #members = new Set<Watcher>();
-  readonly #index = new WatcherIndex();
-  readonly #touched = new Set<Watcher>();
+  readonly #slabs: EventSlabs;
+  readonly #members: Map<Watcher, Audience>;
+  readonly #index = new WatcherIndex<Audience>();
+  /** Audiences with queued events. */
+  readonly #touched = new Set<Audience>();
   /** Changes of the revision in which the last slice ended. */
   #carry: Item[] = [];
   /** Work that goes on when previous rows have arrived. */
   #sending: Sending | null = null;
-  /** Bytes of the changes since all batches were last sent. Each batch may be small, and all together large. */
+  /** Bytes of the changes since all queues were last sent. Each queue may be small, and all together large. */
   #unsentBytes = 0;
   #aborted = false;
   /** Rest of a slice that waits for room in a stream. */
   #waiting: Sending | null = null;
 
-  constructor(hub: RoundHub, space: Keyspace, watchers: readonly Watcher[], limits: RoundLimits) {
+  constructor(hub: RoundHub, space: Keyspace, watchers: readonly Watcher[], limits: RoundLimits, slabs: EventSlabs) {
     this.#hub = hub;
     this.#space = space;
     this.#limits = limits;
-    let from = this.#limits.to;
-    for (const watcher of watchers) {
-      this.#members.add(watcher);
-      this.#index.add(watcher);
-      from = Math.min(from, watcher.next);
-    }
+    this.#slabs = slabs;
+    this.#members = Audience.of(watchers);
+    for (const audience of new Set(this.#members.values())) this.#index.add(audience);
+    const from = Math.min(limits.to, ...watchers.map(({ next }) => next));
     this.#cursor = space.backend.scan(
       Bucket.key,
       encodeRevision(from, 0, false),
@@ -97,7 +102,7 @@ export class WatchRound {
 
   sharesStream(watchers: readonly Watcher[]): boolean {
     const streams = new Set(watchers.map(({ stream }) => stream));
-    return [...this.#members].some(({ stream }) => streams.has(stream));
+    return [...this.#members.keys()].some(({ stream }) => streams.has(stream));
   }
 
   /** Goes on if it waits, and a stream has room or no watcher is left. */
@@ -108,7 +113,7 @@ export class WatchRound {
   }
 
   get #isBlocked(): boolean {
-    for (const { stream } of this.#members) if (!stream.full) return false;
+    for (const { stream } of this.#members.keys()) if (!stream.full) return false;
     return this.#members.size > 0;
   }
 
@@ -124,11 +129,8 @@ export class WatchRound {
   abort(): Watcher[] {
     this.#aborted = true;
     this.#cursor.close();
-    for (const watcher of this.#touched) {
-      if (watcher.batch.length > 0) watcher.next = watcher.batchFirst;
-      watcher.clearBatch();
-    }
-    return [...this.#members].filter((watcher) => watcher.state === UNSYNCED);
+    for (const audience of this.#touched) for (const [watcher, { first }] of audience.take()) watcher.next = first;
+    return [...this.#members.keys()].filter((watcher) => watcher.state === UNSYNCED);
   }
 
   #next(): void {
@@ -182,7 +184,7 @@ export class WatchRound {
     this.#flush(0, 0);
     this.#advance(largeRev);
     this.#cursor.close();
-    this.#hub.roundDone(this, this.#members, largeRev);
+    this.#hub.roundDone(this, this.#members.keys(), largeRev);
   }
 
   *#finish(atEnd: boolean): Sending {
@@ -192,7 +194,7 @@ export class WatchRound {
       this.#advance(this.#limits.to + 1);
     }
     this.#cursor.close();
-    this.#hub.roundDone(this, this.#members);
+    this.#hub.roundDone(this, this.#members.keys());
   }
 
   /** Matches a row with the watchers that want it. Its change has a copy, since the cursor reuses its memory. */
@@ -200,19 +202,19 @@ export class WatchRound {
     const main = mainOf(rowKey);
     const isDelete = isTombstone(rowKey);
     const { key, createRevision } = decodeKeyValue(value);
-    const matching: Watcher[] = [];
+    const matching: Audience[] = [];
     this.#index.match(key, matching);
-    const watchers = matching.filter((watcher) => watcher.wants({ main, isDelete }));
-    if (watchers.length === 0) return null;
+    const audiences = matching.filter((audience) => audience.wants({ main, isDelete }));
+    if (audiences.length === 0) return null;
     // A created key has no previous state, even if the same transaction deleted it before.
-    const wantsPrevious = (isDelete || createRevision !== main) && watchers.some(({ prevKv }) => prevKv);
+    const wantsPrevious = (isDelete || createRevision !== main) && audiences.some(({ prevKv }) => prevKv);
     const before = wantsPrevious ? (this.#space.index.get(key)?.at(main - 1) ?? null) : null;
-    const change = new Change(key, main, isDelete ? null : value, before, null);
+    const change = new Change(key, main, isDelete ? null : value, before, this.#slabs);
     change.lacksPrevious = before !== null;
-    return { change, watchers };
+    return { change, audiences };
   }
 
-  /** Takes the events of complete revisions off a list, a piece at a time, and adds them to the watchers' batches. */
+  /** Takes the events of complete revisions off a list, a piece at a time, and queues them for their audiences. */
   *#queueEvents(items: Item[]): Sending {
     let main = -1;
     for (let piece: Item[] = []; piece.length > 0 || items.length > 0; ) {
@@ -252,52 +254,52 @@ export class WatchRound {
     return piece;
   }
 
-  #queue({ change, watchers }: Item): void {
+  #queue({ change, audiences }: Item): void {
     this.#unsentBytes += change.bytes;
-    for (const watcher of watchers) {
-      if (!this.#members.has(watcher) || watcher.state !== UNSYNCED) continue;
-      watcher.push(change.main, change.event(watcher.prevKv, this.#space.compactRev) as Buffer);
-      this.#touched.add(watcher);
+    for (const audience of audiences) {
+      audience.push(change.main, change.event(audience.prevKv, this.#space.compactRev) as Buffer);
+      this.#touched.add(audience);
     }
   }
 
-  /** Sends batches that reached either size. A watcher whose stream is still full leaves, its cursor after what was sent. */
+  /** Sends the queues that reached either size. A watcher whose stream is still full leaves, its cursor after what was sent. */
   #flush(revisions: number, bytes: number, upTo = 0): void {
     if (bytes === 0) this.#unsentBytes = 0;
-    for (const watcher of this.#touched) {
-      if (watcher.batchRevs < revisions && watcher.batchBytes < bytes) continue;
-      this.#touched.delete(watcher);
-      const { stream, batchFirst, batchLast } = watcher;
-      if (stream.full) {
-        watcher.clearBatch();
-        this.#leave(watcher, batchFirst);
-        continue;
+    for (const audience of this.#touched) {
+      if (audience.revisions < revisions && audience.bytes < bytes) continue;
+      this.#touched.delete(audience);
+      const header = Math.max(upTo, audience.last);
+      for (const [watcher, unsent] of audience.take()) {
+        if (watcher.state !== UNSYNCED) continue;
+        if (watcher.stream.full) this.#leave(watcher, unsent.first);
+        else this.#hub.deliver(watcher, header, unsent.events, unsent.bytes);
       }
-      this.#hub.flush(watcher, Math.max(upTo, batchLast));
     }
   }
 
   #leave(watcher: Watcher, next: number): void {
-    this.#members.delete(watcher);
-    this.#index.delete(watcher);
-    if (watcher.state !== UNSYNCED) return;
+    this.#remove(watcher);
     watcher.next = next;
     this.#hub.enqueue(watcher);
   }
 
+  #remove(watcher: Watcher): void {
+    const audience = this.#members.get(watcher) as Audience;
+    this.#members.delete(watcher);
+    audience.members.delete(watcher);
+    if (audience.members.size === 0) this.#index.delete(audience);
+  }
+
   #advance(scanned: number): void {
-    for (const watcher of this.#members) watcher.next = Math.max(watcher.next, scanned);
+    for (const watcher of this.#members.keys()) watcher.next = Math.max(watcher.next, scanned);
   }
 
   /** Removes cancelled watchers, and those behind the compact revision: their rows may be missing from now on. */
   #dropGone(): void {
-    for (const watcher of this.#members) {
+    for (const watcher of this.#members.keys()) {
       const behind = watcher.next < this.#space.compactRev;
       if (watcher.state === UNSYNCED && !behind) continue;
-      this.#members.delete(watcher);
-      this.#index.delete(watcher);
-      this.#touched.delete(watcher);
-      watcher.clearBatch();
+      this.#remove(watcher);
       if (watcher.state === UNSYNCED) this.#hub.compacted(watcher);
     }
   }
@@ -310,6 +312,6 @@ export class WatchRound {
   }
 }
 
-function bytesOf({ change }: Item): number {
-  return change.bytes + change.lackingBytes;
+function bytesOf({ change, audiences }: Item): number {
+  return change.bytes + change.lackingBytes + (audiences.length - 1) * AUDIENCE_EVENT_BYTES;
 }

@@ -2,16 +2,16 @@ import { IntervalTree } from './interval-tree.js';
 import type { Watcher } from './watcher.js';
 
 /** Watchers by key: of single keys in a Map, of ranges in a tree. */
-export class WatcherIndex {
-  readonly #keys = new Map<string, Set<Watcher>>();
-  readonly #ranges = new IntervalTree<Watcher>();
+export class WatcherIndex<T extends Pick<Watcher, 'key' | 'end'> = Watcher> {
+  readonly #keys = new Map<string, Set<T>>();
+  readonly #ranges = new IntervalTree<T>();
   #size = 0;
 
   get size(): number {
     return this.#size;
   }
 
-  add(watcher: Watcher): void {
+  add(watcher: T): void {
     this.#size++;
     if (watcher.end !== undefined) {
       this.#ranges.add(watcher.key, watcher.end, watcher);
@@ -22,7 +22,7 @@ export class WatcherIndex {
     else watchers.add(watcher);
   }
 
-  delete(watcher: Watcher): void {
+  delete(watcher: T): void {
     this.#size--;
     if (watcher.end !== undefined) {
       this.#ranges.delete(watcher.key, watcher.end, watcher);
@@ -39,7 +39,7 @@ export class WatcherIndex {
   }
 
   /** Adds the watchers of `key` to `out`. */
-  match(key: string, out: Watcher[]): void {
+  match(key: string, out: T[]): void {
     const watchers = this.#keys.get(key);
     if (watchers !== undefined) for (const watcher of watchers) out.push(watcher);
     if (this.#ranges.size > 0) this.#ranges.stab(key, out);

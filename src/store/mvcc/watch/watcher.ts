@@ -53,9 +53,8 @@ export class Watcher {
   /** Events of the response that is being built. */
   batch: Buffer[] = [];
   batchBytes = 0;
-  /** Number of revisions in it, the first and the last one. */
+  /** Number of revisions in it, and the last one. */
   batchRevs = 0;
-  batchFirst = 0;
   batchLast = 0;
 
   constructor(stream: WatcherStream, id: WatchId, req: WatchCreateRequest, next: number) {
@@ -82,12 +81,7 @@ export class Watcher {
   }
 
   push(main: number, event: Buffer): void {
-    if (this.batch.length === 0) {
-      this.batchFirst = main;
-      this.batchRevs = 1;
-    } else if (main !== this.batchLast) {
-      this.batchRevs++;
-    }
+    if (this.batch.length === 0 || main !== this.batchLast) this.batchRevs++;
     this.batchLast = main;
     this.batch.push(event);
     this.batchBytes += event.length;

@@ -4,6 +4,7 @@ import type { WatchPart, WatchStream } from '../../../../src/store/mvcc/index.js
 import type { TestOptions } from '../support/harness.js';
 import { TestStore } from '../support/harness.js';
 import { del, opDel, opPut, put, txn, watch } from '../support/requests.js';
+import type { PlainEvent } from '../support/watch-log.js';
 import { plainEvent, RecordingSink } from '../support/watch-log.js';
 
 const KEYS = Array.from({ length: 200 }, (_, i) => `k${1000 + i}`);
@@ -186,4 +187,89 @@ it('a revision with many events for many watchers is sent over several turns', (
   expect(sinks.filter(({ parts }) => parts.length === 0).length).toBeGreaterThan(50);
   subject.loop.run();
   expect(new Set(sinks.map(({ parts }) => parts.map(({ events }) => events.length).join()))).toEqual(new Set(['200']));
+});
+
+describe('many watchers of the same keys', () => {
+  const eventsOf = (sink: RecordingSink): Buffer[] => sink.take().flatMap(({ events }) => events);
+  const runsOf = (events: readonly Buffer[]): number =>
+    events.filter((event, i) => {
+      const before = events[i - 1];
+      return before?.buffer !== event.buffer || before.byteOffset + before.length !== event.byteOffset;
+    }).length;
+
+  it('share one list of events while they catch up, and each begins at its own revision', () => {
+    const subject = filled();
+    const sinks = [2, 2, 150, 150, FULL].map((startRevision) => watching(subject, { ...ALL, startRevision })[0]);
+    subject.loop.run();
+    const parts = sinks.map((sink) => sink.take()[0]!);
+    expect(parts.map(({ events }) => events.map((event) => plainEvent(event).key))).toEqual(
+      [0, 0, 148, 148, 199].map((skipped) => KEYS.slice(skipped)),
+    );
+    expect([parts[0]!.events === parts[1]!.events, parts[2]!.events === parts[3]!.events]).toEqual([true, true]);
+    expect(parts.map(({ eventBytes }) => eventBytes)).toEqual(parts.map(({ events }) => bytesOf(events)));
+  });
+
+  it('get their own events if they differ in range, filters or previous values', () => {
+    const subject = filled();
+    deleteOneByOne(subject);
+    const variants = [
+      {},
+      { key: 'k1150' },
+      { rangeEnd: 'k1010' },
+      { filters: [0] },
+      { filters: [1] },
+      { prevKv: false },
+    ];
+    const sinks = variants.map((init) => watching(subject, { ...ALL, startRevision: 2, ...init })[0]);
+    subject.loop.run();
+    const counts = (events: PlainEvent[]) => [events.length, events.filter(({ prev }) => prev !== null).length];
+    expect(sinks.map((sink) => counts(eventsOf(sink).map(plainEvent)).join())).toEqual([
+      '400,200',
+      '100,50',
+      '20,10',
+      '200,200',
+      '200,0',
+      '400,0',
+    ]);
+  });
+
+  it('go on from their own revisions if their streams were full', () => {
+    const subject = filled();
+    const all = [2, 150].map((startRevision) => watching(subject, { ...ALL, startRevision }));
+    const [reader] = watching(subject, { ...ALL, startRevision: 2 });
+    subject.store.step();
+    for (const [, stream] of all) stream.full = true;
+    subject.loop.run();
+    expect([reader, ...all.map(([sink]) => sink)].map((sink) => eventsOf(sink).length)).toEqual([200, 0, 0]);
+    for (const [, stream] of all) stream.resume();
+    subject.loop.run();
+    expect(all.map(([sink]) => eventsOf(sink).length)).toEqual([200, 52]);
+  });
+
+  it('read a revision in turns if their ranges differ, and its events for all of them would be too many', () => {
+    const subject = filled();
+    subject.apply((store) => store.applyDeleteRange(del('k', 'l')));
+    const copiesOfAnEvent = (rangeEndOf: (i: number) => string): number => {
+      const init = { key: 'k', startRevision: FULL + 1 };
+      const sinks = Array.from({ length: 30 }, (_, i) => watching(subject, { ...init, rangeEnd: rangeEndOf(i) })[0]);
+      subject.loop.run();
+      return new Set(sinks.map((sink) => eventsOf(sink)[0])).size;
+    };
+    expect([copiesOfAnEvent(() => 'l'), copiesOfAnEvent((i) => `l${i}`)]).toEqual([1, 30]);
+  });
+
+  it.each(['live', 'from the rows', 'from a large revision'])('get events that are neighbours in memory: %s', (how) => {
+    const subject = new TestStore({ eventLogBytes: how === 'from a large revision' ? 10_000 : 1 << 20 });
+    for (const key of KEYS) subject.apply((store) => store.applyPut(put(key, 'value')));
+    const watchBoth = () =>
+      [false, true].map((prevKv) => watching(subject, { ...ALL, prevKv, startRevision: FULL + 1 })[0]);
+    const live = how === 'live' ? watchBoth() : null;
+    subject.apply((store) => store.applyDeleteRange(del('k', 'l')));
+    const sinks = live ?? watchBoth();
+    subject.loop.run();
+    expect(sinks.map(eventsOf).map((events) => [events.length, runsOf(events)])).toEqual([
+      [200, 1],
+      [200, 1],
+    ]);
+  });
 });
