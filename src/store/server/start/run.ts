@@ -128,7 +128,9 @@ class Start {
       case 'ask':
         return yield* this.#survey?.next(action.reason, action.leader) ?? this.#beginSurvey(facts);
       case 'join':
-        return yield* this.#create(action.owner, [], 'joining the cluster');
+        yield* this.#create(action.owner, [], 'joining the cluster');
+        // Opening the log again records that its creation has finished. A repair relies on that, and no entry may come for long.
+        return yield* storage.close();
       case 'found': {
         const { entries, hardState } = bootstrapNew({ ...config, advertisePeerUrls: listedUrls(config) }, action.term);
         const { nodeId, clusterId } = foundingOf(config, action.founders);

@@ -80,9 +80,8 @@ export class Wal {
   /** Whether the log is undamaged and has every entry since the first, so that all state can be rebuilt from it. */
   static isComplete(disk: Disk, dir: string, markFile?: string): boolean {
     try {
-      const { replay, mark } = readLog(disk, dir, { index: 0, term: 0 }, 0, markFile);
-      const isUnused = mark !== null && mark.counter <= CREATION_COUNTER && replay.hardState === null;
-      return replay.gap === 0 && (replay.entries[0]?.index === 1 || isUnused);
+      const { replay } = readLog(disk, dir, { index: 0, term: 0 }, 0, markFile);
+      return replay.gap === 0 && replay.entries[0]?.index === 1;
     } catch (err) {
       if (err instanceof WalError) return false;
       throw err;

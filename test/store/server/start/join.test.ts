@@ -41,6 +41,20 @@ test('a joining member does not wait for a peer that is silent', () => {
   expect(node.member).not.toBe(null);
 });
 
+test.each(['log', 'store'])('a member whose %s is damaged right after it has joined repairs itself', (part) => {
+  const cluster = added(5);
+  const node = cluster.addNode('m4', others(['m1', 'm2', 'm3']));
+  node.start();
+  cluster.run(10_000, () => node.member !== null);
+  node.crash('process');
+  node.disk.open(`/m4/member/${part}.damaged`, { create: true }).close();
+  node.start();
+  cluster.run(20_000, () => node.ready);
+  expect(node.failure).toBe(null);
+  expect(node.ready).toBe(true);
+  expect(node.disk.list('/m4/member')).toContain('damaged-1');
+});
+
 test('a joining member is refused if no peer knows it', () => {
   const cluster = added(6);
   const node = cluster.addNode('m4', others(['m3']));

@@ -123,21 +123,4 @@ describe('a complete log', () => {
     Wal.replace(disk, DIR, { index: 12, term: 2 }, OPTIONS);
     expect(Wal.isComplete(disk, DIR)).toBe(false);
   });
-
-  test('may be one to which nothing was ever written, if its mark confirms that', () => {
-    const { disk } = simDisk(1);
-    Wal.create(disk, DIR, IDENTITY, OPTIONS);
-    disk.crash('process');
-    expect(Wal.isComplete(disk, DIR)).toBe(true);
-    disk.unlink(MARK);
-    expect(Wal.isComplete(disk, DIR)).toBe(false);
-  });
-
-  test('is not an empty one that has replaced another', () => {
-    const { disk } = written(1);
-    disk.crash('process');
-    disk.removeTree(DIR);
-    Wal.replace(disk, DIR, { index: 0, term: 0 }, OPTIONS);
-    expect(Wal.isComplete(disk, DIR)).toBe(false);
-  });
 });
