@@ -1,4 +1,5 @@
 import { joinTimeoutMs, requestTimeoutMs } from '../../store/server/config.js';
+import { memoryShares } from '../../store/server/memory-shares.js';
 import type { SimCluster } from '../cluster.js';
 import type { FaultInjector } from '../faults/injector.js';
 import type { SimNode } from '../node.js';
@@ -140,6 +141,8 @@ class Bounds {
   readonly #bytesPerMs: number;
   readonly #timeoutMinMs: number;
   readonly #tuning: SimNode['config']['tuning'];
+  /** Bytes that a leader may have in flight to one member. */
+  readonly #windowBytes: number;
   readonly #atStart: Oracle['appended'];
   readonly #backlogMs: number;
 
@@ -149,6 +152,8 @@ class Bounds {
     const { active, bytesPerSecond, lookUpUs, roundTripUs } = conditions;
     this.#oracle = oracle;
     this.#tuning = (configs[0] as SimNode['config']).tuning;
+    const windows = configs.map(({ memoryBudget }) => memoryShares(memoryBudget).inflight);
+    this.#windowBytes = Math.max(this.#tuning.maxAppendBytes, Math.min(...windows));
     // An append is answered after a sync.
     this.#roundTripMs = (roundTripUs + Math.max(...active.map((node) => node.disk.options.syncUs[1]))) / 1000;
     this.#bytesPerMs = bytesPerSecond / 1000;
@@ -191,7 +196,8 @@ class Bounds {
     const { maxAppendBytes, maxInflightMessages, peerPendingBytesMax } = this.#tuning;
     const appends = Math.max(0, Math.min(entries, (2 * bytes) / maxAppendBytes));
     // A full send queue drops appends, and the leader needs a second round trip to find out where to go on.
-    const roundTrips = appends / maxInflightMessages + (2 * bytes) / peerPendingBytesMax;
+    const roundTrips =
+      Math.max(appends / maxInflightMessages, bytes / this.#windowBytes) + (2 * bytes) / peerPendingBytesMax;
     return bytes / this.#bytesPerMs + roundTrips * this.#roundTripMs;
   }
 }
