@@ -74,6 +74,8 @@ export class SimNode {
   ready = false;
   /** Whether its disk was damaged on purpose. */
   rotten = false;
+  /** Whether the machine of a member that is down has lost power since that member last ran. */
+  lostPower = false;
   /** Whether it has lost its volume, and may not be a voter again yet. */
   rejoins = false;
   /** Ids with which its member ran on volumes that are lost. */
@@ -303,6 +305,7 @@ export class SimNode {
 
   #end(life: Incarnation, mode: CrashMode): void {
     life.end();
+    this.lostPower = mode !== 'process' || (this.lostPower && this.member === null);
     this.#stalledUntil = 0;
     this.#life = null;
     this.member = null;

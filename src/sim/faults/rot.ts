@@ -16,6 +16,7 @@ export function rotAtRest(node: SimNode, rng: Rng): string {
       return `rot in the store of ${node.name}, row ${key?.toString('hex')}`;
     }
   }
+  if (node.lostPower) return spared(node);
   const dir = `${root}/member/wal`;
   const files = node.disk.list(dir).filter((name) => name.endsWith('.wal'));
   if (files.length === 0) return `no log of ${node.name} to damage`;
@@ -42,12 +43,18 @@ function rotValues(node: SimNode, path: string, rng: Rng): string {
 export function rotTail(node: SimNode, rng: Rng): string {
   node.crash('process');
   node.rotten = true;
+  if (node.lostPower) return spared(node);
   const path = newestLog(node);
   if (path === null) return `no log of ${node.name} to damage`;
   const end = written(node, path);
   const offset = Math.max(0, end - 1 - rng.below(Math.min(end, rng.pick([100, 400, 1500, 4000]))));
   node.disk.flipBit(path, offset, rng.below(8));
   return `rot in ${path} at ${offset}, ${end - offset} bytes before its end`;
+}
+
+/** After a power cut the mark may lag, and rot behind it cannot be told from a torn write (store/storage/wal/DESIGN.md). */
+function spared(node: SimNode): string {
+  return `the log of ${node.name} is spared, since it has not been opened after a power cut`;
 }
 
 function newestLog(node: SimNode): string | null {
