@@ -257,7 +257,10 @@ export class SimLevel implements KvStores {
   loseLogEnd(dir: string): void {
     const log = this.#find(dir)?.logs.at(-1);
     if (log === undefined) return;
-    log.batches.length = Math.max(0, log.batches.length - this.#deps.rng.between(1, 4));
+    const left = Math.max(0, log.batches.length - this.#deps.rng.between(1, 4));
+    const lost = log.batches.splice(left);
+    // Without the batch that created it, nothing would be left of the store, and Keel rightly refuses to open that.
+    if (this.rows(dir).length === 0) log.batches.push(...lost.slice(0, 1));
     log.synced = Math.min(log.synced, log.batches.length);
   }
 
