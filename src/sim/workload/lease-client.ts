@@ -19,6 +19,8 @@ export class LeaseClient {
   #node: SimNode;
   /** Number of leader changes before the last grant. */
   #leadersThen = 0;
+  /** Lease with a renewal that had no answer, and may still reach the leader at any time. */
+  #unsure = 0n;
   /** Latest end of the last renewed lease, unless another leader has extended it since its grant. */
   #over: { readonly id: bigint; readonly at: number; readonly askedAt: number } | null = null;
 
@@ -106,7 +108,7 @@ export class LeaseClient {
 
   /** I12: checks that an expired lease is not renewed, even if its revoke is not applied yet. */
   #renewed(id: bigint, ttl: number, askedAt: number): void {
-    const over = this.#over;
+    const over = this.#unsure === id ? null : this.#over;
     // A leader gives leases back the time in which it stalled.
     const stalled = this.#work.cluster.nodes.some((node) => node.stalledSince(over?.askedAt ?? 0));
     if (over?.id === id && askedAt > over.at && this.#work.leaderChanges() === this.#leadersThen && !stalled) {
@@ -135,7 +137,7 @@ export class LeaseClient {
           then(ttl > 0);
         },
         ...this.#otherwise(record, () => {
-          this.#over = null;
+          this.#unsure = id;
           then(true);
         }),
       },
