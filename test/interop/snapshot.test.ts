@@ -146,9 +146,10 @@ function snapshotTests(withKeelAlone: boolean): void {
 
     const keel = keep(await restored('keel', 3, at('etcd.db')));
     expect(await contentOf(keel)).toEqual(before);
+    // The writes come last, since `converged` sees only revisions, and a compaction adds none.
+    await ctl(keel, 'compact', String(before.revision));
     await ctl(keel, 'put', 'new', 'at keel');
     await ctl(keel, 'del', 'k/1');
-    await ctl(keel, 'compact', String(before.revision));
     await keel.converged();
     const there = await contentOf(keel);
     expect(there.revision).toBe(before.revision + 2);
