@@ -74,7 +74,7 @@ export class SimNode {
   ready = false;
   /** Whether its disk was damaged on purpose. */
   rotten = false;
-  /** Whether the machine of a member that is down has lost power since that member last ran. */
+  /** Whether its machine has lost power since it last ran. This is up to date only while it is down. */
   lostPower = false;
   /** Whether it has lost its volume, and may not be a voter again yet. */
   rejoins = false;

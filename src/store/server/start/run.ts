@@ -129,7 +129,8 @@ class Start {
         return yield* this.#survey?.next(action.reason, action.leader) ?? this.#beginSurvey(facts);
       case 'join':
         yield* this.#create(action.owner, [], 'joining the cluster');
-        // Opening the log again records that its creation has finished. A repair relies on that, and no entry may come for long.
+        // The next turn opens the log again, which records that its creation has finished. Otherwise the member could not
+        // repair itself until its first entry arrives.
         return yield* storage.close();
       case 'found': {
         const { entries, hardState } = bootstrapNew({ ...config, advertisePeerUrls: listedUrls(config) }, action.term);
