@@ -137,7 +137,7 @@ export class LeaseClient {
           then(ttl > 0);
         },
         ...this.#otherwise(record, () => {
-          this.#unsure = id;
+          if (record.outcome !== 'fail') this.#unsure = id;
           then(true);
         }),
       },
