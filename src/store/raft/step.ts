@@ -40,7 +40,7 @@ function maybeEnterTerm(r: Core, m: Message): boolean {
       return true;
     case MessageKind.PreVoteResp:
       // A refusal carries its sender's term, a grant the term that we asked for.
-      if (m.reject) r.becomeFollower(m.term, NONE);
+      if (m.reject) enterTermOfRefusal(r, m.term);
       return true;
     case MessageKind.App:
     case MessageKind.Heartbeat:
@@ -63,6 +63,15 @@ function enterTermOfCandidate(r: Core, term: number): void {
   if (role === Role.Leader) return;
   r.electionElapsed = electionElapsed;
   r.electionTimeout = electionTimeout;
+}
+
+/**
+ * Enters the term of a member that has refused our pre-vote, and waits only half a timeout before we ask again. A member without
+ * pre-vote may begin a new term at each timeout without telling us, if its configuration is outdated. We would always be too late.
+ */
+function enterTermOfRefusal(r: Core, term: number): void {
+  r.becomeFollower(term, NONE);
+  if (r.eagerCampaigns === 0) r.electionElapsed = Math.floor(r.electionTimeout / 2);
 }
 
 function answerStale(r: Core, m: Message): void {

@@ -520,6 +520,22 @@ describe('thesis 6 clients', () => {
 });
 
 describe('thesis 9.6 pre-vote', () => {
+  it.each([1, 2, 3, 4, 5])(
+    'a pre-candidate that learns a newer term asks again before that term is over (seed %i)',
+    (seed) => {
+      const s = new Solo({ preVote: true, hardState: { term: 1 }, seed });
+      s.raft.campaign();
+      s.pump();
+      s.step(K.PreVoteResp, 2, 7, { reject: true });
+      // An election that is under way in that term gets half of the shortest timeout to finish.
+      expect(s.tick(4)).toEqual([]);
+      expect(s.tick(6).map((m) => [m.kind, m.term])).toEqual([
+        [K.PreVote, 8],
+        [K.PreVote, 8],
+      ]);
+    },
+  );
+
   // Reference: thesis 9.6, "a candidate only increments its term if it first learns from a majority of the cluster that
   // they would be willing to grant the candidate their votes".
   it('the term rises only after a majority agreed', () => {
