@@ -66,12 +66,14 @@ function when(scene: FaultScene, isDue: () => boolean, then: () => void, looks =
 }
 
 /** A rejoin is over when every member would count the new voter even after a power cut. */
-function mayWipe({ nodes }: SimCluster, node: SimNode): boolean {
+function mayWipe({ nodes, skewed }: SimCluster, node: SimNode): boolean {
   const votersOf = ({ member }: SimNode): bigint[] => parseConfState(member?.inside.backend.flushedConfState).voters;
   for (const one of nodes) {
     const id = one.member?.memberId;
     if (id !== undefined)
       one.rejoins = one.rejoins ? nodes.some((other) => !votersOf(other).includes(id)) : one.member?.isLearner === true;
   }
-  return 2 * nodes.filter((other) => other === node || other.rejoins || other.rotten).length < nodes.length;
+  // After a skew, any member may be the one that rebuilds its store.
+  const lost = nodes.filter((other) => other === node || other.rejoins || other.rotten);
+  return !skewed && 2 * lost.length < nodes.length;
 }

@@ -96,12 +96,14 @@ export class FaultScene {
 
   /**
    * Whether a member's disk may be damaged. At most one member per run may be, in a cluster of at least three that does
-   * not change: a quorum must stay undamaged.
+   * not change: a quorum must stay undamaged. After a skew none may be: a snapshot can pass the skew on, and then
+   * it is the third member that rebuilds its store.
    */
   mayDamage(node: SimNode): boolean {
     const { nodes } = this.cluster;
     return (
       !this.cluster.changing &&
+      !this.cluster.skewed &&
       nodes.length >= 3 &&
       !nodes.some((other) => (other.rotten || other.rejoins) && other !== node)
     );
