@@ -58,7 +58,7 @@ interface Interval {
 }
 
 function hasDuplicates(ops: readonly RequestOp[]): boolean {
-  return touchedBy(ops) === null;
+  return (ops.length > 1 || ops[0]?.kind === OpKind.TXN) && touchedBy(ops) === null;
 }
 
 /**

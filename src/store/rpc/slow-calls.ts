@@ -26,7 +26,7 @@ export class SlowCalls {
   /** @param took ms @param bytes of the answer */
   note(rpc: Rpc, { request, remote = '' }: TimedCall, took: number, bytes: number): void {
     const level = took > this.#warningMs ? 'warn' : 'debug';
-    if (level === 'debug' && !this.#log.enabled(level)) return;
+    if (!this.#log.enabled(level)) return;
     const wall = this.#clock.wall();
     if (!this.#samplers[level].take(wall)) return;
     this.#log[level]('request stats', {

@@ -1,5 +1,7 @@
-import { expect, test } from 'vitest';
-import { describeRequest } from '../../../src/base/wire/index.js';
+import { expect, test, vi } from 'vitest';
+import { nullLogger } from '../../../src/base/util/log.js';
+import { describeRequest, KV } from '../../../src/base/wire/index.js';
+import { SlowCalls } from '../../../src/store/rpc/slow-calls.js';
 import { RawClient } from '../../support/raw-client.js';
 import { compared, put, putOp, txn } from '../auth/support/story.js';
 import { startTestMember } from './support/member.js';
@@ -44,6 +46,13 @@ test('fast calls are logged at the level debug only', async () => {
   await member.stop();
   const calls = member.log.filter(({ msg }) => msg === 'request stats');
   expect(calls).toMatchObject([{ level: 'debug', fields: { 'request content': 'key:"a"' } }]);
+});
+
+test('a slow call is not even decoded if the log takes no warnings', () => {
+  const decode = vi.fn();
+  const calls = new SlowCalls(1, nullLogger, { wall: () => 0 });
+  calls.note({ ...KV.Put, request: { ...KV.Put.request, decode } }, { request: Buffer.alloc(0) }, 1000, 0);
+  expect(decode).not.toHaveBeenCalled();
 });
 
 test('the description of a request contains no password and no value', () => {
