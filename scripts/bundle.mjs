@@ -15,6 +15,18 @@ const HELPERS =
   /[\\/](go[\\/][\w-]+|own|did-you-mean|page-file|start-options|stop-signals|addresses|failpoints|assert|versions|node-request|thread-program)\.js$/;
 const small = { minify: { mangle: false, compress: false, codegen: { removeWhitespace: true } } };
 
+/** Loads `node:http` with `require`. An `import` reads all its getters, and one of them loads Node's whole client for fetch. */
+const requiredHttp = {
+  name: 'required-http',
+  resolveId: (id) => (id === 'node:http' ? '\0http' : null),
+  load: (id) =>
+    id === '\0http'
+      ? `import { createRequire } from 'node:module';
+         export const { Agent, IncomingMessage, ServerResponse, STATUS_CODES, createServer, get, request } =
+           createRequire(import.meta.url)('node:http');`
+      : null,
+};
+
 await packPrograms(['keelctl', 'keelutl'], { ...small, chunkFileNames: named('') });
 // The output keeps its line breaks, for readable stack traces and profiles.
 // The program of a thread lies beside the code that names it.
@@ -43,7 +55,8 @@ async function packPrograms(names, to) {
   await pack(
     {
       input: Object.fromEntries(names.map((name) => [name.replace(/^.+\//, 'packed/'), join(cli, `${name}.js`)])),
-      external: isPackage,
+      external: (id) => id !== 'node:http' && id !== '\0http' && isPackage(id),
+      plugins: [requiredHttp],
       makeAbsoluteExternalsRelative: false,
       // The global one is a getter, which optimized code asks each time: 12 ns.
       transform: { inject: { Buffer: ['node:buffer', 'Buffer'] } },

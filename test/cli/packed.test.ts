@@ -43,6 +43,10 @@ describe.skipIf(!keelBuilt())('packed programs', () => {
     expect(texts().filter((text) => text.includes('GRPC_NODE_VERBOSITY'))).toHaveLength(0);
   });
 
+  test("do not import node:http, which would load Node's client for fetch", () => {
+    expect(texts().flatMap((text) => text.match(/(from|import) ?["']node:http["']/g) ?? [])).toEqual([]);
+  });
+
   test('are Latin-1, which V8 keeps at one byte a character', () => {
     expect(texts().flatMap((text) => text.match(/.*[\u0100-\uffff].*/g) ?? [])).toEqual([]);
   });
