@@ -2,20 +2,18 @@ import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { usesTrick } from '../util/tricks.js';
 
-/** Size of a member's young generation, both halves, from which it grows no more. */
-const YOUNG_BYTES_MAX = 8 << 20;
 const GROWTH_PERCENT_MAX = 400;
 const ADJUST_MS = 5000;
 
 /**
- * Stops the growth of the young generation, which gains a member no time. V8's own limit cannot be set after the start.
+ * Stops the growth of the young generation at this size of both halves, since more gains a member no time. V8's own limit cannot be set after the start.
  * V8's flags are for the whole process, so only a program calls this, not a library.
  */
-export function keepYoungGenerationSmall(): void {
+export function keepYoungGenerationSmall(bytesMax: number): void {
   if (!usesTrick('small-young')) return;
   let factor = 2;
   new PerformanceObserver(() => {
-    const wanted = youngBytes() < YOUNG_BYTES_MAX ? 2 : 1;
+    const wanted = youngBytes() < bytesMax ? 2 : 1;
     if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
     factor = wanted;
   }).observe({ entryTypes: ['gc'] });

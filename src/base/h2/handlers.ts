@@ -44,6 +44,8 @@ export interface StreamCall {
   /** Address and certificate name of the client (Socket). */
   readonly remote: string;
   readonly certificateName: string;
+  /** Whether `send` compresses its messages. */
+  readonly usesGzip: boolean;
   metadata(name: string): string | undefined;
   /** Requests one message: one `onMessage` or `onHalfClose` follows, never within this call. */
   read(): void;

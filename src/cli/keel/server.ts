@@ -117,7 +117,6 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   const log = logger.with({ caller: 'cli/keel/server.ts' });
   outliveReaders();
   logSettings(log, parsed);
-  keepYoungGenerationSmall();
   process.on('SIGUSR2', () => toggleDebug(logger, config.log.level));
   let member: Awaited<ReturnType<typeof startMember>>;
   // A start may wait for other members for long, and PID 1 of a container ignores a signal that has no handler.
@@ -125,7 +124,8 @@ async function run(config: ServerConfig, parsed: Parsed, logger: JsonLogger): Pr
   try {
     if (process.env.GOFAIL_FAILPOINTS || process.env.GOFAIL_HTTP) await startFailpoints(log);
     const budget = memoryBudgetOf(config.member.memoryBudget);
-    const { garbage, heapGrowth } = memoryShares(budget);
+    const { garbage, heapGrowth, young } = memoryShares(budget);
+    keepYoungGenerationSmall(young);
     growHeapFreely(heapGrowth);
     collectBuffers(garbage, budget);
     member = await startMember({ ...config.options, config: config.member, logger });

@@ -91,7 +91,7 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     name: 'memory-event-log-uncounted',
     breaks: 'the recent events keep their previous values without counting them',
     ...IN_DRILL,
-    edits: [{ file: 'store/mvcc/watch/event-log.js', from: 'this.#bytes > this.#bytesMax', to: 'false' }],
+    edits: [{ file: 'store/mvcc/watch/event-log.js', from: 'this.#bytes > bytesMax', to: 'false' }],
   },
   {
     name: 'memory-event-copied-for-each-watcher',
@@ -99,6 +99,7 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     ...IN_DRILL,
     edits: [
       { file: 'store/rpc/watch-sender.js', from: 'COPIES_BYTES_MAX = 4 << 20', to: 'COPIES_BYTES_MAX = Infinity' },
+      { file: 'store/rpc/watch-sender.js', from: 'PART_BYTES_MIN = 4 << 10', to: 'PART_BYTES_MIN = Infinity' },
     ],
   },
   {

@@ -9,6 +9,9 @@ import { scratchRevision } from './revision.js';
 import type { LeaseKeeper } from './types.js';
 import type { ChangeList } from './watch/change-list.js';
 
+/** A larger row is not cached for the sake of its next event. It is one read of a value file, which the system caches. */
+const PREVIOUS_ROW_BYTES_MAX = 4 << 10;
+
 /**
  * Transaction that writes. All its changes share one main revision and are numbered by sub. It writes at once and
  * cannot be rolled back, so the caller checks for refusals before the first change. A store reuses one object for all
@@ -76,7 +79,7 @@ export class WriteTxn {
     space.index.put(key, main, sub, kv.version, kv.createRevision, row.length);
     // A new row is cached only if it is likely to be read: a bulk load would evict everything else.
     const wasCached = before !== null && space.cache.delete(before.main, before.sub);
-    if (wasCached || isWantedAsPrevious) space.cache.set(main, sub, row);
+    if (wasCached || (isWantedAsPrevious && row.length < PREVIOUS_ROW_BYTES_MAX)) space.cache.set(main, sub, row);
     const leases = this.#leases;
     if (leases === null) return;
     if (live) leases.detach(key);

@@ -200,7 +200,7 @@ export abstract class StreamCall implements CallContext {
 
   /**
    * Begins a message whose last field is repeated. `sendPart` must complete it before any other message is sent. A transport
-   * that can send it without a copy overrides this method and the next three.
+   * that can send it without a copy overrides this method and the next four.
    * @param head all other fields
    * @param restBytes bytes of the parts that follow
    */
@@ -216,6 +216,11 @@ export abstract class StreamCall implements CallContext {
     if (this.#filled < whole.length) return true;
     this.#whole = null;
     return this.send(whole);
+  }
+
+  /** Whether a message loses nothing if it is sent in parts: they are not copied, and `send` would not compress it. */
+  get takesParts(): boolean {
+    return false;
   }
 
   /** Bytes that the client has taken; null if the transport cannot tell. */

@@ -10,6 +10,8 @@ import { LargeAnswer } from './large-answer.js';
 
 /** Bytes that the copies of a response would take if all streams got it, up to which it is copied and may be compressed. */
 const COPIES_BYTES_MAX = 4 << 20;
+/** Bytes of events from which a copy costs more than sending them as a part of their own. */
+const PART_BYTES_MIN = 4 << 10;
 const NO_EVENTS: readonly Buffer[] = [];
 
 /** Encodes and sends the responses of one watch stream. */
@@ -60,7 +62,8 @@ export class WatchSender implements WatchSink {
 
   #sendWhole(part: WatchPart): void {
     const { events, eventBytes: bytes } = part;
-    if (bytes * this.#member.watch.streamCount <= COPIES_BYTES_MAX) {
+    const isCopyCheaper = bytes < PART_BYTES_MIN || !this.#call.takesParts;
+    if (isCopyCheaper && bytes * this.#member.watch.streamCount <= COPIES_BYTES_MAX) {
       this.#note(this.#call.send(this.#encode(part, events)));
       return;
     }

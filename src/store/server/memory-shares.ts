@@ -27,8 +27,8 @@ export function memoryShares(budget = 0) {
     rowCache: share(12, 64 * MiB),
     /** Recent changes, for watchers that are slightly behind. */
     events: share(48, 16 * MiB),
-    /** Applied entries of the log that stay in memory: usually, and while a follower still needs them. */
-    log: share(48, 8 * MiB),
+    /** Applied entries of the log that stay in memory: usually, and while a follower still needs them. The WAL has the others. */
+    log: share(48, MiB / 2),
     logForFollowers: share(16, 64 * MiB),
 
     /** Applied entries that wait for the backup. A few seconds of writes must fit, or it would have gaps. */
@@ -66,7 +66,9 @@ export function memoryShares(budget = 0) {
     streamWindow: Math.max(16 * KiB, share(16 * KiB)),
 
     /** Dead buffers that may wait for the garbage collector. */
-    garbage: share(8, 24 * MiB),
+    garbage: share(8, 48 * MiB),
+    /** Both halves of V8's young generation. The objects of a write are dead before a larger one is full. */
+    young: room >= 256 * MiB ? 16 * MiB : 8 * MiB,
     /** Growth of the heap at which V8 begins a full collection by itself. */
     heapGrowth: share(4, 96 * MiB),
   };

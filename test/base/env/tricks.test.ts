@@ -46,7 +46,7 @@ test('the trick heap-growth makes V8 set a higher limit for the next full collec
 test('the trick small-young keeps the young generation of a member from growing to its limit', async () => {
   const program = `import { getHeapSpaceStatistics } from 'node:v8';
      import { keepYoungGenerationSmall } from ${built('dist/base/env/heap.js')};
-     keepYoungGenerationSmall();
+     keepYoungGenerationSmall(8 << 20);
      const kept = [];
      let most = 0;
      for (let turn = 0; turn < 400; turn++) {

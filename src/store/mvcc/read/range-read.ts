@@ -13,7 +13,7 @@ import { planBranch, RangePlan } from './plan.js';
 import type { Work } from './row-source.js';
 import { Selection } from './select.js';
 
-/** A read of more than this part of the cache adds nothing to it, since it would evict the rows that are read often. */
+/** A read of more than this part of the cache, or a page of such a list, adds nothing to it. It would evict the rows that are read often. */
 const CACHE_PART = 1 / 8;
 /** Estimated memory of a row in a Selection, and of a row without its value. */
 const SELECTED_ROW_BYTES = 64;
@@ -84,7 +84,7 @@ export class LargeRangeRead extends LargeRead<RangePlan[], ReadingResult> {
   }
 
   protected *deliver(plans: RangePlan[]): Work<void> {
-    this.source.fillsCache = sumOf(plans, storedBytesOf) <= this.space.cache.bytesMax * CACHE_PART;
+    this.source.fillsCache = sumOf(plans, listBytesOf) <= this.space.cache.bytesMax * CACHE_PART;
     for (const plan of plans) {
       if (plan.needsSelection) yield* this.#select(plan);
       this.sizes.push(plan.bytes);
@@ -176,4 +176,9 @@ function rowBytesOf(plan: RangePlan): number {
 /** Bytes that count against the largest message while a Selection may still drop rows or values. */
 function leastBytesOf({ needsSelection, rows, bytes }: RangePlan): number {
   return needsSelection ? rows * PLANNED_ROW_BYTES : bytes;
+}
+
+/** Estimates the bytes of a range with all its later pages. One that fits into a piece counts alone, as it may be read again and again. */
+function listBytesOf(plan: RangePlan): number {
+  return storedBytesOf(plan) * (plan.pieces.length > 1 ? plan.count / plan.rows : 1);
 }

@@ -1,4 +1,4 @@
-import { EventType, encodeDeletedKeyValue, encodeEventField } from '../../../base/wire/key-value.js';
+import { EventType, encodeDeletedKeyValue, encodeEventField, rowFieldBytes } from '../../../base/wire/key-value.js';
 import { Slab } from '../../../base/wire/slab.js';
 import type { BackendError } from '../../storage/backend/index.js';
 import type { State } from '../keys/key-entry.js';
@@ -15,8 +15,8 @@ export class EventSlabs {
 }
 
 /**
- * Change of one key, as watchers see it. Its event is encoded once without the previous row, and once with it if a watcher
- * wants that. All watchers share these bytes. A change never reads a row itself.
+ * Change of one key, as watchers see it. It holds its event with the previous row, without it, or in both forms if watchers
+ * want both. All watchers share these bytes. A change never reads a row itself.
  */
 export class Change {
   readonly key: string;
@@ -26,9 +26,10 @@ export class Change {
   readonly before: State | null;
   /** A watcher wants the previous row, and `setPrevious` has not been called yet. */
   lacksPrevious = false;
-  readonly #fullSlab: Slab;
+  readonly #slabs: EventSlabs;
   readonly #kvBytes: number;
-  readonly #plain: Buffer;
+  readonly #plainBytes: number;
+  #plain: Buffer | null;
   #full: Buffer | null = null;
 
   /** @param row of a put, which is copied; null for a deletion */
@@ -38,19 +39,24 @@ export class Change {
     this.main = main;
     this.isDelete = row === null;
     this.before = before === null ? null : { main: before.main, sub: before.sub, size: before.size };
-    this.#fullSlab = slabs.full;
+    this.#slabs = slabs;
     this.#kvBytes = kv.length;
-    this.#plain = encodeEventField(row === null ? EventType.DELETE : EventType.PUT, kv, null, slabs.plain);
+    this.#plain = encodeEventField(this.#type, kv, null, slabs.plain);
+    this.#plainBytes = this.#plain.length;
   }
 
-  /** Memory that the change holds now. */
+  get #type(): number {
+    return this.isDelete ? EventType.DELETE : EventType.PUT;
+  }
+
+  /** Memory that the change may hold from now on. It counts the event without the previous row, which a watcher may ask for later. */
   get bytes(): number {
-    return OBJECT_BYTES + this.key.length + this.#plain.length + (this.#full?.length ?? 0);
+    return OBJECT_BYTES + this.key.length + this.#plainBytes + (this.#full?.length ?? 0);
   }
 
   /** Memory that the previous row will add. */
   get lackingBytes(): number {
-    return this.lacksPrevious ? this.#plain.length + (this.before as State).size : 0;
+    return this.lacksPrevious ? this.#plainBytes + (this.before as State).size : 0;
   }
 
   /** Whether the event has a previous state: the key existed, and the revision before this one is not compacted (W12). */
@@ -58,15 +64,23 @@ export class Change {
     return this.before !== null && this.main - 1 >= compactRev;
   }
 
+  /** Adds the previous row. The event without it is dropped, since under Kubernetes no watcher wants that one. */
   setPrevious(row: Buffer): void {
-    const kv = this.#plain.subarray(this.#plain.length - this.#kvBytes);
-    this.#full = encodeEventField(this.isDelete ? EventType.DELETE : EventType.PUT, kv, row, this.#fullSlab);
+    this.#full = encodeEventField(this.#type, (this.#plain as Buffer).subarray(-this.#kvBytes), row, this.#slabs.full);
+    this.#plain = null;
     this.lacksPrevious = false;
   }
 
   /** @returns the event as a field of a WatchResponse; null if it needs a previous row that was never set */
   event(wantsPrevious: boolean, compactRev: number): Buffer | null {
-    return wantsPrevious && this.hasPrevious(compactRev) ? this.#full : this.#plain;
+    if (wantsPrevious && this.hasPrevious(compactRev)) return this.#full;
+    this.#plain ??= encodeEventField(this.#type, this.#kvOfFull(), null, this.#slabs.plain);
+    return this.#plain;
+  }
+
+  #kvOfFull(): Buffer {
+    const end = (this.#full as Buffer).length - rowFieldBytes((this.before as State).size);
+    return (this.#full as Buffer).subarray(end - this.#kvBytes, end);
   }
 }
 

@@ -35,19 +35,17 @@ export class EventLog {
     assert(main === this.#first + this.#revisions.length, 'event log: not the next revision');
     this.#revisions.push(changes);
     this.#bytes += bytesOfChanges(changes);
-    this.#evict();
+    this.trim(this.#bytesMax);
   }
 
   resize(bytesMax: number): void {
     this.#bytesMax = bytesMax;
-    this.#evict();
+    this.trim(bytesMax);
   }
 
-  #evict(): void {
-    while (
-      this.#revisions.length > this.#revisionsMax ||
-      (this.#bytes > this.#bytesMax && this.#revisions.length > 0)
-    ) {
+  /** Drops the oldest revisions until the rest fits into so many bytes. */
+  trim(bytesMax: number): void {
+    while (this.#revisions.length > this.#revisionsMax || (this.#bytes > bytesMax && this.#revisions.length > 0)) {
       this.#bytes -= bytesOfChanges(this.#revisions.shift() as Changes);
       this.#first++;
     }

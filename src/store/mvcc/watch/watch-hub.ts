@@ -11,6 +11,7 @@ import { LiveQueue } from './live-queue.js';
 import type { RevisionEvents } from './revision-read.js';
 import { mayConcern, RevisionRead } from './revision-read.js';
 import {
+  CALM_LOG_BYTES,
   LIVE_EVENTS_MAX,
   REPLAY_BYTES,
   REPLAY_REVISIONS_MAX,
@@ -72,6 +73,8 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
   readonly #progressAsked = new Map<WatchStream, number>();
   #live: LiveQueue;
   #log: EventLog;
+  /** Number of watchers that are synced or catching up. */
+  #activeCount = 0;
   #isCompactionWaiting = false;
   #now = 0;
   #sweptAt = 0;
@@ -164,6 +167,7 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
   /** Sends the changes of a revision to the synced watchers, in their order (W4). */
   sendLive(main: number, changes: Changes, compactRev: number): void {
     this.revision = main;
+    if (this.#synced.size === this.#activeCount) this.#log.trim(CALM_LOG_BYTES);
     this.#log.push(main, changes);
     if (this.#synced.size === 0) return;
     if (changes === null) {
@@ -285,6 +289,7 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
   }
 
   start(watcher: Watcher): void {
+    this.#activeCount++;
     if (watcher.prevKv) this.#wantPrevious.add(watcher);
     if (watcher.next < this.space.compactRev) this.compacted(watcher);
     else if (watcher.next > this.revision) this.#sync(watcher);
@@ -318,7 +323,10 @@ export class WatchHub implements StreamHub, RoundHub, LiveReceiver {
 
   remove(watcher: Watcher): void {
     if (watcher.state === SYNCED) this.#synced.delete(watcher);
-    if (watcher.prevKv && (watcher.state === SYNCED || watcher.state === UNSYNCED)) this.#wantPrevious.delete(watcher);
+    if (watcher.state === SYNCED || watcher.state === UNSYNCED) {
+      this.#activeCount--;
+      if (watcher.prevKv) this.#wantPrevious.delete(watcher);
+    }
     this.#ready.delete(watcher);
     watcher.stream.blocked.delete(watcher);
     // A round that waits for this watcher's stream can end now.

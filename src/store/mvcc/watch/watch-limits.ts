@@ -14,3 +14,5 @@ export const STEP_CHANGES = 20_000;
 export const LIVE_EVENTS_MAX = 100_000;
 /** Pieces' worth of changes above which a revision is large, unless the event log is smaller still. */
 export const REVISION_PIECES_MAX = 12;
+/** Bytes of the event log while no watcher is behind. Events that are dropped this soon cost no full garbage collection. */
+export const CALM_LOG_BYTES = 512 << 10;

@@ -124,6 +124,10 @@ export class H2Stream extends StreamCall implements StreamListener {
     return this.#call.sendPart(part);
   }
 
+  override get takesParts(): boolean {
+    return !this.#call.usesGzip;
+  }
+
   override get sentBytes(): number {
     return this.#call.sentBytes;
   }

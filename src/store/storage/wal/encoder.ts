@@ -15,7 +15,7 @@ import {
 } from './format.js';
 
 /** Data of at least this size is written without a copy; shorter data is cheaper to copy beside its header. */
-const SPLICE_BYTES = 8 << 10;
+const SPLICE_BYTES = 2 << 10;
 
 const NO_DATA = Buffer.alloc(0);
 

@@ -607,3 +607,70 @@ it('watch events are encoded once and shared by all watchers', () => {
   expect(second?.events[0]).toBe(first?.events[0]);
   expect(third?.events[0]).toBe(first?.events[0]);
 });
+
+describe('the memory of recent events', () => {
+  const VALUE = 'x'.repeat(100_000);
+
+  /** Writes 2 MB, as revisions 2 to 21 of the key a. */
+  function fill(bench: Bench): void {
+    for (let i = 0; i < 20; i++) bench.put('a', VALUE);
+  }
+
+  /** Lets watchers catch up. @returns the number of their events, and whether those came from the store */
+  function caughtUp(bench: Bench): { events: number; isScanned: boolean } {
+    const scan = vi.spyOn(bench.backend, 'scan').mockClear();
+    bench.loop.run();
+    return { events: bench.sink.take().flatMap(({ events }) => events).length, isScanned: scan.mock.calls.length > 0 };
+  }
+
+  it('keeps only the last events while every watcher is current, also after others have left', () => {
+    const bench = new Bench();
+    bench.create({ key: 'b' });
+    bench.create({ key: 'b', startRevision: 1, watchId: 7 });
+    bench.stream.cancel(7);
+    fill(bench);
+    bench.create({ key: 'a', startRevision: 19 });
+    expect(caughtUp(bench)).toEqual({ events: 3, isScanned: false });
+    bench.create({ key: 'a', startRevision: 2 });
+    expect(caughtUp(bench)).toEqual({ events: 20, isScanned: true });
+  });
+
+  it('keeps what a watcher has missed while its stream was full', () => {
+    const bench = new Bench();
+    bench.create({ key: 'a' });
+    bench.sink.open = false;
+    fill(bench);
+    bench.sink.open = true;
+    bench.stream.resume();
+    expect(caughtUp(bench)).toEqual({ events: 20, isScanned: false });
+  });
+
+  it.each([
+    [450, 0],
+    [6000, 1],
+  ])('a watched value of %i bytes costs %i reads when it becomes the previous one', (bytes, reads) => {
+    const bench = new Bench();
+    bench.create({ key: 'a', prevKv: true });
+    for (const letter of 'xy') bench.put('a', letter.repeat(bytes));
+    bench.flush();
+    bench.said();
+    const getMany = vi.spyOn(bench.backend, 'getMany');
+    bench.put('a', 'z');
+    expect(bench.said()).toEqual([`0 @4 put a=z@4<${'y'.repeat(bytes)}`]);
+    expect(getMany).toHaveBeenCalledTimes(reads);
+  });
+
+  it.each([1, 200, 20_000])(
+    'a late watcher without prev_kv gets an event that was kept with %i previous bytes',
+    (bytes) => {
+      const bench = new Bench();
+      bench.create({ key: 'a', prevKv: true });
+      bench.put('a', 'x'.repeat(bytes));
+      bench.put('a', 'y');
+      bench.del('a');
+      bench.said();
+      bench.create({ key: 'a', startRevision: 3 });
+      expect(bench.said()).toEqual(['1 @4 created', '1 @4 put a=y@3 delete a=@4']);
+    },
+  );
+});
