@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Event, RangeResponse, TxnRequest } from '../../src/base/wire/index.js';
 import * as wire from '../../src/base/wire/index.js';

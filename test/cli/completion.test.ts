@@ -1,3 +1,4 @@
+// @module-tag extended
 /** The scripts of `keelctl completion` and `keel completion`, in the shells that this machine has. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Auth } from '../../src/base/wire/index.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import dns from 'node:dns';
 import { connect, createServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';

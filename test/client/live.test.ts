@@ -1,3 +1,4 @@
+// @module-tag extended
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { once } from 'node:events';
 import { inspect } from 'node:util';

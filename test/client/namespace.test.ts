@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import * as v from 'valibot';
 import { expect, expectTypeOf, it } from 'vitest';

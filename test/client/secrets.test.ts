@@ -1,3 +1,4 @@
+// @module-tag extended
 /** Certificates and passwords that change while a client runs. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

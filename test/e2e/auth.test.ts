@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe, expect, it } from 'vitest';
 import { Auth, KV } from '../../src/base/wire/index.js';
 import { AuthCaller } from '../store/auth/support/caller.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** No text that somebody sends may hold up a server: every expression of the sources is given long runs that end badly. */
 import vm from 'node:vm';
 import { expect, test } from 'vitest';

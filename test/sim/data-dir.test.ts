@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe, expect, test } from 'vitest';
 import type { DataDirState } from '../../src/sim/checks/data-dir-drill.js';
 import { DATA_DIR_STATES, dataDirDrill } from '../../src/sim/checks/data-dir-drill.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, describe, expect, test } from 'vitest';
 import { mutated } from '../support/mutants.js';
 import { extended } from '../support/tiers.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** The client's helpers under faults, with fixed seeds. `npm run test:faults` draws new ones. */
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../src/base/util/rng.js';

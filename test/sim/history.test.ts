@@ -1,3 +1,4 @@
+// @module-tag extended
 import { expect, test } from 'vitest';
 import type { Op, Response } from '../../src/sim/checkers/index.js';
 import { SimCluster } from '../../src/sim/cluster.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe, expect, test } from 'vitest';
 import { drawOptions } from '../../src/sim/draw-options.js';
 import { runSeed } from '../../src/sim/runner/seed.js';

@@ -15,6 +15,7 @@ import {
 } from '../../src/kube/kit/index.js';
 import { startScheduler } from '../../src/kube/scheduler/index.js';
 import { simNodes } from './sim-nodes.js';
+import { until } from './until.js';
 
 export interface ScheduleLoad {
   readonly endpoints: readonly string[];
@@ -73,22 +74,22 @@ export async function scheduleLoad(load: ScheduleLoad): Promise<ScheduleMetrics>
     await client.resource(SERVICE_ACCOUNTS).create('default', account);
     for (let i = 1; i <= load.nodes && !load.run; i++) await nodes.create('', bareNode(`node-${i}`));
     const informer = context.informers.of(NODES);
-    await until(() => informer.list().length === load.nodes && informer.list().every(isReady));
+    await eventually(() => informer.list().length === load.nodes && informer.list().every(isReady));
     for (const node of informer.list()) {
       // In place of the loop that does so when a node is ready.
       await nodes.patch('', node.metadata.name ?? '', 'merge', { spec: { taints: null } });
     }
     await context.informers.allSynced();
-    await until(() => informer.list().every((node) => (node.spec?.taints ?? []).length === 0));
+    await eventually(() => informer.list().every((node) => (node.spec?.taints ?? []).length === 0));
     const began = performance.now();
     let next = 0;
     const create = async (): Promise<void> => {
       for (let i = next++; i < load.pods; i = next++) await pods.create('default', newPod(`pod-${i}`));
     };
     const creating = Promise.all(Array.from({ length: CREATORS }, create)).then(() => performance.now() - began);
-    await until(() => placed.size === load.pods);
+    await eventually(() => placed.size === load.pods);
     const placedMs = performance.now() - began;
-    if (load.run) await until(() => running.size === load.pods);
+    if (load.run) await eventually(() => running.size === load.pods);
     const runningMs = load.run ? performance.now() - began : null;
     const counts = new Map<string, number>(informer.list().map((node) => [node.metadata.name ?? '', 0]));
     for (const node of placed.values()) counts.set(node, (counts.get(node) ?? 0) + 1);
@@ -129,10 +130,4 @@ function newPod(name: string): KubeObject {
   };
 }
 
-async function until(condition: () => boolean): Promise<void> {
-  const late = performance.now() + GIVE_UP_MS;
-  while (!condition()) {
-    if (performance.now() > late) throw new Error('it takes longer than three minutes');
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
+const eventually = (condition: () => boolean) => until(condition, String(condition), GIVE_UP_MS);

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterEach, expect, test, vi } from 'vitest';
 import { KeelClient } from '../../src/client/index.js';

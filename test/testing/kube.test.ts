@@ -1,3 +1,4 @@
+// @module-tag extended
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** Members at unusual addresses, as the page and `keel ui` meet them. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

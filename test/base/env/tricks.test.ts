@@ -1,3 +1,4 @@
+// @module-tag extended
 /** Each trick does in a new process what docs/internals/tricks.md says, and not when it is turned off. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { Codec, TxnRequest } from '../../../src/base/wire/index.js';

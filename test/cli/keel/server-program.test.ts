@@ -1,3 +1,4 @@
+// @module-tag extended
 /** `keel server` as it is started: what it refuses and how, its log, and what it tells systemd. */
 import { spawn, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

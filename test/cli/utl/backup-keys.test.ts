@@ -1,3 +1,4 @@
+// @module-tag extended
 /** `keelutl backup restore-keys` and `keelctl backup now`, with a real member and an encrypted backup. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** `keelutl backup` on the files of a real member. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

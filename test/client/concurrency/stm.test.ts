@@ -1,3 +1,4 @@
+// @module-tag extended
 import * as v from 'valibot';
 import { expect, it } from 'vitest';
 import type { Isolation } from '../../../src/client/index.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { nullLogger } from '../../../src/base/util/log.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { generateKeyPairSync } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { DaemonSet, Node, Pod } from '../../../src/kube/api/api-types.js';
 import { eligibility, nodeOf } from '../../../src/kube/controllers/daemon-set/eligible.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Job, Pod } from '../../../src/kube/api/api-types.js';

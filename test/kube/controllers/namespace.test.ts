@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { namespaceConditions } from '../../../src/kube/api/namespace-conditions.js';
 import { startNamespaces } from '../../../src/kube/controllers/namespace.js';

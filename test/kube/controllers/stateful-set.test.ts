@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Pod, StatefulSet } from '../../../src/kube/api/api-types.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';

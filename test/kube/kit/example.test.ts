@@ -1,3 +1,4 @@
+// @module-tag extended
 /** The program of docs/kubernetes/controllers.md, as it stands there, against a control plane. */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';

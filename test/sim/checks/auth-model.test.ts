@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import type { Codec, Input } from '../../../src/base/wire/index.js';
 import {

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';

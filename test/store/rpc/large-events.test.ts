@@ -1,3 +1,4 @@
+// @module-tag extended
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WatchResponse } from '../../../src/base/wire/index.js';
@@ -95,6 +96,15 @@ describe('watch events of a member', () => {
     const stream = client.stream(WATCH, { 'grpc-encoding': 'gzip' });
     stream.endWith(framed(gzipSync(create(LARGE)), 1));
     expect([(await next(stream)).created, hasAllValues((await next(stream)).events)]).toEqual([true, true]);
+  });
+
+  test('of some kilobytes are compressed for a client that compresses', async () => {
+    const [key, value] = [Buffer.from('zipped'), Buffer.alloc(6000, 1)];
+    const stream = client.stream(WATCH, { 'grpc-encoding': 'gzip' });
+    stream.endWith(framed(gzipSync(create({ key })), 1));
+    await next(stream);
+    await client.unary(`${KV}/Put`, encode('PutRequest', { key, value }));
+    expect([(await next(stream)).events[0]?.kv?.value, stream.isLastCompressed]).toEqual([value, true]);
   });
 
   test('that many streams share arrive whole on each of them', async () => {

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Rpc } from '../../../src/base/wire/index.js';
 import { Auth, Cluster, KV } from '../../../src/base/wire/index.js';

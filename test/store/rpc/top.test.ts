@@ -1,3 +1,4 @@
+// @module-tag extended
 /** `keelctl top` and the rpc Keel.Top behind it, on members in this process. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Auth, Keel, KV, PermissionType, Watch, WatchCreateRequest, WatchKind } from '../../../src/base/wire/index.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe, expect, test } from 'vitest';
 import { encodePutRequest, makePutRequest, makeRangeRequest } from '../../../src/base/wire/index.js';
 import type { SimNode } from '../../../src/sim/node.js';

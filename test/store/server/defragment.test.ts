@@ -1,3 +1,4 @@
+// @module-tag extended
 import { expect, test } from 'vitest';
 import { DiskLab } from '../../sim/support/disk-lab.js';
 

@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import type { Value } from '../../../../src/kube/api/cel/index.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** Users with rights in one namespace, or on one object, who try to get beyond. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../../../support/until.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** The ways into the Kubernetes API: every path of every kind, with the right that guards it. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { builtinKindList } from '../../../../src/kube/apiserver/kinds/index.js';

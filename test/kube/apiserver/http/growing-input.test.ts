@@ -1,3 +1,4 @@
+// @module-tag extended
 /** Requests that are small, but would make much: memory, time, depth or text. Each gets a short answer. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../../../support/until.js';

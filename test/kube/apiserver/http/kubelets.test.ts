@@ -1,3 +1,4 @@
+// @module-tag extended
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

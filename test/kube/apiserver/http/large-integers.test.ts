@@ -1,3 +1,4 @@
+// @module-tag extended
 /** Integers beyond 2^53 on all ways through the server. Bodies are texts, since JSON.stringify would round them. */
 
 import { once } from 'node:events';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** Input that is valid HTTP and JSON, but unusual: it gets its answer, and never an internal error. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { EncodedEvents } from '../../../../src/kube/apiserver/http/encoded-events.js';

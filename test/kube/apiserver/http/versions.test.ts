@@ -1,3 +1,4 @@
+// @module-tag extended
 /** What resourceVersions, limits and initial events mean, by requests that no library would send. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { KeelClient } from '../../../../src/client/index.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** Every kind against objects of any shape that its schema allows: nothing throws, defaults are filled in once. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ApiError } from '../../../../src/kube/api/api-error.js';
 import type { KubeObject } from '../../../../src/kube/api/object.js';

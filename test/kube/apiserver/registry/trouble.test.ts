@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { KeelClient } from '../../../../src/client/index.js';
 import type { KubeObject } from '../../../../src/kube/api/object.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import type { IncomingMessage, OutgoingHttpHeaders, RequestListener } from 'node:http';

@@ -76,6 +76,8 @@ export class H2Client {
 
 export class H2Stream {
   readonly ended: Promise<Answer>;
+  /** Whether the last message that has arrived was compressed. */
+  isLastCompressed = false;
   readonly #stream: http2.ClientHttp2Stream;
   readonly #messages: Buffer[] = [];
   readonly #waiting: ((message: Buffer | null) => void)[] = [];
@@ -171,7 +173,8 @@ export class H2Stream {
       const end = 5 + this.#rest.readUInt32BE(1);
       const body = this.#rest.subarray(5, end);
       // etcd answers in the encoding of the request.
-      const message = this.#rest[0] === 1 ? gunzipSync(body) : Buffer.from(body);
+      this.isLastCompressed = this.#rest[0] === 1;
+      const message = this.isLastCompressed ? gunzipSync(body) : Buffer.from(body);
       this.#rest = this.#rest.subarray(end);
       this.#messages.push(message);
       this.#waiting.shift()?.(message);

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe, expect, test } from 'vitest';
 import type { SimNode } from '../../../../src/sim/node.js';
 import type { MvccStore } from '../../../../src/store/mvcc/index.js';

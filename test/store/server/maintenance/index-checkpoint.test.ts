@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe, expect, test } from 'vitest';
 import type { SimNode } from '../../../../src/sim/node.js';
 import { DiskLab } from '../../../sim/support/disk-lab.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { expect, test, vi } from 'vitest';
 import type { SimNode } from '../../../../src/sim/node.js';
 import { send } from '../../../../src/sim/workload/requests.js';

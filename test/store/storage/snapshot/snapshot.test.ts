@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe, expect, test } from 'vitest';
 import { crc32c } from '../../../../src/base/util/crc32c.js';
 import type { BackendOptions, BackendPin, StoredBackend } from '../../../../src/store/storage/backend/index.js';

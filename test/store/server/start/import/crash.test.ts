@@ -1,3 +1,4 @@
+// @module-tag extended
 import { dirname } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { SimCluster } from '../../../../../src/sim/cluster.js';
