@@ -73,6 +73,7 @@ describe('checks of a transaction without the store', () => {
     ['a nested delete, then a nested put', [opTxn({ success: [opDel('a')] }), opTxn({ success: [opPut('a')] })], true],
     // As in etcd; differential.test.ts compares with a real one.
     ['a nested put, then a nested delete', [opTxn({ success: [opPut('a')] }), opTxn({ success: [opDel('a')] })], false],
+    ['two puts within a single nested transaction', [opTxn({ success: [opPut('a'), opPut('a')] })], true],
     ['a put in an open delete', [opDel('a', '\0'), opPut('b')], false],
     ['a put at an empty delete', [opDel('a', 'a'), opPut('a')], false],
   ];

@@ -178,7 +178,7 @@ function leastBytesOf({ needsSelection, rows, bytes }: RangePlan): number {
   return needsSelection ? rows * PLANNED_ROW_BYTES : bytes;
 }
 
-/** Estimates the bytes of a range with all its later pages. One that fits into a piece counts alone, as it may be read again and again. */
+/** Estimates the bytes of a range with all its later pages. */
 function listBytesOf(plan: RangePlan): number {
-  return storedBytesOf(plan) * (plan.pieces.length > 1 ? plan.count / plan.rows : 1);
+  return (storedBytesOf(plan) * plan.count) / Math.max(1, plan.rows);
 }
