@@ -13,7 +13,7 @@ import type { Audit } from './audit.js';
 import type { Status } from './errors.js';
 import { Code, OK } from './errors.js';
 import { keyOf } from './top/prefix.js';
-import type { Source, Traffic, Watching } from './top/traffic.js';
+import type { SentRun, Source, Traffic, Watching } from './top/traffic.js';
 
 /** Leases whose renewal a stream remembers to have logged. */
 const RENEWED_MAX = 10_000;
@@ -25,6 +25,7 @@ const RENEWED_MAX = 10_000;
  */
 export class StreamTrace implements Watching {
   source: Source;
+  readonly run: SentRun;
   /** Set by the handler of a watch stream. */
   watchers: WatchStream | null = null;
   readonly #rpc: Rpc;
@@ -46,6 +47,7 @@ export class StreamTrace implements Watching {
     this.#traffic = traffic;
     this.#audit = audit;
     this.source = traffic.sourceOf(rpc, call);
+    this.run = { period: 0, source: this.source, key: undefined, bytes: 0 };
     this.#user = audit?.nameOf(call) ?? '';
   }
 
@@ -61,7 +63,7 @@ export class StreamTrace implements Watching {
   }
 
   sent(message: Buffer): void {
-    this.#traffic.stream(this.source, this.#key, { bytesOut: message.length });
+    this.#traffic.sent(this.run, this.source, this.#key, message.length);
     if (this.#audit === null || this.watchers !== null) return;
     if (this.#rpc === Lease.LeaseKeepAlive) this.#noteRenewal(LeaseKeepAliveResponse.decode(message));
     else if (!this.#isNoted) this.served(OK, resultOf(this.#rpc.response.decode(message)));
@@ -69,7 +71,7 @@ export class StreamTrace implements Watching {
 
   /** Counts a watch response that is sent in parts. */
   sentInParts(bytes: number): void {
-    this.#traffic.stream(this.source, this.#key, { bytesOut: bytes });
+    this.#traffic.sent(this.run, this.source, this.#key, bytes);
   }
 
   /** Counts keys that the store has read for this stream. */
@@ -88,6 +90,7 @@ export class StreamTrace implements Watching {
   }
 
   ended(status: Status): void {
+    this.#traffic.endRun(this.run);
     if (!this.#hasCall) this.#traffic.stream(this.source, undefined, { calls: 1 });
     if (!this.#isNoted) return this.served(status);
     if (status.code === Code.OK || status.code === Code.CANCELLED) return;

@@ -54,6 +54,22 @@ test('calls are counted for a minute, and by the second for the chart', () => {
   });
 });
 
+test('the answers of a stream count for their own key and minute, although the stream adds them up first', () => {
+  const { traffic, clock } = setUp();
+  const source = traffic.sourceOf(KV.Put, { deadline: 0, remote: '10.0.0.1:1' });
+  const run = { period: 0, source, key: undefined, bytes: 0 };
+  const sent = () => traffic.report(ALL, [{ source, run, watches: () => [] }]).prefixes?.rows;
+  traffic.sent(run, source, '/a/', 1000);
+  clock.at = 80_000;
+  for (const bytes of [10, 20]) traffic.sent(run, source, '/a/', bytes);
+  traffic.sent(run, source, '/b/', 5);
+  const rows = [
+    { name: '/a/', bytesOut: 30 },
+    { name: '/b/', bytesOut: 5 },
+  ];
+  expect([sent(), sent()]).toMatchObject([rows, rows]);
+});
+
 test('memory is fixed, a heavy name is found among many, and only figures that are marked are too low', () => {
   const { call, report } = setUp();
   const truth = new Map<string, number>();

@@ -37,9 +37,18 @@ interface AnsweredCall extends CallContext {
   readonly result: unknown;
 }
 
+/** Bytes that a stream has sent for one key in one period, and that are not in the tables yet. */
+export interface SentRun {
+  period: number;
+  source: Source;
+  key: string | undefined;
+  bytes: number;
+}
+
 /** Stream that may have watches. */
 export interface Watching {
   readonly source: Source;
+  readonly run?: SentRun;
   watches(): Iterable<{ readonly key: string; readonly backlog: number }>;
 }
 
@@ -167,6 +176,26 @@ export class Traffic {
     this.#add(source, key, this.#measure(calls, bytesIn, bytesOut, keysRead, errors), this.#clock.now());
   }
 
+  /** Counts an answer of a stream. The stream adds these up itself, since the tables would make an event a third more expensive. */
+  sent(run: SentRun, source: Source, key: string | undefined, bytes: number): void {
+    const period = this.#periodAt(this.#clock.now()).number;
+    if (period !== run.period || source !== run.source || key !== run.key) {
+      this.endRun(run);
+      run.period = period;
+      run.source = source;
+      run.key = key;
+    }
+    run.bytes += bytes;
+  }
+
+  /** Moves the bytes of a run into the tables of its period. */
+  endRun(run: SentRun): void {
+    if (run.bytes === 0) return;
+    const period = this.#periods.find(({ number }) => number === run.period);
+    period?.add(run.source, run.key, this.#measure(0, 0, run.bytes, 0, 0));
+    run.bytes = 0;
+  }
+
   /** Reports the last minute, and the watches of these streams as they are now. */
   report(request: TopRequest, streams: Iterable<Watching>): TopResponse {
     const now = this.#clock.now();
@@ -176,6 +205,7 @@ export class Traffic {
     const open = new Period(0, this.#rng);
     const watch = Object.assign(newRow(), { load: LOAD.openWatch, watches: 1 });
     for (const stream of streams) {
+      if (stream.run !== undefined) this.endRun(stream.run);
       for (const { key, backlog } of stream.watches()) {
         watch.backlog = backlog;
         open.add(stream.source, key, watch);
