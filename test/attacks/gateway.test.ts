@@ -1,3 +1,4 @@
+// @module-tag extended
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Auth, KV } from '../../src/base/wire/index.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { rangeOfPrefix } from '../../src/cli/ctl/commands/run/usage/ranges.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { once } from 'node:events';
 import type { ServerHttp2Stream } from 'node:http2';
 import { constants, createServer } from 'node:http2';

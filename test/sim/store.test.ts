@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe, expect, test } from 'vitest';
 import type { KvStore } from '../../src/base/util/env.js';
 import type { SimLevelOptions } from '../../src/sim/store.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { describe, expect, test } from 'vitest';
 import type { Limits } from '../../../src/base/h2/index.js';
 import type { TestClient } from './support/dial.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** What webhooks, policies and watches see of a whole server. `test:kube-differential -- --sequences` tries more. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { encodeProtobuf } from '../../../src/kube/api/encoding/protobuf-writer.js';

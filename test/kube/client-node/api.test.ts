@@ -1,3 +1,4 @@
+// @module-tag extended
 import type { KubernetesObject, V1CustomResourceDefinition, V1Pod } from '@kubernetes/client-node';
 import {
   ApiException,

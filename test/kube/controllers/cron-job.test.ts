@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parseSchedule } from '../../../src/kube/api/cron/schedule.js';
 import { wallText } from '../../../src/kube/api/cron/wall-clock.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Endpoint, EndpointSlice, Pod, Service } from '../../../src/kube/api/api-types.js';
 import { startEndpointSlices } from '../../../src/kube/controllers/endpoint-slices/index.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { KubeObject, OwnerReference } from '../../../src/kube/api/object.js';
 import type { GraphNode } from '../../../src/kube/controllers/garbage-collector/graph.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 /** The controller that CONTRIBUTING.md shows, as it stands there. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Node, PersistentVolume, PersistentVolumeClaim } from '../../../src/kube/api/api-types.js';
 import type { KubeObject } from '../../../src/kube/api/object.js';

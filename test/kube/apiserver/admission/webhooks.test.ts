@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { Attributes } from '../../../../src/kube/api/request.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../../../support/until.js';
 import { ApiClient } from '../../support/api-client.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { once } from 'node:events';
 import type { IncomingHttpHeaders, Server } from 'node:http';
 import { createServer } from 'node:http';

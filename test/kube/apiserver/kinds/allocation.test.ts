@@ -1,3 +1,4 @@
+// @module-tag extended
 /** Addresses and node ports of Services: through the whole of rest and registry, from two API servers at once. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { KubeObject } from '../../../../src/kube/api/object.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { KubeObject } from '../../../../src/kube/api/object.js';
 import type { EncodedObject, ListOptions, ObjectStore } from '../../../../src/kube/apiserver/registry/index.js';

@@ -1,3 +1,4 @@
+// @module-tag extended
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { KubeObject } from '../../../../src/kube/api/object.js';

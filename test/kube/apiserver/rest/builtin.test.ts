@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { acceptObject } from '../../../../src/kube/api/encoding/accept.js';
 import type { JsonObject, JsonValue, KubeObject } from '../../../../src/kube/api/object.js';

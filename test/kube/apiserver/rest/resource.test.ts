@@ -1,3 +1,4 @@
+// @module-tag extended
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { JsonObject, KubeObject } from '../../../../src/kube/api/object.js';
 import type { Kind } from '../../../../src/kube/apiserver/kinds/kind.js';
