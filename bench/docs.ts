@@ -65,7 +65,7 @@ ${rows(ceilingRows(rounds))}
 ## Machine and builds
 
 The last run had ${machine.memory} of memory, Linux ${machine.kernel}, ${machine.disk}. A load average above 1 at the start
-means that other programs were running.
+means that other programs were running, or that other rounds had just ended.
 
 ${rows(originRows(rounds))}
 `;

@@ -6,8 +6,9 @@ const GROWTH_PERCENT_MAX = 400;
 const ADJUST_MS = 5000;
 
 /**
- * Stops the growth of the young generation at this size of both halves, since more gains a member no time. V8's own limit cannot be set after the start.
+ * Stops the growth of the young generation, which costs a member memory. V8's own limit cannot be set after the start.
  * V8's flags are for the whole process, so only a program calls this, not a library.
+ * @param bytesMax size of both halves together, from which it grows no more
  */
 export function keepYoungGenerationSmall(bytesMax: number): void {
   if (!usesTrick('small-young')) return;

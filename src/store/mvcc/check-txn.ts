@@ -58,6 +58,7 @@ interface Interval {
 }
 
 function hasDuplicates(ops: readonly RequestOp[]): boolean {
+  // Most branches have one operation, which can conflict with itself only if it is a transaction.
   return (ops.length > 1 || ops[0]?.kind === OpKind.TXN) && touchedBy(ops) === null;
 }
 

@@ -64,7 +64,7 @@ export class Change {
     return this.before !== null && this.main - 1 >= compactRev;
   }
 
-  /** Adds the previous row. The event without it is dropped, since under Kubernetes no watcher wants that one. */
+  /** Adds the previous row. Call it once: the event without it is dropped, since under Kubernetes no watcher wants that one. */
   setPrevious(row: Buffer): void {
     this.#full = encodeEventField(this.#type, (this.#plain as Buffer).subarray(-this.#kvBytes), row, this.#slabs.full);
     this.#plain = null;
