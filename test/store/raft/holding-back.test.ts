@@ -1,0 +1,146 @@
+import { describe, expect, it } from 'vitest';
+import { ConfChangeType, MessageKind as K } from '../../../src/store/raft/index.js';
+import { UNATTENDED } from '../../../src/store/raft/message.js';
+import type { Driver, DriverOptions } from './support/driver.js';
+import { beat, change, follower, leader, newLeader, to } from './support/driver.js';
+import { entries } from './support/solo.js';
+
+const waits = (d: Driver, id: bigint) => d.input((raft) => raft.waits(id));
+const sendHeld = (d: Driver) => d.input((raft) => raft.sendHeld());
+const notice = (id: number, index: number) => `1->${id} MsgApp term=1 prev=1/${index} commit=${index} needs-no-answer`;
+
+describe('a leader that holds notices back', () => {
+  /** Commits one more entry. @returns the messages that follow the commit */
+  function commit(d: Driver): string[] {
+    d.propose('a');
+    return d.ack(2, d.raft.lastIndex);
+  }
+
+  /** Entry 2 is committed, and nobody has been told. */
+  function holding(): Driver {
+    const d = leader();
+    d.input((raft) => raft.holdNotices(true));
+    expect([d.raft.hasUnsent, commit(d), d.raft.hasUnsent]).toEqual([false, [], true]);
+    return d;
+  }
+
+  it('sends the commit index with the next entries', () => {
+    const d = holding();
+    expect(to(3, d.propose('b'))).toEqual(['1->3 MsgApp term=1 prev=1/2 commit=2 [1/3 b]']);
+    expect(d.raft.hasUnsent).toBe(false);
+  });
+
+  it('sends the notices when it stops holding them', () => {
+    expect(holding().input((raft) => raft.holdNotices(false))).toEqual([notice(2, 2), notice(3, 2)]);
+  });
+
+  it('sends them on request, and then holds the next ones', () => {
+    const d = holding();
+    expect(sendHeld(d)).toEqual([notice(2, 2), notice(3, 2)]);
+    expect(commit(d)).toEqual([]);
+  });
+
+  it('tells a member at which a client waits of each commit, for one election timeout', () => {
+    const d = holding();
+    expect(waits(d, 3n)).toEqual([notice(3, 2)]);
+    d.tick(9);
+    expect(commit(d)).toEqual([notice(3, 3)]);
+    d.tick();
+    expect(commit(d)).toEqual([]);
+  });
+
+  it('takes a read of a member for a client that waits there', () => {
+    expect(holding().step(K.ReadIndex, 3, { context: 5 })).toContain(notice(3, 2));
+  });
+
+  it('ignores that a client waits at a stranger', () => expect(waits(holding(), 9n)).toEqual([]));
+});
+
+describe('nothing counts as held back', () => {
+  it('from members whose probes are not answered', () => expect(newLeader().raft.hasUnsent).toBe(false));
+
+  it('by a follower', () => expect(follower({ log: entries([1]), commit: 1 }).raft.hasUnsent).toBe(false));
+});
+
+describe('a leader that spares unattended members', () => {
+  const unattended = { context: UNATTENDED };
+  const A = 'MsgApp term=1 prev=1/1 commit=1 [1/2 a]';
+
+  /** No other member has clients. Member 2 was part of the last quorum. */
+  function sparing(options: DriverOptions = {}): Driver {
+    const d = leader(options);
+    for (const id of [2, 3, ...(options.learners ?? [])]) d.ack(id, 1, unattended);
+    d.input((raft) => raft.spareUnattended(true));
+    return d;
+  }
+
+  it('does so only when it is asked to', () => {
+    const d = leader();
+    d.ack(3, 1, unattended);
+    expect(d.propose('a')).toEqual([`1->2 ${A}`, `1->3 ${A}`]);
+  });
+
+  it('sends everything to members that have not said that they are unattended', () => {
+    const d = leader();
+    d.input((raft) => raft.spareUnattended(true));
+    expect(d.propose('a')).toEqual([`1->2 ${A}`, `1->3 ${A}`]);
+  });
+
+  it('sends entries only to the last quorum, and the commit index to nobody', () => {
+    const d = sparing();
+    expect([d.propose('a'), d.raft.hasUnsent]).toEqual([[`1->2 ${A}`], true]);
+    expect(d.ack(2, 2, unattended)).toEqual([]);
+    expect(d.propose('b')).toEqual(['1->2 MsgApp term=1 prev=1/2 commit=1 [1/3 b]']);
+  });
+
+  it('lets another member take the place of one that stalls', () => {
+    const d = sparing();
+    d.propose('a');
+    expect(sendHeld(d)).toEqual([`1->3 ${A}`]);
+    d.ack(3, 2, unattended);
+    expect(d.propose('b')).toEqual(['1->3 MsgApp term=1 prev=1/2 commit=1 [1/3 b]']);
+  });
+
+  it('expects every voter in the quorum until the first commit of its term', () => {
+    const d = newLeader({ voters: [1, 2, 3, 4, 5] });
+    d.input((raft) => raft.spareUnattended(true));
+    d.ack(2, 1, unattended);
+    expect(d.propose('a')).toEqual(['1->2 MsgApp term=1 prev=1/1 [1/2 a]']);
+  });
+
+  it('never expects a learner in the quorum', () => {
+    const d = sparing({ learners: [4] });
+    d.propose('a');
+    sendHeld(d);
+    for (const id of [4, 2]) d.ack(id, 2, unattended);
+    expect(to(4, d.propose('b'))).toEqual([]);
+  });
+
+  it.each<[string, (d: Driver) => string[]]>([
+    ['it stops sparing', (d) => d.input((raft) => raft.spareUnattended(false))],
+    ['a client waits there', (d) => waits(d, 3n)],
+    ['the member reports a client', (d) => d.ack(3, 1)],
+    ['leadership is handed to the member', (d) => d.input((raft) => raft.transferLeadership(3n))],
+    ['the member has to be probed', (d) => d.input((raft) => raft.reportUnreachable(3n))],
+    ['the member answers a heartbeat', beat],
+  ])('sends a member its entries when %s', (_, act) => {
+    const d = sparing();
+    d.propose('a');
+    expect(act(d)).toEqual([`1->3 ${A}`]);
+  });
+
+  it('sends a change of the configuration to all', () => {
+    const d = sparing();
+    expect(d.input((raft) => raft.proposeConfChange(change(ConfChangeType.ADD_NODE, 4)))).toHaveLength(2);
+  });
+
+  it('holds back at most 64 entries', () => {
+    const d = sparing();
+    expect(to(3, d.propose(...Array<string>(64).fill('')))).toEqual([]);
+    d.propose('');
+    expect(d.sent.map((m) => [m.to, m.entries.length])).toEqual([
+      [2n, 1],
+      [3n, 65],
+    ]);
+  });
+});
