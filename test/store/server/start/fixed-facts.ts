@@ -1,0 +1,59 @@
+/** Facts for `decide`, from which each test changes a few. */
+import type { Files } from '../../../../src/store/server/data-dir/inspect.js';
+import type { MembersAnswer } from '../../../../src/store/server/replication/peer-request-shapes.js';
+import { decide } from '../../../../src/store/server/start/decide.js';
+import type {
+  Decision,
+  Facts,
+  Flags,
+  Heard,
+  LogFacts,
+  Peer,
+  StoreFacts,
+} from '../../../../src/store/server/start/facts.js';
+import { flagsOf, OWN, recordOf, urlsOf } from './members.js';
+
+export const NO_FILES: Files = {
+  ...{ marker: null, etcd: 'none', hasOwnFiles: false, hasStore: false, hasLog: false, owner: null, logOwner: null },
+  ...{ promise: null, walDir: null, unfinished: null, kept: [], traces: [], noted: null, differs: null },
+  ...{ founders: [], forcedAs: null },
+};
+
+/** The files of member a, which has last voted for itself. */
+export const OWN_FILES: Files = {
+  ...NO_FILES,
+  ...{ marker: 'own', hasOwnFiles: true, hasStore: true, hasLog: true, owner: OWN, logOwner: OWN },
+  promise: { metadata: OWN, term: 5, vote: OWN.nodeId },
+};
+
+export const STORE: StoreFacts = {
+  owner: OWN,
+  applied: 9,
+  version: '3.7.0',
+  members: [recordOf('b'), recordOf('a'), recordOf('c')],
+  hasPeers: true,
+};
+
+export const LOG: LogFacts = { owner: OWN, isBlank: false, hasServed: true, isAlone: false };
+
+/** Decides for a locked directory. Without further facts, nothing is open and no peer has been asked. */
+export function decideOn(files: Files, facts: Partial<Facts> = {}, flags: Partial<Flags> = {}): Decision {
+  const nothing = { store: null, log: null, damage: null, repaired: [], heard: null };
+  return decide({ files, isLocked: true, ...nothing, ...facts }, flagsOf(flags));
+}
+
+export function heardFrom(peers: readonly Peer[], more: Partial<Heard> = {}): Heard {
+  return { peers, volume: null, hasListened: false, clusters: [], givenUp: [], newIds: [], ...more };
+}
+
+/** @param asker the member that has asked */
+export function answered(name: string, answer: MembersAnswer, asker = 'a'): Peer {
+  const own = answer.members.find(({ peerUrls }) => peerUrls[0] === urlsOf(asker)[0]);
+  return { urls: urlsOf(name), isPending: false, answer, own, error: '' };
+}
+
+export function failed(name: string): Peer {
+  return { urls: urlsOf(name), isPending: false, answer: null, own: undefined, error: `${name} is down` };
+}
+
+export const pending = (name: string): Peer => ({ ...failed(name), isPending: true });
