@@ -1,0 +1,257 @@
+import { describe, expect, it, vi } from 'vitest';
+import type { RequestOp } from '../../../src/base/wire/index.js';
+import { decodeKeyValue, OpKind } from '../../../src/base/wire/index.js';
+import type { MvccStore, TxnResult } from '../../../src/store/mvcc/index.js';
+import { openMvcc } from '../../../src/store/mvcc/index.js';
+import { Bucket } from '../../../src/store/storage/backend/index.js';
+import { plainTxn } from './support/answers.js';
+import type { TestStore } from './support/harness.js';
+import { keyOf, numbers } from './support/indexes.js';
+import { compare, del, opDel, opPut, opRange, opTxn, put, range, txn, watch } from './support/requests.js';
+import { answersOf, compact, contentOf, keyOfRow, restart, storeAfter, tell, textOf } from './support/stories.js';
+import { plainEvent, RecordingSink } from './support/watch-log.js';
+
+const stateOf = ({ backend }: TestStore, row: string) => decodeKeyValue(backend.get(Bucket.key, keyOfRow(row))!);
+
+/** The key `a` has the value 1 and the lease 7, at revision 2. The lease 8 has no key. */
+function leased(): TestStore {
+  const subject = storeAfter('');
+  for (const id of [7n, 8n]) subject.apply((_, lessor) => lessor.grant(id, 60));
+  subject.apply((store) => store.applyPut(put('a', '1', { lease: 7n })));
+  return subject;
+}
+
+/** Continues a transaction that has begun. @returns the number of its turns */
+function turnsOf(store: MvccStore, begun: unknown): number {
+  let turns = 1;
+  for (let result = begun; result === null; result = store.goOn()) turns++;
+  return turns;
+}
+
+describe('a put', () => {
+  it.each([
+    ['a new lease', put('a', '2', { lease: 8n }), '2', 8n],
+    ['no lease', put('a', '2'), '2', 0n],
+    ['the old value', put('a', '', { ignoreValue: true, lease: 8n }), '1', 8n],
+    ['the old lease', put('a', '2', { ignoreLease: true }), '2', 7n],
+  ])('with %s stores that, and tells the lessor', (_, request, value, lease) => {
+    const subject = leased();
+    expect(subject.store.applyPut(request)).toEqual({ revision: 3, prevKv: null });
+    const state = { key: 'a', createRevision: 2, modRevision: 3, version: 2, value: Buffer.from(value), lease };
+    expect([stateOf(subject, '3.0'), subject.lessor.leaseOf('a')]).toEqual([state, lease]);
+  });
+
+  it.each([
+    [put('a', '', { lease: 9n }), 'lease-not-found'],
+    [put('b', '', { lease: 9n, ignoreValue: true }), 'lease-not-found'],
+    [put('b', '', { ignoreValue: true }), 'key-not-found'],
+    [put('b', '', { ignoreLease: true }), 'key-not-found'],
+  ])('that is refused changes nothing, alone or nested in a transaction: %#', (request, refusal) => {
+    const { store } = leased();
+    const op: RequestOp = { kind: OpKind.PUT, request };
+    expect(store.applyPut(request)).toBe(refusal);
+    expect(store.applyTxn(txn({ success: [opDel('z'), opTxn({}), opPut('c'), opTxn({ success: [op] })] }))).toBe(
+      refusal,
+    );
+    expect(store.currentRev).toBe(2);
+  });
+
+  it('keeps a lease that has ended in its row, without attaching the key to it', () => {
+    const subject = leased();
+    vi.spyOn(subject.lessor, 'exists').mockReturnValue(false);
+    subject.store.applyPut(put('a', '2', { ignoreLease: true }));
+    expect([stateOf(subject, '3.0').lease, subject.lessor.leaseOf('a')]).toEqual([7n, 0n]);
+  });
+
+  it('of a new key without a lease costs the lessor nothing', () => {
+    const subject = leased();
+    const calls = [vi.spyOn(subject.lessor, 'exists'), vi.spyOn(subject.lessor, 'detach')];
+    tell(subject, 'b');
+    for (const call of calls) expect(call).not.toHaveBeenCalled();
+  });
+
+  it('after a deletion in the same transaction creates the key, and has nothing to keep', () => {
+    const subject = leased();
+    const keeping = opPut('a', '', { ignoreValue: true, ignoreLease: true });
+    subject.store.applyTxn(txn({ success: [opDel('a', '\0'), keeping] }));
+    expect(stateOf(subject, '3.1')).toMatchObject({ createRevision: 3, version: 1, value: Buffer.alloc(0), lease: 0n });
+    expect(subject.lessor.leaseOf('a')).toBe(0n);
+  });
+
+  it('in a store without a lessor may not name a lease', () => {
+    const subject = storeAfter('');
+    const store = answersOf(subject, (cb) => openMvcc(subject.backend, {}, cb))[0]![1] as MvccStore;
+    expect(store.applyPut(put('a', '', { lease: 7n }))).toBe('lease-not-found');
+    store.applyPut(put('a'));
+    store.applyPut(put('a'));
+    expect(store.applyDeleteRange(del('a'))).toEqual({ revision: 4, deleted: 1, prevKvs: [] });
+  });
+});
+
+describe('the answer to a write', () => {
+  it('has previous rows only if they were asked for and a client waits', () => {
+    const { store } = storeAfter('a=1,b=1,c=1,d=1');
+    expect(store.applyPut(put('a', '2', { prevKv: true }), false)).toEqual({ revision: 3, prevKv: null });
+    expect(textOf([(store.applyPut(put('a', '3', { prevKv: true })) as { prevKv: Buffer }).prevKv])).toBe('a=2');
+    expect(store.applyPut(put('new', '', { prevKv: true }))).toEqual({ revision: 5, prevKv: null });
+    expect(store.beginDeleteRange(del('b', '', true), false)).toEqual({ revision: 6, deleted: 1, prevKvs: [] });
+    expect(store.applyDeleteRange(del('c'))).toEqual({ revision: 7, deleted: 1, prevKvs: [] });
+    expect(textOf(store.applyDeleteRange(del('d', '', true)).prevKvs)).toBe('d=1');
+    const { parts } = store.beginTxn(txn({ success: [opRange({ key: 'a' })] }), false) as TxnResult;
+    expect(parts).toEqual([{ kind: OpKind.RANGE, revision: 8, kvs: [], more: false, count: 0 }]);
+  });
+
+  it('has a part for each operation of the chosen branches', () => {
+    const subject = storeAfter('a=1 b=1');
+    const fails = [compare({ key: 'a' })];
+    const success = [
+      opRange({ key: 'a', rangeEnd: 'c', limit: 1 }),
+      opTxn({ success: [opDel('a', 'c', true)] }),
+      { kind: OpKind.NONE, request: null },
+      opTxn({ compare: fails, success: [opPut('x')], failure: [opPut('y'), opDel('z')] }),
+    ];
+    const deleted = { op: 'delete', revision: 4, deleted: 2, prevs: [{ key: 'a' }, { key: 'b' }] };
+    expect(plainTxn(subject.apply((store) => store.applyTxn(txn({ success }))))).toMatchObject({
+      revision: 4,
+      succeeded: true,
+      parts: [
+        { op: 'range', result: { revision: 3, kvs: [{ key: 'a' }], more: true, count: 2 } },
+        { op: 'txn', succeeded: true, parts: [deleted] },
+        { op: 'txn', succeeded: false, parts: [{ op: 'put' }, { op: 'delete', deleted: 0, prevs: [] }] },
+      ],
+    });
+    expect(contentOf(subject)).toBe('y');
+  });
+
+  it.each([
+    [0, true],
+    [2, 'compacted'],
+    [3, true],
+    [4, true],
+    [5, 'future'],
+  ])('that also reads at revision %i is: %s', (revision, answer) => {
+    const subject = storeAfter('a b c');
+    compact(subject, 3);
+    const result = subject.store.applyTxn(txn({ success: [opPut('d'), opRange({ key: 'a', revision })] }));
+    expect(typeof result === 'string' ? result : result.succeeded).toBe(answer);
+  });
+});
+
+describe('the turns of a write', () => {
+  it.each([
+    [256, 2],
+    [261, 1],
+    [1, 3],
+  ])('that deletes two leaves with %i keys a turn are %i', (txnSliceKeys, turns) => {
+    const { store } = storeAfter(numbers(0, 260).map(keyOf).join(), { txnSliceKeys });
+    expect(turnsOf(store, store.beginDeleteRange(del('k', 'l')))).toBe(turns);
+    expect([store.keyCount, store.currentRev]).toEqual([0, 3]);
+  });
+
+  it('that deletes single keys are shared by them', () => {
+    const { store } = storeAfter('a,b,c,d', { txnSliceKeys: 2 });
+    expect(turnsOf(store, store.beginTxn(txn({ success: [...'abcd'].map((key) => opDel(key)) })))).toBe(2);
+  });
+
+  it.each([
+    ['keep values of 1 KiB', 1024, true, 2],
+    ['keep smaller values', 900, true, 1],
+    ['replace values of 1 KiB', 1024, false, 1],
+  ])('whose puts %s count each KiB that they read as a key', (_, bytes, ignoreValue, turns) => {
+    const { store } = storeAfter([...'abc'].map((key) => `${key}=${'v'.repeat(bytes)}`).join(), { txnSliceKeys: 2 });
+    const puts = [...'abc'].map((key) => opPut(key, '', { ignoreValue }));
+    expect(turnsOf(store, store.beginTxn(txn({ success: [opDel('z'), ...puts] })))).toBe(turns);
+  });
+
+  it('that only compares a few single keys, puts and reads are one, whatever the budget', () => {
+    const { store } = storeAfter('a', { txnSliceKeys: 1 });
+    const holds = compare({ key: 'a', version: 1 });
+    const success = [opPut('b'), opRange({ key: 'a' })];
+    expect(turnsOf(store, store.beginTxn(txn({ compare: [holds, holds], success })))).toBe(1);
+  });
+
+  it('that compares a range count its keys', () => {
+    const { store } = storeAfter('a,b', { txnSliceKeys: 2 });
+    expect(store.beginTxn(txn({ compare: [compare({ key: 'a', rangeEnd: 'z', version: 1 })] }))).toBeNull();
+    expect(store.goOn()).toEqual({ revision: 2, succeeded: true, parts: [] });
+  });
+
+  it('that ends a lease delete its live keys in order, and then remove the lease once', () => {
+    const subject = storeAfter('a,b,c,d,e -d', { txnSliceKeys: 2 });
+    const { store } = subject;
+    const order: string[] = [];
+    const begun = store.beginDeleteKeys([...'ecxdaba'], () => order.push(`lease at ${store.currentRev}`));
+    store.whenReadable(() => order.push('read'));
+    expect([begun, store.goOn(), store.goOn()]).toEqual([null, null, null]);
+    expect(store.goOn()).toEqual({ revision: 4, deleted: 4, prevKvs: [] });
+    expect(numbers(0, 4).map((sub) => stateOf(subject, `4.${sub}t`).key)).toEqual([...'abce']);
+    store.applyDeleteRange(del('a'));
+    expect(order).toEqual(['lease at 4', 'read']);
+  });
+
+  it('are all done in one call by the methods that apply at once', () => {
+    const { store } = storeAfter('a,b,c,d,e,f,g', { txnSliceKeys: 1 });
+    expect(store.applyDeleteKeys([...'abc'], () => {})).toMatchObject({ deleted: 3 });
+    expect(store.applyTxn(txn({ success: [opDel('d'), opDel('e')] }))).toMatchObject({ revision: 4 });
+    expect(store.applyDeleteRange(del('f', 'z'))).toMatchObject({ deleted: 2 });
+  });
+
+  it('let neither another write nor a snapshot in between', () => {
+    const { store } = storeAfter('a,b', { txnSliceKeys: 1 });
+    store.beginDeleteKeys(['a', 'b'], () => {});
+    expect(() => store.applyPut(put('c'))).toThrow('a transaction within a transaction');
+    expect(() => store.suspend()).toThrow('replaced within a transaction');
+  });
+});
+
+describe('the row of a write', () => {
+  /** Whether a read of the key is answered from the cache, once the rows are flushed. */
+  function isCached(subject: TestStore, key: string, revision = 0): boolean {
+    subject.flush();
+    let isAnswered = false;
+    subject.store.rangeLater(range({ key, revision }), () => {
+      isAnswered = true;
+    });
+    return isAnswered;
+  }
+
+  it('takes the place of the previous one in the cache, and is not cached otherwise', () => {
+    const subject = storeAfter('a,b,c');
+    restart(subject);
+    for (const key of 'ac') subject.store.range(range({ key }));
+    tell(subject, 'a,b,-c');
+    expect([isCached(subject, 'a'), isCached(subject, 'b')]).toEqual([true, false]);
+    expect([isCached(subject, 'a', 2), isCached(subject, 'c', 2)]).toEqual([false, false]);
+  });
+
+  it.each([
+    [4095, true, true],
+    [4096, true, false],
+    [4095, false, false],
+  ])('of %i bytes, for a watcher that wants previous rows: %s, is cached: %s', (bytes, prevKv, expected) => {
+    const subject = storeAfter('a');
+    subject.store.watch.openStream(new RecordingSink()).create(watch({ key: 'a', prevKv }));
+    // The row has 12 bytes beside its value.
+    tell(subject, `a=${'v'.repeat(bytes - 12)}`);
+    expect([subject.store.rowBytes('a'), isCached(subject, 'a')]).toEqual([bytes, expected]);
+  });
+
+  it('reaches watchers with the state before the transaction as its previous one', () => {
+    const [subject, sink] = [storeAfter('a=1,b=1'), new RecordingSink()];
+    subject.store.watch.openStream(sink).create(watch({ key: 'a', rangeEnd: 'z', prevKv: true }));
+    tell(subject, '-x a=2,a=3,b=2,-b');
+    const events = sink.take().flatMap((part) => part.events.map(plainEvent));
+    expect(events.map(({ type, key, prev }) => `${type} ${key} ${prev}`)).toEqual([
+      'put a 1',
+      'put a 1',
+      'put b 1',
+      'delete b 1',
+    ]);
+  });
+
+  it('is named if the backend has lost it', () => {
+    const subject = storeAfter('a,b');
+    subject.backend.del(Bucket.key, keyOfRow('2.1'));
+    expect(() => contentOf(subject)).toThrow('no row at revision 2.1');
+  });
+});
