@@ -135,12 +135,10 @@ function startAt(dir: string, segments: SegmentName[], from: WalPoint, mark: Syn
   }
   for (let i = start + 1; i < segments.length; i++) {
     const want = segments[i - 1]!.sequence + 1;
-    if (segments[i]!.sequence !== want) {
-      throw new WalError(
-        'ERR_WAL_ROT',
-        `segment ${want} is ${segments[i]!.sequence < want ? 'there twice' : 'gone'}`,
-        dir,
-      );
+    const { sequence } = segments[i]!;
+    if (sequence !== want) {
+      const reason = sequence < want ? `segment ${sequence} is there twice` : `segment ${want} is gone`;
+      throw new WalError('ERR_WAL_ROT', reason, dir);
     }
   }
   return start;
