@@ -1,0 +1,128 @@
+/** The parts of a member that the backup is given: the leader of three members, which has applied ten entries. */
+import type { Entry } from '../../../../src/base/wire/index.js';
+import type { Refused } from '../../../../src/store/server/api.js';
+import { Ages } from '../../../../src/store/server/backup/ages.js';
+import { Clocks } from '../../../../src/store/server/backup/clocks.js';
+import type { BackupFile } from '../../../../src/store/server/backup/layout.js';
+import type { Status } from '../../../../src/store/server/backup/peers.js';
+import { Tail } from '../../../../src/store/server/backup/tail.js';
+import type { MemberConfig } from '../../../../src/store/server/config.js';
+import { memberDefaults } from '../../../../src/store/server/config.js';
+import type { ServerError } from '../../../../src/store/server/errors.js';
+import { EMPTY_BYTES } from '../../../../src/store/storage/backend/row.js';
+import { put, span } from './files.js';
+import { Machine, START, WALL } from './machine.js';
+
+export const URL = 'file:///backup';
+export type Settings = Partial<Omit<MemberConfig, 'tuning'>> & { tuning?: Partial<MemberConfig['tuning']> };
+
+export class Member extends Machine {
+  readonly config: MemberConfig;
+  readonly #entries = new Map<number, Entry>();
+  readonly raft = {
+    id: 1n,
+    leader: 1n,
+    isLeader: true,
+    term: 1,
+    firstIndex: 1,
+    lastIndex: 10,
+    confState: { voters: [1n, 2n, 3n], learners: [] as bigint[] },
+    entryAt: (index: number): Entry => {
+      if (index < this.raft.firstIndex || index > this.raft.lastIndex) throw new Error(`the log has no entry ${index}`);
+      return this.#entries.get(index) ?? put(index);
+    },
+  };
+  readonly mvcc = { currentRev: 110 };
+  openPins = 0;
+  /** Its pins have no rows. */
+  readonly backend = {
+    appliedIndex: 10,
+    appliedTerm: 1,
+    sizeInUse: 0,
+    flush: (done: (err: null) => void) => this.env.timers.defer(() => done(null)),
+    pin: (done: (err: null, pin: unknown) => void) => this.env.timers.defer(() => done(null, this.#pin())),
+  };
+  /** Rounds of ReadIndex: their number, and what happens in each. */
+  readonly reads = {
+    rounds: 0,
+    ms: 0,
+    failure: null as ServerError | null,
+    whenCurrent: (refused: Refused, go: () => void): void => {
+      const { ms, failure } = this.reads;
+      this.reads.rounds++;
+      this.env.timers.set(ms, () => (failure === null ? go() : refused.fail(failure)));
+    },
+  };
+  /** The requests to peers. A peer without an answer fails, as an etcd does. */
+  readonly hub = {
+    sent: [] as { to: bigint; kind: string; body: Status; limitMs: number; at: number }[],
+    ms: 0,
+    answer: (_id: bigint): unknown => undefined,
+    request: (to: bigint, kind: string, body: Status, limitMs: number, done: (e: unknown, b: unknown) => void) => {
+      this.hub.sent.push({ to, kind, body, limitMs, at: this.elapsed });
+      this.env.timers.set(this.hub.ms, () => {
+        const answer = this.hub.answer(to);
+        done(answer === undefined ? new Error('unknown request') : null, answer ?? null);
+      });
+    },
+  };
+  onApplied: (entries: Entry[]) => void = () => {};
+
+  constructor(settings: Settings = {}) {
+    super();
+    const defaults = memberDefaults('m1');
+    const tuning = { ...defaults.tuning, ...settings.tuning };
+    this.config = { ...defaults, dataDir: '/data', backupUrl: URL, ...settings, tuning };
+    this.disk.mkdirp('/data/member');
+    for (const dir of ['/', '/data']) this.disk.fsyncDir(dir);
+  }
+
+  #pin() {
+    this.openPins++;
+    const scan = () => ({ next: (_: number, done: (err: null, rows: []) => void) => done(null, []), close() {} });
+    const counters = { index: this.backend.appliedIndex, term: 1, sizeInUse: EMPTY_BYTES, rowCount: 0, stateHash: -1 };
+    return { ...counters, scan, close: () => this.openPins-- };
+  }
+
+  /** Applies puts in one batch. */
+  apply(count = 1, valueBytes?: number): void {
+    const value = valueBytes === undefined ? undefined : Buffer.alloc(valueBytes);
+    const { appliedIndex } = this.backend;
+    const entries = span(appliedIndex + 1, appliedIndex + count).map((index) => put(index, this.raft.term, value));
+    for (const entry of entries) this.#entries.set(entry.index, entry);
+    this.skip(count);
+    this.onApplied(entries);
+  }
+
+  /** Goes past entries without applying them, as after a snapshot from the leader. */
+  skip(count: number): void {
+    this.raft.lastIndex = this.backend.appliedIndex += count;
+    this.backend.appliedTerm = this.raft.term;
+    this.mvcc.currentRev += count;
+  }
+
+  setLeader(id: bigint): void {
+    Object.assign(this.raft, { leader: id, isLeader: id === this.raft.id });
+  }
+
+  /** Returns what a Writer and its parts need. Each entry from now on goes to the tail. */
+  writerParts({ knowsDestination = true, recipients = [] as string[], fileBytes = 1 << 20 } = {}) {
+    const { env, config } = this;
+    const state = { index: this.backend.appliedIndex, revision: this.mvcc.currentRev };
+    const tail = new Tail(env.clock, this.raft, state, 8 * fileBytes);
+    const clocks = new Clocks(env.clock);
+    if (knowsDestination) clocks.read('destination', [WALL, WALL], START);
+    this.onApplied = (entries) => tail.add(entries, this.mvcc.currentRev, env.clock.now() - 5);
+    /** The arguments of each call of `onDone`, and of `onSnapshot`. */
+    const ends: unknown[][] = [];
+    const snapshots: BackupFile[] = [];
+    return {
+      ...{ env, log: env.log, config, store: this.objects, backend: this.backend as never, reads: this.reads },
+      ...{ tail, clocks, ages: new Ages(env.clock, config.backupRetentionMs), recipients, fileBytes, pulseMs: 10_000 },
+      ends,
+      snapshots,
+      onDone: (...end: unknown[]) => void ends.push(end),
+      onSnapshot: (file: BackupFile) => void snapshots.push(file),
+    };
+  }
+}
