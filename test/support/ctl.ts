@@ -1,5 +1,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import type { Command } from '../../src/cli/ctl/command.js';
+import type { Context } from '../../src/cli/ctl/context.js';
 import type { Io } from '../../src/cli/ctl/io.js';
 import { runCommandLine } from '../../src/cli/ctl/main.js';
 import { ROOT } from '../../src/cli/ctl/tree.js';
@@ -58,8 +60,28 @@ export async function runKeelctl(run: CtlRun): Promise<CtlResult> {
   };
   if (typeof run.interrupt === 'number') setTimeout(() => interrupt(), run.interrupt);
   if (run.interrupt instanceof Promise) void run.interrupt.then(() => interrupt());
-  const code = await Promise.race([runCommandLine(ROOT, run.args, io), killed]);
-  return { code, out: Buffer.concat(out).toString('latin1'), err: Buffer.concat(err).toString('latin1') };
+  let running: Context | undefined;
+  const root = run.interrupt === undefined ? ROOT : observed(ROOT, (context) => (running = context));
+  const code = await Promise.race([runCommandLine(root, run.args, io), killed]);
+  const result = { code, out: Buffer.concat(out).toString('latin1'), err: Buffer.concat(err).toString('latin1') };
+  // A killed process loses its connections. A command that kept them would reach the next servers on the same ports.
+  if (code === KILLED) await running?.close();
+  return result;
+}
+
+/** @returns a copy of the command and its subcommands that reports the context in which one of them runs */
+function observed(command: Command, onRun: (context: Context) => void): Command {
+  const { run, commands } = command;
+  return {
+    ...command,
+    ...(commands && { commands: commands.map((each) => observed(each, onRun)) }),
+    ...(run && {
+      run(context, args) {
+        onRun(context);
+        return run(context, args);
+      },
+    }),
+  };
 }
 
 const KILLED = 128;
