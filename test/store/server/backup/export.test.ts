@@ -46,7 +46,7 @@ function setUp(...files: TestFile[]) {
     );
   };
   const stepsTo = (target: Target) => to(target) && steps.join(', ');
-  return { store, to, stepsTo, warnings, progress };
+  return { machine, store, to, stepsTo, warnings, progress };
 }
 
 const rotten = (file: TestFile): TestFile => ({ ...file, bytes: Buffer.alloc(file.size) });
@@ -87,6 +87,23 @@ describe('an export', () => {
     const { size } = snapshot(4);
     to(target);
     expect(progress).toEqual([`snapshot ${size} ${size}`, ...expected]);
+  });
+
+  test('begins at the snapshot after a gap if its target lies there', () => {
+    const { stepsTo } = setUp(snapshot(1), log(2, 2), snapshot(4), log(5, 5, { isResumed: true }));
+    expect([stepsTo('newest'), stepsTo({ revision: 102 })]).toEqual(['load 4, compact, 5', 'load 1, compact, 2']);
+  });
+
+  test('reads no file of the log if the newest snapshot has the newest write', () => {
+    const { store, stepsTo } = setUp(snapshot(2), log(3, 4), snapshot(4));
+    expect([stepsTo('newest'), store.count(/^read.*log/)]).toEqual(['load 4, compact', 0]);
+  });
+
+  test('reads only the files of the log after its snapshot, and reads them at the same time', () => {
+    const { machine, store, to } = setUp(...usual());
+    store.disturb(/^read.*log/, 100);
+    to('newest');
+    expect([store.count(/^read.*log/), machine.elapsed]).toEqual([2, 100]);
   });
 
   test('applies no entry twice where files overlap', () => {
@@ -223,6 +240,16 @@ describe('an export to a time', () => {
   test('takes a write with wide bounds if a later file ends before that time', () => {
     const { to } = setUp(snapshot(1), timed(2, [11, 900]), timed(3, [20, 20]), timed(4, [30, 30]));
     expect(to({ time: 25_000 }).index).toBe(3);
+  });
+
+  test('takes a write with wide bounds if the name of a damaged snapshot shows that it came before that time', () => {
+    const { stepsTo } = setUp(snapshot(1), timed(2, [11, 900]), rotten(snapshot(2)), log(3, 3));
+    expect(stepsTo({ time: 25_000 })).toBe('load 1, compact, 2');
+  });
+
+  test('has all writes in doubt whose bounds begin at that very time', () => {
+    const { to } = setUp(snapshot(1), timed(2, [25, 41]), timed(3, [25, 42]), timed(4, [50, 50]));
+    expect(() => to({ time: 25_000 })).toThrow(between(101, 103));
   });
 
   test('counts bounds of up to two seconds as their end', () => {

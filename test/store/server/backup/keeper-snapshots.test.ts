@@ -158,14 +158,17 @@ describe('the log since the last snapshot makes another one due', () => {
   });
 
   test('but not by what came before a snapshot of another member', () => {
-    const { objects, workAfter, write, written } = keeperOf([snapshot(10)], limit);
+    const { objects, tail, workAfter, write, written } = keeperOf([snapshot(10)], limit);
     workAfter();
     write(1500);
-    objects.add(snapshot(11));
+    objects.add(snapshot(11, { mark: { link: tail.last.link } }));
     workAfter(30_000);
     write(1500);
     workAfter();
     expect(written()).toEqual([]);
+    write(1500);
+    workAfter();
+    expect(written()).toEqual([13]);
   });
 });
 

@@ -44,6 +44,12 @@ describe('a round', () => {
     expect(workAfter()).toBe(1);
   });
 
+  test('that is still checking the files does not make the keeper blind', () => {
+    const { workAfter, objects, keeper } = keeperOf(whole());
+    objects.disturb(/^list/, 100);
+    expect([workAfter(), keeper.isBlind]).toEqual([0, false]);
+  });
+
   test('that fails is repeated after a pause that doubles from half a second up to five seconds', () => {
     const { workAfter, objects, keeper, ends } = keeperOf(whole());
     const away = new Error('away');
@@ -108,6 +114,13 @@ describe('a file counts as foreign', () => {
     const { workAfter, ends, shipper, written } = keeperOf([snapshot(2), snapshot(4), log(5, 7), foreign]);
     workAfter(0, ASKED);
     expect([ends, shipper.progress, written()]).toEqual([[[null, foreign.name]], null, []]);
+  });
+
+  test('if it is the only snapshot, and has another link', () => {
+    const foreign = snapshot(9, { mark: { link: 99 } });
+    const { workAfter, ends } = keeperOf([foreign]);
+    workAfter();
+    expect(ends).toEqual([[null, foreign.name]]);
   });
 
   test('only after a round of ReadIndex, in which a member that is behind catches up', () => {
