@@ -6,7 +6,7 @@ import { availableParallelism } from 'node:os';
 import { join, posix } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled, root, say } from './ensure.mjs';
-import { report } from './mutate/report.mjs';
+import { scores, survivors } from './mutate/report.mjs';
 import { drawSample, rangeOf } from './mutate/sample.mjs';
 import { strykerModule, strykerUrl } from './mutate/stryker.mjs';
 
@@ -20,6 +20,7 @@ const USAGE = `usage: npm run mutate -- PATH... [--sample N] [--seed S] [--tests
 `;
 /** Below the project, so that the copy in which Stryker works finds node_modules without a link. */
 const WORK = '.cache/mutate';
+const SAMPLE_FILE = join(WORK, 'sample.json');
 
 process.chdir(root);
 const args = parse();
@@ -28,38 +29,52 @@ await ensureBuilt();
 const installed = spawnSync(process.execPath, ['scripts/tools.mjs', 'stryker'], { stdio: 'inherit' });
 if (installed.status !== 0) process.exit(1);
 
-mkdirSync(WORK, { recursive: true });
-const sample = args.sample === undefined ? undefined : await drawSample(args.files, args.sample, args.seed);
+const everyFile = args.parts.flatMap(({ files }) => files);
+const sample =
+  args.sample === undefined ? undefined : await drawSample([...new Set(everyFile)], args.sample, args.seed);
 if (sample !== undefined) {
   say(`drew ${sample.length} mutants with --seed ${args.seed}`);
-  writeFileSync(join(WORK, 'sample.json'), JSON.stringify(sample));
+  mkdirSync(WORK, { recursive: true });
+  writeFileSync(SAMPLE_FILE, JSON.stringify(sample));
 }
 const { Stryker } = await strykerModule('core');
-const stryker = new Stryker({
-  mutate: sample?.map(rangeOf) ?? args.files,
-  testFiles: args.tests,
-  testRunner: 'vitest',
-  vitest: { configFile: 'scripts/mutate/vitest.config.ts', related: false },
-  plugins: [strykerUrl('vitest-runner'), join(root, 'scripts', 'mutate', 'sample-checker.mjs')],
-  ...(sample === undefined ? {} : { checkers: ['sample'], sampleFile: join(root, WORK, 'sample.json') }),
-  concurrency: args.jobs,
-  reporters: ['progress-append-only'],
-  logLevel: 'warn',
-  warnings: false,
-  // A mutant counts as found when its tests hang, so a busy machine must not look like a hang.
-  timeoutMS: 60_000,
-  timeoutFactor: 4,
-  dryRunTimeoutMinutes: 60,
-  tempDirName: join(WORK, 'copies'),
-  cleanTempDir: 'always',
-  symlinkNodeModules: false,
-  ignorePatterns: ['/.cache', '/.tools', '/dist-*', '/dist.*', '/data', '/fuzz-findings'],
-  disableTypeChecks: false,
-  // Stryker would read this file through an API that TypeScript 7 no longer has. Vitest checks no types.
-  tsconfigFile: 'none.json',
-});
-const results = await stryker.runMutationTest().catch(() => process.exit(1));
-process.stdout.write(report(results, args.paths));
+const results = [];
+for (const { path, files, tests } of args.parts) {
+  const mutate = sample?.filter(({ fileName }) => files.includes(fileName)).map(rangeOf) ?? files;
+  say(`trying the mutants of ${path} ...`);
+  const mutants = mutate.length === 0 ? [] : await tryMutants(mutate, tests);
+  process.stdout.write(survivors(mutants));
+  results.push({ path, mutants });
+}
+process.stdout.write(scores(results));
+
+function tryMutants(mutate, tests) {
+  // With its option `testFiles`, Stryker turns a mutant on only after the modules have loaded, so that a changed constant survives.
+  process.env.KEEL_MUTATE_TESTS = JSON.stringify(tests);
+  const stryker = new Stryker({
+    mutate,
+    testRunner: 'vitest',
+    vitest: { configFile: 'scripts/mutate/vitest.config.ts', related: false },
+    plugins: [strykerUrl('vitest-runner'), join(root, 'scripts', 'mutate', 'sample-checker.mjs')],
+    ...(sample === undefined ? {} : { checkers: ['sample'], sampleFile: join(root, SAMPLE_FILE) }),
+    concurrency: args.jobs,
+    reporters: ['progress-append-only'],
+    logLevel: 'warn',
+    warnings: false,
+    // A mutant counts as found when its tests hang, so a busy machine must not look like a hang.
+    timeoutMS: 60_000,
+    timeoutFactor: 4,
+    dryRunTimeoutMinutes: 60,
+    tempDirName: join(WORK, 'copies'),
+    cleanTempDir: 'always',
+    symlinkNodeModules: false,
+    ignorePatterns: ['/.cache', '/.tools', '/dist-*', '/dist.*', '/data', '/fuzz-findings'],
+    disableTypeChecks: false,
+    // Stryker would read this file through an API that TypeScript 7 no longer has. Vitest checks no types.
+    tsconfigFile: 'none.json',
+  });
+  return stryker.runMutationTest().catch(() => process.exit(1));
+}
 
 function parse() {
   try {
@@ -79,9 +94,11 @@ function parse() {
     const paths = positionals.map(fromRoot);
     if (paths.length === 0 || !paths.every((path) => path.startsWith('src/'))) throw new Error('name paths below src/');
     return {
-      paths,
-      files: filesOf(paths, /(?<!\.d)\.ts$/),
-      tests: filesOf(values.tests?.map(fromRoot) ?? paths.map(mirrorOf), /(?<!\.long)\.test\.ts$/),
+      parts: paths.map((path) => ({
+        path,
+        files: filesOf([path], /(?<!\.d)\.ts$/),
+        tests: filesOf(values.tests?.map(fromRoot) ?? [mirrorOf(path)], /(?<!\.long)\.test\.ts$/),
+      })),
       sample: values.sample === undefined ? undefined : positive('--sample', values.sample),
       seed: values.seed === undefined ? randomInt(1, 1e9) : positive('--seed', values.seed),
       jobs: values.jobs === undefined ? availableParallelism() : positive('--jobs', values.jobs),

@@ -21,6 +21,13 @@ test('mutation testing lists the mutants that no test reaches', { timeout: 600_0
   expect(stdout).toContain('0 of 6 mutants found (0 %)');
 });
 
+test('mutation testing finds a changed constant, which is computed before any test begins', {
+  timeout: 600_000,
+}, () => {
+  const { stdout } = mutate('src/store/storage/backend/bucket.ts', '--tests', 'test/store/storage/backend/row.test.ts');
+  expect(stdout).toMatch(/bucket.ts: [1-9]\d* of \d+ mutants found/);
+});
+
 test.each([
   [['src/nowhere'], 'src/nowhere does not exist'],
   [['test/store'], 'name paths below src/'],
