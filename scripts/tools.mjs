@@ -83,10 +83,16 @@ if (unknown !== undefined) {
 
 const system = args.includes('--system') ? attempt('system packages', installSystemPackages) : undefined;
 const usual = Object.keys(TOOLS).filter((name) => !TOOLS[name].isOptional);
-for (const name of named.length > 0 ? named : usual) await attempt(name, () => install(name));
-await system;
+const wanted = named.length > 0 ? named : usual;
+// The builds with Go take a core for minutes, while the other tools mostly wait for downloads.
+const built = wanted.filter((name) => [buildEtcd, buildKubernetes, buildBenchmark].includes(TOOLS[name].install));
+await Promise.all([system, installEach(built), installEach(wanted.filter((name) => !built.includes(name)))]);
 if (system === undefined && named.length === 0) {
   say(`some tests also need the system's ${SYSTEM_PACKAGES.join(', ')}; on Debian, as root: npm run tools -- --system`);
+}
+
+async function installEach(names) {
+  for (const name of names) await attempt(name, () => install(name));
 }
 
 /** A failure is printed and sets the exit status; the other tools are still installed. */
