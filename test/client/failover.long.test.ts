@@ -26,7 +26,7 @@ describeStores('client, three members, long failovers', (kind) => {
   };
 
   beforeAll(async () => {
-    cluster = await Cluster.start({ kind, size: 3 });
+    cluster = await Cluster.start({ kind, size: 3, electionMs: 500 });
     await cluster.leader();
   }, 60_000);
 

@@ -27,7 +27,7 @@ describeStores('client, three members', (kind) => {
   };
 
   beforeAll(async () => {
-    cluster = await Cluster.start({ kind, size: 3 });
+    cluster = await Cluster.start({ kind, size: 3, electionMs: 500 });
     await cluster.leader();
   });
 

@@ -32,7 +32,11 @@ function stageOf({ endpoints }: Cluster): Stage {
 }
 
 async function keepsPromises(options: ClusterOptions, hasUser: boolean): Promise<void> {
-  const cluster = await Cluster.start({ ...options, flags: ['--auth-token-ttl=5', '--bcrypt-cost=4'] });
+  const cluster = await Cluster.start({
+    ...options,
+    electionMs: 500,
+    flags: ['--auth-token-ttl=5', '--bcrypt-cost=4'],
+  });
   const run = new Run(stageOf(cluster), 1, hasUser);
   /** Each fault hits programs that are at work. */
   const work = async () => {

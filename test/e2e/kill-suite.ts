@@ -26,7 +26,7 @@ export function killTest({ seconds, lossyDisk, pauses = false }: KillTestOptions
   it.skipIf(reason)(
     title,
     async () => {
-      await withCluster({ kind, lossyDisk }, async (cluster) => {
+      await withCluster({ kind, lossyDisk, electionMs: 500 }, async (cluster) => {
         const faults: Fault[] = pauses ? [...KILLS, 'pause leader'] : KILLS;
         const report = await runChaos(cluster, { durationMs: seconds * 1000, faults });
         console.log(report.summary);

@@ -84,29 +84,32 @@ export function membersTest({ rounds, snapshotCount, timeoutMs }: MembersTestOpt
   it.skipIf(reason)(
     title,
     async () => {
-      await withCluster({ kind, ...(snapshotCount === undefined ? {} : { snapshotCount }) }, async (cluster) => {
-        const client = new KeelClient({ endpoints: cluster.endpoints });
-        const load = new Load(client);
-        const turnover = new Turnover(cluster, client, snapshotCount);
-        try {
-          load.start();
-          for (let i = 0; i < rounds; i++) await turnover.round();
-        } finally {
-          await load.stop();
-          await client.close();
-        }
-        console.log(
-          `${load.puts} puts, ${load.reads} reads, the slowest ${Math.round(load.slowestReadMs)} ms; ${turnover.journal.join('; ')}`,
-        );
-        expect(load.failedReads).toEqual([]);
-        expect(load.stale).toEqual([]);
-        expect(load.puts).toBeGreaterThan(100);
-        // An election (500 to 1000 ms, twice that where votes are split) and the client's way to another member.
-        expect(load.slowestReadMs).toBeLessThan(5000);
-        const revision = await cluster.converged();
-        const hashes = await Promise.all(cluster.names.map((name) => cluster.client(name).hashKv(revision)));
-        expect(new Set(hashes.map((hash) => (hash.ok ? hash.value.hash : hash.error.message))).size).toBe(1);
-      });
+      await withCluster(
+        { kind, electionMs: 500, ...(snapshotCount === undefined ? {} : { snapshotCount }) },
+        async (cluster) => {
+          const client = new KeelClient({ endpoints: cluster.endpoints });
+          const load = new Load(client);
+          const turnover = new Turnover(cluster, client, snapshotCount);
+          try {
+            load.start();
+            for (let i = 0; i < rounds; i++) await turnover.round();
+          } finally {
+            await load.stop();
+            await client.close();
+          }
+          console.log(
+            `${load.puts} puts, ${load.reads} reads, the slowest ${Math.round(load.slowestReadMs)} ms; ${turnover.journal.join('; ')}`,
+          );
+          expect(load.failedReads).toEqual([]);
+          expect(load.stale).toEqual([]);
+          expect(load.puts).toBeGreaterThan(100);
+          // An election (500 to 1000 ms, twice that where votes are split) and the client's way to another member.
+          expect(load.slowestReadMs).toBeLessThan(5000);
+          const revision = await cluster.converged();
+          const hashes = await Promise.all(cluster.names.map((name) => cluster.client(name).hashKv(revision)));
+          expect(new Set(hashes.map((hash) => (hash.ok ? hash.value.hash : hash.error.message))).size).toBe(1);
+        },
+      );
     },
     timeoutMs,
   );

@@ -351,6 +351,7 @@ export function watchTest(seconds: number): void {
     withCluster(
       {
         kind: 'keel',
+        electionMs: 500,
         snapshotCount: 100,
         flags: ['--snapshot-catchup-entries', '50', '--watch-progress-notify-interval', '300ms'],
       },

@@ -17,8 +17,9 @@ export interface ClusterOptions {
   etcd?: 'etcd' | 'etcd-3.7';
   /** Members, named m1, m2, ... Default 3. */
   size?: number;
-  /** Milliseconds; etcd's defaults are 100 and 1000. Tests use shorter ones unless they say so. */
+  /** Default 50. */
   heartbeatMs?: number;
+  /** Default 2000, which outlasts a busy disk. A single member cannot lose its leadership, and gets 500 for short leases. */
   electionMs?: number;
   /** Log entries between snapshots; default: the server's own. */
   snapshotCount?: number;
@@ -117,7 +118,7 @@ export class Cluster {
         ...['--initial-cluster', initialCluster, '--initial-cluster-token', `test-${process.pid}-${ports[0]}`],
         ...['--initial-cluster-state', 'new'],
         ...['--heartbeat-interval', String(options.heartbeatMs ?? 50)],
-        ...['--election-timeout', String(options.electionMs ?? 500)],
+        ...['--election-timeout', String(options.electionMs ?? (size === 1 ? 500 : 2000))],
         ...(options.snapshotCount ? ['--snapshot-count', String(options.snapshotCount)] : []),
         ...(options.flags ?? []),
         ...(kind === 'keel' ? (options.keelFlags ?? []) : []),

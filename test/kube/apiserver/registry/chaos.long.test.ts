@@ -20,7 +20,7 @@ describeStores('objects over a cluster whose members are killed', (kind) => {
   });
 
   it('no acknowledged write and no watch event is lost', async () => {
-    cluster = await Cluster.start({ kind, size: 3 });
+    cluster = await Cluster.start({ kind, size: 3, electionMs: 500 });
     client = new KeelClient({ endpoints: cluster.endpoints, requestTimeoutMs: 3000 });
     const registry = openRegistry(client, { compactionIntervalMs: 2000, bookmarkIntervalMs: 500 });
     const store = registry.store(MAPS);
