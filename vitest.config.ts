@@ -62,7 +62,8 @@ export default defineConfig({
     runner: './test/support/runner.ts',
     // Files share a process for each core, one behind the other: a quarter of the time went into loading the same modules again.
     isolate: false,
-    maxWorkers: Math.max(2, availableParallelism()),
+    // The slow tests wait for timers and other programs half of the time, so they get more processes than there are cores.
+    maxWorkers: Math.max(2, availableParallelism()) + (all || tier === 'extended' ? 1 : 0),
     // Several times what any of them takes on a machine that has time for them.
     testTimeout: 120_000,
     hookTimeout: 120_000,

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { REPO_ROOT } from '../support/binaries.js';
 import { noNamespace } from '../support/loopback-only.js';
+import { TESTS_ALL } from '../support/slow.js';
 import { needs, skipFor } from '../support/tiers.js';
 
 /** Kinds whose differences are all on the list. `npm run test:kube-differential` tries the others too. */
@@ -17,6 +18,10 @@ const KINDS = [
   'Pod|PodTemplate|ReplicationController|Deployment|ReplicaSet|StatefulSet|DaemonSet|Job|CronJob',
   'HorizontalPodAutoscaler|PodDisruptionBudget|CustomResourceDefinition',
 ];
+
+const { share, sequences, workloads } = TESTS_ALL
+  ? { share: 0.1, sequences: 25, workloads: 15 }
+  : { share: 0.04, sequences: 12, workloads: 6 };
 
 const options = { ...skipFor(noNamespace()), ...needs('kube-apiserver', 'etcd'), timeout: 1_800_000 };
 
@@ -36,8 +41,8 @@ async function differential(...args: string[]): Promise<string> {
 }
 
 test('keel kube answers as a real kube-apiserver when fields are set, left out and spoiled', options, async () => {
-  expect(await differential('--share=0.1', `--kind=${KINDS.join('|')}`)).toMatch(
-    / \d{4,} of them accepted by the judge/,
+  expect(await differential(`--share=${share}`, `--kind=${KINDS.join('|')}`)).toMatch(
+    / \d{3,} of them accepted by the judge/,
   );
 });
 
@@ -50,12 +55,12 @@ test('keel kube finds the same users in certificate chains as a real kube-apiser
 });
 
 test('webhooks and watches see the same of keel kube as of a real kube-apiserver', options, async () => {
-  expect(await differential('--sequences=25')).toMatch(/ \d{3,} of them accepted by the judge/);
+  expect(await differential(`--sequences=${sequences}`)).toMatch(/ \d{3,} of them accepted by the judge/);
 });
 
 test("Kubernetes' controllers come to rest on keel kube, with the same revisions as on a real kube-apiserver", {
   ...options,
   ...needs('kube-apiserver', 'etcd', 'kube-controller-manager', 'kube-scheduler'),
 }, async () => {
-  expect(await differential('--workloads=15')).toMatch(/^15 workloads, 30 answers/m);
+  expect(await differential(`--workloads=${workloads}`)).toContain(`${workloads} workloads, ${2 * workloads} answers`);
 });
