@@ -76,7 +76,7 @@ async function story(cluster: Cluster, program: Program): Promise<string[]> {
   };
   const say = async (args: string, endpoints = founders) => tell(args, await ask(args, endpoints));
   /** Again while it is not well enough, or not in sync yet. */
-  const until = async (args: string): Promise<CtlResult> => {
+  const insist = async (args: string): Promise<CtlResult> => {
     for (const end = Date.now() + 40_000; ; await sleep(100)) {
       const result = await ask(args);
       if (result.code === 0 || Date.now() > end) return tell(args, result);
@@ -90,16 +90,16 @@ async function story(cluster: Cluster, program: Program): Promise<string[]> {
   await say('endpoint hashkv');
   await say('endpoint hashkv -w table');
   names.URL = fresh.peerUrl;
-  const added = await until(`member add ${newName} --learner --peer-urls=${fresh.peerUrl}`);
+  const added = await insist(`member add ${newName} --learner --peer-urls=${fresh.peerUrl}`);
   names.ID = /Member +(\w+) added/.exec(added.out)?.[1] ?? '';
   await fresh.join(founders.map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`));
   await say('member list');
   // etcd answers Unavailable here, and etcdctl retries a hundred times.
   if (cluster.kind === 'keel') await say(LEARNER_HEALTH);
-  await until('member promote {ID}');
+  await insist('member promote {ID}');
   await say('member promote {ID}');
   await say('member list -w table');
-  await until('endpoint health --cluster -w table');
+  await insist('endpoint health --cluster -w table');
   const leader = await cluster.leader();
   const others = founders.filter(({ name }) => name !== leader);
   await say('move-leader {ID}', others);

@@ -33,7 +33,7 @@ describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
     });
 
     /** Starts it, waits until the output holds what is wanted, and interrupts it. */
-    const until = (
+    const interruptAt = (
       args: string[],
       wanted: RegExp,
       stdin = '',
@@ -102,9 +102,12 @@ describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
       const { header } = await client.put('w', '1');
       await client.put('w', '2');
       await client.delete('w');
-      const run = await until(['watch', 'w', '--rev', String(header.revision), '--prev-kv'], /DELETE\nw\n2\nw\n\n/);
+      const run = await interruptAt(
+        ['watch', 'w', '--rev', String(header.revision), '--prev-kv'],
+        /DELETE\nw\n2\nw\n\n/,
+      );
       expect(run).toEqual({ out: 'PUT\nw\n1\nPUT\nw\n1\nw\n2\nDELETE\nw\n2\nw\n\n', err: '', signal: 'SIGINT' });
-      const json = await until(['watch', 'w', '--rev', String(header.revision), '-w', 'json'], /\n/);
+      const json = await interruptAt(['watch', 'w', '--rev', String(header.revision), '-w', 'json'], /\n/);
       const printed = JSON.parse(json.out);
       expect(Object.keys(printed)).toEqual([
         'Header',
@@ -120,7 +123,7 @@ describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
     it('runs a program for each event', needsSystem('posix'), async () => {
       const { header } = await client.put('x', 'a "b"');
       const script = 'env | grep ETCD_WATCH | sort; echo "arg $1"';
-      const run = await until(
+      const run = await interruptAt(
         ['watch', 'x', '--rev', String(header.revision), '--', 'sh', '-c', script, 'sh', 'one'],
         /arg/,
       );
@@ -157,7 +160,7 @@ describe.skipIf(!existsSync(keelctlProgram))('the program keelctl', () => {
 
     it('keeps a lease alive', async () => {
       const { id } = await client.lease.grant(6);
-      const run = await until(['lease', 'keep-alive', id.toString(16)], /(lease .* keepalived .*\n){2}/);
+      const run = await interruptAt(['lease', 'keep-alive', id.toString(16)], /(lease .* keepalived .*\n){2}/);
       const line = `lease ${id.toString(16).padStart(16, '0')} keepalived with TTL(6)\n`;
       expect(run.out.startsWith(line + line)).toBe(true);
     });

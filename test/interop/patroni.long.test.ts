@@ -22,6 +22,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { kindUnderTest, onPath, reportIfMissing } from '../support/binaries.js';
 import { Cluster } from '../support/cluster.js';
 import { freePorts } from '../support/ports.js';
+import { until } from '../support/until.js';
 
 const kind = kindUnderTest();
 const patroni = onPath('patroni');
@@ -65,26 +66,26 @@ test.skipIf(lacking)(
     for (const node of nodes) start(node);
     const first = await primary();
     const [leader, standby] = first === nodes[0]?.name ? [nodes[0]!, nodes[1]!] : [nodes[1]!, nodes[0]!];
-    expect(await until('the other one replicates', async () => (await role(standby)) === 'replica')).toBe(true);
+    expect(await waitFor('the other one replicates', async () => (await role(standby)) === 'replica')).toBe(true);
     expect(await leaderKey()).toBe(leader.name);
 
     // The store loses its own leader, then Patroni's leader dies: the standby takes over once the key's lease is gone.
     await cluster.kill9(await cluster.leader());
     const killed = Date.now();
     await kill(leader);
-    expect(await until('the standby is promoted', async () => (await role(standby)) === 'primary')).toBe(true);
+    expect(await waitFor('the standby is promoted', async () => (await role(standby)) === 'primary')).toBe(true);
     console.log(`promoted ${((Date.now() - killed) / 1000).toFixed(1)} s after the kill, ttl ${TTL_S} s`);
     expect(await leaderKey()).toBe(standby.name);
 
     // The dead one comes back as a replica; the roles are exchanged on request.
     start(leader);
-    expect(await until('the old leader follows', async () => (await role(leader)) === 'replica')).toBe(true);
+    expect(await waitFor('the old leader follows', async () => (await role(leader)) === 'replica')).toBe(true);
     const switched = await fetch(`http://127.0.0.1:${standby.restPort}/switchover`, {
       method: 'POST',
       body: JSON.stringify({ leader: standby.name, candidate: leader.name }),
     });
     expect([switched.status, await switched.text()]).toEqual([200, expect.stringContaining('Successfully')]);
-    expect(await until('roles are exchanged', async () => (await role(leader)) === 'primary')).toBe(true);
+    expect(await waitFor('roles are exchanged', async () => (await role(leader)) === 'primary')).toBe(true);
     expect(await leaderKey()).toBe(leader.name);
   },
   240_000,
@@ -148,7 +149,7 @@ async function kill(node: Node): Promise<void> {
   } catch {
     // it was not running any more
   }
-  await until('its server is gone', async () => !existsSync(`/proc/${pid}`));
+  await waitFor('its server is gone', async () => !existsSync(`/proc/${pid}`));
 }
 
 /** `primary`, `replica`, or what Patroni says else; empty without an answer. */
@@ -165,7 +166,7 @@ async function role(node: Node): Promise<string> {
 
 async function primary(): Promise<string> {
   let found = '';
-  await until('one of them leads', async () => {
+  await waitFor('one of them leads', async () => {
     for (const node of nodes) if ((await role(node)) === 'primary') found = node.name;
     return found !== '';
   });
@@ -182,22 +183,14 @@ async function leaderKey(): Promise<string> {
   return Buffer.from(kvs?.[0]?.value ?? '', 'base64').toString();
 }
 
-/** @returns true, or throws with the ends of Patroni's logs after 70 s */
-async function until(what: string, holds: () => Promise<boolean>): Promise<true> {
-  const end = Date.now() + 70_000;
-  while (!(await holds())) {
-    if (Date.now() > end) {
-      const logs = nodes.map((n) =>
-        readFileSync(join(dir, `${n.name}.log`), 'utf8')
-          .split('\n')
-          .slice(-15)
-          .join('\n'),
-      );
-      throw new Error(`not within 70 s: ${what}\n${logs.join('\n----\n')}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-  return true;
+/** Its error has the ends of Patroni's logs. */
+function waitFor(what: string, holds: () => Promise<boolean>): Promise<boolean> {
+  const logOf = ({ name }: { name: string }) =>
+    readFileSync(join(dir, `${name}.log`), 'utf8')
+      .split('\n')
+      .slice(-15)
+      .join('\n');
+  return until(holds, () => [what, ...nodes.map(logOf)].join('\n----\n'), 70_000);
 }
 
 /** PostgreSQL refuses to run as root: then it runs as the account that Debian made for it. */

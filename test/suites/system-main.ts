@@ -13,7 +13,6 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { inspect, promisify } from 'node:util';
 import type { LogLine } from '../../src/base/util/log.js';
@@ -23,6 +22,7 @@ import { KEEL_PROGRAM } from '../support/binaries.js';
 import { stepsOf } from '../support/docs.js';
 import { run as runPage } from '../support/docs-shell.js';
 import { freePorts } from '../support/ports.js';
+import { until } from '../support/until.js';
 
 /** Imports an entry point of the package under test by its name, as a user's program does. */
 const load = <T>(name: string): Promise<T> => import(pathToFileURL(createRequire(KEEL_PROGRAM).resolve(name)).href);
@@ -55,21 +55,24 @@ async function start(ready: RegExp, ...args: string[]): Promise<ChildProcess> {
   children.push(child);
   output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
-  await until(() => ready.test(output) || child.exitCode !== null);
+  await eventually(() => ready.test(output) || child.exitCode !== null);
   assert.match(output, ready);
   return child;
 }
 
 /** Retries until `condition` neither throws nor is false. */
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  for (const end = Date.now() + PATIENCE_MS; ; await sleep(100)) {
+/** An error of the condition counts as "not yet". */
+async function eventually(condition: () => boolean | Promise<boolean>): Promise<void> {
+  let last: unknown = 'none';
+  const holds = async () => {
     try {
-      if (await condition()) return;
+      return await condition();
     } catch (err) {
-      if (Date.now() > end) throw err;
+      last = err;
+      return false;
     }
-    assert(Date.now() <= end, `timed out: ${condition}`);
-  }
+  };
+  await until(holds, () => `${condition}; the last error was ${inspect(last)}`, PATIENCE_MS);
 }
 
 /** Without `fetch`, whose socket options Wine 8 refuses. */
@@ -82,11 +85,11 @@ async function step(name: string, body: () => Promise<void>): Promise<void> {
   console.log(`ok  ${name}`);
 }
 
-const put = (key: string) => until(async () => (await run('keelctl', endpoints, 'put', key, 'значение')) === 'OK');
+const put = (key: string) => eventually(async () => (await run('keelctl', endpoints, 'put', key, 'значение')) === 'OK');
 
 async function hasKeys(url: string | undefined, ...keys: string[]): Promise<void> {
   const list = () => run('keelctl', `--endpoints=${url}`, 'get', '', '--prefix');
-  await until(async () => (await list()) === keys.map((key) => `${key}\nзначение`).join('\n'));
+  await eventually(async () => (await list()) === keys.map((key) => `${key}\nзначение`).join('\n'));
 }
 
 async function programs(): Promise<void> {
@@ -118,7 +121,7 @@ async function programs(): Promise<void> {
     runner = await start(/starting 3 members/, 'cluster', 'up');
     for (const url of urls.slice(0, 3)) await hasKeys(url, '1', '2', '3');
     runner.kill('SIGKILL');
-    await until(() => NAMES.every((name) => stops(name) === 2));
+    await eventually(() => NAMES.every((name) => stops(name) === 2));
   });
   await step('keelutl restores the snapshot, and keel server serves it', async () => {
     await run('keelutl', 'snapshot', 'restore', 'backup.db', `--data-dir=${join(dir, 'restored')}`);
@@ -160,13 +163,13 @@ async function library(): Promise<void> {
   const writer = new KeelClient({ endpoints: 'local', dialer: members[0]!.dialer });
   const count = (msg: string): number => lines.filter((line) => line.msg.includes(msg)).length;
   let keys = 0;
-  await until(async () => {
+  await eventually(async () => {
     for (let i = 0; i < 20; i++, keys++) await writer.put(`key${keys}`, 'x'.repeat(8192));
     return keys >= 200 && count('wrote an index checkpoint') >= 4;
   });
   members.push(await open(2));
   const reader = new KeelClient({ endpoints: 'local', dialer: members[2]!.dialer });
-  await until(async () => (await reader.get('key', { prefix: true, countOnly: true })).count >= keys);
+  await eventually(async () => (await reader.get('key', { prefix: true, countOnly: true })).count >= keys);
   await Promise.all([writer.close(), reader.close()]);
   for (const member of members) await member.stop();
   assert(count('applied snapshot') > 0, 'the third member caught up without a snapshot');
@@ -185,8 +188,8 @@ async function kube(): Promise<void> {
     metadata: { name: 'web', namespace: 'default' },
     spec: { containers: [{ name: 'c', image: 'nginx' }] },
   };
-  await until(async () => (await pods.create('default', pod)) !== undefined);
-  await until(async () => (await pods.get('default', 'web')).status?.phase === 'Running');
+  await eventually(async () => (await pods.create('default', pod)) !== undefined);
+  await eventually(async () => (await pods.get('default', 'web')).status?.phase === 'Running');
   api.close();
 }
 

@@ -7,6 +7,11 @@ test('until looks again until its condition holds', async () => {
   expect(looks).toBe(3);
 });
 
+test('until returns the value that its condition gave', async () => {
+  const answers = [undefined, 'm2'];
+  expect(await until(() => answers.shift())).toBe('m2');
+});
+
 test('until names what it waited for in vain', async () => {
   const isElected = () => false;
   await expect(until(isElected, 'a leader', 1)).rejects.toThrow('waited 1 ms in vain for: a leader');

@@ -5,20 +5,21 @@ const PATIENCE_MS = 60_000;
 const PAUSE_MS = 20;
 
 /**
- * Waits in real time until a condition holds. An error of the condition ends the wait.
+ * Waits in real time until a condition gives a truthy value, and returns that value. An error of the condition ends the wait.
  * @param what names the condition in the error, and is its source code by default. A function is called only at the
  * failure, so it can add a log.
  */
-export async function until(
-  condition: () => boolean | Promise<boolean>,
+export async function until<T>(
+  condition: () => T | undefined | false | Promise<T | undefined | false>,
   what: string | (() => string) = String(condition),
   patienceMs = PATIENCE_MS,
-): Promise<void> {
+): Promise<T> {
   const deadline = performance.now() + patienceMs;
   for (;;) {
     // The condition gets a last look after the deadline, since the machine may have stood still until then.
     const isLate = performance.now() > deadline;
-    if (await condition()) return;
+    const value = await condition();
+    if (value) return value;
     if (isLate) throw new Error(`waited ${patienceMs} ms in vain for: ${typeof what === 'string' ? what : what()}`);
     await sleep(PAUSE_MS);
   }

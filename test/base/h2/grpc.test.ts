@@ -17,8 +17,8 @@ const STREAM = { ':path': '/t.T/Stream' };
 const ECHO_STREAM = { ':path': '/t.T/EchoStream' };
 
 /** zlib works on another thread. */
-function untilEnded(id: number): Promise<void> {
-  return until(() => {
+async function untilEnded(id: number): Promise<void> {
+  await until(() => {
     server.time.settle();
     return client.ended(id);
   }, `the end of stream ${id}`);

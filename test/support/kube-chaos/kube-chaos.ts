@@ -71,7 +71,7 @@ export async function runKubeChaos(options: KubeChaosOptions): Promise<KubeChaos
   let keep = true;
   try {
     const nodes = [...options.replicas, ...options.workers].reduce((sum, one) => sum + one, 0);
-    await until(async () => (await client.read(NODES, (all) => all.list(''))).items.length === nodes, 30_000);
+    await waitAtMost(async () => (await client.read(NODES, (all) => all.list(''))).items.length === nodes, 30_000);
     const workload = new Workload({ ...options, servers });
     await workload.start();
     const watching = new AbortController();
@@ -85,7 +85,7 @@ export async function runKubeChaos(options: KubeChaosOptions): Promise<KubeChaos
 
     let state = await readState(client);
     let left: string[] = [];
-    await until(async () => {
+    await waitAtMost(async () => {
       state = await readState(client);
       left = [...unsettled(state, Date.now()), ...lost(state, workload)];
       return left.length === 0;
@@ -122,7 +122,8 @@ export async function runKubeChaos(options: KubeChaosOptions): Promise<KubeChaos
   }
 }
 
-async function until(condition: () => Promise<boolean>, ms: number): Promise<void> {
+/** Running out of time is no error here: the caller reports what is left. */
+async function waitAtMost(condition: () => Promise<boolean>, ms: number): Promise<void> {
   for (const late = Date.now() + ms; !(await condition()) && Date.now() < late; ) await sleep(LOOK_MS / 4);
 }
 

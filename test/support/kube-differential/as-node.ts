@@ -4,7 +4,7 @@ import type { Loose } from '../../../src/kube/api/object.js';
 import { base64Of, COMMON_NAME, certificateRequest } from '../../kube/support/certificate-request.js';
 import type { Answers } from './play.js';
 import type { Server } from './servers.js';
-import { until } from './servers.js';
+import { waitFor } from './servers.js';
 import { readObjects } from './subjects.js';
 import { FOLDER } from './variants.js';
 
@@ -233,7 +233,7 @@ export async function playAsNodes(server: Server): Promise<Answers> {
     namespace: 'nodes',
     name: 'mounts',
   };
-  await until('the Node authorizer to know its objects', async () => (await ask(last)).body.allowed);
+  await waitFor('the Node authorizer to know its objects', async () => (await ask(last)).body.allowed);
   const write = async (node: string, [method, path, body]: Request) => {
     const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
     const headers = {

@@ -4,7 +4,7 @@ import { Rng } from '../../../src/base/util/rng.js';
 import type { Loose } from '../../../src/kube/api/object.js';
 import type { Report } from './run.js';
 import { emptyReport, note } from './run.js';
-import { MERGE, Server, until } from './servers.js';
+import { MERGE, Server, waitFor } from './servers.js';
 
 const APPS = '/apis/apps/v1/namespaces/default';
 const PATHS: Loose = {
@@ -68,7 +68,7 @@ async function settle(server: Server, workloads: readonly Workload[]): Promise<s
   const list = async (path: string): Promise<Loose[]> => (await server.call('GET', path)).body.items;
   const all = async () => (await Promise.all(Object.values<string>(PATHS).map(list))).flat();
   const isSeen = ({ metadata, status }: Loose) => status.startTime || status.observedGeneration === metadata.generation;
-  await until(`the writes on port ${server.port} to come to rest`, async () => {
+  await waitFor(`the writes on port ${server.port} to come to rest`, async () => {
     const before = await writesOf(server);
     const areSeen = (await all()).every(isSeen);
     await sleep(QUIET_MS);

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { Loose } from '../../../src/kube/api/object.js';
 import type { Answer, Server } from './servers.js';
-import { APPLY, MERGE, STRATEGIC, until } from './servers.js';
+import { APPLY, MERGE, STRATEGIC, waitFor } from './servers.js';
 import type { Subject } from './subjects.js';
 import { readObjects } from './subjects.js';
 import type { Variant } from './variants.js';
@@ -36,19 +36,21 @@ async function resourceOf(server: Server, { apiVersion, kind }: Loose) {
 /** Creates the objects that samples refer to. */
 export async function furnish(server: Server): Promise<Server> {
   for (const object of readObjects(join(FOLDER, 'fixtures.yaml'))) {
-    const { path } = await until(`the kind ${object.kind}`, () => resourceOf(server, object));
+    const { path } = await waitFor(`the kind ${object.kind}`, () => resourceOf(server, object));
     const { code, body } = await server.call('POST', path, object);
     if (code !== 201) throw new Error(`fixture ${object.metadata.name} refused: ${body.message}`);
     if (object.kind !== 'CustomResourceDefinition') continue;
     const { group, versions, names } = object.spec;
-    await until(names.kind, () => resourceOf(server, { apiVersion: `${group}/${versions[0].name}`, kind: names.kind }));
+    await waitFor(names.kind, () =>
+      resourceOf(server, { apiVersion: `${group}/${versions[0].name}`, kind: names.kind }),
+    );
   }
   return server;
 }
 
 /** Removes an object whose finalizers wait for controllers. */
 function remove(server: Server, path: string): Promise<boolean> {
-  return until(`the removal of ${path}`, async () => {
+  return waitFor(`the removal of ${path}`, async () => {
     if ((await server.call('DELETE', `${path}?gracePeriodSeconds=0&propagationPolicy=Background`)).code === 404)
       return true;
     const { code, body } = await server.call('PATCH', path, { metadata: { finalizers: null } }, MERGE);
@@ -92,7 +94,7 @@ export async function play(server: Server, { object, variants }: Subject): Promi
 
   const condition = OWN_STATUS[object.kind];
   const read = () =>
-    until(`the status of ${path}`, async () => {
+    waitFor(`the status of ${path}`, async () => {
       const { body } = await server.call('GET', path);
       const isLast = ({ type, reason }: Loose) => condition?.test(type) && reason !== 'Installing';
       return (!condition || body.status?.conditions?.some(isLast)) && body;

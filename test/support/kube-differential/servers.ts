@@ -13,6 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { makeCertificate } from '../../../src/base/pki/certificate.js';
 import type { Loose } from '../../../src/kube/api/object.js';
 import { findProgram, KEEL_PROGRAM } from '../binaries.js';
+import { until } from '../until.js';
 
 export interface Answer {
   /** HTTP status; 0 if the connection was dropped, as kube-apiserver does when it panics. */
@@ -47,15 +48,9 @@ const SHARED_FLAGS = [
   '--enable-admission-plugins=NodeRestriction',
 ];
 
-/** Repeats a check until it gives a value. */
-export async function until<T>(subject: string, check: () => Promise<T | undefined | false>): Promise<T> {
-  const late = performance.now() + PATIENCE_MS;
-  for (let pauseMs = 20; performance.now() < late; pauseMs = Math.min(2 * pauseMs, 1000)) {
-    const value = await check();
-    if (value) return value;
-    await sleep(pauseMs);
-  }
-  throw new Error(`timed out waiting for ${subject}`);
+/** A real kube-apiserver on a busy machine needs more patience than other waits have. */
+export function waitFor<T>(subject: string, check: () => Promise<T | undefined | false>): Promise<T> {
+  return until(check, subject, PATIENCE_MS);
 }
 
 export class Server {
@@ -153,7 +148,7 @@ export class Server {
   async #serve(program: string, args: string[]): Promise<Server> {
     const own = [`--secure-port=${this.port}`, `--token-auth-file=${join(this.#dir, 'tokens.csv')}`];
     const child = this.#spawn(program, [...args, ...own, ...SHARED_FLAGS]);
-    return until(`${program} to be ready`, async () => {
+    return waitFor(`${program} to be ready`, async () => {
       if (child.exitCode !== null) throw new Error(readFileSync(join(this.#dir, 'log'), 'utf8').slice(-3000));
       await sleep(200);
       return (await this.call('GET', '/readyz').catch(() => undefined))?.code === 200 && this;

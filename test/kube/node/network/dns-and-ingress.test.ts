@@ -161,7 +161,7 @@ function ask(
 }
 
 /** Changes take a moment from the API to the doors. */
-async function until(host: string, status: number): Promise<Seen> {
+async function answersWith(host: string, status: number): Promise<Seen> {
   return await vi.waitFor(async () => {
     const seen = await ask(host);
     expect(seen.status).toBe(status);
@@ -209,9 +209,9 @@ describe('Ingresses', () => {
     await service('web', []);
     const made = await ingress('web', { rules: [rule('web.test', 'web')] });
     expect(made.spec.ingressClassName).toBe('keel');
-    await until('web.test', 503);
+    await answersWith('web.test', 503);
     for (const one of backends) await slice('web', one);
-    await until('web.test', 200);
+    await answersWith('web.test', 200);
     await vi.waitFor(async () => {
       const names = [await ask('web.test'), await ask('web.test')].map((seen) => seen.json.name);
       expect(names.sort()).toEqual(['a', 'b']);
@@ -278,14 +278,14 @@ describe('Ingresses', () => {
     closing.pop()?.();
     await service('half', [gone, backends[0]!]);
     await ingress('half', { rules: [rule('half.test', 'half', { number: 80 })] });
-    await until('half.test', 200);
+    await answersWith('half.test', 200);
     for (let i = 0; i < 6; i++) {
       const seen = await ask('half.test', '/', { method: 'POST', body: 'x'.repeat(100_000) });
       expect([seen.json.name, seen.json.body.length]).toEqual(['a', 100_000]);
     }
     await service('none', [gone]);
     await ingress('none', { rules: [rule('none.test', 'none')] });
-    await until('none.test', 502);
+    await answersWith('none.test', 502);
   });
 
   test('answers are streamed, and the end of either side is passed on', async () => {
@@ -392,7 +392,7 @@ describe('Ingresses', () => {
       defaultBackend: { resource: { apiGroup: 'x.io', kind: 'Bucket', name: 'static' } },
       rules: [rule('bad.test', 'missing'), rule('bad2.test', 'web', { number: 81 }), rule('web.test', 'web')],
     });
-    await until('bad.test', 503);
+    await answersWith('bad.test', 503);
     await vi.waitFor(async () => {
       const { items } = (await api.call('GET /api/v1/namespaces/default/events')).json;
       const told = items
@@ -413,12 +413,12 @@ describe('Ingresses', () => {
     await ingress('other', { ingressClassName: 'other', rules: [rule('other.test', 'web')] });
     const annotations = { 'kubernetes.io/ingress.class': 'keel' };
     await ingress('old', { rules: [rule('old.test', 'web')] }, { annotations });
-    await until('old.test', 200);
+    await answersWith('old.test', 200);
     expect((await ask('other.test')).status).toBe(404);
     expect((await api.call(`GET ${NETWORKING}/namespaces/default/ingresses/other`)).json.status).toEqual({
       loadBalancer: {},
     });
     await api.call(`DELETE ${NETWORKING}/namespaces/default/ingresses/old`);
-    await until('old.test', 404);
+    await answersWith('old.test', 404);
   });
 });

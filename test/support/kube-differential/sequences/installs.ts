@@ -1,7 +1,7 @@
 /** Steps that install, change and delete CRDs, webhooks and policies. Each waits until the server acts on the change. */
 import type { Rng } from '../../../../src/base/util/rng.js';
 import type { Loose } from '../../../../src/kube/api/object.js';
-import { MERGE, until } from '../servers.js';
+import { MERGE, waitFor } from '../servers.js';
 import type { Behaviour } from './recorder.js';
 import type { Plural, Scene, Step } from './scene.js';
 
@@ -36,7 +36,7 @@ async function define(scene: Scene, method: 'POST' | 'PATCH', kind: string, vers
   const definition = { metadata: { name: `${plural}.${group}` }, spec };
   if (method === 'POST') await scene.must('POST', DEFINITIONS, definition);
   else await scene.must('PATCH', `${DEFINITIONS}/${plural}.${group}`, definition, MERGE);
-  await until(`the CRD of ${plural}`, async () => {
+  await waitFor(`the CRD of ${plural}`, async () => {
     const { resources = [] } = (await server.call('GET', `/apis/${group}/v1`)).body;
     const isListed = resources.some(({ categories }: Loose) => categories?.includes(`m${mark}`));
     return isListed && (await server.call('GET', scene.path(plural))).code === 200;
@@ -45,7 +45,7 @@ async function define(scene: Scene, method: 'POST' | 'PATCH', kind: string, vers
 
 async function undefine(scene: Scene, plural: string): Promise<void> {
   await scene.must('DELETE', `${DEFINITIONS}/${plural}.${scene.group}`);
-  await until(`the deletion of the CRD of ${plural}`, async () => {
+  await waitFor(`the deletion of the CRD of ${plural}`, async () => {
     return (await scene.server.call('GET', scene.path(plural))).code === 404;
   });
 }
@@ -102,7 +102,7 @@ function drawRule(rng: Rng) {
 
 /** Repeats a dry run until its answer or its reviews show the text, or no longer do. No drawn rule has its resource. */
 function probe(scene: Scene, plural: 'secrets' | 'leases', text: string, isShown: boolean): Promise<boolean> {
-  return until(`"${text}" to ${isShown ? 'appear' : 'go'}`, async () => {
+  return waitFor(`"${text}" to ${isShown ? 'appear' : 'go'}`, async () => {
     const answer = await scene.server.call('POST', `${scene.path(plural)}?dryRun=All`, { metadata: { name: 'probe' } });
     return JSON.stringify([answer, scene.recorder.take(scene.owner)]).includes(text) === isShown;
   });

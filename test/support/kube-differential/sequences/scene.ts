@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Loose } from '../../../../src/kube/api/object.js';
 import type { Answer, Server, Watch } from '../servers.js';
-import { until } from '../servers.js';
+import { waitFor } from '../servers.js';
 import type { Recorded, Recorder } from './recorder.js';
 
 export type Plural = 'configmaps' | 'pods' | 'deployments' | 'poddisruptionbudgets' | 'widgets';
@@ -84,7 +84,7 @@ export class Scene {
 
   /** Waits until the server ends the watch, as it must after the CRD was changed or deleted. */
   async watchEnds(plural: Plural): Promise<void> {
-    await until(`the end of the watch of ${plural}`, async () => this.#watches.get(plural)?.watch.hasEnded ?? true);
+    await waitFor(`the end of the watch of ${plural}`, async () => this.#watches.get(plural)?.watch.hasEnded ?? true);
   }
 
   close(): void {
@@ -107,7 +107,7 @@ export class Scene {
     if (!watched.watch.hasEnded) {
       const { items } = (await this.server.call('GET', this.path(plural))).body;
       const versions = (objects: Loose[]) => String(objects.map(({ metadata }) => metadata.resourceVersion).sort());
-      await until(`the events of ${plural}`, async () => {
+      await waitFor(`the events of ${plural}`, async () => {
         const last = new Map(events.map((event) => [event.object.metadata.name, event]));
         const alive = [...last.values()].filter(({ type }) => type !== 'DELETED');
         return versions(alive.map(({ object }) => object)) === versions(items);
