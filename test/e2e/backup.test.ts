@@ -12,6 +12,7 @@ import { describeIsolated, isIsolated } from '../support/isolated.js';
 import { ApiServer } from '../support/kube-apiserver.js';
 import { ACCESS_KEY, BUCKET, SECRET_KEY, startSeaweedfs } from '../support/seaweedfs.js';
 import { needs } from '../support/tiers.js';
+import { runKeelutl } from '../support/utl.js';
 
 const URL = `s3://${BUCKET}/cluster`;
 const WAIT = { timeout: 120_000, interval: 100 };
@@ -223,5 +224,30 @@ if (!isIsolated()) {
     expect(await run(KEELUTL, 'backup', 'export', url, join(dir, 'last.db'), `--revision=${after}`)).toContain(
       `revision ${after} `,
     );
+  });
+
+  test('after going back to Keel 0.3.0, the backup goes on from a new snapshot, and every revision can be exported', {
+    ...needs('keel-0.3.0'),
+    timeout: 400_000,
+  }, async () => {
+    const dir = mkdtempSync(join(tmpdir(), 'keel-backup-'));
+    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+    const url = pathToFileURL(join(dir, 'backup')).href;
+    const cluster = await Cluster.create({ kind: 'keel', size: 1, keelFlags: ['--backup-url', url] });
+    onTestFinished(() => cluster.dispose());
+    for (const [i, program] of [KEEL_PROGRAM, findProgram('keel-0.3.0')!].entries()) {
+      cluster.member('m1').process.spec.program = program;
+      await cluster.restart('m1');
+      await backedUp(cluster, i + 1);
+      await ctl(cluster, 'put', 'k', 'v');
+      await backedUp(cluster, i + 2);
+      await cluster.stop('m1');
+    }
+    const backup = async (...args: string[]) => (await runKeelutl(['backup', ...args])).out;
+    expect(await backup('list', url)).toContain('(snapshots: 2,');
+    for (const revision of [1, 2, 3]) {
+      const file = join(dir, `${revision}.db`);
+      expect(await backup('export', url, file, `--revision=${revision}`)).toContain(`revision ${revision} `);
+    }
   });
 }
