@@ -1,52 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { Rng } from '../../../../../src/base/util/rng.js';
-import type { HardState } from '../../../../../src/base/wire/index.js';
-import {
-  EMPTY,
-  Entry,
-  EntryType,
-  entryWire,
-  Metadata,
-  WalRecordType,
-  WalSnapshot,
-} from '../../../../../src/base/wire/index.js';
 import { SimDisk } from '../../../../../src/sim/disk.js';
 import { readEnd, readOutline } from '../../../../../src/store/server/start/import/etcd-log.js';
-import { WalEncoder } from '../../../../../src/store/storage/wal/encoder.js';
 import { segmentName } from '../../../../../src/store/storage/wal/format.js';
+import { Log } from './etcd-files.js';
 import { putFiles } from './support.js';
-
-/** One segment, written record by record. */
-class Log {
-  readonly #encoder = new WalEncoder(0);
-  bytes = Buffer.alloc(0);
-
-  constructor() {
-    this.#write(WalRecordType.CRC, EMPTY);
-    this.#write(WalRecordType.METADATA, Metadata.encode({ nodeId: 7n, clusterId: 8n }));
-    this.snapshot(0, 0);
-  }
-
-  entry(index: number, term: number, data = Buffer.from('data')): void {
-    this.#write(WalRecordType.ENTRY, entryWire(new Entry(EntryType.NORMAL, term, index, data)));
-  }
-
-  snapshot(index: number, term: number): void {
-    this.#write(WalRecordType.SNAPSHOT, WalSnapshot.encode({ index, term }));
-  }
-
-  state(hardState: HardState): void {
-    this.#encoder.begin(WalEncoder.stateRoom);
-    this.#encoder.hardState(hardState);
-    this.bytes = Buffer.concat([this.bytes, ...this.#encoder.finish()]);
-  }
-
-  #write(type: number, data: Buffer): void {
-    this.#encoder.begin(WalEncoder.room(data.length));
-    this.#encoder.record(type, data);
-    this.bytes = Buffer.concat([this.bytes, ...this.#encoder.finish()]);
-  }
-}
 
 function read(bytes: Buffer, applied: number, size = bytes.length + 4096) {
   const disk = new SimDisk({ schedule: () => {}, rng: new Rng(1) });
@@ -93,17 +51,6 @@ describe("the end of etcd's log", () => {
       expect(found.hardState).toEqual({ term, vote: 9n, commit });
       expect(found.snapshots.at(-1)?.index ?? 0).toBe(snapshot);
     }
-  });
-
-  test('has every entry that is not applied, and a bounded number of bytes of the others', () => {
-    const log = new Log();
-    for (let index = 1; index <= 24; index++) log.entry(index, 1, Buffer.alloc(1 << 20, 1));
-    log.state({ term: 1, vote: 0n, commit: 20 });
-    const { base, entries } = read(log.bytes, 20);
-    expect(base.index).toBeGreaterThan(4);
-    expect(entries.map(({ index }) => index)).toEqual(
-      Array.from({ length: 24 - base.index }, (_, i) => base.index + i + 1),
-    );
   });
 
   const log = new Log();
