@@ -26,6 +26,11 @@ import {
 const opened = (subject: TestStore, options: MvccOptions = {}) =>
   answersOf(subject, (cb) => openMvcc(subject.backend, options, cb)) as [unknown, MvccStore][];
 
+/** The store's numbers as a plain object, since a failed assertion cannot print the store itself. */
+function numbersOf({ store: { currentRev, compactRev, newRows, keyCount } }: TestStore): object {
+  return { currentRev, compactRev, newRows, keyCount };
+}
+
 /** Lists the rows that are deleted from now on. A row whose size the backend has to look up ends with `?`. */
 function deletionsOf({ backend }: TestStore): string[] {
   const [names, del] = [[] as string[], backend.del.bind(backend)];
@@ -41,7 +46,7 @@ describe('a store that is loaded from its rows', () => {
     const subject = storeAfter('a=1,b=1 a=2 -b c=1', { sliceRows: 2 });
     restart(subject);
     expect([2, 3, 4, 5].map((at) => contentOf(subject, at))).toEqual(['a=1 b=1', 'a=2 b=1', 'a=2', 'a=2 c=1']);
-    expect(subject.store).toMatchObject({ currentRev: 5, compactRev: -1, newRows: 5, keyCount: 2 });
+    expect(numbersOf(subject)).toMatchObject({ currentRev: 5, compactRev: -1, newRows: 5, keyCount: 2 });
     expect(tell(subject, 'a').backend.get(Bucket.key, keyOfRow('6.0'))).toEqual(
       rowOf({ key: 'a', createRevision: 2, modRevision: 6, version: 3 }),
     );
@@ -116,14 +121,14 @@ describe('a store that is loaded with a checkpoint', () => {
     const subject = storeAfter('a=1 b=1 a=2');
     const checkpoint = takeCheckpoint(subject, () => tell(subject, 'b=2'));
     expect(restart(tell(subject, '-a'), checkpoint)).toEqual([]);
-    expect(subject.store).toMatchObject({ currentRev: 6, newRows: 2 });
+    expect(numbersOf(subject)).toMatchObject({ currentRev: 6, newRows: 2 });
     expect([3, 4, 5, 6].map((at) => contentOf(subject, at))).toEqual(['a=1 b=1', 'a=2 b=1', 'a=2 b=2', 'b=2']);
   });
 
   it('has its revision if no row follows', () => {
     const subject = storeAfter('a b');
     restart(subject, takeCheckpoint(subject));
-    expect(subject.store).toMatchObject({ currentRev: 3, newRows: 0 });
+    expect(numbersOf(subject)).toMatchObject({ currentRev: 3, newRows: 0 });
   });
 
   it.each<[string, (checkpoint: Checkpoint) => Partial<Checkpoint>]>([
@@ -201,6 +206,6 @@ it('a snapshot whose rows were indexed as they arrived is not read again', () =>
   const scan = vi.spyOn(subject.backend, 'scan');
   expect(answersOf(subject, (cb) => subject.store.restore(subject.backend, cb, preload))).toEqual([[null]]);
   expect(scan).not.toHaveBeenCalled();
-  expect(subject.store).toMatchObject({ currentRev: 4, compactRev: 2, newRows: 3 });
+  expect(numbersOf(subject)).toMatchObject({ currentRev: 4, compactRev: 2, newRows: 3 });
   expect([contentOf(subject, 3), contentOf(subject)]).toEqual(['a=1 b=1', 'b=1']);
 });

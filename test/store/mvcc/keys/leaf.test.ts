@@ -72,6 +72,7 @@ describe.each<[string, string[]]>([
 });
 
 describe('a leaf', () => {
+  const totalsOf = (leaf: Leaf): object => ({ ...leaf, keyBytes: leaf.keyBytes });
   const stateAt = (leaf: Leaf, at: number): number[] => [
     leaf.main(at),
     leaf.sub(at),
@@ -106,8 +107,8 @@ describe('a leaf', () => {
     left.live--;
     left.garbage = true;
     const right = left.split(2);
-    expect(left).toMatchObject({ count: 2, live: 2, keyBytes: 3 });
-    expect(right).toMatchObject({ count: 3, live: 2, keyBytes: 12, mainMax: 9, garbage: true });
+    expect(totalsOf(left)).toMatchObject({ count: 2, live: 2, keyBytes: 3 });
+    expect(totalsOf(right)).toMatchObject({ count: 3, live: 2, keyBytes: 12, mainMax: 9, garbage: true });
     expect(stateAt(right, 1)).toEqual([9, 1, 0, 0, 4, 7]);
   });
 
@@ -119,7 +120,7 @@ describe('a leaf', () => {
     const [left, right] = [inserted(['a', 'bbbb']), inserted(['cc', 'ddd'])];
     [left.garbage, right.garbage] = [own, other];
     left.join(right);
-    expect(left).toMatchObject({ count: 4, live: 4, mainMax: 4, garbage });
+    expect(totalsOf(left)).toMatchObject({ count: 4, live: 4, mainMax: 4, garbage });
     expect(numbers(0, 4).map((at) => left.main(at))).toEqual([1, 4, 2, 3]);
   });
 
