@@ -14,7 +14,7 @@ import { scanForeignLog, Wal } from '../../../../src/store/storage/wal/index.js'
 import { readerOf } from '../../storage/bbolt/support.js';
 import type { Buckets, Row } from './database.js';
 import { databaseOf, putAt, revisionKey } from './database.js';
-import { errorWith, FIRST_SEGMENT, Host, LOG_DIR, MARK, STORE_DIR } from './host.js';
+import { errorWith, FIRST_SEGMENT, Host, LOG_DIR, MARK, STORE_DIR, thrownBy } from './host.js';
 import { flagsOf, idOf, idsOf, urlsOf } from './members.js';
 
 const KEYS: Buckets = { key: [putAt(2), putAt(5)] };
@@ -217,7 +217,7 @@ describe('the folders of a restore', () => {
     [[`${LOG_DIR}/`, '/d/member/lock']],
     [[...interrupted, MARK]],
   ])('are refused with %j', (paths) => {
-    expect(() => mustBeEmpty(hostWith(paths).env, '/d')).toThrow(NOT_EMPTY);
+    expect(thrownBy(() => mustBeEmpty(hostWith(paths).env, '/d')).message).toBe(NOT_EMPTY);
   });
 
   test('may hold the marker of an interrupted restore, but no other file in its place', () => {

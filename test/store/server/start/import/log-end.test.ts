@@ -127,8 +127,8 @@ describe('a long log of etcd', () => {
     expect(baseOf(upTo(10_003), 10_001)).toBe(5002);
   });
 
-  test('keeps the applied entry if those after it make it long', () => {
-    expect(baseOf(upTo(10_001), 10)).toBe(1);
+  test('is kept whole if only entries that are not applied make it so long', () => {
+    expect(baseOf(upTo(10_001), 10_000)).toBe(1);
   });
 
   test('is cut to 8 MiB of applied entries when it has more than twice as much, without counting overwritten ones', () => {

@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { hex } from '../../../../../src/base/util/hex.js';
 import type { MemberConfig } from '../../../../../src/store/server/config.js';
 import { inspect } from '../../../../../src/store/server/data-dir/inspect.js';
-import { lockFolder } from '../../../../../src/store/server/data-dir/markers.js';
+import { lockFolder, writeMarker } from '../../../../../src/store/server/data-dir/markers.js';
 import { importEtcdData } from '../../../../../src/store/server/start/import/index.js';
 import { WalError } from '../../../../../src/store/storage/wal/index.js';
 import { databaseOf } from '../database.js';
@@ -115,6 +115,13 @@ describe('an import', () => {
     const calls = folderCalls(host);
     runImport(host);
     expect(calls.filter((call) => call.startsWith('rename'))).toEqual([]);
+  });
+
+  test("does nothing if the directory has become Keel's own", () => {
+    const host = etcdHost();
+    writeMarker(host.disk, SNAP_DIR, 'own');
+    runImport(host);
+    expect(host.disk.list('/d/member')).toEqual(['snap', 'wal']);
   });
 });
 
