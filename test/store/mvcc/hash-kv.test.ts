@@ -108,6 +108,26 @@ describe('a HashKV that is overtaken', () => {
     expect(finish()).toEqual([[null, { hash, compactRevision: 3, hashRevision: 5, revision: 5 }]]);
   });
 
+  it.each([
+    ['in the middle of the compact revision', '/a,/b c', 1, '2.0 2.1 3.0'],
+    ['before rows of which none counts', '/a /a', 0, '3.0'],
+  ])('%s keeps its result', (_, story, slices, rows) => {
+    const subject = storeAfter(story, { sliceRows: 1 });
+    compact(subject, 2);
+    const hash = hashOf(subject, rows);
+    const finish = stalledHash(subject, 3, slices);
+    compact(tell(subject, '/a,/b,c'), 4);
+    expect(finish()).toMatchObject([[null, { hash }]]);
+  });
+
+  it('by an earlier compaction leaves out the rows of a key that has left the index meanwhile', () => {
+    const subject = storeAfter('a -a b', { wake: () => {} });
+    compact(subject, 4);
+    const finish = stalledHash(subject, 4);
+    while (subject.store.step());
+    expect(finish()).toMatchObject([[null, { hash: hashOf(subject, '4.0') }]]);
+  });
+
   it('tells apart the revisions of a store with a long past', () => {
     const far = 2 ** 14;
     const rows = {

@@ -87,6 +87,14 @@ describe('a store that is loaded from its rows', () => {
     expect([rowsOf(subject), contentOf(subject)]).toEqual(['50.0 52.0', 'a']);
   });
 
+  it('knows the sizes of the rows that its first compaction deletes', () => {
+    const subject = storeAfter('/a /a');
+    restart(subject);
+    const deletions = deletionsOf(subject);
+    compact(subject, 3);
+    expect(deletions).toEqual(['2.0']);
+  });
+
   it('reads them in slices with one cursor, which it closes', () => {
     const subject = storeAfter('a b c');
     const cursor = subject.backend.scan(Bucket.key, Buffer.alloc(1), Buffer.from([0xff]));
@@ -143,13 +151,21 @@ describe('a store that is loaded with a checkpoint', () => {
   });
 
   it('does not delete again what was compacted since, and knows the sizes of the other rows', () => {
-    const subject = storeAfter('a a a b');
-    const checkpoint = takeCheckpoint(subject);
+    const subject = storeAfter('/a /a /a /b');
+    const checkpoint = sourceOf(takeCheckpoint(subject), subject.loop.defer, []);
     compact(subject, 3);
-    restart(subject, checkpoint);
     const deletions = deletionsOf(subject);
-    compact(subject, 5);
+    const [, store] = opened(subject, { checkpoint })[0]!;
+    store.applyCompact(5);
+    while (store.step());
     expect(deletions).toEqual(['3.0']);
+  });
+
+  it('leaves the index packed if nothing was compacted since', () => {
+    const subject = storeAfter('a a');
+    restart(subject, takeCheckpoint(subject));
+    // An open leaf takes 18 KiB.
+    expect(subject.store.indexBytes).toBeLessThan(1024);
   });
 
   it('keeps a key deleted whose deletion was compacted since, until a newer checkpoint knows of it', () => {

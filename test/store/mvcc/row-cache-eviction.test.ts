@@ -65,6 +65,17 @@ describe('rows that compete for the same four slots of the cache', () => {
     expect(cache.bytes).toBe(800);
   });
 
+  it('never take a slot of their neighbours, where they would not be found', () => {
+    const cache = new RowCache(1 << 20);
+    const missed = numbers(0, 6)
+      .flatMap((n) => numbers(0, 100).map((main) => main + n * 2 ** 32))
+      .filter((main) => {
+        cache.set(main, 0, costing(200));
+        return cache.get(main, 0) === null;
+      });
+    expect(missed).toEqual([]);
+  });
+
   it('are spared only once for a read', () => {
     const cache = filled(1 << 20, rivals(0, 1, 2, 3));
     cached(cache, rivals(0));

@@ -180,7 +180,7 @@ describe('the turns of a write', () => {
     const subject = storeAfter('a,b,c,d,e -d', { txnSliceKeys: 2 });
     const { store } = subject;
     const order: string[] = [];
-    const begun = store.beginDeleteKeys([...'ecxdaba'], () => order.push(`lease at ${store.currentRev}`));
+    const begun = store.beginDeleteKeys([...'cxeadba'], () => order.push(`lease at ${store.currentRev}`));
     store.whenReadable(() => order.push('read'));
     expect([begun, store.goOn(), store.goOn()]).toEqual([null, null, null]);
     expect(store.goOn()).toEqual({ revision: 4, deleted: 4, prevKvs: [] });

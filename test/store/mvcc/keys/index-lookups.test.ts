@@ -14,6 +14,13 @@ describe('the index', () => {
     expect(index.get('a')?.version).toBe(1);
   });
 
+  it('has no state of a key before its first put, or while it is deleted', () => {
+    const index = new KeyIndex();
+    for (const main of [3, 5, 7, 9]) index.put('a', main, 0, main === 3 || main === 7 ? 1 : 0, main, 10);
+    const entry = index.get('a')!;
+    expect([2, 4, 6, 8, 9].map((revision) => entry.at(revision)?.main ?? null)).toEqual([null, 3, null, 7, null]);
+  });
+
   it.each(['a', `${keyOf(3)}+`, 'z'])('does not find the missing key %s in a full leaf', (key) => {
     const { index } = spaceOf(256);
     expect([index.has(key), index.rowBytes(key), index.get(key)]).toEqual([false, 0, undefined]);
