@@ -95,11 +95,7 @@ export class HashKvJob {
     const main = mainOf(key);
     this.#main = main;
     if (main > this.#revision) return;
-    if (main <= this.#compactRev) {
-      const tombstone = isTombstone(key);
-      if (tombstone && main === this.#compactRev) return;
-      if (tombstone || !this.#isKept(value, main, subOf(key))) return;
-    }
+    if (main <= this.#compactRev && (isTombstone(key) || !this.#isKept(value, main, subOf(key)))) return;
     this.#crc = crc32c(value, crc32c(key, this.#crc));
   }
 
