@@ -57,6 +57,7 @@ describe('an open refuses and closes a store', () => {
   test.each<[string, boolean, Call, number]>([
     ['whose catalog cannot be read', false, 'next', 0],
     ['whose flush numbers cannot be read', false, 'next', 1],
+    ['whose flush numbers cannot be read to their end', false, 'next', 2],
     ['that is new and cannot be searched for rows', true, 'next', 1],
     ['that is new and cannot be written', true, 'write', 0],
   ])('%s', (_, isNew, call, after) => {

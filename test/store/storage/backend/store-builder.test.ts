@@ -68,6 +68,14 @@ describe('a builder', () => {
     expect(memories.map((memory) => memories.indexOf(memory))).toEqual([0, 1, 0]);
   });
 
+  test('writes the index and the term of its snapshot as rows', () => {
+    const rig = new Rig();
+    const builder = new StoreBuilder(rig.wait<KvStore>((cb) => rig.env.stores.open(STORE, { create: true }, cb)));
+    rig.wait<unknown>((cb) => builder.finish({ index: 7, term: 3, stateHash: 0 }, cb));
+    const values = ['\x02consistent_index', '\x02term'].map((key) => rig.world.stores.value(STORE, b(key)));
+    expect(values.map((value) => value?.readBigUInt64BE())).toEqual([7n, 3n]);
+  });
+
   test('writes nothing after a failed write, and tells every later caller', () => {
     const { builder, writes, add, told } = setUp(true);
     add(2 << 20);

@@ -63,11 +63,14 @@ describe('a write', () => {
   });
 
   test('has its sizes checked by a paranoid backend', () => {
-    const { backend } = setUp({ paranoid: true });
+    const { rig, backend } = setUp({ paranoid: true });
     expect(() => backend.put(Bucket.key, b('a'), b('1'), 2)).toThrow('size of 61');
     expect(() => backend.del(Bucket.key, b('a'), 0)).toThrow('size of 61');
     backend.put(Bucket.key, b('a'), b('1'), 3);
     backend.del(Bucket.key, b('a'), 1);
+    rig.blockingReads = 0;
+    backend.del(Bucket.key, b('b'));
+    expect(rig.blockingReads, 'a size that was not given is not checked').toBe(1);
   });
 
   test('needs a key, and an index that is a safe integer and does not go back', () => {
@@ -110,10 +113,11 @@ describe('a write', () => {
 describe('the hash of the state', () => {
   const hashOf = (bytes: string) => crc32c(b(bytes)) >>> 0;
 
-  test('covers puts and deletions, but not the values of leases or local work, and survives a restart', () => {
+  test('covers puts and deletions of rows that exist, but not the values of leases or local work, and survives a restart', () => {
     const { rig, backend } = setUp();
     backend.put(Bucket.lease, b('id'), b('ttl'));
     backend.del(Bucket.key, b('a'));
+    backend.del(Bucket.key, b('missing'));
     const expected = hashOf('\x01aold\x01bold\x03id\x81a');
     expect(backend.stateHash >>> 0).toBe(expected);
     apply(backend, {});

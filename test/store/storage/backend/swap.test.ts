@@ -153,8 +153,20 @@ describe('the swap of a store', () => {
     swap();
     release();
     apply(backend, {});
-    rig.close(backend);
-    expect(rig.open().appliedIndex).toBe(10);
+    rig.flush(backend);
+    expect(rig.world.stores.value(`${DIR}/db-2`, b('\0f\0\0\0\0\0\0\0\x02'))).toBeDefined();
+  });
+
+  test('leaves the log of the old store alone when a rest after much writing ends during it', () => {
+    const { rig, backend, path } = setUp();
+    backend.put(Bucket.lease, b('a'), Buffer.alloc(4 << 20));
+    backend.del(Bucket.lease, b('a'));
+    apply(backend, {});
+    rig.flush(backend);
+    rig.hold('next');
+    backend.replaceWith(path, () => {});
+    rig.pass(3000);
+    expect(rig.take('compact')).toEqual([]);
   });
 });
 

@@ -279,6 +279,7 @@ describe('a collection on a disk with little room', () => {
     rig.setFree(roomFor(999));
     const words = 'the disk is too full to copy the values of a value file; free some space on it';
     expect(() => rig.collect()).toThrow(failure('ERR_IO', words));
+    expect(rig.log).toHaveLength(1);
     rig.pass(6000);
     const fields = { caller: 'store/storage/backend/values/collector.ts', error: `backend: ${words}` };
     expect(rig.log).toEqual([{ level: 'warn', msg: 'backend could not reclaim space, and will try again', fields }]);
@@ -290,8 +291,10 @@ describe('a collection on a disk with little room', () => {
 
     rig.delete([2]);
     rig.setFree(0);
-    for (let i = 0; i < 2; i++) expect(() => rig.collect()).toThrow(words);
-    expect([rig.log.length, rig.timers.size], 'a failure after a success is new').toEqual([2, 1]);
+    for (let i = 0; i < 2; i++) {
+      expect(() => rig.collect()).toThrow(words);
+      expect([rig.log.length, rig.timers.size], 'a failure after a success is new').toEqual([2, 1]);
+    }
     rig.close(rig.store);
     expect(rig.timers.size).toBe(0);
   });

@@ -56,6 +56,8 @@ describe('the search for the rows that point to files', () => {
   });
 
   test('asserts that the values of a file are in the order of their keys', () => {
-    expect(() => search([at(1, 0), at(2, 10), at(2, 19)])).toThrow('value file 2 is out of order at row 0130303032');
+    expect(() => search([at(1, 0), at(1, 10), at(2, 10), at(2, 19)])).toThrow(
+      'value file 2 is out of order at row 0130303033',
+    );
   });
 });

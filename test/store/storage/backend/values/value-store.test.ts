@@ -135,6 +135,17 @@ describe('a batch', () => {
 });
 
 describe('a store with value files', () => {
+  test('keeps the rows whose keys have bytes above 127 when it copies their file', () => {
+    const rig = new ValueRig();
+    const keys = ['\x01\x80', '\x01\x90', '\x01\xf0'].map(b);
+    writeBatch(rig, (batch) => {
+      for (const [n, key] of keys.entries()) batch.put(key, bytesOfRow(n));
+    });
+    writeBatch(rig, (batch) => batch.del(keys[1]!, 996));
+    rig.purge();
+    expect([rig.files, keys.map((key) => rig.store.getSync(key)?.[0])]).toEqual([{ 2: [0, 2] }, [0, undefined, 2]]);
+  });
+
   test('removes the files and the ends of files that its catalog lacks, when it is told to', () => {
     const rig = new ValueRig([1, 1]);
     rig.close(rig.store);
