@@ -111,7 +111,7 @@ export class Rig {
     this.world.runFor(ms * 1000);
   }
 
-  wait<T = void>(call: (cb: (err: Error | null, value?: T | null) => void) => void): T {
+  wait<T = unknown>(call: (cb: (err: Error | null, value?: T | null) => void) => void): T {
     return this.world.wait(call);
   }
 
@@ -157,7 +157,7 @@ export class Rig {
     file.writeSync(0, bytes);
   }
 
-  #run<T>(call: Call, detail: string, cb: Callback<T>, start: (cb: Callback<T>) => void, none: T): void {
+  #run<T>(call: Call, detail: string, cb: Callback<T>, start: (cb: Callback<T>) => void, none: NoInfer<T>): void {
     this.calls.push(`${call} ${detail}`.trim());
     const plan = this.#plans.filter((plan) => plan.call === call && plan.after-- === 0)[0];
     if (plan?.error !== undefined) this.env.timers.defer(() => cb(plan.error!, none));
