@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { check } from '../../../support/fc.js';
 import { mutated } from '../../../support/mutants.js';
+import { defaultSeed } from '../../../support/slow.js';
 import type { ModelOptions } from './model.js';
 import { commands, runModel } from './model.js';
 
@@ -37,7 +38,7 @@ test('a store that lost a flush between others is refused', async () => {
         fc.property(seeds, commands, (seed, list) => {
           if (runModel(list, { seed, lossy: true, openBackend, backend: { numbersMax } })) holes++;
         }),
-        { runs: 100 },
+        { runs: 100, seed: defaultSeed() + round },
       );
     }
     expect(holes).toBeGreaterThan(0);
