@@ -51,6 +51,8 @@ process.stdout.write(scores(results));
 function tryMutants(mutate, tests) {
   // With its option `testFiles`, Stryker turns a mutant on only after the modules have loaded, so that a changed constant survives.
   process.env.KEEL_MUTATE_TESTS = JSON.stringify(tests);
+  // This fixes the seeds as in `npm test`, so that no mutant is found by luck.
+  process.env.KEEL_TEST_TIER = 'quick';
   const stryker = new Stryker({
     mutate,
     testRunner: 'vitest',
