@@ -61,7 +61,8 @@ function tryMutants(mutate, tests) {
     ...(sample === undefined ? {} : { checkers: ['sample'], sampleFile: join(root, SAMPLE_FILE) }),
     concurrency: args.jobs,
     reporters: ['progress-append-only'],
-    logLevel: 'warn',
+    // A mutant that crashes the test process counts as found, and Stryker's warning would print the whole output of that process.
+    logLevel: 'error',
     warnings: false,
     // A mutant counts as found when its tests hang, so a busy machine must not look like a hang.
     timeoutMS: 60_000,
