@@ -19,9 +19,7 @@ const KINDS = [
   'HorizontalPodAutoscaler|PodDisruptionBudget|CustomResourceDefinition',
 ];
 
-const { share, sequences, workloads } = TESTS_ALL
-  ? { share: 0.1, sequences: 25, workloads: 15 }
-  : { share: 0.04, sequences: 12, workloads: 6 };
+const { share, workloads } = TESTS_ALL ? { share: 0.1, workloads: 15 } : { share: 0.04, workloads: 6 };
 
 const options = { ...skipFor(noNamespace()), ...needs('kube-apiserver', 'etcd'), timeout: 1_800_000 };
 
@@ -55,7 +53,7 @@ test('keel kube finds the same users in certificate chains as a real kube-apiser
 });
 
 test('webhooks and watches see the same of keel kube as of a real kube-apiserver', options, async () => {
-  expect(await differential(`--sequences=${sequences}`)).toMatch(/ \d{3,} of them accepted by the judge/);
+  expect(await differential('--sequences=25')).toMatch(/ \d{3,} of them accepted by the judge/);
 });
 
 test("Kubernetes' controllers come to rest on keel kube, with the same revisions as on a real kube-apiserver", {
