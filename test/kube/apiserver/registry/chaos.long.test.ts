@@ -85,7 +85,8 @@ describeStores('objects over a cluster whose members are killed', (kind) => {
     expect(made).toBeGreaterThan(10);
     const last = await store.create('d', 'last', map('last'));
     for (const seen of watches) {
-      await seen.until(() => seen.ended !== undefined || seen.lines.at(-1) === 'ADDED last');
+      // Bookmarks go on, so the event need not be the newest one.
+      await seen.until(() => seen.ended !== undefined || seen.lines.includes('ADDED last'));
       expect(seen.ended).toBeUndefined();
       const state = new Map<string, string>();
       let revision = 0;
