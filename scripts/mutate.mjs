@@ -53,6 +53,9 @@ function tryMutants(mutate, tests) {
   process.env.KEEL_MUTATE_TESTS = JSON.stringify(tests);
   // This fixes the seeds as in `npm test`, so that no mutant is found by luck.
   process.env.KEEL_TEST_TIER = 'quick';
+  // Under `npm run test:all`, these would choose every test, and the build that has no mutants.
+  delete process.env.KEEL_TEST_ALL;
+  delete process.env.KEEL_TEST_SHIPPED;
   const stryker = new Stryker({
     mutate,
     testRunner: 'vitest',
