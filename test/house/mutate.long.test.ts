@@ -17,9 +17,9 @@ test('mutation testing tries exactly its sample, and the tests of the folder fin
   expect(status).toBe(0);
 });
 
-test('mutation testing lists the mutants that no test reaches', { timeout: 600_000 }, () => {
+test('mutation testing lists the mutants that no test finds', { timeout: 600_000 }, () => {
   const { stdout } = mutate(...SAMPLE, '--tests', 'test/store/raft/quorum.test.ts');
-  expect(stdout.match(/^src\/store\/lease\/lessor.ts:\d+:\d+ no test runs it\n {2}- .+\n {2}\+ .+$/gm)).toHaveLength(6);
+  expect(stdout.match(/^src\/store\/lease\/lessor.ts:\d+:\d+ survived\n {2}- .+\n {2}\+ .+$/gm)).toHaveLength(6);
   expect(stdout).toContain('0 of 6 mutants found (0 %)');
 });
 
