@@ -48,6 +48,13 @@ async function stateOf(cluster: Cluster) {
   };
 }
 
+/** @returns a folder that lasts as long as the test, and the URL of a backup in it */
+function backupFolder(): { dir: string; url: string } {
+  const dir = mkdtempSync(join(tmpdir(), 'keel-backup-'));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  return { dir, url: pathToFileURL(join(dir, 'backup')).href };
+}
+
 function backedUp(cluster: Cluster, revision: number): Promise<void> {
   return vi.waitFor(async () => {
     const metrics = await (await fetch(`http://${cluster.member(await cluster.leader()).endpoint}/metrics`)).text();
@@ -180,9 +187,7 @@ if (!isIsolated()) {
     ...needs('keel-0.3.0'),
     timeout: 400_000,
   }, async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'keel-backup-'));
-    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-    const url = pathToFileURL(join(dir, 'backup')).href;
+    const { dir, url } = backupFolder();
     const old = findProgram('keel-0.3.0')!;
     const run = async (keelutl: string, ...args: string[]): Promise<string> => {
       const { code, out, err } = await runProgram(process.execPath, { args: [keelutl, ...args] }, 120_000);
@@ -230,9 +235,7 @@ if (!isIsolated()) {
     ...needs('keel-0.3.0'),
     timeout: 400_000,
   }, async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'keel-backup-'));
-    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-    const url = pathToFileURL(join(dir, 'backup')).href;
+    const { dir, url } = backupFolder();
     const cluster = await Cluster.create({ kind: 'keel', size: 1, keelFlags: ['--backup-url', url] });
     onTestFinished(() => cluster.dispose());
     for (const [i, program] of [KEEL_PROGRAM, findProgram('keel-0.3.0')!].entries()) {

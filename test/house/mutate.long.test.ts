@@ -3,7 +3,10 @@ import { expect, test } from 'vitest';
 import { REPO_ROOT } from '../support/binaries.js';
 
 /** The first run installs Stryker with npm, which may need the machine's own CAs. */
-const env = { ...process.env, NODE_EXTRA_CA_CERTS: process.env.KEEL_TEST_NPM_CA_CERTS };
+const env = {
+  ...process.env,
+  NODE_EXTRA_CA_CERTS: process.env.KEEL_TEST_NPM_CA_CERTS ?? process.env.NODE_EXTRA_CA_CERTS,
+};
 const mutate = (...args: string[]) =>
   spawnSync(process.execPath, ['scripts/mutate.mjs', ...args], { cwd: REPO_ROOT, env, encoding: 'utf8' });
 

@@ -40,7 +40,7 @@ async function differential(...args: string[]): Promise<string> {
 
 test('keel kube answers as a real kube-apiserver when fields are set, left out and spoiled', options, async () => {
   expect(await differential(`--share=${share}`, `--kind=${KINDS.join('|')}`)).toMatch(
-    / \d{3,} of them accepted by the judge/,
+    TESTS_ALL ? / \d{4,} of them accepted by the judge/ : / \d{3,} of them accepted by the judge/,
   );
 });
 

@@ -61,7 +61,6 @@ async function start(ready: RegExp, ...args: string[]): Promise<ChildProcess> {
 }
 
 /** Retries until `condition` neither throws nor is false. */
-/** An error of the condition counts as "not yet". */
 async function eventually(condition: () => boolean | Promise<boolean>): Promise<void> {
   let last: unknown = 'none';
   const holds = async () => {
