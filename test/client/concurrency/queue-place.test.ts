@@ -1,10 +1,28 @@
 /** The queue of a lock when requests fail, get no answer or arrive late. */
 import { describe, expect, test } from 'vitest';
+import { Place } from '../../../src/client/concurrency/queue-place.js';
 import { Mutex } from '../../../src/client/index.js';
 import { BROKEN, DENIED, delayed, duringAnswer, fails, losesAnswer, OVERLOADED, passes, silent } from './line.js';
 import { contender, errorOf, heldByOther, simulated, track } from './world.js';
 
 describe('a request to join the queue', () => {
+  test(
+    'tells its caller that the key is queued only if it has created one',
+    simulated(async (world) => {
+      const { session } = await contender(world);
+      const tryToJoin = async () => {
+        let isQueued = false;
+        const place = new Place(session, Buffer.from('a/'));
+        const isFirst = await place.take({ wait: false, onQueued: () => (isQueued = true) });
+        return { isFirst, isQueued };
+      };
+      const other = await heldByOther(world);
+      expect(await tryToJoin()).toEqual({ isFirst: false, isQueued: false });
+      await other.unlock();
+      expect(await tryToJoin()).toEqual({ isFirst: true, isQueued: true });
+    }),
+  );
+
   test(
     'is not sent if the signal fires right after the call',
     simulated(async (world) => {

@@ -117,7 +117,10 @@ export const v2 = (request: Partial<V2Request>): Payload => normal(V2Request.enc
 export const snapPath = (index: number): string => `${SNAP_DIR}/${hex16(2)}-${hex16(index)}.snap`;
 
 /** The content of a *.snap file with this v2 store. */
-export function snapFile(store: string, confState: ConfState): Buffer {
-  const data = RaftSnapshot.encode({ data: Buffer.from(store), metadata: { confState } } as RaftSnapshot);
+export function snapFile(store: string, confState?: ConfState): Buffer {
+  const data = RaftSnapshot.encode({
+    data: Buffer.from(store),
+    ...(confState && { metadata: { confState } }),
+  } as RaftSnapshot);
   return SnapFile.encode({ crc: crc32c(data), data });
 }

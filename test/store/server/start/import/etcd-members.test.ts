@@ -82,6 +82,11 @@ describe("etcd's *.snap files", () => {
     expect(readV2Snapshot(hostWith(newer).disk, SNAP_DIR, records)).toMatchObject({ index: 3, store: 'older' });
   });
 
+  test('give their store and no members if they have no metadata', () => {
+    const { disk } = hostWith(snapFile('newer'));
+    expect(readV2Snapshot(disk, SNAP_DIR, records)).toEqual({ index: 6, confState: null, store: 'newer' });
+  });
+
   test('are not skipped if the disk fails to read them', () => {
     const { disk } = hostWith(snapFile('newer', confState));
     disk.inject({ kind: 'read-error', path: () => true });
