@@ -29,7 +29,12 @@ const linearizableRead: Check = {
 };
 const nonLearner: Check = {
   name: 'non_learner',
-  run: (member, cb) => cb(member.isLearner ? 'not supported for learner' : null),
+  run: (member, cb) => {
+    if (member.isLearner) return cb('not supported for learner');
+    // A member that joins learns its role from the log, so until then it may be a learner.
+    const knowsRole = member.members().some(({ id }) => id === member.memberId);
+    cb(knowsRole ? null : 'this member does not know its role in the cluster yet');
+  },
 };
 
 /** Checks that the process works. */

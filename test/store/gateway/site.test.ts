@@ -13,6 +13,8 @@ interface State {
   alarms?: number[];
   hasLeader?: boolean;
   isLearner?: boolean;
+  /** IDs of the members that the log has told of. The member's own is 2. */
+  known?: bigint[];
   /** Error of a linearizable read. */
   linearizable?: ServerErrorCode;
   serializable?: ServerErrorCode;
@@ -22,6 +24,8 @@ function memberIn(state: State): MemberApi {
   return fakeMember({
     hasLeader: state.hasLeader ?? true,
     isLearner: state.isLearner ?? false,
+    members: () =>
+      (state.known ?? [1n, 2n]).map((id) => ({ id, name: '', peerUrls: [], clientUrls: [], isLearner: false })),
     alarms: () => (state.alarms ?? []).map((alarm) => ({ memberId: 7n, alarm })),
     range: (req, _ctx, done) => {
       expect(req).toMatchObject({ limit: 1, keysOnly: true });
@@ -119,7 +123,12 @@ describe('/livez and /readyz', () => {
       { linearizable: 'ERR_NO_LEADER' },
       '[-]linearizable_read failed: etcdserver: no leader\n\n',
     ],
-  ])('%s fails with the reason for a member with %j', async (url, state, body) => {
+    [
+      '/readyz/non_learner',
+      { known: [1n] },
+      '[-]non_learner failed: this member does not know its role in the cluster yet\n\n',
+    ],
+  ])('%s fails with the reason for a member with %o', async (url, state, body) => {
     expect(await ask(state, url)).toEqual({ status: 503, headers: NOSNIFF, body });
   });
 
