@@ -40,3 +40,8 @@ test('the walk leaves out what the simulated machine holds', () => {
 test('a member stays within its memory budget in the drill', extended, () => {
   expect(memoryDrill(1)).toBeNull();
 });
+
+// With this seed, the leader reads a large entry from its WAL for a follower again and again while its own disk hangs.
+test('a leader whose disk hangs does not keep the entries that it has sent', extended, () => {
+  expect(memoryDrill(253021)).toBeNull();
+});

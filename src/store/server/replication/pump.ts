@@ -47,8 +47,10 @@ export interface PumpParts {
   readonly turnEnded: (now: number) => void;
 }
 
+/** What is left to do for a Ready once it is durable. The Ready itself would keep sent entries alive while the disk hangs. */
 interface InFlight {
-  readonly ready: Ready;
+  readonly token: number;
+  readonly messagesAfterPersist: readonly Message[];
   durable: boolean;
 }
 
@@ -154,13 +156,13 @@ export class Pump {
     for (const message of ready.messages) this.#send(message);
     for (const state of ready.readStates) this.#reads.confirmed(state.ctx, state.index);
     if (ready.committedEntries.length > 0) this.#toApply.push(ready.committedEntries);
-    const flight: InFlight = { ready, durable: false };
+    const flight: InFlight = { token: ready.token, messagesAfterPersist: ready.messagesAfterPersist, durable: false };
     this.#inFlight.push(flight);
-    if (ready.snapshot !== null) this.#install(flight);
+    if (ready.snapshot !== null) this.#install(ready, flight);
     else if (ready.mustSync) {
       // The way to a follower's disk and back is longer than that to ours.
       if (ready.messages.length > 0) this.#hub.flush();
-      this.#persist(flight);
+      this.#persist(ready, flight);
     } else {
       if (ready.hardState !== null) this.#defer(ready.hardState);
       this.#durable(flight);
@@ -189,8 +191,7 @@ export class Pump {
     });
   }
 
-  #persist(flight: InFlight): void {
-    const { hardState, entries } = flight.ready;
+  #persist({ hardState, entries }: Ready, flight: InFlight): void {
     for (const entry of entries) entryWire(entry);
     if (entries.length > 0) this.walBatches.observe(entries.length);
     failpoint('raftBeforeSave');
@@ -210,7 +211,7 @@ export class Pump {
    * Installs a snapshot in an order that survives a crash at any point: first term and vote, with the old commit index, since
    * the log does not reach the new one yet; then the store; then the log's record of the snapshot.
    */
-  #install(flight: InFlight): void {
+  #install(ready: Ready, flight: InFlight): void {
     // Finish an entry that is applied in part, since it cannot be rolled back.
     if (this.#halfApplied !== null) while (!this.#applier.resume());
     this.#halfApplied = null;
@@ -218,7 +219,7 @@ export class Pump {
     // The snapshot includes all entries that wait to be applied.
     this.#toApply.clear();
     this.#proposals.snapshotInstalled();
-    const { hardState, entries, snapshot } = flight.ready;
+    const { hardState, entries, snapshot } = ready;
     assert(snapshot !== null && entries.length === 0, 'a Ready with a snapshot has no entries');
     const before = hardState === null ? null : { ...hardState, commit: this.#commitWritten };
     const failed = (err: Error | null): err is Error => {
@@ -228,7 +229,7 @@ export class Pump {
     failpoint('raftBeforeSaveSnap');
     this.#wal.save(before, [], before !== null, (saveError) => {
       if (failed(saveError)) return;
-      this.#parts.installer.install(flight.ready, () => {
+      this.#parts.installer.install(ready, () => {
         this.#wal.saveSnapshot(
           walSnapshot(snapshot),
           (recordError) => {
@@ -258,8 +259,8 @@ export class Pump {
     for (let head = this.#inFlight.peek(); head?.durable === true; head = this.#inFlight.peek()) {
       this.#inFlight.shift();
       if (!this.isLeader) failpoint('raftBeforeFollowerSend');
-      for (const message of head.ready.messagesAfterPersist) this.#send(message);
-      last = head.ready.token;
+      for (const message of head.messagesAfterPersist) this.#send(message);
+      last = head.token;
     }
     if (last > 0) this.#raft.persisted(last);
   }
