@@ -106,7 +106,7 @@ export function makeMember(opened: MemberParts): Member {
 
   // Members
   const peers = new PeerList(opened);
-  const changes = new Reconfiguration({ ...base, ids, proposals, proposer });
+  const changes = new Reconfiguration({ ...base, ids, proposals, proposer, reads });
   const rejoins = config.autoRejoin ? new Rejoins({ ...base, reads, changes }) : null;
   const removal = new Removal(env.timers, log, raft, () => {
     changes.removed();

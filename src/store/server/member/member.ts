@@ -346,7 +346,13 @@ export class Member implements MemberApi, MemberEvents {
   }
 
   moveLeader(target: bigint, ctx: CallContext, done: Completion<void>): void {
-    this.#gate.asRoot(ctx, done, () => moveLeader(this.inside, target, this.#services.deadlines.of(ctx), done));
+    this.#gate.asRoot(ctx, done, () => {
+      const until = this.#services.deadlines.of(ctx);
+      const move = (): void => moveLeader(this.inside, target, until, done);
+      // The target's promotion may not be applied here yet. A known voter does not wait, since the disk may be the reason to move.
+      if (this.inside.raft.isLeader && !this.configuration.voters.includes(target)) this.#reads.whenCurrent(done, move);
+      else move();
+    });
   }
 
   backupNow(ctx: CallContext, done: Completion<BackupSnapshot>): void {

@@ -14,6 +14,7 @@ import { isApplicable } from '../state/conf-changes.js';
 import { MemberRecord, withMaxLearners } from '../state/member-record.js';
 import type { Membership } from '../state/membership.js';
 import { isRespelled } from './peer-urls.js';
+import type { ReadRequests } from './reads.js';
 import type { ClusterHealth, StrictRule } from './strict-reconfig.js';
 import { HEALTH_MS, strictRefusal } from './strict-reconfig.js';
 
@@ -34,6 +35,7 @@ export interface ReconfigurationParts {
   readonly clusterVersion: { readonly decided: string | null };
   readonly ids: RequestIds;
   readonly proposals: Proposals;
+  readonly reads: ReadRequests;
   /** Refuses changes once it is closed. */
   readonly proposer: { readonly open: boolean };
   readonly wake: () => void;
@@ -108,10 +110,12 @@ export class Reconfiguration implements ClusterHealth {
   }
 
   update(id: bigint, peerUrls: readonly string[], done: Completion<MemberInfo[]>): void {
-    if (isRespelled(peerUrls, id, this.membership.all())) return done.fail(refusal('ERR_PEER_URL_EXIST'));
-    // An etcd before 3.5.31 takes the member's role from the change too.
-    const member = new MemberRecord(id, peerUrls, this.membership.get(id)?.isLearner);
-    this.#configure('any', ConfChangeType.UPDATE_NODE, id, member.json(), done);
+    this.#parts.reads.whenCurrent(done, () => {
+      if (isRespelled(peerUrls, id, this.membership.all())) return done.fail(refusal('ERR_PEER_URL_EXIST'));
+      // An etcd before 3.5.31 takes the member's role from the change too.
+      const member = new MemberRecord(id, peerUrls, this.membership.get(id)?.isLearner);
+      this.#configure('any', ConfChangeType.UPDATE_NODE, id, member.json(), done);
+    });
   }
 
   /** Answers those who asked this member to remove itself. The leader may drop it before it learns of the commit. */
@@ -122,9 +126,13 @@ export class Reconfiguration implements ClusterHealth {
 
   /** Leader: promotes a learner. Fails with ERR_NOT_LEADER on followers. */
   promote(id: bigint, done: Completion<MemberInfo[]>): void {
-    const refused = this.readiness(id);
-    if (refused !== null) return done.fail(refused);
-    this.#promote(id, done);
+    if (!this.#parts.raft.isLeader) return done.fail(refusal('ERR_NOT_LEADER'));
+    // A follower with a faster disk may have added the learner, and answered its client, before this member knows it.
+    this.#parts.reads.whenCurrent(done, () => {
+      const refused = this.readiness(id);
+      if (refused !== null) return done.fail(refused);
+      this.#promote(id, done);
+    });
   }
 
   /**

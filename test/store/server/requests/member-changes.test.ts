@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
-import type { Member } from '../../../../src/store/server/index.js';
+import { describe, expect, test, vi } from 'vitest';
+import type { SimNode } from '../../../../src/sim/node.js';
+import type { Member, MemberInfo } from '../../../../src/store/server/index.js';
 import { NO_DEADLINE, Serving } from './members-support.js';
 
 test.each([1, 2, 3])('a follower that is asked to remove itself answers with success (seed %i)', (seed) => {
@@ -34,6 +35,66 @@ test('a promotion succeeds when the leader applies it and dies before it answers
   expect(lead.up).toBe(false);
   expect(follower.member?.configuration.voters).toContain(memberId);
   expect(promote()).toBe('ERR_MEMBER_NOT_LEARNER');
+});
+
+describe('a member whose disk is slow applies a change after another member has answered it', () => {
+  const learnerAt = (node: SimNode) => node.member?.members().find(({ isLearner }) => isLearner) as MemberInfo;
+
+  function slowDown(cluster: Serving, node: SimNode): void {
+    node.hangDisk();
+    cluster.engine.schedule(300_000, () => node.releaseDisk());
+  }
+
+  test.each(['lead', 'follower'] as const)(
+    'the leader knows a new learner when the %s is asked to promote it',
+    (at) => {
+      const cluster = new Serving();
+      slowDown(cluster, cluster.lead);
+      expect(cluster.addLearner('n1', cluster.follower)).toBe('ok');
+      expect(learnerAt(cluster.lead)).toBeUndefined();
+      const { id } = learnerAt(cluster.follower);
+      const outcome = cluster.call(cluster[at], (member, done) => member.memberPromote(id, NO_DEADLINE, done));
+      expect(outcome).toBe('ERR_LEARNER_NOT_READY');
+    },
+  );
+
+  test('the leader hands its leadership to a member that has just been promoted', () => {
+    const cluster = new Serving();
+    cluster.addLearner('n1');
+    const learner = cluster.join('n1');
+    cluster.run(10_000, () => learner.ready);
+    const { lead, follower } = cluster;
+    const { id } = learnerAt(lead);
+    lead.enter((member) => member.memberPromote(id, NO_DEADLINE, { ok() {}, fail() {} }));
+    slowDown(cluster, lead);
+    cluster.run(1000, () => learnerAt(follower) === undefined);
+    expect(learnerAt(lead).id).toBe(id);
+    expect(cluster.call(lead, (member, done) => member.moveLeader(id, NO_DEADLINE, done))).toBe('ok');
+    expect(cluster.lead).toBe(learner);
+  });
+
+  test('the leader hands its leadership to a voter without waiting for its disk', () => {
+    const cluster = new Serving();
+    const { lead, follower } = cluster;
+    const { memberId } = follower.member as Member;
+    lead.hangDisk();
+    expect(cluster.addLearner('n1', follower)).toBe('ok');
+    expect(cluster.call(lead, (member, done) => member.moveLeader(memberId, NO_DEADLINE, done))).toBe('ok');
+  });
+
+  // An etcd before 3.5.31 would make a voter of the learner otherwise.
+  test('a follower that updates a new learner names it as a learner', () => {
+    const cluster = new Serving();
+    const { lead, follower } = cluster;
+    slowDown(cluster, follower);
+    cluster.addLearner('n1');
+    expect(learnerAt(follower)).toBeUndefined();
+    const { id } = learnerAt(lead);
+    const proposed = vi.spyOn((lead.member as Member).inside.raft, 'proposeConfChange');
+    const urls = ['http://n2:2380'];
+    expect(cluster.call(follower, (member, done) => member.memberUpdate(id, urls, NO_DEADLINE, done))).toBe('ok');
+    expect(JSON.parse(`${proposed.mock.lastCall?.[0].context}`)).toMatchObject({ peerURLs: urls, isLearner: true });
+  });
 });
 
 test('a leader logs once a minute that it cannot reach a new member, until the member has caught up', () => {
