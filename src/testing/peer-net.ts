@@ -84,12 +84,12 @@ export class PeerNet {
   }
 }
 
-/** The member id in a connection's first frame, or in the headers of an etcd's first request. */
+/**
+ * The member id in a connection's first frame, or in the first request of an etcd that has one. An etcd's probes name nobody,
+ * and it sends raft messages on the same connection once its streams have broken.
+ */
 function dialerOf(first: Buffer): string | undefined {
-  if (isHttp(first)) {
-    const head = first.toString('latin1');
-    return head.includes('\r\n\r\n') ? (/\r\nx-server-from: (\w+)/i.exec(head)?.[1] ?? 'a stranger') : undefined;
-  }
+  if (isHttp(first)) return /\r\nx-server-from: (\w+)\r\n/i.exec(first.toString('latin1'))?.[1];
   if (first.length < HEADER_BYTES) return undefined;
   const end = 4 + first.readUInt32LE(0);
   if (first.length < end) return undefined;
