@@ -51,6 +51,7 @@ const TOOLS = {
   'keel-0.1.0': { version: 'd709a91a', install: buildRelease },
   'keel-0.2.0': { version: 'bbd08b56', install: buildRelease },
   'keel-0.3.0': { version: 'f71b1847', install: buildRelease },
+  'keel-0.4.0': { version: 'd93d166d', install: buildRelease },
   containers: { version: 'debian', install: unpackContainers, isOptional: true },
   'kubernetes-1.34': { version: '1.34.3', install: fromConda('kubernetes-server'), isOptional: true },
   stryker: { version: '9.6.1', install: installStryker, isOptional: true },
