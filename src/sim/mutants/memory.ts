@@ -118,9 +118,6 @@ export const MEMORY_MUTANTS: readonly Mutant[] = [
     name: 'memory-frozen-lists-keep-their-shares',
     breaks: 'a page waits for clients that have stopped reading their lists',
     ...IN_DRILL,
-    edits: [
-      { file: 'store/mvcc/read/budget.js', from: 'account.isBrief && this.#usedByBrief === 0', to: 'false' },
-      { file: 'store/rpc/large-answer.js', from: 'WANTED_MS_MAX = 2000', to: 'WANTED_MS_MAX = 20000' },
-    ],
+    edits: [{ file: 'store/mvcc/read/budget.js', from: 'account.isBrief && this.#usedByBrief === 0', to: 'false' }],
   },
 ];

@@ -41,11 +41,8 @@ export interface LargeRows {
   readonly isWanted: boolean;
   /** Reads the next rows, all of one range. They may share a large buffer: copy a row to keep it. One call at a time, and none after the last row. */
   next(cb: RowsCallback): void;
-  /**
-   * Gives the memory to the next reader. The receiver must call it, also after the last row. Idempotent.
-   * @param hasStalled the client has stopped reading
-   */
-  close(hasStalled?: boolean): void;
+  /** Gives the memory to the next reader. The receiver must call it, also after the last row. Idempotent. */
+  close(): void;
 }
 
 /** Answer to a range. Rows are marshalled KeyValues, to be spliced into a response; their bytes must not be changed. */

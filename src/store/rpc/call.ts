@@ -3,6 +3,7 @@ import type { Logger } from '../../base/util/log.js';
 import type { CallContext, Completion, MemberApi, ServerError } from '../server/index.js';
 import type { Status } from './errors.js';
 import { statusOf } from './errors.js';
+import type { Progress } from './reader-progress.js';
 import type { StreamTrace } from './stream-trace.js';
 
 /** Encodes a response; a static function for each rpc, to save a closure for each call. @returns null if it replies later */
@@ -24,10 +25,7 @@ export interface ResponseOutline {
 }
 
 /** Transport's end of a large response: the frames of its outline, with the rows of one range between two of them. */
-export interface PartSink {
-  /** Measure of progress, and whether the transport waits for the client. */
-  readonly sentBytes: number;
-  readonly hasUnsent: boolean;
+export interface PartSink extends Progress {
   frame(index: number): void;
   /** Takes rows as fields of the response. @returns false if the next ones should wait for onDrain */
   rows(encoded: Buffer): boolean;

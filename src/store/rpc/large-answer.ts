@@ -2,20 +2,18 @@ import type { TimerHandle } from '../../base/util/env.js';
 import type { LargeRows } from '../mvcc/index.js';
 import type { AnswerEnv, PartListener, PartSink } from './call.js';
 import { Code } from './errors.js';
+import { ReaderProgress } from './reader-progress.js';
 
 /** Interval at which the progress of an answer is judged, ms. */
-const CHECK_MS = 250;
-/** Bytes that a client must take for that to count as progress, while others wait for the memory of its answer. */
-const WANTED_BYTES_MIN = 12 << 10;
-/** Time without progress after which such a client loses its answer, ms. It outlasts a pause for garbage collection. */
-const WANTED_MS_MAX = 2000;
-/** Time in which a client may take nothing while nobody waits, ms. Its answer keeps deleted rows on disk meanwhile. */
-const IDLE_MS_MAX = 300_000;
+const CHECK_MS = 1000;
 
 /** Encodes the rows of a piece as fields of the response. @param range position of their range in the answer */
 type EncodePiece = (rows: readonly Buffer[], range: number) => Buffer;
 
-/** Sends a large response piece by piece, and reads the next rows only when the transport has room. */
+/**
+ * Sends a large response piece by piece, and reads the next rows only when the transport has room. It breaks the response off
+ * only if the client has stopped reading while others wait for the memory, or has taken nothing for minutes.
+ */
 export class LargeAnswer implements PartListener {
   readonly #env: AnswerEnv;
   readonly #remote: string | undefined;
@@ -28,11 +26,7 @@ export class LargeAnswer implements PartListener {
   #awaitsRoom = false;
   #closed = false;
   #timer: TimerHandle | null = null;
-  /** The sink's count at the last check and at the last progress, and the times since it last moved and progressed. */
-  #sentBytes = 0;
-  #progressBytes = 0;
-  #idleMs = 0;
-  #stalledMs = 0;
+  readonly #progress = new ReaderProgress();
 
   constructor(env: AnswerEnv, remote: string | undefined, rows: LargeRows, encode: EncodePiece) {
     this.#env = env;
@@ -85,18 +79,10 @@ export class LargeAnswer implements PartListener {
 
   readonly #check = (): void => {
     this.#timer = this.#env.timers.set(CHECK_MS, this.#check);
-    const { sentBytes, hasUnsent } = this.#sink;
-    // A wait for this member's disk is not the client's fault.
-    this.#idleMs = hasUnsent && sentBytes === this.#sentBytes ? this.#idleMs + CHECK_MS : 0;
-    this.#sentBytes = sentBytes;
-    this.#stalledMs += CHECK_MS;
-    if (!hasUnsent || sentBytes - this.#progressBytes >= WANTED_BYTES_MIN) {
-      this.#progressBytes = sentBytes;
-      this.#stalledMs = 0;
-    }
-    if (this.#idleMs < IDLE_MS_MAX && (this.#stalledMs < WANTED_MS_MAX || !this.#rows.isWanted)) return;
-    this.#rows.close(true);
-    this.#abort(Code.RESOURCE_EXHAUSTED, 'the client does not read it, or too slowly for others that wait');
+    const progress = this.#progress;
+    progress.note(this.#sink, CHECK_MS);
+    const isInTheWay = progress.hasStopped && this.#rows.isWanted;
+    if (isInTheWay || progress.hasLeft) this.#abort(Code.RESOURCE_EXHAUSTED, 'the client has stopped reading it');
   };
 
   #abort(code: number, message: string): void {

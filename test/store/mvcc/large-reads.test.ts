@@ -261,18 +261,6 @@ describe('reads beside clients that have stopped reading their lists', () => {
       }
     },
   );
-
-  it('get the memory of a stalled list before the older lists that wait, which may have stalled too', () => {
-    const { subject, frozen } = crowded();
-    const list = ask(subject, {}, streamed('late'));
-    subject.loop.run();
-    const holders = frozen.filter(({ result }) => result !== undefined);
-    for (const stalled of holders.slice(0, 2)) {
-      if (list.result === undefined) largeOf(stalled).close(true);
-      subject.loop.run();
-    }
-    expect(answered([list])).toBe(1);
-  });
 });
 
 describe('large reads', () => {

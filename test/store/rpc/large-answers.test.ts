@@ -2,7 +2,6 @@
 import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { nullLogger } from '../../../src/base/util/log.js';
 import {
   DeleteRangeResponse,
   LeaderRequest,
@@ -12,10 +11,7 @@ import {
   TxnResponse,
 } from '../../../src/base/wire/index.js';
 import { toJson } from '../../../src/store/gateway/json/encode.js';
-import type { LargeRows } from '../../../src/store/mvcc/index.js';
-import { LargeAnswer } from '../../../src/store/rpc/large-answer.js';
 import { encode } from '../../support/etcd-proto.js';
-import { FakeTimers } from './support/fake.js';
 import { framed, H2Client } from './support/h2-client.js';
 import type { TestMember } from './support/member.js';
 import { startTestMember } from './support/member.js';
@@ -168,44 +164,5 @@ describe('a large answer to a write', () => {
     }
     const [byGrpc, byJson] = answers.map((json) => json.replace(/"cluster_id":"\d+","member_id":"\d+"/, ''));
     expect([rowsOf(byGrpc!), byGrpc === byJson]).toEqual([rows, true]);
-  });
-});
-
-describe('the progress of a large answer', () => {
-  /** Starts an answer whose transport is always full. */
-  function started(isWanted: boolean) {
-    const timers = new FakeTimers();
-    const seen = { sentBytes: 0, hasUnsent: true, aborted: false, closed: false };
-    const abort = (): void => void (seen.aborted = true);
-    const close = (): void => void (seen.closed = true);
-    const rows: LargeRows = { sizes: [1e9], isWanted, next: (cb) => cb(null, [Buffer.alloc(9)]), close };
-    const answer = new LargeAnswer({ timers, log: nullLogger } as never, '', rows, (piece) => Buffer.concat(piece));
-    answer.start(Object.assign(seen, { frame: () => {}, rows: () => false, end: () => {}, abort }));
-    /** @returns whether the answer was broken off */
-    const run = (seconds: number, bytesPerSecond: number): boolean => {
-      for (let i = 0; i < seconds; i++) {
-        seen.sentBytes += bytesPerSecond;
-        timers.advance(1000);
-      }
-      expect([seen.closed, timers.waiting]).toEqual([seen.aborted, seen.aborted ? 0 : 1]);
-      return seen.aborted;
-    };
-    return { run, seen };
-  }
-
-  test('may be as slow as the line while nobody waits, but must not stop for five minutes', () => {
-    const { run } = started(false);
-    expect([run(3600, 10), run(280, 0), run(20, 0)]).toEqual([false, false, true]);
-  });
-
-  test('must be 12 KiB in two seconds while others wait', () => {
-    const { run } = started(true);
-    expect([run(600, 7000), run(1, 20_000), run(1, 100), run(2, 100)]).toEqual([false, false, false, true]);
-  });
-
-  test('is not judged while the member itself is slow', () => {
-    const { run, seen } = started(true);
-    seen.hasUnsent = false;
-    expect(run(600, 0)).toBe(false);
   });
 });

@@ -59,12 +59,11 @@ export class Budget {
     return share;
   }
 
-  /** Enlarges a granted share if there is room. While others wait, only a share that has waited too may grow large. */
+  /** Enlarges a granted share if there is room. */
   maybeGrow(share: Share, bytes: number): boolean {
     const more = this.#counted(bytes) - share.bytes;
     if (more <= 0) return true;
     if (this.#used + more > this.#max || !this.#isWithinClientMax(share, more)) return false;
-    if (share.onGranted === null && bytes > this.#max * PASSING_PART && this.isShort) return false;
     this.resize(share, bytes);
     return true;
   }
@@ -87,12 +86,6 @@ export class Budget {
       if (account.used === 0) this.#accounts.delete(account.name);
     }
     this.#grant();
-  }
-
-  /** Gives the next turn to the client that came last. Those before it may have frozen together with a reader that stalled. */
-  preferNewest(): void {
-    const line = [...this.#line];
-    this.#line = new Set([...line.slice(-1), ...line]);
   }
 
   /** Lends memory that no share needs now. Without such memory the loan's value is null from the start. */

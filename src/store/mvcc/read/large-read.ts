@@ -123,11 +123,10 @@ export abstract class LargeRead<Plan = unknown, Result = unknown> implements Lar
     this.owner.ready(this);
   }
 
-  close(hasStalled = false): void {
+  close(): void {
     if (this.#work === null) return;
     this.#work = null;
     this.unpin();
-    if (hasStalled) this.owner.budget.preferNewest();
     if (this.#share !== null) this.owner.budget.release(this.#share);
     this.owner.ended(this);
   }
