@@ -30,6 +30,13 @@ const KUBERNETES_NOTE = `
 - **Kubernetes** is \`keel bench --work kubernetes\`, which is also the generator of these rows: 40,000 guarded writes for 5,000 nodes
   and 20,000 pods, 200 at a time and spread over all members, beside nine watches with previous values, a list and a compaction.`;
 
+/** These figures come from another command, so they are kept by hand. */
+const DRAWN_COSTS = `## Costs on drawn workloads
+
+\`npm run test:workloads\` [draws large workloads](process-suites.md#drawn-workloads-beside-etcd), and reports each step for which Keel
+needs more than twice etcd's CPU time plus 200 ms.
+`;
+
 export function markdown({ machine, versions, rounds }: Report): string {
   const kubernetes = rounds.some(({ name }) => name === KUBERNETES) ? KUBERNETES_NOTE : '';
   return `# Benchmarks
@@ -62,6 +69,7 @@ computed from the thread's CPU time, and more cores do not raise it, so etcd may
 
 ${rows(ceilingRows(rounds))}
 
+${DRAWN_COSTS}
 ## Machine and builds
 
 The last run had ${machine.memory} of memory, Linux ${machine.kernel}, ${machine.disk}. A load average above 1 at the start

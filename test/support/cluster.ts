@@ -15,6 +15,8 @@ export interface ClusterOptions {
   kinds?: readonly StoreKind[];
   /** Release of the members of kind etcd. Default: 3.5. */
   etcd?: 'etcd' | 'etcd-3.7';
+  /** Another build of Keel. Default: `KEEL_PROGRAM`. */
+  program?: string | undefined;
   /** Members, named m1, m2, ... Default 3. */
   size?: number;
   /** Default 50. */
@@ -132,6 +134,7 @@ export class Cluster {
         flags,
         logFile,
         env,
+        ...(options.program ? { program: options.program } : {}),
         ...(options.nodeArgs ? { nodeArgs: options.nodeArgs } : {}),
       });
       const [clientPort, peerPort] = [ports[i * 2]!, ports[i * 2 + 1]!];

@@ -39,6 +39,11 @@ export function method(name: string): Method {
   return found;
 }
 
+/** Returns the names of a service's methods, such as `KV/Range`. */
+export function methodsOf(service: string): string[] {
+  return Object.keys(root.lookupService(`etcdserverpb.${service}`).methods).map((rpc) => `${service}/${rpc}`);
+}
+
 export function encode(type: protobuf.Type, value: Json): Buffer {
   return Buffer.from(type.encode(type.create(prepared(type, value))).finish());
 }
@@ -63,7 +68,7 @@ function prepared(type: protobuf.Type, value: Json): Json {
 function scalar(field: protobuf.Field, value: unknown): unknown {
   const { resolvedType, type } = field.resolve();
   if (resolvedType instanceof protobuf.Type) return prepared(resolvedType, value as Json);
-  if (type === 'bytes') return Buffer.from(value as string, 'latin1');
+  if (type === 'bytes') return typeof value === 'string' ? Buffer.from(value, 'latin1') : value;
   if (/64$/.test(type)) return long(BigInt(value as string));
   return value;
 }

@@ -5,6 +5,7 @@ import { sleep } from '../member-process.js';
 import type { Json, Method } from './contract.js';
 import { decode, encode, method } from './contract.js';
 import { knownDifference, LISTED } from './known.js';
+import { headerless, masked } from './masks.js';
 import type { Operation } from './operations.js';
 import { resolve, STREAMS } from './operations.js';
 import type { Pair } from './pair.js';
@@ -294,31 +295,6 @@ function told(stream: WatchStream): string {
     [...stream.events].sort(),
     stream.end,
   ]);
-}
-
-/** Ids of cluster and member and the term are left out. */
-function headerless(body: Json): Json {
-  const header = body.header as Json | undefined;
-  return header === undefined ? body : { ...body, header: { revision: header.revision ?? '0' } };
-}
-
-function masked(rpc: string, answer: Answer): Answer {
-  if (answer.body === null) return answer;
-  const body = headerless(answer.body);
-  if (rpc === 'Lease/LeaseTimeToLive') {
-    // The remaining TTL is within seconds of the granted one, or the lease is gone.
-    const { TTL, grantedTTL, keys, ...rest } = body;
-    const left = Number(TTL);
-    const near = left <= Number(grantedTTL) && left > Number(grantedTTL) - 60;
-    const sorted = keys === undefined ? {} : { keys: [...(keys as string[])].sort() };
-    return { ...answer, body: { ...rest, TTL: near ? 'near' : TTL, grantedTTL, ...sorted } };
-  }
-  // Leases that expire at nearly the same time may come in either order.
-  if (rpc === 'Lease/LeaseLeases') {
-    const leases = ((body.leases ?? []) as { ID: string }[]).map(({ ID }) => ID).sort();
-    return { ...answer, body: { ...body, leases } };
-  }
-  return { ...answer, body };
 }
 
 function decodable(rpc: Method, bytes: Buffer): Json {

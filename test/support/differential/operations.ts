@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import type { Json } from './contract.js';
+import { message, once, requestsOf, watchCreationsOf, yes } from './requests.js';
 
 /**
  * A step of a history. Revisions in requests may be written `now-3` or `compact+1`: they are filled in when the step
@@ -47,101 +48,24 @@ const revision = fc.oneof(
 );
 const filter = fc.oneof({ weight: 12, arbitrary: revision }, fc.integer({ min: 0, max: 6 }).map(String));
 const limit = fc.oneof({ weight: 8, arbitrary: fc.integer({ min: -1, max: 6 }).map(String) }, extreme);
-const yes = fc.constant(true);
 
 function back(from: string, n: number): string {
   return n === 0 ? from : n < 0 ? `${from}+${-n}` : `${from}-${n}`;
 }
 
-/** A field that is there once in `n` requests. */
-function once<T>(n: number, arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> {
-  return fc.oneof({ weight: n - 1, arbitrary: fc.constant(undefined) }, { weight: 1, arbitrary });
-}
+const span = message({ key, range_end: once(2, rangeEnd) });
 
-/** Without the fields that are not there. */
-function message(fields: { [name: string]: fc.Arbitrary<unknown> }): fc.Arbitrary<Json> {
-  return fc
-    .record(fields)
-    .map((req) => Object.fromEntries(Object.entries(req).filter(([, field]) => field !== undefined)));
-}
-
-const range = message({
+const { range, plainRange, put, deleteRange, txn } = requestsOf({
   key,
-  range_end: once(2, rangeEnd).chain((end) => (end === undefined ? once(3, rangeEnd) : fc.constant(end))),
-  limit: once(3, limit),
-  revision: once(2, revision),
-  sort_order: once(2, fc.oneof({ weight: 40, arbitrary: fc.nat(2) }, fc.constantFrom(3, -1))),
-  sort_target: once(2, fc.oneof({ weight: 40, arbitrary: fc.nat(4) }, fc.constantFrom(5, -1))),
-  serializable: once(3, yes),
-  keys_only: once(5, yes),
-  count_only: once(7, yes),
-  min_mod_revision: once(6, filter),
-  max_mod_revision: once(6, filter),
-  min_create_revision: once(6, filter),
-  max_create_revision: once(6, filter),
+  span,
+  value,
+  lease,
+  revision,
+  filter,
+  limit,
+  operand: fc.oneof({ weight: 8, arbitrary: fc.integer({ min: 0, max: 6 }).map(String) }, revision, extreme, lease),
+  hasMistakes: true,
 });
-
-/** A range without the order and filters that RangeStream refuses. */
-const plainRange = range.map((req) =>
-  Object.fromEntries(Object.entries(req).filter(([name]) => !/^(sort|min|max)_/.test(name))),
-);
-
-const put = message({
-  key,
-  value: once(8, fc.constant(undefined)).chain(() => value),
-  lease: once(3, lease),
-  prev_kv: once(3, yes),
-  ignore_value: once(8, yes),
-  ignore_lease: once(8, yes),
-}).chain((req) =>
-  // Most of those that ignore a field do not give it.
-  fc.integer({ min: 0, max: 9 }).map((n) => {
-    const { value: given, lease: attached, ...rest } = req;
-    return {
-      ...rest,
-      ...(req.ignore_value === true && n > 0 ? {} : { value: given }),
-      ...((req.ignore_lease === true && n !== 1) || attached === undefined ? {} : { lease: attached }),
-    };
-  }),
-);
-
-const deleteRange = message({ key, range_end: once(3, rangeEnd), prev_kv: once(3, yes) });
-
-const UNIONS = ['version', 'create_revision', 'mod_revision', 'value', 'lease'];
-const compare = fc
-  .record({
-    result: fc.oneof({ weight: 20, arbitrary: fc.integer({ min: 0, max: 3 }) }, fc.constantFrom(4, -1)),
-    target: fc.oneof({ weight: 20, arbitrary: fc.integer({ min: 0, max: 4 }) }, fc.constantFrom(5, -1)),
-    key,
-    range_end: once(4, rangeEnd),
-    union: once(12, fc.constantFrom(-1, 0, 1, 2, 3, 4)),
-    number: fc.oneof({ weight: 8, arbitrary: fc.integer({ min: 0, max: 6 }).map(String) }, revision, extreme, lease),
-    value,
-  })
-  .map(({ union, number, value: bytes, range_end, ...rest }) => {
-    const name = UNIONS[union ?? rest.target];
-    return {
-      ...rest,
-      ...(range_end === undefined ? {} : { range_end }),
-      ...(name === undefined ? {} : { [name]: name === 'value' ? bytes : number }),
-    };
-  });
-
-const txn: fc.Arbitrary<Json> = fc.letrec<{ txn: Json; op: Json }>((tie) => ({
-  txn: fc.record({
-    compare: fc.array(compare, { maxLength: 3 }),
-    success: fc.array(tie('op'), { maxLength: 4 }),
-    failure: fc.array(tie('op'), { maxLength: 3 }),
-  }),
-  op: fc.oneof(
-    { maxDepth: 3, depthSize: 'small' },
-    { weight: 30, arbitrary: range.map((request_range) => ({ request_range })) },
-    { weight: 60, arbitrary: put.map((request_put) => ({ request_put })) },
-    { weight: 30, arbitrary: deleteRange.map((request_delete_range) => ({ request_delete_range })) },
-    { weight: 1, arbitrary: fc.constant({}) },
-    { weight: 15, arbitrary: tie('txn').map((request_txn) => ({ request_txn })) },
-  ),
-})).txn;
 
 /** At and above the limit of operations, nested and not. */
 const longTxn: fc.Arbitrary<Json> = fc
@@ -173,10 +97,9 @@ const call = (rpc: string, req: fc.Arbitrary<Json>): fc.Arbitrary<Operation> =>
   req.map((of) => ({ do: 'call', rpc, req: of }));
 
 const watchId = fc.oneof({ weight: 6, arbitrary: fc.integer({ min: 0, max: 4 }).map(String) }, extreme);
-const createWatch = message({
-  key,
-  range_end: once(2, rangeEnd),
-  start_revision: once(
+const createWatch = watchCreationsOf({
+  span,
+  start: once(
     4,
     fc.oneof(
       { weight: 6, arbitrary: fc.integer({ min: -3, max: 30 }).map((n) => back('now', n)) },
@@ -184,11 +107,8 @@ const createWatch = message({
       { weight: 1, arbitrary: extreme },
     ),
   ),
-  prev_kv: once(3, yes),
-  filters: once(4, fc.array(fc.constantFrom(0, 0, 1, 1, 2, 77, -1), { maxLength: 2 })),
-  progress_notify: once(8, yes),
-  fragment: once(6, yes),
-  watch_id: once(4, watchId),
+  filter: fc.constantFrom(0, 0, 1, 1, 2, 77, -1),
+  watchId,
 }).map((create_request) => ({ create_request }));
 const watchRequest = fc.oneof(
   { weight: 10, arbitrary: createWatch },

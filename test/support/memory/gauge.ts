@@ -36,6 +36,10 @@ export class Gauge {
   take(): number {
     return Atomics.exchange(this.#shared, 0, 0);
   }
+
+  async close(): Promise<void> {
+    await this.#worker.terminate();
+  }
 }
 
 if (!isMainThread) {

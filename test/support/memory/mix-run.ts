@@ -1,6 +1,4 @@
 /** Runs one mix against real processes, and measures them from outside. */
-import { randomBytes } from 'node:crypto';
-import type { RequestOp } from '../../../src/base/wire/index.js';
 import {
   CompactionRequest,
   DeleteRangeRequest,
@@ -26,6 +24,7 @@ import {
 import { KeelClient } from '../../../src/client/index.js';
 import { Cluster } from '../cluster.js';
 import { sleep } from '../member-process.js';
+import { keyAt, putOp, repeat, valueAt } from './data.js';
 import type { Gauge } from './gauge.js';
 import type { Action, ListHow, Mix, Pace } from './mix.js';
 import type { CallOptions } from './paced-client.js';
@@ -41,7 +40,6 @@ export interface MixResult {
 }
 
 const PROBE = new URL('./pause-probe.js', import.meta.url).href;
-const NOISE = randomBytes(3 << 20);
 const ALL = { key: 'k', rangeEnd: 'l' };
 const [DATA_LEASE, OTHER_LEASE] = [1n, 2n];
 
@@ -135,7 +133,7 @@ class MixRun {
       case 'puts':
         return this.#puts(action.connections, action.atOnce, action.prevKv);
       case 'one-value':
-        return this.#write(KV.Put.path, PutRequest.encode({ key: 'k', value: NOISE.subarray(0, 1_400_000) }));
+        return this.#write(KV.Put.path, PutRequest.encode({ key: 'k', value: valueAt(0, 1_400_000) }));
       case 'keep-values': {
         const puts = Array.from({ length: Math.min(128, this.#keys) }, (_, i) => ({
           key: this.#key(i),
@@ -262,17 +260,16 @@ class MixRun {
   /** @param mayFreeze whether the client stops reading once the mix has read enough */
   #connect(pace: Pace, mayFreeze = true): PacedClient {
     const mayRead = (bytes: number): boolean => !mayFreeze || (this.#readBytes += bytes) < READ_BYTES_MAX;
-    this.#clients.push(new PacedClient(this.#endpoint, pace, mayRead));
+    this.#clients.push(new PacedClient(this.#endpoint, { pace, mayRead }));
     return this.#clients.at(-1) as PacedClient;
   }
 
   #key(i: number): string {
-    return `k${String(i % this.#keys).padStart(this.#mix.keyBytes - 1, '0')}`;
+    return keyAt(i % this.#keys, this.#mix.keyBytes);
   }
 
   #put(i: number): Partial<PutRequest> {
-    const from = (i * 997) % (1 << 20);
-    return { key: this.#key(i), value: NOISE.subarray(from, from + this.#mix.valueBytes) };
+    return { key: this.#key(i), value: valueAt(i, this.#mix.valueBytes) };
   }
 
   async #counted(call: Promise<string>): Promise<void> {
@@ -304,17 +301,4 @@ class MixRun {
       this.pauseMs = Math.max(this.pauseMs, ...pauses.map(([, ms]) => Number(ms)));
     }
   }
-}
-
-function putOp(put: Partial<PutRequest>): RequestOp {
-  return makeRequestOp(OpKind.PUT, PutRequest.make(put));
-}
-
-/** Calls `work` for the numbers below `count`, so many at once. */
-function repeat(count: number, atOnce: number, work: (i: number) => Promise<unknown>): Promise<unknown> {
-  let next = 0;
-  const loop = async (): Promise<void> => {
-    while (next < count) await work(next++);
-  };
-  return Promise.all(Array.from({ length: Math.min(count, atOnce) }, loop));
 }
