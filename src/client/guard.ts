@@ -17,6 +17,21 @@ export function checkGuard(guard: unknown): void {
   throw wrongType('guard', 'a condition, such as lock.isHeld()', guard);
 }
 
+/** The second halves of conditions that take two of etcd's comparisons. */
+const secondHalves = new WeakMap<Compare, Compare>();
+
+/** Returns one condition that holds if both do, since a program passes a lock's guard on as one value. */
+export function both(first: Compare, second: Compare): Compare {
+  secondHalves.set(first, second);
+  return first;
+}
+
+/** Returns the comparisons that stand for a condition in a request. */
+export function comparisonsOf(condition: Compare): Compare[] {
+  const second = secondHalves.get(condition);
+  return second === undefined ? [condition] : [condition, second];
+}
+
 export function guardFailed(): KeelError {
   const message = 'the guard does not hold, so nothing was written';
   return new KeelError('ERR_GUARD_FAILED', message, { grpcCode: GrpcCode.FAILED_PRECONDITION });

@@ -17,6 +17,7 @@ import {
 import type { Bytes, KeyRange } from './bytes.js';
 import { resolveRange, toBuffer, toKey } from './bytes.js';
 import { checked, wrongType } from './encode.js';
+import { comparisonsOf } from './guard.js';
 import { GUARD_ALIAS, optionsOf, RANGE_ALIASES, RANGE_NAMES } from './option-names.js';
 
 /** ID of a lease, a signed 64-bit integer. 0n means no lease. */
@@ -277,7 +278,7 @@ export function txnRequest(txn: TxnSpec): TxnRequest {
     throw wrongType('a transaction', '{ compare, success, failure }', txn);
   if (typeof (txn as Txn).if !== 'function') checkTxn(txn);
   const request = makeTxnRequest();
-  request.compare = parts('compare', 'Compare', txn.compare);
+  request.compare = parts('compare', 'Compare', txn.compare).flatMap(comparisonsOf);
   request.success = parts('success', 'Op', txn.success);
   request.failure = parts('failure', 'Op', txn.failure);
   return request;

@@ -62,7 +62,7 @@ export class Mutex {
    */
   isHeld(): Compare {
     if (!this.#place?.header) throw new KeelError('ERR_NOT_LOCKED', 'mutex: not locked');
-    return this.#place.isOurs();
+    return this.#place.guard();
   }
 
   async #take(options: TakeOptions): Promise<boolean> {

@@ -1,6 +1,7 @@
 import type { Bytes } from '../bytes.js';
 import { fromKey, toBuffer, toKey } from '../bytes.js';
 import { KeelError } from '../errors.js';
+import { both } from '../guard.js';
 import { KvService } from '../kv.js';
 import type { TxnSpec } from '../ops.js';
 import { Compare, Op } from '../ops.js';
@@ -61,6 +62,29 @@ export class Place {
     return markAbsolute(Compare.createRevision(fromKey(this.#absolute), '=', this.revision));
   }
 
+  /** Condition that this place holds the lock: the key is still its own, and no key of the queue is older. */
+  guard(): Compare {
+    if (this.#wasAlwaysFirst) return this.isOurs();
+    const queue = fromKey(this.#session.client.caller.prefix + toKey(this.#prefix));
+    const noneIsOlder = Compare.createRevision(queue, '>', this.revision - 1, { prefix: true });
+    return both(this.isOurs(), markAbsolute(noneIsOlder));
+  }
+
+  /** Whether the key was created in an empty queue. Otherwise a restore can bring back the keys that were ahead of it. */
+  get #wasAlwaysFirst(): boolean {
+    return this.header?.revision === this.revision;
+  }
+
+  /** Asks the store whether this place holds the lock, and at which revision. */
+  async look(signal: AbortSignal): Promise<{ holds: boolean; revision: number }> {
+    const { client } = this.#session;
+    const { kvs, header } = this.#wasAlwaysFirst
+      ? await client.get(this.key, { keysOnly: true, signal })
+      : await client.get(this.#prefix, { ...FIRST, keysOnly: true, signal });
+    const [first] = kvs;
+    return { holds: first?.createRevision === this.revision && first.key.equals(this.key), revision: header.revision };
+  }
+
   /**
    * Joins the queue and waits to be first. A failure leaves the queue.
    * @returns false if `wait` is false and somebody is ahead
@@ -114,14 +138,14 @@ export class Place {
     }
   }
 
-  /** Resolves when the key is no longer this place's. @throws KeelError ERR_CANCELED */
+  /** Resolves when this place no longer holds the lock. @throws KeelError ERR_CANCELED */
   async gone(signal: AbortSignal): Promise<void> {
     let revision = this.header?.revision ?? this.revision;
     for (;;) {
       await this.#deletion(this.key, revision, signal);
-      const own = await this.#read(signal);
-      if (own.kvs[0]?.createRevision !== this.revision) return;
-      revision = own.header.revision;
+      const seen = await persist(this.#session.client.caller, signal, () => this.look(signal));
+      if (!seen.holds) return;
+      revision = seen.revision;
     }
   }
 

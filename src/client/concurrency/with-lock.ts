@@ -85,7 +85,7 @@ async function runUnderLock<R>(
     stop.signal.addEventListener('abort', tell);
     // A lock that cannot be watched counts as lost too.
     place.gone(lost.signal).then(lose, lose);
-    const held: HeldLock = { signal: told.signal, token: place.revision, isHeld: () => place.isOurs() };
+    const held: HeldLock = { signal: told.signal, token: place.revision, isHeld: () => place.guard() };
     const [outcome] = await Promise.allSettled([(async () => work(held))()]);
 
     // A function that kept the process busy, or a pause, has held back the timers and answers that tell of a loss.
@@ -110,10 +110,9 @@ async function runUnderLock<R>(
 
 /** Asks whether the lock is still held. Without an answer the clock decides, by which the lease outlived the function. */
 async function askStore(session: RenewedLease, place: Place): Promise<'held' | 'lost' | 'no answer'> {
-  const { client, signal } = session;
+  const { signal } = session;
   try {
-    const { kvs } = await client.get(place.key, { keysOnly: true, signal });
-    return kvs[0]?.createRevision === place.revision ? 'held' : 'lost';
+    return (await place.look(signal)).holds ? 'held' : 'lost';
   } catch {
     return hasCode(signal.reason?.cause, 'ERR_LEASE_NOT_FOUND') ? 'lost' : 'no answer';
   }

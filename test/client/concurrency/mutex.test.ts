@@ -237,3 +237,23 @@ test(
     expect((await errorOf(new Mutex(heir, 'a').tryLock())).code).toBe('ERR_LOCKED');
   }),
 );
+
+test(
+  'a guard fails after a restore has put its holder back behind an earlier holder (L7)',
+  simulated(async (world) => {
+    const first = await holder(world);
+    const second = await contender(world);
+    const locked = second.mutex.lock();
+    await world.sleep();
+    const backup = await world.backup();
+    await first.mutex.unlock();
+    await locked;
+    expect(await holds(world, second.mutex)).toBe(true);
+    await world.restore(backup);
+    await first.mutex.lock();
+    expect({ first: await holds(world, first.mutex), second: await holds(world, second.mutex) }).toEqual({
+      first: true,
+      second: false,
+    });
+  }),
+);

@@ -6,7 +6,7 @@ import type { HeldLock, KeelClient, LockOptions } from '../../../src/client/inde
 import { Op } from '../../../src/client/index.js';
 import { DENIED, duringAnswer, duringRequest, fails, silent } from './line.js';
 import type { World } from './world.js';
-import { errorOf, simulated, track } from './world.js';
+import { errorOf, heldByOther, simulated, track } from './world.js';
 
 let losses: unknown[];
 const noteLoss = (message: unknown) => losses.push((message as { error: unknown }).error);
@@ -249,5 +249,21 @@ test.each([
     expect(await world.queue('a')).toEqual(['']);
     await closed;
     expect([await world.queue('a'), call.state, losses]).toEqual([[], code, []]);
+  }),
+);
+
+test(
+  'a holder learns that a restore has put it back behind an earlier holder (L5, L6)',
+  simulated(async (world) => {
+    const first = await heldByOther(world);
+    const { client } = world.program();
+    const call = track(client.withLock('a', ({ signal }) => once(signal, 'abort'), { ttl: 60 }));
+    await world.sleep();
+    const backup = await world.backup();
+    await first.unlock();
+    await world.sleep();
+    await world.restore(backup);
+    await world.sleep(5000);
+    expect(call.state).toBe('ERR_SESSION_EXPIRED');
   }),
 );

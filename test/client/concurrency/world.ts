@@ -8,6 +8,7 @@ import { KeelClient, Mutex, Session } from '../../../src/client/index.js';
 import { SimCluster } from '../../../src/sim/cluster.js';
 import type { SimTimer } from '../../../src/sim/engine.js';
 import { Incarnation } from '../../../src/sim/engine.js';
+import { readerOf } from '../../../src/sim/restored.js';
 import { SimDialer } from '../../../src/sim/rpc/dialer.js';
 import { serveClients } from '../../../src/sim/rpc/service.js';
 import { Line } from './line.js';
@@ -97,11 +98,22 @@ export class World {
     await this.other.compact((await this.other.put('filler', '')).header.revision);
   }
 
-  /** Takes the store back to its first revision, as a restore of a backup from its first moment would. */
-  async restore(): Promise<void> {
+  async backup(): Promise<Buffer> {
+    const chunks: Buffer[] = [];
+    for await (const { blob } of this.other.maintenance.snapshot()) chunks.push(blob);
+    return Buffer.concat(chunks);
+  }
+
+  /** Takes the store back to a backup, or else to its first revision. */
+  async restore(backup?: Buffer): Promise<void> {
     const node = this.#cluster.node('m1');
     node.crash('process');
     node.disk.removeTree('/m1');
+    if (backup !== undefined) {
+      let isRestored = false;
+      node.restore(readerOf(backup), () => (isRestored = true));
+      while (!isRestored) await this.sleep();
+    }
     node.start();
     while (!node.ready) await this.sleep();
   }
